@@ -210,6 +210,12 @@ class Lab:
         return Run(status=done.returncode, output=done.stdout, seconds=took)
 
 
+def python_on(phone: str, program: str, *arguments: str) -> list[str]:
+    """The command that runs a program of the folder on_phone there, as root."""
+    text = (Path(__file__).with_name("on_phone") / program).read_text()
+    return ["docker", "exec", "-i", f"cloudlet-{NAME}-{phone}", "python3", "-c", text, *arguments]
+
+
 def own_configuration(phones: int) -> dict[str, Any]:
     """What of a stack's configuration belongs to this lab with so many phones."""
     return yaml.safe_load(configuration.block(LabNames(name=NAME), phones))["config"]

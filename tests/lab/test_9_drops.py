@@ -1,6 +1,6 @@
 """Phones lose the wifi again and again while customers order, and nobody helps.
 
-`CLOUDLET_DROPS=100` sets how often, `CLOUDLET_HEARTBEAT=20s` the lab's heartbeat.
+`CLOUDLET_DROPS=100` sets how often, `CLOUDLET_HEARTBEAT=30s` the lab's heartbeat.
 docs/performance.md has the figures.
 """
 
@@ -11,15 +11,15 @@ import os
 import random
 import subprocess
 import time
-from collections.abc import Iterator, Sequence
-from concurrent.futures import ThreadPoolExecutor
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from itertools import pairwise
 from pathlib import Path
 from statistics import median
 
 import pytest
-from labkit import LOOPBACK, PHONES, Lab, wait_for
+from labkit import LOOPBACK, NAME, PHONES, Lab, python_on
 from stackkit import tiny_images
 
 from load_test import record
@@ -36,7 +36,7 @@ DROPS_WITHOUT_REPAIR = int(os.environ.get("CLOUDLET_DROPS_WITHOUT_REPAIR", "0"))
 SHORTEST_SECONDS, LONGEST_SECONDS = 5.0, 60.0
 USERS = 20
 # So long no name may be missing before the drop counts as over.
-CALM_SECONDS = 10
+CALM_SECONDS = 15
 # Docker itself needs up to a minute, and a database on the phone has to start again.
 PATIENCE_SECONDS = 240
 NAMES = ("postgres", "rabbitmq", "product", "counter", "barista", "kitchen", "proxy", "web")
@@ -48,39 +48,23 @@ EVERYWHERE = f"""
 services:
   look:
     image: shop/web:1
+    # Docker would ask this computer's name server for each name that it does not know.
+    dns: [127.0.0.1]
     deploy: {{mode: global}}
 networks:
   default: {{external: true, name: {NETWORK}}}
-"""
-LOOK_UP = f"""
-for task in $(docker ps -q -f network={NETWORK}); do
-    task=$(docker inspect -f '{{{{.State.Pid}}}}' "$task" 2>/dev/null) || continue
-    [ -e "/proc/$task/ns/net" ] || continue
-    for name in {" ".join(NAMES)} {NOBODY}; do
-        nsenter -t "$task" -n busybox nslookup "$name" 127.0.0.11 2>&1 | grep -q ^Name: ||
-            echo "$name"
-    done
-    exit
-done
-echo {NOBODY}
-"""
-RUNNING = """
-docker service ps -f desired-state=running --format '{{.Name}} {{.CurrentState}}' \\
-    $(docker service ls -q) || true
 """
 
 
 @dataclass(frozen=True, kw_only=True)
 class Drop:
-    """Times are in seconds. ``names`` and ``all_names``: how long after the phone's return a name
-    was missing on any phone, of a service that ran, and of any service. ``orders``: how long after
-    the return customers had to wait until every order was confirmed again. ``outage``: the longest
-    time without a confirmed order."""
+    """Times are in seconds. ``names``: how long after the phone's return a name was missing on any
+    phone. ``orders``: how long after the return customers had to wait until every order was
+    confirmed again. ``outage``: the longest time without a confirmed order."""
 
     phone: str
     away: float
     names: float
-    all_names: float
     orders: float
     outage: float
 
@@ -93,7 +77,6 @@ class Seen:
     gone: float
     back: float
     names: float
-    all_names: float
 
 
 @pytest.fixture(scope="module")
@@ -117,57 +100,57 @@ def switch_wifi(lab: Lab, phone: str, state: str) -> None:
     lab.on(phone, f"nmcli radio wifi {state}")
 
 
-def missing(lab: Lab) -> dict[str, set[str]]:
-    """The names that each phone does not find."""
-
-    def look(phone: str) -> list[str]:
-        try:
-            return lab.on(phone, LOOK_UP).split()
-        except subprocess.TimeoutExpired:
-            # This machine is busy. The next look will tell.
-            return [*NAMES, NOBODY]
-
-    with ThreadPoolExecutor() as pool:
-        lost = list(pool.map(look, PHONES))
-    assert all(names.pop() == NOBODY for names in lost), lost
-    return {phone: set(names) for phone, names in zip(PHONES, lost, strict=True) if names}
+Missing = Callable[[], dict[str, set[str]]]
 
 
-def running(lab: Lab, asked: str) -> set[str]:
-    """The shop's services that have a running task, by the list of the manager ``asked``."""
-    lines = (line.split()[:2] for line in lab.on(asked, RUNNING).splitlines())
-    return {
-        name.removeprefix("go_coffee_").partition(".")[0]
-        for name, state in lines
-        if state == "Running"
-    }
+@contextmanager
+def looking() -> Iterator[Missing]:
+    """A function for the names that each phone does not find."""
+
+    def lost(program: subprocess.Popen[str]) -> set[str]:
+        assert program.stdout is not None
+        names = set(program.stdout.readline().split())
+        assert NOBODY in names
+        return names - {NOBODY}
+
+    def missing() -> dict[str, set[str]]:
+        for program in programs.values():
+            print(*NAMES, NOBODY, file=program.stdin, flush=True)
+        return {phone: names for phone, program in programs.items() if (names := lost(program))}
+
+    with ExitStack() as started:
+        programs = {
+            phone: started.enter_context(
+                subprocess.Popen(
+                    python_on(phone, "look_up.py", "everywhere_look"),
+                    stdin=subprocess.PIPE,
+                    stdout=subprocess.PIPE,
+                    text=True,
+                )
+            )
+            for phone in PHONES
+        }
+        yield missing
 
 
-def drop(lab: Lab, phone: str, away: float) -> Seen:
+def drop(lab: Lab, phone: str, away: float, missing: Missing) -> Seen:
     """Takes a phone off the wifi, and waits until all names have been there for a while."""
-    asked = "phone-2" if phone == "phone-1" else "phone-1"
     gone = time.time()
     switch_wifi(lab, phone, "off")
     time.sleep(max(0.0, away - (time.time() - gone)))
     switch_wifi(lab, phone, "on")
-    back = last = last_of_running = time.time()
+    back = last = time.time()
+    before = {}
     while time.time() - last < CALM_SECONDS:
-        before = running(lab, asked)
-        if found := missing(lab):
+        found = missing()
+        if found or before:
             last = time.time()
             assert last - back < PATIENCE_SECONDS, found
-            lost = set[str]().union(*found.values()) & before & running(lab, asked)
-            print(f"  after {last - back:.1f} s: {found}; running: {lost or 'none'}", flush=True)
-            if lost:
-                last_of_running = last
-        time.sleep(0.5)
-    return Seen(
-        phone=phone,
-        gone=gone,
-        back=back,
-        names=last_of_running - back,
-        all_names=last - back,
-    )
+        if found != before:
+            print(f"  after {last - back:.1f} s: {found or 'none missing'}", flush=True)
+        before = found
+        time.sleep(0.25)
+    return Seen(phone=phone, gone=gone, back=back, names=last - back)
 
 
 def judged(seen: Sequence[Seen], requests: Sequence[record.Request]) -> list[Drop]:
@@ -188,7 +171,6 @@ def judged(seen: Sequence[Seen], requests: Sequence[record.Request]) -> list[Dro
                 phone=one.phone,
                 away=one.back - one.gone,
                 names=one.names,
-                all_names=one.all_names,
                 orders=max([first, *failed]) - one.back,
                 outage=max(gaps, default=end_of_drop - one.gone),
             )
@@ -201,7 +183,6 @@ def table(drops: Sequence[Drop]) -> str:
     head = (
         "phone",
         "drops",
-        "names of running services found after",
         "all names found after",
         "orders confirmed after",
         "longest time without an order",
@@ -210,9 +191,7 @@ def table(drops: Sequence[Drop]) -> str:
     for phone in (*PHONES, "all"):
         own = [each for each in drops if phone in (each.phone, "all")]
         if own:
-            columns = [
-                [getattr(each, what) for each in own] for what in ("names", "all_names", "orders")
-            ]
+            columns = [[getattr(each, what) for each in own] for what in ("names", "orders")]
             lines.append(
                 (
                     phone,
@@ -232,21 +211,17 @@ def lost_orders(requests: Sequence[record.Request]) -> set[str]:
 
 
 def drops(lab: Lab, count: int, folder: Path) -> list[Drop]:
-    chance = random.Random(count)
+    chance = random.Random(f"{NAME} {count}")
     load = Load(users=USERS, climb=5, hold=0, tags=("menu", "orders"))
     seen: list[Seen] = []
-    with locust(f"http://{LOOPBACK}:5000", load, folder):
+    with locust(f"http://{LOOPBACK}:5000", load, folder), looking() as missing:
         time.sleep(load.climb + CALM_SECONDS)
         for number in range(count):
             phone = PHONES[-1 - number % len(PHONES)]
             away = SHORTEST_SECONDS * (LONGEST_SECONDS / SHORTEST_SECONDS) ** chance.random()
-            one = drop(lab, phone, away)
-            print(f"{number + 1}: {phone}, {away:.0f} s; names {one.names:.1f} s", end="")
-            print(f", all names {one.all_names:.1f} s", flush=True)
+            one = drop(lab, phone, away, missing)
+            print(f"{number + 1}: {phone}, {away:.0f} s; names {one.names:.1f} s", flush=True)
             seen.append(one)
-            # Swarm starts the tasks of a phone that was away for long again.
-            time.sleep(CALM_SECONDS / 2)
-            wait_for(lambda: running(lab, "phone-1") >= set(NAMES), PATIENCE_SECONDS)
     requests = record.read(folder / "requests.csv")
     # Two databases on the same data would destroy it.
     assert not lost_orders(requests)
