@@ -32,7 +32,8 @@ _SIGNALLED = 128
 def up(stack: str) -> int:
     """Makes or changes the lab as its file says, and prints where to look. Returns the exit
     code."""
-    status = _simulated("up", stack) or pulumi("up", "--stack", stack, *_AT_ONCE, *_QUIETLY)
+    status = _simulated("up", stack, f"--images-for={_lab_file(stack)}")
+    status = status or pulumi("up", "--stack", stack, *_AT_ONCE, *_QUIETLY)
     if status:
         return status
     asked = subprocess.run(
@@ -133,13 +134,17 @@ def _simulated(command: str, stack: str, *options: str) -> int:
 def _forget_host_keys(stack: str) -> None:
     """Removes the host keys of simulated phones from the lab's file, where `adopt` wrote them. The
     next simulated phones have different ones."""
-    usual = lab_folder() / f"Pulumi.{stack}.yaml"
-    file = Path(os.environ.get("PULUMI_OPTION_CONFIG_FILE", usual))
+    file = _lab_file(stack)
     text = file.read_text("utf-8") if file.is_file() else ""
     for phone in configuration.with_host_key(text, Lab(name=stack)):
         key = f'cloudlet:phones["{phone}"].hostKey'
         if not pulumi("config", "rm", "--stack", stack, "--path", key):
             print(f"{file.name}: removed phones.{phone}.hostKey, because this phone is gone")
+
+
+def _lab_file(stack: str) -> Path:
+    usual = lab_folder() / f"Pulumi.{stack}.yaml"
+    return Path(os.environ.get("PULUMI_OPTION_CONFIG_FILE", usual))
 
 
 def _command(*arguments: str) -> list[str]:

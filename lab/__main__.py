@@ -6,13 +6,16 @@ import argparse
 import sys
 from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager
+from pathlib import Path
 
 from lab import configuration, field, kinds, status
 from lab.engine import Engine
 from lab.errors import LabError
+from lab.images import IMAGES
+from lab.images.needed import needed_by
 from lab.lifecycle import Lifecycle
 from lab.names import Lab
-from lab.system import STATE
+from lab.system import FOLDER, STATE
 from lab.virtual import place
 from lab.virtual.phone import VirtualPhone
 from toolchain.ending import exit_code
@@ -36,6 +39,9 @@ def parser() -> argparse.ArgumentParser:
         help=f"such as phone-2=doas,firewall; words: {', '.join(kinds.WORDS)}",
     )
     up.add_argument("--blank", action="store_true", help="replace the phones that exist")
+    up.add_argument(
+        "--images-for", type=Path, metavar="FILE", help="only the images that this lab's file needs"
+    )
     down = commands.add_parser("down", help="remove the lab, with its containers and images")
     down.add_argument("--keep-images", action="store_true", help="keep the lab's images in Docker")
     down.add_argument("--only-own", action="store_true", help="only if it runs for this folder")
@@ -104,8 +110,12 @@ def run(arguments: argparse.Namespace) -> None:
     with alone():
         match arguments.command:
             case "up":
+                file = arguments.images_for
                 lifecycle.up(
-                    arguments.count, kinds.parse_all(arguments.kind), blank=arguments.blank
+                    arguments.count,
+                    kinds.parse_all(arguments.kind),
+                    blank=arguments.blank,
+                    images=needed_by(file, FOLDER) if file else IMAGES,
                 )
             case "down":
                 VirtualPhone(lab=lab, log=log).down()

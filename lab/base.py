@@ -7,6 +7,7 @@ called cloudlet-lab/..., so that `lab down` removes only these.
 from __future__ import annotations
 
 import re
+from threading import Lock
 
 from lab.docker import Docker
 from lab.errors import LabError
@@ -18,10 +19,16 @@ SUITE = "trixie"
 _PULL_SECONDS = 90
 # Docker believes that an imported image is for its own processor.
 _PLATFORMS = {"armhf": ("--platform=linux/arm/v7",), "arm64": ("--platform=linux/arm64",)}
+_making = Lock()
 
 
 def ensure_base(docker: Docker, log: Log) -> str:
     """Makes the base image ready; returns its name."""
+    with _making:
+        return _ensure_base(docker, log)
+
+
+def _ensure_base(docker: Docker, log: Log) -> str:
     for reference in (OFFICIAL, OWN):
         if docker.has_image(reference):
             return reference
@@ -70,6 +77,9 @@ def bootstrap(docker: Docker, log: Log, *, architecture: str = "", tag: str = OW
         [
             *(*root, "mmdebstrap", "--variant=minbase", "--components=main", "--quiet"),
             *([f"--architectures={architecture}"] if architecture else []),
+            # As in Debian's own image: a build need not wait for the disk after each file.
+            "--dpkgopt=force-unsafe-io",
+            '--aptopt=Acquire::Languages "none"',
             *(SUITE, "-"),
             *([f"deb {source} {SUITE} main"] if source else []),
         ],

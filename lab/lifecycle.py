@@ -20,6 +20,7 @@ from lab import arguments, kinds, machine_images, newer_docker, ports, registry,
 from lab.docker import Container, Docker
 from lab.engine import Engine
 from lab.errors import LabError
+from lab.images.catalogue import IMAGES, Image
 from lab.kinds import Kind
 from lab.names import LABEL, REGISTRY_PUSH_PORT, Lab, Phone
 from lab.system import FOLDER, STATE, Log
@@ -44,8 +45,9 @@ class Lifecycle:
         wanted_kinds: Mapping[str, Kind] | None = None,
         *,
         blank: bool = False,
+        images: Sequence[Image] = IMAGES,
     ) -> None:
-        """Starts `count` phones, and fills the registry for them. More phones may exist.
+        """Starts `count` phones, and puts `images` into their registry. More phones may exist.
 
         `wanted_kinds` is by phone. Other phones keep their kind, and new ones get the default.
         `blank`: first removes all existing phones, even those of a lab whose files are missing.
@@ -75,8 +77,11 @@ class Lifecycle:
         self._require_ports(docker, off, *([REGISTRY_PUSH_PORT] if registry_off else []))
         self._ensure_network(docker)
         new = [each for each in off if each.container not in there]
-        if new:
-            machine_images.ensure_phone(docker, self.log)
+        with ThreadPoolExecutor(1) as meanwhile:
+            built = meanwhile.submit(registry.prepare, docker, self.log, images)
+            if new:
+                machine_images.ensure_phone(docker, self.log)
+            built.result()
         if self.lab.registry not in there:
             machine_images.ensure_registry(docker, self.log)
         if registry_off:
@@ -88,7 +93,7 @@ class Lifecycle:
             old = [each.container for each in off if each not in new]
             _each(old, lambda container: docker.run("start", container))
             _each(off, self._wait)
-        registry.fill(docker, self.lab, self.log)
+        registry.fill(docker, self.lab, self.log, images)
         if off or registry_off:
             self.log(f"lab {self.lab.name} is up: {count} phones")
         else:

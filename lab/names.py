@@ -21,8 +21,8 @@ REGISTRY_PORT = 5000
 # The lab pushes to the registry at this port of its loopback address.
 REGISTRY_PUSH_PORT = 5099
 # phone-1 publishes these: the shop's API, its page, Portainer, Portainer's tunnel, the page of
-# monitoring, RabbitMQ's page.
-ENTRY_PORTS = (5000, 8888, 9000, 8000, 9091, 15672)
+# monitoring, Grafana, RabbitMQ's page.
+ENTRY_PORTS = (5000, 8888, 9000, 8000, 9091, 9190, 15672)
 
 _FIRST_SSH_PORT = 2200
 _FIRST_PHONE_HOST = 10

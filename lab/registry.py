@@ -7,20 +7,23 @@ removed. If the registry does not have an image, a phone's Docker asks Docker Hu
 from __future__ import annotations
 
 import http.client
-import importlib
 import json
 import time
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
 
 from lab import machine_images
 from lab.docker import Docker
 from lab.errors import LabError
+from lab.images import build
+from lab.images.catalogue import Image
 from lab.names import REGISTRY_PUSH_PORT, Lab
 from lab.system import STATE, Log
 
 _RECORD = STATE / "cache" / "registry.json"
 _HUB = "docker.io/"
 _ANSWER_SECONDS = 15
+_PUSHES_AT_ONCE = 3
 _MANIFESTS = (
     "application/vnd.docker.distribution.manifest.v2+json, "
     "application/vnd.docker.distribution.manifest.list.v2+json, "
@@ -29,28 +32,50 @@ _MANIFESTS = (
 )
 
 
-def fill(docker: Docker, lab: Lab, log: Log) -> None:
-    """Fills the registry with every image that the phones cannot pull elsewhere. It is quick if all
-    are there."""
-    made_of = machine_images.fingerprint(machine_images.HERE / "images")
-    record = json.loads(_RECORD.read_text()) if _RECORD.exists() else {}
+def prepare(docker: Docker, log: Log, images: Sequence[Image]) -> None:
+    """Builds what `fill` will need. The registry need not run yet."""
+    recorded = _recorded()
+    if new := [each for each in images if each.reference not in recorded]:
+        build(log, docker, new)
+
+
+def fill(docker: Docker, lab: Lab, log: Log, images: Sequence[Image]) -> None:
+    """Fills the registry with the images. It is quick if all are there."""
     _await(lab)
-    if record.get("made_of") == made_of and not missing(lab, record["references"]):
-        return
-    images = importlib.import_module("lab.images")
-    built: dict[str, str] = images.build(log, docker)
-    put(docker, lab, built, log)
-    _RECORD.write_text(json.dumps({"made_of": made_of, "references": sorted(built)}))
+    there = _recorded()
+    there -= set(missing(lab, there))
+    if new := [each for each in images if each.reference not in there]:
+        built = build(log, docker, new)
+        put(docker, lab, built, log)
+        references = sorted({*there, *built})
+        _RECORD.write_text(json.dumps({"made_of": _made_of(), "references": references}))
+
+
+def _recorded() -> set[str]:
+    """The images that were put into the registry, if their files have not changed."""
+    record = json.loads(_RECORD.read_text()) if _RECORD.exists() else {}
+    return set(record["references"]) if record.get("made_of") == _made_of() else set()
+
+
+def _made_of() -> str:
+    return machine_images.fingerprint(machine_images.HERE / "images")
 
 
 def put(docker: Docker, lab: Lab, images: Mapping[str, str], log: Log) -> None:
     """Puts local images, by their public reference, into the registry. Raises LabError."""
-    for reference, tag in images.items():
+
+    def push(reference: str) -> None:
         log(f"registry: {reference}")
         pushed = f"{lab.push_host}/{mirror_name(reference)}"
-        docker.run("tag", tag, pushed)
+        docker.run("tag", images[reference], pushed)
         docker.run("push", "--quiet", pushed)
         docker.run("rmi", pushed)
+
+    # The first image is the base of the next ones, which then need not send its layer.
+    references = list(images)
+    with ThreadPoolExecutor(_PUSHES_AT_ONCE) as pool:
+        for together in (references[:1], references[1:]):
+            list(pool.map(push, together))
     if left := missing(lab, images):
         raise LabError(f"the registry lacks {', '.join(left)} after the push")
 

@@ -1,8 +1,9 @@
-"""Puts all images of the catalogue into the engine, and builds only missing ones."""
+"""Puts images of the catalogue into the engine, and builds only missing ones."""
 
 from __future__ import annotations
 
 import json
+from collections.abc import Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from itertools import groupby
 from pathlib import Path
@@ -19,7 +20,9 @@ from lab.images.pulling import pull
 from lab.system import Log
 
 
-def build(log: Log, docker: Docker | None = None) -> dict[str, str]:
+def build(
+    log: Log, docker: Docker | None = None, images: Sequence[Image] = IMAGES
+) -> dict[str, str]:
     """Local tags by public reference. Quick where all are there; raises LabError."""
     docker = docker or Engine(log=log).ensure()
     architecture = docker.run("version", "--format={{.Server.Arch}}").strip()
@@ -33,7 +36,7 @@ def build(log: Log, docker: Docker | None = None) -> dict[str, str]:
     )
     tags: dict[str, str] = {}
     missing: list[Image] = []
-    for image in IMAGES:
+    for image in images:
         wanted = (pulled_tag(image.reference), stand_in_tag(image, architecture))
         tag = next((each for each in wanted if each in there), None)
         if tag is None:
@@ -44,7 +47,7 @@ def build(log: Log, docker: Docker | None = None) -> dict[str, str]:
     tags |= _make(
         [each for each in missing if each.reference not in tags], docker, architecture, log
     )
-    return {image.reference: tags[image.reference] for image in IMAGES}
+    return {image.reference: tags[image.reference] for image in images}
 
 
 def _pull_what_can_be(
@@ -69,18 +72,20 @@ def _make(images: list[Image], docker: Docker, architecture: str, log: Log) -> d
     packed = [each for each in images if isinstance(each, PackedImage)]
     programs = [each for each in images if isinstance(each, GoImage)]
     bases = [each for each in images if isinstance(each, BaseImage)]
-    base = ensure_base(docker, log) if debian or packed or bases else ""
-    tags |= {each.reference: base for each in bases}
-    with ThreadPoolExecutor() as pool:
-        running: list[Future[None]] = [
+    # One program after the other, so that Go compiles its own library only once.
+    with ThreadPoolExecutor() as pool, ThreadPoolExecutor(1) as go:
+        running: list[Future[None]] = []
+        for folder, group in groupby(programs, lambda each: each.folder):
+            tagged = {tags[each.reference]: each for each in group}
+            running.append(go.submit(_program, folder, tagged, docker, architecture, log))
+        base = ensure_base(docker, log) if debian or packed or bases else ""
+        tags |= {each.reference: base for each in bases}
+        running += [
             pool.submit(_debian, each, tags[each.reference], base, docker, log) for each in debian
         ]
         running += [
             pool.submit(pack, each, tags[each.reference], base, docker, log) for each in packed
         ]
-        for folder, group in groupby(programs, lambda each: each.folder):
-            tagged = {tags[each.reference]: each for each in group}
-            running.append(pool.submit(_program, folder, tagged, docker, architecture, log))
         for each in running:
             each.result()
     return tags

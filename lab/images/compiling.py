@@ -12,7 +12,7 @@ from toolchain.errors import ToolchainError
 from toolchain.golang import compiler, out_of_home
 from toolchain.layout import Layout
 
-_FLAGS = ("-trimpath", "-buildvcs=false", "-ldflags=-s -w -buildid=")
+_FLAGS = ("-trimpath", "-buildvcs=false", "-gcflags=all=-dwarf=false", "-ldflags=-s -w -buildid=")
 
 
 def go_command() -> str:
@@ -41,6 +41,8 @@ def environment(architecture: str) -> dict[str, str]:
     return {
         **out_of_home(cache, os.environ),
         "CGO_ENABLED": "0",
+        # A compiler runs only for a moment, so it need not free its memory often.
+        "GOGC": "400",
         "GOOS": "linux",
         "GOARCH": architecture,
         "GOARM": "7",

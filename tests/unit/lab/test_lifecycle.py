@@ -99,6 +99,7 @@ def nothing_but_docker(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
 
     monkeypatch.setattr(lifecycle, "STATE", tmp_path)
     monkeypatch.setattr(ssh, "answers", quick)
+    monkeypatch.setattr(registry, "prepare", nothing)
     monkeypatch.setattr(registry, "fill", nothing)
     monkeypatch.setattr(machine_images, "ensure_phone", lambda *_: machine_images.phone_tag())
     monkeypatch.setattr(machine_images, "ensure_registry", lambda *_: machine_images.registry_tag())

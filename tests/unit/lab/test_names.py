@@ -31,6 +31,7 @@ def test_phone_one_publishes_ssh_and_the_entry_ports_the_others_only_ssh() -> No
         9000: 9000,
         8000: 8000,
         9091: 9091,
+        9190: 9190,
         15672: 15672,
     }
     assert (second.address, second.ports, second.ssh_port) == ("10.213.1.12", {2202: 22}, 2202)
@@ -73,7 +74,7 @@ def test_what_is_no_phone_is_refused(name: str) -> None:
 def test_a_phone_is_published_on_the_labs_loopback_address_only() -> None:
     made = arguments.phone(TEST, TEST.phone(1), Kind(), "image", ["--cap-add=ALL"])
     published = [each for each in made if each.startswith("--publish=")]
-    assert len(published) == 7
+    assert len(published) == 8
     assert all(each.startswith("--publish=127.0.0.2:") for each in published)
 
 
