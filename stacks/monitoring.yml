@@ -44,7 +44,7 @@ services:
       - --config.file=/etc/prometheus/prometheus.yml
       - --storage.tsdb.path=/prometheus
       - --storage.tsdb.retention.time=2d
-    environment: {GOMEMLIMIT: 64MiB}
+    environment: {GOMEMLIMIT: 64MiB, GOGC: "30"}
     configs:
       - {source: prometheus, target: /etc/prometheus/prometheus.yml}
       - {source: rules, target: /etc/prometheus/rules.yml}
@@ -54,7 +54,7 @@ services:
     deploy:
       # The phone may be drained while it is hot: what was measured so far stays there then.
       labels: {cloudlet.leaves-volume: "yes"}
-      placement:
+      placement: &managers
         constraints: [node.role == manager]
       resources:
         limits: {memory: 256M}
@@ -62,12 +62,15 @@ services:
   alertmanager:
     image: docker.io/prom/alertmanager:v0.28.1
     entrypoint: [sh, /etc/alertmanager/start.sh]
-    environment: {GOMEMLIMIT: 24MiB, LIFE_SIGNS_TO: "${LIFE_SIGNS_TO:-}"}
+    environment: {GOMEMLIMIT: 24MiB, GOGC: "30", LIFE_SIGNS_TO: "${LIFE_SIGNS_TO:-}"}
     x-cloudlet-begins-with: {LIFE_SIGNS_TO: ["https://<address>", "http://<address>"]}
     configs:
       - {source: start, target: /etc/alertmanager/start.sh}
     secrets: [alerts_to]
+    # Swarm then counts Prometheus when it looks for the manager with the fewest tasks.
+    depends_on: [prometheus]
     deploy:
+      placement: *managers
       resources:
         limits: {memory: 64M}
 
@@ -82,6 +85,7 @@ services:
       - "9091:8080"
     deploy:
       labels: {cloudlet.page.9091: The last day}
+      placement: *managers
       resources:
         limits: {memory: 32M}
 

@@ -1,5 +1,5 @@
 # Starts node exporter, and measures beside it, once a minute, what node exporter cannot see:
-# the wifi's signal, the clock, the wear of the flash, copies of volumes, and what this phone reaches.
+# the wifi's signal, the clock, heat, the wear of the flash, copies of volumes, and what this phone reaches.
 # Node exporter reads the results from a file in memory.
 # shellcheck shell=sh
 set -u
@@ -21,7 +21,16 @@ clock_ahead() {
 	echo "cloudlet_clock_ahead_seconds $((own - theirs))"
 }
 
-# The kernel tells the used part of the flash's life in tenths, such as 0x03 for up to 30 percent.
+# A phone has dozens of sensors, in thousandths of a degree. Some cannot be read, and some report no
+# temperature but a limit or a current. So only those of the processor count.
+processor_heat() {
+	for zone in /host/sys/class/thermal/thermal_zone*; do
+		read -r kind <"$zone/type" || continue
+		case $kind in *cpu* | *CPU* | soc[-_]thermal | x86_pkg_temp) cat "$zone/temp" ;; esac
+	done | sort -n | tail -n 1 | awk '{ print "cloudlet_processor_celsius", int($1 / 1000) }'
+}
+
+# The kernel reports the used part of the flash's life in tenths, such as 0x03 for up to 30 percent.
 # eMMC has the first file, UFS the others.
 flash_worn() {
 	cat /host/sys/block/*/device/life_time \
@@ -84,6 +93,7 @@ pages_answer() {
 measure() {
 	wifi_signal
 	clock_ahead
+	processor_heat
 	flash_worn
 	phones_found
 	copy_ages

@@ -25,6 +25,13 @@ scrape_configs:
         source_labels: [__meta_dockerswarm_node_label_cloudlet_phone]
         target_label: phone
 
+  - job_name: messages
+    static_configs: [{targets: ["alertmanager:9093"]}]
+    metric_relabel_configs:
+      - source_labels: [__name__, integration]
+        regex: alertmanager_notifications_failed_total;(email|webhook)
+        action: keep
+
   # Swarm has no metrics of its phones and tasks, only lists. So the next two jobs turn each line of a
   # list into a series of the metric `up`. Prometheus asks itself for nothing to get one.
   - job_name: members

@@ -13,6 +13,12 @@ groups:
         annotations:
           summary: "{{ $labels.phone }}: the battery has {{ $value }} °C. Let the phone cool down, and look whether the battery is swollen."
 
+      - alert: ProcessorHot
+        expr: cloudlet_processor_celsius > 85
+        for: 5m
+        annotations:
+          summary: "{{ $labels.phone }}: the processor has {{ $value }} °C, so it works more slowly. Give the phone more air, or move a service to a different phone."
+
       - alert: BatteryLow
         expr: node_power_supply_capacity < 20
         for: 2m
@@ -90,6 +96,13 @@ groups:
 
   - name: lab
     rules:
+      # The page of the last day shows this alert, even if no message reaches you.
+      - alert: MessagesFail
+        expr: sum(increase(alertmanager_notifications_failed_total[15m])) > 0
+        labels: {service: alertmanager}
+        annotations:
+          summary: "The lab could not send a message. Check ALERTS_TO and LIFE_SIGNS_TO. `make logs SERVICE=monitoring_alertmanager` shows the reason."
+
       # Always there: Alertmanager passes it on to LIFE_SIGNS_TO.
       - alert: LabLives
         expr: vector(1)

@@ -5,16 +5,17 @@ from __future__ import annotations
 import json
 import os
 import re
+import subprocess
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
-from threading import Thread
+from threading import Event, Thread
 from urllib.parse import quote
 
 import pytest
 import yaml
-from labkit import NAME, PHONES, ROOT, Lab, LabNames, http, wait_for
+from labkit import NAME, PHONES, ROOT, Lab, LabNames, http, python_on, wait_for
 from swarmkit import STACKS
 
 pytestmark = pytest.mark.slow
@@ -34,18 +35,6 @@ TASK = "$(docker ps -q -f name=monitoring_%s | xargs -r docker inspect -f '{{.St
 ASK = f"""
 for task in {TASK % "prometheus"}; do
     nsenter -t "$task" -n busybox wget -q -O - "http://127.0.0.1:9090/api/v1/query?query=$QUERY"
-done
-"""
-# A process that shares memory with others counts with its part of it. The second command is what
-# Docker itself starts for each container.
-MEMORY = """
-for container in $(docker ps -q -f name=monitoring_); do
-    pid=$(docker inspect -f '{{.State.Pid}}' "$container")
-    name=$(docker inspect -f '{{.Name}}' "$container" | cut -d . -f 1)
-    all=$(cat "/proc/$pid/task/$pid/children") shim=$(awk '{ print $4 }' "/proc/$pid/stat")
-    for one in $pid $all; do awk '/^Pss:/ { print $2 }' "/proc/$one/smaps_rollup"; done |
-        awk -v name="$name" '{ sum += $1 } END { printf "%s %.1f MB", name, sum / 1024 }'
-    awk '/^Pss:/ { printf " + %.1f MB; ", $2 / 1024 }' "/proc/$shim/smaps_rollup"
 done
 """
 BATTERY = "/sys/class/power_supply/battery"
@@ -82,11 +71,12 @@ done
 @dataclass(frozen=True, kw_only=True)
 class Owner:
     """``told``: the alerts that came to ``address``, each with its phone or service. ``signs`` is
-    one word for each life sign that came to ``outside``."""
+    one word for each life sign that came to ``outside``. With ``refuses``, life signs fail."""
 
     address: str
     told: set[tuple[str, str]] = field(default_factory=set)
     signs: list[str] = field(default_factory=list)
+    refuses: Event = field(default_factory=Event)
 
     @property
     def outside(self) -> str:
@@ -108,7 +98,7 @@ def owner() -> Iterator[Owner]:
                     continue
                 place = labels.get("phone") or labels.get("service") or labels["on"]
                 owner.told.add((labels["alertname"], place))
-            self.send_response(200)
+            self.send_response(404 if self.path != "/" and owner.refuses.is_set() else 200)
             self.end_headers()
 
         def log_message(self, format: str, *args: object) -> None:  # noqa: A002  (its name there)
@@ -123,8 +113,12 @@ def owner() -> Iterator[Owner]:
 
 @pytest.fixture(scope="module")
 def watched(lab: Lab, owner: Owner) -> Iterator[Lab]:
+    # The worst case for memory: all services on one manager.
+    placed = {"deploy": {"placement": {"constraints": ["node.labels.cloudlet.phone == phone-1"]}}}
+    together = lab.folder / "together.yml"
+    together.write_text(json.dumps({"services": {"prometheus": placed, "alertmanager": placed}}))
     lab.configure(
-        stacks={**STACKS, "monitoring": {"file": "stacks/monitoring.yml"}},
+        stacks={**STACKS, "monitoring": {"files": ["stacks/monitoring.yml", str(together)]}},
         backup={"every": "12h"},
     )
     for key, value in (
@@ -166,16 +160,19 @@ def test_every_query_of_the_alerts_and_graphs_has_data(watched: Lab, tmp_path: P
         series
         for group in rules
         for rule in group["rules"]
-        for series in re.findall(r'(?:node|cloudlet)_\w+|up\{job="\w+"', rule["expr"])
+        for series in re.findall(r'(?:node|cloudlet|alertmanager)_\w+|up\{job="\w+"', rule["expr"])
     }
     assert len(asked) > 12
+    dashboard = json.loads((ROOT / "stacks/grafana/phones.json").read_text())
+    asked |= {target["expr"] for panel in dashboard["panels"] for target in panel["targets"]}
     of_some = {
+        "alertmanager_notifications_failed_total": {""},
         "cloudlet_flash_worn_percent": {"phone-1"},
         "cloudlet_copy_age_periods": {"phone-4", holder(watched, "prometheus")},
         "cloudlet_page_answers": set(PHONES) - {"phone-1"},
     }
     for series in sorted(asked):
-        query = f"{series}}}" if "{" in series else series
+        query = f"{series}}}" if series.startswith("up{") else series
         wanted = of_some.get(series, set(PHONES))
         assert wait_for(
             lambda query=query, wanted=wanted: measured(watched, query, "phone") == wanted, 180
@@ -193,20 +190,37 @@ def test_every_query_of_the_alerts_and_graphs_has_data(watched: Lab, tmp_path: P
             )
 
 
-def test_a_healthy_lab_sends_nothing_but_life_signs(watched: Lab, owner: Owner) -> None:
+def megabytes(*options: str) -> dict[str, int]:
+    return {
+        phone: int(subprocess.check_output(python_on(phone, "memory.py", "monitoring", *options)))
+        for phone in PHONES
+    }
+
+
+def test_a_healthy_lab_sends_nothing_but_life_signs_and_needs_little_memory(
+    watched: Lab, owner: Owner
+) -> None:
+    print("MB with the code that only a start needs:", megabytes())
+    # The kernel drops only what it has written to the disk.
+    os.sync()
+    megabytes("--drop-code")
     assert not wait_for(lambda: owner.told, CALM_SECONDS), owner.told
     assert len(owner.signs) >= CALM_SECONDS // 360 + 1
     assert set(owner.signs) == {"LabLives"}
-    for phone in PHONES:
-        print(phone, watched.on(phone, MEMORY))
+    used = megabytes()
+    print("MB in use:", used)
+    assert 0 < used.pop("phone-4") < 30
+    assert max(used.values()) < 120
 
 
 def test_the_owner_is_told_of_everything_that_is_wrong_and_of_nothing_else(
     watched: Lab, owner: Owner
 ) -> None:
+    owner.refuses.set()
     copies = "/var/lib/cloudlet/copies/status/still_data"
     for phone, fault in (
         ("phone-2", f"echo 481 >{BATTERY}/temp"),
+        ("phone-4", "echo 91000 >/sys/class/thermal/thermal_zone0/temp"),
         ("phone-2", WRONG_CLOCK),
         ("phone-3", f"echo 19 >{BATTERY}/capacity"),
         ("phone-1", f"echo Dead >{BATTERY}/health; echo 0x0a 0x01 >{FLASH}"),
@@ -220,6 +234,8 @@ def test_the_owner_is_told_of_everything_that_is_wrong_and_of_nothing_else(
         print(watched.on(phone, f"{{ {fault}\n}} 2>&1"))
     wanted = {
         ("BatteryHot", "phone-2"),
+        ("ProcessorHot", "phone-4"),
+        ("MessagesFail", "alertmanager"),
         ("ClockWrong", "phone-2"),
         ("BatteryLow", "phone-3"),
         ("BatteryBroken", "phone-1"),
@@ -232,6 +248,7 @@ def test_the_owner_is_told_of_everything_that_is_wrong_and_of_nothing_else(
     }
     assert wait_for(lambda: owner.told >= wanted, MESSAGE_SECONDS), wanted - owner.told
     assert owner.told == wanted
+    owner.refuses.clear()
     watched.on(
         "phone-1", f"kill -CONT {TASK % 'page'}; umount /srv/small; losetup -d $(cat /var/tmp/loop)"
     )

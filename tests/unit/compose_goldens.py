@@ -41,6 +41,7 @@ VARIABLES = {
     # What the lab's own stacks ask for.
     "ALERTS_TO": "https://example.org/lab",
     "ENTRY_ADDRESS": "192.168.8.11",
+    "GRAFANA_PASSWORD": "graphsSecret",
     "PORTAINER_ADMIN_PASSWORD": "a-long-enough-password",
     "PORTAINER_AGENT_SECRET": "agents-only",
     "POSTGRES_PASSWORD": "postgresSecret",

@@ -28,7 +28,15 @@ def published(spec: StackSpec) -> dict[int | None, str]:
     }
 
 
-@pytest.mark.parametrize("name", ["portainer", "go_coffee"])
+def test_monitoring_runs_nothing_but_node_exporter_on_workers() -> None:
+    assert {
+        name
+        for name, service in stack("monitoring").services.items()
+        if "node.role == manager" not in service.placement.constraints
+    } == {"node-exporter"}
+
+
+@pytest.mark.parametrize("name", ["portainer", "go_coffee", "monitoring", "grafana"])
 def test_a_stack_asks_for_nothing_that_swarm_ignores(name: str) -> None:
     assert stack(name).warnings == ()
 

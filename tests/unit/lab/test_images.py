@@ -19,6 +19,7 @@ from lab.images.archive import archive
 from lab.images.catalogue import IMAGES, GoImage, Health
 from lab.images.compiling import environment, go_command
 from lab.images.naming import content_hash, local_name, pulled_tag, stand_in_tag
+from lab.images.needed import needed_by
 from lab.system import Completed, System
 from toolchain.errors import ToolchainError
 
@@ -34,7 +35,7 @@ COFFEE = GoImage(
 )
 
 
-def test_every_image_of_the_stacks_is_in_the_lab() -> None:
+def test_every_image_of_the_stacks_but_grafana_is_in_the_lab() -> None:
     used: set[str] = set()
     for stack in (ROOT / "stacks").glob("*.yml"):
         for name in re.findall(r"^ +image: *(\S+)", stack.read_text(), re.MULTILINE):
@@ -45,7 +46,29 @@ def test_every_image_of_the_stacks_is_in_the_lab() -> None:
         used |= {f"docker.io/library/{name}" for name, _ in stages} - {
             f"docker.io/library/{stage}" for _, stage in stages
         }
-    assert used <= {image.reference for image in IMAGES}
+    # Debian has no Grafana from which to build a stand-in, so phones pull it from Docker Hub.
+    assert {name.split(":")[0] for name in used - {image.reference for image in IMAGES}} == {
+        "docker.io/grafana/grafana"
+    }
+
+
+@pytest.mark.parametrize(
+    ("stack", "left_out"),
+    [
+        ("{file: stacks/go_coffee.yml}", 3),
+        ("{file: stacks/monitoring.yml}", 0),
+        ("{files: [stacks/go_coffee.yml, stacks/monitoring.yml]}", 0),
+        ("{file: missing.yml}", 0),
+        ("stacks/go_coffee.yml", 0),
+        ("{", 0),
+    ],
+)
+def test_a_lab_without_monitoring_does_not_build_its_images(
+    tmp_path: Path, stack: str, left_out: int
+) -> None:
+    file = tmp_path / "Pulumi.dev.yaml"
+    file.write_text(f"config:\n  cloudlet:stacks:\n    one: {stack}\n")
+    assert len(IMAGES) - len(needed_by(file, ROOT)) == left_out
 
 
 def test_an_image_of_the_lab_is_named_so_that_lab_down_finds_it() -> None:

@@ -39,6 +39,19 @@ tests:
             exp_annotations:
               summary: "phone-3: the battery is at 19 %. Look whether the charger works."
 
+  - name: a processor that stays hot, and one that is hot for a moment
+    interval: 30s
+    input_series:
+      - {series: 'cloudlet_processor_celsius{phone="phone-1"}', values: 60x8 95x8}
+      - {series: 'cloudlet_processor_celsius{phone="phone-2"}', values: 91x20}
+    alert_rule_test:
+      - alertname: ProcessorHot
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {phone: phone-2}
+            exp_annotations:
+              summary: "phone-2: the processor has 91 °C, so it works more slowly. Give the phone more air, or move a service to a different phone."
+
   - name: a disk with little room, beside one of the others that may be full
     interval: 30s
     input_series:
@@ -168,3 +181,17 @@ tests:
         exp_alerts:
           - exp_annotations:
               summary: The lab lives.
+
+  - name: a message that nobody accepts
+    interval: 30s
+    input_series:
+      - {series: 'alertmanager_notifications_failed_total{integration="email"}', values: 0x10 1x60}
+    alert_rule_test:
+      - {alertname: MessagesFail, eval_time: 4m}
+      - alertname: MessagesFail
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {service: alertmanager}
+            exp_annotations:
+              summary: "The lab could not send a message. Check ALERTS_TO and LIFE_SIGNS_TO. `make logs SERVICE=monitoring_alertmanager` shows the reason."
+      - {alertname: MessagesFail, eval_time: 25m}

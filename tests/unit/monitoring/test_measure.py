@@ -72,6 +72,17 @@ def measured(container: Container) -> list[str]:
     return container.run(script[: script.index("\nkeep_measuring &")] + "\nmeasure\n").splitlines()
 
 
+def test_the_hottest_sensor_of_the_processor_counts(container: Container) -> None:
+    for program in ("wget", "nslookup", "nmcli"):
+        container.program(program, "exit 1")
+    sensors = {"cpu0-thermal": 98500, "cpu1-thermal": 101200, "pm8150-ibat": 450000, "cpu2": None}
+    for number, (kind, value) in enumerate(sensors.items()):
+        container.write(f"sys/class/thermal/thermal_zone{number}/type", f"{kind}\n")
+        if value:
+            container.write(f"sys/class/thermal/thermal_zone{number}/temp", f"{value}\n")
+    assert "cloudlet_processor_celsius 101" in measured(container)
+
+
 def test_a_phone_tells_what_node_exporter_cannot_see(container: Container) -> None:
     container.program("nmcli", "printf '%s\\n' ' :71' '*:48'")
     container.program("date", "echo 1012")

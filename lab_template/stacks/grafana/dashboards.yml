@@ -1,0 +1,1 @@
+../../../stacks/grafana/dashboards.yml

@@ -1,0 +1,1 @@
+../../../stacks/monitoring/prometheus.yml
