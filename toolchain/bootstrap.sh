@@ -133,6 +133,11 @@ if [ "$(cat .venv/installed 2>/dev/null)" != "$wanted" ]; then
 	printf '%s\n' "$wanted" >.venv/installed
 fi
 
+# With this variable, which many containers have, each command would compile cloudlet several times.
+if [ -n "${PYTHONDONTWRITEBYTECODE-}" ]; then
+	.venv/bin/python -m compileall -qq -x rootfs cloudlet components lab operations toolchain || :
+fi
+
 # Go and others trust only the system's certificates; a bare Debian has none.
 if [ -e /etc/debian_version ] && ! [ -e /etc/ssl/certs/ca-certificates.crt ]; then
 	install_packages 'to trust download servers' ca-certificates

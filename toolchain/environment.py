@@ -40,6 +40,17 @@ def pulumi_environment(
     return environment
 
 
+def for_speed(layout: Layout, given: Mapping[str, str]) -> dict[str, str]:
+    """More variables for one command of Pulumi. A shell must not get them, because they change
+    every program in Python or Go."""
+    quick_start = str(layout.source / "toolchain" / "quick_start")
+    return {
+        "PYTHONPATH": os.pathsep.join(filter(None, [quick_start, given.get("PYTHONPATH")])),
+        # Pulumi makes a copy of the whole state before and after each step.
+        "GOGC": given.get("GOGC", "300"),
+    }
+
+
 def difference(
     layout: Layout, given: Mapping[str, str], *, stack: str = DEFAULT_STACK
 ) -> dict[str, str]:

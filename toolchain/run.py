@@ -16,7 +16,7 @@ from typing import Final, NoReturn
 from cloudlet.commands import LAB, typed
 
 from . import checkpoint, differences, lab_yaml, locks, turns
-from .environment import COMMAND, UNWATCHED, pulumi_environment
+from .environment import COMMAND, UNWATCHED, for_speed, pulumi_environment
 from .errors import ToolchainError
 from .layout import Layout
 from .project import (
@@ -81,6 +81,7 @@ def pulumi(layout: Layout, arguments: Sequence[str]) -> NoReturn:
                 given.append("--refresh")
         if not named_stack(arguments):
             given += ["--stack", DEFAULT_STACK]
+    environment |= for_speed(layout, environment)
     environment[COMMAND] = about.command
     environment[LAB] = about.stack or DEFAULT_STACK
     if not sys.stdout.isatty():

@@ -5,12 +5,15 @@ from __future__ import annotations
 import base64
 import json
 from collections.abc import Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import pulumi
 
 from components.compose.image_names import registry_of
-from components.config import Login
+
+if TYPE_CHECKING:
+    # The provider process would need a tenth of a second to import pydantic.
+    from components.config import Login
 
 HUB = "docker.io"
 # Docker's own name for Docker Hub in files with logins.
