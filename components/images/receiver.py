@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
@@ -13,6 +14,7 @@ from components.remote.ssh import Host, PhoneError, connect
 from . import image_archive
 from .architecture import platform_of
 from .manifests import Manifest
+from .registry_login import sent_with
 from .shared_download import BrokenDownloadError, SharedDownload
 from .upstream import parsed
 
@@ -90,6 +92,16 @@ class Receiver:
             build.manifest, build.config, layers, lambda digest: downloads[digest].read()
         )
         return self._queue.submit(self._load, archive, size)
+
+    def pull(self, reference: str, login: str) -> None:
+        """Lets the phone pull an image itself. If that fails, its task tries again."""
+
+        def pull() -> None:
+            with suppress(PhoneError), engine(self._host, STALL_SECONDS) as client:
+                query = {"fromImage": reference}
+                client.request("POST", "/images/create", query, headers=sent_with(login))
+
+        self._queue.submit(pull)
 
     @property
     def progress(self) -> float:

@@ -83,6 +83,9 @@ class _Run:
             seconds = _download(wanted.image, source, downloads)
             if seconds * len(lacking) < _QUICK_SECONDS:
                 _close(downloads)
+                name = untagged(wanted.image.partition("@")[0])
+                for phone in lacking:
+                    phone.pull(f"{name}@{builds[phone.platform].top}", wanted.login)
                 arrivals.decide(wanted.image, is_there=False)
                 return
         jobs = {phone.name: phone.give(builds[phone.platform], downloads) for phone in lacking}

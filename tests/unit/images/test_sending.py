@@ -36,7 +36,12 @@ class Docker:
         self.machine = machine
         self.images: dict[str, list[str]] = {}
         self.loads: list[list[str]] = []
+        self.pulls: list[str] = []
         self.refusal = ""
+
+    def request(self, _method: str, path: str, query: Any, headers: Any) -> None:
+        assert path == "/images/create"
+        self.pulls.append(query["fromImage"])
 
     def get(self, path: str) -> Any:
         if path == "/info":
@@ -109,6 +114,8 @@ class World:
         for image in images:
             # It would wait for ever.
             arrivals.wait_for(image)
+        for each_phone in receivers.values():
+            each_phone.close()
 
 
 @pytest.fixture
@@ -151,6 +158,8 @@ def test_a_small_image_is_sent_only_where_pulling_it_takes_long(
     world.offer("shop/web:1", b"web")
     world.send("shop/web:1")
     assert sum(len(phone.images) for phone in world.phones.values()) == phones_with_it
+    pulled = [image for phone in world.phones.values() for image in phone.pulls]
+    assert pulled == [f"shop/web@{world.hub.tags['shop/web']['1']}"] * (3 - phones_with_it)
 
 
 def test_layers_that_a_phone_has_are_neither_downloaded_nor_sent_again(world: World) -> None:
