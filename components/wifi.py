@@ -38,7 +38,7 @@ LONGEST_ANSWER_SECONDS = 60.0
 # After a connection that failed.
 PAUSE_SECONDS = 0.3
 # A switch takes at least this long. A login before its end could not confirm it.
-HEAD_START_SECONDS = 1.5
+HEAD_START_SECONDS = 0.9
 
 
 @dataclass(frozen=True, kw_only=True)

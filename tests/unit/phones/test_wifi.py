@@ -148,7 +148,7 @@ def test_a_phone_that_does_not_come_back_is_given_up_within_a_bound(
     assert phone.now == pytest.approx(190, abs=2)
 
 
-@pytest.mark.parametrize(("ordered", "asked_after"), [(SWITCHING, 1.5), (ALREADY, 0)])
+@pytest.mark.parametrize(("ordered", "asked_after"), [(SWITCHING, 0.9), (ALREADY, 0)])
 def test_a_phone_is_left_alone_while_it_changes_networks(
     monkeypatch: pytest.MonkeyPatch, ordered: str, asked_after: float
 ) -> None:
