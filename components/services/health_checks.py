@@ -88,3 +88,20 @@ def _read(client: Engine, container: str) -> FailedCheck | None:
     if not runs or runs[-1]["ExitCode"] == 0:
         return None
     return FailedCheck(status=runs[-1]["ExitCode"], output=runs[-1].get("Output") or "")
+
+
+def has_health_check(manager: Engine, service: dict[str, Any]) -> bool:
+    """Whether the service or its image has one; false if the manager does not have the image."""
+    container: dict[str, Any] = service["Spec"]["TaskTemplate"]["ContainerSpec"]
+    try:
+        test = _test(container) or _test(
+            manager.get(f"/images/{container['Image']}/json")["Config"]
+        )
+    except PhoneError:
+        return False
+    return test not in ([], ["NONE"])
+
+
+def _test(settings: dict[str, Any] | None) -> list[str]:
+    check: dict[str, Any] = (settings or {}).get("Healthcheck") or {}
+    return check.get("Test") or []

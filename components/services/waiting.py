@@ -10,6 +10,7 @@ import re
 import time
 from dataclasses import dataclass, field, replace
 from datetime import datetime
+from functools import cache
 from typing import Any
 
 from components.remote.engine_api import Engine
@@ -19,9 +20,10 @@ from components.remote.swarm_api import nodes_by_id, update_spec, wait_until
 from .company import Work, at_work, quiet_seconds
 from .convergence import Progress, explain, judge, log_lines, once_more
 from .convergence import start_seconds as healthy_after
-from .health_checks import UNHEALTHY, FailedCheck, last_failed_check
+from .health_checks import UNHEALTHY, FailedCheck, has_health_check, last_failed_check
 
 CONVERGE_SECONDS = 300.0
+LOOK_SECONDS = 0.25
 # A phone with a slow disk and wifi may take this long for a large image.
 PULL_SECONDS = 1800.0
 # A migration of data may take this long.
@@ -51,7 +53,8 @@ REASON_SECONDS = 10.0
 LOG_LOOKS = 150
 # A service that changed within this time was changed by this run.
 FRESH_SECONDS = 20.0
-# A process that fails at once has usually failed after this time.
+# A process that fails at once has usually failed after this time. One that has just passed its
+# health check did not fail at once.
 STEADY_SECONDS = 1.0
 # A process that has failed before may run for some seconds each time.
 STEADY_AFTER_FAILURE_SECONDS = 10.0
@@ -96,9 +99,10 @@ def _wait(
 ) -> None:
     begun = time.monotonic()
     failures = _Failures(manager=manager, name=name, begun=begun)
-    patience = CONVERGE_SECONDS + max(
-        start_seconds, healthy_after(manager.get(f"/services/{name}"))
-    )
+    service = manager.get(f"/services/{name}")
+    patience = CONVERGE_SECONDS + max(start_seconds, healthy_after(service))
+    # The manager may have the image only when the tasks run.
+    is_checked = cache(lambda: has_health_check(manager, service))
     deadline = begun + patience
     steady_since = waiting_since = verdict_since = None
     while True:
@@ -118,6 +122,15 @@ def _wait(
         waiting_since = (waiting_since or now) if progress.waiting else None
         verdict_since = (verdict_since or now) if progress.verdict else None
         steady = STEADY_AFTER_FAILURE_SECONDS if failed else STEADY_SECONDS
+        # Right after an update, Swarm may not have counted the tasks that it needs.
+        if (
+            reached
+            and progress.running
+            and now - begun >= LOOK_SECONDS
+            and not failed
+            and is_checked()
+        ):
+            steady = 0.0
         enough = steady + progress.watched_seconds
         if steady_since is not None and now - steady_since >= enough:
             return
@@ -133,7 +146,7 @@ def _wait(
         longest = WORK_SECONDS if to_end else PULL_SECONDS
         if hopeless or now > min(deadline, begun + longest):
             raise PhoneError(failures.explain(progress))
-        time.sleep(0.25)
+        time.sleep(LOOK_SECONDS)
 
 
 @dataclass(kw_only=True)

@@ -264,3 +264,24 @@ def test_a_service_that_lives_for_some_seconds_each_time_does_not_count_as_runni
     manager: Any = Manager(services=[found], services__app=found, tasks=tasks)
     with pytest.raises(PhoneError, match=r"exit \(1\)"):
         converging.wait_converged(manager, "app")
+
+
+@pytest.mark.parametrize(
+    ("in_file", "in_image", "watched"),
+    [
+        (["CMD", "check"], None, False),
+        (None, ["CMD", "check"], False),
+        (["NONE"], ["CMD", "check"], True),
+        (None, None, True),
+    ],
+)
+def test_only_a_task_without_a_health_check_is_watched_after_its_start(
+    clock: Clock, in_file: list[str] | None, in_image: list[str] | None, watched: bool
+) -> None:
+    check = {"ContainerSpec": {"Image": "app", "Healthcheck": {"Test": in_file}}}
+    manager = app(clock, error="", works_after=0, check=check)
+    manager.answers["/tasks"] = manager.get("/tasks")[-1:]
+    manager.answers["/images/app/json"] = {"Config": {"Healthcheck": {"Test": in_image}}}
+    begun = clock.now
+    converging.wait_converged(manager, "app")
+    assert (clock.now - begun >= converging.STEADY_SECONDS) is watched
