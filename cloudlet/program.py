@@ -60,7 +60,7 @@ def deploy() -> Deployed:
     phones = {
         name: Phone(name, replace(args, after=(roll_call,))) for name, args in lab.phones.items()
     }
-    _images(lab, plan, phones)
+    images = _images(lab, plan, phones)
     lost = _copies(lab, phones)
     swarm = Swarm(
         "swarm",
@@ -80,7 +80,7 @@ def deploy() -> Deployed:
     )
     _floating_address(lab, phones, swarm)
     docker_provider = provider("entry", access=swarm.access, after=swarm)
-    stacks = _stacks(lab, plan, swarm, docker_provider, _registry(lab, phones))
+    stacks = _stacks(lab, plan, swarm, docker_provider, _registry(lab, phones), images)
 
     pulumi.export("pages", outputs.pages(lab.stacks.values(), lab.entry_address))
     pulumi.export("phones", {name: outputs.phone(phone) for name, phone in phones.items()})
@@ -109,7 +109,9 @@ def _read() -> tuple[lab_edge.LabArgs, stack_order.Plan]:
         raise pulumi.RunError(str(error)) from None
 
 
-def _images(lab: lab_edge.LabArgs, plan: stack_order.Plan, phones: Mapping[str, Phone]) -> None:
+def _images(
+    lab: lab_edge.LabArgs, plan: stack_order.Plan, phones: Mapping[str, Phone]
+) -> SentImages | None:
     """Sends images to the phones while these join the swarm."""
     nodes = [
         Node(
@@ -127,8 +129,8 @@ def _images(lab: lab_edge.LabArgs, plan: stack_order.Plan, phones: Mapping[str, 
         if not any(secret in each.image for secret in lab.secret_values if secret)
     ]
     if not images:
-        return
-    SentImages(
+        return None
+    return SentImages(
         "images",
         images=images,
         logins={
@@ -243,6 +245,7 @@ def _stacks(
     swarm: Swarm,
     docker_provider: docker.Provider,
     registry: Registry | None,
+    images: SentImages | None,
 ) -> dict[str, Stack]:
     links = StackLinks(plan)
     return {
@@ -258,6 +261,7 @@ def _stacks(
                 contexts=lab.contexts.get(name, {}),
                 registry_auth=lab.registry_auth,
                 links=links,
+                sent_images=images,
             ),
             pulumi.ResourceOptions(depends_on=[swarm]),
         )

@@ -62,6 +62,12 @@ def forget(swarm: str) -> None:
         (_folder() / f"{swarm}.epoch").write_text(str(time.time_ns()), encoding="ascii")
 
 
+def recommend(swarm: str, managers: Sequence[str], manager: str) -> None:
+    """Lets the next connections use ``manager``, which has just answered for the swarm."""
+    with _one_at_a_time(swarm):
+        _remember(swarm, managers, "manager", _epoch(swarm), manager)
+
+
 def main(swarm: str, user: str, key_file: str, managers: Sequence[str]) -> None:
     """Connects a manager to standard input and output, until one side ends."""
     epoch = _epoch(swarm)
@@ -73,6 +79,11 @@ def no_answer(reasons: Iterable[str], *, leaderless: bool) -> str:
     """The reasons why no manager answers, and what to do if the majority is lost."""
     why = "; ".join(reasons)
     return f"{MAJORITY_LOST}: {why}. {WAYS_OUT}" if leaderless else f"{NO_ANSWER}: {why}"
+
+
+def entry(host: str, port: int, host_key: str) -> str:
+    """``HOST,PORT,HOSTKEY``. ``host_key`` begins with its type."""
+    return f"{host},{port},{host_key.split()[1]}"
 
 
 def place_of(manager: str) -> tuple[str, int]:
@@ -210,6 +221,8 @@ def _join(connection: socket.socket, current: Callable[[], bool]) -> None:
     """Copies data in both directions until the manager's side ends. Also ends if no data comes and
     ``current`` is false."""
     connection.settimeout(None)
+    # By default, TCP holds each small message back until the one before it is confirmed.
+    connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     ends = [0, connection]
     while True:
         ready, _, _ = select.select(ends, [], [], LOOK_SECONDS)

@@ -43,7 +43,7 @@ def ssh_options(swarm_id: str, phones: Sequence[Mapping[str, Any]]) -> list[str]
     """Options that make ``ssh`` connect through :mod:`dial`, and ignore the user's own settings."""
     hosts = [Host.from_inputs(phone) for phone in phones]
     keys = [host.host_key.split()[1] for host in hosts]
-    places = [f"{host.host},{host.port},{key}" for host, key in zip(hosts, keys, strict=True)]
+    places = [dial.entry(host.host, host.port, host.host_key) for host in hosts]
     # Pulumi starts its plugins in the folder of Pulumi.yaml. A path from there is the same on every
     # machine, and so is the plan.
     command = ["python3", "-IS", DIAL, swarm_id, hosts[0].user, hosts[0].key_file, *places]

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from threading import Event
 from typing import Any
 
 import pulumi
@@ -19,6 +20,7 @@ from .images.registry_login import header_for
 from .registry import Registry
 from .rollout import Rollout, RolloutArgs
 from .services.docker_spec import Surroundings, scheduled, service_spec
+from .services.early_start import EarlyStart, may_start_early
 from .services.fingerprints import first_spec_digest, spec_digest, spec_parts
 from .services.leftovers import remove_leftover
 from .services.service_args import IGNORED, service_args
@@ -36,7 +38,8 @@ class StackArgs:
     Pulumi secret. ``lock`` has the digests of images from the lock file. ``contexts`` has the
     folders of services with ``build``, whose images go into ``registry``. ``registry_auth`` has a
     header ``X-Registry-Auth`` for each private registry from which the phones pull. ``links`` is
-    common to all stacks of a lab, for objects that several of them use.
+    common to all stacks of a lab, for objects that several of them use. ``sent_images`` is the
+    resource that sends images to the phones, if the lab has one.
     """
 
     spec: StackSpec
@@ -50,6 +53,7 @@ class StackArgs:
         default_factory=dict[str, pulumi.Input[str]]
     )
     links: StackLinks = field(default_factory=StackLinks)
+    sent_images: pulumi.CustomResource | None = None
 
 
 class Stack(pulumi.ComponentResource):
@@ -98,6 +102,8 @@ class Stack(pulumi.ComponentResource):
                 opts=pulumi.ResourceOptions(parent=self, depends_on=[args.swarm]),
             ),
         ]
+        # By name: set when no leftover of a killed `up` has the network's name.
+        self._cleared = {each.name: Event() for each in spec.networks.values()}
         own = StackObjects(
             name, spec, access=args.swarm.access, conceal=self._conceal, options=self._options_of
         )
@@ -116,6 +122,10 @@ class Stack(pulumi.ComponentResource):
             configs={key: known["configs", key] for key in spec.configs},
             conceal=self._conceal,
         )
+        for key, network in spec.networks.items():
+            _set_when_known(self._cleared[network.name], self._around.networks[key])
+        self._has_images = Event()
+        _set_when_known(self._has_images, args.sent_images.id if args.sent_images else "")
         rollouts: dict[str, Rollout] = {}
         for service in in_order(spec.services):
             full, (reference, platforms) = f"{name}-{service.name}", found[service.name]
@@ -129,13 +139,17 @@ class Stack(pulumi.ComponentResource):
             args.links.runs(f"{spec.name}_{service.name}", rollouts[service.name])
         self.register_outputs({})
 
-    def _options(self, kind: str, docker_name: str, **more: Any) -> pulumi.ResourceOptions:
+    def _options(
+        self, kind: str, docker_name: str, when_cleared: Callable[[], None] | None, **more: Any
+    ) -> pulumi.ResourceOptions:
         args = self._args
         return pulumi.ResourceOptions(
             parent=self,
             provider=args.docker_provider,
             depends_on=[*self._before],
-            hooks=remove_leftover(kind, docker_name, args.spec.name, args.swarm.access),
+            hooks=remove_leftover(
+                kind, docker_name, args.spec.name, args.swarm.access, when_cleared
+            ),
             # If the whole swarm is deleted, its objects need not be deleted one by one.
             deleted_with=args.swarm.init,
             **more,
@@ -145,7 +159,21 @@ class Stack(pulumi.ComponentResource):
         self, kind: str, name: str, docker_name: str, **more: Any
     ) -> pulumi.ResourceOptions:
         """Options for a network, secret or config that the file calls ``name``."""
-        return self._options(kind, docker_name, **more, **self._args.links.options(kind, name))
+        cleared = self._cleared[docker_name].set if kind == "networks" else None
+        more |= self._args.links.options(kind, name)
+        return self._options(kind, docker_name, cleared, **more)
+
+    def _early_start(
+        self, service: Service, reference: pulumi.Input[str], platforms: pulumi.Input[Any]
+    ) -> EarlyStart:
+        args = self._args
+        names = {key: network.name for key, network in args.spec.networks.items()}
+        return EarlyStart(
+            spec=service_spec(service, reference, platforms, replace(self._around, networks=names)),
+            login=header_for(service.image, args.registry_auth),
+            access=args.swarm.access,
+            after=[self._has_images, *self._cleared.values()],
+        )
 
     def _service(
         self,
@@ -163,18 +191,21 @@ class Stack(pulumi.ComponentResource):
         ]
         # The image and the names of secrets may be known only later.
         told = pulumi.Output.all(reference, *contents)
+        for_scheduler = pulumi.Output.from_input(platforms).apply(scheduled)
+        is_first = not after and may_start_early(service)
+        early = self._early_start(service, reference, for_scheduler) if is_first else None
         # The official provider waits for two seconds after it has made a network or a service. So
-        # both are made at the same time. Only the rollout puts the service into its networks.
+        # both are made at the same time. The provider puts the service into no network.
         after = [*after, *self._networks]
         service_id: pulumi.Input[str] = ""
         if not service.mode.endswith("job"):
             made = docker.Service(
                 name,
                 **service_args(args.spec.name, service, reference),
-                # It runs no task until its rollout, which waits for other services.
                 opts=self._options(
                     "services",
                     full,
+                    early.begin if early else None,
                     ignore_changes=[*IGNORED],
                     # A refresh reads what the rollout wrote, which may contain secrets.
                     additional_secret_outputs=["taskSpec", "labels"],
@@ -183,7 +214,7 @@ class Stack(pulumi.ComponentResource):
                     delete_before_replace=True,
                 ),
             )
-            service_id = made.id
+            service_id = made.id.apply(early.end) if early else made.id
             after.append(made)
         return Rollout(
             f"{name}-rollout",
@@ -191,12 +222,7 @@ class Stack(pulumi.ComponentResource):
                 service,
                 service=full,
                 service_id=service_id,
-                spec=service_spec(
-                    service,
-                    reference,
-                    pulumi.Output.from_input(platforms).apply(scheduled),
-                    self._around,
-                ),
+                spec=service_spec(service, reference, for_scheduler, self._around),
                 file_digest=told.apply(
                     lambda it: spec_digest(replace(service, image=it[0]), it[1:])
                 ),
@@ -217,6 +243,10 @@ class Stack(pulumi.ComponentResource):
         if any(value in text for value in self._args.secret_values if value):
             return pulumi.Output.secret(text)
         return text
+
+
+def _set_when_known(event: Event, value: pulumi.Input[str]) -> None:
+    pulumi.Output.from_input(value).apply(lambda _: event.set())
 
 
 def in_order(services: Mapping[str, Service]) -> Iterable[Service]:

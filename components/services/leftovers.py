@@ -7,25 +7,40 @@ deletes no other objects, and never a volume.
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from contextlib import suppress
+from functools import partial
 from typing import Any
 
 import pulumi
 
 from cloudlet.commands import typed
+from components import dial
 from components.compose.names import NAMESPACE_LABEL
 from components.dynamic.hooks import in_thread
 from components.remote.engine_api import Engine, EngineError
-from components.remote.ssh import PhoneError
-from components.remote.swarm_api import Access, manager_of
+from components.remote.ssh import Host, PhoneError
+from components.remote.swarm_api import Access, manager_of, wait_until
+
+from .early_start import EARLY_LABEL
+from .stopping import GRACE_SECONDS, drain
+
+# Swarm needs a moment until the tasks of a deleted service no longer count as users of a network.
+_FREE_SECONDS = 10.0
 
 
-def remove_leftover(kind: str, name: str, stack: str, access: Access) -> pulumi.ResourceHookBinding:
-    """A hook that runs before a create. ``kind`` is services, networks, secrets or configs."""
+def remove_leftover(
+    kind: str, name: str, stack: str, access: Access, then: Callable[[], None] | None = None
+) -> pulumi.ResourceHookBinding:
+    """A hook that runs before a create, and ends with ``then``. ``kind`` is services, networks,
+    secrets or configs."""
 
     async def before_create(_args: pulumi.ResourceHookArgs) -> None:
         known = await pulumi.Output.from_input(access.to_inputs()).future()
         if known is not None:
             await in_thread(_remove, kind, name, stack, known)
+            if then is not None:
+                then()
 
     hook = pulumi.ResourceHook(f"{name}-{kind}-leftover", before_create)
     return pulumi.ResourceHookBinding(before_create=[hook])
@@ -33,17 +48,46 @@ def remove_leftover(kind: str, name: str, stack: str, access: Access) -> pulumi.
 
 def _remove(kind: str, name: str, stack: str, access: dict[str, Any]) -> None:
     with manager_of(access) as manager:
+        _recommend(manager, access)
         for item in manager.get(f"/{kind}", filters={"name": [name]}):
-            holder: dict[str, Any] = item.get("Spec") or item
-            labels: dict[str, str] = holder.get("Labels") or {}
-            if _name(item) == name and labels.get(NAMESPACE_LABEL) == stack:
-                try:
-                    manager.delete(f"/{kind}/{item.get('ID') or item['Id']}")
-                except EngineError as error:
-                    if "in use" in error.reason:
-                        raise PhoneError(_in_use(kind, name, item, stack, manager)) from None
-                    if error.status != 404:
-                        raise
+            if _name(item) != name or _labels(item).get(NAMESPACE_LABEL) != stack:
+                continue
+            free = kind == "networks" and _free(item["Id"], manager)
+            deleted = partial(_deleted, manager, f"/{kind}/{item.get('ID') or item['Id']}")
+            if not wait_until(deleted, _FREE_SECONDS if free else 0):
+                raise PhoneError(_in_use(kind, name, item, stack, manager))
+
+
+def _recommend(manager: Engine, access: dict[str, Any]) -> None:
+    """Spares the docker provider, which connects next, its own search for a manager."""
+    hosts = [Host.from_inputs(each) for each in access["managers"]]
+    places = {host.name: dial.entry(host.host, host.port, host.host_key) for host in hosts}
+    if manager.phone in places:
+        dial.recommend(access["swarm_id"], [*places.values()], places[manager.phone])
+
+
+def _free(network: str, manager: Engine) -> bool:
+    """Stops the network's services, if a killed `up` started all of them early."""
+    users = _services_in(network, manager)
+    if not all(EARLY_LABEL in _labels(service) for service in users):
+        return False
+    for service in users:
+        # The service's own hook may delete it meanwhile.
+        with suppress(EngineError):
+            drain(manager, service["ID"], GRACE_SECONDS)
+    return True
+
+
+def _deleted(manager: Engine, path: str) -> bool:
+    """Deletes an object; false if it is in use."""
+    try:
+        manager.delete(path)
+    except EngineError as error:
+        if "in use" in error.reason:
+            return False
+        if error.status != 404:
+            raise
+    return True
 
 
 def _in_use(kind: str, name: str, item: dict[str, Any], stack: str, manager: Engine) -> str:
@@ -64,13 +108,22 @@ def _in_use(kind: str, name: str, item: dict[str, Any], stack: str, manager: Eng
 
 def users_of(network: str, manager: Engine) -> list[str]:
     """The names of the services that use a network."""
-    found: list[str] = []
+    return [_name(service) for service in _services_in(network, manager)]
+
+
+def _services_in(network: str, manager: Engine) -> list[dict[str, Any]]:
+    found: list[dict[str, Any]] = []
     for service in manager.get("/services"):
         networks: list[dict[str, Any]] = service["Spec"]["TaskTemplate"].get("Networks") or []
         if any(used["Target"] == network for used in networks):
-            found.append(service["Spec"]["Name"])
+            found.append(service)
     return found
 
 
 def _name(item: dict[str, Any]) -> str:
     return item.get("Name") or item["Spec"]["Name"]
+
+
+def _labels(item: dict[str, Any]) -> dict[str, str]:
+    holder: dict[str, Any] = item.get("Spec") or item
+    return holder.get("Labels") or {}

@@ -11,7 +11,16 @@ import recipes
 from labkit import LOOPBACK, PHONES, Lab, Run, coffee, command_lines, http, wait_for
 from phonekit import docker_inventory, snapshot, started_at_boot
 
+from components.services.early_start import EARLY_LABEL
+
 SECRETS = ("my-secure-password", "coffee-for-everyone", "postgres-for-coffee")
+# What an `up` leaves if it is killed while the official docker provider waits.
+STARTED_EARLY = f"""
+stack=com.docker.stack.namespace=go_coffee
+docker network create --driver overlay --label $stack go_coffee_default &&
+docker service create --detach --name go_coffee_product --label $stack --label {EARLY_LABEL}=yes \\
+    --network go_coffee_default --endpoint-mode dnsrr juangonzalout/go-coffeeshop-product
+"""
 
 
 @pytest.fixture(scope="module")
@@ -191,6 +200,7 @@ def test_an_up_that_was_killed_goes_on_where_it_was(cluster: Lab) -> None:
     cluster.up().ok()
     cluster.pulumi("preview", "--expect-no-changes").ok()
     cluster.configure()
+    cluster.on("phone-1", STARTED_EARLY)
     cluster.kill_up_when("Service go_coffee-postgres creating")
     cluster.up().ok()
     cluster.pulumi("preview", "--expect-no-changes").ok()

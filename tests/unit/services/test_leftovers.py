@@ -7,16 +7,20 @@ from contextlib import contextmanager
 from typing import Any
 
 import pytest
+from fake_manager import ACCESS
 
 from components.compose.names import NAMESPACE_LABEL
 from components.remote.engine_api import EngineError
 from components.remote.ssh import PhoneError
 from components.services import leftovers
+from components.services.early_start import EARLY_LABEL
 from components.services.leftovers import _remove
 
 
 class Manager:
     """Has one object called ``shop_x`` of the stack ``shop``, and services on the network n1."""
+
+    phone = "phone-1"
 
     def __init__(self, *, stack: str = "shop", users: tuple[str, ...] = ()) -> None:
         self.there: dict[str, Any] = {
@@ -32,7 +36,15 @@ class Manager:
             return [self.there]
         networks = [{"Target": "n1"}]
         return [
-            {"Spec": {"Name": name, "TaskTemplate": {"Networks": networks}}} for name in self.users
+            {
+                "ID": name,
+                "Spec": {
+                    "Name": name,
+                    "Labels": {EARLY_LABEL: "yes"} if name == "early" else {},
+                    "TaskTemplate": {"Networks": networks},
+                },
+            }
+            for name in self.users
         ] + [{"Spec": {"Name": "other", "TaskTemplate": {}}}]
 
     def delete(self, path: str) -> None:
@@ -49,7 +61,7 @@ def remove(monkeypatch: pytest.MonkeyPatch) -> Any:
             yield manager
 
         monkeypatch.setattr(leftovers, "manager_of", manager_of)
-        _remove(kind, "shop_x", "shop", {})
+        _remove(kind, "shop_x", "shop", ACCESS)
         return manager
 
     return run
@@ -83,3 +95,15 @@ def test_a_secret_in_use_needs_another_name(remove: Any) -> None:
         PhoneError, match="Swarm cannot change a secret; write a different `name:` in"
     ):
         remove(Manager(users=("web",)), "secrets")
+
+
+def test_services_that_a_killed_up_started_early_stop_if_that_frees_the_network(
+    remove: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def drain(manager: Manager, service: str, _seconds: float) -> None:
+        manager.users = tuple(name for name in manager.users if name != service)
+
+    monkeypatch.setattr(leftovers, "drain", drain)
+    assert remove(Manager(users=("early",))).deleted == ["/networks/n1"]
+    with pytest.raises(PhoneError, match="early, web use it"):
+        remove(Manager(users=("early", "web")))
