@@ -62,6 +62,7 @@ adopt: ready ## first contact with PHONE=... over its USB cable
 	@$(CLOUDLET) adopt --stack $(STACK) "$(PHONE)" $(if $(USB),--cable "$(USB)") $(if $(YES),--yes)
 
 upgrade: ready ## install newer packages on one phone after the other
+	$(if $(filter command,$(origin PHONES)),$(error `make upgrade` has no PHONES; write PHONE=phone-2 for one phone, or nothing for all))
 	@$(CLOUDLET) upgrade --stack $(STACK) $(if $(PHONE),"$(PHONE)") \
 		$(if $(TIME),--seconds "$(TIME)") $(if $(YES),--yes)
 
@@ -122,10 +123,13 @@ ready: #@ install what is missing: Python packages and Pulumi, inside this check
 lab: ready #@ start the simulated phones (dev only; real labs have real ones)
 	@if [ "$(STACK)" = dev ]; then $(CLOUDLET) lab up; fi
 
-bench: ready-load #@ measure a lab's whole life with 4, 8 and 16 phones, and Ansible's
-	@$(PYTHON) -m bench run $(if $(PHONES),--phones "$(PHONES)") $(if $(RUNS),--runs "$(RUNS)")
-	@$(PYTHON) -m bench preview $(if $(RUNS),--runs "$(RUNS)")
-	@$(PYTHON) -m bench ansible $(if $(PHONES),--phones "$(PHONES)") $(if $(RUNS),--runs "$(RUNS)")
+BENCH_RUNS = $(if $(RUNS),--runs "$(RUNS)")
+
+bench: ready-load #@ measure a lab's life beside Ansible, with more phones, and over a slow network
+	@$(PYTHON) -m bench compare $(if $(PHONES),--phones "$(PHONES)") $(BENCH_RUNS)
+	@$(if $(PHONES),,$(PYTHON) -m bench run --phones "8 16" $(BENCH_RUNS))
+	@$(PYTHON) -m bench preview $(BENCH_RUNS)
+	@$(if $(PHONES),,$(PYTHON) -m bench compare --uplink 20 --wifi 30 $(BENCH_RUNS))
 	@$(PYTHON) -m bench report
 
 lint: ready-tests #@ formatting, lint, types and the shell scripts

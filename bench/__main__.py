@@ -42,6 +42,13 @@ def parser() -> argparse.ArgumentParser:
     one.add_argument("--runs", type=int, default=3)
     _speeds(one)
     one.add_argument("--registry", action="store_true", help="with cloudlet:registry on phone-1")
+    one = commands.add_parser(
+        "compare", help="measure cloudlet and Ansible in turns, and print the ratio of their times"
+    )
+    one.set_defaults(do=_compare)
+    one.add_argument("--phones", type=_numbers, default=[4])
+    one.add_argument("--runs", type=int, default=3)
+    _speeds(one)
     one = commands.add_parser("preview", help="measure a preview that can reach no phone")
     one.set_defaults(do=_preview)
     one.add_argument("--phones", type=_numbers, default=[4, 16, 100])
@@ -141,6 +148,17 @@ def _ansible(arguments: argparse.Namespace) -> None:
                     _keep(arguments, "Ansible", name, phones, done, load)
             finally:
                 cluster.gone()
+
+
+def _compare(arguments: argparse.Namespace) -> None:
+    """In turns, because a virtual machine becomes slower and faster within minutes."""
+    file = arguments.folder / "results.jsonl"
+    older = len(results.read(file))
+    once = argparse.Namespace(**vars(arguments) | {"runs": 1})
+    for _ in range(arguments.runs):
+        _run(once)
+        _ansible(once)
+    print(*results.ratios(results.read(file)[older:]), sep="\n")
 
 
 def _stack(arguments: argparse.Namespace) -> None:

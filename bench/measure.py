@@ -11,7 +11,8 @@ from pathlib import Path
 
 import psutil
 
-EVERY_SECONDS = 0.2
+# Each look at the memory takes the command some 10 ms of a processor.
+EVERY_SECONDS = 0.5
 MOST_SECONDS = 900.0
 
 

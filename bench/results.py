@@ -57,6 +57,16 @@ def table(results: Iterable[Result]) -> str:
     return "".join(f"| {' | '.join(line)} |\n" for line in lines)
 
 
+def ratios(results: Iterable[Result]) -> list[str]:
+    """A line for each step that both tools did: cloudlet's median, divided by Ansible's."""
+    times = {key: median(one.seconds for one in those) for key, those in _groups(results).items()}
+    return [
+        f"{phones} phones, {step}: {seconds / times['Ansible', step, phones]:.2f} of Ansible's time"
+        for (tool, step, phones), seconds in times.items()
+        if tool == "cloudlet" and ("Ansible", step, phones) in times
+    ]
+
+
 def _groups(results: Iterable[Result]) -> dict[tuple[str, str, int], list[Result]]:
     groups: dict[tuple[str, str, int], list[Result]] = {}
     for one in results:

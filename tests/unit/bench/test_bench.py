@@ -70,6 +70,12 @@ def test_results_add_up_and_the_table_has_median_and_range(tmp_path: Path) -> No
     assert "| cloudlet: preview | 4.0 s (3.0 to 9.0, 3 runs) | 5.0 s (one run) |" in text
 
 
+def test_medians_are_compared_where_both_tools_did_the_step() -> None:
+    ours = [result(4, seconds, step="up") for seconds in (9.0, 10.0, 30.0)]
+    found = [*ours, result(4, 20.0, "Ansible", "up"), result(4, 1.0), result(8, 1.0, step="up")]
+    assert results.ratios(found) == ["4 phones, up: 0.50 of Ansible's time"]
+
+
 def test_what_was_not_measured_is_said() -> None:
     text = results.table([result(4, 3.0), result(16, 5.0, tool="Ansible", step="up")])
     assert "| Ansible: up | not measured | 5.0 s (one run) |" in text

@@ -84,3 +84,8 @@ def test_clean_leaves_all_where_cloudlet_refuses(checkout: Checkout) -> None:
 def test_a_command_for_a_phone_reaches_it_as_it_was_typed(checkout: Checkout) -> None:
     assert checkout.make("shell", "PHONE=phone-2", "CMD=echo 'a  b' $HOME").returncode == 0
     assert checkout.asked[1] == "shell --stack dev phone-2 -- sh -c echo 'a  b' $HOME"
+
+
+def test_a_misspelt_phone_does_not_upgrade_all_phones(checkout: Checkout) -> None:
+    assert "write PHONE=phone-2" in checkout.make("upgrade", "PHONES=phone-2").stderr
+    assert checkout.asked == ["ready"]
