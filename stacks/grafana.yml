@@ -1,7 +1,8 @@
 # Grafana with a dashboard of the phones, for labs that have 400 MB of memory to spare.
 #
-# It reads from the Prometheus of stacks/monitoring.yml, so the lab must have that stack under the name
-# `monitoring`. GRAFANA_PASSWORD belongs under cloudlet:secrets; the user is `admin`.
+# It is a second file of the stack monitoring:
+#   monitoring: {files: [stacks/monitoring.yml, stacks/grafana.yml]}
+# GRAFANA_PASSWORD belongs under cloudlet:secrets; the user is `admin`.
 #
 # Grafana has no volume, so it can move to any phone. To keep a change of the dashboard, export the
 # dashboard as JSON into stacks/grafana/phones.json.
@@ -21,6 +22,7 @@ services:
       - {source: dashboards, target: /etc/grafana/provisioning/dashboards/cloudlet.yml}
       - {source: phones, target: /etc/grafana/dashboards/phones.json}
     secrets: [password]
+    depends_on: [prometheus]
     ports:
       - "9190:3000"
     deploy:
@@ -28,13 +30,10 @@ services:
       resources:
         limits: {memory: 384M}
 
-networks:
-  default: {external: true, name: monitoring_default}
-
 configs:
   source: {file: grafana/source.yml}
   dashboards: {file: grafana/dashboards.yml}
-  phones: {file: grafana/phones.json}
+  phones: {file: grafana/phones.json, x-cloudlet-format: json}
 
 secrets:
   password:

@@ -90,8 +90,8 @@ services:
         limits: {memory: 32M}
 
 configs:
-  prometheus: {file: monitoring/prometheus.yml}
-  rules: {file: monitoring/rules.yml}
+  prometheus: {file: monitoring/prometheus.yml, x-cloudlet-format: yaml}
+  rules: {file: monitoring/rules.yml, x-cloudlet-format: yaml}
   start: {file: monitoring/alertmanager.sh}
   measure: {file: monitoring/measure.sh}
   page: {file: monitoring/page.cgi}

@@ -12,6 +12,14 @@ from .node import Node, one_of
 # variables that needs one. In these texts, a word such as <port> stands for any text.
 BEGINS_WITH = "x-cloudlet-begins-with"
 _ANY_TEXT = re.compile(r"<[^<>\s]+>")
+_DOUBTFUL_ADDRESSES = {
+    r"(.*@)?(localhost|127(\.\d+){3})([:/]|$)": (
+        "leads to the service's own container; write an address on the phones' network"
+    ),
+    r".*…": "still has the … of an example; write your own address",
+    r".* $": "ends with a space; remove the space",
+    r"ntfy\.sh/[^?]*$": "makes ntfy show messages as JSON; add ?template=alertmanager",
+}
 
 
 def check_environment(
@@ -26,6 +34,15 @@ def check_environment(
                 value = services[name].environment.get(variable, "")
                 if value and (wrong := wrong_start(value.encode(), starts)):
                     _written(variable, places, starts).problem(wrong)
+                else:
+                    warn_of_address(value, _written(variable, places, starts))
+
+
+def warn_of_address(value: str, place: Node) -> None:
+    """Warns of an address that begins well, but that probably does not work."""
+    for pattern, words in _DOUBTFUL_ADDRESSES.items():
+        if re.match(rf"\w+://{pattern}", value):
+            place.report.warn(place.path, f"the address {words}")
 
 
 def wrong_start(data: bytes, starts: Node) -> str:

@@ -7,10 +7,11 @@ from typing import Literal
 
 from cloudlet.commands import set_secret
 
-from .beginnings import BEGINS_WITH, wrong_start
+from .beginnings import BEGINS_WITH, warn_of_address, wrong_start
 from .collapse import collapse
 from .environment import Read, read_bytes
 from .filling import Text
+from .formats import FORMAT, check_format
 from .model import Content, FileReference
 from .names import NAMESPACE_LABEL, check_content_name, external_name, own_name
 from .node import Node, no_such
@@ -44,7 +45,7 @@ def _content(
         f"the phones have no driver for {kind}s; remove this key, and write file: or environment:"
     )
     refused = {"driver": no_driver, "driver_opts": no_driver}
-    known = {"name", "external", "labels", "template_driver", BEGINS_WITH, *_SOURCES}
+    known = {"name", "external", "labels", "template_driver", BEGINS_WITH, FORMAT, *_SOURCES}
     if kind == "secret":
         known -= {"content"}
         refused["content"] = (
@@ -74,6 +75,10 @@ def _content(
         elif data and BEGINS_WITH in fields and (wrong := wrong_start(data, fields[BEGINS_WITH])):
             what = f"the {kind}" if given[0] in _WRITTEN else f"the value of {place.shown}"
             place.problem(f"{what} {wrong}; {_correction(place, given[0])}")
+        elif data and BEGINS_WITH in fields:
+            warn_of_address(data.decode(errors="replace"), place)
+        if data and FORMAT in fields:
+            check_format(data, fields[FORMAT], place)
     elif not any(key in node.entries() for key in refused):
         chooseable = "file, environment" + (", content" if kind == "config" else "")
         what = "has no content" if not given else "has several contents"

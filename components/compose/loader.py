@@ -10,6 +10,7 @@ from .beginnings import BEGINS_WITH, check_environment
 from .dependencies import check_cycles, check_ends
 from .files import FROM_VARIABLE, contents
 from .filling import fill, variables_wanted
+from .formats import FORMAT
 from .keys import TOP_IGNORED, TOP_KEYS, TOP_REFUSED
 from .model import Content, Service, StackSpec
 from .mounts import volumes
@@ -28,7 +29,7 @@ from .yaml_text import Value, parse
 # folder, so files beside it are found, and no phone gets a path of this computer.
 _PATHS = {"PWD": ".", "HOME": "~"}
 # The keys that only cloudlet reads.
-_EXTENSIONS = (BEGINS_WITH, FROM_VARIABLE, PHONES_NEEDED, REPLACED_BY)
+_EXTENSIONS = (BEGINS_WITH, FORMAT, FROM_VARIABLE, PHONES_NEEDED, REPLACED_BY)
 
 
 @dataclass(frozen=True, kw_only=True)

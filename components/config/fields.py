@@ -187,6 +187,8 @@ def _mirror(value: str) -> str:
 
 
 def _duration(value: str, *, least: str, most: str) -> str:
+    if re.fullmatch(r"[0-9]{1,9}", value):
+        raise ValueError(f"{value} has no unit; add s for seconds, m for minutes or h for hours")
     if not re.fullmatch(_DURATION, value):
         raise ValueError(f"{echo(value)} is not a duration; write one like 20s, 90m or 8760h")
     if seconds(value) < seconds(least):

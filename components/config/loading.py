@@ -265,6 +265,11 @@ def _warnings(written: Configuration, managers: int) -> tuple[str, ...]:
         warnings.append(
             "battery: drainBelow and drainAbove are not used, because engine.exchangeNames is false"
         )
+    if seconds(written.swarm.heartbeat) > seconds("1m"):
+        warnings.append(
+            f"swarm.heartbeat: Swarm notices a dead phone only after three times "
+            f"{written.swarm.heartbeat}; 30s is enough for a bad wifi"
+        )
     if written.wifi is None and written.wifi_password is not None:
         warnings.append("wifiPassword: is not used, because wifi is missing")
     mirror = urlsplit(written.engine.registry_mirror or "").hostname or ""

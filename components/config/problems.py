@@ -146,6 +146,8 @@ def _no_map(value: object, wanted: type[BaseModel]) -> str:
 def _instead(path: Path, value: object, model: type[BaseModel]) -> str:
     """What to write instead of an unknown key: a similar one, or the name in a map for names that
     the user chooses."""
+    if str(path[0]).startswith("secrets."):
+        return "remove it from the lab's file, and run `pulumi config set` again with --path"
     if meant := _meant(path, model):
         return f"did you mean {meant}?"
     if place := _elsewhere(path, model):

@@ -180,7 +180,7 @@ LAB: dict[str, tuple[dict[str, Any], str]] = {
     ),
     "a heartbeat of a bare number": (
         {"swarm": {"heartbeat": 20}},
-        "swarm.heartbeat: '20' is not a duration; write one like 20s, 90m or 8760h",
+        "swarm.heartbeat: 20 has no unit; add s for seconds, m for minutes or h for hours",
     ),
     "a wifi whose name is a number": (
         {"wifi/ssid": 1234},

@@ -109,3 +109,32 @@ def test_a_wrong_address_for_alerts_is_told_before_alertmanager_stops_at_it(
             read=lambda path: (file.parent / path).read_bytes(),
         )
     assert len(caught.value.problems) == 1
+
+
+@pytest.mark.parametrize(
+    ("address", "words"),
+    [
+        ("https://127.0.0.1:8000/hunter2", "own container"),
+        ("smtp://me@example.org:hunter2@localhost:25", "own container"),
+        ("https://example.org/hunter2/…", "of an example"),
+        ("https://example.org/hunter2 ", "ends with a space"),
+        ("https://ntfy.sh/hunter2", "?template=alertmanager"),
+    ],
+)
+def test_an_address_that_seldom_works_is_a_warning_without_it(address: str, words: str) -> None:
+    (warning,) = [each for each in stack(SECRET, TO=address).warnings if "address" in each]
+    assert words in warning
+    assert "hunter2" not in warning
+
+
+@pytest.mark.parametrize(
+    ("kind", "good", "bad"),
+    [("yaml", "a:\n  b: 1\n  c: 2", "a:\n  b: 1\n c: 2"), ("json", "[\n1,\n2]", "[\n1\n2]")],
+)
+def test_a_config_that_lost_its_format_is_refused_with_the_line(
+    kind: str, good: str, bad: str
+) -> None:
+    text = "services: {web: {image: shop}}\nconfigs:\n  rules:\n    environment: TO\n"
+    text += f"    x-cloudlet-format: {kind}\n"
+    assert stack(text, TO=good).configs["rules"].data == good.encode()
+    assert "in line 3" in told(text, TO=bad)

@@ -297,3 +297,15 @@ def _decrypted(value: Any) -> Any:
     if list(written) == ["secure"]:
         return "long enough for all"
     return {key: _decrypted(inner) for key, inner in written.items()}
+
+
+def test_a_heartbeat_of_minutes_is_a_warning(root: Path) -> None:
+    assert sound(root, swarm={"heartbeat": "30s"}).warnings == ()
+    (warning,) = sound(root, swarm={"heartbeat": "15m"}).warnings
+    assert "a dead phone only after three times 15m" in warning
+
+
+def test_a_secret_that_was_set_without_path_is_explained(root: Path) -> None:
+    given = handed(changed({}) | {"secrets.ALERTS_TO": "https://example.org"})
+    with pytest.raises(ConfigError, match="again with --path"):
+        load(given, root=root)

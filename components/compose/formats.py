@@ -1,0 +1,31 @@
+"""Checks that a config is YAML or JSON, if its entry says so. Docker knows nothing like it."""
+
+from __future__ import annotations
+
+import json
+
+import yaml
+
+from .node import Node
+
+FORMAT = "x-cloudlet-format"
+
+
+def check_format(data: bytes, wanted: Node, source: Node) -> None:
+    """Reports the line of the first mistake, but not its text, which may be secret."""
+    kind = wanted.choice("yaml", "json")
+    try:
+        if kind == "json":
+            json.loads(data)
+        else:
+            list(yaml.parse(data, yaml.SafeLoader))  # pyright: ignore[reportUnknownMemberType, reportUnknownArgumentType]
+    except json.JSONDecodeError as error:
+        remedy = f"check commas and quotes in line {error.lineno} and above it"
+    except yaml.MarkedYAMLError as error:
+        line = error.problem_mark.line + 1 if error.problem_mark else 1
+        remedy = f"check spaces and quotes in line {line} and above it"
+    except (UnicodeError, yaml.YAMLError):
+        remedy = "save it as UTF-8 text"
+    else:
+        return
+    source.problem(f"the content is not {kind.upper()}; {remedy}")
