@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 import pulumi
@@ -52,9 +52,15 @@ class ConditionProvider(Provider):
     updates = ("phone", "address", "data_path_port")
 
     def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
-        """Explains a plan that runs steps again only because a newer release has other scripts."""
+        """Explains a plan that runs steps again only because a newer release has other scripts, or
+        because the settings of the phone's programs changed."""
         before: dict[str, str] = _olds.get("steps", {})
         newer = sorted(step for step in news["steps"] if before.get(step) != news["steps"][step])
+        if changed := ", ".join(
+            plan_words.differences(_olds.get("programs"), news.get("programs"))
+        ):
+            tell_once(f"phones: {changed}")
+            newer = [step for step in newer if step != "programs"]
         if _olds and newer:
             tell_once(
                 f"phones: this release of cloudlet has newer steps ({', '.join(newer)}); "
@@ -108,7 +114,8 @@ class ConditionArgs:
     """``phone`` is a host's properties; ``daemon`` has our keys of ``daemon.json``.
 
     ``password`` (secret, may be empty) is the phone's, in case root asks for it again. ``wifi`` is
-    ``None`` if the lab's file sets no wifi. ``steps`` has a digest of each step's script.
+    ``None`` if the lab's file sets no wifi. ``steps`` has a digest of each step's script,
+    and ``programs`` the settings of that step, by their keys in the lab's file.
     """
 
     phone: pulumi.Input[dict[str, Any]]
@@ -118,6 +125,7 @@ class ConditionArgs:
     password: pulumi.Input[str]
     wifi: Wifi | None
     steps: Mapping[str, str]
+    programs: Mapping[str, int] = field(default_factory=dict[str, int])
 
 
 class Condition(Resource, module="cloudlet", name="Condition"):
@@ -137,6 +145,7 @@ class Condition(Resource, module="cloudlet", name="Condition"):
                 "daemon_keys": dict(args.daemon),
                 "wifi_settings": args.wifi.to_inputs() if args.wifi else {},
                 "steps": dict(args.steps),
+                "programs": dict(args.programs),
                 "password": pulumi.Output.secret(args.password),
                 "wifi_password": pulumi.Output.secret(args.wifi.password if args.wifi else ""),
             },

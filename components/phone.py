@@ -168,6 +168,12 @@ class Phone(pulumi.ComponentResource):
                 password=args.password,
                 wifi=args.wifi,
                 steps=self._steps,
+                programs={
+                    "engine.exchangeNames": args.exchange_names,
+                    "battery.ceiling": args.ceiling,
+                    "battery.drainBelow": args.drain_below,
+                    "battery.drainAbove": args.drain_above,
+                },
             ),
             pulumi.ResourceOptions(parent=self, depends_on=steps),
         )

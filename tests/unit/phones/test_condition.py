@@ -221,6 +221,15 @@ def test_a_release_with_newer_steps_says_why_each_phone_runs_them_again(
     ]
 
 
+def test_a_new_ceiling_is_named_and_not_called_a_new_release(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    before = PROPS | {"steps": {"programs": "1"}, "programs": {"battery.ceiling": 100.0}}
+    after = PROPS | {"steps": {"programs": "2"}, "programs": {"battery.ceiling": 80.0}}
+    ConditionProvider().check(before, after)
+    assert capsys.readouterr().out == "phones: battery.ceiling 100 → 80\n"
+
+
 def test_who_mends_is_not_told_to_have_it_mended(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
