@@ -44,6 +44,8 @@ services:
       - --config.file=/etc/prometheus/prometheus.yml
       - --storage.tsdb.path=/prometheus
       - --storage.tsdb.retention.time=2d
+      # So the last lines of its log, which `make up` prints, say which rule is wrong.
+      - --log.level=warn
     environment: {GOMEMLIMIT: 64MiB, GOGC: "30"}
     configs:
       - {source: prometheus, target: /etc/prometheus/prometheus.yml}
