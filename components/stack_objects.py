@@ -12,7 +12,7 @@ import pulumi_docker as docker
 from .compose import Content, Network, StackSpec
 from .kept_network import KeptNetwork
 from .remote.swarm_api import Access
-from .services.fingerprints import content_name, network_mark
+from .services.fingerprints import content_name, fingerprint, network_mark
 from .services.service_args import Conceal
 from .templated_content import TemplatedContent, TemplatedContentArgs
 
@@ -103,13 +103,13 @@ class StackObjects:
         if content.template_driver:
             return self._templated(name, kind, content)
         made = (docker.Secret if kind == "secrets" else docker.ServiceConfig)(
-            name,
+            f"{name}-{fingerprint(content)}",
             name=content_name(content),
             data=_encoded(content),
             labels=[
                 {"label": label, "value": value} for label, value in self._labels(content).items()
             ],
-            opts=self._options_of(kind, content),
+            opts=self._options_of(kind, content, name),
         )
         self.contents.append(made)
         return made.id, content_name(content)
@@ -125,19 +125,25 @@ class StackObjects:
             driver=content.template_driver,
             access=self._access,
         )
-        opts = self._options_of(kind, content)
+        opts = self._options_of(kind, content, f"{name}-templated")
         # The docker provider is only for its own resources.
         opts.provider = None
-        made = TemplatedContent(f"{name}-templated", args, opts)
+        made = TemplatedContent(f"{name}-templated-{fingerprint(content)}", args, opts)
         self.contents.append(made)
         return made.id, args.name
 
     def _labels(self, content: Content) -> dict[str, pulumi.Input[str]]:
         return {label: self._conceal(value) for label, value in sorted(content.labels.items())}
 
-    def _options_of(self, kind: str, content: Content) -> pulumi.ResourceOptions:
-        name = content_name(content)
-        return self._options(kind, content.name, name, delete_before_replace=False)
+    def _options_of(self, kind: str, content: Content, alias: str) -> pulumi.ResourceOptions:
+        """``alias`` is the resource's name without a fingerprint, as older states have it."""
+        return self._options(
+            kind,
+            content.name,
+            content_name(content),
+            delete_before_replace=False,
+            aliases=[pulumi.Alias(name=alias)],
+        )
 
 
 def _encoded(content: Content) -> pulumi.Output[str]:

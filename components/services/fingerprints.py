@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import hashlib
 import json
 import re
@@ -69,10 +70,12 @@ def fingerprint(content: Content) -> str:
     if content.template_driver:
         own.append(("", content.template_driver))
     labels = json.dumps(own).encode() if own else b""
-    digest = hashlib.pbkdf2_hmac(
-        "sha256", (content.data or b"") + labels, content.name.encode(), iterations=100_000
-    )
-    return digest.hex()[:8]
+    return _slow_hash((content.data or b"") + labels, content.name)
+
+
+@functools.cache
+def _slow_hash(data: bytes, salt: str) -> str:
+    return hashlib.pbkdf2_hmac("sha256", data, salt.encode(), iterations=100_000).hex()[:8]
 
 
 def network_mark(network: Network) -> str:

@@ -6,6 +6,7 @@ No phone of it is there: a plan reaches none.
 from __future__ import annotations
 
 import json
+import re
 from pathlib import Path
 
 from labkit import BACKUP_PASSPHRASE, Lab
@@ -34,6 +35,8 @@ def test_the_first_releases_state_file_and_lock_plan_nothing_new_and_no_end_of_w
     steps = json.loads(output[output.index("{\n") :])["steps"]
     services = [step for step in steps if "docker:index/service:Service::" in step["urn"]]
     assert [step["op"] for step in services] == ["same"] * 5
+    contents = [step for step in steps if re.search(":(Secret|ServiceConfig)::", step["urn"])]
+    assert [step["op"] for step in contents] == ["same"] * 3
     others = {step["urn"]: step["op"] for step in steps if step["op"] not in ("same", "update")}
     known = (*LOOKED_UP, *NEWER_STEPS)
     assert {urn: op for urn, op in others.items() if not any(one in urn for one in known)} == {}

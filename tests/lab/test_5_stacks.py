@@ -303,6 +303,24 @@ def test_an_update_that_fails_is_told_with_its_log_and_taken_back(changing: Chan
 
 
 @pytest.mark.slow
+def test_the_old_config_and_secret_can_come_back_after_a_failed_update(changing: Changing) -> None:
+    def write(content: str) -> None:
+        changing.write("page", content)
+        changing.write("token", content)
+
+    write("good")
+    changing.up().ok()
+    write("bad")
+    changing.edit("one", "COLOUR", "FAIL: bad page, COLOUR")
+    assert "the old version runs again" in changing.up().output
+    write("good")
+    changing.edit("one", "FAIL: bad page, ", "")
+    changing.up().ok()
+    listed = changing.lab.on("phone-1", "docker secret ls; docker config ls")
+    assert (listed.count("changing_token-"), listed.count("changing_page-")) == (1, 1)
+
+
+@pytest.mark.slow
 def test_what_was_rolled_back_is_tried_again_by_each_up(changing: Changing) -> None:
     changing.edit("ten", "H: 8", "H: 8, FAIL: gone tomorrow")
     for options in ((), (), ("--refresh",)):

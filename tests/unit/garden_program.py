@@ -7,6 +7,7 @@ copied into it, this printed tests/upgrade/first/registered.json.
 from __future__ import annotations
 
 import json
+import re
 import runpy
 import tempfile
 from pathlib import Path
@@ -45,7 +46,13 @@ def registered() -> dict[str, Any]:
         pulumi.runtime.set_all_config(values, [name for name in values if name in SECRET])
         pulumi.require_pulumi_version = lambda *_: None
         recorder, _ = run(lambda: runpy.run_path("__main__.py"))
-    return {f"{made.type} {made.name}": _deciding(made) for made in recorder.made}
+    return {f"{made.type} {_first_name(made)}": _deciding(made) for made in recorder.made}
+
+
+def _first_name(made: Made) -> str:
+    """Pulumi's mocks hide aliases; tests/lab/test_1_recorded_lab.py proves them with the engine."""
+    has_alias = made.type.endswith((":Secret", ":ServiceConfig"))
+    return re.sub(r"-[0-9a-f]{8}$", "", made.name) if has_alias else made.name
 
 
 def _deciding(made: Made) -> Any:

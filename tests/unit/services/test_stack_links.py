@@ -60,7 +60,7 @@ def test_what_one_stack_makes_the_other_is_given_by_its_id_and_name(made: Record
     assert (network["maker"], network["made_name"]) == ("edge", "proxy")
     assert network["made"] == f"{made.of('Network')[0].name}-id"
     secret = made.one("app-key-external-secret").inputs
-    assert secret["made"] == "edge-key-secret-id"
+    assert secret["made"] == f"{made.of('Secret')[0].name}-id"
     assert secret["made_name"].startswith("edge_key-"), "with the mark of its content"
 
 
