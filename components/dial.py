@@ -29,6 +29,8 @@ from pathlib import Path
 
 CONNECT_SECONDS = 5.0
 CHECK_SECONDS = 20.0
+BUSY_SECONDS = 10.0
+_REFUSALS = (b"Exceeded MaxStartups", b"Not allowed at this time")
 # Ask the next manager if this one has been silent for so long.
 PATIENCE_SECONDS = 1.0
 # How often a connection checks that its manager is still one.
@@ -92,13 +94,32 @@ def place_of(manager: str) -> tuple[str, int]:
     return host, int(port)
 
 
+def _connect(manager: str) -> socket.socket:
+    """A connection that sshd accepts; raises OSError.
+
+    sshd refuses some connections while ten others log in (MaxStartups). On a computer with eight
+    cores, the provider opens 32 at once.
+    """
+    deadline = time.monotonic() + BUSY_SECONDS
+    while time.monotonic() < deadline:
+        connection = socket.create_connection(place_of(manager), CONNECT_SECONDS)
+        connection.settimeout(CHECK_SECONDS)
+        with contextlib.suppress(ConnectionResetError):
+            greeting = connection.recv(255, socket.MSG_PEEK)
+            if greeting and not greeting.startswith(_REFUSALS):
+                return connection
+        connection.close()
+        time.sleep(0.2)
+    raise ConnectionRefusedError
+
+
 def _remembered(swarm: str, managers: Sequence[str]) -> socket.socket | None:
     """A connection to the manager that answered last, if that was a moment ago and it still
     answers."""
     manager = _recall(swarm, managers, "manager", FRESH_SECONDS)
     if manager in managers:
         with contextlib.suppress(OSError):
-            return socket.create_connection(place_of(manager), CONNECT_SECONDS)
+            return _connect(manager)
     return None
 
 
@@ -122,7 +143,7 @@ def _found(swarm: str, user: str, key_file: str, managers: Sequence[str]) -> soc
             manager, reasons = _first(swarm, user, key_file, managers)
             if manager:
                 with contextlib.suppress(OSError):
-                    connection = socket.create_connection(place_of(manager), CONNECT_SECONDS)
+                    connection = _connect(manager)
                     _remember(swarm, managers, "manager", epoch, manager)
                     return connection
             leaderless = any(reason.endswith(LEADERLESS) for reason in reasons)

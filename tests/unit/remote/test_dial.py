@@ -29,6 +29,7 @@ class Server:
 
     def __init__(self, name: str) -> None:
         self.name = name
+        self.refusals: list[bytes] = []
         self._socket = socket.create_server(("127.0.0.1", 0))
         self.port = self._socket.getsockname()[1]
         threading.Thread(target=self._serve, daemon=True).start()
@@ -43,6 +44,9 @@ class Server:
 
     def _echo(self, connection: socket.socket) -> None:
         with connection:
+            if self.refusals:
+                connection.sendall(self.refusals.pop())
+                return
             connection.sendall(f"{self.name}\n".encode())
             while data := connection.recv(65536):
                 connection.sendall(data)
@@ -119,6 +123,18 @@ def lab(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Lab]:
     yield made
     for phone in made.phones:
         phone.close()
+
+
+def test_a_manager_with_too_many_logins_at_once_is_asked_again(lab: Lab) -> None:
+    lab.phones[0].refusals = [b"", b"Exceeded MaxStartups\r\n", b"Not allowed at this time\r\n"]
+    assert lab.dial() == ("one\nhello", "")
+
+
+def test_a_recommended_manager_is_used_without_a_question(lab: Lab) -> None:
+    places = [phone.place() for phone in lab.phones]
+    dial.recommend(SWARM, places, places[1])
+    assert lab.dial() == ("two\nhello", "")
+    assert not lab.asked()
 
 
 def test_the_first_manager_is_joined_both_ways(lab: Lab) -> None:
