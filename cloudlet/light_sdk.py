@@ -8,11 +8,13 @@ stays as it is.
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Generator
+from contextlib import contextmanager
 from typing import Any
 
 import pulumi
 from pulumi.runtime import resource, settings
-from pulumi.runtime.proto import source_pb2
+from pulumi.runtime.proto import resource_pb2, source_pb2
 
 
 def lighten() -> None:
@@ -26,6 +28,22 @@ def lighten() -> None:
     requests: Any = getattr(settings, "_get_rpc_manager", None)
     if requests is not None:
         requests().rpcs.append(asyncio.ensure_future(_await_outputs()))
+
+
+@contextmanager
+def starting_provider() -> Generator[None]:
+    """During the block, the engine starts the process of dynamic providers.
+
+    The engine starts a provider at the first request for it. This request calls a function that
+    does not exist, and nobody needs its error.
+    """
+    monitor: Any = settings.get_monitor()
+    # Pulumi's mocks have no such method, and no process.
+    send = getattr(getattr(monitor, "Invoke", None), "future", None)
+    sent = send and send(resource_pb2.ResourceInvokeRequest(tok="pulumi-python:index:nothing"))
+    yield
+    if sent:
+        sent.exception()
 
 
 def _no_line(*_line: Any, **_more: Any) -> None:

@@ -1,9 +1,9 @@
-"""The program of a lab: configuration → phones → swarm → stacks → outputs."""
+"""The resources of a lab: configuration → phones → swarm → stacks → outputs."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from pathlib import Path
 
 import pulumi
@@ -28,27 +28,14 @@ from components.stack import Stack, StackArgs, in_order
 from components.stack_links import StackLinks
 from components.swarm import Member, Swarm, SwarmArgs
 
-from . import interruption, lab_edge, light_sdk, outputs
+from . import interruption, lab_edge, outputs
 
 # The highest one that keepalived gives to a phone that does not own the address.
 HIGHEST_PRIORITY = 254
 
 
-@dataclass(frozen=True, kw_only=True)
-class Deployed:
-    """A lab. Use ``docker`` to make your own resources on its swarm."""
-
-    phones: Mapping[str, Phone]
-    swarm: Swarm
-    stacks: Mapping[str, Stack]
-    docker: docker.Provider
-
-
-def deploy() -> Deployed:
-    """Makes the lab that the Pulumi stack's configuration describes, and exports its outputs."""
-    pulumi.require_pulumi_version(">=3.230.0 <4.0.0")
-    interruption.end_quietly()
-    light_sdk.lighten()
+def make() -> tuple[dict[str, Phone], Swarm, dict[str, Stack], docker.Provider]:
+    """Makes the resources, and exports the lab's outputs."""
     with interruption.told_once():
         lab, plan = _read()
     for warning in (*lab.warnings, *plan.warnings):
@@ -87,7 +74,7 @@ def deploy() -> Deployed:
     pulumi.export("swarmId", swarm.access.swarm_id)
     pulumi.export("workerJoinToken", swarm.worker_token)
     pulumi.export("managerJoinToken", swarm.manager_token)
-    return Deployed(phones=phones, swarm=swarm, stacks=stacks, docker=docker_provider)
+    return phones, swarm, stacks, docker_provider
 
 
 def _read() -> tuple[lab_edge.LabArgs, stack_order.Plan]:

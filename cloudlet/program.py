@@ -1,0 +1,39 @@
+"""The program of a lab, which ``__main__.py`` calls."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+import pulumi
+
+from . import interruption, light_sdk
+
+if TYPE_CHECKING:
+    from pulumi_docker import Provider
+
+    from components.phone import Phone
+    from components.stack import Stack
+    from components.swarm import Swarm
+
+
+@dataclass(frozen=True, kw_only=True)
+class Deployed:
+    """A lab. Use ``docker`` to make your own resources on its swarm."""
+
+    phones: Mapping[str, Phone]
+    swarm: Swarm
+    stacks: Mapping[str, Stack]
+    docker: Provider
+
+
+def deploy() -> Deployed:
+    """Makes the lab that the Pulumi stack's configuration describes, and exports its outputs."""
+    pulumi.require_pulumi_version(">=3.230.0 <4.0.0")
+    interruption.end_quietly()
+    light_sdk.lighten()
+    with light_sdk.starting_provider():
+        from . import resources
+    phones, swarm, stacks, docker = resources.make()
+    return Deployed(phones=phones, swarm=swarm, stacks=stacks, docker=docker)
