@@ -53,7 +53,7 @@ def join(host: Host, props: dict[str, Any], manager: Engine) -> str:
             node = nodes_by_id(manager).get(node_id)
             return node is not None and node["Status"]["State"] == "ready"
 
-        if not wait_until(ready, JOIN_SECONDS):
+        if not wait_until(ready, JOIN_SECONDS, every=0.1):
             believed = swarm_state(phone)
             raise PhoneError(
                 f"{host.name} joined the swarm, but was not ready within {JOIN_SECONDS:.0f} s "

@@ -18,7 +18,7 @@ from components.remote.ssh import Host, PhoneError, UnreachableError
 # The address where a manager listens for the others.
 LISTEN = "0.0.0.0:2377"
 # When a second manager joins the only one, there is no leader for part of a second.
-ELECTION_LOOK_SECONDS = 0.25
+ELECTION_LOOK_SECONDS = 0.1
 # Do not try a silent phone again during this time, because each try takes long.
 AVOID_SECONDS = 30.0
 

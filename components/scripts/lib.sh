@@ -108,13 +108,13 @@ install_package() {
 # user_in_group USER GROUP
 user_in_group() { id -nG "$1" 2>/dev/null | tr ' ' '\n' | grep -qx "$2"; }
 
-# wait_for SECONDS COMMAND...: retries COMMAND for about SECONDS + 2, then fails. At first it tries five
+# wait_for SECONDS COMMAND...: retries COMMAND for about SECONDS + 2, then fails. At first it tries ten
 # times a second, because Docker often starts within a second.
 wait_for() {
-	left=$1 often=15
+	left=$1 often=30
 	shift
 	until "$@" </dev/null >/dev/null 2>&1; do
-		if [ "$often" -gt 0 ] && sleep 0.2 2>/dev/null; then
+		if [ "$often" -gt 0 ] && sleep 0.1 2>/dev/null; then
 			often=$((often - 1))
 			continue
 		fi

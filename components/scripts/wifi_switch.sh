@@ -25,7 +25,7 @@ within() {
 	until "$@"; do
 		read_uptime
 		[ "$uptime" -lt "$end" ] || return 1
-		sleep 0.2 2>/dev/null || sleep 1
+		sleep 0.05 2>/dev/null || sleep 1
 	done
 }
 

@@ -146,7 +146,7 @@ def _wait(
         longest = WORK_SECONDS if to_end else PULL_SECONDS
         if hopeless or now > min(deadline, begun + longest):
             raise PhoneError(failures.explain(progress))
-        time.sleep(LOOK_SECONDS)
+        time.sleep(0.1 if now - begun < 1 else LOOK_SECONDS)
 
 
 @dataclass(kw_only=True)
