@@ -46,6 +46,8 @@ def for_speed(layout: Layout, given: Mapping[str, str]) -> dict[str, str]:
     quick_start = str(layout.source / "toolchain" / "quick_start")
     return {
         "PYTHONPATH": os.pathsep.join(filter(None, [quick_start, given.get("PYTHONPATH")])),
+        # The docker provider starts python3 for each connection; that of pyenv is a slow script.
+        "PATH": os.pathsep.join([str(layout.python.parent), given.get("PATH", os.defpath)]),
         # Pulumi makes a copy of the whole state before and after each step.
         "GOGC": given.get("GOGC", "300"),
     }

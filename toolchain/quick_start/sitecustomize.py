@@ -16,17 +16,17 @@ _PIP_VERSION = ["-m", "pip", "--version"]
 
 def _answer_for_pip(words: list[str]) -> None:
     import json
-    from importlib import metadata
+    from pathlib import Path
 
+    # The name of each folder has all that Pulumi needs: pulumi_docker-5.1.0.dist-info.
+    found = [each for folder in reversed(sys.path) for each in Path(folder).glob("*-info")]
+    if any(each.suffix != ".dist-info" or "-" not in each.stem for each in found):
+        return
+    versions = dict(each.stem.rsplit("-", 1) for each in found)
     if words == _PIP_LIST:
-        versions: dict[str, str] = {}
-        for package in metadata.distributions():
-            about = package.metadata
-            if about and "Name" in about:
-                versions.setdefault(about["Name"], about["Version"])
         answer = json.dumps([{"name": name, "version": it} for name, it in versions.items()])
-    elif pip := next(iter(metadata.distributions(name="pip")), None):
-        answer = f"pip {pip.version} from {pip.locate_file('pip')}"
+    elif "pip" in versions:
+        answer = f"pip {versions['pip']} from {sys.prefix}"
     else:
         return
     print(answer, flush=True)

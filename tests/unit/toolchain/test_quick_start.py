@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -23,7 +24,8 @@ def python(*words: str, quick: bool = True, **more: str) -> str:
 def test_pulumi_gets_the_same_packages_as_from_pip() -> None:
     ours, pips = (
         {
-            (each["name"], each["version"])
+            # Pulumi compares names in this form.
+            (re.sub("[-_.]+", "-", each["name"]).lower(), each["version"])
             for each in json.loads(python("-m", "pip", "list", "--format", "json", quick=quick))
         }
         for quick in (True, False)
@@ -46,4 +48,4 @@ def test_the_computers_own_start_module_still_runs(tmp_path: Path) -> None:
 
 
 def test_the_users_shell_gets_none_of_these_variables() -> None:
-    assert not for_speed(here(), {}).keys() & difference(here(), {}).keys()
+    assert not for_speed(here(), {}).items() & difference(here(), {}).items()
