@@ -25,8 +25,8 @@ from components.remote.swarm_api import Access, manager_of, wait_until
 from .early_start import EARLY_LABEL
 from .stopping import GRACE_SECONDS, drain
 
-# Swarm needs a moment until the tasks of a deleted service no longer count as users of a network.
-_FREE_SECONDS = 10.0
+# A phone keeps a deleted network, and its name, until the containers in it have stopped.
+_FREE_SECONDS = 60.0
 
 
 def remove_leftover(
@@ -53,8 +53,7 @@ def _remove(kind: str, name: str, stack: str, access: dict[str, Any]) -> None:
             if _name(item) != name or _labels(item).get(NAMESPACE_LABEL) != stack:
                 continue
             free = kind == "networks" and _free(item["Id"], manager)
-            deleted = partial(_deleted, manager, f"/{kind}/{item.get('ID') or item['Id']}")
-            if not wait_until(deleted, _FREE_SECONDS if free else 0):
+            if not wait_until(partial(_deleted, manager, kind, item), _FREE_SECONDS if free else 0):
                 raise PhoneError(_in_use(kind, name, item, stack, manager))
 
 
@@ -78,16 +77,17 @@ def _free(network: str, manager: Engine) -> bool:
     return True
 
 
-def _deleted(manager: Engine, path: str) -> bool:
-    """Deletes an object; false if it is in use."""
+def _deleted(manager: Engine, kind: str, item: dict[str, Any]) -> bool:
+    """Deletes an object; false while it is in use."""
     try:
-        manager.delete(path)
+        manager.delete(f"/{kind}/{item.get('ID') or item['Id']}")
     except EngineError as error:
         if "in use" in error.reason:
             return False
-        if error.status != 404:
+        # For a network that only this phone still has, the status is a different one.
+        if error.status != 404 and "not found" not in error.reason:
             raise
-    return True
+    return kind != "networks" or all(each["Id"] != item["Id"] for each in manager.get("/networks"))
 
 
 def _in_use(kind: str, name: str, item: dict[str, Any], stack: str, manager: Engine) -> str:

@@ -19,7 +19,8 @@ STARTED_EARLY = f"""
 stack=com.docker.stack.namespace=go_coffee
 docker network create --driver overlay --label $stack go_coffee_default &&
 docker service create --detach --name go_coffee_product --label $stack --label {EARLY_LABEL}=yes \\
-    --network go_coffee_default --endpoint-mode dnsrr juangonzalout/go-coffeeshop-product
+    --network go_coffee_default --endpoint-mode dnsrr --mode global \\
+    juangonzalout/go-coffeeshop-product
 """
 
 

@@ -29,11 +29,12 @@ class Manager:
             "Labels": {NAMESPACE_LABEL: stack},
         }
         self.users = users
+        self.stopping = 0
         self.deleted: list[str] = []
 
     def get(self, path: str, **_query: Any) -> Any:
         if path != "/services":
-            return [self.there]
+            return [self.there] if not self.deleted or self.stopping else []
         networks = [{"Target": "n1"}]
         return [
             {
@@ -50,6 +51,9 @@ class Manager:
     def delete(self, path: str) -> None:
         if self.users:
             raise EngineError("phone-1", 400, "it is in use")
+        if self.deleted and self.stopping:
+            self.stopping -= 1
+            raise EngineError("phone-1", 500, "network n1 not found")
         self.deleted.append(path)
 
 
@@ -107,3 +111,9 @@ def test_services_that_a_killed_up_started_early_stop_if_that_frees_the_network(
     assert remove(Manager(users=("early",))).deleted == ["/networks/n1"]
     with pytest.raises(PhoneError, match="early, web use it"):
         remove(Manager(users=("early", "web")))
+
+
+def test_a_network_is_made_again_only_when_the_phone_has_let_the_old_one_go(remove: Any) -> None:
+    manager = Manager()
+    manager.stopping = 1
+    assert remove(manager).get("/networks") == []
