@@ -139,8 +139,8 @@ lint: ready-tests #@ formatting, lint, types and the shell scripts
 	@PATH="$$PWD/.venv/bin:$$PATH" shellcheck components/scripts/*.sh bench/*.sh load_test/*.sh toolchain/*.sh \
 		$$(grep -rlE '^#!/(bin/sh|sbin/openrc-run)' lab/phone/rootfs lab/virtual/disk)
 
-# A lab test mostly waits for phones, so two labs side by side take little longer than one.
-TWO_LABS = -n 2 --dist loadfile --no-loadscope-reorder
+# A lab test mostly waits for phones. Four labs side by side keep two cores busy.
+SIDE_BY_SIDE = -n 4 --dist loadfile --no-loadscope-reorder
 
 test: lint test-unit test-lab #@ everything that CI runs; under 25 minutes on a fresh machine
 
@@ -148,7 +148,7 @@ test-unit: ready-tests #@ all tests that need no phone and no Docker; about a mi
 	@$(UNIT_TESTS) -m "not slow"
 
 test-lab: ready-tests #@ the real Pulumi engine against simulated phones
-	@$(PYTHON) -m pytest -v -m "not slow" $(TWO_LABS) tests/lab
+	@$(PYTHON) -m pytest -v -m "not slow" $(SIDE_BY_SIDE) tests/lab
 
 test-long: ready-tests #@ all tests, slow ones included
 	@CLOUDLET_FUZZ=$${CLOUDLET_FUZZ:-1000} $(UNIT_TESTS)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import io
 import json
 import os
 import signal
@@ -98,9 +99,10 @@ class Lab:
         return self._run([sys.executable, "-m", "lab", "--name", NAME, *arguments], BUILD_SECONDS)
 
     def lab_up(self, *options: str) -> None:
-        """The phones of :data:`KINDS`, all running."""
+        """The phones of :data:`KINDS`, all running, and the images for the configuration."""
         wanted = (f"--kind={one}={kind}" for one, kind in KINDS.items())
-        self.lab("up", str(len(KINDS)), *wanted, *options).ok()
+        file = self.config if self.config.exists() else ROOT / "Pulumi.dev.yaml"
+        self.lab("up", str(len(KINDS)), *wanted, f"--images-for={file}", *options).ok()
 
     def pulumi(self, *arguments: str) -> Run:
         """``pulumi`` as ``make`` runs it; everything it prints is kept in :attr:`output`."""
@@ -280,16 +282,17 @@ def command_lines(lab: Lab) -> Iterator[set[str]]:
 
     def watch() -> None:
         while not stop.is_set():
-            for entry in Path("/proc").iterdir():
-                if not entry.name.isdigit():
-                    continue
+            # Twenty times a second for hundreds of processes: pathlib would take half a processor.
+            for pid in filter(str.isdigit, os.listdir("/proc")):  # noqa: PTH208
                 try:
-                    line = (entry / "cmdline").read_bytes()
-                    if (entry.name, line) not in known and is_ours(entry):
-                        seen.add(line.replace(b"\0", b" ").decode())
+                    with io.FileIO(f"/proc/{pid}/cmdline") as file:
+                        line = file.readall()
+                    if (pid, line) not in known:
+                        known.add((pid, line))
+                        if is_ours(Path("/proc", pid)):
+                            seen.add(line.replace(b"\0", b" ").decode())
                 except (OSError, UnicodeDecodeError):
                     continue
-                known.add((entry.name, line))
             stop.wait(0.05)
 
     watcher = threading.Thread(target=watch, daemon=True)

@@ -31,6 +31,8 @@ PAGE_PORT = 9091
 CALM_SECONDS = int(os.environ.get("CLOUDLET_CALM_SECONDS", "240"))
 # A rule waits for up to five minutes before it believes what it sees.
 MESSAGE_SECONDS = 720
+# A phone looks for new volumes to copy only every five minutes.
+DATA_SECONDS = 480
 TASK = "$(docker ps -q -f name=monitoring_%s | xargs -r docker inspect -f '{{.State.Pid}}')"
 ASK = f"""
 for task in {TASK % "prometheus"}; do
@@ -127,6 +129,7 @@ def watched(lab: Lab, owner: Owner) -> Iterator[Lab]:
         ("cloudlet:backupPassword", "a-second-drawer"),
     ):
         lab.pulumi("config", "set", "--secret", "--path", key, value).ok()
+    lab.lab_up()
     lab.on("phone-1", f"mount -t tmpfs none /sys/block && mkdir -p {FLASH.rpartition('/')[0]}")
     lab.on("phone-1", f"echo 0x02 0x01 >{FLASH}")
     lab.up().ok()
@@ -175,7 +178,8 @@ def test_every_query_of_the_alerts_and_graphs_has_data(watched: Lab, tmp_path: P
         query = f"{series}}}" if series.startswith("up{") else series
         wanted = of_some.get(series, set(PHONES))
         assert wait_for(
-            lambda query=query, wanted=wanted: measured(watched, query, "phone") == wanted, 180
+            lambda query=query, wanted=wanted: measured(watched, query, "phone") == wanted,
+            DATA_SECONDS,
         ), f"{query}: {measured(watched, query, 'phone')}"
     assert measured(watched, 'up{job="tasks", state="running"}', "service") == SERVICES
 
