@@ -99,7 +99,7 @@ def customers(lab: Lab) -> Iterator[Customers]:
 
 def availability(lab: Lab) -> dict[str, str]:
     shown = "docker node ls --format '{{.Hostname}} {{.Status}} {{.Availability}}'"
-    return dict(line.split(" ", 1) for line in lab.on("phone-1", shown).splitlines())
+    return dict(line.split(" ", 1) for line in lab.on("phone-3", shown).splitlines())
 
 
 def boots(lab: Lab, phone: str) -> str:
@@ -130,26 +130,29 @@ def test_phones_are_upgraded_one_after_the_other_and_no_request_fails(shop: Lab)
 
 def test_a_broken_package_stops_the_upgrade_and_the_shop_is_open(shop: Lab) -> None:
     """Docker does not start any more after the second phone's reboot."""
+    # The leader is upgraded last.
+    roles = shop.on("phone-3", "docker node ls --format '{{.Hostname}} {{.ManagerStatus}}'")
+    broken = "phone-2" if "phone-1 Leader" in roles else "phone-1"
     offer(shop, "phone-4", "radio", "true")
-    offer(shop, "phone-2", "radio", "mv /usr/sbin/dockerd /usr/sbin/dockerd.old")
+    offer(shop, broken, "radio", "mv /usr/sbin/dockerd /usr/sbin/dockerd.old")
     offer(shop, "phone-3", "radio", f"touch {INSTALLED}")
     with customers(shop):
         done = shop.operations("upgrade", "--seconds", "60")
     print(done.output)
     assert done.status == 1
     assert "phone-4: in service again" in done.output
-    assert "phone-2 is not back in the swarm 60 s after its reboot" in done.output
-    assert "phone-2 stays drained, so the other phones run its services" in done.output
+    assert f"{broken} is not back in the swarm 60 s after its reboot" in done.output
+    assert f"{broken} stays drained, so the other phones run its services" in done.output
     shop.on("phone-3", f"test ! -e {INSTALLED}")
     refused = shop.operations("upgrade")
     assert refused.status == 1
-    assert "phone-2 is down. cloudlet upgrades phones only while all phones" in refused.output
+    assert f"{broken} is down. cloudlet upgrades phones only while all phones" in refused.output
 
-    shop.on("phone-2", "mv /usr/sbin/dockerd.old /usr/sbin/dockerd; rc-service docker restart 2>&1")
-    assert wait_for(lambda: availability(shop)["phone-2"] == "Ready Drain", 90)
+    shop.on(broken, "mv /usr/sbin/dockerd.old /usr/sbin/dockerd; rc-service docker restart 2>&1")
+    assert wait_for(lambda: availability(shop)[broken] == "Ready Drain", 90)
     done = shop.operations("upgrade").ok()
-    assert "phone-2: finishing an upgrade that was interrupted" in done.output
-    assert done.output.endswith("upgraded phone-2, phone-3\n")
+    assert f"{broken}: finishing an upgrade that was interrupted" in done.output
+    assert done.output.endswith(f"upgraded {broken}, phone-3\n")
     assert set(availability(shop).values()) == {"Ready Active"}
 
 
