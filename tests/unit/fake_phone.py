@@ -276,8 +276,8 @@ class FakePhone:
         # The scripts put the phone's own folders behind PATH: this one has none.
         text = text.replace("$PATH:/usr/sbin:/sbin", f"{self._bin}:$PATH")
         # What is waited for comes at once here, or never.
-        text = text.replace("sleep 1\n", "sleep 0\n").replace("sleep 0.2", "sleep 0")
-        for often, seldom in (("often=15\n", "often=0\n"), ("left - 1))", "left - 30))")):
+        text = text.replace("sleep 1\n", "sleep 0\n").replace("sleep 0.1", "sleep 0")
+        for often, seldom in (("often=30\n", "often=0\n"), ("left - 1))", "left - 30))")):
             assert often in text or "wait_for() {" not in text
             text = text.replace(often, seldom)
         return self.sh(text, *arguments)

@@ -51,7 +51,7 @@ class WifiPhone(FakePhone):
             ("ROUTE_SECONDS=20", "ROUTE_SECONDS=1"),
             ("CONFIRM_SECONDS=60", f"CONFIRM_SECONDS={confirm_seconds}"),
             ("sleep 0.3", "sleep 0.01"),
-            ("sleep 0.2", "sleep 0.02"),
+            ("sleep 0.05", "sleep 0.02"),
         ):
             assert bound in switch
             switch = switch.replace(bound, short)
