@@ -38,27 +38,23 @@ def parser() -> argparse.ArgumentParser:
     commands = made.add_subparsers(required=True, metavar="COMMAND")
     one = commands.add_parser("run", help="measure each step of a lab's life, from bare phones on")
     one.set_defaults(do=_run)
-    one.add_argument("--phones", type=_numbers, default=[4, 8, 16], help="such as 4,8,16")
-    one.add_argument("--runs", type=int, default=3)
+    _sizes(one, [4, 8, 16])
     _speeds(one)
     one.add_argument("--registry", action="store_true", help="with cloudlet:registry on phone-1")
     one = commands.add_parser(
         "compare", help="measure cloudlet and Ansible in turns, and print the ratio of their times"
     )
     one.set_defaults(do=_compare)
-    one.add_argument("--phones", type=_numbers, default=[4])
-    one.add_argument("--runs", type=int, default=3)
+    _sizes(one, [4])
     _speeds(one)
     one = commands.add_parser("preview", help="measure a preview that can reach no phone")
     one.set_defaults(do=_preview)
-    one.add_argument("--phones", type=_numbers, default=[4, 16, 100])
-    one.add_argument("--runs", type=int, default=3)
+    _sizes(one, [4, 16, 100])
     one = commands.add_parser(
         "ansible", help="measure Ansible, from bare phones to the same cluster"
     )
     one.set_defaults(do=_ansible)
-    one.add_argument("--phones", type=_numbers, default=[4])
-    one.add_argument("--runs", type=int, default=3)
+    _sizes(one, [4])
     _speeds(one)
     one = commands.add_parser("stack", help="measure one stack of many services on four phones")
     one.set_defaults(do=_stack)
@@ -86,6 +82,11 @@ def parser() -> argparse.ArgumentParser:
     )
     one.set_defaults(do=_report)
     return made
+
+
+def _sizes(command: argparse.ArgumentParser, phones: list[int]) -> None:
+    command.add_argument("--phones", type=_numbers, default=phones, help="such as 4,8,16")
+    command.add_argument("--runs", type=int, default=3)
 
 
 def _speeds(command: argparse.ArgumentParser) -> None:
