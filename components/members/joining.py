@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from cloudlet.commands import typed
 from components.dynamic import tell
 from components.remote.engine_api import Engine, EngineError, engine
 from components.remote.ssh import Host, PhoneError
@@ -84,7 +85,10 @@ def wait_until_back(manager: Engine, node_id: str, name: str) -> None:
         return manager.get(f"/nodes/{node_id}")["Status"]["State"]
 
     if not wait_until(lambda: state() == "ready", BACK_SECONDS):
-        tell(f"{name}: after {BACK_SECONDS:.0f} s, its state in the swarm is still {state()}")
+        tell(
+            f"{name}: after {BACK_SECONDS:.0f} s, its state in the swarm is still {state()}. "
+            f"Reboot it with `{typed('drill-reboot', phone=name)}`"
+        )
 
 
 def remove_twins(manager: Engine, node_id: str, name: str) -> None:

@@ -8,6 +8,10 @@
 # So this program reads Docker's log, which says who was missed. If it was this phone, the program asks Docker to
 # exchange the lists with all others at once. No service is restarted. Docker takes such orders at its diagnostic
 # port, which only programs on this phone can reach.
+#
+# If a phone comes back just when its last heartbeat expires, Swarm keeps it "down" until its Docker restarts. Only
+# the managers' leader can see this. So the leader puts the phone on a list, and the phone restarts its Docker. This
+# stops no task, because Swarm runs none on a phone that is down.
 set -u
 
 # When a phone joins a network, Docker exchanges all lists with its members. This network is for that only, so each
@@ -16,6 +20,10 @@ network=cloudlet-names
 # What the log said in the last seconds; and whether somebody looks at it already.
 news=/run/cloudlet-exchange-names.news
 busy=/run/cloudlet-exchange-names.busy
+# The leader's list has its own network, because an exchange deletes this phone's entries in the other one.
+stuck='nid=cloudlet-stuck&tname=nodes&unsafe'
+# A folder for each entry of that list, so that Docker restarts only once for it.
+restarted=/run/cloudlet-exchange-names.restarted
 
 docker_log() {
 	if [ -d /run/systemd/system ]; then
@@ -55,12 +63,56 @@ was_away() {
 		[ "$(grep -c suspected "$news")" -ge 2 ] || [ "$(members | wc -l)" -le 2 ]
 }
 
+is_down() { [ "$(docker node inspect --format '{{.Status.State}}' "$1" 2>/dev/null)" = down ]; }
+
+# report_if_stuck NODE, which has just registered, and so should be ready.
+report_if_stuck() {
+	sleep 5
+	is_down "$1" && open_port || return
+	ask "joinnetwork?$stuck"
+	entry="$stuck&key=$1-$(date +%s)"
+	ask "createentry?$entry&value=down"
+	for _ in 1 2 3 4 5 6 7 8 9 10; do
+		sleep 3
+		is_down "$1" || break
+	done
+	ask "deleteentry?$entry"
+} >/dev/null
+
+docker_service() {
+	if [ -d /run/systemd/system ]; then systemctl "$1" docker; else rc-service docker "$1"; fi
+} </dev/null >/dev/null 2>&1
+
+# Docker cannot make an overlay network again while the network's old link exists.
+restart_docker() {
+	logger -t cloudlet 'Swarm keeps this phone down although it is connected, so Docker restarts'
+	docker_service stop
+	for link in /sys/class/net/vx-*; do ip link delete "${link##*/}" 2>/dev/null; done
+	docker_service start
+}
+
+restart_if_stuck() {
+	sleep 5
+	ask "joinnetwork?$stuck" >/dev/null
+	for _ in 1 2 3 4; do
+		sleep 5
+		list=$(ask "gettable?$stuck" | grep down) || continue
+		node=$(docker info --format '{{.Swarm.NodeID}}' 2>/dev/null | grep .) || continue
+		entry=$(printf '%s\n' "$list" | grep -o "$node-[0-9]*" | sort -r | head -n 1)
+		if [ -n "$entry" ] && mkdir "$restarted-$entry" 2>/dev/null; then
+			restart_docker
+			return
+		fi
+	done
+}
+
 # The second time is for phones that came back a little later.
 look() {
 	mkdir "$busy" 2>/dev/null || return
 	sleep 2
 	if open_port && was_away; then
 		exchange
+		restart_if_stuck &
 		sleep 3
 		exchange
 	fi
@@ -79,6 +131,11 @@ watch() {
 			note "suspected ${line%% *}"
 			continue
 			;;
+		*'"worker '*' was successfully registered"'*)
+			line=${line#*\"worker }
+			report_if_stuck "${line%% *}" &
+			continue
+			;;
 		*', joined gossip cluster'*) note found ;;
 		*'API listen on'* | *'Initializing Libnetwork Agent'*) note started ;;
 		*'memberlist: Refuting a'*) note missed ;;
@@ -92,7 +149,10 @@ main() {
 	# OpenRC stops only this shell, so this shell stops what it started.
 	trap 'trap "" TERM; kill 0; exit 0' TERM
 	rm -rf "$busy" "$news"
-	if open_port; then exchange; fi
+	if open_port; then
+		exchange
+		restart_if_stuck &
+	fi
 	watch &
 	wait
 }

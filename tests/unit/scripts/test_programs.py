@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import signal
 import stat
 import subprocess
@@ -36,7 +37,7 @@ EXCHANGED = [
 ]
 
 
-def orders(phone: FakePhone, *log: str, wget: str = _WGET) -> list[str]:
+def all_orders(phone: FakePhone, *log: str, wget: str = _WGET) -> list[str]:
     """What the program orders of Docker while Docker's log gets these lines."""
     phone.write(DAEMON_JSON, '{\n  "log-driver": "local",\n  "network-diagnostic-port": 7945\n}\n')
     phone.write("run/empty", "")
@@ -44,11 +45,15 @@ def orders(phone: FakePhone, *log: str, wget: str = _WGET) -> list[str]:
     phone.program("curl", "exit 7\n")
     phone.program("tail", "\n".join(["cat <<'END'", *log, "END", ""]))
     # All lines are there before somebody looks at them.
-    done = phone.sh(phone.text(PROGRAM).replace("sleep 2", "sleep 0.5").replace("sleep 3", ":"))
+    done = phone.sh(re.sub("sleep [35]", ":", phone.text(PROGRAM)).replace("sleep 2", "sleep 0.5"))
     assert done.returncode == 0, done.stderr
     before = "http://127.0.0.1:7945/"
     asked = [call[-1].removeprefix(before) for call in phone.calls() if call[0] == "wget"]
     return [order for order in asked if order not in ("ready", "clusterpeers")]
+
+
+def orders(phone: FakePhone, *log: str, wget: str = _WGET) -> list[str]:
+    return [order for order in all_orders(phone, *log, wget=wget) if "cloudlet-stuck" not in order]
 
 
 @pytest.mark.parametrize(
@@ -88,6 +93,31 @@ def test_a_docker_that_answers_is_told_to_open_its_port_and_one_that_starts_is_l
             docker.terminate()
         assert docker.wait(10) == -(signal.SIGHUP if answers else signal.SIGTERM)
     assert len(done) == (3 if answers else 0)
+
+
+@pytest.mark.parametrize(
+    ("state", "wanted"), [("down", ["createentry", "deleteentry"]), ("ready", [])]
+)
+def test_the_leader_lists_only_a_phone_that_registered_and_is_still_down(
+    phone: FakePhone, state: str, wanted: list[str]
+) -> None:
+    phone.program("docker", f"echo {state}\n")
+    line = 'level=info msg="worker abc was successfully registered" method="(*Dispatcher).register"'
+    given = all_orders(phone, line)
+    assert [order.partition("?")[0] for order in given if "key=abc-" in order] == wanted
+
+
+@pytest.mark.parametrize(("own", "wanted"), [("abc", ["stop", "start"]), ("xyz", []), ("", [])])
+def test_only_the_listed_phone_restarts_its_docker_and_only_once(
+    phone: FakePhone, own: str, wanted: list[str]
+) -> None:
+    phone.program("docker", f"echo {own}\n")
+    phone.program("logger", "")
+    phone.write("asked", "")
+    phone.program("rc-service", f"echo $2 >>{phone.root}/asked\n")
+    listed = "case $* in *gettable*) echo '0) k:`abc-1000` -> v:`down` owner:`1f0c`' ;; esac\n"
+    all_orders(phone, STARTED, wget=listed)
+    assert phone.read("asked").split() == wanted
 
 
 def test_a_program_that_is_stopped_leaves_nothing_running(phone: FakePhone) -> None:
