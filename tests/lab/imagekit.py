@@ -129,6 +129,8 @@ def push_busybox_for_arm_too() -> None:
     (image,) = (each for each in IMAGES if each.reference == BUSYBOX)
     assert isinstance(image, PackedImage)
     arm_base, arm = "cloudlet-lab/debian:trixie-armhf", "cloudlet-lab/busybox:armhf"
+    if not shutil.which("arch-test"):
+        install("arch-test")
     base.bootstrap(docker, print, architecture="armhf", tag=arm_base)
     pack(image, arm, arm_base, docker, print)
     tag = f"{names.push_host}/library/busybox:1"

@@ -160,7 +160,9 @@ def settle(lab: Lab, *, off: Collection[str] = ()) -> str:
     """
     _whole.pop(NAME, None)
     output = lab.pulumi("up", "--refresh", "--yes", "--skip-preview").ok().output
-    assert all_run(lab), f"{running(lab)}\n{output}"
+    # A new leader lists each phone as unknown until it hears from it. The phone's tasks go on.
+    assert wait_for(lambda: " unknown " not in str(members(lab)), MISSED_SECONDS)
+    assert all_run(lab), f"{running(lab)}\n{members(lab)}\n{output}"
     lab.pulumi("preview", "--refresh", "--expect-no-changes").ok()
     assert all_run(lab), f"{running(lab)}\n{output}"
     listed = members(lab)

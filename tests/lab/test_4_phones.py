@@ -225,6 +225,8 @@ def test_a_file_with_which_docker_does_not_run_goes_again(phones: Lab, phone: st
         put_keys(host_of(phones, phone), {"data-root": "/proc/no-such-place"})
     after = whole(phones, phone)
     assert after.pop("dockerd") != before.pop("dockerd")
+    # A Docker that starts writes its own rules anew; "firewall" has the phone's and ours.
+    del after["rules"], before["rules"]
     assert after == before
     assert wait_for(lambda: ready(phones, phone), 30)
 

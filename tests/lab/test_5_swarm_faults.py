@@ -108,7 +108,9 @@ def test_all_phones_are_rebooted_at_once(cluster: Lab) -> None:
     with ThreadPoolExecutor() as pool:
         for done in pool.map(lambda phone: cluster.lab("reboot", phone), USUAL):
             done.ok()
-    assert wait_for(lambda: _answers(cluster), BACK_SECONDS)
+    # At first, the managers still list the tasks from before the reboot.
+    keeper = "docker ps -q -f name=still_keeper || true"
+    assert wait_for(lambda: cluster.on(swarmkit.KEEPER, keeper) and _answers(cluster), BACK_SECONDS)
     settle(cluster)
 
 
@@ -211,7 +213,7 @@ def test_a_phone_in_an_old_swarm_is_taken_out_of_it_but_not_out_of_one_that_it_m
     refused = cluster.up()
     assert refused.status != 0
     assert "phone-5 manages a different swarm (" in refused.output
-    assert "to delete that swarm, run `docker swarm leave --force` on" in refused.output
+    assert "If nobody needs that swarm, run `docker swarm leave --force` on" in refused.output
     cluster.on("phone-5", "docker swarm leave --force")
     settle(cluster)
 

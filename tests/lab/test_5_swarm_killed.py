@@ -110,8 +110,8 @@ def test_of_two_ups_at_the_same_instant_one_is_told_who_runs_the_other(cluster: 
 
 def test_a_destroy_that_is_killed_goes_on_without_pulumis_warnings(cluster: Lab) -> None:
     make_whole(cluster)
-    cluster.kill_up_when("Membership swarm-phone-2 deleting", later=0.3, command="destroy")
+    cluster.kill_up_when("SwarmEnd swarm-end deleting", later=0.3, command="destroy")
     done = cluster.destroy().ok()
-    assert "The last run was interrupted in swarm-phone-2: doing this again." in done.output
+    assert "The last run was interrupted in swarm-end: doing this again." in done.output
     assert "pending operations" not in done.output
     assert "AWS" not in done.output

@@ -212,7 +212,9 @@ def test_a_lab_of_the_first_release_moves_in_unchanged(
         moved = planned(new.cloudlet("pulumi", "preview", "--json", "--stack", "dev"))
         # A newer release's scripts run once more on each phone, there as here.
         assert moved == planned(old.pulumi("preview", "--json"))
-        assert set(moved.values()) <= {"update", "delete"}
+        added = {urn.rpartition("::")[2] for urn, step in moved.items() if step == "create"}
+        assert added == {"phone-1-programs", "phone-2-programs", "images", "swarm-end"}
+        assert set(moved.values()) <= {"create", "update", "delete"}
         assert [urn for urn in moved if "docker:" in urn] == []
         new.cloudlet("pulumi", "up", "--yes", "--skip-preview", "--stack", "dev").ok()
         new.cloudlet("pulumi", "preview", "--expect-no-changes", "--stack", "dev").ok()
