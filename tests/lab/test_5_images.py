@@ -142,7 +142,9 @@ def test_a_registry_starts_with_its_phone_and_keeps_what_it_has(page: Page) -> N
     page.lab.lab("reboot", HOLDER).ok()
     answers = f"curl -sf http://{PLACE}/v2/page/web/tags/list || true"
     assert wait_for(lambda: "page/web" in page.lab.on("phone-3", answers), 60)
-    page.lab.pulumi("preview", "--refresh", "--expect-no-changes").ok()
+    # The phone's task starts later than its registry.
+    preview = ("preview", "--refresh", "--expect-no-changes")
+    assert wait_for(lambda: page.lab.pulumi(*preview).status == 0, 90)
 
 
 @pytest.mark.slow
