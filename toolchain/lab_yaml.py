@@ -2,14 +2,21 @@
 
 from __future__ import annotations
 
+import codecs
 from pathlib import Path
 from typing import Any, cast
 
 import yaml
 
+# Beyond these, the parser of compose files decides, which has the limits and their messages.
+_USUAL_VALUES = 50_000
+_USUAL_DEPTH = 50
+
 
 def mistake(file: Path) -> str:
     """The file's mistake on one line, with its place; empty if it has none."""
+    if file.read_bytes().startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+        return f"{file.name}: is UTF-16 text; save it as UTF-8"
     text = file.read_text("utf-8", "replace")
     try:
         node = yaml.compose(text, Loader=yaml.SafeLoader)
@@ -18,8 +25,10 @@ def mistake(file: Path) -> str:
                 f"{file.name}: {outside[0]} must be under `config:`, two spaces to the right; "
                 "Pulumi ignores it where it is"
             )
-        if not _names_a_key_twice(node):
+        if _is_usual(node):
             return ""
+    except RecursionError:
+        return f"{file.name}: nested too deeply"
     except yaml.YAMLError:
         pass
     # Loading these modules takes longer than reading the file.
@@ -43,10 +52,18 @@ def _keys(node: yaml.Node | None) -> list[str]:
     return [str(key.value) for key, _ in _entries(node) if isinstance(key, yaml.ScalarNode)]
 
 
-def _names_a_key_twice(node: yaml.Node | None) -> bool:
-    if isinstance(node, yaml.SequenceNode):
-        return any(map(_names_a_key_twice, node.value))
-    keys = _keys(node)
-    return len(keys) != len(set(keys)) or any(
-        _names_a_key_twice(item) for _, item in _entries(node)
-    )
+def _is_usual(root: yaml.Node | None) -> bool:
+    """Whether no key is there twice, and the file stays small when its aliases are followed."""
+    waiting = [(root, 0)]
+    seen = 0
+    while waiting:
+        node, depth = waiting.pop()
+        keys = _keys(node)
+        inner = [part for entry in _entries(node) for part in entry]
+        if isinstance(node, yaml.SequenceNode):
+            inner = node.value
+        seen += len(inner)
+        if len(keys) != len(set(keys)) or depth > _USUAL_DEPTH or seen > _USUAL_VALUES:
+            return False
+        waiting += [(item, depth + 1) for item in inner]
+    return True
