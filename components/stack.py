@@ -67,6 +67,7 @@ class Stack(pulumi.ComponentResource):
         self, name: str, args: StackArgs, opts: pulumi.ResourceOptions | None = None
     ) -> None:
         super().__init__("cloudlet:index:Stack", name, None, opts)
+        args = replace(args, secret_values=args.secret_values | args.spec.secret_values)
         self._args = args
         spec = args.spec
         images = Images(

@@ -19,7 +19,7 @@ def collapse(
     nodes: Iterable[Node | None],
     read: Callable[[Node], Iterable[_Placed[_Item]]],
     *,
-    key: Callable[[_Item], str | int],
+    key: Callable[[_Item], str],
     what: str,
 ) -> list[_Placed[_Item]]:
     """Merges the lists of several files. Items with the same ``key``, such as two ports with the

@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterable, Mapping
 
 from .node import Node
 from .report import KEPT
+from .templates import for_swarm
 
 Read = Callable[[str], "bytes | str"]
 
@@ -42,7 +43,7 @@ def environment(
             if "\0" in value:
                 place.problem("contains a NUL character; remove it")
             elif value or not found.get(name):
-                found[name] = value
+                found[name] = for_swarm(value)
             else:
                 place.report.warn(place.path, KEPT)
     return dict(sorted(found.items()))
@@ -64,9 +65,7 @@ def _written(
             node.problem("is not a name for a variable; write a name without =")
             continue
         value = None if node.value is None else node.scalar()
-        # If the file gives no value or an empty one, the Docker CLI uses the value from its own
-        # environment.
-        if not value and name in variables:
+        if _inherits(name, value, variables, node):
             value = variables[name]
         if value is not None:
             found[name] = (value, node)
@@ -77,6 +76,25 @@ def _written(
         elif name not in before and name in shown:
             node.report.without_value(name)
     return found
+
+
+def _inherits(name: str, value: str | None, variables: Mapping[str, str], place: Node) -> bool:
+    """Whether the variable of the same name gives the value.
+
+    The Docker CLI does this for an empty value, too. But an empty value asks for no secret.
+    """
+    if value or name not in variables:
+        return False
+    origin = place.report.origins.get(name)
+    if value is None or origin is None or not origin.is_shared:
+        return True
+    if variables[name]:
+        place.report.warn(
+            place.path,
+            f"{name} stays empty; to give it the value of {origin.key}, write {name}: ${{{name}}} "
+            "under environment",
+        )
+    return False
 
 
 def _from_files(node: Node, variables: Mapping[str, str], read: Read) -> dict[str, _Placed]:
@@ -134,7 +152,7 @@ def _parse_lines(text: str, node: Node, variables: Mapping[str, str]) -> dict[st
             continue
         if len(value) > 1 and value[0] == value[-1] and value[0] in "'\"":
             quoted.append(name)
-        if not value and name in variables:
+        if _inherits(name, value if equals else None, variables, node):
             found[name] = variables[name]
         elif equals:
             found[name] = value

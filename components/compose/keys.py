@@ -109,8 +109,7 @@ SERVICE_REFUSED = {
     "pids_limit": f"{_LIMITS}.pids",
     ("platform"): "Swarm chooses phones by constraints; write deploy.placement.constraints: "
     "[node.platform.arch == …]",
-    "profiles": "Swarm runs every service of a file; remove this key, or move the service to a "
-    "different stack",
+    "profiles": "Swarm runs every service of a file; remove the whole service if it must not run",
     "provider": "Swarm runs containers only; remove the service",
     "post_start": _NO_HOOKS,
     "pre_start": _NO_HOOKS,

@@ -23,6 +23,7 @@ from .replacement import REPLACED_BY, replacements, without_replaced
 from .report import Report
 from .sections import appearances, check_versions, last_entries
 from .services import Surroundings, service
+from .templates import ESCAPED
 from .yaml_text import Value, parse
 
 # Every shell has these variables, and files use them in paths. Here they mean the compose file's
@@ -128,6 +129,13 @@ def load_files(
         phones_needed=needed,
         replaced=replaced,
         warnings=report.all_warnings(),
+        # A search for a secret does not find it after its braces are escaped.
+        secret_values=frozenset(
+            value
+            for each in services.values()
+            for value in each.environment.values()
+            if ESCAPED in value
+        ),
     )
 
 

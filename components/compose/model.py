@@ -276,6 +276,8 @@ class StackSpec:
 
     ``warnings`` are sentences for the user. The first one names all keys that Swarm ignores. Each
     other one names something that does not do what the file says.
+
+    ``secret_values`` are texts that plan and state must hide, besides the lab's secrets.
     """
 
     name: str
@@ -286,3 +288,4 @@ class StackSpec:
     phones_needed: Mapping[str, int] = field(default_factory=dict[str, int])
     replaced: Mapping[str, Replacement] = field(default_factory=dict[str, Replacement])
     warnings: tuple[str, ...] = ()
+    secret_values: frozenset[str] = field(default=frozenset(), repr=False)

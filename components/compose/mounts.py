@@ -136,6 +136,9 @@ def _long(node: Node, known: Mapping[str, Volume]) -> Mount | None:
         if other in fields:
             fields[other].problem(f"has no effect on a mount of type {kind}; remove it")
     options = fields.get(kind)
+    if kind == "bind" and "source" not in fields:
+        node.problem("has no source; write source: with a path on the phone")
+        return None
     if kind == "bind":
         ignored = {"create_host_path", "selinux", "recursive"}
         chosen = (
@@ -146,9 +149,7 @@ def _long(node: Node, known: Mapping[str, Volume]) -> Mount | None:
             else None
         )
         propagation = chosen.choice(*_PROPAGATIONS) if chosen else None
-        return _bind(
-            fields.get("source", node), source, target, read_only=read_only, propagation=propagation
-        )
+        return _bind(fields["source"], source, target, read_only=read_only, propagation=propagation)
     if kind == "volume":
         chosen = options.fields({"nocopy", "subpath"}) if options else {}
         mount = _volume(
@@ -188,14 +189,10 @@ def _bind(
     node: Node, source: str, target: str, *, read_only: bool, propagation: str | None
 ) -> Mount | None:
     if not source.startswith("/"):
-        what, how = (
-            ("file", "write it under configs or secrets")
-            if "." in source.rpartition("/")[2].lstrip(".")
-            else ("folder", "use a named volume for data, as in data:/data, and configs for files")
-        )
+        how = "use a named volume for data, as in data:/data, and configs for files"
         # `node.problem()` would blame an unset variable.
         node.report.problem(
-            node.path, f"{node.shown}: this {what} is on your computer, not on the phones; {how}"
+            node.path, f"{node.shown}: this path is on your computer, not on the phones; {how}"
         )
         return None
     return Mount(

@@ -13,6 +13,11 @@ class Origin:
     key: str
     plain: bool = False
 
+    @property
+    def is_shared(self) -> bool:
+        """Whether all stacks see the variable, so that it may be meant for a different one."""
+        return self.key.startswith("secrets.")
+
 
 # By variable. Variables that cloudlet sets itself, such as PWD, have no origin.
 Origins = Mapping[str, Origin]

@@ -22,7 +22,10 @@ def ports(nodes: Iterable[Node | None]) -> tuple[Port, ...]:
     order would appear as a change in the next plan.
     """
     found = collapse(
-        nodes, _placed, key=lambda port: port.published or 0, what="port of a published number"
+        nodes,
+        _placed,
+        key=lambda port: f"{port.published or 0}/{port.protocol}",
+        what="port of a published number",
     )
     places: dict[tuple[int, str], Node] = {}
     for port, place in found:

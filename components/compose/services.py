@@ -98,12 +98,13 @@ def service(nodes: Sequence[Node], name: str, around: Surroundings) -> Service:
     needed = (
         depends_on(fields["depends_on"], around.services) if "depends_on" in fields else Needed()
     )
+    command = _command(fields["command"]) if "command" in fields else ()
     return Service(
         name=name,
         image=image,
         build=made,
-        entrypoint=_command(fields["entrypoint"]) if "entrypoint" in fields else (),
-        command=_command(fields["command"]) if "command" in fields else (),
+        entrypoint=_entrypoint(fields["entrypoint"], command) if "entrypoint" in fields else (),
+        command=command,
         environment=environment(layers, around.variables, around.read),
         labels=dict(deployed.labels) | own | {IMAGE_LABEL: image},
         container_labels=text.mapping("labels") | own,
@@ -210,6 +211,20 @@ def _image(nodes: Sequence[Node], fields: Mapping[str, Node], of_build: str) -> 
     else:
         nodes[0].report.problem(nodes[0].path, "has no image; write image: with its name")
     return ""
+
+
+def _entrypoint(node: Node, command: tuple[str, ...]) -> tuple[str, ...]:
+    if words := _command(node):
+        return words
+    if command:
+        # Swarm drops an empty list, but Docker reads one empty word as "no entrypoint".
+        return ("",)
+    node.report.warn(
+        node.path,
+        "the image's entrypoint still runs, because Swarm can clear it only together with the "
+        "image's command; write command: with the program to run",
+    )
+    return ()
 
 
 def _command(node: Node) -> tuple[str, ...]:

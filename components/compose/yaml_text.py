@@ -26,6 +26,7 @@ Value: TypeAlias = "Scalar | list[Value] | dict[str, Value]"
 _MOST_VALUES = 100_000
 _DEEPEST = 100
 _TAG = "tag:yaml.org,2002:"
+_REPLACING = ("!override", "!reset")
 
 
 class _Loader(TabsBetweenTokens):
@@ -167,9 +168,10 @@ class _Builder:
 
 
 def _unknown_tag(node: yaml.Node) -> yaml.YAMLError:
-    return yaml.MarkedYAMLError(
-        problem="compose files cannot have this tag; remove it", problem_mark=node.start_mark
-    )
+    problem = "compose files cannot have this tag; remove it"
+    if node.tag in _REPLACING:
+        problem = f"docker stack deploy does not know {node.tag}; change the earlier file instead"
+    return yaml.MarkedYAMLError(problem=problem, problem_mark=node.start_mark)
 
 
 def _whole(node: yaml.ScalarNode) -> str:

@@ -164,7 +164,7 @@ def test_the_environment_of_the_process_plays_no_part(monkeypatch: pytest.Monkey
 
 @pytest.mark.parametrize("folder", ["${PWD}", "$HOME", "$PWD/sub"])
 def test_a_folder_of_this_machine_is_not_bound_on_a_phone(folder: str) -> None:
-    with pytest.raises(ComposeError, match="this folder is on your computer, not on the phones"):
+    with pytest.raises(ComposeError, match="this path is on your computer, not on the phones"):
         stack(f"services: {{web: {{image: shop, volumes: ['{folder}/data:/data']}}}}")
 
 

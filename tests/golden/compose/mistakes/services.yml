@@ -89,7 +89,7 @@
         image: shop
         profiles: [dev]
   problems:
-    - "services.web.profiles: Swarm runs every service of a file; remove this key, or move the service to a different stack"
+    - "services.web.profiles: Swarm runs every service of a file; remove the whole service if it must not run"
 
 - about: a number as text
   file: |

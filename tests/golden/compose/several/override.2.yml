@@ -3,7 +3,6 @@ services:
   web:
     image: shop:2
     command: serve --loud
-    entrypoint: []
     environment: [GREETING=good day, NEW=1, NOT_EMPTIED=, FROM_FIRST]
     labels: [shelf=bottom, new]
     hostname: ""

@@ -1,7 +1,7 @@
 services:
   web:
     image: shop
-    ports: ["53:53/tcp", "53:53/udp", "80", "81"]
+    ports: ["53:54/udp", "53:53/udp", "80", "81"]
     secrets: [{source: tls, target: one}, {source: tls, target: two}]
     healthcheck: {test: [CMD, first]}
     logging: {driver: json-file}
