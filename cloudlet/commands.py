@@ -21,6 +21,13 @@ _OPTIONS: Final = {
     "stack": "--stack",
     "html": "--html",
     "volumes": "--volumes",
+    "at": "--at",
+}
+# Variables that are options of these commands, and arguments of others.
+_OWN_OPTIONS: Final = {
+    "restore": {"phone": "--phone"},
+    "drill": {"phone": "--phone"},
+    "backup": {"file": "--file"},
 }
 
 
@@ -41,8 +48,9 @@ def typed(words: str, *, stack: str | None = None, cmd: str = "", **variables: s
         words = "-s env" if words == "env" else words
         answers = [f"{name.upper()}={value}" for name, value in given.items()]
         return " ".join(["make", words, *answers, *([f"CMD={shlex.quote(cmd)}"] if cmd else [])])
+    options = _OPTIONS | _OWN_OPTIONS.get(words, {})
     answers = [
-        f"{_OPTIONS[name]} {value}" if name in _OPTIONS else value for name, value in given.items()
+        f"{options[name]} {value}" if name in options else value for name, value in given.items()
     ]
     return " ".join(["cloudlet", words, *answers, *(["--", cmd] if cmd else [])])
 

@@ -8,6 +8,7 @@ import pytest
 
 from cloudlet.commands import LAB, set_secret, typed, typed_lab
 from cloudlet.folder import lab_folder
+from operations.command_line import parser
 
 CHECKOUT = Path(__file__).parents[3]
 
@@ -44,6 +45,11 @@ def test_elsewhere_it_is_cloudlet(elsewhere: Path) -> None:
     assert typed("shell", phone="phone-2", cmd="docker ps") == "cloudlet shell phone-2 -- docker ps"
     assert typed("env") == "cloudlet env"
     assert typed_lab("start phone-2") == "cloudlet lab start phone-2"
+
+
+def test_the_parser_reads_a_hint_for_a_restore_as_it_was_meant(elsewhere: Path) -> None:
+    read = parser().parse_args(typed("restore", volumes="data", phone="phone-4").split()[1:])
+    assert (read.file, read.volumes, read.phone) == ("", "data", "phone-4")
 
 
 def test_what_a_person_fills_in_is_not_quoted_and_a_file_with_a_space_is() -> None:
