@@ -20,6 +20,14 @@ install_restic() {
 		"or upgrade the phone"
 }
 
+# restic starts ssh to reach an sftp:// place. postmarketOS comes with the SSH server only.
+install_ssh() {
+	case $PLACES in *' sftp://'*) ;; *) return 0 ;; esac
+	have ssh || install_package openssh-client || true
+	have ssh || die "copies of volumes need ssh, and the package openssh-client could not be installed;" \
+		"check that the phone reaches the internet, or remove cloudlet:backup"
+}
+
 # The other phones log in as this user, who may only read and write files, and owns nothing but the copies.
 let_copies_in() {
 	if ! id -u "$GUEST" >/dev/null 2>&1; then
@@ -59,7 +67,7 @@ After=docker.service network-online.target
 [Service]
 ExecStart=/bin/sh $PLACE/copies.sh loop
 Restart=always
-RestartSec=60
+RestartSec=10
 
 [Install]
 WantedBy=multi-user.target" || true
@@ -71,7 +79,8 @@ description=\"Copies volumes to other phones\"
 supervisor=supervise-daemon
 command=/bin/sh
 command_args=\"$PLACE/copies.sh loop\"
-respawn_delay=60
+respawn_delay=10
+respawn_max=0
 
 depend() {
 	after docker
@@ -83,6 +92,7 @@ depend() {
 
 install() {
 	install_restic
+	install_ssh
 	let_copies_in
 	umask 077
 	mkdir -p "$PLACE/status"
@@ -108,6 +118,7 @@ $ENVIRONMENT" ;;
 
 remove() {
 	service_do stop "$GUEST" || true
+	sh "$PLACE/volume.sh" release 2>/dev/null || true
 	if service_is_enabled "$GUEST"; then service_disable "$GUEST"; fi
 	rm -rf "$OPENRC" "$SYSTEMD" "$KEPT/.ssh"
 	if booted_with_systemd; then systemctl daemon-reload; fi

@@ -4,6 +4,7 @@
 #   volume.sh take VOLUME CONTAINER...
 #       prints the files as a tar, and pauses these containers meanwhile. If COMMAND is set, it runs in
 #       the first container instead, prints the tar itself, and nothing is paused.
+#   volume.sh release                unpauses the containers that a killed take left paused
 #   volume.sh unpack VOLUME STACK USER:GROUP MODE
 #       unpacks a tar from standard input beside the volume's present files
 #   volume.sh swap VOLUME            puts the unpacked files in the place of the present ones
@@ -14,19 +15,36 @@
 # A container that still runs keeps the files that it started with, even after swap renamed their folder.
 NEW=cloudlet.new
 OLD=cloudlet.old
+# Folders that are half written or half deleted have this name and a number, so that swap never takes one.
+PART=cloudlet.part
 # Stands beside a volume that unpack made, until it gets its files: an interrupted restore must not look done.
 WAITS=cloudlet.waits
 # A paused service must not wait for a connection that broke: taking a volume may last this long, and a
 # second more for each megabyte.
 PATIENCE=60
+# Seconds for each piece of a tar, at most 4 MB. A service with a command is not paused, so it can wait longer.
+STALL=60
+COMMAND_STALL=120
+# PostgreSQL prints nothing until its checkpoint is complete.
+COMMAND_START=600
+# Has a folder for each take, with the containers that it paused. No trap runs after SIGKILL.
+TAKES=/run/cloudlet-copies.takes
 
 folder_of() { docker volume inspect --format '{{.Mountpoint}}' "$1" 2>/dev/null; }
+
+# finish_swap FOLDER: a swap that was killed between its two steps left the volume without a folder
+finish_swap() {
+	[ ! -d "$1" ] && [ -d "${1%/*}/$NEW" ] || return 0
+	mv "${1%/*}/$NEW" "$1"
+	rm -f "${1%/*}/$WAITS"
+}
 
 list() {
 	volumes=$(docker volume ls -q) || die "Docker does not answer"
 	[ -n "$volumes" ] || return 0
 	# shellcheck disable=SC2086
 	docker volume inspect --format '{{.Name}} {{.Mountpoint}}' $volumes | while read -r name folder; do
+		finish_swap "$folder"
 		# Docker may have started a service with the empty volume: then it has newer data.
 		[ -e "${folder%/*}/$WAITS" ] && [ -z "$(docker ps -aq --filter "volume=$name")" ] || echo "$name"
 	done
@@ -37,48 +55,117 @@ look() {
 	printf '%s %s\n' "$(stat -c '%u:%g %a' "$folder")" "$(du -sk "$folder" | cut -f 1)"
 }
 
-resume() {
-	# shellcheck disable=SC2086
-	[ -z "$paused" ] || docker unpause $paused >/dev/null
-	paused=''
+# identity PID: with the time of its start, because Linux uses a number again. Nothing if the process has ended.
+identity() { awk '$3 != "Z" { print $1 "." $22 }' "/proc/$1/stat" 2>/dev/null || true; }
+
+is_paused() { [ "$(docker inspect --format '{{.State.Paused}}' "$1" 2>/dev/null)" = true ]; }
+
+release() {
+	needed='' ended=''
+	for record in "$TAKES"/*; do
+		[ -d "$record" ] || continue
+		process=${record##*/}
+		if [ "$(identity "${process%%.*}")" = "$process" ]; then
+			needed="$needed $(cat "$record/paused" 2>/dev/null || true)"
+		else
+			ended="$ended $record"
+		fi
+	done
+	for record in $ended; do
+		containers=$(cat "$record/paused" 2>/dev/null || true)
+		for container in $containers; do
+			# `make backup` and a scheduled copy may read one volume at the same time.
+			case "$needed " in *" $container "*) continue ;; esac
+			docker unpause "$container" >/dev/null 2>&1 || ! is_paused "$container" || continue 2
+		done
+		rm -rf "$record"
+	done
+}
+
+# relay FIRST NEXT: as cat, but fails if the first piece or a next one takes more seconds. After a broken
+# connection, restic 0.18 and sshd neither read their input nor close it.
+relay() {
+	allowed=$1
+	while bounded "$allowed" dd bs=65536 count=64 2>"$own/counts"; do
+		read -r counts _ <"$own/counts"
+		[ "$counts" != 0+0 ] || return 0
+		allowed=$2
+	done
+	return 1
+}
+
+# stream FIRST NEXT COMMAND...: prints the command's output through relay
+stream() {
+	first=$1 next=$2
+	shift 2
+	mkfifo "$own/tar"
+	"$@" >"$own/tar" </dev/null &
+	if ! relay "$first" "$next" <"$own/tar"; then
+		kill "$!" 2>/dev/null || true
+		die "the copy of $volume made no progress"
+	fi
+	wait "$!"
 }
 
 take() {
 	volume=$1
 	shift
+	folder=$(folder_of "$volume") || die "the volume $volume is not here"
+	megabytes=$(($(du -sk "$folder" 2>/dev/null | cut -f 1) / 1024))
+	own=$TAKES/$(identity $$)
+	(umask 077 && mkdir -p "$own")
+	trap 'mv "$own" "$own.ended" && release' EXIT
+	trap 'exit 1' HUP INT TERM PIPE
 	if [ -n "${COMMAND-}" ]; then
-		docker exec "$1" sh -c "$COMMAND" </dev/null || die "the command that copies $volume failed"
+		stream $((COMMAND_START + megabytes)) "$COMMAND_STALL" docker exec "$1" sh -c "$COMMAND" ||
+			die "the command that copies $volume failed"
 		return
 	fi
-	folder=$(folder_of "$volume") || die "the volume $volume is not here"
-	seconds=$((PATIENCE + $(du -sk "$folder" | cut -f 1) / 1024))
-	paused=''
-	trap resume EXIT
-	trap 'exit 1' HUP INT TERM PIPE
-	if [ $# -gt 0 ]; then
-		paused=$*
-		docker pause "$@" >/dev/null || die "Docker cannot pause the containers that use $volume"
+	# Callers write a container's id in its long or its short form.
+	printf '%.12s ' "$@" >"$own/paused"
+	if [ $# -gt 0 ] && ! docker pause "$@" >/dev/null 2>&1; then
+		for container; do is_paused "$container" || die "Docker cannot pause the containers that use $volume"; done
 	fi
-	bounded "$seconds" tar -C "$folder" --numeric-owner -cf - . || die "copying $volume failed or took too long"
+	stream "$STALL" "$STALL" bounded $((PATIENCE + megabytes)) tar -C "$folder" --numeric-owner -cf - . ||
+		die "copying $volume failed or took too long"
+	for container; do is_paused "$container" || die "a container of $volume was unpaused during the copy"; done
+}
+
+# discard FOLDER...: renames each first, because an unpack whose caller was killed may still work there
+discard() {
+	for unwanted; do
+		[ -d "$unwanted" ] || continue
+		bin=$(mktemp -u "${unwanted%/*}/$PART.XXXXXX")
+		mv "$unwanted" "$bin"
+		rm -rf "$bin" 2>/dev/null || true
+	done
 }
 
 unpack() {
-	is_new=''
-	if ! docker volume inspect "$1" >/dev/null 2>&1; then
-		is_new=yes
+	if ! folder=$(folder_of "$1"); then
+		# The mark comes first, so that the empty volume never exists without it.
+		root=$(docker info --format '{{.DockerRootDir}}') || die "Docker does not answer"
+		mkdir -p "${root:?}/volumes/$1"
+		[ -d "$root/volumes/$1/_data" ] || touch "$root/volumes/$1/$WAITS"
 		docker volume create --label "com.docker.stack.namespace=$2" "$1" >/dev/null
+		folder=$(folder_of "$1")
 	fi
-	folder=$(folder_of "$1")
+	finish_swap "$folder"
 	beside=${folder%/*}
-	[ -z "$is_new" ] || touch "$beside/$WAITS"
-	rm -rf "${beside:?}/$NEW"
-	mkdir -m 700 "$beside/$NEW"
-	if ! tar -C "$beside/$NEW" --numeric-owner -xpf -; then
-		rm -rf "${beside:?}/$NEW"
+	discard "$beside/$PART".* "$beside/$NEW"
+	part=$beside/$PART.$$
+	mkdir -m 700 "$part"
+	if ! tar -C "$part" --numeric-owner -xpf -; then
+		discard "$part"
 		die "the files of $1 cannot be unpacked"
 	fi
-	chown "$3" "$beside/$NEW"
-	chmod "$4" "$beside/$NEW"
+	# tar may end before the zeros that follow the last file, and their sender would fail.
+	cat >/dev/null
+	chown "$3" "$part"
+	chmod "$4" "$part"
+	# After a power cut, the folder could otherwise have its new name and empty files.
+	sync -f "$part" 2>/dev/null || sync
+	mv "$part" "$beside/$NEW"
 }
 
 swap() {
@@ -87,11 +174,10 @@ swap() {
 	[ -d "$beside/$NEW" ] || die "nothing was unpacked for $1"
 	# After an interrupted swap the present files are already there.
 	if [ -d "$folder" ]; then
-		rm -rf "${beside:?}/$OLD"
+		discard "$beside/$OLD"
 		mv "$folder" "$beside/$OLD"
 	fi
-	mv "$beside/$NEW" "$folder"
-	rm -f "$beside/$WAITS"
+	finish_swap "$folder"
 }
 
 count() {
@@ -103,7 +189,8 @@ count() {
 clean() {
 	folder=$(folder_of "$1") || return 0
 	beside=${folder%/*}
-	rm -rf "${beside:?}/$NEW" "${beside:?}/$OLD"
+	finish_swap "$folder"
+	discard "$beside/$PART".* "$beside/$NEW" "$beside/$OLD"
 }
 
 main() {

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from datetime import datetime, timedelta
 from pathlib import Path
 
 import pytest
@@ -38,8 +39,7 @@ while [ $# -gt 0 ]; do
 	--tag) tag=$2; shift ;;
 	--host) host=$2; shift ;;
 	--) shift; break ;;
-	-o | --*password-file | --cache-dir | --retry-lock | --stdin-filename | --keep-last | \\
-		--group-by) shift ;;
+	-o | --*password-file | --cache-dir | --retry-lock | --stdin-filename | --pack-size) shift ;;
 	-*) ;;
 	*) words="$words $1" ;;
 	esac
@@ -57,12 +57,13 @@ case $words in
 	"$@" >"$here/files" || { echo "Fatal: the command failed" >&2; exit 1; }
 	echo "$host $tag" >"$here/about" ;;
 " copy") cp "$there"/* "$here/" ;;
-" dump"*) cat "$here/files" ;;
-" snapshots latest")
-	[ -s "$here/about" ] || exit 1
+" dump"*) cat "$here/files"; [ ! -e "$STATE/cut" ] ;;
+" snapshots")
+	[ ! -e "$STATE/wrong" ] || exit 12
+	[ -s "$here/about" ] || exit 10
 	read -r host tag <"$here/about"
 	printf '[{"time":"2026-12-01T08:00:00.5Z","paths":["/files.tar"],"hostname":"%s",' "$host"
-	printf '"tags":["%s","%s"],"id":"abc","short_id":"a"}]\\n' "${tag%,*}" "${tag#*,}" ;;
+	printf '"tags":["%s"],"id":"abc","short_id":"a"}]\\n' "$(echo "$tag" | sed 's/,/","/g')" ;;
 esac
 """
 
@@ -164,3 +165,55 @@ def test_a_phone_tells_how_old_the_copies_are_that_it_keeps(phone: FakePhone) ->
     (kept,) = [line for line in lines if line[0] == "kept"]
     assert kept[1] == "other_data"
     assert int(kept[2]) > 1_700_000_000
+
+
+def test_there_is_no_copy_only_if_every_place_says_so(phone: FakePhone) -> None:
+    assert phone.succeeds(SCRIPT, "newest", DATABASE) == ""
+    phone.succeeds(SCRIPT, "now")
+    (phone.state / "off").write_text("10.0.0.2")
+    assert "10.0.0.3" in phone.succeeds(SCRIPT, "newest", DATABASE)
+    (phone.state / "off").write_text("10.0.0.2 10.0.0.3")
+    assert phone.fails(SCRIPT, "newest", DATABASE) == (
+        "cannot read the copies of shop_data on phone-2: it does not answer; "
+        "phone-3: it does not answer"
+    )
+    (phone.state / "off").rename(phone.state / "wrong")
+    assert "the password is wrong" in phone.fails(SCRIPT, "bring", DATABASE, "shop")
+
+
+def test_a_copy_that_came_in_part_never_becomes_the_volume(phone: FakePhone) -> None:
+    phone.succeeds(SCRIPT, "now")
+    phone.write(f"{HELD}/volume.sh", 'case $1 in unpack) cat ;; *) echo "$1" ;; esac\n')
+    assert phone.succeeds(SCRIPT, "bring", DATABASE, "shop") == "swap\n"
+    (phone.state / "cut").touch()
+    done = phone.run(SCRIPT, "bring", DATABASE, "shop")
+    assert (done.returncode, done.stdout) == (1, "")
+
+
+def staying(phone: FakePhone, sizes: list[str], hours: float) -> list[int]:
+    """Which copies stay, if one with these bytes and files is made every so many hours."""
+    kept: dict[int, str] = {}
+    for number, size in enumerate(sizes):
+        made = datetime.fromisoformat("2026-12-01") + timedelta(hours=hours * number)
+        kept[number] = f"{made.isoformat()}Z phone-1 0:0 755 {number} place {size}\n"
+        if len(sizes) - number > 10:
+            continue
+        done = phone.takes("".join(kept.values()).encode(), SCRIPT, "sift")
+        for kind, which, *_ in map(str.split, done.stdout.decode().splitlines()):
+            if kind == "forget":
+                del kept[int(which)]
+    return list(kept)
+
+
+@pytest.mark.parametrize("emptied", ["400 9", "9000000000 0"])
+def test_the_last_copy_before_a_loss_stays_even_if_the_volume_grows_again(
+    phone: FakePhone, emptied: str
+) -> None:
+    full = ["9000000000 9"] * 4
+    assert staying(phone, [*full, emptied, emptied, *full], 0.1) == [0, 3, 4, 7, 8, 9]
+
+
+def test_older_copies_stay_for_damage_that_nobody_sees(phone: FakePhone) -> None:
+    days = [number / 4 for number in staying(phone, ["900 -"] * 4 * 110, 6)]
+    months, mondays = [31, 62, 90], [90, 97, 104]
+    assert days == sorted({*months, *mondays, 107, 108, 109, 109.25, 109.5, 109.75})

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import io
 import os
+import signal
 import tarfile
 from pathlib import Path
 
 import pytest
-from fake_phone import SHELLS, FakePhone
+from fake_phone import SHELLS, FakePhone, wait_for
+
+from components.remote import shell
 
 SCRIPT = "volume.sh"
 VOLUME = "shop_data"
@@ -22,8 +25,12 @@ case $* in
 	for name; do echo "$name $folder/$name/_data"; done ;;
 "volume inspect"*)
 	for name; do :; done
-	[ -d "$folder/$name" ] && echo "$folder/$name/_data" ;;
-"volume create"*) for name; do :; done; mkdir -p "$folder/$name/_data" ;;
+	{ [ -d "$folder/$name/_data" ] || [ -d "$folder/$name/cloudlet.new" ]; } &&
+		echo "$folder/$name/_data" ;;
+"volume create"*) for name; do :; done; mkdir -p "$folder/$name/_data"
+	[ ! -e "$STATE/killed" ] || kill -9 "$PPID" ;;
+info*) echo "${folder%/*}" ;;
+inspect*) [ -e "$STATE/paused" ] && echo true ;;
 pause*) [ ! -e "$STATE/refuses" ] && touch "$STATE/paused" ;;
 unpause*) rm "$STATE/paused" ;;
 exec*) shift 2; "$@" ;;
@@ -41,6 +48,7 @@ def phone(request: pytest.FixtureRequest, tmp_path: Path) -> FakePhone:
     made = FakePhone(tmp_path, request.param)
     made.program("docker", _DOCKER)
     made.program("tar", _TAR)
+    made.program("sync", "")
     return made
 
 
@@ -73,7 +81,7 @@ def test_containers_rest_while_their_files_are_copied(filled: FakePhone) -> None
         assert content is not None
         assert content.read() == b"seven"
     assert was_paused(filled) == "yes"
-    assert {"docker pause one two", "docker unpause one two"} <= filled.asked()
+    assert {"docker pause one two", "docker unpause one", "docker unpause two"} <= filled.asked()
 
 
 def test_containers_go_on_after_a_copy_that_failed(filled: FakePhone) -> None:
@@ -137,3 +145,56 @@ def test_an_interrupted_swap_is_finished_by_the_next(filled: FakePhone) -> None:
     (place / "_data").rename(place / "cloudlet.new")
     filled.succeeds(SCRIPT, "swap", VOLUME)
     assert filled.read(f"{PLACE}/_data/orders") == "seven"
+
+
+@pytest.mark.parametrize("words", [["list"], ["clean", VOLUME]])
+def test_a_swap_that_was_killed_halfway_loses_no_files(filled: FakePhone, words: list[str]) -> None:
+    place = filled.root / PLACE
+    (place / "_data").rename(place / "cloudlet.new")
+    filled.succeeds(SCRIPT, *words)
+    assert filled.read(f"{PLACE}/_data/orders") == "seven"
+
+
+@pytest.mark.parametrize("moment", ["the volume was made", "tar runs"])
+def test_a_killed_unpack_leaves_nothing_that_looks_complete(phone: FakePhone, moment: str) -> None:
+    if moment == "tar runs":
+        phone.program("tar", 'kill -9 "$PPID"')
+    else:
+        (phone.state / "killed").touch()
+    done = phone.takes(packed(a="1"), SCRIPT, "unpack", VOLUME, "shop", "0:0", "755")
+    assert done.returncode == -signal.SIGKILL
+    assert phone.succeeds(SCRIPT, "list") == ""
+    assert "nothing was unpacked" in phone.fails(SCRIPT, "swap", VOLUME)
+
+
+def unread_take(phone: FakePhone) -> str:
+    """A take whose reader hangs, as restic does after a broken connection."""
+    phone.write(f"{PLACE}/_data/large", "x" * 1_000_000)
+    os.mkfifo(phone.state / "unread")
+    start = f"exec 1<>{phone.state}/unread; set -- take {VOLUME} one\n"
+    return start + phone.text(shell.script(SCRIPT)).replace("STALL=60", "STALL=${STALL-10}")
+
+
+def test_containers_go_on_when_nobody_reads_their_copy(filled: FakePhone) -> None:
+    done = filled.sh(f"STALL=1\n{unread_take(filled)}")
+    assert done.returncode == 1
+    assert "the copy of shop_data made no progress" in done.stderr
+    assert not (filled.state / "paused").exists()
+
+
+def test_containers_stay_paused_for_a_copy_that_runs_and_not_for_a_killed_one(
+    filled: FakePhone,
+) -> None:
+    # The real one would leave the group of processes.
+    filled.program("timeout", 'shift; exec "$@"')
+    paused = filled.state / "paused"
+    with filled.started(unread_take(filled)) as take:
+        try:
+            assert wait_for(paused.exists)
+            filled.succeeds(SCRIPT, "take", VOLUME, "one")
+            filled.succeeds(SCRIPT, "release")
+        finally:
+            os.killpg(take.pid, signal.SIGKILL)
+    assert paused.exists()
+    filled.succeeds(SCRIPT, "release")
+    assert not paused.exists()
