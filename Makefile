@@ -101,6 +101,7 @@ ready-load: ready
 
 ready-tests: ready-load
 	$(call install,tests,the tools for tests)
+	@sh toolchain/test-programs.sh
 
 ##@ The shop under load
 

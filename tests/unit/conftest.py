@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import signal
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
@@ -15,6 +17,23 @@ def no_lab(monkeypatch: pytest.MonkeyPatch) -> None:
     """A command that a test runs in this process leaves its lab in the environment."""
     monkeypatch.setenv(LAB, "")
     monkeypatch.delenv(LAB)
+
+
+@pytest.fixture(autouse=True)
+def usual_signals() -> Iterator[None]:
+    """`nohup` ignores SIGHUP, `&` ignores SIGINT, and children inherit both. Children do not
+    inherit a handler, so they get the defaults."""
+    handlers = {signal.SIGINT: signal.default_int_handler, signal.SIGHUP: _ignore}
+    ignored = [number for number in handlers if signal.getsignal(number) == signal.SIG_IGN]
+    for number in ignored:
+        signal.signal(number, handlers[number])
+    yield
+    for number in ignored:
+        signal.signal(number, signal.SIG_IGN)
+
+
+def _ignore(_number: int, _frame: object) -> None:
+    """A run under `nohup` must still outlive its terminal."""
 
 
 @pytest.fixture

@@ -15,6 +15,7 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 
 import pytest
+from needed_programs import needed
 
 from components.remote import shell
 
@@ -195,11 +196,9 @@ class FakePhone:
         self.write("sys/fs/cgroup/cgroup.controllers", "memory\n")
 
     def _busybox(self, folder: Path) -> str:
-        busybox = shutil.which("busybox")
-        if busybox is None:
-            pytest.skip("busybox is not installed here; the tests of the lab use a phone's")
+        busybox = needed("busybox")
         if not _obeys_path(busybox, folder):
-            pytest.skip("this busybox runs programs of its own before those on PATH")
+            pytest.fail(f"{busybox} prefers its own programs to PATH; run `make ready-tests`")
         applets = folder / "applets"
         applets.mkdir()
         subprocess.run([busybox, "--install", "-s", applets], check=True)
@@ -223,8 +222,8 @@ class FakePhone:
         packages = self.root.parent / "packages"
         tools.mkdir()
         packages.mkdir()
-        needed = "sh cat sed grep tr awk cut head mkdir mv chmod touch rm basename base64 sort tail"
-        for name in needed.split():
+        common = "sh cat sed grep tr awk cut head mkdir mv chmod touch rm basename base64 sort tail"
+        for name in common.split():
             found = shutil.which(name)
             assert found, name
             (tools / name).symlink_to(found)

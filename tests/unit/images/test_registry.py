@@ -5,7 +5,6 @@ from __future__ import annotations
 import io
 import json
 import os
-import shutil
 import signal
 import subprocess
 import tarfile
@@ -18,6 +17,7 @@ from typing import Any, cast
 import pytest
 import yaml
 from fake_registry import HOST
+from needed_programs import needed
 
 from components import registry
 from components.images.registry_login import header
@@ -373,9 +373,7 @@ def test_a_place_is_three_ports() -> None:
 def test_the_cache_gives_its_oldest_up_and_stays_below_its_size(
     interpreter: list[str], tmp_path: Path
 ) -> None:
-    program = shutil.which(interpreter[0])
-    if program is None:
-        pytest.skip(f"{interpreter[0]} is not installed")
+    program = needed(interpreter[0])
     blobs = tmp_path / "cache" / "docker" / "blobs" / "sha256"
     for number in range(10):
         blob = blobs / f"{number:02}" / "data"

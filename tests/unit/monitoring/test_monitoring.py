@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import shutil
 import subprocess
 from pathlib import Path
 
 import pytest
 import yaml
+from needed_programs import needed
 
 FILES = Path(__file__).parents[3] / "stacks" / "monitoring"
 CASES = Path(__file__).with_name("rules_test.yml")
@@ -15,10 +15,8 @@ CASES = Path(__file__).with_name("rules_test.yml")
 
 def promtool(*arguments: str | Path) -> None:
     """Prometheus's own program for its files."""
-    if shutil.which("promtool") is None:
-        pytest.skip("promtool is not installed; it comes with Debian's package prometheus")
     done = subprocess.run(
-        ["promtool", *arguments], capture_output=True, text=True, timeout=60, check=False
+        [needed("promtool"), *arguments], capture_output=True, text=True, timeout=60, check=False
     )
     assert done.returncode == 0, done.stdout + done.stderr
 
