@@ -16,13 +16,25 @@ SILENT_SECONDS = 180.0
 
 
 def waiting(host: Host) -> list[str]:
-    """The names of the packages that have a newer version.
+    """The names of the packages that have a newer version, or are half installed.
 
     Raises:
-        PhoneError: the phone could not read its lists of packages.
+        PhoneError: the phone could not read its lists of packages, or packages conflict.
     """
     with connect(host) as session:
         return run_script(session, SCRIPT, "waiting").split()
+
+
+def is_unfinished(host: Host) -> bool:
+    """Whether :func:`install` began on the phone, and no :func:`finish` followed."""
+    with connect(host) as session:
+        return run_script(session, SCRIPT, "unfinished").strip() == "yes"
+
+
+def finish(host: Host) -> None:
+    """Records on the phone that it has booted with its new packages, and works."""
+    with connect(host) as session:
+        run_script(session, SCRIPT, "finish")
 
 
 def install(host: Host) -> None:

@@ -49,11 +49,13 @@ def upgrade(
     short = _short(lab)
     done: list[str] = []
     asked = yes
-    for name in _order(lab, _members(lab), chosen):
+    members = _members(lab)
+    unfinished = {name for name in chosen if _is_unfinished(lab, members[name])}
+    for name in order([members[name] for name in chosen], unfinished):
         # The phone before this one may have been the leader, or a service may have moved.
         node = _members(lab)[name]
         new = packages.waiting(lab.host(name))
-        if not new and node.availability == _wanted(lab, name):
+        if not new and name not in unfinished:
             tell(f"{name}: nothing to upgrade")
             continue
         tell(f"{name}: {_words(new)}")
@@ -68,8 +70,8 @@ def upgrade(
 
 
 def order(nodes: Collection[Node], unfinished: Collection[str]) -> list[str]:
-    """First the phones that an earlier upgrade left ``unfinished``, because they are missing. Then
-    the workers, whose loss costs least if the packages are broken, and the leader last."""
+    """First the phones that an earlier upgrade left ``unfinished``, because they may be broken.
+    Then the workers, whose loss costs least if the packages are broken, and the leader last."""
     return [
         node.phone
         for node in sorted(
@@ -102,9 +104,9 @@ def may_leave(lab: Lab, found: volumes.Found, phones: Collection[str]) -> list[s
     ]
 
 
-def _order(lab: Lab, members: Mapping[str, Node], chosen: Collection[str]) -> list[str]:
-    unfinished = {name for name, node in members.items() if node.availability != _wanted(lab, name)}
-    return order([members[name] for name in chosen], unfinished)
+def _is_unfinished(lab: Lab, node: Node) -> bool:
+    drained = node.availability != _wanted(lab, node.phone)
+    return drained or packages.is_unfinished(lab.host(node.phone))
 
 
 def _wanted(lab: Lab, phone: str) -> str:
@@ -173,12 +175,23 @@ def _one(lab: Lab, node: Node, tell: Tell, seconds: float) -> None:
     before = _condition(lab, host)
     _drain(lab, node, tell)
     try:
-        packages.install(host)
+        _install(host)
         reboot.drill(lab, host.name, tell, seconds)
         _check(lab, host, before)
+        packages.finish(host)
     except (PhoneError, OperationError) as error:
         raise OperationError(f"{error}\n{_aftermath(lab, node, before)}") from None
     _make(lab, node, _wanted(lab, host.name))
+
+
+def _install(host: Host) -> None:
+    try:
+        packages.install(host)
+    except PhoneError as error:
+        raise OperationError(
+            f"{error}\nDo not reboot {host.name} before its upgrade has succeeded, because its "
+            "boot files may be incomplete."
+        ) from None
 
 
 def _drain(lab: Lab, node: Node, tell: Tell) -> None:

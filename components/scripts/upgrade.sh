@@ -1,36 +1,50 @@
-# upgrade.sh waiting|start|result, as root.
-# waiting: prints the names of the packages that have a newer version, one on each line.
+# upgrade.sh waiting|start|result|unfinished|finish, as root.
+# waiting: prints the names of the packages that have a newer version or are half installed, one on each line.
 # start: installs them in a job of the phone itself. An upgrade may restart the wifi or sshd, and half an
 # upgrade could leave a phone that does not boot.
 # result: prints running, done, or failed with the last lines that the job printed.
+# unfinished: prints yes from `start` until `finish`, also after a reboot.
 # shellcheck shell=sh
 
 RUN=/run/cloudlet-upgrade
 UNIT=cloudlet-upgrade
+UNFINISHED=$HELD/upgrade-unfinished
 
-# quietly COMMAND...: shows what COMMAND printed only if it fails
+# quietly COMMAND...: shows what COMMAND printed only if it fails; sets $printed
 quietly() { printed=$("$@" 2>&1 </dev/null) || die "$(printf '%s\n' "$printed" | tail -n 8)"; }
+
+# apk keeps the new version of a package whose script failed, and only `apk fix` lists that package.
+# Until then, even a complete simulation fails, with a summary such as `1 error; 900 MiB in 300 packages`.
+simulate_apk() {
+	for action in upgrade fix; do
+		if plan=$(apk "$action" --simulate 2>&1); then failed=no; else failed=yes; fi
+		printf '%s\n' "$plan"
+		[ "$failed" = no ] || printf '%s\n' "$plan" | grep -Eq '^[0-9]+ errors?;' || return 1
+	done
+}
 
 waiting() {
 	if have apk; then
 		quietly apk update
+		quietly simulate_apk
 		# A line is `(2/14) Upgrading musl (1.2.5-r9 -> 1.2.5-r10)`.
-		apk upgrade --simulate </dev/null 2>/dev/null | sed -n 's/^( *[0-9]*\/[0-9]*) [A-Z][a-z]* \([^ ]*\) .*/\1/p'
+		printf '%s\n' "$printed" | sed -n 's/^( *[0-9]*\/[0-9]*) .* \([^ ]*\) (.*/\1/p' | awk '!seen[$0]++'
 	elif have apt-get; then
 		quietly apt-get -q -o APT::Update::Error-Mode=any update
+		quietly apt-get -s upgrade --with-new-pkgs
 		# Conf alone is a package that an earlier upgrade left half installed.
-		apt-get -s upgrade --with-new-pkgs </dev/null 2>/dev/null |
-			awk '($1 == "Inst" || $1 == "Conf") && !seen[$2]++ { print $2 }'
+		printf '%s\n' "$printed" | awk '($1 == "Inst" || $1 == "Conf") && !seen[$2]++ { print $2 }'
 	else
 		die "the phone has neither apk nor apt-get; upgrade it by hand"
 	fi
 }
 
 # The owner's changed settings stay, because nobody can answer a question here.
+# `apk fix` comes second, because the mirror may have only a newer version of the broken package.
 job() {
 	cat <<'END'
 if command -v apk >/dev/null; then
-	apk upgrade --no-interactive
+	apk upgrade --no-interactive || { apk fix --no-interactive && apk upgrade --no-interactive; }
 else
 	export DEBIAN_FRONTEND=noninteractive
 	dpkg --configure -a --force-confdef --force-confold &&
@@ -42,7 +56,8 @@ END
 
 start() {
 	if [ "$(result)" = running ]; then return; fi
-	mkdir -p "$RUN"
+	mkdir -p "$RUN" "$HELD"
+	touch "$UNFINISHED"
 	job >"$RUN/job"
 	echo running >"$RUN/state"
 	if booted_with_systemd; then
@@ -78,6 +93,8 @@ main() {
 	waiting) waiting ;;
 	start) start ;;
 	result) result ;;
+	unfinished) yes_or_no test -e "$UNFINISHED" ;;
+	finish) rm -f "$UNFINISHED" ;;
 	esac
 }
 

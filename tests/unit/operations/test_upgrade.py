@@ -32,6 +32,7 @@ class Phones:
         self.log: list[str] = []
         self.told: list[str] = []
         self.broken: dict[str, str] = {}
+        self.marked: set[str] = set()
         self.unfit: set[str] = set()
         self.short: list[set[str]] = [set()]
 
@@ -44,6 +45,7 @@ class Phones:
     def install(self, host: Host) -> None:
         assert self.nodes[host.name].availability == "drain"
         self.log.append(f"{host.name} upgraded")
+        self.marked.add(host.name)
         if host.name in self.broken:
             raise PhoneError(self.broken[host.name])
         self.new[host.name] = []
@@ -86,6 +88,8 @@ def phones(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Phones:
     monkeypatch.setattr(upgrade, "listed", made.listed)
     monkeypatch.setattr(upgrade.packages, "waiting", made.waiting)
     monkeypatch.setattr(upgrade.packages, "install", made.install)
+    monkeypatch.setattr(upgrade.packages, "is_unfinished", lambda host: host.name in made.marked)
+    monkeypatch.setattr(upgrade.packages, "finish", lambda host: made.marked.remove(host.name))
     monkeypatch.setattr(upgrade.reboot, "drill", made.drill)
     monkeypatch.setattr(upgrade, "_check", made.check)
     monkeypatch.setattr(upgrade, "_condition", lambda *_: {})
@@ -128,11 +132,25 @@ def test_an_upgrade_that_fails_stops_there_and_the_phone_works_on(phones: Phones
         phones.upgrade()
     assert str(caught.value) == (
         "phone-2: no space left\n"
+        "Do not reboot phone-2 before its upgrade has succeeded, because its boot files may be "
+        "incomplete.\n"
         "The upgrade stopped at phone-2; the phones after it are as they were. phone-2 still "
         "works, so it is in service again. Look at the phone with `make shell PHONE=phone-2`. When "
         "the phone works again, run `make upgrade` to continue"
     )
     assert phones.log == [*steps("phone-4"), "phone-2 drain", "phone-2 upgraded", "phone-2 active"]
+
+
+def test_a_phone_whose_upgrade_failed_is_the_first_even_without_newer_packages(
+    phones: Phones,
+) -> None:
+    phones.broken["phone-3"] = "phone-3: no space left"
+    with pytest.raises(OperationError):
+        phones.upgrade("phone-3")
+    phones.broken.clear()
+    phones.new["phone-3"] = []
+    assert phones.upgrade() == ["phone-3", "phone-4", "phone-2", "phone-1"]
+    assert phones.upgrade() == []
 
 
 def test_a_phone_that_comes_back_broken_stays_drained_and_is_the_first_next_time(

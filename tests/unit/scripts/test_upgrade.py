@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shutil
 import time
 
 import pytest
@@ -14,10 +15,25 @@ update) [ ! -e "$STATE/offline" ] || { echo "ERROR: no such host"; exit 1; } ;;
 	echo "( 1/12) Upgrading musl (1.2.5-r9 -> 1.2.5-r10)"
 	echo "(12/12) Installing linux-postmarketos (6.17-r0)"
 	echo "OK: 900 MiB in 300 packages" ;;
+"fix --simulate") echo "OK: 900 MiB in 300 packages" ;;
+fix*) ;;
 upgrade*)
 	echo "ERROR: musl-1.2.5-r10: no space left"
 	[ ! -e "$STATE/full" ] ;;
 esac
+"""
+# As apk 3.0.6 answers after a trigger has failed.
+_APK_AFTER_FAILURE = """
+case $* in
+update) exit ;;
+fix*) [ -e "$STATE/fixed" ] || echo "(1/1) Reinstalling mkinitfs (1-r0)" ;;
+esac
+case $* in
+*--simulate) ;;
+fix*) if [ -e "$STATE/full" ]; then echo "* no space on /boot"; else touch "$STATE/fixed"; fi ;;
+esac
+[ -e "$STATE/fixed" ] || { echo "1 error; 4 B in 2 packages"; exit 1; }
+echo "OK: 4 B in 2 packages"
 """
 _APT = """
 case $* in
@@ -63,10 +79,41 @@ def test_an_upgrade_tells_how_it_ended(phone: FakePhone) -> None:
     assert result(phone) == ["done"]
     (phone.state / "full").touch()
     phone.succeeds("upgrade.sh", "start")
-    assert result(phone) == ["failed", "ERROR: musl-1.2.5-r10: no space left"]
+    assert result(phone) == ["failed", *["ERROR: musl-1.2.5-r10: no space left"] * 2]
 
 
 def test_an_upgrade_that_was_cut_off_has_failed(phone: FakePhone) -> None:
     phone.write("run/cloudlet-upgrade/state", "running\n")
     phone.write("run/cloudlet-upgrade/log", "(1/2) Upgrading musl\n")
     assert result(phone) == ["failed", "(1/2) Upgrading musl"]
+
+
+def test_a_package_whose_trigger_failed_waits_until_an_upgrade_repairs_it(phone: FakePhone) -> None:
+    phone.program("apk", _APK_AFTER_FAILURE)
+    (phone.state / "full").touch()
+    phone.succeeds("upgrade.sh", "start")
+    state, *log = result(phone)
+    assert state == "failed"
+    assert "* no space on /boot" in log
+    assert phone.succeeds("upgrade.sh", "waiting") == "mkinitfs\n"
+    (phone.state / "full").unlink()
+    phone.succeeds("upgrade.sh", "start")
+    assert result(phone) == ["done"]
+    assert phone.succeeds("upgrade.sh", "waiting") == ""
+
+
+def test_a_conflict_between_packages_is_an_error(phone: FakePhone, manager: str) -> None:
+    conflict = "ERROR: unable to select packages"
+    phone.program(manager, f"case $* in *update) ;; *) echo {conflict} >&2; exit 2 ;; esac\n")
+    assert phone.fails("upgrade.sh", "waiting") == conflict
+
+
+def test_an_upgrade_is_unfinished_until_cloudlet_has_checked_the_reboot(phone: FakePhone) -> None:
+    phone.program("apk", _APK)
+    assert phone.succeeds("upgrade.sh", "unfinished") == "no\n"
+    phone.succeeds("upgrade.sh", "start")
+    assert result(phone) == ["done"]
+    shutil.rmtree(phone.root / "run")
+    assert phone.succeeds("upgrade.sh", "unfinished") == "yes\n"
+    phone.succeeds("upgrade.sh", "finish")
+    assert phone.succeeds("upgrade.sh", "unfinished") == "no\n"
