@@ -25,12 +25,12 @@ services:
       - --collector.filesystem
       - --collector.loadavg
       - --collector.meminfo
-      - --collector.powersupplyclass
     environment: {GOMAXPROCS: "1", GOMEMLIMIT: 16MiB}
     configs:
       - {source: measure, target: /etc/measure.sh}
     volumes:
-      - {type: bind, source: /, target: /host, read_only: true, bind: {propagation: rslave}}
+      # No `propagation`: Docker chooses rslave where it can. With OpenRC it cannot, because / is private.
+      - {type: bind, source: /, target: /host, read_only: true}
     deploy:
       mode: global
       resources:

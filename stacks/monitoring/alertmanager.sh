@@ -18,8 +18,18 @@ smtp://*@*:*@*)
         auth_username: $(quoted "${login%%:*}")
         auth_password: $(quoted "${login#*:}")
         send_resolved: true"
+	# At this port, Alertmanager encrypts from the start. require_tls would demand STARTTLS as well.
+	[ "${to##*:}" != 465 ] || receiver="$receiver
+        require_tls: false"
 	;;
-http://* | https://*) receiver="webhook_configs: [{url: $(quoted "$to")}]" ;;
+http://* | https://*)
+	# ntfy refuses a message above 4 KiB.
+	case $to in
+	*[?\&]template=alertmanager* | *[?\&]tpl=alertmanager*) limit=', max_alerts: 6' ;;
+	*) limit='' ;;
+	esac
+	receiver="webhook_configs: [{url: $(quoted "$to")$limit}]"
+	;;
 *)
 	echo "ALERTS_TO must be an address with https:// or http://, or smtp://ADDRESS:PASSWORD@SERVER:PORT;" \
 		"stacks/monitoring.yml has examples" >&2

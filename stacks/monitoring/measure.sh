@@ -1,5 +1,5 @@
 # Starts node exporter, and measures beside it, once a minute, what node exporter cannot see:
-# the wifi's signal, the clock, heat, the wear of the flash, copies of volumes, and what this phone reaches.
+# the battery, the wifi's signal, the clock, heat, the wear of the flash, copies of volumes, and what this phone reaches.
 # Node exporter reads the results from a file in memory.
 # shellcheck shell=sh
 set -u
@@ -8,6 +8,28 @@ copies=/host/var/lib/cloudlet/copies
 
 # prometheus QUERY: the answer as JSON
 prometheus() { wget -q -T 10 -O - --post-data "query=$1" http://prometheus:9090/api/v1/query; }
+
+# supply_number FILE METRIC DIVISOR
+supply_number() {
+	awk -v metric="node_power_supply_$2{$label}" -v divisor="$3" \
+		'/^-?[0-9]+$/ { print metric, $1 / divisor }' "$supply/$1"
+}
+
+# Node exporter's own collector drops all values if it cannot read one, such as a Nexus 5's temperature.
+# These metrics have the same names as its own.
+power_supplies() {
+	for supply in /host/sys/class/power_supply/*; do
+		kind=$(cat "$supply/type") || continue
+		label="power_supply=\"${supply##*/}\""
+		supply_number capacity capacity 1
+		supply_number temp temp_celsius 10
+		supply_number voltage_now voltage_volt 1000000
+		supply_number current_now current_ampere 1000000
+		supply_number online online 1
+		printf 'node_power_supply_info{%s,type="%s",status="%s",health="%s"} 1\n' \
+			"$label" "$kind" "$(cat "$supply/status")" "$(cat "$supply/health")"
+	done
+}
 
 wifi_signal() {
 	chroot /host nmcli -t -f IN-USE,SIGNAL device wifi list --rescan no 2>/dev/null |
@@ -91,6 +113,7 @@ pages_answer() {
 }
 
 measure() {
+	power_supplies
 	wifi_signal
 	clock_ahead
 	processor_heat

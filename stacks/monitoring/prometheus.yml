@@ -1,6 +1,8 @@
 global:
   scrape_interval: 30s
   evaluation_interval: 30s
+  # For each alert whose rule has no severity, because ntfy prints this label.
+  external_labels: {severity: warning}
 
 rule_files: [rules.yml]
 

@@ -10,6 +10,7 @@ groups:
       - alert: BatteryHot
         expr: node_power_supply_temp_celsius > 45
         for: 2m
+        labels: {severity: critical}
         annotations:
           summary: "{{ $labels.phone }}: the battery has {{ $value }} °C. Let the phone cool down, and look whether the battery is swollen."
 
@@ -26,8 +27,10 @@ groups:
           summary: "{{ $labels.phone }}: the battery is at {{ $value }} %. Look whether the charger works."
 
       - alert: BatteryBroken
-        expr: node_power_supply_info{health=~"Dead|Over voltage|Unspecified failure|Overheat"}
+        # Chargers also report the battery's health. But their "Unspecified failure" is a bad power supply.
+        expr: node_power_supply_info{health=~"Dead|Over voltage|Overheat"} or node_power_supply_info{type="Battery", health="Unspecified failure"}
         for: 2m
+        labels: {severity: critical}
         annotations:
           summary: "{{ $labels.phone }}: the phone says about its battery: {{ $labels.health }}. Switch the phone off, and look whether the battery is swollen."
 

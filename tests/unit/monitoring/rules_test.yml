@@ -29,7 +29,7 @@ tests:
       - alertname: BatteryHot
         eval_time: 3m
         exp_alerts:
-          - exp_labels: {phone: phone-2}
+          - exp_labels: {phone: phone-2, severity: critical}
             exp_annotations:
               summary: "phone-2: the battery has 46.5 °C. Let the phone cool down, and look whether the battery is swollen."
       - alertname: BatteryLow
@@ -93,6 +93,7 @@ tests:
     input_series:
       - {series: 'node_power_supply_info{phone="phone-1", health="Good"}', values: 1x20}
       - {series: 'node_power_supply_info{phone="phone-2", health="Dead"}', values: 1x20}
+      - {series: 'node_power_supply_info{phone="phone-3", type="USB", health="Unspecified failure"}', values: 1x20}
       - {series: 'up{job="members", phone="phone-1", status="ready"}', values: 1x20}
       - {series: 'up{job="members", phone="phone-2", status="ready", drained="hot"}', values: 1x20}
       - {series: 'node_memory_MemTotal_bytes{phone="phone-1"}', values: 100x20}
@@ -109,7 +110,7 @@ tests:
       - alertname: BatteryBroken
         eval_time: 3m
         exp_alerts:
-          - exp_labels: {phone: phone-2, health: Dead}
+          - exp_labels: {phone: phone-2, health: Dead, severity: critical}
             exp_annotations:
               summary: "phone-2: the phone says about its battery: Dead. Switch the phone off, and look whether the battery is swollen."
       - alertname: PhoneDrained

@@ -8,6 +8,7 @@ import subprocess
 from pathlib import Path
 
 import pytest
+from needed_programs import needed
 
 FILES = Path(__file__).parents[3] / "stacks" / "monitoring"
 TASKS = [
@@ -36,6 +37,9 @@ class Container:
     def __init__(self, folder: Path) -> None:
         self.folder = folder
         (folder / "bin").mkdir()
+        # The image has only BusyBox.
+        (folder / "applets").mkdir()
+        subprocess.run([needed("busybox"), "--install", "-s", folder / "applets"], check=True)
         self.program("chroot", 'program=${2##*/}; shift 2; exec "$program" "$@"')
 
     def program(self, name: str, body: str) -> None:
@@ -52,7 +56,7 @@ class Container:
         done = subprocess.run(
             ["sh"],
             input=script.replace("/host/", f"{self.folder}/host/"),
-            env={"PATH": f"{self.folder}/bin:/usr/bin:/bin", **environment},
+            env={"PATH": f"{self.folder}/bin:{self.folder}/applets", **environment},
             capture_output=True,
             text=True,
             timeout=20,
@@ -81,6 +85,31 @@ def test_the_hottest_sensor_of_the_processor_counts(container: Container) -> Non
         if value:
             container.write(f"sys/class/thermal/thermal_zone{number}/temp", f"{value}\n")
     assert "cloudlet_processor_celsius 101" in measured(container)
+
+
+def test_a_battery_value_that_cannot_be_read_hides_no_other(container: Container) -> None:
+    for program in ("wget", "nslookup", "nmcli"):
+        container.program(program, "exit 1")
+    supplies = {
+        "battery": {"type": "Battery", "capacity": 17, "voltage_now": 3987000},
+        "charger": {"type": "USB", "health": "Unspecified failure", "online": 1},
+        "second": {"type": "Battery", "temp": -55, "capacity": "unknown"},
+    }
+    for supply, files in supplies.items():
+        for name, value in files.items():
+            container.write(f"sys/class/power_supply/{supply}/{name}", f"{value}\n")
+    # As on a Nexus 5, it opens, but reading fails.
+    (container.folder / "host/sys/class/power_supply/battery/temp").mkdir()
+    lines = [line for line in measured(container) if line.startswith("node_power_supply_")]
+    assert [line.removeprefix("node_power_supply_") for line in lines] == [
+        'capacity{power_supply="battery"} 17',
+        'voltage_volt{power_supply="battery"} 3.987',
+        'info{power_supply="battery",type="Battery",status="",health=""} 1',
+        'online{power_supply="charger"} 1',
+        'info{power_supply="charger",type="USB",status="",health="Unspecified failure"} 1',
+        'temp_celsius{power_supply="second"} -5.5',
+        'info{power_supply="second",type="Battery",status="",health=""} 1',
+    ]
 
 
 def test_a_phone_tells_what_node_exporter_cannot_see(container: Container) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import subprocess
 from pathlib import Path
+from urllib.parse import quote_plus
 
 import pytest
 import yaml
@@ -52,7 +53,7 @@ def started(
     script = (FILES / "alertmanager.sh").read_text()
     script = script.replace("/run/secrets/", f"{folder}/").replace("/dev/shm/", f"{folder}/")
     return subprocess.run(
-        ["sh"],
+        [needed("busybox"), "sh"],
         input=script,
         env={"PATH": f"{folder}:/usr/bin:/bin", "LIFE_SIGNS_TO": life_signs_to},
         capture_output=True,
@@ -66,8 +67,8 @@ def started(
     ("address", "receiver"),
     [
         (
-            "https://ntfy.example.org/my-lab?template=alertmanager",
-            {"webhook_configs": [{"url": "https://ntfy.example.org/my-lab?template=alertmanager"}]},
+            "https://example.org/hook",
+            {"webhook_configs": [{"url": "https://example.org/hook"}]},
         ),
         (
             "smtp://me@example.org:it's: @home@smtp.example.org:587",
@@ -95,6 +96,37 @@ def test_messages_go_where_the_one_setting_says(
         {"name": "owner", **receiver},
         {"name": "outside"},
     ]
+
+
+@pytest.mark.parametrize(
+    ("port", "starttls"), [(465, False), (587, True), (4650, True), (1465, True)]
+)
+def test_mail_needs_starttls_except_on_the_port_that_begins_with_tls(
+    tmp_path: Path, port: int, *, starttls: bool
+) -> None:
+    done = started(tmp_path, f"smtp://me@example.org:465@smtp.example.org:{port}")
+    (mail,) = yaml.safe_load(done.stdout)["receivers"][0]["email_configs"]
+    assert mail.get("require_tls", True) is starttls
+
+
+@pytest.mark.parametrize("query", ["template=alertmanager", "priority=5&tpl=alertmanager"])
+def test_a_message_about_many_phones_fits_into_ntfys_limit(tmp_path: Path, query: str) -> None:
+    done = started(tmp_path, f"https://example.org/my-lab?{query}")
+    (hook,) = yaml.safe_load(done.stdout)["receivers"][0]["webhook_configs"]
+    # ntfy's template also prints titles, the instance, the severity, two times and a link's start.
+    around = 230
+    longest = max(
+        len(f"{rule['alert']}{rule['annotations']['summary']}{quote_plus(rule['expr'])}".encode())
+        for group in yaml.safe_load((FILES / "rules.yml").read_text())["groups"]
+        for rule in group["rules"]
+    )
+    assert 0 < hook["max_alerts"] * (longest + around) < 4000
+
+
+def test_monitoring_needs_no_shared_mount_which_phones_with_openrc_lack() -> None:
+    services = yaml.safe_load(FILES.with_suffix(".yml").read_text())["services"]
+    (root,) = services["node-exporter"]["volumes"]
+    assert "propagation" not in root.get("bind", {})
 
 
 def test_an_address_outside_hears_only_that_the_lab_lives(tmp_path: Path) -> None:
