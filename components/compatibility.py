@@ -15,15 +15,17 @@ from pulumi.dynamic import CheckResult, CreateResult, Resource
 from pulumi.output import Unknown
 
 from .compose import Placement
+from .compose.phones_needed import SAME_WORD_SIZE
 from .dynamic import Provider, tell_once
-from .images.architecture import doubts, misfits
+from .images.architecture import doubts, misfits, mixed_word_sizes
 from .remote.ssh import PhoneError
 from .services.placement import Node
 
 
 class CompatibilityProvider(Provider):
     """Inputs: ``stack``; ``services``, by name, each with ``image``, ``platforms``, ``constraints``
-    and ``built``; ``nodes``, the properties of each :class:`placement.Node`."""
+    and ``built``, and perhaps ``same_word_size``; ``nodes``, the properties of each
+    :class:`placement.Node`."""
 
     def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
         if lines := problems(news):
@@ -63,9 +65,9 @@ class Compatibility(Resource, module="cloudlet", name="Compatibility"):
 
 
 def problems(props: Mapping[str, Any]) -> list[str]:
-    """A line for each service whose image has no build for one of its phones. Unknown values are
-    skipped."""
-    return [
+    """A line for each service whose image has no build for one of its phones, or whose phones
+    cannot share its data. Unknown values are skipped."""
+    return [*_mixed(props)] + [
         f"{service.place}: {reason}"
         for service in _known(props)
         if (
@@ -101,16 +103,30 @@ class _Service:
     nodes: Sequence[Node]
 
 
-def _known(props: Mapping[str, Any]) -> Iterator[_Service]:
+def _services(props: Mapping[str, Any]) -> Mapping[str, Any]:
     services, nodes = props["services"], props["nodes"]
-    if isinstance(services, Unknown) or isinstance(nodes, Unknown):
-        return
-    known = [
+    return {} if isinstance(services, Unknown) or isinstance(nodes, Unknown) else services
+
+
+def _nodes(props: Mapping[str, Any]) -> list[Node]:
+    return [
         Node(**{key: value for key, value in node.items() if not isinstance(value, Unknown)})
-        for node in nodes
+        for node in props["nodes"]
         if not isinstance(node, Unknown)
     ]
-    for name, service in services.items():
+
+
+def _mixed(props: Mapping[str, Any]) -> Iterator[str]:
+    """This needs no image, so it also works before an image is built."""
+    for name, service in _services(props).items():
+        if service.get("same_word_size"):
+            placement = Placement(constraints=tuple(service["constraints"]))
+            if reason := mixed_word_sizes(placement, _nodes(props)):
+                yield f"stacks.{props['stack']}: services.{name}: {SAME_WORD_SIZE}: {reason}"
+
+
+def _known(props: Mapping[str, Any]) -> Iterator[_Service]:
+    for name, service in _services(props).items():
         platforms = service.get("platforms")
         if isinstance(platforms, Unknown) or not platforms:
             continue
@@ -120,5 +136,5 @@ def _known(props: Mapping[str, Any]) -> Iterator[_Service]:
             platforms=platforms,
             placement=Placement(constraints=tuple(service["constraints"])),
             built=service.get("built", False),
-            nodes=known,
+            nodes=_nodes(props),
         )

@@ -96,6 +96,7 @@ class Stack(pulumi.ComponentResource):
                         "platforms": found[key][1],
                         "constraints": list(service.placement.constraints),
                         "built": service.build is not None,
+                        **({"same_word_size": True} if key in spec.same_word_size else {}),
                     }
                     for key, service in spec.services.items()
                 },

@@ -18,7 +18,7 @@ from .names import check_network_name
 from .networks import networks
 from .node import Node
 from .origin import Origins
-from .phones_needed import PHONES_NEEDED, phones_needed
+from .phones_needed import PHONES_NEEDED, SAME_WORD_SIZE, phones_needed, same_word_size
 from .replacement import REPLACED_BY, replacements, without_replaced
 from .report import Report
 from .sections import appearances, check_versions, last_entries
@@ -30,7 +30,7 @@ from .yaml_text import Value, parse
 # folder, so files beside it are found, and no phone gets a path of this computer.
 _PATHS = {"PWD": ".", "HOME": "~"}
 # The keys that only cloudlet reads.
-_EXTENSIONS = (BEGINS_WITH, FORMAT, FROM_VARIABLE, PHONES_NEEDED, REPLACED_BY)
+_EXTENSIONS = (BEGINS_WITH, FORMAT, FROM_VARIABLE, PHONES_NEEDED, REPLACED_BY, SAME_WORD_SIZE)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -113,6 +113,7 @@ def load_files(
     check_ends(services, entries)
     check_environment(services, entries)
     needed = phones_needed(entries)
+    unmixed = same_word_size(entries)
     _check_ports(services, entries)
     specification.check(parts)
     report.raise_problems()
@@ -127,6 +128,7 @@ def load_files(
         },
         configs=around.configs,
         phones_needed=needed,
+        same_word_size=unmixed,
         replaced=replaced,
         warnings=report.all_warnings(),
         # A search for a secret does not find it after its braces are escaped.

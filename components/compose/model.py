@@ -272,6 +272,8 @@ class StackSpec:
 
     ``phones_needed``: by service, the least number of phones that must meet its constraints.
 
+    ``same_word_size``: services whose phones must be all 32-bit or all 64-bit.
+
     ``replaced``: services that are not in ``services``, because others run instead.
 
     ``warnings`` are sentences for the user. The first one names all keys that Swarm ignores. Each
@@ -286,6 +288,7 @@ class StackSpec:
     secrets: Mapping[str, Content] = field(default_factory=dict[str, Content])
     configs: Mapping[str, Content] = field(default_factory=dict[str, Content])
     phones_needed: Mapping[str, int] = field(default_factory=dict[str, int])
+    same_word_size: tuple[str, ...] = ()
     replaced: Mapping[str, Replacement] = field(default_factory=dict[str, Replacement])
     warnings: tuple[str, ...] = ()
     secret_values: frozenset[str] = field(default=frozenset(), repr=False)

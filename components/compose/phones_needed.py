@@ -1,5 +1,5 @@
-"""Services that work only if enough phones run them, such as the replicas of a database. Docker
-knows nothing like it."""
+"""Services that work only if enough phones of one kind run them, such as the replicas of a
+database. Docker knows nothing like it."""
 
 from __future__ import annotations
 
@@ -9,6 +9,8 @@ from .node import Node
 
 # The least number of phones that must meet the service's constraints.
 PHONES_NEEDED = "x-cloudlet-phones"
+# Whether the service's phones must be all 32-bit or all 64-bit.
+SAME_WORD_SIZE = "x-cloudlet-same-word-size"
 
 
 def phones_needed(entries: Mapping[str, Sequence[Node]]) -> dict[str, int]:
@@ -20,3 +22,14 @@ def phones_needed(entries: Mapping[str, Sequence[Node]]) -> dict[str, int]:
         for node in places
         if PHONES_NEEDED in (nodes := node.entries())
     }
+
+
+def same_word_size(entries: Mapping[str, Sequence[Node]]) -> tuple[str, ...]:
+    """The services that must not run on both 32-bit and 64-bit phones. The last file decides."""
+    written = {
+        name: nodes[SAME_WORD_SIZE].boolean()
+        for name, places in entries.items()
+        for node in places
+        if SAME_WORD_SIZE in (nodes := node.entries())
+    }
+    return tuple(name for name, same in written.items() if same)

@@ -118,6 +118,20 @@ def choose(platforms: Iterable[str], builds: Collection[str]) -> list[str]:
     return list(dict.fromkeys(found))
 
 
+def mixed_word_sizes(placement: Placement, nodes: Sequence[Node]) -> str:
+    """Why a service whose data depends on the word size cannot run on its phones, or nothing."""
+    known = [node for node in candidates(placement, nodes) or () if node.architecture]
+    wide = sorted(node.name for node in known if "64" in node.architecture)
+    narrow = sorted(node.name for node in known if "64" not in node.architecture)
+    if not (wide and narrow):
+        return ""
+    return (
+        f"32-bit phones ({', '.join(narrow)}) and 64-bit phones ({', '.join(wide)}) cannot read "
+        "each other's data; change the phones' labels or the service's constraints, so that only "
+        "one of these groups runs the service"
+    )
+
+
 def misfits(
     image: str,
     platforms: Sequence[str],

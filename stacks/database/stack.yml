@@ -35,6 +35,8 @@ services:
   replicas:
     # With fewer, `make preview` warns: the database would not start.
     x-cloudlet-phones: 3
+    # The replicas copy PostgreSQL's files, which differ between 32-bit and 64-bit phones.
+    x-cloudlet-same-word-size: true
     build: {context: ., target: replica}
     # The replicas find each other by these names.
     hostname: "{{.Node.Hostname}}"
