@@ -180,6 +180,7 @@ def _phones(lab: config.Lab, root: Path) -> dict[str, PhoneArgs]:
             routing=lab.routing,
             exchange_names=lab.engine.exchange_names,
             ceiling=lab.battery.ceiling,
+            untried_switches=lab.battery.untried_switches,
             drain_below=lab.battery.drain_below if lab.engine.exchange_names else 0,
             drain_above=lab.battery.drain_above if lab.engine.exchange_names else battery.HOTTEST,
             wifi=_wifi(lab.wifi, phone.address),

@@ -34,6 +34,7 @@ class PhoneArgs:
     what a destroy also removes: images, volumes. With ``exchange_names``, which needs Docker's
     diagnostic port in ``docker_config``, phones find services sooner after one was off the wifi.
     ``ceiling`` is the percentage at which the battery stops charging, if the kernel can do that.
+    ``untried_switches`` also allows chargers' switches that nobody has tried on a real phone.
     The phones drain one whose charge is below ``drain_below`` percent, or whose battery is hotter
     than ``drain_above`` °C; this needs Docker's diagnostic port, too.
     """
@@ -49,6 +50,7 @@ class PhoneArgs:
     cleanup: tuple[str, ...] = ()
     exchange_names: bool = False
     ceiling: int = battery.FULL
+    untried_switches: bool = False
     drain_below: int = 0
     drain_above: int = battery.HOTTEST
     after: tuple[pulumi.Resource, ...] = ()
@@ -123,6 +125,7 @@ class Phone(pulumi.ComponentResource):
                 "LIMIT_CHARGING": shell.program("limit_charging.sh") if limits else "",
                 "DRAIN_PHONES": shell.program("drain_phones.sh") if drains else "",
                 "CHARGES_IN_FULL": battery.CHARGES_IN_FULL,
+                "UNTRIED_SWITCHES": "yes" if args.untried_switches else "",
             },
             root=True,
             depends_on=[engine],
@@ -141,6 +144,8 @@ class Phone(pulumi.ComponentResource):
     def _warn_of_battery(self, printed: str | None) -> None:
         if battery.CHARGES_IN_FULL in (printed or ""):
             pulumi.warn(battery.warning(self.name))
+        elif battery.HAS_UNTRIED_SWITCH in (printed or ""):
+            pulumi.warn(battery.untried_warning(self.name, used=self._args.untried_switches))
 
     def _wifi(self, wanted: Wifi, after: pulumi.Resource) -> WifiJoined:
         text = pulumi.Output.secret(wanted.password).apply(wifi.order_text)
@@ -173,6 +178,8 @@ class Phone(pulumi.ComponentResource):
                     "battery.ceiling": args.ceiling,
                     "battery.drainBelow": args.drain_below,
                     "battery.drainAbove": args.drain_above,
+                    # Older states lack this key, and their plan must not name it as a change.
+                    **({"battery.untriedSwitches": True} if args.untried_switches else {}),
                 },
             ),
             pulumi.ResourceOptions(parent=self, depends_on=steps),

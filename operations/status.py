@@ -48,7 +48,8 @@ def report(lab: Lab, sight: Sight) -> str:
     """The table, and below it the reason for every missing value."""
     lines = table([COLUMNS, *rows(lab.configured.phones, sight)])
     below = list(notes(lab.configured.phones, sight, lab.configured.registry_phone))
-    below += batteries(lab.configured.battery.ceiling, sight)
+    limits = lab.configured.battery
+    below += batteries(limits.ceiling, sight, untried=limits.untried_switches)
     if lab.stack.name == DEFAULT_STACK:
         below.append(f"These phones are simulated: `{typed_lab('status')}` shows their containers.")
     return "\n".join([*lines, "", *below] if below else lines)
@@ -156,12 +157,14 @@ def notes(phones: Mapping[str, Phone], sight: Sight, registry: str = "") -> Iter
         )
 
 
-def batteries(ceiling: int, sight: Sight) -> list[str]:
-    """A sentence for each phone that cannot stop charging at ``ceiling`` percent."""
+def batteries(ceiling: int, sight: Sight, *, untried: bool = False) -> list[str]:
+    """A sentence for each phone that may not stop charging at ``ceiling`` percent."""
     if ceiling == battery.FULL:
         return []
     return [
-        battery.warning(name)
+        battery.untried_warning(name, used=untried)
+        if seen.battery_untried_switch
+        else battery.warning(name)
         for name, seen in sight.phones.items()
         if isinstance(seen, Survey) and not seen.battery_can_stop
     ]

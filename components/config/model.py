@@ -174,6 +174,11 @@ class Battery(_Written):
         description="the percentage at which phones stop charging, if their kernel can do that; "
         "with 80, batteries on the charger age more slowly",
     )
+    untried_switches: bool = Field(
+        default=False,
+        description="whether the ceiling may also use the charger's switch of a Nexus 5, or of a "
+        "phone with a Snapdragon 845 or 670; nobody has tried these switches on a real phone",
+    )
     drain_below: Annotated[int, Field(ge=0, le=30)] = Field(
         default=10,
         description="the percentage below which a phone's services move to other phones, until "

@@ -5,13 +5,27 @@ from __future__ import annotations
 FULL = 100
 # No battery is hotter than this.
 HOTTEST = 100
-# programs.sh prints this line on such a phone.
+# programs.sh prints one of these lines on a phone without the kernel's usual switches.
 CHARGES_IN_FULL = "charges in full"
+HAS_UNTRIED_SWITCH = "has an untried switch"
 
 
 def warning(phone: str) -> str:
     """For a lab whose file sets a ceiling."""
     return (
-        f"{phone} charges its battery in full, because its kernel has no way to stop at "
+        f"{phone} charges its battery in full, because cloudlet finds no switch to stop at "
         "cloudlet:battery.ceiling; a newer kernel for this phone may have one"
+    )
+
+
+def untried_warning(phone: str, *, used: bool) -> str:
+    """For a lab whose file sets a ceiling, and a phone that has only an untried switch."""
+    if used:
+        return (
+            f"{phone} stops charging with a switch that nobody has tried on a real phone "
+            "(cloudlet:battery.untriedSwitches); check that the phone charges again"
+        )
+    return (
+        f"{phone} charges its battery in full. Its charger has a switch that nobody has tried on a "
+        "real phone; to use the switch, add untriedSwitches: true to cloudlet:battery"
     )

@@ -103,7 +103,8 @@ class Survey:
     ``root``: the user becomes root without a password. ``firewall`` is ``None`` if none blocks, or
     if we may not read it. ``clock_off`` is how many seconds the phone's clock is ahead of ours.
     ``facts`` has only those :data:`FACTS` that the phone reported. ``battery_can_stop``: the kernel
-    can stop charging before the battery is full.
+    can stop charging before the battery is full. ``battery_untried_switch``: the charger has a
+    switch that cloudlet uses only on request.
     """
 
     facts: Mapping[str, str]
@@ -117,6 +118,7 @@ class Survey:
     battery_percent: int | None
     battery_celsius: float | None
     battery_can_stop: bool = True
+    battery_untried_switch: bool = False
 
     @property
     def memory_mb(self) -> int | None:
@@ -206,6 +208,7 @@ def parse(text: str, *, asked_at: float, answered_at: float) -> Survey:
         battery_percent=_integer(told.get("battery_percent", "")),
         battery_celsius=_tenths(told.get("battery_decidegrees", "")),
         battery_can_stop=told.get("battery_can_stop") != "no",
+        battery_untried_switch=told.get("battery_untried_switch") == "yes",
     )
 
 

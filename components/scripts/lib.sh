@@ -89,9 +89,20 @@ remove_program() {
 	if booted_with_systemd; then systemctl daemon-reload; fi
 }
 
-# can_stop_charging BATTERY: whether limit_charging.sh can work with it
+# Whether the battery or its charger has one of the kernel's usual switches for limit_charging.sh.
 can_stop_charging() {
-	[ -e "$1/charge_control_end_threshold" ] || grep -qs inhibit-charge "$1/charge_behaviour"
+	for switch in /sys/class/power_supply/*/charge_control_end_threshold; do
+		[ ! -e "$switch" ] || return 0
+	done
+	grep -qs inhibit-charge /sys/class/power_supply/*/charge_behaviour
+}
+
+# Whether the charger has a switch that limit_charging.sh uses only on request.
+has_untried_switch() {
+	for switch in bq24190-charger/charge_type pmi8998-charger/status pm660-charger/status; do
+		[ ! -e "/sys/class/power_supply/$switch" ] || return 0
+	done
+	return 1
 }
 
 # install_package NAME

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Made by cloudlet. `cloudlet:battery: {ceiling: 100}` in the lab's file removes it.
 #
-# limit-charging PERCENT: charges the battery up to there. A battery that is always full ages fast, and may swell.
+# limit-charging PERCENT [untried]: charges the battery up to there. A full battery ages fast, and may swell.
 # Some kernels take the limit itself, others only an order to stop charging. So this program looks at the battery
 # every minute. When it ends, the phone charges as before.
 set -u
@@ -12,23 +12,64 @@ write() { [ "$(cat "$1")" = "$2" ] || echo "$2" >"$1"; }
 # A file such as `[auto] inhibit-charge` has the present behaviour in brackets.
 behave() { grep -qF "[$2]" "$1" || echo "$2" >"$1"; }
 
-charge_up_to() {
-	for battery in /sys/class/power_supply/*; do
-		if [ -e "$battery/charge_control_end_threshold" ]; then
-			write "$battery/charge_control_end_threshold" "$1"
-		elif grep -qs inhibit-charge "$battery/charge_behaviour"; then
-			charge=$(cat "$battery/capacity")
-			if [ "$1" = 100 ] || [ "$charge" -le $(($1 - 5)) ]; then
-				behave "$battery/charge_behaviour" auto
-			elif [ "$charge" -ge "$1" ]; then
-				behave "$battery/charge_behaviour" inhibit-charge
-			fi
-		fi
+# switch_charger stop|resume. UNTRIED on a phone: the values come from the drivers' source.
+# has_untried_switch in lib.sh names the same files.
+switch_charger() {
+	[ "$untried" = untried ] || return 0
+	for switch in /sys/class/power_supply/*/charge_type /sys/class/power_supply/*/status; do
+		case $switch in
+		# Nexus 5. Never write this charger's `online`, which disconnects the battery.
+		*/bq24190-charger/charge_type) stop=N/A resume=Fast ;;
+		# Snapdragon 845 and 670. This cuts the USB input, so the phone runs on its battery.
+		*/pmi8998-charger/status | */pm660-charger/status) stop=0 resume=1 ;;
+		*) continue ;;
+		esac
+		if [ "$1" = stop ]; then write "$switch" "$stop"; else write "$switch" "$resume"; fi
 	done
 }
 
+# A charger does not know the charge.
+battery_charge() {
+	for battery in /sys/class/power_supply/*; do
+		if grep -qsx Battery "$battery/type" && grep -s . "$battery/capacity"; then return; fi
+	done
+}
+
+# decide PERCENT: prints stop, resume, or nothing in between. An unknown charge must not empty the battery.
+decide() {
+	charge=$(battery_charge)
+	case $charge in '' | *[!0-9]*) charge=0 ;; esac
+	if [ "$1" = 100 ] || [ "$charge" -le $(($1 - 5)) ]; then
+		echo resume
+	elif [ "$charge" -ge "$1" ]; then
+		echo stop
+	fi
+}
+
+charge_up_to() {
+	limited=no
+	for supply in /sys/class/power_supply/*; do
+		if [ -e "$supply/charge_control_end_threshold" ]; then
+			limited=yes
+			write "$supply/charge_control_end_threshold" "$1"
+		elif grep -qs inhibit-charge "$supply/charge_behaviour"; then
+			limited=yes
+			case $(decide "$1") in
+			resume) behave "$supply/charge_behaviour" auto ;;
+			stop) behave "$supply/charge_behaviour" inhibit-charge ;;
+			esac
+		fi
+	done
+	[ "$limited" = no ] || return 0
+	action=$(decide "$1")
+	[ -z "$action" ] || switch_charger "$action"
+}
+
 main() {
-	trap 'charge_up_to 100; exit' TERM INT
+	untried=${2-}
+	trap 'switch_charger resume; charge_up_to 100; exit' TERM INT HUP
+	# The charger may still be off, if this program was killed or the phone crashed.
+	switch_charger resume
 	while :; do
 		charge_up_to "$1"
 		sleep 60 &

@@ -76,7 +76,7 @@ main() {
 		remove_program exchange-names
 	fi
 	if [ "$2" -lt 100 ]; then
-		install limit-charging "$LIMIT_CHARGING" "Stops charging the battery at $2 percent" "$2"
+		install limit-charging "$LIMIT_CHARGING" "Stops charging the battery at $2 percent" "$2${UNTRIED_SWITCHES:+ untried}"
 	else
 		remove_program limit-charging
 	fi
@@ -87,9 +87,9 @@ main() {
 	fi
 	start
 	[ "$2" -lt 100 ] || return 0
-	for supply in /sys/class/power_supply/*; do
-		[ "$(cat "$supply/type" 2>/dev/null)" != Battery ] || can_stop_charging "$supply" || echo "$CHARGES_IN_FULL"
-	done
+	if grep -qsx Battery /sys/class/power_supply/*/type && ! can_stop_charging; then
+		if has_untried_switch; then echo "has an untried switch"; else echo "$CHARGES_IN_FULL"; fi
+	fi
 }
 
 main "$@"

@@ -40,7 +40,8 @@ battery() {
 		if [ "$(first_line "$supply/type")" = Battery ]; then
 			printf 'battery_percent=%s\n' "$(first_line "$supply/capacity")"
 			[ ! -r "$supply/temp" ] || printf 'battery_decidegrees=%s\n' "$(first_line "$supply/temp")"
-			printf 'battery_can_stop=%s\n' "$(yes_or_no can_stop_charging "$supply")"
+			printf 'battery_can_stop=%s\n' "$(yes_or_no can_stop_charging)"
+			if has_untried_switch; then echo battery_untried_switch=yes; fi
 			return
 		fi
 	done

@@ -87,6 +87,13 @@ def test_a_phone_that_cannot_stop_charging_is_told_if_it_should() -> None:
     assert line.startswith("phone-2 charges its battery in full")
 
 
+def test_an_untried_switch_is_offered_and_marked_while_it_is_used() -> None:
+    nexus = seen("phone-1", battery_can_stop=False, battery_untried_switch=True)
+    what = Sight(phones={"phone-1": nexus}, nodes=(), no_nodes="")
+    assert "add untriedSwitches: true" in batteries(80, what)[0]
+    assert "stops charging with a switch that nobody" in batteries(80, what, untried=True)[0]
+
+
 def test_docker_that_does_not_run_stands_where_its_version_would() -> None:
     stopped = replace(seen("phone-2").docker, state="stopped", containers=None)
     shown = table(sight(manager("phone-1"), phone_2=seen("phone-2", docker=stopped)))["phone-2"]

@@ -206,6 +206,7 @@ def test_a_program_is_sound(text: str) -> None:
 
 def charge(phone: FakePhone, percent: int) -> None:
     """One look of the program at the battery, with a ceiling of 80 percent."""
+    phone.write(f"{BATTERY}/type", "Battery\n")
     phone.write(f"{BATTERY}/capacity", f"{percent}\n")
     once = phone.text(CHARGING).replace("while :; do", "for once in 1; do").replace("sleep 60", ":")
     done = phone.sh(once, "80")
@@ -239,5 +240,5 @@ def test_a_kernel_that_cannot_is_left_alone(phone: FakePhone) -> None:
     before = phone.files()
     charge(phone, 90)
     changed = phone.files()
-    changed.pop(f"root/{BATTERY}/capacity")
+    del changed[f"root/{BATTERY}/capacity"], changed[f"root/{BATTERY}/type"]
     assert changed == before
