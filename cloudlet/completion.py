@@ -48,7 +48,7 @@ def names(
             return _map(_map(lab, "config"), "cloudlet:phones")
         case "service":
             return _services(folder, _map(_map(lab, "config"), "cloudlet:stacks"))
-        case "file" | "html":
+        case "file" | "html" | "app":
             return FilesCompleter()(prefix)
         case _:
             return []
@@ -59,6 +59,11 @@ def _services(folder: Path, stacks: Map) -> list[str]:
     for stack in stacks:
         written = _map(stacks, stack)
         files: list[str] = [written[key] for key in ("file",) if key in written]
+        match written.get("compose"):
+            case str(path):
+                files += [path, *(str(it) for it in (folder / path).glob("*compose*.y*ml"))]
+            case several:
+                files += several or ()
         for file in [*files, *(written.get("files") or ())]:
             found += [f"{stack}_{name}" for name in _map(_read(folder / file), "services")]
     return found

@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from pathlib import Path
 
 from components import compose, config
 from components.compose import StackSpec
+from components.compose.other_meaning import unmade_folders, unread_files
 from components.config.paths import portable
 from components.images import build_secrets, lab_images
 from components.services import placement
 from components.services.reserved import Reserved
 from components.services.routing import impossible, left_behind, routed, unopened
+
+from .app_folder import AppFolder
 
 
 def stacks(lab: config.Lab, root: Path) -> tuple[dict[str, StackSpec], list[str]]:
@@ -26,28 +30,19 @@ def stacks(lab: config.Lab, root: Path) -> tuple[dict[str, StackSpec], list[str]
     texts: list[tuple[str, Mapping[str, str]]] = []
     secrets = {name: secret.get_secret_value() for name, secret in lab.secrets.items()}
     for name, stack in lab.stacks.items():
-        variables = {"ENTRY_ADDRESS": lab.entry_address, **secrets, **stack.variables}
-        # As docker stack deploy does, for paths in every file.
-        folder = stack.files[0].parent
-
-        def beside(path: str, folder: Path = folder) -> bytes:
-            return (folder / path).read_bytes()
-
-        files = [
-            compose.ComposeFile(source=portable(file, root), text=text_of(file, root))
-            for file in stack.files
-        ]
-        unused += compose.unused_variables(name, [file.text for file in files], stack.variables)
-        texts += [(file.text, variables) for file in files]
+        variables = _variables(lab, stack)
+        # As Docker does, for paths in every file.
+        folder = AppFolder(stack.files[0].parent, root)
+        own = {folder.path_of(file): text_of(file, root) for file in stack.files}
+        texts += [(text, variables) for text in own.values()]
+        users = [*own.values()]
+        if not stack.compose:
+            unused += unread_files(name, own, variables, folder)
+        elif (env := stack.files[0].with_name(".env")).is_file():
+            users.append(text_of(env, root))
+        unused += compose.unused_variables(name, users, stack.variables)
         try:
-            specs[name] = compose.load_files(
-                files,
-                stack=name,
-                variables=variables,
-                read=beside,
-                builds=lab.registry is not None,
-                origins=_origins(lab, stack),
-            )
+            specs[name] = load(lab, stack, root, builds=lab.registry is not None)
         except compose.ComposeError as error:
             problems += error.problems
     unused += compose.misspelt_secrets(secrets, texts)
@@ -71,7 +66,7 @@ def stacks(lab: config.Lab, root: Path) -> tuple[dict[str, StackSpec], list[str]
             *impossible(spec, lab.routing, entry, entry_moves=moves),
         ]
         problems += lab_images.taken(lab, spec)
-        problems += build_secrets.problems(spec, secrets.values())
+        problems += build_secrets.problems(spec, {*secrets.values(), *spec.secret_values})
     if problems:
         # A variable may have no value because its name is misspelt in the lab's file.
         raise compose.ComposeError((*unused, *problems))
@@ -99,6 +94,40 @@ def stacks(lab: config.Lab, root: Path) -> tuple[dict[str, StackSpec], list[str]
             )
         ),
     ]
+
+
+def load(lab: config.Lab, stack: config.Stack, root: Path, *, builds: bool) -> StackSpec:
+    """One stack as its files have it. Raises ComposeError."""
+    folder = AppFolder(stack.files[0].parent, root)
+    variables, origins = _variables(lab, stack), _origins(lab, stack)
+    if stack.compose:
+        paths = [folder.path_of(file) for file in stack.files]
+        return compose.load_compose(
+            paths,
+            stack=stack.name,
+            variables=variables,
+            disk=folder,
+            builds=builds,
+            origins=origins,
+        )
+    files = [
+        compose.ComposeFile(source=portable(file, root), text=text_of(file, root))
+        for file in stack.files
+    ]
+    spec = compose.load_files(
+        files,
+        stack=stack.name,
+        variables=variables,
+        read=folder.read,
+        builds=builds,
+        origins=origins,
+    )
+    return replace(spec, warnings=(*spec.warnings, *unmade_folders(spec)))
+
+
+def _variables(lab: config.Lab, stack: config.Stack) -> dict[str, str]:
+    secrets = {name: secret.get_secret_value() for name, secret in lab.secrets.items()}
+    return {"ENTRY_ADDRESS": lab.entry_address, **secrets, **stack.variables}
 
 
 def _origins(lab: config.Lab, stack: config.Stack) -> dict[str, compose.Origin]:

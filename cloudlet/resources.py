@@ -40,6 +40,8 @@ def make() -> tuple[dict[str, Phone], Swarm, dict[str, Stack], docker.Provider]:
         lab, plan = _read()
     for warning in (*lab.warnings, *plan.warnings):
         pulumi.warn(warning)
+    for note in (note for spec in lab.stacks.values() for note in spec.notes):
+        pulumi.info(note)
 
     roll_call = RollCall(
         "roll-call", hosts=[args.host for args in lab.phones.values()], password=lab.password

@@ -18,6 +18,7 @@ ALLOWED_SKIPS = (
     "the docker CLI is not installed",
     "this docker CLI has no `stack config`",
     "needs Chromium",
+    "micromamba is not installed",
     "GitHub's machines have jq",
 )
 

@@ -1,7 +1,7 @@
 """Reads compose files into typed values. Pure: no Pulumi, no Docker, no input or output of its
 own."""
 
-from .loader import ComposeFile, load, load_files, required_variables
+from .loader import ComposeFile, load, load_compose, load_files, required_variables
 from .model import (
     Attachment,
     Build,
@@ -49,6 +49,7 @@ __all__ = [
     "conflicts",
     "decoded",
     "load",
+    "load_compose",
     "load_files",
     "misspelt_secrets",
     "required_variables",

@@ -67,7 +67,7 @@ _OTHER_NAMES = {
     "x86_64": "amd64",
 }
 _ID = re.compile(r"[A-Za-z0-9_.-]+")
-_REMOTE = re.compile(r"[a-z+]+://|git@|github\.com/")
+REMOTE = re.compile(r"[a-z+]+://|git@|github\.com/")
 # The variant of a platform that names none. Docker writes it for arm only.
 _DEFAULT_VARIANTS = {"arm": "v7", "arm64": "v8", "amd64": "v1"}
 
@@ -89,7 +89,7 @@ def build(node: Node, variables: Mapping[str, str], secrets: Mapping[str, Conten
 
 def _context(node: Node) -> str:
     context = node.name()
-    if _REMOTE.match(context):
+    if REMOTE.match(context):
         node.problem(
             f"{node.shown} is not a folder; write a path that starts at the compose file's folder"
         )

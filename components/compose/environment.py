@@ -6,8 +6,9 @@ import re
 from collections.abc import Callable, Iterable, Mapping
 
 from .node import Node
-from .report import KEPT
+from .report import KEPT, USE_COMPOSE, Report
 from .templates import for_swarm
+from .translation.dotenv import parse_env, parse_raw
 
 Read = Callable[[str], "bytes | str"]
 
@@ -156,6 +157,14 @@ def _parse_lines(text: str, node: Node, variables: Mapping[str, str]) -> dict[st
             found[name] = variables[name]
         elif equals:
             found[name] = value
+    theirs = parse_env(text, variables, Report(source=""), {})
+    raw = parse_raw(text, variables)
+    if differ := [it for it in raw if it not in quoted and theirs.get(it, raw[it]) != raw[it]]:
+        node.report.warn(
+            node.path,
+            f"file {node.shown}: docker stack deploy keeps comments, spaces and $ in the values of "
+            f"{', '.join(differ)}; if the file is for docker compose, {USE_COMPOSE}",
+        )
     if quoted:
         node.report.warn(
             node.path,

@@ -25,7 +25,7 @@ FROM_VARIABLE = "x-cloudlet-environment"
 
 _WRITTEN = ("file", "content")
 _SOURCES = (*_WRITTEN, "environment", FROM_VARIABLE)
-_LARGEST = {"secret": 500 * 1024, "config": 1000 * 1024}
+LARGEST = {"secret": 500 * 1024, "config": 1000 * 1024}
 
 
 def contents(
@@ -68,8 +68,8 @@ def _content(
     if len(given) == 1:
         place = fields[given[0]]
         data = _data(place, given[0], variables, read)
-        if data is not None and not 0 < len(data) <= _LARGEST[kind]:
-            what = "empty" if not data else f"larger than {_LARGEST[kind]} bytes"
+        if data is not None and not 0 < len(data) <= LARGEST[kind]:
+            what = "empty" if not data else f"larger than {LARGEST[kind]} bytes"
             remedy = _correction(place, given[0])
             place.problem(f"the {kind} is {what}, which Swarm refuses; {remedy}")
         elif data and BEGINS_WITH in fields and (wrong := wrong_start(data, fields[BEGINS_WITH])):

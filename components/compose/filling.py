@@ -22,12 +22,18 @@ class Text(str):
     keys: str
     broken: bool
     unset: tuple[str, ...]
+    used: tuple[str, ...]
+
+    def changed(self, value: str) -> Text:
+        """A text that is made from this one, and that messages show as this one."""
+        text = Text(value)
+        vars(text).update(vars(self))
+        return text
 
     def after(self, prefix: str) -> Text:
         """This text with ``prefix`` before it."""
-        text = Text(prefix + self)
-        text.shown, text.keys = prefix + self.shown, self.keys
-        text.broken, text.unset = self.broken, self.unset
+        text = self.changed(prefix + self)
+        text.shown = prefix + self.shown
         return text
 
 
@@ -61,7 +67,7 @@ def _fill(
         return value
     broken, unset, used = False, (), ()
     try:
-        result = substitute(value, variables)
+        result = substitute(value, variables, compose=report.compose)
     except TemplateError as error:
         report.problem(path, str(error))
         text, broken = Text(""), True
@@ -74,7 +80,8 @@ def _fill(
             report.without_value(variable.name, bare=variable.bare)
     text.keys = origin.keys(used, report.origins)
     text.shown = str(text) if used and origin.may_show(used, report.origins) else value
-    text.broken = broken
+    text.broken, text.used = broken, used
+    report.used.update(used)
     text.unset = tuple(variable.name for variable in unset)
     return text
 

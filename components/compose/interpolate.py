@@ -57,10 +57,13 @@ class Substitution:
     used: tuple[str, ...] = ()
 
 
-def substitute(template: str, variables: Mapping[str, str], *, depth: int = 0) -> Substitution:
+def substitute(
+    template: str, variables: Mapping[str, str], *, depth: int = 0, compose: bool = False
+) -> Substitution:
     """Fills in the variables of ``template``. Raises :class:`TemplateError`.
 
-    ``depth`` counts how many words with variables contain this one.
+    ``depth`` counts how many words with variables contain this one. ``compose``: as with
+    ``docker compose``, a ``$`` that starts no variable stays, and a word may contain ``{…}``.
     """
     if depth > _DEEPEST:
         raise TemplateError(f"more than {_DEEPEST} variables inside each other; use fewer")
@@ -76,15 +79,16 @@ def substitute(template: str, variables: Mapping[str, str], *, depth: int = 0) -
             parts.append("$")
             position = dollar + 2
         elif following == "{":
-            end = _closing_brace(template, dollar + 2)
-            filled = _braced(template[dollar + 2 : end], variables, depth)
+            end = _closing_brace(template, dollar + 2, compose=compose)
+            filled = _braced(template[dollar + 2 : end], variables, depth, compose=compose)
             parts.append(filled.text)
             missing += filled.missing
             unset += filled.unset
             used += filled.used
             position = end + 1
         elif name := _NAME.match(template, dollar + 1):
-            _refuse_ambiguous(template, name)
+            if not compose:
+                _refuse_ambiguous(template, name)
             if name[0] not in variables:
                 _refuse_hash(template, name)
                 unset.append(Unset(name=name[0], bare=True))
@@ -92,6 +96,9 @@ def substitute(template: str, variables: Mapping[str, str], *, depth: int = 0) -
                 used.append(name[0])
             parts.append(variables.get(name[0], ""))
             position = name.end()
+        elif compose:
+            parts.append("$")
+            position = dollar + 1
         else:
             raise TemplateError("a $ without a variable's name; write $$ for a plain dollar sign")
     parts.append(template[position:])
@@ -117,7 +124,7 @@ def _refuse_hash(template: str, name: re.Match[str]) -> None:
         )
 
 
-def _closing_brace(template: str, start: int) -> int:
+def _closing_brace(template: str, start: int, *, compose: bool) -> int:
     depth = 0
     position = start
     while position < len(template):
@@ -130,11 +137,16 @@ def _closing_brace(template: str, start: int) -> int:
             if depth == 0:
                 return position
             depth -= 1
+        depth += compose and template[position] == "{"
         position += 1
+    if compose:
+        return _closing_brace(template, start, compose=False)
     raise TemplateError("a ${ without its }; close it, or write $$ for a plain dollar sign")
 
 
-def _braced(inside: str, variables: Mapping[str, str], depth: int) -> Substitution:
+def _braced(
+    inside: str, variables: Mapping[str, str], depth: int, *, compose: bool
+) -> Substitution:
     name = _NAME.match(inside)
     if not name:
         raise TemplateError("${ needs a variable's name after it, as in ${NAME}")
@@ -153,10 +165,14 @@ def _braced(inside: str, variables: Mapping[str, str], depth: int) -> Substituti
     value = variables.get(name[0])
     usable = value is not None and (value != "" or not operator.startswith(":"))
     if operator.endswith("+"):
-        return substitute(word, variables, depth=depth + 1) if usable else Substitution(text="")
+        return (
+            substitute(word, variables, depth=depth + 1, compose=compose)
+            if usable
+            else Substitution(text="")
+        )
     if usable:
         return Substitution(text=value or "", used=(name[0],))
     if operator.endswith("-"):
-        return substitute(word, variables, depth=depth + 1)
+        return substitute(word, variables, depth=depth + 1, compose=compose)
     absent = Missing(name=name[0], message=word.strip(), empty=value is not None)
     return Substitution(text="", missing=(absent,))

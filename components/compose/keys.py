@@ -6,6 +6,8 @@ The ignored and refused keys are those of the Docker CLI (its "unsupported", "de
 
 from __future__ import annotations
 
+from .report import USE_COMPOSE
+
 SERVICE_KEYS = frozenset(
     {
         "build",
@@ -124,11 +126,23 @@ SERVICE_REFUSED = {
     "volumes_from": "Swarm does not support volumes_from; write the volume under the top-level key "
     "volumes, and under each service that uses it",
 }
+_TRANSLATED = (
+    *("cpus", "extends", "label_file", "mem_limit", "mem_reservation", "pids_limit"),
+    *("profiles", "scale", "volumes_from"),
+)
+SERVICE_REFUSED.update({key: f"{SERVICE_REFUSED[key]}; or {USE_COMPOSE}" for key in _TRANSLATED})
+
+# What a service loses because Swarm ignores the key.
+SERVICE_LOSSES = {
+    "links": "the names in this list lead to no service",
+    "network_mode": "the service uses the stack's network, and its traffic bypasses any VPN",
+    "tmpfs": "these folders are on the disk, or read-only",
+}
 
 TOP_KEYS = frozenset({"version", "services", "networks", "volumes", "secrets", "configs"})
 TOP_IGNORED = frozenset({"name"})
 TOP_REFUSED = {
-    "include": "a file for Swarm cannot include other files; write their services into this file",
+    "include": f"a file for Swarm cannot include other files; {USE_COMPOSE}",
     "jobs": "a file for Swarm has no such section; write a service with deploy.mode: "
     "replicated-job",
     "models": "Swarm runs containers only; remove this key",

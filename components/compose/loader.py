@@ -1,16 +1,15 @@
-"""Reads compose files into a typed stack, as ``docker stack deploy`` reads them."""
+"""Reads compose files into a typed stack. Files for ``docker compose`` are translated first."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from . import specification
-from .beginnings import BEGINS_WITH, check_environment
+from .beginnings import check_environment
 from .dependencies import check_cycles, check_ends
 from .files import FROM_VARIABLE, contents
 from .filling import fill, variables_wanted
-from .formats import FORMAT
 from .keys import TOP_IGNORED, TOP_KEYS, TOP_REFUSED
 from .model import Content, Service, StackSpec
 from .mounts import volumes
@@ -18,19 +17,19 @@ from .names import check_network_name
 from .networks import networks
 from .node import Node
 from .origin import Origins
-from .phones_needed import PHONES_NEEDED, SAME_WORD_SIZE, phones_needed, same_word_size
-from .replacement import REPLACED_BY, replacements, without_replaced
+from .phones_needed import phones_needed, same_word_size
+from .replacement import replacements, without_replaced
 from .report import Report
-from .sections import appearances, check_versions, last_entries
+from .sections import Part, appearances, check_versions, last_entries, without_extensions
 from .services import Surroundings, service
 from .templates import ESCAPED
+from .translation.disk import Disk
+from .translation.steps import translate
 from .yaml_text import Value, parse
 
 # Every shell has these variables, and files use them in paths. Here they mean the compose file's
 # folder, so files beside it are found, and no phone gets a path of this computer.
 _PATHS = {"PWD": ".", "HOME": "~"}
-# The keys that only cloudlet reads.
-_EXTENSIONS = (BEGINS_WITH, FORMAT, FROM_VARIABLE, PHONES_NEEDED, REPLACED_BY, SAME_WORD_SIZE)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -82,6 +81,61 @@ def load_files(
     check_versions(parts)
     replaced = replacements(parts)
     parts = without_replaced(parts, replaced)
+    spec = _stack(parts, parts, report, stack=stack, variables=variables, read=read, builds=builds)
+    return replace(spec, replaced=replaced)
+
+
+def load_compose(
+    paths: Sequence[str],
+    *,
+    stack: str,
+    variables: Mapping[str, str],
+    disk: Disk,
+    builds: bool = False,
+    origins: Origins | None = None,
+) -> StackSpec:
+    """As :func:`load_files`, but the files at ``paths`` have the meaning of ``docker compose``."""
+    report = Report(source=disk.shown(paths[0]), origins=origins or {}, compose=True)
+    _check_variables(variables, report)
+    done = translate(
+        paths, stack=stack, variables={**_PATHS, **variables}, disk=disk, report=report
+    )
+    spec = _stack(
+        [done.part],
+        done.project.parts,
+        report,
+        stack=stack,
+        variables=done.variables,
+        read=done.read,
+        builds=builds,
+    )
+    # A value that is part of a name, such as "postgres" or a tag, is hidden only after NAME=.
+    # Otherwise the plan could not show the image.
+    names = " ".join([stack, *{each.image for each in spec.services.values()}])
+    hidden = {
+        f"={value}" if value in names else value
+        for value in done.project.env_values | done.draft.secret_values
+        if value
+    }
+    return replace(
+        spec,
+        replaced=done.project.replaced,
+        notes=done.draft.notes(),
+        secret_values=spec.secret_values | hidden,
+    )
+
+
+def _stack(
+    parts: Sequence[Part],
+    written: Sequence[Part],
+    report: Report,
+    *,
+    stack: str,
+    variables: Mapping[str, str],
+    read: Callable[[str], bytes | str],
+    builds: bool,
+) -> StackSpec:
+    """``parts`` are files for Swarm. ``written`` are the user's files, from which they come."""
     entries = appearances(parts, "services")
     if not entries and not report.problems:
         report.problem("services", "has no service; write at least one")
@@ -94,7 +148,8 @@ def load_files(
         secrets=contents(last_entries(parts, "secrets"), "secret", stack, variables, read),
         configs=contents(last_entries(parts, "configs"), "config", stack, variables, read),
         builds=builds,
-        variables=variables,
+        # The translation has filled in all that Compose would.
+        variables={} if report.compose else variables,
         read=read,
     )
     services = {name: service(nodes, name, around) for name, nodes in entries.items()}
@@ -115,7 +170,7 @@ def load_files(
     needed = phones_needed(entries)
     unmixed = same_word_size(entries)
     _check_ports(services, entries)
-    specification.check(parts)
+    specification.check(written)
     report.raise_problems()
     return StackSpec(
         name=stack,
@@ -129,7 +184,6 @@ def load_files(
         configs=around.configs,
         phones_needed=needed,
         same_word_size=unmixed,
-        replaced=replaced,
         warnings=report.all_warnings(),
         # A search for a secret does not find it after its braces are escaped.
         secret_values=frozenset(
@@ -169,7 +223,7 @@ def _top(file: ComposeFile, report: Report) -> dict[str, Value]:
     document = parse(file.text, source=file.source)
     root = Node(value=document, path="", report=report)
     known = root.fields(TOP_KEYS, refused=TOP_REFUSED, ignored=TOP_IGNORED)
-    return {key: _without_extensions(document[key]) for key in known}
+    return {key: without_extensions(document[key]) for key in known}
 
 
 def _filled(file: ComposeFile, variables: Mapping[str, str], report: Report) -> dict[str, Node]:
@@ -191,26 +245,6 @@ def _check_variables(variables: Mapping[str, str], report: Report) -> None:
                 "again",
             )
     report.raise_problems()
-
-
-def _without_extensions(value: Value) -> Value:
-    """A section without the ``x-`` keys that cloudlet does not read, because nobody needs their
-    variables.
-
-    Names of services and labels may begin with ``x-``, too; they stay.
-    """
-    if not isinstance(value, dict):
-        return value
-    return {
-        name: {
-            key: item
-            for key, item in entry.items()
-            if not key.startswith("x-") or key in _EXTENSIONS
-        }
-        if isinstance(entry, dict)
-        else entry
-        for name, entry in value.items()
-    }
 
 
 def _check_ports(services: Mapping[str, Service], entries: Mapping[str, Sequence[Node]]) -> None:

@@ -280,6 +280,8 @@ class StackSpec:
     other one names something that does not do what the file says.
 
     ``secret_values`` are texts that plan and state must hide, besides the lab's secrets.
+
+    ``notes`` are lines for the plan that say how files for ``docker compose`` were translated.
     """
 
     name: str
@@ -291,4 +293,5 @@ class StackSpec:
     same_word_size: tuple[str, ...] = ()
     replaced: Mapping[str, Replacement] = field(default_factory=dict[str, Replacement])
     warnings: tuple[str, ...] = ()
+    notes: tuple[str, ...] = ()
     secret_values: frozenset[str] = field(default=frozenset(), repr=False)

@@ -9,9 +9,10 @@ from .collapse import collapse
 from .model import Mount
 from .names import NAMESPACE_LABEL, external_name, own_name
 from .node import Node, no_such
+from .report import USE_COMPOSE
 from .units import parse_size
 
-_PROPAGATIONS = ("rprivate", "private", "rshared", "shared", "rslave", "slave")
+PROPAGATIONS = ("rprivate", "private", "rshared", "shared", "rslave", "slave")
 _HOW = "write name:/path, /path/on/the/phone:/path or the long form with type:"
 
 
@@ -94,7 +95,7 @@ def _short(node: Node, known: Mapping[str, Volume]) -> Mount | None:
             read_only = option == "ro"
         elif option == "nocopy":
             no_copy = True
-        elif option in _PROPAGATIONS:
+        elif option in PROPAGATIONS:
             propagation = option
         elif option in ("z", "Z", "cached", "delegated", "consistent"):
             node.report.warn(node.path, f"Swarm ignores the mount option {option}")
@@ -102,7 +103,7 @@ def _short(node: Node, known: Mapping[str, Volume]) -> Mount | None:
             node.report.warn(
                 node.path,
                 f"Docker ignores the part after the second colon of {node.shown}; write ro, rw, "
-                f"nocopy or one of {', '.join(_PROPAGATIONS)}",
+                f"nocopy or one of {', '.join(PROPAGATIONS)}",
             )
     if source.startswith((".", "/", "~")):
         if no_copy:
@@ -148,7 +149,7 @@ def _long(node: Node, known: Mapping[str, Volume]) -> Mount | None:
             if options
             else None
         )
-        propagation = chosen.choice(*_PROPAGATIONS) if chosen else None
+        propagation = chosen.choice(*PROPAGATIONS) if chosen else None
         return _bind(fields["source"], source, target, read_only=read_only, propagation=propagation)
     if kind == "volume":
         chosen = options.fields({"nocopy", "subpath"}) if options else {}
@@ -188,8 +189,11 @@ def size(node: Node) -> int:
 def _bind(
     node: Node, source: str, target: str, *, read_only: bool, propagation: str | None
 ) -> Mount | None:
+    if not source:
+        node.problem("is empty; write a path on the phone")
+        return None
     if not source.startswith("/"):
-        how = "use a named volume for data, as in data:/data, and configs for files"
+        how = f"use a named volume or a config, or {USE_COMPOSE}"
         # `node.problem()` would blame an unset variable.
         node.report.problem(
             node.path, f"{node.shown}: this path is on your computer, not on the phones; {how}"

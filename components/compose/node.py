@@ -80,6 +80,11 @@ class Node:
         return "nothing" if value is None else go_text(value)
 
     @property
+    def bare(self) -> str:
+        """A text as messages may show it, without quotes and origin."""
+        return self.value.shown if isinstance(self.value, Text) else self.text()
+
+    @property
     def is_list(self) -> bool:
         return isinstance(self.value, list)
 

@@ -18,6 +18,11 @@ class Origin:
         """Whether all stacks see the variable, so that it may be meant for a different one."""
         return self.key.startswith("secrets.")
 
+    @property
+    def is_own(self) -> bool:
+        """Whether the lab's file sets the variable for this stack alone."""
+        return self.key.startswith("stacks.")
+
 
 # By variable. Variables that cloudlet sets itself, such as PWD, have no origin.
 Origins = Mapping[str, Origin]

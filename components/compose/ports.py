@@ -9,6 +9,7 @@ from typing import Literal
 from .collapse import collapse
 from .model import Port
 from .node import Node
+from .report import USE_COMPOSE
 
 Protocol = Literal["tcp", "udp", "sctp"]
 _PROTOCOLS: tuple[Protocol, ...] = ("tcp", "udp", "sctp")
@@ -23,7 +24,7 @@ def ports(nodes: Iterable[Node | None]) -> tuple[Port, ...]:
     """
     found = collapse(
         nodes,
-        _placed,
+        placed,
         key=lambda port: f"{port.published or 0}/{port.protocol}",
         what="port of a published number",
     )
@@ -44,7 +45,8 @@ def ports(nodes: Iterable[Node | None]) -> tuple[Port, ...]:
     )
 
 
-def _placed(node: Node) -> Iterator[tuple[Port, Node]]:
+def placed(node: Node) -> Iterator[tuple[Port, Node]]:
+    """The ports of one list, each with its item."""
     for item in node.items():
         for port in [_long(item)] if item.is_mapping else _short(item):
             yield port, item
@@ -99,7 +101,9 @@ def _short(node: Node) -> Iterator[Port]:
         return
     if address and not ipaddress.ip_address(address.strip("[]")).is_unspecified:
         node.report.warn(
-            node.path, "Swarm publishes this port on all addresses, not only on this one"
+            node.path,
+            "Swarm publishes this port on all addresses, not only on this one; "
+            f"to keep a port of 127.0.0.1 closed, {USE_COMPOSE}",
         )
     if outside is None:
         for target in inside:

@@ -8,11 +8,8 @@ from typing import cast
 
 from .model import Replacement
 from .node import Node
-from .sections import Part
+from .sections import REPLACED_BY, Part
 from .yaml_text import Value
-
-# Names the service that replaces this one; empty where none does.
-REPLACED_BY = "x-cloudlet-replaced-by"
 
 
 def replacements(parts: Sequence[Part]) -> dict[str, Replacement]:

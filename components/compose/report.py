@@ -14,6 +14,7 @@ KEPT = (
     "is empty, so docker stack deploy keeps the value from the earlier file; to remove that "
     "value, change the earlier file"
 )
+USE_COMPOSE = "write compose: instead of file: in the lab's file"
 
 
 class ComposeError(Exception):
@@ -67,11 +68,14 @@ class Report:
     """The mistakes and warnings of a stack, in the order in which they were found.
 
     ``source`` is the file that is read now. The files of one stack share everything else.
-    ``origins`` are those of the stack's variables.
+    ``origins`` are those of the stack's variables. ``compose``: the files have the meaning that
+    ``docker compose`` gives them. ``used`` are the variables whose values the files have taken.
     """
 
     source: str
     origins: Origins = field(default_factory=dict[str, Origin])
+    compose: bool = False
+    used: set[str] = field(default_factory=set[str])
     # Keys only: this dictionary keeps the order, and prevents repetitions.
     problems: dict[Remark, None] = field(default_factory=dict[Remark, None])
     warnings: dict[Remark, None] = field(default_factory=dict[Remark, None])

@@ -5,10 +5,40 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TypeAlias
 
+from .beginnings import BEGINS_WITH
+from .files import FROM_VARIABLE
+from .formats import FORMAT
 from .node import Node
+from .phones_needed import PHONES_NEEDED, SAME_WORD_SIZE
+from .yaml_text import Value
+
+# Names the service that replaces this one; empty where none does.
+REPLACED_BY = "x-cloudlet-replaced-by"
+# The keys that only cloudlet reads.
+_EXTENSIONS = (BEGINS_WITH, FORMAT, FROM_VARIABLE, PHONES_NEEDED, REPLACED_BY, SAME_WORD_SIZE)
 
 # A file's sections by name.
 Part: TypeAlias = Mapping[str, Node]
+
+
+def without_extensions(value: Value) -> Value:
+    """A section without the ``x-`` keys that cloudlet does not read, because nobody needs their
+    variables.
+
+    Names of services and labels may begin with ``x-``, too; they stay.
+    """
+    if not isinstance(value, dict):
+        return value
+    return {
+        name: {
+            key: item
+            for key, item in entry.items()
+            if not key.startswith("x-") or key in _EXTENSIONS
+        }
+        if isinstance(entry, dict)
+        else entry
+        for name, entry in value.items()
+    }
 
 
 def appearances(parts: Sequence[Part], section: str) -> dict[str, list[Node]]:

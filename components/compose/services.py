@@ -13,7 +13,7 @@ from .environment import Read, environment
 from .files import references
 from .healthcheck import healthcheck
 from .image_names import is_reference
-from .keys import SERVICE_IGNORED, SERVICE_KEYS, SERVICE_REFUSED
+from .keys import SERVICE_IGNORED, SERVICE_KEYS, SERVICE_LOSSES, SERVICE_REFUSED
 from .labels import check_names, check_pages, check_places
 from .merge import merged
 from .model import Build, Content, Logging, Network, RestartPolicy, Service, Ulimit
@@ -22,6 +22,7 @@ from .names import IMAGE_LABEL, NAMESPACE_LABEL, check_service_name
 from .networks import attachments
 from .node import Node
 from .ports import ports
+from .report import USE_COMPOSE
 from .spelling import misspelt
 from .units import SECOND
 from .words import split_words
@@ -74,6 +75,10 @@ def service(nodes: Sequence[Node], name: str, around: Surroundings) -> Service:
     fields = merged(layers)
     if "devices" in fields:
         node.report.warn(fields["devices"].path, _NO_DEVICES)
+    for each in nodes:
+        for key, lost in each.entries().items():
+            if key in SERVICE_LOSSES and lost.value:
+                lost.report.warn(lost.path, f"is ignored, so {SERVICE_LOSSES[key]}; {USE_COMPOSE}")
     made = _build(layers, fields, around)
     image = _image(nodes, fields, f"{around.stack}-{name}" if made else "")
     deploy_node = fields.get("deploy", node.at("deploy", None))

@@ -93,6 +93,11 @@ def _tell(error: ValidationError, part: Part) -> None:
     # A key without a value counts as missing.
     if value is None:
         return
+    # Compose checks after it has merged the files and removed repeated items.
+    if report.compose and error.validator in ("uniqueItems", "required"):
+        return
+    if report.compose and value is False and path.endswith(".restart"):
+        return
     texts = [item for item in (value if isinstance(value, list) else [value]) if type(item) is Text]
     if any(text.broken for text in texts):
         return

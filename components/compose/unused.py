@@ -12,18 +12,24 @@ _NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
 _REFERENCE = re.compile(r"""(?:\$\{?|environment: +["']?)([A-Za-z_][A-Za-z0-9_]*)""")
 
 
+def references(text: str) -> set[str]:
+    """The variables that a compose file's text may use."""
+    bare = re.findall(rf"(?m)^ +(?:- +)?({_NAME.pattern}):? *$", text)
+    return {*_REFERENCE.findall(text), *bare}
+
+
 def unused_variables(stack: str, texts: Iterable[str], names: Iterable[str]) -> list[str]:
     """One line for each of the variables ``names`` that the compose files ``texts`` do not use.
 
-    None if a file has an ``env_file``, because that may use them.
+    None if a file has an ``env_file``, ``include`` or ``extends``, because that may use them.
     """
     text = "\n".join(texts)
     words = set(_NAME.findall(text))
-    if "env_file" in words:
+    if "env_file" in words or re.search(r"\b(include|extends):", text):
         return []
     lines: list[str] = []
     for name in names:
-        if name not in words:
+        if name not in words and name != "COMPOSE_PROFILES":
             near = nearest(name, _REFERENCE.findall(text))
             hint = f"did you mean {near}?" if near else "remove it"
             lines.append(f"stacks.{stack}.variables.{name}: the compose file has none; {hint}")

@@ -14,7 +14,7 @@ from typing import Any, TypeAlias, cast
 
 import yaml
 
-from .report import ComposeError, one_line
+from .report import USE_COMPOSE, ComposeError, one_line
 from .yaml_blanks import ODD_BLANK, TabsBetweenTokens, cause, has_odd_blank
 from .yaml_mistakes import explained
 
@@ -65,8 +65,14 @@ def decoded(data: bytes) -> str:
     return data.decode("utf-16" if data.startswith(marks) else "utf-8-sig")
 
 
-def parse(text: str, *, source: str) -> dict[str, Value]:
-    """The mapping in ``text``. Raises :class:`ComposeError` with line and column."""
+def parse(
+    text: str, *, source: str, tagged: list[tuple[str, ...]] | None = None
+) -> dict[str, Value]:
+    """The mapping in ``text``. Raises :class:`ComposeError` with line and column.
+
+    With ``tagged``, the text may have ``!override`` and ``!reset``, and the list gets their paths.
+    The result has no key with ``!reset``.
+    """
 
     def fail(what: str, mark: yaml.Mark | None = None) -> ComposeError:
         where = f"line {mark.line + 1}, column {mark.column + 1}: " if mark else ""
@@ -74,9 +80,11 @@ def parse(text: str, *, source: str) -> dict[str, Value]:
 
     try:
         root = yaml.compose(text, Loader=_Loader)
+        if root is None and tagged is not None:
+            return {}
         if root is None:
             raise fail("the file is empty; write at least one service under services")
-        value = _Builder().build(root)
+        value = _Builder(tagged).build(root)
     except yaml.MarkedYAMLError as error:
         mark = error.problem_mark
         if mark and (why := cause(text, mark.line)):
@@ -93,7 +101,9 @@ def parse(text: str, *, source: str) -> dict[str, Value]:
 
 
 class _Builder:
-    def __init__(self) -> None:
+    def __init__(self, tagged: list[tuple[str, ...]] | None) -> None:
+        self._tagged = tagged
+        self._path: list[str] = []
         self._open: set[int] = set()
         self._count = 0
 
@@ -108,9 +118,10 @@ class _Builder:
                 problem=f"more than {_MOST_VALUES} values, counting what aliases repeat",
                 problem_mark=node.start_mark,
             )
+        replaces = self._tagged is not None and node.tag in _REPLACING
         if isinstance(node, yaml.ScalarNode):
-            return _scalar(node)
-        if node.tag not in (_TAG + "seq", _TAG + "map"):
+            return _scalar(_untagged(node) if replaces else node)
+        if not replaces and node.tag not in (_TAG + "seq", _TAG + "map"):
             raise _unknown_tag(node)
         if id(node) in self._open:
             raise yaml.MarkedYAMLError(
@@ -119,13 +130,15 @@ class _Builder:
         self._open.add(id(node))
         try:
             if isinstance(node, yaml.SequenceNode):
-                return [self.build(item) for item in cast("list[yaml.Node]", node.value)]
+                built = [(it.tag, self.build(it)) for it in cast("list[yaml.Node]", node.value)]
+                return [value for tag, value in built if tag != "!reset"]
             return self._mapping(cast("yaml.MappingNode", node))
         finally:
             self._open.remove(id(node))
 
     def _mapping(self, node: yaml.MappingNode) -> dict[str, Value]:
         own: dict[str, Value] = {}
+        reset: set[str] = set()
         merged: dict[str, Value] = {}
         for key_node, value_node in cast("list[tuple[yaml.Node, yaml.Node]]", node.value):
             if key_node.tag == _TAG + "merge":
@@ -149,8 +162,15 @@ class _Builder:
                 raise yaml.MarkedYAMLError(
                     problem=f"the key {key} is given twice", problem_mark=key_node.start_mark
                 )
+            self._path.append(key)
             own[key] = self.build(value_node)
-        return own | {name: value for name, value in merged.items() if name not in own}
+            if self._tagged is not None and value_node.tag in _REPLACING:
+                self._tagged.append(tuple(self._path))
+            if value_node.tag == "!reset":
+                reset.add(key)
+            self._path.pop()
+        own |= {name: value for name, value in merged.items() if name not in own}
+        return {name: value for name, value in own.items() if name not in reset}
 
     def _merge(self, node: yaml.Node) -> dict[str, Value]:
         value = self.build(node)
@@ -167,10 +187,19 @@ class _Builder:
         return merged
 
 
+def _untagged(node: yaml.ScalarNode) -> yaml.ScalarNode:
+    fitting = (kind for kind, forms in _FORMS.items() if any(it.match(node.value) for it in forms))
+    kind = "str" if node.style else next(fitting, "str")
+    return yaml.ScalarNode(_TAG + kind, node.value, node.start_mark)
+
+
 def _unknown_tag(node: yaml.Node) -> yaml.YAMLError:
     problem = "compose files cannot have this tag; remove it"
     if node.tag in _REPLACING:
-        problem = f"docker stack deploy does not know {node.tag}; change the earlier file instead"
+        problem = (
+            f"docker stack deploy does not know {node.tag}; change the earlier file, "
+            f"or {USE_COMPOSE}"
+        )
     return yaml.MarkedYAMLError(problem=problem, problem_mark=node.start_mark)
 
 

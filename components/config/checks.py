@@ -20,6 +20,7 @@ from components.compose.spelling import TYPING_MISTAKE, nearest
 from . import fields
 from .addresses import private_block
 from .model import SECRET_KEYS, Swarm, WrittenStack
+from .paths import portable
 from .problems import Problem
 
 PORTAINER_PASSWORD = "PORTAINER_ADMIN_PASSWORD"
@@ -338,14 +339,28 @@ def _stack_files(written: Written, root: Path) -> Iterator[Problem]:
         place = ("stacks", name)
         if not written.sound(*place):
             continue
-        given = [key for key in ("file", "files") if key in _map(written.at(*place))]
+        given = [key for key in ("file", "files", "compose") if _is_given(written, *place, key)]
         if not given:
             what = WrittenStack.model_fields["file"].description
             yield Problem(path=(*place, "file"), missing=True, text=f"is missing: {what}")
         elif len(given) > 1:
-            yield Problem(path=place, text="has both file and files; remove one of them")
+            yield Problem(
+                path=place, text=f"has both {given[0]} and {given[1]}; remove one of them"
+            )
+        elif path := written.text(*place, "compose"):
+            if not fields.compose_files(fields.from_root(root, path)):
+                yield Problem(
+                    path=(*place, "compose"),
+                    text=f"{fields.echo(path)} is neither a file nor a folder with compose.yaml or "
+                    "docker-compose.yml; write a path that starts at the folder of Pulumi.yaml",
+                )
         else:
             yield from _not_there(written, (*place, *given), root)
+
+
+def _is_given(written: Written, *path: str) -> bool:
+    """Whether the key has a value, even a wrong one."""
+    return written.at(*path) is not None or not written.sound(*path)
 
 
 def _not_there(written: Written, place: tuple[str, ...], root: Path) -> Iterator[Problem]:
@@ -361,6 +376,8 @@ def _not_there(written: Written, place: tuple[str, ...], root: Path) -> Iterator
             remedy = "write a path that starts at the folder of Pulumi.yaml"
             if near:
                 remedy = f"did you mean {near}?"
+            if fields.compose_files(fields.from_root(root, path)):
+                remedy = f"for an application's folder, write compose: {fields.echo(path)}"
             yield Problem(path=where, text=f"there is no file {fields.echo(path)}; {remedy}")
 
 
@@ -385,8 +402,11 @@ def _lock(written: Written, root: Path) -> Iterator[Problem]:
         return
     wrong = "is a folder" if _is(fields.from_root(root, lock), Path.is_dir) else ""
     for name in written.names("stacks"):
-        several = written.at("stacks", name, "files")
+        several = written.at("stacks", name, "files") or written.at("stacks", name, "compose")
         files = cast("list[object]", several) if isinstance(several, list) else []
+        if isinstance(several, str):
+            found = fields.compose_files(fields.from_root(root, several))
+            files = [portable(file, root) for file in found]
         if _same(lock) in map(_same, [written.at("stacks", name, "file"), *files]):
             wrong = f"is a compose file of stacks.{name}"
     if wrong:

@@ -11,10 +11,12 @@ import base64
 import binascii
 import re
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, cast
 from urllib.parse import urlsplit
 
-from pydantic import AfterValidator, SecretStr, WithJsonSchema
+from pydantic import AfterValidator, BeforeValidator, SecretStr, WithJsonSchema
+
+from components.compose.usual_files import usual_files
 
 _PHONE_NAME = r"^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$"
 _STACK_NAME = r"^[A-Za-z0-9][A-Za-z0-9_-]{0,60}$"
@@ -49,6 +51,16 @@ def seconds(duration: str) -> float:
     """The length of a duration such as ``1h30m``, in seconds."""
     parts = re.findall(r"([0-9]+(?:\.[0-9]+)?)(ms|s|m|h)", duration)
     return sum(float(number) * _SECONDS[unit] for number, unit in parts)
+
+
+def compose_files(path: Path) -> list[Path]:
+    """The files that ``docker compose`` reads for a file or a folder; empty if there are none."""
+    try:
+        if path.is_file():
+            return [path]
+        return [path / name for name in usual_files(lambda name: (path / name).is_file())]
+    except OSError:  # the name is too long, or the folder may not be read
+        return []
 
 
 def from_root(root: Path, written: str) -> Path:
@@ -128,6 +140,14 @@ def _key_file(value: str) -> str:
             f"{echo(value)} is the public key; write the private one, {echo(value[:-4])}"
         )
     return value
+
+
+def _compose_paths(value: object) -> object:
+    """One message for both forms; pydantic would give one for each."""
+    paths = cast("list[object]", value) if isinstance(value, list) else [value]
+    if not paths or not all(isinstance(path, str) and path.strip() for path in paths):
+        raise ValueError("must be a path or a list of paths; write one like apps/notes")
+    return cast("object", value)
 
 
 def _stack_file(value: str) -> str:
@@ -348,6 +368,11 @@ Label = Annotated[
 LabelValue = Annotated[str, AfterValidator(_label_value), text_like(_LABEL_VALUE)]
 User = Annotated[str, AfterValidator(_user), text_like(_USER)]
 KeyFile = Annotated[str, AfterValidator(_key_file)]
+ComposePaths = Annotated[
+    str | list[str],
+    BeforeValidator(_compose_paths),
+    WithJsonSchema({"type": ["string", "array"], "items": {"type": "string"}, "minItems": 1}),
+]
 StackFile = Annotated[str, AfterValidator(_stack_file)]
 LockFile = Annotated[str, AfterValidator(_lock_file)]
 HostKey = Annotated[str, AfterValidator(_host_key), text_like("^ssh-ed25519 AAAA[A-Za-z0-9+/]{64}")]

@@ -67,13 +67,14 @@ class Stack:
 
     The files existed when the configuration was read. All paths in them start at the folder of the
     first file. ``plain_variables``: Pulumi keeps none of the stacks' variables secret, so messages
-    may show their values.
+    may show their values. ``compose``: the files have the meaning of ``docker compose``.
     """
 
     name: str
     files: tuple[Path, ...]
     variables: Mapping[str, str]
     plain_variables: bool = False
+    compose: bool = False
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -15,7 +15,7 @@ from pydantic import ValidationError
 from components.members import quorum
 
 from . import checks
-from .fields import from_root, seconds
+from .fields import compose_files, from_root, seconds
 from .lab import Backup, Lab, LabWifi, Login, Phone, Registry, Ssh, Stack, Static
 from .model import (
     KEYS,
@@ -165,7 +165,8 @@ def _lab(written: Configuration, root: Path, *, plain_stacks: bool) -> Lab:
             {
                 name: Stack(
                     name=name,
-                    files=tuple(from_root(root, file) for file in _files(stack)),
+                    files=tuple(_files(stack, root)),
+                    compose=stack.compose is not None,
                     variables=MappingProxyType(stack.variables),
                     plain_variables=plain_stacks,
                 )
@@ -228,9 +229,12 @@ def _backup(written: Configuration) -> Backup | None:
     )
 
 
-def _files(written: WrittenStack) -> Sequence[str]:
-    """The checks have made sure that one of the two keys is set."""
-    return [written.file] if written.file is not None else written.files or []
+def _files(written: WrittenStack, root: Path) -> Sequence[Path]:
+    """The checks have made sure that one of the three keys is set."""
+    if isinstance(written.compose, str):
+        return compose_files(from_root(root, written.compose))
+    paths = [written.file] if written.file else written.files or written.compose or []
+    return [from_root(root, path) for path in paths]
 
 
 def _phone(name: str, written: WrittenPhone) -> Phone:

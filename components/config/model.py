@@ -123,10 +123,12 @@ class WrittenWifi(_Written):
 
 
 class WrittenStack(_Written):
-    """One entry of ``stacks``, with either ``file`` or ``files``."""
+    """One entry of ``stacks``, with one of ``file``, ``files`` and ``compose``."""
 
     model_config = ConfigDict(
-        json_schema_extra={"oneOf": [{"required": ["file"]}, {"required": ["files"]}]}
+        json_schema_extra={
+            "oneOf": [{"required": ["file"]}, {"required": ["files"]}, {"required": ["compose"]}]
+        }
     )
 
     file: fields.StackFile | None = Field(
@@ -140,6 +142,11 @@ class WrittenStack(_Written):
             "several compose files instead of file. Later files override earlier ones, as with "
             "docker stack deploy -c one.yml -c two.yml"
         ),
+    )
+    compose: fields.ComposePaths | None = Field(
+        default=None,
+        description="an application for docker compose instead of file: its folder, its compose "
+        "file or a list of files, for example apps/notes",
     )
     variables: dict[fields.Variable, fields.VariableValue] = Field(
         default_factory=dict[str, str], description="values of ${NAME} in the compose file"

@@ -69,6 +69,8 @@ def _kind(value: Mapping[str, Any]) -> str:
         return ", ".join(f"`{one}`" for one in value["enum"])
     if value.get("required") == ["secure"]:
         return "a secret"
+    if value.get("type") == ["string", "array"]:
+        return "text, or a list of text"
     if "$ref" in value:
         return "a map"
     if _by_name(value):

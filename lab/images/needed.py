@@ -20,8 +20,11 @@ def needed_by(lab_file: Path, project: Path) -> tuple[Image, ...]:
         text = lab_file.read_text("utf-8")
         stacks: dict[str, Any] = yaml.safe_load(text)["config"].get("cloudlet:stacks") or {}
         for stack in stacks.values():
-            for name in stack.get("files") or [stack["file"]]:
-                text += (project / name).read_text("utf-8")
+            names = stack.get("compose") or stack.get("files") or stack["file"]
+            for name in [names] if isinstance(names, str) else names:
+                path = project / name
+                for file in path.glob("*.y*ml") if path.is_dir() else [path]:
+                    text += file.read_text("utf-8")
     except (OSError, ValueError, LookupError, TypeError, AttributeError, yaml.YAMLError):
         # The program reads these files next, and names the mistake.
         return IMAGES

@@ -388,3 +388,30 @@ def test_an_image_that_is_built_is_not_missing_in_a_lock(root: Path) -> None:
     hello(root)
     (root / "stacks" / "Dockerfile").write_text("FROM busybox")
     assert read(root, registry=REGISTRY, lock="lock.yml").warnings == ()
+
+
+def test_file_keeps_its_meaning_and_warns_where_compose_has_a_different_one(root: Path) -> None:
+    for name, text in {
+        "compose.yaml": "services: {web: {image: web, env_file: a.env, volumes: [/srv/a:/a], "
+        "environment: {PASS: '${PASS:-changeme}'}}}",
+        "compose.override.yaml": "services: {web: {environment: {MORE: 1}}}",
+        ".env": "PASS=mine",
+        "a.env": "KEY=plum # choose one",
+    }.items():
+        (root / name).write_text(text)
+
+    def seen(**entry: object) -> tuple[object, int]:
+        lab = read(root, stacks=json.dumps({"app": entry}))
+        advice = [line for line in lab.warnings if "write compose: instead" in line]
+        return lab.stacks["app"].services["web"].environment, len(advice)
+
+    assert seen(file="compose.yaml") == ({"PASS": "changeme", "KEY": "plum # choose one"}, 4)
+    assert seen(compose="compose.yaml") == ({"PASS": "mine", "KEY": "plum"}, 0)
+    for both in (".", ["compose.yaml", "compose.override.yaml"]):
+        assert seen(compose=both) == ({"PASS": "mine", "KEY": "plum", "MORE": "1"}, 0)
+
+
+@pytest.mark.parametrize("value", ["stacks", "", [], ["none.yml"], [1], {"a": "b"}, None])
+def test_a_wrong_value_of_compose_gets_one_line(value: object, root: Path) -> None:
+    with pytest.raises(pulumi.RunError, match=r"\Astacks\.app\.(compose|file: is missing).*\Z"):
+        read(root, stacks=json.dumps({"app": {"compose": value}}))

@@ -164,7 +164,7 @@
     include: [other.yml]
     services: {web: {image: shop}}
   problems:
-    - "include: a file for Swarm cannot include other files; write their services into this file"
+    - "include: a file for Swarm cannot include other files; write compose: instead of file: in the lab's file"
 
 - about: no service
   file: |

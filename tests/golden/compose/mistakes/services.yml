@@ -71,7 +71,7 @@
         image: shop
         mem_limit: 64m
   problems:
-    - "services.web.mem_limit: Swarm uses a different key for this; write deploy.resources.limits.memory"
+    - "services.web.mem_limit: Swarm uses a different key for this; write deploy.resources.limits.memory; or write compose: instead of file: in the lab's file"
 
 - about: extends
   file: |
@@ -80,7 +80,7 @@
         image: shop
         extends: {service: base}
   problems:
-    - "services.web.extends: Swarm does not support extends; write the whole service into this file, or use a YAML anchor"
+    - "services.web.extends: Swarm does not support extends; write the whole service into this file, or use a YAML anchor; or write compose: instead of file: in the lab's file"
 
 - about: a profile
   file: |
@@ -89,7 +89,7 @@
         image: shop
         profiles: [dev]
   problems:
-    - "services.web.profiles: Swarm runs every service of a file; remove the whole service if it must not run"
+    - "services.web.profiles: Swarm runs every service of a file; remove the whole service if it must not run; or write compose: instead of file: in the lab's file"
 
 - about: a number as text
   file: |

@@ -137,4 +137,4 @@
   second: |
     services: {web: {image: shop}}
   problems:
-    - "services.web.extends: Swarm does not support extends; write the whole service into this file, or use a YAML anchor"
+    - "services.web.extends: Swarm does not support extends; write the whole service into this file, or use a YAML anchor; or write compose: instead of file: in the lab's file"

@@ -81,7 +81,7 @@
   file: |
     services: {web: {image: shop, label_file: labels}}
   problems:
-    - "services.web.label_file: docker stack deploy has no such key; write the labels under labels"
+    - "services.web.label_file: docker stack deploy has no such key; write the labels under labels; or write compose: instead of file: in the lab's file"
 
 - about: a size with thousands of digits
   file: |

@@ -14,7 +14,7 @@
         image: shop
         volumes: ['./data:/data']
   problems:
-    - "services.web.volumes[0]: \"./data:/data\": this path is on your computer, not on the phones; use a named volume for data, as in data:/data, and configs for files"
+    - "services.web.volumes[0]: \"./data:/data\": this path is on your computer, not on the phones; use a named volume or a config, or write compose: instead of file: in the lab's file"
 
 - about: a bind in a home directory
   file: |
@@ -23,7 +23,7 @@
         image: shop
         volumes: [{type: bind, source: ~/data, target: /data}]
   problems:
-    - "services.web.volumes[0].source: \"~/data\": this path is on your computer, not on the phones; use a named volume for data, as in data:/data, and configs for files"
+    - "services.web.volumes[0].source: \"~/data\": this path is on your computer, not on the phones; use a named volume or a config, or write compose: instead of file: in the lab's file"
 
 - about: a relative target
   file: |

@@ -1,0 +1,60 @@
+"""Gives the translation of compose files an application's folder on this computer."""
+
+from __future__ import annotations
+
+import errno
+import os
+import posixpath
+import stat
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+from components.compose.translation.disk import Entry
+from components.config.paths import portable
+
+
+class AppFolder:
+    """A ``Disk``. Messages name files from ``root``, the folder of ``Pulumi.yaml``."""
+
+    def __init__(self, folder: Path, root: Path) -> None:
+        self._folder, self._root = folder, root
+
+    def path_of(self, file: Path) -> str:
+        return Path(os.path.relpath(file, self._folder)).as_posix()
+
+    def shown(self, path: str) -> str:
+        return portable(Path(os.path.normpath(self._folder / path)), self._root)
+
+    def read(self, path: str) -> bytes:
+        return self._at(path).read_bytes()
+
+    def look(self, path: str) -> Entry | None:
+        try:
+            entry = self._entry(path, self._at(path).stat())
+        except FileNotFoundError:
+            return None
+        if entry is None:
+            raise OSError(errno.EINVAL, "it is neither a file nor a folder")
+        return entry
+
+    def walk(self, path: str, skip: Callable[[str], bool]) -> Iterator[Entry]:
+        for file in sorted(self._at(path).iterdir()):
+            inner = posixpath.normpath(f"{path}/{file.name}")
+            if not skip(inner) and (entry := self._entry(inner, file.lstat())):
+                yield entry
+                if entry.kind == "folder":
+                    yield from self.walk(inner, skip)
+
+    def _at(self, path: str) -> Path:
+        if "\0" in path:
+            raise OSError(errno.EINVAL, "the path contains a NUL character")
+        return self._folder / path
+
+    def _entry(self, path: str, status: os.stat_result) -> Entry | None:
+        mode = status.st_mode
+        if stat.S_ISREG(mode):
+            executable = bool(mode & stat.S_IXUSR)
+            return Entry(path=path, kind="file", size=status.st_size, executable=executable)
+        if stat.S_ISLNK(mode):
+            return Entry(path=path, kind="link", link=str(self._at(path).readlink()))
+        return Entry(path=path, kind="folder") if stat.S_ISDIR(mode) else None

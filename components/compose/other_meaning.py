@@ -1,0 +1,48 @@
+"""Warns where ``docker compose`` would read the files of a stack with ``file:`` differently."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+
+from .model import StackSpec
+from .report import USE_COMPOSE, Report
+from .system_paths import is_system
+from .translation.disk import Disk
+from .translation.dotenv import parse_env
+from .unused import references
+from .usual_files import usual_files
+
+
+def unread_files(
+    stack: str, texts: Mapping[str, str], variables: Mapping[str, str], disk: Disk
+) -> Iterator[str]:
+    """``texts`` has the stack's compose files, by their paths on ``disk``."""
+    try:
+        usual = usual_files(lambda name: disk.look(name) is not None)
+        if len(usual) > 1 and usual[0] in texts and usual[1] not in texts:
+            yield (
+                f"stacks.{stack}: cloudlet does not read {disk.shown(usual[1])}; add it to files:, "
+                f"or {USE_COMPOSE}"
+            )
+        content = disk.read(".env").decode("utf-8-sig", "replace")
+    except OSError:
+        return
+    offered = parse_env(content, variables, Report(source=""), {}).keys() - variables.keys()
+    if missed := sorted(offered & references("\n".join(texts.values()))):
+        yield (
+            f"stacks.{stack}: cloudlet does not take {', '.join(missed)} from "
+            f"{disk.shown('.env')}, so the compose file's defaults count; {USE_COMPOSE}"
+        )
+
+
+def unmade_folders(spec: StackSpec) -> Sequence[str]:
+    """A line for each service that may run on any phone, and writes into a folder there."""
+    return [
+        f"stacks.{spec.name}: services.{service.name}: Swarm does not make {mount.source} on a "
+        "phone, and may move the service away from it; add a constraint for the phone that has "
+        f"the folder, or {USE_COMPOSE} to get a new, empty volume"
+        for service in spec.services.values()
+        if service.mode == "replicated" and not service.placement.constraints
+        for mount in service.mounts
+        if mount.type == "bind" and not mount.read_only and not is_system(mount.source)
+    ]

@@ -1,0 +1,29 @@
+"""Knows which paths of a server belong to its system, and which hold an application's data."""
+
+from __future__ import annotations
+
+import re
+
+_SYSTEM = re.compile(
+    r"/(etc|home|media|mnt|tmp|usr|var|var/lib|var/log)?"
+    r"|/(bin|boot|dev|lib|lib64|proc|run|sbin|sys|tmp/\.X11-unix)(/.*)?"
+    r"|/usr/(bin|lib|local/bin|sbin|share/(ca-certificates|fonts|zoneinfo))(/.*)?|/usr/src"
+    r"|/var/(run|lib/(cloudlet|containerd|dbus|docker)|log/(journal|messages|syslog))(/.*)?"
+    r"|/etc/(ca-certificates|docker|group|hostname|hosts|localtime|machine-id|os-release|passwd"
+    r"|pki|resolv\.conf|shadow|ssl|timezone)(/.*)?"
+    r"|/.*\.sock(et)?"
+)
+_FILE = re.compile(
+    r".*([^/]\.(cfg|cnf|conf|crt|db|ini|js|json|key|log|pem|php|properties|py|sh|sql|sqlite3?|toml"
+    r"|txt|xml|ya?ml)|\.env|Caddyfile|Corefile)"
+)
+
+
+def is_system(path: str) -> bool:
+    """Whether the service wants the phone's own file, folder or socket."""
+    return bool(_SYSTEM.fullmatch(path.rstrip("/") or "/"))
+
+
+def looks_like_file(source: str, target: str) -> bool:
+    """A guess by both names, for a mount whose source cloudlet cannot see."""
+    return bool(_FILE.fullmatch(source) and _FILE.fullmatch(target))

@@ -1,0 +1,64 @@
+"""Splits ``command`` and ``entrypoint`` into words as Compose does, with go-shellwords."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+
+from components.compose.filling import Text
+from components.compose.node import Node
+
+from .draft import Draft
+from .nodes import Keys, made
+
+_PIECE = re.compile(
+    r"""'(?P<plain>[^']*)' | "(?P<quoted>(?:[^"\\]|\\.)*+)" | (?P<escaped>\\.)
+        | (?P<bare>`[^`]*` | \$\([^)]*\) | [^ \t\r\n'"`\\;&|<>])""",
+    re.DOTALL | re.VERBOSE,
+)
+_ESCAPE = re.compile(r"\\(.)", re.DOTALL)
+
+
+def split_commands(service: Keys, variables: Mapping[str, str], draft: Draft) -> None:
+    """Turns each of the two keys into a list."""
+    for key in ("command", "entrypoint"):
+        node = service.get(key)
+        if node is None or not node.is_text:
+            continue
+        words = _words(node)
+        service[key] = made(node, [made(node, word) for word in words])
+        # A search for a secret does not find it after it has lost its spaces or quotes.
+        used = node.value.used if isinstance(node.value, Text) else ()
+        if not all(any(variables.get(name, "") in word for word in words) for name in used):
+            draft.secret_values.update(words)
+
+
+def _words(node: Node) -> list[str]:
+    line, position = node.text(), 0
+    words: list[str] = []
+    while position < len(line):
+        pieces: list[str] = []
+        while piece := _PIECE.match(line, position):
+            pieces.append(_meant(piece))
+            position = piece.end()
+        end = line[position : position + 1].strip()
+        if pieces and not (end == ">" and pieces[0].isdigit()):
+            words.append("".join(pieces))
+        if end in (";", "&", "|", "<", ">"):
+            node.report.warn(
+                node.path,
+                "no shell reads this line, so it ends at the first of ; & | < >, as with docker "
+                "compose; write sh -c '…' to run all of it",
+            )
+            break
+        if end:
+            node.problem("has a quote or backslash left open; close it, or write a list of words")
+            break
+        position += 1
+    return words
+
+
+def _meant(piece: re.Match[str]) -> str:
+    if escaped := piece["quoted"] or piece["escaped"]:
+        return _ESCAPE.sub(lambda it: {"n": "\n", "t": "\t"}.get(it[1], it[1]), escaped)
+    return piece["plain"] or piece["bare"] or ""

@@ -1,0 +1,85 @@
+"""Reads env files as Compose does (``dotenv/parser.go`` of compose-go).
+
+python-dotenv differs in ``$NAME``, ``$$``, single quotes and ``NAME: value``, and each difference
+would change a password.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+
+from components.compose.interpolate import TemplateError, substitute
+from components.compose.report import Report
+
+_BETWEEN = re.compile(r"(?:\s+|#[^\n]*)*+")
+_BLANKS = r"[ \t\v\f\r\x85\xa0]*+"
+_NAME = re.compile(rf"(?:export[ \t]+)?([\w.\[\]-]++){_BLANKS}(?:([=:]){_BLANKS}|(?=\n)|\Z)")
+_VALUE = re.compile(r""""(?:[^"\\]|\\.)*+"|'(?:[^'\\]|\\.)*+'|(?!["'])[^\n]*""", re.DOTALL)
+_ESCAPE = re.compile(r"\\(0[0-3][0-7]{2}|.)", re.DOTALL)
+_MEANINGS = dict(zip('abfnrtv"\\', '\a\b\f\n\r\t\v"\\', strict=True)) | {"$": "$$"}
+# Linux starts no program with a longer variable. Lines that repeat each other grow fast.
+_LONGEST = 128 * 1024
+
+
+def parse_env(
+    text: str, variables: Mapping[str, str], report: Report, earlier: Mapping[str, str]
+) -> dict[str, str]:
+    """The values of a file. ``${NAME}`` comes from ``variables``, then from the lines above, then
+    from ``earlier`` files. No message contains a part of a value."""
+    found: dict[str, str] = {}
+    known = {**earlier, **variables}
+    position, line, counted = 0, 1, 0
+    while (between := _BETWEEN.match(text, position)) and between.end() < len(text):
+        line += text.count("\n", counted, between.end())
+        counted, place = between.end(), f"line {line}"
+        name = _NAME.match(text, between.end())
+        value = name and _VALUE.match(text, name.end())
+        if not name or not value:
+            what = "the quote is not closed" if name else "has no name; write NAME=value"
+            report.problem(place, what)
+            break
+        position = value.end()
+        if name[2]:
+            found[name[1]] = _value(value[0], known, place, report)
+            known[name[1]] = variables.get(name[1], found[name[1]])
+        elif name[1] in variables:
+            found[name[1]] = variables[name[1]]
+    return found
+
+
+def parse_raw(text: str, variables: Mapping[str, str]) -> dict[str, str]:
+    """The values of a file with ``format: raw``: all that follows the ``=``."""
+    lines = (line.removesuffix("\r").lstrip().partition("=") for line in text.split("\n"))
+    return {
+        name: value if equals else variables[name]
+        for name, equals, value in lines
+        if not name.startswith("#") and (equals or name in variables)
+    }
+
+
+def _value(written: str, known: Mapping[str, str], place: str, report: Report) -> str:
+    if written.startswith("'"):
+        return _ESCAPE.sub(lambda it: "'" if it[1] == "'" else it[0], written[1:-1])
+    if written.startswith('"'):
+        template = _ESCAPE.sub(_unescaped, written[1:-1])
+    else:
+        template = written.partition(" #")[0].rstrip()
+    plain = "for a plain $, write the value in single quotes"
+    try:
+        result = substitute(template, known, compose=True)
+    except TemplateError:
+        report.problem(place, f"has a $ that starts no correct variable; {plain}")
+        return ""
+    if result.missing:
+        report.problem(place, "needs a variable that has no value; define it in a line above")
+    if result.unset:
+        report.warn(place, f"uses a variable that has no value, so that part is empty; {plain}")
+    if len(result.text) > _LONGEST:
+        report.problem(place, f"is longer than {_LONGEST} characters; put the value into a file")
+        return ""
+    return result.text
+
+
+def _unescaped(escape: re.Match[str]) -> str:
+    return chr(int(escape[1], 8)) if len(escape[1]) > 1 else _MEANINGS.get(escape[1], escape[0])

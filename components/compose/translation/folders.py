@@ -1,0 +1,264 @@
+"""Turns mounts of folders into named volumes, and mounts of files into configs."""
+
+from __future__ import annotations
+
+import hashlib
+import posixpath
+import re
+from dataclasses import dataclass, replace
+from pathlib import PurePosixPath
+
+from components.compose.files import LARGEST
+from components.compose.filling import Text
+from components.compose.node import Node
+from components.compose.system_paths import is_system, looks_like_file
+
+from .disk import Disk, Entry, is_local, located
+from .draft import Draft
+from .filler import add_config, add_filler
+from .long_forms import WRITABLE
+from .nodes import Keys, append, entries, flag, items, made, mapping, put, text, without
+from .packing import PackError, content, packed
+
+_LONGEST_KEY = 32
+_VOLUMES = "data folders that become volumes"
+_FILLED = "files that cloudlet copies into volumes, unless a service has changed them there"
+
+
+@dataclass(frozen=True, kw_only=True)
+class _Use:
+    """One mount of a path. ``writable``: the file says ``rw``."""
+
+    service: Keys
+    target: str
+    place: Node
+    read_only: bool
+    writable: bool = False
+
+
+def key_of(path: str, kind: str = "") -> str:
+    """The key of a path's volume or config: ``dir-data`` for ``./data``.
+
+    Running labs find their data by this name, so it may never change. It depends on the path alone,
+    and a hash separates paths that would have the same name, such as ``a/b`` and ``a-b``.
+    """
+    kind = kind or {"/": "root", "~": "home"}.get(path[0], "dir")
+    key = "-".join([kind, *re.findall(r"[a-z0-9]+", path.lower())])
+    if len(key) <= _LONGEST_KEY and re.fullmatch(r"(~?/)?[a-z0-9]+(/[a-z0-9]+)*", path):
+        return key
+    while len(key) > _LONGEST_KEY - 7 and key.count("-") > 1:
+        key = f"{kind}-{key.split('-', 2)[2]}"
+    return f"{key[: _LONGEST_KEY - 7]}_{hashlib.sha256(path.encode()).hexdigest()[:6]}"
+
+
+def translate_folders(draft: Draft, disk: Disk) -> None:
+    """Afterwards, only paths of the phone's own system are binds."""
+    for name in draft.services:
+        _name_volumes(name, draft)
+    for name in draft.services:
+        _volumes_from(name, draft)
+    uses: dict[str, list[_Use]] = {}
+    for service in draft.services.values():
+        if "volumes" in service:
+            kept = [
+                _bind(it) for it in items(service, "volumes") if _stays(it, service, uses, draft)
+            ]
+            service["volumes"] = made(service["volumes"], kept)
+    folders = _Folders(draft, disk, uses)
+    # The longest first: a folder's archive depends on what is mounted inside the folder.
+    for path in sorted(uses, key=lambda it: (-len(PurePosixPath(it).parts), it)):
+        place = uses[path][0].place
+        try:
+            folders.translate(path)
+        except PackError as error:
+            place.report.problem(place.path, f"{_shown(path)} {error}")
+        except OSError as error:
+            place.report.problem(
+                place.path,
+                f"{_shown(path)} cannot be read ({error.strerror}); allow your user to read it, or "
+                "move it away to start with an empty volume",
+            )
+
+
+def _shown(path: str) -> str:
+    return f"./{path}" if is_local(path) and path.partition("/")[0] not in (".", "..") else path
+
+
+def _mounts(service: Keys) -> Keys:
+    """By target."""
+    return {text(it.entries(), "target"): it for it in items(service, "volumes") if it.is_mapping}
+
+
+def _name_volumes(name: str, draft: Draft) -> None:
+    """Compose gives a volume without a name to the next container. Swarm would make a new one."""
+    service = draft.services[name]
+    deploy = entries(service, "deploy")
+    if text(deploy, "replicas") not in ("", "0", "1") or text(deploy, "mode") == "global":
+        return
+    mounts = items(service, "volumes")
+    for index, item in enumerate(mounts):
+        keys = item.entries() if item.is_mapping else {}
+        if text(keys, "type") == "volume" and text(keys, "target") and not text(keys, "source"):
+            key = key_of(name + text(keys, "target"), "of")
+            draft.add("volumes", key, made(item, None))
+            draft.note(_VOLUMES, f"{text(keys, 'target')} of {name} is {draft.stack}_{key}")
+            mounts[index] = made(item, keys | {"source": made(item, key)})
+            service["volumes"] = made(service["volumes"], mounts)
+
+
+def _volumes_from(name: str, draft: Draft) -> None:
+    service = draft.services[name]
+    wanted = items(service, "volumes_from")
+    service.pop("volumes_from", None)
+    for item in wanted:
+        other, _, mode = item.text().partition(":")
+        if other not in draft.services:
+            item.problem(f"{item.shown} is not a service of this stack; write the name of one")
+            continue
+        _volumes_from(other, draft)
+        put(service, ("depends_on", other), made(item, None))
+        theirs = _mounts(draft.services[other])
+        if not theirs:
+            item.problem(f"cloudlet shares only the volumes in the file; write them at {other}")
+        for target, mount in theirs.items():
+            keys = mount.entries() | ({"read_only": made(item, True)} if mode == "ro" else {})
+            if target not in _mounts(service) and text(keys, "type") != "tmpfs":
+                append(service, "volumes", made(mount, keys))
+
+
+def _bind(item: Node) -> Node:
+    """Without the options that change nothing on a phone."""
+    return without(without(item, ("bind", "create_host_path")), ("bind", "selinux"))
+
+
+def _stays(item: Node, service: Keys, uses: dict[str, list[_Use]], draft: Draft) -> bool:
+    """Whether the mount needs no translation. Otherwise, ``uses`` gets it."""
+    keys = item.entries() if item.is_mapping else {}
+    path, target = text(keys, "source"), text(keys, "target")
+    if text(keys, "type") != "bind" or not path or not target:
+        return True
+    written = keys["source"].value
+    if isinstance(written, Text) and written.unset and is_system(path):
+        keys["source"].problem("the service would get a folder of the phone's system")
+    if path == "/etc/timezone":
+        draft.note("mounts that are left out, because postmarketOS has no such file", path)
+        return False
+    if path.startswith("/"):
+        if is_system(path) or not flag(entries(keys, "bind"), "create_host_path", default=True):
+            return True
+        if looks_like_file(path, target):
+            item.report.warn(
+                item.path,
+                f"the service starts only on a phone that has the file {path}; to send the file, "
+                f"put it beside the compose file, and write ./{posixpath.basename(path)}",
+            )
+            return True
+    uses.setdefault(path, []).append(
+        _Use(
+            service=service,
+            target=target,
+            place=item,
+            read_only=flag(keys, "read_only"),
+            writable=WRITABLE in keys,
+        )
+    )
+    return False
+
+
+class _Folders:
+    def __init__(self, draft: Draft, disk: Disk, uses: dict[str, list[_Use]]) -> None:
+        self._draft, self._disk, self._uses = draft, disk, uses
+        self._done: set[str] = set()
+        self._targets = {id(each): set(_mounts(each)) for each in draft.services.values()}
+        for use in (use for each in uses.values() for use in each):
+            self._targets[id(use.service)].add(use.target)
+
+    def translate(self, path: str) -> None:
+        entry = self._disk.look(path) if is_local(path) else None
+        if entry is not None and entry.kind == "file":
+            self._file(entry)
+        else:
+            self._folder(path, exists=entry is not None)
+
+    def _file(self, entry: Entry) -> None:
+        uses, key = self._uses[entry.path], key_of(entry.path, "file")
+        if not 0 < entry.size <= LARGEST["config"] or any(use.writable for use in uses):
+            name = posixpath.basename(entry.path)
+            self._volume(entry.path, key, uses, {name: entry}, subpath=name)
+            return
+        add_config(self._draft, key, self._disk.read(entry.path), uses[0].place)
+        self._draft.note("files that become read-only configs", _shown(entry.path))
+        mode = 0o555 if entry.executable else 0o444
+        for use in uses:
+            config = mapping(use.place, source=key, target=use.target, mode=mode)
+            append(use.service, "configs", config)
+
+    def _folder(self, path: str, *, exists: bool) -> None:
+        uses = [*self._uses[path], *self._through_parents(path)]
+        first = uses[0]
+        files = content(self._disk, path, self._done | self._covered(path)) if exists else {}
+        # Docker cannot make a mount point inside a read-only volume.
+        for use in uses:
+            for inner in self._inside(use) if use.read_only else ():
+                is_file = any(
+                    text(it.entries(), "target") == f"{use.target}/{inner}"
+                    for it in items(use.service, "configs")
+                    if it.is_mapping
+                ) or looks_like_file(inner, inner)
+                files.setdefault(inner, Entry(path="", kind="file" if is_file else "folder"))
+        if not exists and looks_like_file(path, first.target):
+            first.place.report.warn(
+                first.place.path,
+                f"{_shown(path)} is not a file beside the compose file, so the service gets an "
+                "empty folder; put the file there",
+            )
+        elif not files and not is_local(path) and all(use.read_only for use in uses):
+            first.place.report.warn(
+                first.place.path,
+                f"{path} becomes a volume into which no service writes; to mount the phone's own "
+                "folder, write the long form with bind: {create_host_path: false}",
+            )
+        self._volume(path, key_of(path), uses, files)
+        self._done.add(path)
+
+    def _through_parents(self, path: str) -> list[_Use]:
+        """A service that mounts ``./data`` also sees what others write into ``./data/logs``."""
+        found: list[_Use] = []
+        for parent in PurePosixPath(path).parents:
+            inner = str(PurePosixPath(path).relative_to(parent))
+            for use in () if inner.startswith(("..", "~")) else self._uses.get(str(parent), ()):
+                target, taken = located(use.target, inner), self._targets[id(use.service)]
+                if target not in taken:
+                    taken.add(target)
+                    found.append(replace(use, target=target))
+        return found
+
+    def _inside(self, use: _Use) -> set[str]:
+        """The service's other targets below this one."""
+        start, targets = f"{use.target}/", self._targets[id(use.service)]
+        return {each.removeprefix(start) for each in targets if each.startswith(start)}
+
+    def _covered(self, path: str) -> set[str]:
+        """Paths that no service sees because of a different mount, as with ``node_modules``."""
+        first, *others = map(self._inside, self._uses[path])
+        return {located(path, inner) for inner in first.intersection(*others)}
+
+    def _volume(
+        self, path: str, key: str, uses: list[_Use], files: dict[str, Entry], subpath: str = ""
+    ) -> None:
+        draft, place = self._draft, uses[0].place
+        draft.add("volumes", key, made(place, None))
+        draft.note(_FILLED if files else _VOLUMES, f"{_shown(path)} is {draft.stack}_{key}")
+        if files:
+            add_filler(draft, key, packed(self._disk, files), [it.service for it in uses], place)
+        for use in uses:
+            mount = mapping(
+                use.place,
+                type="volume",
+                source=key,
+                target=use.target,
+                read_only=use.read_only,
+                # An empty data folder gets its owner and first content from the image.
+                volume={"nocopy": bool(files), "subpath": subpath},
+            )
+            append(use.service, "volumes", mount)

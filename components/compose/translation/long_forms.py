@@ -1,0 +1,118 @@
+"""Gives each key of a service one form, with paths that start at the application's folder."""
+
+from __future__ import annotations
+
+from components.compose.build import REMOTE
+from components.compose.mounts import PROPAGATIONS
+from components.compose.node import Node
+from components.compose.yaml_text import go_text
+
+from .disk import located
+from .nodes import Keys, items, made, mapping, text
+
+# Marks a mount whose file asks for writing in so many words.
+WRITABLE = "x-cloudlet-writable"
+
+
+def long_service(node: Node, folder: str) -> Node:
+    """``folder`` is where the paths of the service's file start."""
+    keys = {
+        key: each
+        for key, each in node.entries().items()
+        # In a later file, these two return to the image's own values if they have none.
+        if each.value is not None or key in ("command", "entrypoint")
+    }
+    _pairs(keys, "environment", "labels", "sysctls")
+    for key, each in keys.items():
+        match key:
+            case "depends_on" | "networks" if each.is_list:
+                keys[key] = made(each, {item.text(): made(item, None) for item in each.items()})
+            case "dns" | "dns_search" | "tmpfs":
+                keys[key] = made(each, [item for item in items(keys, key) if item.value != ""])
+            case "env_file" | "label_file":
+                files = [_with_path(item, "path", folder) for item in items(keys, key)]
+                keys[key] = made(each, files)
+            case "volumes":
+                keys[key] = made(each, [_mount(item, folder) for item in each.items()])
+            case "extra_hosts" if each.is_mapping:
+                hosts = each.entries()
+                lines = [
+                    made(item, f"{host}={item.text()}")
+                    for host in hosts
+                    for item in items(hosts, host)
+                ]
+                keys[key] = made(each, lines)
+            case "build":
+                build = _with_path(each, "context", folder).entries()
+                if folder != ".":
+                    build.setdefault("context", made(each, folder))
+                _pairs(build, "args")
+                keys[key] = made(each, build)
+            case "deploy":
+                keys[key] = long_object(each, folder)
+            case _:
+                pass
+    return made(node, keys)
+
+
+def long_object(node: Node, folder: str) -> Node:
+    """A network, volume, secret or config."""
+    if not node.is_mapping:
+        return node
+    keys = _with_path(node, "file", folder).entries()
+    _pairs(keys, "labels")
+    return made(node, keys)
+
+
+def _pairs(keys: Keys, *names: str) -> None:
+    for name in names:
+        if name in keys:
+            pairs = {
+                key: made(each, go_text(each.value)) if isinstance(each.value, bool) else each
+                for key, each in keys[name].pairs().items()
+            }
+            keys[name] = made(keys[name], pairs)
+
+
+def _with_path(node: Node, key: str, folder: str) -> Node:
+    keys = {key: node} if node.is_text else node.entries()
+    if (path := text(keys, key)) and not REMOTE.match(path):
+        keys[key] = made(keys[key], located(folder, path))
+    return made(node, keys)
+
+
+def _mount(node: Node, folder: str) -> Node:
+    if node.is_text:
+        node = _short_mount(node)
+    if not node.is_mapping:
+        return node
+    keys = node.entries()
+    if text(keys, "type") == "bind":
+        keys = _with_path(node, "source", folder).entries()
+    if target := text(keys, "target"):
+        keys["target"] = made(keys["target"], located("/", target))
+    if "read_only" in keys and not keys["read_only"].boolean():
+        keys[WRITABLE] = made(node, True)
+    keys.pop("consistency", None)
+    return made(node, keys)
+
+
+def _short_mount(node: Node) -> Node:
+    """A wrong mount stays as it is, and the loader reports it."""
+    parts = node.text().split(":")
+    if len(parts) > 3 or "" in parts or (len(parts[0]) == 1 and parts[0].isalpha()):
+        return node
+    if len(parts) == 1:
+        return mapping(node, type="volume", target=parts[0])
+    options = "".join(parts[2:]).split(",")
+    is_bind = parts[0].startswith((".", "/", "~"))
+    propagation = next((each for each in options if each in PROPAGATIONS), None)
+    return mapping(
+        node,
+        type="bind" if is_bind else "volume",
+        source=parts[0],
+        target=parts[1],
+        read_only="ro" in options if {"ro", "rw"} & {*options} else None,
+        bind={"propagation": propagation} if is_bind and propagation else None,
+        volume={"nocopy": True} if not is_bind and "nocopy" in options else None,
+    )

@@ -1,0 +1,171 @@
+"""Translates networks, ``network_mode``, the other names of a service, and ports."""
+
+from __future__ import annotations
+
+import ipaddress
+import re
+
+from components.compose.model import Port
+from components.compose.node import Node, no_such
+from components.compose.ports import placed
+
+from .draft import Draft
+from .nodes import Keys, append, entries, ignore, items, made, mapping, put, text
+
+_HOST = "phone-network"
+
+
+def translate_networking(draft: Draft) -> None:
+    """Gives the services the same neighbours and names as on one computer."""
+    networks = draft.objects["networks"]
+    for key, node in networks.items():
+        networks[key] = _overlay(key, node, draft)
+    names = _other_names(draft)
+    on_host = [
+        each["network_mode"]
+        for each in draft.services.values()
+        if text(each, "network_mode") == "host"
+    ]
+    if on_host:
+        draft.add("networks", _HOST, mapping(on_host[0], external=True, name="host"))
+    for name, service in draft.services.items():
+        if _leaves_networks(name, draft):
+            # Docker publishes no ports for such a container.
+            service.pop("ports", None)
+            continue
+        _attach(name, names[name], draft)
+        if "ports" in service:
+            service["ports"] = _ports(name, service["ports"], draft)
+
+
+def _overlay(key: str, node: Node, draft: Draft) -> Node:
+    keys = node.entries()
+    driver = text(keys, "driver")
+    if driver in ("macvlan", "ipvlan"):
+        keys["driver"].problem(
+            "cloudlet cannot give a container its own address on the wifi; remove this network, "
+            "and publish ports or write network_mode: host"
+        )
+    if driver == "bridge":
+        del keys["driver"]
+        ignore(keys, "driver_opts")
+        draft.note("bridge networks that become overlay networks", key)
+    ignore(keys, "enable_ipv6")
+    keys.pop("enable_ipv4", None)
+    if "config" in (ipam := entries(keys, "ipam")):
+        pools: Keys = {}
+        for item in items(ipam, "config"):
+            pool = item.entries()
+            ignore(pool, "aux_addresses", "gateway", "ip_range")
+            if ":" in text(pool, "subnet"):
+                ignore(pool, "subnet")
+            else:
+                pools[text(pool, "subnet")] = made(item, pool)
+        ipam["config"] = made(ipam["config"], list(pools.values()))
+        keys["ipam"] = made(keys["ipam"], ipam)
+    return made(node, keys)
+
+
+def _other_names(draft: Draft) -> dict[str, list[Node]]:
+    names: dict[str, list[Node]] = {name: [] for name in draft.services}
+    for name, service in draft.services.items():
+        names[name] += [service[key] for key in ("container_name", "hostname") if key in service]
+        for link in items(service, "links"):
+            other, _, alias = link.text().partition(":")
+            if other not in names:
+                link.problem(f"{link.shown}: {no_such('service', other, names)}")
+                continue
+            names[other].append(made(link, alias))
+            put(service, ("depends_on", other), made(link, None))
+        service.pop("links", None)
+        service.pop("container_name", None)
+    return names
+
+
+def _leaves_networks(name: str, draft: Draft) -> bool:
+    service = draft.services[name]
+    node = service.pop("network_mode", None)
+    if node is None or node.text() in ("", "bridge", "default"):
+        return False
+    network = _HOST
+    if entries(service, "networks"):
+        node.problem("does not go together with networks; remove one of the two keys")
+    elif node.value == "host":
+        draft.note("services that use their phone's own network and address", name)
+    elif node.value == "none":
+        network = f"{name}-alone"
+        draft.add("networks", network, mapping(node, internal=True))
+        draft.note("services that are alone in a closed network", name)
+    elif node.text().startswith(("service:", "container:")):
+        node.problem(
+            "Swarm cannot put a service into the network of a different container, so its traffic "
+            "would bypass that container, such as a VPN; use one image with both programs"
+        )
+    else:
+        node.problem(f"{node.shown} is unknown; write host or none, or use the key networks")
+    if network in draft.objects["networks"]:
+        service["networks"] = made(node, {network: made(node, None)})
+    return True
+
+
+def _attach(name: str, others: list[Node], draft: Draft) -> None:
+    service, place = draft.services[name], draft.places[name]
+    joined = entries(service, "networks") or {"default": made(place, None)}
+    for key, node in joined.items():
+        keys = node.entries()
+        ignore(keys, "gw_priority", "interface_name", "link_local_ips", "mac_address", "priority")
+        for other in others:
+            if other.text() not in ("", name, *(it.text() for it in items(keys, "aliases"))):
+                append(keys, "aliases", other)
+                draft.note("other names of services", f"{other.bare} for {name}")
+        joined[key] = made(node, keys)
+    service["networks"] = made(service.get("networks", place), joined)
+
+
+def _ports(name: str, node: Node, draft: Draft) -> Node:
+    opened: dict[Port, Node] = {}
+    closed: list[Port] = []
+    for item in node.items():
+        address, rest = _without_address(item)
+        # Of a range that leads to one port, Docker opens one.
+        found: dict[int, Port] = {}
+        for port, _ in placed(made(item, [rest])):
+            found.setdefault(port.target, port)
+        if _is_for_everybody(address, item):
+            opened |= {port: mapping(item, **vars(port)) for port in found.values()}
+        else:
+            closed += found.values()
+    for port in closed:
+        if port not in opened:
+            draft.note(
+                "ports for 127.0.0.1 that stay closed; only other services reach them",
+                f"{name}:{port.target}",
+            )
+    return made(node, list(opened.values()))
+
+
+def _without_address(item: Node) -> tuple[str, Node]:
+    if not item.is_mapping:
+        parts = item.scalar().rsplit(":", 2)
+        return (parts[0], made(item, ":".join(parts[1:]))) if len(parts) == 3 else ("", item)
+    keys = item.entries()
+    address = text(keys, "host_ip")
+    if first := re.fullmatch(r"(\d+)-\d+|", text(keys, "published")):
+        keys["published"] = made(item, first[1])
+    for key in ("host_ip", "name", "app_protocol"):
+        keys.pop(key, None)
+    return address, made(item, keys)
+
+
+def _is_for_everybody(written: str, item: Node) -> bool:
+    try:
+        address = ipaddress.ip_address(written.strip("[]") or "::")
+    except ValueError:
+        item.problem("must start with an IP address or a port; write 8080:80")
+        return False
+    if not (address.is_unspecified or address.is_loopback):
+        item.problem(
+            "Swarm cannot publish a port on one address only; remove the address to open the port "
+            "to the lab's network, or write 127.0.0.1 to keep it closed"
+        )
+    return address.is_unspecified

@@ -1,0 +1,89 @@
+"""Makes changed nodes that keep their place in the user's file."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TypeAlias
+
+from components.compose.filling import Text
+from components.compose.node import Node
+from components.compose.yaml_text import Value
+
+# The keys of one service, or the entries of one section.
+Keys: TypeAlias = dict[str, Node]
+
+
+def made(like: Node, value: Value | Keys | list[Node]) -> Node:
+    """``value`` at the place of ``like``. Messages hide a part of a text as they hide the whole."""
+    if isinstance(value, str) and isinstance(like.value, Text):
+        value = like.value.changed(value)
+    return replace(like, value=value)
+
+
+def mapping(like: Node, **values: Value | Node) -> Node:
+    """A mapping at the place of ``like``, without the keys whose value is ``None``."""
+    keys = {
+        key: value if isinstance(value, Node) else made(like, value)
+        for key, value in values.items()
+        if value is not None
+    }
+    return made(like, keys)
+
+
+def entries(keys: Keys, key: str) -> Keys:
+    """The entries of a mapping that may be missing."""
+    return keys[key].entries() if key in keys else {}
+
+
+def items(keys: Keys, key: str) -> list[Node]:
+    """The items of a list that may be missing, or be one text."""
+    if key not in keys or keys[key].value is None:
+        return []
+    return [keys[key]] if keys[key].is_text else keys[key].items()
+
+
+def text(keys: Keys, key: str) -> str:
+    """A text or number that may be missing."""
+    return keys[key].scalar() if key in keys else ""
+
+
+def flag(keys: Keys, key: str, *, default: bool = False) -> bool:
+    """True or false, from a key that may be missing."""
+    return keys[key].boolean() if key in keys else default
+
+
+def append(keys: Keys, key: str, item: Node) -> None:
+    """Adds to a list that may be missing."""
+    keys[key] = made(keys.get(key, item), [*items(keys, key), item])
+
+
+def put(keys: Keys, path: tuple[str, ...], value: Node) -> None:
+    """Sets a value in nested mappings, unless the file sets it."""
+    key = path[0]
+    if len(path) == 1:
+        keys.setdefault(key, value)
+        return
+    inner = entries(keys, key)
+    put(inner, path[1:], value)
+    keys[key] = made(keys.get(key, value), inner)
+
+
+def without(node: Node, path: tuple[str, ...]) -> Node:
+    """Nested mappings without the value at ``path``."""
+    if not path:
+        return made(node, None)
+    inner = node.entries() if node.is_mapping else {}
+    if path[0] not in inner:
+        return node
+    if len(path) == 1:
+        del inner[path[0]]
+    else:
+        inner[path[0]] = without(inner[path[0]], path[1:])
+    return made(node, inner)
+
+
+def ignore(keys: Keys, *names: str) -> None:
+    """Removes keys, and names them in the warning about what Swarm ignores."""
+    for name in names:
+        if (node := keys.pop(name, None)) and node.value:
+            node.report.ignore(node.path)

@@ -1,0 +1,59 @@
+"""Merges files and services as Compose does (``override/`` of compose-go)."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from components.compose.node import Node
+
+from .nodes import Keys, made, text, without
+
+_REPLACED = {("command",), ("entrypoint",), ("healthcheck", "test")}
+# Lists of a service in which each value, or each target, counts once.
+_SETS = (
+    *("cap_add", "cap_drop", "configs", "dns", "dns_opt", "dns_search", "extra_hosts"),
+    *("secrets", "tmpfs", "volumes"),
+)
+
+
+def overridden(
+    base: Node, over: Node, tagged: Iterable[tuple[str, ...]], path: tuple[str, ...] = ()
+) -> Node:
+    """Both nodes are at ``path``, in their long forms. ``tagged`` are the paths at which the file
+    of ``over`` has ``!override`` or ``!reset``."""
+    for each in tagged:
+        if each[: len(path)] == path:
+            base = without(base, each[len(path) :])
+    return _merged(base, over, path)
+
+
+def _merged(base: Node, over: Node, path: tuple[str, ...]) -> Node:
+    inside = path[2:] if path[:1] == ("services",) else ()
+    if inside in _REPLACED or inside[:-1] in {("environment",), ("labels",), ("build", "args")}:
+        return over
+    if over.value is None:
+        return base
+    if base.is_list and over.is_list:
+        return made(over, [*base.items(), *over.items()])
+    if not (base.is_mapping and over.is_mapping):
+        return over
+    older, newer = base.entries(), over.entries()
+    if inside == ("logging",) and len({text(it, "driver") for it in (older, newer)} - {""}) > 1:
+        return over
+    for key, node in newer.items():
+        older[key] = _merged(older[key], node, (*path, key)) if key in older else node
+    return made(over, older)
+
+
+def remove_repeats(service: Keys) -> None:
+    """Keeps the last of the items that mean the same."""
+    for key in _SETS:
+        if key in service:
+            last = {_identity(item, key): item for item in service[key].items()}
+            service[key] = made(service[key], list(last.values()))
+
+
+def _identity(item: Node, key: str) -> str:
+    keys = item.entries() if item.is_mapping else {"source": item}
+    name = text(keys, "target") or text(keys, "source")
+    return name.removeprefix("/run/secrets/") if key == "secrets" else name

@@ -1,0 +1,202 @@
+"""Joins an application's files: ``.env``, later files, ``include`` and ``extends``."""
+
+from __future__ import annotations
+
+import posixpath
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+
+from components.compose.build import REMOTE
+from components.compose.filling import fill
+from components.compose.keys import TOP_KEYS, TOP_REFUSED
+from components.compose.model import Replacement
+from components.compose.node import Node, no_such
+from components.compose.origin import Origin
+from components.compose.replacement import replacements, without_replaced
+from components.compose.report import Report
+from components.compose.sections import Part, without_extensions
+from components.compose.yaml_text import decoded, parse
+
+from .disk import Disk, located
+from .dotenv import parse_env
+from .long_forms import long_object, long_service
+from .nodes import Keys, entries, items, made, text
+from .overriding import overridden
+
+_DEEPEST = 30
+# Files that include each other several times multiply.
+_MOST_FILES = 2000
+
+
+@dataclass(frozen=True, kw_only=True)
+class Scope:
+    """The variables of an application, or of one that it includes. ``env_files`` gave them."""
+
+    variables: Mapping[str, str]
+    report: Report
+    env_files: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, kw_only=True)
+class _File:
+    path: str
+    folder: str
+    scope: Scope
+    sections: Keys
+    services: Keys
+    tagged: Sequence[tuple[str, ...]]
+
+
+class Project:
+    """Reads files, and keeps what later steps need of them.
+
+    ``parts`` are the files as written, ``scopes`` the scope of each
+    entry by section and key, and ``env_values`` the values of all env files.
+    """
+
+    def __init__(self, disk: Disk) -> None:
+        self.disk = disk
+        self.parts: list[Part] = []
+        self._texts: dict[str, str] = {}
+        self.scopes: dict[tuple[str, str], Scope] = {}
+        self.env_values: set[str] = set()
+        self.replaced: dict[str, Replacement] = {}
+        self._bases: dict[tuple[str, int], _File] = {}
+
+    def text(self, place: Node, *, required: bool = True) -> str | None:
+        """The text of the file that ``place`` names; ``None`` if there is none."""
+        path = place.name()
+        try:
+            if path not in self._texts:
+                self._texts[path] = decoded(self.disk.read(path))
+            return self._texts[path]
+        except (FileNotFoundError, IsADirectoryError):
+            if required:
+                place.problem(
+                    f"there is no file {place.shown}; make it, for example from a sample that "
+                    "comes with the application"
+                )
+        except UnicodeDecodeError:
+            place.problem(f"file {place.shown} is not UTF-8 text; save it as UTF-8")
+        except OSError as error:
+            place.problem(f"file {place.shown} cannot be read: {error.strerror}")
+        return None
+
+    def scope(self, outer: Scope, files: Sequence[Node], *, required: bool) -> Scope:
+        """``outer`` with the variables that only the env ``files`` have."""
+        values: dict[str, str] = {}
+        origins: dict[str, Origin] = {}
+        for file in files:
+            report = outer.report.of(self.disk.shown(file.text()))
+            content = self.text(file, required=required) or ""
+            found = parse_env(content, outer.variables, report, values)
+            values |= found
+            for name in found.keys() - outer.variables.keys():
+                origins[name] = Origin(key=f"{name} in {report.source}")
+        self.env_values.update(values.values())
+        return Scope(
+            variables={**values, **outer.variables},
+            report=replace(outer.report, origins={**origins, **outer.report.origins}),
+            env_files=tuple(file.text() for file in files),
+        )
+
+    def merged(
+        self, files: Sequence[Node], folder: str, scope: Scope, above: tuple[str, ...] = ()
+    ) -> Node:
+        """All ``files`` as one. ``above`` are the files that include them."""
+        whole = Node(value=None, path="", report=scope.report)
+        for place in files:
+            if place.text() in above or len(above) > _DEEPEST or len(self.parts) > _MOST_FILES:
+                place.problem("the files include each other without end; remove this entry")
+                continue
+            file = self._file(place, folder, scope)
+            own = {key: each for key, each in file.sections.items() if key != "include"}
+            for item in items(file.sections, "include"):
+                whole = overridden(whole, self._included(item, file, (*above, file.path)), ())
+            for section, node in own.items():
+                found = {
+                    key: self._extended(file, key, ())
+                    if section == "services"
+                    else long_object(each, folder)
+                    for key, each in node.entries().items()
+                }
+                own[section] = made(node, found)
+                for key in found:
+                    self.scopes.setdefault((section, key), scope)
+            whole = overridden(whole, made(whole, own), file.tagged)
+        return whole
+
+    def _file(self, place: Node, folder: str, scope: Scope) -> _File:
+        report = scope.report.of(self.disk.shown(place.text()))
+        tagged: list[tuple[str, ...]] = []
+        content = self.text(place)
+        document = {} if content is None else parse(content, source=report.source, tagged=tagged)
+        root = Node(value=document, path="", report=report)
+        part = {
+            key: made(node, fill(without_extensions(document[key]), scope.variables, key, report))
+            for key, node in root.fields(
+                {*TOP_KEYS, "include", "name"}, refused=TOP_REFUSED
+            ).items()
+            if key not in ("name", "version")
+        }
+        self.parts.append(part)
+        self.replaced |= replacements([part])
+        sections = dict(without_replaced([part], self.replaced)[0])
+        return _File(
+            path=place.text(),
+            folder=folder,
+            scope=scope,
+            sections=sections,
+            services=entries(sections, "services"),
+            tagged=tagged,
+        )
+
+    def _included(self, item: Node, file: _File, above: tuple[str, ...]) -> Node:
+        keys = {"path": item} if item.is_text else item.entries()
+        paths = _paths(keys, "path", file.folder)
+        if not paths:
+            if not items(keys, "path"):
+                item.problem("has no path; write the path of a compose file")
+            return made(item, None)
+        folder = posixpath.dirname(paths[0].text()) or "."
+        if given := text(keys, "project_directory"):
+            folder = located(file.folder, given)
+        named = _paths(keys, "env_file", file.folder)
+        usual = [made(item, located(folder, ".env"))]
+        scope = self.scope(file.scope, named or usual, required=bool(named))
+        return self.merged(paths, folder, scope, above)
+
+    def _extended(self, file: _File, name: str, below: tuple[tuple[str, str], ...]) -> Node:
+        node = long_service(file.services[name], file.folder)
+        keys = node.entries()
+        extends = keys.pop("extends", None)
+        if extends is None:
+            return node
+        node = made(node, keys)
+        wanted = {"service": extends} if extends.is_text else extends.entries()
+        home, base = file, text(wanted, "service")
+        for place in _paths(wanted, "file", file.folder):
+            known = (place.text(), id(file.scope))
+            if known not in self._bases:
+                folder = posixpath.dirname(place.text()) or "."
+                self._bases[known] = self._file(place, folder, file.scope)
+            home = self._bases[known]
+        below = (*below, (file.path, name))
+        if (home.path, base) in below or len(below) > _DEEPEST:
+            extends.problem("the services extend each other without end; remove this key")
+        elif base in home.services:
+            first = self._extended(home, base, below)
+            return overridden(first, node, file.tagged, ("services", name))
+        elif not extends.report.complained(extends.path):
+            extends.problem(no_such("service", base, home.services))
+        return node
+
+
+def _paths(keys: Keys, key: str, folder: str) -> list[Node]:
+    found: list[Node] = []
+    for item in items(keys, key):
+        if REMOTE.match(item.text()):
+            item.problem("cloudlet downloads no files; save this file, and write its path here")
+        else:
+            found.append(made(item, located(folder, item.text())))
+    return found

@@ -1,0 +1,111 @@
+"""Translates the keys of a service that Swarm has under a different name."""
+
+from __future__ import annotations
+
+import re
+
+from components.compose.node import Node
+
+from .draft import Draft
+from .nodes import Keys, append, entries, flag, ignore, items, made, mapping, put, text, without
+
+_MOVED = {
+    "cpus": ("resources", "limits", "cpus"),
+    "mem_limit": ("resources", "limits", "memory"),
+    "mem_reservation": ("resources", "reservations", "memory"),
+    "pids_limit": ("resources", "limits", "pids"),
+    "scale": ("replicas",),
+}
+# A service does the same without these. Each phone pulls the build for its own processor.
+_HARMLESS = (
+    *("annotations", "attach", "develop", "expose", "platform"),
+    *("pull_policy", "pull_refresh_after"),
+)
+# Swarm does not have these, and a service runs without them.
+_TUNING = (
+    *("blkio_config", "cpu_count", "cpu_percent", "cpu_period", "cpu_quota", "cpu_shares"),
+    *("cpuset", "mem_swappiness", "memswap_limit", "oom_kill_disable"),
+)
+_CONDITIONS = {"always": "any", "unless-stopped": "any", "no": "none"}
+_TMPFS_DEFAULTS = {"", "rw", "noexec", "nosuid", "nodev"}
+_OCTAL = re.compile(r"(?:0o?)?[0-7]{1,4}")
+_SWARMS = "keys that become Swarm's settings"
+
+
+def translate_settings(draft: Draft) -> None:
+    """Limits, ``restart``, ``tmpfs`` and their like."""
+    awaited = {
+        name
+        for service in draft.services.values()
+        for name, need in entries(service, "depends_on").items()
+        if text(need.entries(), "condition") == "service_completed_successfully"
+    }
+    for name, service in draft.services.items():
+        for key in _HARMLESS:
+            service.pop(key, None)
+        ignore(service, *_TUNING, "privileged")
+        for key, path in _MOVED.items():
+            if (node := service.pop(key, None)) and node.scalar() != "-1":
+                put(service, ("deploy", *path), node)
+                draft.note(_SWARMS, key)
+        _restart(name, draft, is_awaited=name in awaited)
+        _in_memory(service, draft)
+        if flag(entries(service, "healthcheck"), "disable"):
+            service["healthcheck"] = without(service["healthcheck"], ("test",))
+        for key in ("secrets", "configs"):
+            if key in service:
+                service[key] = made(service[key], [_octal(item) for item in items(service, key)])
+
+
+def _restart(name: str, draft: Draft, *, is_awaited: bool) -> None:
+    service = draft.services[name]
+    node = service.get("restart")
+    path = ("deploy", "restart_policy")
+    policy = entries(entries(service, "deploy"), "restart_policy")
+    if meant := _CONDITIONS.get(text(policy, "condition")):
+        service["deploy"] = without(service["deploy"], ("restart_policy", "condition"))
+        put(service, (*path, "condition"), made(policy["condition"], meant))
+    if node is not None and node.value in ("no", False):
+        put(service, path, mapping(service.pop("restart"), condition="none"))
+        draft.note('services that run once, because of restart: "no"', name)
+    elif node is None and is_awaited:
+        put(service, path, mapping(draft.places[name], condition="on-failure"))
+    elif node is None and "restart_policy" not in entries(service, "deploy"):
+        draft.note('services that restart when they end, unless you write restart: "no"', name)
+
+
+def _in_memory(service: Keys, draft: Draft) -> None:
+    mounts = {item.text().partition(":")[0]: _tmpfs(item) for item in items(service, "tmpfs")}
+    if size := service.get("shm_size"):
+        shared = "/dev/shm"  # noqa: S108  (inside the container)
+        mounts.setdefault(
+            shared, mapping(size, type="tmpfs", target=shared, tmpfs=mapping(size, size=size))
+        )
+    taken = {text(it.entries(), "target") for it in items(service, "volumes") if it.is_mapping}
+    for target, mount in mounts.items():
+        if target not in taken:
+            append(service, "volumes", mount)
+    for key in ("tmpfs", "shm_size"):
+        if service.pop(key, None):
+            draft.note(_SWARMS, key)
+
+
+def _tmpfs(item: Node) -> Node:
+    target, _, written = item.text().partition(":")
+    options = {key: value for key, _, value in (it.partition("=") for it in written.split(","))}
+    # The folder belongs to root, so a different user can write only if everybody can.
+    mode = "1777" if {"uid", "gid"} & options.keys() else options.get("mode")
+    if options.keys() - _TMPFS_DEFAULTS - {"size", "mode", "ro", "uid", "gid"}:
+        item.report.warn(
+            item.path,
+            "cloudlet sets only size, mode and ro of a tmpfs; to run programs there, use a volume",
+        )
+    inner = _octal(mapping(item, size=options.get("size"), mode=mode))
+    return mapping(item, type="tmpfs", target=target, read_only="ro" in options, tmpfs=inner)
+
+
+def _octal(node: Node) -> Node:
+    mode = node.entries().get("mode") if node.is_mapping else None
+    if mode is None or not mode.is_text or not _OCTAL.fullmatch(mode.text()):
+        return node
+    return made(node, node.entries() | {"mode": made(mode, int(mode.text(), 8))})

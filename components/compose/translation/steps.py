@@ -1,0 +1,130 @@
+"""The steps of the translation, in their order."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+
+from components.compose.node import Node
+from components.compose.report import Report
+from components.compose.sections import Part
+
+from .commands import split_commands
+from .disk import Disk
+from .draft import Draft
+from .folders import translate_folders
+from .networking import translate_networking
+from .nodes import Keys, entries, flag, items, made, text, without
+from .overriding import remove_repeats
+from .project import Project, Scope
+from .settings import translate_settings
+from .variables import inherit, read_env_files
+
+_OBJECTS = ("networks", "volumes", "secrets", "configs")
+
+
+@dataclass(frozen=True, kw_only=True)
+class Translation:
+    """``part`` is the file for Swarm. ``variables`` are for its secrets and configs."""
+
+    part: Part
+    variables: Mapping[str, str]
+    project: Project
+    draft: Draft
+
+    def read(self, path: str) -> bytes:
+        return self.draft.files.get(path) or self.project.disk.read(path)
+
+
+def translate(
+    paths: Sequence[str], *, stack: str, variables: Mapping[str, str], disk: Disk, report: Report
+) -> Translation:
+    """Notes mistakes in ``report``. Raises ComposeError only for a file that is not YAML."""
+    root = Node(value=None, path="", report=report)
+    project = Project(disk)
+    scope = project.scope(
+        Scope(variables=variables, report=report), [made(root, ".env")], required=False
+    )
+    scope = replace(scope, variables={"COMPOSE_PROJECT_NAME": stack, **scope.variables})
+    if len(paths) == 1 and scope.variables.get("COMPOSE_FILE", paths[0]) != paths[0]:
+        report.warn("", f"cloudlet ignores COMPOSE_FILE; list its files in stacks.{stack}.compose")
+    whole = project.merged([made(root, path) for path in paths], ".", scope).entries()
+    places = {
+        name: node
+        for name, node in entries(whole, "services").items()
+        if name not in project.replaced
+    }
+    draft = Draft(
+        stack=stack,
+        services={name: node.entries() for name, node in places.items()},
+        places=places,
+        objects={section: entries(whole, section) for section in _OBJECTS},
+    )
+    _choose_services(draft, scope.variables.get("COMPOSE_PROFILES", ""))
+    for name, service in draft.services.items():
+        remove_repeats(service)
+        inherit(service, project.scopes["services", name])
+    for_contents = _used_contents(draft, project) | dict(scope.variables)
+    for name, service in draft.services.items():
+        own = project.scopes["services", name]
+        read_env_files(service, places[name], own, project)
+        split_commands(service, own.variables, draft)
+    for name in sorted(report.used & report.origins.keys()):
+        if report.origins[name].is_shared:
+            draft.note("variables that get the lab's secret of the same name", name)
+    translate_settings(draft)
+    translate_networking(draft)
+    translate_folders(draft, disk)
+    services = {name: made(places[name], keys) for name, keys in draft.services.items()}
+    part = {
+        section: made(root.at(section, None), found)
+        for section, found in {"services": services, **draft.objects}.items()
+    }
+    return Translation(part=part, variables=for_contents, project=project, draft=draft)
+
+
+def _choose_services(draft: Draft, profiles: str) -> None:
+    active = {each.strip() for each in profiles.split(",")}
+    for name, service in list(draft.services.items()):
+        own = {item.text() for item in items(service, "profiles")}
+        service.pop("profiles", None)
+        if own and not active & {"*", *own}:
+            del draft.services[name]
+            draft.note(
+                "services that are left out, because COMPOSE_PROFILES has none of their profiles",
+                name,
+            )
+    if draft.places and not draft.services:
+        next(iter(draft.places.values())).problem(
+            "every service has a profile; write COMPOSE_PROFILES under the stack's variables"
+        )
+    for service in draft.services.values():
+        needs: Keys = {}
+        for name, need in entries(service, "depends_on").items():
+            if name not in draft.services and not flag(need.entries(), "required", default=True):
+                continue
+            if name in draft.places and name not in draft.services:
+                need.problem(f"no profile of {name} is active; add one to COMPOSE_PROFILES")
+            needs[name] = without(need, ("restart",))
+        if "depends_on" in service:
+            service["depends_on"] = made(service["depends_on"], needs)
+
+
+def _used_contents(draft: Draft, project: Project) -> dict[str, str]:
+    """Removes secrets and configs that no service uses, because their files need not exist.
+    Returns the variables that the others name."""
+    variables: dict[str, str] = {}
+    for section in ("secrets", "configs"):
+        used = {
+            text(item.entries(), "source") if item.is_mapping else item.scalar()
+            for service in draft.services.values()
+            for item in (*items(service, section), *items(entries(service, "build"), section))
+        }
+        kept = {key: node for key, node in draft.objects[section].items() if key in used}
+        draft.objects[section] = kept
+        for key, node in kept.items():
+            name, scope = text(node.entries(), "environment"), project.scopes[section, key]
+            if name in scope.variables:
+                variables[name] = scope.variables[name]
+                scope.report.used.add(name)
+    return variables

@@ -1,0 +1,84 @@
+"""Completes a service's environment, labels and build arguments from variables and env files."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from components.compose.node import Node
+from components.compose.templates import literal
+
+from .dotenv import parse_env, parse_raw
+from .nodes import Keys, entries, flag, items, made, text
+from .project import Project, Scope
+
+
+def inherit(service: Keys, scope: Scope) -> None:
+    """Gives each name without a value the value of its variable."""
+    if "environment" in service:
+        service["environment"] = _inherited(service["environment"], scope)
+    if "args" in (build := entries(service, "build")):
+        build["args"] = _inherited(build["args"], scope)
+        service["build"] = made(service["build"], build)
+
+
+def _inherited(node: Node, scope: Scope) -> Node:
+    found = node.entries()
+    for name, each in found.items():
+        if each.value is None and name in scope.variables:
+            found[name] = made(each, scope.variables[name])
+            scope.report.used.add(name)
+    return made(node, found)
+
+
+def read_env_files(service: Keys, place: Node, scope: Scope, project: Project) -> None:
+    """Replaces ``env_file`` and ``label_file`` by their values."""
+    written = entries(service, "environment")
+    known = {name: each.scalar() for name, each in written.items() if each.value is not None}
+    found = _from_files(items(service, "env_file"), {**known, **scope.variables}, scope, project)
+    environment = {
+        name: each if each.value is None else made(each, literal(each.scalar()))
+        for name, each in (found | written).items()
+        # The loader warns of `- NAME: value` in quotes.
+        if each.value is not None or ": " in name
+    }
+    service["environment"] = made(service.get("environment", place), environment)
+    if labels := _from_files(items(service, "label_file"), {}, scope, project):
+        service["labels"] = made(service["label_file"], labels | entries(service, "labels"))
+    service.pop("env_file", None)
+    service.pop("label_file", None)
+
+
+def _from_files(
+    files: list[Node], variables: Mapping[str, str], scope: Scope, project: Project
+) -> Keys:
+    found: Keys = {}
+    for file in files:
+        keys = file.entries()
+        if "path" not in keys:
+            file.problem("has no path; write path: with the file's name")
+            continue
+        path = keys["path"].text()
+        content = project.text(keys["path"], required=flag(keys, "required", default=True)) or ""
+        if text(keys, "format") == "raw":
+            values = parse_raw(content, variables)
+        else:
+            earlier = {name: each.text() for name, each in found.items()}
+            report = file.report.of(project.disk.shown(path))
+            values = parse_env(content, variables, report, earlier)
+        project.env_values.update(values.values())
+        for name, value in values.items():
+            found[name] = made(
+                file, scope.variables[name] if _lab_wins(name, path, scope) else value
+            )
+    return found
+
+
+def _lab_wins(name: str, path: str, scope: Scope) -> bool:
+    """A secret may be meant for a different stack. So it replaces a line only if the compose file
+    gets it in place of that line, too: a database and its client must have the same password."""
+    origin = scope.report.origins.get(name)
+    if origin is None:
+        return False
+    if origin.is_shared:
+        return path in scope.env_files and name in scope.report.used
+    return origin.is_own

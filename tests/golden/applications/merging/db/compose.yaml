@@ -1,0 +1,5 @@
+services:
+  db:
+    image: db
+    environment: ["WHO=${WHO}", ONLY]
+    volumes: ["./data:/data", "../two:/two"]

@@ -1,0 +1,187 @@
+"""What becomes of the parts of a file for ``docker compose`` that Swarm does not have."""
+
+from __future__ import annotations
+
+import io
+import os
+import random
+import tarfile
+from collections.abc import Mapping
+from pathlib import Path
+
+import pytest
+
+from components.compose import ComposeError, StackSpec
+from components.compose.translation.folders import key_of
+from components.services.fingerprints import content_name, spec_digest
+from tests.unit.compose_comparison import GOLDEN, ours
+
+
+@pytest.fixture(autouse=True)
+def in_an_empty_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+
+
+def app(web: str, db: str = "", files: Mapping[str, str | bytes] = {}, top: str = "") -> Path:
+    text = f"services:\n  web: {{image: web, {web}}}\n  db: {{image: postgres, {db}}}\n{top}"
+    for name, content in {"compose.yaml": text, **files}.items():
+        Path(name).parent.mkdir(parents=True, exist_ok=True)
+        Path(name).write_bytes(content.encode() if isinstance(content, str) else content)
+    return Path.cwd()
+
+
+def mounts(spec: StackSpec, service: str = "web") -> dict[str, str]:
+    return {mount.target: mount.source for mount in spec.services[service].mounts}
+
+
+def sent(spec: StackSpec, key: str) -> list[str]:
+    with tarfile.open(fileobj=io.BytesIO(spec.configs[key].data or b"")) as archive:
+        return archive.getnames()
+
+
+def test_data_folders_become_volumes_and_system_paths_stay_binds() -> None:
+    assert mounts(ours(GOLDEN / "mounts")) == {
+        "/data": "app_dir-data",
+        "/logs": "app_dir-logs",
+        "/notes": "app_root-srv-notes",
+        "/music": "app_home-music",
+        "/cache": "app_of-web-cache",
+        "/etc/conf.d": "app_dir-conf-d_885d5e",
+        "/files": "shared",
+        "/etc/localtime": "/etc/localtime",
+        "/tmp": "",
+        "/run": "",
+    }
+
+
+def test_a_long_path_keeps_its_volumes_name_in_every_release() -> None:
+    assert key_of("/mnt/docker-volumes/notes/database") == "root-notes-database_595089"
+
+
+def test_different_folders_never_share_a_volume() -> None:
+    paths = ["a/b", "a-b", "a_b", "A/b", "/a/b", "~/a/b", "../a/b", ".", "..", "ä", "ö"]
+    paths += ["x" * 50, "x" * 51]
+    assert len({key_of(path) for path in paths}) == len(paths)
+
+
+def test_a_folder_keeps_its_volume_when_it_gets_content() -> None:
+    before = ours(app("volumes: [./data:/d]", files={"data/.gitkeep": ""}))
+    assert set(before.services) == {"web", "db"}
+    assert mounts(ours(app("volumes: [./data:/d]", files={"data/a": "a"}))) == mounts(before)
+
+
+def test_services_share_a_folder_even_through_its_parent() -> None:
+    spec = ours(app("volumes: ['./data:/d:ro']", "volumes: [./x/../data/logs/:/logs]"))
+    assert mounts(spec)["/d/logs"] == mounts(spec, "db")["/logs"]
+    assert sent(spec, "dir-data") == ["logs"]
+
+
+def test_volumes_from_shares_the_other_services_volumes() -> None:
+    spec = ours(app("volumes_from: ['db:ro']", "volumes: [./data:/d, /e]"))
+    assert mounts(spec) == mounts(spec, "db") == {"/d": "app_dir-data", "/e": "app_of-db-e"}
+    assert all(mount.read_only for mount in spec.services["web"].mounts)
+
+
+@pytest.mark.parametrize("mount", ["./conf/a:/a", "./conf/a:/a:rw", "./conf:/conf"])
+def test_only_an_edit_rolls_the_service_that_mounts_a_file(mount: str) -> None:
+    def digests(content: str, time: int) -> list[str]:
+        folder = app(f"volumes: ['{mount}']", files={"conf/a": content})
+        os.utime("conf/a", (time, time))
+        spec = ours(folder)
+        return [
+            spec_digest(it, [content_name(spec.configs[one.source]) for one in it.configs])
+            for it in (spec.services["web"], spec.services["db"])
+        ]
+
+    first, same, edited = digests("one", 1), digests("one", 2), digests("two", 2)
+    assert first == same
+    assert (edited[0] != first[0], edited[1]) == (True, first[1])
+
+
+def test_only_what_a_service_can_see_of_a_folder_is_sent(tmp_path: Path) -> None:
+    files = {"src/a": "", "src/.git/x": "x", "src/modules/b": "b", "private/key": "k"}
+    folder = app(f"volumes: [./src:/s, /s/modules, '{tmp_path}/private:/p']", files=files)
+    Path("src/link").symlink_to("../private")
+    spec = ours(folder)
+    assert list(spec.configs) == ["dir-src"]
+    assert sent(spec, "dir-src") == ["a", "link"]
+    assert spec.services["web"].depends_on == ("dir-src",)
+
+
+def test_a_file_can_ask_for_the_phones_own_folder() -> None:
+    mount = "{type: bind, source: /mnt/card, target: /m, bind: {create_host_path: false}}"
+    spec = ours(app(f"volumes: [{mount}, '/etc/timezone:/etc/timezone:ro']"))
+    assert (mounts(spec), spec.warnings) == ({"/m": "/mnt/card"}, ())
+
+
+def test_the_labs_values_win_for_a_database_and_its_client_alike() -> None:
+    files = {".env": "PASS=mine\nTOKEN=\nMODE=a\n"}
+    folder = app("env_file: .env", "environment: {P: $PASS, TOKEN: ''}", files)
+    spec = ours(folder, {"PASS": "labs", "TOKEN": "for-the-shop"}, MODE="b")
+    assert spec.services["web"].environment == {"PASS": "labs", "TOKEN": "", "MODE": "b"}
+    assert spec.services["db"].environment == {"P": "labs", "TOKEN": ""}
+    assert "stacks.app: variables that get the lab's secret of the same name: PASS" in spec.notes
+
+
+def test_values_of_env_files_are_secret_in_every_form_but_images_are_not() -> None:
+    files = {".env": "A=two words\n", "a.env": "B=a{{b\nC=postgres\nD=plum\n"}
+    spec = ours(app("env_file: a.env, command: run $A", files=files))
+    web = spec.services["web"]
+    texts = [*web.command[1:], *(f"{key}={value}" for key, value in web.environment.items())]
+    plain = [it for it in (*texts, "postgres") if not any(s in it for s in spec.secret_values)]
+    assert plain == ["postgres"]
+
+
+def test_limits_names_and_harmless_keys_cause_no_warning() -> None:
+    spec = ours(
+        app(
+            "mem_limit: 256m, cpus: 0.5, pids_limit: 50, scale: 2, restart: 'no', expose: [80],"
+            "links: ['db:sql'], tmpfs: '/tmp:size=1k,mode=770', shm_size: 2k, pull_policy: always",
+            "container_name: notes-db, deploy: {restart_policy: {condition: unless-stopped}}",
+            top="name: x\nversion: 2\nnetworks: {default: {driver: bridge}}",
+        )
+    )
+    web, limits = spec.services["web"], spec.services["web"].resources
+    assert (limits.limit_memory, limits.limit_nano_cpus, limits.limit_pids) == (2**28, 5e8, 50)
+    assert (web.replicas, web.restart.condition, web.depends_on) == (2, "none", ("db",))
+    assert [(it.tmpfs_size, it.tmpfs_mode) for it in web.mounts] == [(1024, 0o770), (2048, None)]
+    assert set(spec.services["db"].attachments[0].aliases) == {"sql", "notes-db", "db"}
+    assert (spec.networks["default"].driver, spec.warnings) == ("overlay", ())
+
+
+def test_a_service_for_whose_end_others_wait_is_not_restarted() -> None:
+    spec = ours(app("depends_on: {db: {condition: service_completed_successfully}}"))
+    assert [it.restart.condition for it in spec.services.values()] == ["any", "on-failure"]
+
+
+def test_network_mode_gives_the_phones_network_or_a_closed_one() -> None:
+    spec = ours(app("network_mode: host", "network_mode: none"))
+    web, db = ([spec.networks[a.network] for a in it.attachments] for it in spec.services.values())
+    assert [it.name for it in web] == ["host"]
+    assert [(it.name, it.internal) for it in db] == [("app_db-alone", True)]
+
+
+@pytest.mark.parametrize(
+    ("web", "files", "reason"),
+    [
+        ("network_mode: 'service:db'", {}, "would bypass that container"),
+        ("ports: ['10.0.0.1:80:80']", {}, "on one address only"),
+        ("volumes: [./a:/a]", {"a/b": random.Random(1).randbytes(2**20)}, "1000 KiB"),
+        ("volumes: [./a:/a]", {"a/b.db-wal": "x"}, "contains a database"),
+        ("volumes: ['${DATA}/:/a']", {}, "variable DATA is not defined"),
+        ("extends: web", {}, "extend each other"),
+        ("extends: dbb", {}, "no such service"),
+        ("env_file: .env", {}, 'there is no file ".env"'),
+        ("", {".env": 'A=1\n\nB="open'}, ".env: line 3: the quote is not closed"),
+        ("", {"compose.override.yml": "include: [compose.override.yml]"}, "include each other"),
+        ("mem_limit: much", {}, "compose.yaml: services.web.mem_limit: "),
+        ("", {"compose.override.yml": "services: {db: {usr: a}}"}, "override.yml: services.db.usr"),
+    ],
+)
+def test_a_refusal_is_one_line_with_its_cause(
+    web: str, files: Mapping[str, str | bytes], reason: str
+) -> None:
+    with pytest.raises(ComposeError) as caught:
+        ours(app(web, files=files))
+    (line,) = caught.value.problems
+    assert reason in line
