@@ -11,7 +11,7 @@ from components.compose import StackSpec
 from components.compose.other_meaning import unmade_folders, unread_files
 from components.config.paths import portable
 from components.images import build_secrets, lab_images
-from components.services import placement
+from components.services import guard, placement
 from components.services.reserved import Reserved
 from components.services.routing import impossible, left_behind, routed, unopened
 
@@ -74,6 +74,7 @@ def stacks(lab: config.Lab, root: Path) -> tuple[dict[str, StackSpec], list[str]
     specs = {
         name: routed(spec, lab.routing, entry, entry_moves=moves) for name, spec in specs.items()
     }
+    specs = guard.guarded(specs, [lab.swarm.data_path_port])
     nodes = [
         placement.Node(
             name=name, role=phone.role, labels=phone.labels, availability=phone.availability
@@ -90,6 +91,7 @@ def stacks(lab: config.Lab, root: Path) -> tuple[dict[str, StackSpec], list[str]
                 *spec.warnings,
                 *build_secrets.warnings(spec, secrets.values()),
                 *placement.warnings(spec, nodes),
+                *guard.warnings(spec),
                 *unopened(spec),
             )
         ),

@@ -22,6 +22,7 @@ from .rollout import Rollout, RolloutArgs
 from .services.docker_spec import Surroundings, scheduled, service_spec
 from .services.early_start import EarlyStart, may_start_early
 from .services.fingerprints import first_spec_digest, spec_digest, spec_parts
+from .services.guard import guarded
 from .services.leftovers import remove_leftover
 from .services.service_args import IGNORED, service_args
 from .stack_images import Images
@@ -67,9 +68,10 @@ class Stack(pulumi.ComponentResource):
         self, name: str, args: StackArgs, opts: pulumi.ResourceOptions | None = None
     ) -> None:
         super().__init__("cloudlet:index:Stack", name, None, opts)
-        args = replace(args, secret_values=args.secret_values | args.spec.secret_values)
+        # For a program of the user's own. The stacks of a lab's file already have their guards.
+        spec = guarded({name: args.spec})[name]
+        args = replace(args, spec=spec, secret_values=args.secret_values | spec.secret_values)
         self._args = args
-        spec = args.spec
         images = Images(
             parent=self,
             stack=spec.name,

@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections.abc import Container, Iterable, Sequence
 
 from .model import Mount, Port
-from .names import BACKUP_LABEL, LEAVES_VOLUME_LABEL, ONE_TASK_LABEL, PAGE_LABEL
+from .names import BACKUP_LABEL, LEAVES_VOLUME_LABEL, ONE_TASK_LABEL, ONE_WRITER_LABEL, PAGE_LABEL
 from .node import Node, one_of
 from .spelling import nearest
 
 # Everything that cloudlet reads or sets begins so.
 _OURS = "cloudlet."
-_FORMS = (f"{PAGE_LABEL}PORT", f"{BACKUP_LABEL}VOLUME", ONE_TASK_LABEL, LEAVES_VOLUME_LABEL)
+_SWITCHES = (ONE_TASK_LABEL, ONE_WRITER_LABEL, LEAVES_VOLUME_LABEL)
+_FORMS = (f"{PAGE_LABEL}PORT", f"{BACKUP_LABEL}VOLUME", *_SWITCHES)
 
 
 def check_places(on_containers: Node, on_service: Container[str]) -> None:
@@ -32,7 +33,7 @@ def check_names(on_service: Node, mounts: Iterable[Mount], stack: str) -> None:
     known += [BACKUP_LABEL + volume for volume in volumes]
     for name, node in on_service.pairs().items():
         about = name.removeprefix(_OURS).partition(".")[2]
-        possible = (*known, PAGE_LABEL + (about or "PORT"), ONE_TASK_LABEL, LEAVES_VOLUME_LABEL)
+        possible = (*known, PAGE_LABEL + (about or "PORT"), *_SWITCHES)
         if not name.startswith(_OURS) or name in possible:
             continue
         if name.startswith(BACKUP_LABEL):

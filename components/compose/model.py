@@ -192,6 +192,8 @@ class Service:
 
     ``depends_on_done`` are those of ``depends_on`` that must have ended well.
     ``depends_on_outside`` are names that the file does not have; another stack may have them.
+
+    No file sets ``guard_port``: see ``services/guard.py``.
     """
 
     name: str
@@ -239,6 +241,7 @@ class Service:
     tty: bool = False
     stdin_open: bool = False
     oom_score_adj: int = 0
+    guard_port: int = 0
 
 
 @dataclass(frozen=True, kw_only=True)

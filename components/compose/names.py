@@ -18,6 +18,9 @@ BACKUP_LABEL = "cloudlet.backup."
 ONE_TASK_LABEL = "cloudlet.one-task"
 # A service with this label may move to another phone, and starts there with an empty volume.
 LEAVES_VOLUME_LABEL = "cloudlet.leaves-volume"
+# With one of the values OFF, a service's new task may start while its old task still writes.
+ONE_WRITER_LABEL = "cloudlet.one-writer"
+OFF = ("false", "no", "off", "0")
 # cloudlet sets these labels on every node, besides those in the lab's file.
 PHONE_LABEL = "cloudlet.phone"
 ARCHITECTURE_LABEL = "cloudlet.arch"

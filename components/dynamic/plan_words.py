@@ -16,6 +16,8 @@ from components.compose.units import SECOND
 # The parts of a phone's connection that the user configures, by the property of :class:`ssh.Host`.
 _WAYS = {"host": "SSH host", "port": "SSH port", "user": "SSH user", "key_file": "key"}
 NOTHING = "none"
+# The parts of a service that cloudlet adds to those of the compose file.
+_ADDED = {"guard_port": "restarts once to get a guard against two tasks on its data"}
 
 
 def difference(key: str, old: Any, new: Any) -> Iterator[str]:
@@ -75,7 +77,11 @@ def service(olds: Mapping[str, str], news: Mapping[str, str] | Unknown) -> list[
         return []
     keys = dict.fromkeys([*news, *olds])
     changed = [key for key in keys if olds.get(key) != news.get(key)]
-    told = [key.replace("_", " ") for key in changed if key != "image"]
+    told = [
+        _ADDED[key] if key in _ADDED and key not in olds else key.replace("_", " ")
+        for key in changed
+        if key != "image"
+    ]
     if "image" in changed:
         told.insert(0, f"image {familiar(olds['image'])} → {familiar(news['image'])}")
     return told

@@ -132,6 +132,10 @@ def judge(
         # Swarm pauses an update if its tasks end early, even if they should end.
         state = "completed"
     forlorn = state == "updating" and _waits_only_for(down, tasks)
+    is_stopping = any(
+        task["DesiredState"] in ("shutdown", "remove") and task["Status"]["State"] == "running"
+        for task in tasks
+    )
     return Progress(
         # For a moment, more tasks may run: an update may start the new ones first.
         running=running + min(ended, max(0, desired - running)),
@@ -154,7 +158,10 @@ def judge(
             (
                 _with_ports(task["Status"]["Err"], service["Spec"])
                 for task in current
-                if task["Status"]["State"] == "pending" and task["Status"].get("Err")
+                if task["Status"]["State"] == "pending"
+                and task["Status"].get("Err")
+                # The old task may keep the port for its whole stop_grace_period.
+                and not (is_stopping and _HOST_PORT in task["Status"]["Err"])
             ),
             "",
         ),

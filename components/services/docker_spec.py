@@ -59,7 +59,7 @@ def service_spec(service: Service, image: Any, platforms: Any, around: Surroundi
             "Resources": _resources(service),
         },
         "EndpointSpec": {"Mode": service.endpoint_mode or "vip"}
-        | _given(Ports=[_port(port) for port in sorted(service.ports, key=_port_order)]),
+        | _given(Ports=[_port(port) for port in sorted(_ports(service), key=_port_order)]),
     }
 
 
@@ -192,6 +192,12 @@ def _network(item: Attachment, around: Surroundings) -> Spec:
     return {"Target": around.networks[item.network]} | _given(
         Aliases=list(item.aliases), DriverOpts=_texts(item.driver_options, around)
     )
+
+
+def _ports(service: Service) -> tuple[Port, ...]:
+    if not (number := service.guard_port):
+        return service.ports
+    return (*service.ports, Port(target=number, published=number, protocol="udp", mode="host"))
 
 
 def _port_order(port: Port) -> tuple[int, int, str, str]:

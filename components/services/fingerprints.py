@@ -100,8 +100,11 @@ def first_spec_digest(service: Service, contents: Iterable[str]) -> str:
     """The digest that the first release computed for the same lines of a file.
 
     That release read fewer keys, used json-file for log options without a driver, and kept one
-    decimal of ``max_failure_ratio``.
+    decimal of ``max_failure_ratio``. It protected no data, so a service that needs protection
+    counts as changed.
     """
+    if service.guard_port:
+        return spec_digest(service, contents)
     return _spec_digest(service, contents, _first_fields)
 
 

@@ -11,6 +11,8 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from components.services import guard
+
 # Where Swarm cuts subnets from that no file asks for, one after the other.
 _FROM_THE_POOL = "10.20."
 NAMESPACE = "com.docker.stack.namespace"
@@ -149,10 +151,18 @@ def _service(spec: dict[str, Any], networks: Mapping[str, str]) -> dict[str, Any
     task["Placement"] = placement
     endpoint = dict(spec.get("EndpointSpec") or {})
     endpoint["Ports"] = sorted(
-        endpoint.get("Ports") or [],
+        filter(lambda port: not _is_guard(port), endpoint.get("Ports") or []),
         key=lambda port: (port.get("PublishedPort", 0), port["Protocol"], port["TargetPort"]),
     )
     return spec | {"TaskTemplate": task, "EndpointSpec": endpoint}
+
+
+def _is_guard(port: dict[str, Any]) -> bool:
+    """cloudlet adds it on purpose; tests/lab/data proves it."""
+    kind = (port["Protocol"], port["PublishMode"])
+    return (
+        kind == ("udp", "host") and port.get("PublishedPort") == port["TargetPort"] in guard.PORTS
+    )
 
 
 def _network(inspected: dict[str, Any]) -> dict[str, Any]:

@@ -1,0 +1,59 @@
+"""Decides which data of a service is on one phone only. Pure.
+
+The guard, routing, draining, upgrades, copies and restore all follow these rules.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from pathlib import PurePosixPath
+
+from components.compose import Mount, Service
+
+# A bind of these lets a service look at the phone. It keeps no data of its own there.
+_SYSTEM_FOLDERS = (
+    *("/bin", "/boot", "/dev", "/etc", "/lib", "/proc", "/run", "/sbin", "/sys", "/tmp"),  # noqa: S108
+    *("/usr/bin", "/usr/lib", "/usr/sbin", "/usr/share/zoneinfo"),
+    *("/var/lib/containerd", "/var/lib/docker", "/var/log", "/var/run"),
+)
+
+
+def is_remote(driver: str | None, options: Mapping[str, str]) -> bool:
+    """Whether a volume's data may be on the network, so that every phone has the same."""
+    return driver not in (None, "", "local") or options.get("type", "").startswith(("nfs", "cifs"))
+
+
+def is_local_data(mount: Mount) -> bool:
+    """Whether the mount has files on the phone's disk that outlive a task."""
+    if mount.type == "bind":
+        path = PurePosixPath(mount.source)
+        is_system = any(path.is_relative_to(folder) for folder in _SYSTEM_FOLDERS)
+        return bool(path.name) and path.suffix != ".sock" and not is_system
+    options = mount.volume_driver_options
+    return (
+        mount.type == "volume"
+        and bool(mount.source)
+        and options.get("type") != "tmpfs"
+        and not is_remote(mount.volume_driver, options)
+    )
+
+
+def written(service: Service) -> list[str]:
+    """The local volumes and data folders to which the service may write."""
+    mounts = (each for each in service.mounts if is_local_data(each) and not each.read_only)
+    return list(dict.fromkeys(mount.source for mount in mounts))
+
+
+def has_host_port(service: Service) -> bool:
+    """Whether a task takes a fixed port of its phone, so that no second one can start there."""
+    return any(port.mode == "host" and port.published for port in service.ports)
+
+
+def shares_a_phone(service: Service) -> bool:
+    """Whether the file asks for several tasks, and lets them run on one phone."""
+    return (
+        service.mode.startswith("replicated")
+        and service.replicas > 1
+        and service.placement.max_replicas_per_node != 1
+        and not has_host_port(service)
+    )

@@ -1,0 +1,99 @@
+"""A service that writes local data gets a guard, without a line in its file."""
+
+import pytest
+
+from components import compose
+from components.dynamic import plan_words
+from components.services import guard
+from components.services.fingerprints import first_spec_digest, spec_parts
+from components.services.routing import routed
+
+VOLUMES = """
+volumes:
+  data:
+  nas: {driver_opts: {type: nfs, device: ":/data"}}
+  memory: {driver_opts: {type: tmpfs, device: tmpfs}}
+"""
+
+
+def stack(**services):
+    lines = "".join(f"\n  {name}: {{image: db, {keys}}}" for name, keys in services.items())
+    text = f"services:{lines}{VOLUMES}"
+    return compose.load(text, source="s.yml", stack="s", variables={}, read=lambda path: path)
+
+
+def ports(spec, reserved=()):
+    services = guard.guarded({"s": spec}, reserved)["s"].services
+    return {name: service.guard_port for name, service in services.items()}
+
+
+DATA = "volumes: ['data:/d']"
+# A different number would restart the service at an upgrade.
+PORT = 63428
+
+
+@pytest.mark.parametrize(
+    "keys",
+    [
+        DATA,
+        "volumes: ['/srv/notes:/d']",
+        "volumes: ['/var/lib/mysql:/d']",
+        f"{DATA}, ports: ['80:80']",
+        f"{DATA}, deploy: {{mode: global}}",
+        f"{DATA}, deploy: {{replicas: 0}}",
+        f"{DATA}, deploy: {{replicas: 3, placement: {{max_replicas_per_node: 1}}}}",
+    ],
+)
+def test_a_writer_of_local_data_gets_the_same_guard_in_every_release(keys):
+    assert ports(stack(db=keys)) == {"db": PORT}
+    assert not list(guard.warnings(stack(db=keys)))
+
+
+@pytest.mark.parametrize(
+    "keys",
+    [
+        "",
+        "volumes: ['data:/d:ro', /scratch, 'nas:/n', 'memory:/m']",
+        "volumes: ['/var/run/docker.sock:/s', '/:/host', '/var/lib/docker/volumes:/v']",
+        f"{DATA}, deploy: {{replicas: 2, labels: {{cloudlet.one-writer: 'false'}}}}",
+        f"{DATA}, deploy: {{labels: [cloudlet.one-writer=No]}}",
+    ],
+)
+def test_other_services_stay_as_they_are(keys):
+    spec = stack(db=keys)
+    assert guard.guarded({"s": spec}) == {"s": spec}
+    assert [*spec.warnings, *guard.warnings(spec)] == []
+
+
+def test_a_port_of_the_phone_is_guard_enough():
+    assert ports(routed(stack(db=f"{DATA}, ports: ['80:80']"), "host", "one")) == {"db": 0}
+
+
+@pytest.mark.parametrize(
+    ("deploy", "named"),
+    [
+        ("replicas: 2", "replicas: 2"),
+        ("update_config: {order: start-first}", "order: start-first"),
+        ("rollback_config: {order: start-first}", "order: start-first"),
+    ],
+)
+def test_a_file_that_asks_for_two_tasks_gets_them_and_a_warning(deploy, named):
+    spec = stack(db=f"{DATA}, deploy: {{{deploy}}}")
+    assert ports(spec) == {"db": 0}
+    (line,) = guard.warnings(spec)
+    assert f"with {named}, two tasks can write to s_data" in line
+
+
+def test_no_guard_takes_a_port_that_something_else_needs():
+    many = {f"db{number}": DATA for number in range(300)}
+    spec = stack(db=DATA, game=f"ports: ['{PORT}:1/udp']", **many)
+    given = [port for port in ports(spec, [PORT + 1]).values() if port]
+    assert len({*given} - {PORT, PORT + 1}) == 301
+
+
+def test_an_upgrade_adds_the_guard_and_its_plan_names_the_restart():
+    spec = stack(db=DATA)
+    old, new = spec.services["db"], guard.guarded({"s": spec})["s"].services["db"]
+    assert first_spec_digest(old, []) != first_spec_digest(new, [])
+    (words,) = plan_words.service(spec_parts(old, [], []), spec_parts(new, [], []))
+    assert words.startswith("restarts once")
