@@ -9,7 +9,7 @@ CLOUDLET = $(PYTHON) -m cloudlet
 UNIT_TESTS = $(PYTHON) -m pytest -q --numprocesses logical --maxprocesses 4 --dist worksteal tests/unit
 
 .DEFAULT_GOAL := help
-.PHONY: help ready lab up preview refresh down new-lab status logs shell adopt upgrade drill-reboot lock recover backup backup-test restore ready-load ready-tests load load-ui drill bench test test-unit test-lab test-long lint env clean
+.PHONY: help ready lab up preview refresh down new-lab status logs shell adopt upgrade drill-reboot lock recover volumes move backup backup-test restore ready-load ready-tests load load-ui drill bench test test-unit test-lab test-long lint env clean
 
 # On one screen: `##@` begins a part, `##` says what a target does, `#@` only names it.
 help:
@@ -75,6 +75,13 @@ lock: ready ## record the exact version of each image; asks no phone
 recover: ready ## if most managers are lost, let PHONE=... continue alone
 	@$(CLOUDLET) recover --stack $(STACK) "$(PHONE)" $(if $(YES),--yes)
 
+volumes: ready ## list the volumes with their phones, sizes, services and copies
+	@$(CLOUDLET) volumes --stack $(STACK)
+
+move: ready ## move VOLUME=... with its services to PHONE=...
+	@$(CLOUDLET) move --stack $(STACK) "$(VOLUME)" "$(PHONE)" \
+		$(if $(filter-out 0 no false,$(NO_COPY)),--no-copy) $(if $(YES),--yes)
+
 backup: ready ## save the lab and its volumes in one encrypted FILE=...
 	@$(CLOUDLET) backup --stack $(STACK) $(if $(FILE),--file "$(FILE)") \
 		$(if $(VOLUMES),--volumes "$(VOLUMES)") $(if $(YES),--yes)
@@ -103,16 +110,16 @@ ready-tests: ready-load
 	$(call install,tests,the tools for tests)
 	@sh toolchain/test-programs.sh
 
-##@ The shop under load
+##@ The shop under load: load load-ui drill
 
-load: ready-load ## send users to the shop, count orders (USERS=300 TIME=180)
+load: ready-load # send users to the shop, count orders (USERS=300 TIME=180)
 	@$(CLOUDLET) load --stack $(STACK) $(if $(USERS),--users "$(USERS)") $(if $(CLIMB),--climb "$(CLIMB)") \
 		$(if $(TIME),--time "$(TIME)") $(if $(TAGS),--tags "$(TAGS)")
 
-load-ui: ready-load ## control the load from a web page
+load-ui: ready-load # control the load from a web page
 	@$(CLOUDLET) load-ui --stack $(STACK)
 
-drill: ready-load ## lose each phone under load, or PHONE=..., and count lost orders
+drill: ready-load # lose each phone under load, or PHONE=..., and count lost orders
 	@$(CLOUDLET) drill --stack $(STACK) $(if $(USERS),--users "$(USERS)") $(if $(TAGS),--tags "$(TAGS)") \
 		$(if $(PHONE),--phone "$(PHONE)")
 

@@ -41,12 +41,14 @@ _PARTS: Final = {
         "drill-reboot",
         "lock",
         "recover",
+        "volumes",
+        "move",
         "backup",
         "backup-test",
         "restore",
     ),
-    "The shop under load": ("load", "load-ui", "drill"),
 }
+_LOAD: Final = ("load", "load-ui", "drill")
 # In an empty folder, these commands first write a project; the first two for the dev lab only.
 _FIRST: Final = ("up", "preview", "new-lab")
 # These need no lab's file; a backup has one.
@@ -62,7 +64,8 @@ class _Parser(argparse.ArgumentParser):
         lines: list[str] = []
         for title, words in _PARTS.items():
             lines += [title, *(f"  {word:<14}{self.texts[word]}" for word in words)]
-        others = [word for word in self.texts if word not in sum(_PARTS.values(), ())]
+        lines.append(f"The shop under load: {' '.join(_LOAD)}")
+        others = [word for word in self.texts if word not in sum(_PARTS.values(), _LOAD)]
         lines.append(f"cloudlet itself: {' '.join(others)}; COMMAND --help has more")
         return "\n".join([*lines, ""])
 

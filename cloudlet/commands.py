@@ -23,6 +23,7 @@ _OPTIONS: Final = {
     "volumes": "--volumes",
     "at": "--at",
 }
+_FLAGS: Final = {"no_copy": "--no-copy"}
 # Variables that are options of these commands, and arguments of others.
 _OWN_OPTIONS: Final = {
     "restore": {"phone": "--phone"},
@@ -50,7 +51,8 @@ def typed(words: str, *, stack: str | None = None, cmd: str = "", **variables: s
         return " ".join(["make", words, *answers, *([f"CMD={shlex.quote(cmd)}"] if cmd else [])])
     options = _OPTIONS | _OWN_OPTIONS.get(words, {})
     answers = [
-        f"{options[name]} {value}" if name in options else value for name, value in given.items()
+        _FLAGS.get(name) or (f"{options[name]} {value}" if name in options else value)
+        for name, value in given.items()
     ]
     return " ".join(["cloudlet", words, *answers, *(["--", cmd] if cmd else [])])
 

@@ -14,6 +14,7 @@ from components.images import build_secrets, lab_images
 from components.services import guard, placement
 from components.services.reserved import Reserved
 from components.services.routing import impossible, left_behind, routed, unopened
+from components.volumes import groups
 
 from .app_folder import AppFolder
 
@@ -72,7 +73,8 @@ def stacks(lab: config.Lab, root: Path) -> tuple[dict[str, StackSpec], list[str]
         raise compose.ComposeError((*unused, *problems))
     tied = [line for spec in specs.values() for line in left_behind(spec, lab.routing, entry)]
     specs = {
-        name: routed(spec, lab.routing, entry, entry_moves=moves) for name, spec in specs.items()
+        name: groups.pinned(routed(spec, lab.routing, entry, entry_moves=moves))
+        for name, spec in specs.items()
     }
     specs = guard.guarded(specs, [lab.swarm.data_path_port])
     nodes = [
@@ -81,6 +83,8 @@ def stacks(lab: config.Lab, root: Path) -> tuple[dict[str, StackSpec], list[str]
         )
         for name, phone in lab.phones.items()
     ]
+    if apart := tuple(groups.problems(specs.values(), nodes)):
+        raise compose.ComposeError(apart)
     return specs, [
         *unused,
         *(tied if moves else ()),
@@ -92,6 +96,7 @@ def stacks(lab: config.Lab, root: Path) -> tuple[dict[str, StackSpec], list[str]
                 *build_secrets.warnings(spec, secrets.values()),
                 *placement.warnings(spec, nodes),
                 *guard.warnings(spec),
+                *groups.warnings(spec, nodes),
                 *unopened(spec),
             )
         ),

@@ -16,9 +16,8 @@ from components.docker_host import provider
 from components.floating_address import FloatingAddress, FloatingAddressArgs
 from components.images.registry_login import header_for, header_for_cache, host_of
 from components.images.wanted import wanted
-from components.lost_volumes import LostVolumes
 from components.phone import Phone
-from components.phones.copy_places import are_away, volumes_of
+from components.phones.copy_places import are_away
 from components.registry import Registry, RegistryArgs
 from components.roll_call import RollCall
 from components.sent_images import SentImages
@@ -27,6 +26,9 @@ from components.services.placement import Node
 from components.stack import Stack, StackArgs, in_order
 from components.stack_links import StackLinks
 from components.swarm import Member, Swarm, SwarmArgs
+from components.volume_homes import Volumes
+from components.volume_labels import VolumeLabels
+from components.volumes.groups import Group, groups
 
 from . import interruption, lab_edge, outputs
 
@@ -50,7 +52,9 @@ def make() -> tuple[dict[str, Phone], Swarm, dict[str, Stack], docker.Provider]:
         name: Phone(name, replace(args, after=(roll_call,))) for name, args in lab.phones.items()
     }
     images = _images(lab, plan, phones)
-    lost = _copies(lab, phones)
+    copies = _copies(lab, phones)
+    linked = groups(lab.stacks.values(), lab.secret_values)
+    volumes = _volumes(lab, phones, linked, copies) if linked else None
     swarm = Swarm(
         "swarm",
         SwarmArgs(
@@ -64,12 +68,13 @@ def make() -> tuple[dict[str, Phone], Swarm, dict[str, Stack], docker.Provider]:
                 for name, phone in phones.items()
             },
             settings=lab.swarm,
-            after=lost,
+            after=(volumes,) if volumes else (),
         ),
     )
     _floating_address(lab, phones, swarm)
     docker_provider = provider("entry", access=swarm.access, after=swarm)
-    stacks = _stacks(lab, plan, swarm, docker_provider, _registry(lab, phones), images)
+    labels = _volume_labels(lab, swarm, linked, volumes) if volumes else None
+    stacks = _stacks(lab, plan, swarm, docker_provider, _registry(lab, phones), images, labels)
 
     pulumi.export("pages", outputs.pages(lab.stacks.values(), lab.entry_address))
     pulumi.export("phones", {name: outputs.phone(phone) for name, phone in phones.items()})
@@ -136,16 +141,14 @@ def _images(
     )
 
 
-def _copies(lab: lab_edge.LabArgs, phones: Mapping[str, Phone]) -> tuple[pulumi.Resource, ...]:
-    """Lets the phones copy their volumes, and brings lost ones back. A service must not start
-    before that, so the swarm waits for the result."""
+def _copies(lab: lab_edge.LabArgs, phones: Mapping[str, Phone]) -> list[Copies]:
     if not lab.backup:
-        return ()
+        return []
     known_hosts = [
         phone.host.apply(lambda host, place=lab.ssh_places[name]: f"{place} {host['host_key']}")
         for name, phone in phones.items()
     ]
-    made = [
+    return [
         Copies(
             f"{name}-copies",
             replace(lab.backup[name], phone=phone.host, known_hosts=known_hosts),
@@ -153,40 +156,47 @@ def _copies(lab: lab_edge.LabArgs, phones: Mapping[str, Phone]) -> tuple[pulumi.
         )
         for name, phone in phones.items()
     ]
-    return (_lost_volumes(lab, phones, made),)
 
 
-def _lost_volumes(
-    lab: lab_edge.LabArgs, phones: Mapping[str, Phone], copies: Sequence[pulumi.Resource]
-) -> LostVolumes:
-    return LostVolumes(
-        "lost-volumes",
+def _volumes(
+    lab: lab_edge.LabArgs,
+    phones: Mapping[str, Phone],
+    linked: Sequence[Group],
+    copies: Sequence[Copies],
+) -> Volumes:
+    return Volumes(
+        "volumes",
         phones=[
-            pulumi.Output.all(phone.host, phone.facts).apply(
-                lambda known, name=name: {
-                    "name": name,
-                    "host": known[0],
-                    "role": lab.roles[name],
-                    "labels": dict(lab.labels[name]),
-                    "availability": lab.availability[name],
-                    "architecture": known[1]["architecture"],
-                }
-            )
-            for name, phone in phones.items()
-        ],
-        volumes=[
             {
-                "name": volume,
-                "stack": stack.name,
-                "constraints": list(service.placement.constraints),
+                "name": name,
+                "host": phone.host,
+                "address": lab.phones[name].address,
+                "role": lab.roles[name],
+                "labels": dict(lab.labels[name]),
+                "availability": lab.availability[name],
             }
-            for stack in lab.stacks.values()
-            for service in stack.services.values()
-            if service.mode == "replicated"
-            for volume in volumes_of(service)
+            for name, phone in sorted(phones.items())
         ],
+        groups=linked,
+        copies=bool(lab.backup),
         away=any(are_away(args.places) for args in lab.backup.values()),
-        opts=pulumi.ResourceOptions(depends_on=copies),
+        opts=pulumi.ResourceOptions(depends_on=[*phones.values(), *copies]),
+    )
+
+
+def _volume_labels(
+    lab: lab_edge.LabArgs, swarm: Swarm, linked: Sequence[Group], volumes: Volumes
+) -> VolumeLabels:
+    # The record also has the volumes of removed stacks.
+    used = {volume for group in linked for volume in group.volumes}
+    return VolumeLabels(
+        "volume-labels",
+        homes=volumes.homes.apply(lambda homes: {key: homes[key] for key in homes if key in used}),
+        nodes=[swarm.node_ids[name] for name in sorted(swarm.node_ids)],
+        users=sorted(service for group in linked for service in group.services),
+        services=[f"{stack.name}_{key}" for stack in lab.stacks.values() for key in stack.services],
+        access=swarm.access,
+        opts=pulumi.ResourceOptions(depends_on=[swarm]),
     )
 
 
@@ -235,6 +245,7 @@ def _stacks(
     docker_provider: docker.Provider,
     registry: Registry | None,
     images: SentImages | None,
+    volume_labels: VolumeLabels | None,
 ) -> dict[str, Stack]:
     links = StackLinks(plan)
     return {
@@ -251,6 +262,7 @@ def _stacks(
                 registry_auth=lab.registry_auth,
                 links=links,
                 sent_images=images,
+                volume_labels=volume_labels,
             ),
             pulumi.ResourceOptions(depends_on=[swarm]),
         )

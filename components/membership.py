@@ -33,6 +33,7 @@ from .remote.swarm_api import (
     update_node,
 )
 from .remote.whereabouts import remember
+from .volumes.in_swarm import volume_labels
 
 T = TypeVar("T")
 
@@ -118,11 +119,12 @@ class MembershipProvider(Provider):
         labels: dict[str, str] = spec.get("Labels") or {}
         # The phones themselves drained it for a while, and nobody needs to repair that.
         drained = DRAINED_LABEL in labels
+        not_ours = {DRAINED_LABEL, *volume_labels(spec)}
         seen: dict[str, Any] = {
             # The real role: an interrupted run may have changed only the wanted one.
             "role": "manager" if node.get("ManagerStatus") else "worker",
             "availability": props["availability"] if drained else spec["Availability"],
-            "labels": {key: value for key, value in labels.items() if key != DRAINED_LABEL},
+            "labels": {key: value for key, value in labels.items() if key not in not_ours},
             "address": _address(host, node, props["address"]),
             "state": _state(host, node),
         }
@@ -226,7 +228,8 @@ def _remove(manager: Engine, node_id: str, host: Host, props: dict[str, Any]) ->
 def _set_spec(manager: Engine, node_id: str, name: str, props: dict[str, Any]) -> None:
     def change(spec: dict[str, Any]) -> None:
         before: dict[str, str] = spec.get("Labels") or {}
-        spec.update(Availability=props["availability"], Labels=dict(props["labels"]))
+        labels = {**props["labels"], **volume_labels(spec)}
+        spec.update(Availability=props["availability"], Labels=labels)
         if DRAINED_LABEL in before and props["availability"] == "active":
             spec["Availability"] = "drain"
             spec["Labels"][DRAINED_LABEL] = before[DRAINED_LABEL]

@@ -20,6 +20,7 @@ from .images import arrivals
 from .remote.engine_api import Engine, EngineError, NoLeaderError
 from .remote.ssh import PhoneError
 from .remote.swarm_api import Access, manager_of
+from .services import image_volumes
 from .services.convergence import explain
 from .services.drift import changed_keys, changed_since_first_release, touches
 from .services.fingerprints import is_digest
@@ -251,6 +252,8 @@ def _wait(manager: Engine, props: dict[str, Any], *, takes_back: bool) -> None:
         if undone:
             raise PhoneError(f"{error}\n{undone}") from None
         raise
+    if line := image_volumes.warning(props["spec"], image_volumes.declared_by(manager, name)):
+        tell_once(line)
 
 
 def _go_on(manager: Engine, running: dict[str, Any], *, takes_back: bool) -> None:

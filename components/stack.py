@@ -40,7 +40,8 @@ class StackArgs:
     folders of services with ``build``, whose images go into ``registry``. ``registry_auth`` has a
     header ``X-Registry-Auth`` for each private registry from which the phones pull. ``links`` is
     common to all stacks of a lab, for objects that several of them use. ``sent_images`` is the
-    resource that sends images to the phones, if the lab has one.
+    resource that sends images to the phones, if the lab has one. Services with volumes wait for
+    ``volume_labels``.
     """
 
     spec: StackSpec
@@ -55,6 +56,7 @@ class StackArgs:
     )
     links: StackLinks = field(default_factory=StackLinks)
     sent_images: pulumi.CustomResource | None = None
+    volume_labels: pulumi.Resource | None = None
 
 
 class Stack(pulumi.ComponentResource):
@@ -136,6 +138,7 @@ class Stack(pulumi.ComponentResource):
             cached = images.cached(full, service, reference, self._before)
             after = [
                 *cached,
+                *([args.volume_labels] if args.volume_labels and service.pinned_volumes else []),
                 *(rollouts[needed] for needed in service.depends_on),
                 *args.links.awaited(spec.name, service),
             ]

@@ -64,12 +64,15 @@ class Swarm(pulumi.ComponentResource):
     """Each phone's properties of a :class:`placement.Node`."""
     hosts: dict[str, pulumi.Output[dict[str, Any]]]
     """How each phone is reached."""
+    node_ids: dict[str, pulumi.Output[str]]
+    """The node of each phone."""
 
     def __init__(
         self, name: str, args: SwarmArgs, opts: pulumi.ResourceOptions | None = None
     ) -> None:
         super().__init__("cloudlet:index:Swarm", name, None, opts)
         self._after = args.after
+        self.node_ids = {}
         self._managers = [key for key, member in args.members.items() if member.role == "manager"]
         managing = [args.members[key].phone for key in self._managers]
         others = [member.phone for member in args.members.values() if member.role != "manager"]
@@ -137,7 +140,7 @@ class Swarm(pulumi.ComponentResource):
                 ARCHITECTURE_LABEL: known[0]["architecture"],
             }
         )
-        return Membership(
+        made = Membership(
             f"{name}-{phone_name}",
             MembershipArgs(
                 phone=member.phone.host,
@@ -154,3 +157,5 @@ class Swarm(pulumi.ComponentResource):
                 deleted_with=self.end,
             ),
         )
+        self.node_ids[phone_name] = made.id
+        return made

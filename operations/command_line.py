@@ -16,8 +16,10 @@ from . import (
     adopt,
     backup,
     copies,
+    homes,
     lock,
     logs,
+    move,
     new_lab,
     page_file,
     reboot,
@@ -95,6 +97,15 @@ def _recover(stack: PulumiStack, arguments: argparse.Namespace) -> None:
     recover.recover(open_lab(stack), arguments.phone, _tell, yes=arguments.yes)
 
 
+def _volumes(stack: PulumiStack, _arguments: argparse.Namespace) -> None:
+    print(homes.listing(open_lab(stack)))
+
+
+def _move(stack: PulumiStack, arguments: argparse.Namespace) -> None:
+    volume, phone = arguments.volume, arguments.phone
+    move.move(open_lab(stack), volume, phone, _tell, copy=not arguments.no_copy, yes=arguments.yes)
+
+
 def _backup(stack: PulumiStack, arguments: argparse.Namespace) -> None:
     file = backup.back_up(
         open_lab(stack), arguments.file, _tell, yes=arguments.yes, wanted=arguments.volumes
@@ -154,6 +165,8 @@ def perform(stack: PulumiStack, arguments: argparse.Namespace) -> int:
         "drill-reboot": _drill_reboot,
         "lock": _lock,
         "recover": _recover,
+        "volumes": _volumes,
+        "move": _move,
         "backup": _backup,
         "backup-test": _backup_test,
         "restore": _restore,

@@ -1,4 +1,4 @@
-"""Corrects Pulumi's state after phones were replaced or demoted without Pulumi. Pure.
+"""Corrects Pulumi's state after phones or volumes have changed without Pulumi. Pure.
 
 Everything about the old machine is removed from the state, so the next `up` prepares the new
 machine like a new phone. Nothing is deleted on any phone.
@@ -6,21 +6,27 @@ machine like a new phone. Nothing is deleted on any phone.
 
 from __future__ import annotations
 
+import copy
 import json
 from collections.abc import Collection, Mapping
 from typing import Any
+
+from components.volumes.locating import MOVING, UNSETTLED
 
 _PHONE = "cloudlet:index:Phone"
 _MEMBERSHIP = "cloudlet:Membership"
 _REGISTRY = "cloudlet:Registry"
 _COPIES = "cloudlet:Copies"
+_VOLUMES = "cloudlet:Volumes"
 _LOST_VOLUMES = "cloudlet:LostVolumes"
 
 
 def take_over(state: Mapping[str, Any], phone: str, host_key: str) -> dict[str, Any]:
     """The exported state after another machine, with ``host_key``, has become ``phone``."""
     old = host_keys(state).get(phone, "")
-    without = forget(state, phone)
+    without = copy.deepcopy(forget(state, phone))
+    for resource in of(without, "Volumes"):
+        resource["outputs"][UNSETTLED] = True
     if not old or old == host_key:
         return without
     return _with_lost_volumes(renew_key(without, old, host_key), phone)
@@ -73,6 +79,38 @@ def host_keys(state: Mapping[str, Any]) -> dict[str, str]:
     return {}
 
 
+def of(state: Mapping[str, Any], noun: str) -> list[dict[str, Any]]:
+    """Our dynamic resources of one type, such as ``Volumes``."""
+    resources: list[dict[str, Any]] = state["deployment"].get("resources") or []
+    return [resource for resource in resources if resource["type"].endswith(f"/cloudlet:{noun}")]
+
+
+def begin_move(state: Mapping[str, Any], volumes: Collection[str]) -> dict[str, Any]:
+    """The exported state after which `up` looks for these volumes, and starts their services."""
+    changed = copy.deepcopy(dict(state))
+    for outputs in _of_volumes(changed):
+        outputs[MOVING] = sorted({*outputs.get(MOVING, ()), *volumes})
+    return changed
+
+
+def end_move(
+    state: Mapping[str, Any], volumes: Collection[str], phone: str, generation: int
+) -> dict[str, Any]:
+    """The exported state after ``phone`` has become the home of these volumes."""
+    changed = copy.deepcopy(dict(state))
+    for outputs in _of_volumes(changed):
+        if others := sorted({*outputs.pop(MOVING, ())} - {*volumes}):
+            outputs[MOVING] = others
+        outputs["homes"].update({volume: [phone] for volume in volumes})
+        if "generations" in outputs:
+            outputs["generations"].update(dict.fromkeys(volumes, generation))
+    return changed
+
+
+def _of_volumes(state: Mapping[str, Any]) -> list[dict[str, Any]]:
+    return [each["outputs"] for noun in ("Volumes", "VolumeLabels") for each in of(state, noun)]
+
+
 def _is_of(resource: Mapping[str, Any], phone: str) -> bool:
     if resource["type"] == _PHONE:
         return resource["urn"].rsplit("::", 1)[-1] == phone
@@ -90,7 +128,7 @@ def _with_lost_volumes(state: Mapping[str, Any], phone: str) -> dict[str, Any]:
     def changed(resource: dict[str, Any]) -> dict[str, Any]:
         if resource["type"].endswith(_COPIES):
             return _with(resource, scripts="")
-        if resource["type"].endswith(_LOST_VOLUMES):
+        if resource["type"].endswith((_VOLUMES, _LOST_VOLUMES)):
             phones = [
                 {**each, "host": {**each["host"], "host_key": ""}}
                 if each["name"] == phone

@@ -19,6 +19,8 @@ NAMES: Final = (
     "drill-reboot",
     "lock",
     "recover",
+    "volumes",
+    "move",
     "backup",
     "backup-test",
     "restore",
@@ -55,6 +57,14 @@ def add_to(commands: Any, parents: Sequence[argparse.ArgumentParser] = ()) -> No
     one.add_argument("--seconds", type=_seconds, help=_REBOOT)
     command("lock", "record the exact version of each image in the lock file")
     one = command("recover", "let one manager continue alone", phone=True)
+    one.add_argument("--yes", action="store_true", help="answer yes to every question")
+    command("volumes", "list the volumes with their phones, sizes, services and copies")
+    one = command("move", "move a volume with its services to a different phone")
+    one.add_argument("volume", metavar="VOLUME", type=_volume, help="such as go_coffee_postgres")
+    one.add_argument("phone", metavar="PHONE", type=_phone, help="such as phone-2")
+    one.add_argument(
+        "--no-copy", action="store_true", help="use what PHONE has of the volume, or start empty"
+    )
     one.add_argument("--yes", action="store_true", help="answer yes to every question")
     one = command("backup", "save the lab in one encrypted file")
     one.add_argument("--file", type=Path, help="the new file; default: one in backups/")
@@ -103,6 +113,13 @@ def _new_name(name: str) -> str:
 def _service(name: str) -> str:
     if not name:
         raise OperationError("name a service, as in SERVICE=go_coffee_web")
+    return name
+
+
+def _volume(name: str) -> str:
+    if not name:
+        example = typed("move", volume="go_coffee_postgres", phone="phone-2")
+        raise OperationError(f"name a volume, as in `{example}`")
     return name
 
 

@@ -99,6 +99,7 @@ def may_leave(lab: Lab, found: volumes.Found, phones: Collection[str]) -> list[s
         if held.containers
         and held.phone in phones
         and not held.volume.everywhere
+        and not held.volume.home
         and len(placement.candidates(Placement(constraints=held.volume.constraints), nodes) or ())
         > 1
     ]

@@ -14,7 +14,8 @@ from components.compose import Placement
 from components.phones.copy_places import age
 from components.remote.ssh import Host, PhoneError, connect
 from components.remote.swarm_api import any_manager, update_spec, wait_until
-from components.services import placement
+from components.services import placement, storage
+from components.volumes import on_phones
 
 from . import archive, copies, volume_files, volumes
 from .archive import Backup, Volume
@@ -76,7 +77,9 @@ def place(lab: Lab, volume: Volume, first: str, answering: Collection[str]) -> s
 
     ``first`` is the phone that is alone in the swarm at first, and so gets all that may run there.
     """
-    if volume.everywhere:
+    # The restored swarm has the volume's label on the phone that had the volume.
+    has_home = storage.home_constraint(volume.name) in volume.constraints
+    if volume.everywhere or (has_home and volume.phone in lab.hosts):
         return volume.phone if volume.phone in answering else ""
     nodes = [
         placement.Node(
@@ -84,7 +87,9 @@ def place(lab: Lab, volume: Volume, first: str, answering: Collection[str]) -> s
         )
         for name, phone in lab.configured.phones.items()
     ]
-    fitting = placement.candidates(Placement(constraints=volume.constraints), nodes)
+    fitting = placement.candidates(
+        Placement(constraints=storage.without_homes(volume.constraints)), nodes
+    )
     names = [node.name for node in (nodes if fitting is None else fitting)]
     there = [name for name in names if name in answering]
     return next((name for name in (first, volume.phone) if name in there), (*there, "")[0])
@@ -98,10 +103,13 @@ def fill(
     tell: Callable[[str], None],
 ) -> None:
     """Gives phones without these volumes their files; Docker runs there already."""
+    generation = on_phones.next_generation()
     for volume, phone in _unpacked(hosts, file, secret, places):
         with connect(hosts[phone]) as session:
             volume_files.swap(session, volume.name)
             volume_files.clean(session, volume.name)
+        if not volume.everywhere:
+            on_phones.claim(hosts[phone], volume.name, generation)
         tell(f"restored {volume.name} on {phone}: {volumes.size(volume.size)}")
 
 
@@ -210,6 +218,8 @@ def _present(lab: Lab, volume: Volume, found: Found) -> list[str]:
     if holders:
         return holders
     answering = lab.hosts.keys() - found.silent.keys()
+    if (used := found.used.get(volume.name)) and used.home:
+        return [phone for phone in used.home if phone in answering]
     return [phone] if (phone := place(lab, volume, volume.phone, answering)) else []
 
 

@@ -4,13 +4,15 @@ choice."""
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
 
 from components.compose.names import BACKUP_LABEL, NAMESPACE_LABEL
 from components.remote.engine_api import Engine, engine
 from components.remote.ssh import Host, PhoneError
+from components.services.storage import home_constraint, is_remote
+from components.volumes import in_swarm
 
 from .errors import OperationError
 from .labs import Lab
@@ -27,7 +29,7 @@ class Used:
 
     ``command`` runs in a container of ``services[0]`` and prints the volume's files as a tar; empty
     if cloudlet is to copy the files. ``everywhere`` says that each phone has a task and so a volume
-    of its own.
+    of its own. ``home`` has the phones with the valid data; none in an older lab.
     """
 
     name: str
@@ -36,6 +38,7 @@ class Used:
     constraints: tuple[str, ...] = ()
     command: str = ""
     everywhere: bool = False
+    home: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -65,7 +68,7 @@ class Found:
 def find(lab: Lab) -> Found:
     """The volumes that the services of the lab's stacks use.
 
-    A volume may be on several phones, because its service moved. Then only the one in use counts.
+    A volume may be on several phones, but only its home counts; without a home, the one in use.
 
     Raises:
         OperationError: no manager answers.
@@ -77,6 +80,7 @@ def find(lab: Lab) -> Found:
     held = [
         each for answer in answers.values() if not isinstance(answer, PhoneError) for each in answer
     ]
+    held = [each for each in held if each.phone in each.volume.home or not each.volume.home]
     in_use = {each.volume.name for each in held if each.containers}
     return Found(
         held=tuple(each for each in held if each.containers or each.volume.name not in in_use),
@@ -91,7 +95,13 @@ def find(lab: Lab) -> Found:
 
 def _used(manager: Host, seconds: float) -> dict[str, Used]:
     with engine(manager, seconds) as client:
-        return parse(client.get("/services"))
+        used, homes = parse(client.get("/services")), in_swarm.homes(client)
+    return {
+        name: replace(volume, home=tuple(homes.get(name, ())))
+        if home_constraint(name) in volume.constraints
+        else volume
+        for name, volume in used.items()
+    }
 
 
 def parse(services: Iterable[Mapping[str, Any]]) -> dict[str, Used]:
@@ -126,9 +136,7 @@ def _is_remote(mount: Mapping[str, Any]) -> bool:
     options: dict[str, Any] = mount.get("VolumeOptions") or {}
     driver: dict[str, Any] = options.get("DriverConfig") or {}
     settings: dict[str, str] = driver.get("Options") or {}
-    return driver.get("Name") not in (None, "", "local") or settings.get("type", "").startswith(
-        ("nfs", "cifs")
-    )
+    return is_remote(driver.get("Name"), settings)
 
 
 def held_by(host: Host, used: Mapping[str, Used]) -> list[Held]:

@@ -193,7 +193,8 @@ class Service:
     ``depends_on_done`` are those of ``depends_on`` that must have ended well.
     ``depends_on_outside`` are names that the file does not have; another stack may have them.
 
-    No file sets ``guard_port``: see ``services/guard.py``.
+    No file sets ``guard_port`` (``services/guard.py``) and ``pinned_volumes``
+    (``volumes/groups.py``).
     """
 
     name: str
@@ -242,6 +243,7 @@ class Service:
     stdin_open: bool = False
     oom_score_adj: int = 0
     guard_port: int = 0
+    pinned_volumes: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, kw_only=True)

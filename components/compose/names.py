@@ -24,6 +24,8 @@ OFF = ("false", "no", "off", "0")
 # cloudlet sets these labels on every node, besides those in the lab's file.
 PHONE_LABEL = "cloudlet.phone"
 ARCHITECTURE_LABEL = "cloudlet.arch"
+# The node that has a volume has the label VOLUME_LABEL + VOLUME.
+VOLUME_LABEL = "cloudlet.volume."
 # drain_phones.sh drains a phone for a while, and sets this label to the reason.
 DRAINED_LABEL = "cloudlet.drained"
 

@@ -17,7 +17,10 @@ from components.compose.units import SECOND
 _WAYS = {"host": "SSH host", "port": "SSH port", "user": "SSH user", "key_file": "key"}
 NOTHING = "none"
 # The parts of a service that cloudlet adds to those of the compose file.
-_ADDED = {"guard_port": "restarts once to get a guard against two tasks on its data"}
+_ADDED = {
+    "guard_port": "restarts once to get a guard against two tasks on its data",
+    "pinned_volumes": "stays on the phone that has its volumes",
+}
 
 
 def difference(key: str, old: Any, new: Any) -> Iterator[str]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
+from ipaddress import ip_address, ip_network
 
 from components.compose import Placement
 from components.compose.names import ARCHITECTURE_LABEL, PHONE_LABEL
@@ -17,13 +18,15 @@ _ENGINE_LABEL = "engine.labels."
 class Node:
     """A phone, with the properties that constraints can ask for. ``architecture`` is Docker's name
     (``aarch64``, ``armv7l``, ``x86_64``), or empty before first contact. ``labels`` are those of
-    the lab's file."""
+    the lab's file. ``facts`` are the properties that only the phone knows, such as
+    ``node.hostname``, if it was asked."""
 
     name: str
     role: str
     labels: Mapping[str, str] = field(default_factory=dict[str, str])
     availability: str = "active"
     architecture: str = ""
+    facts: Mapping[str, str] = field(default_factory=dict[str, str])
 
 
 def candidates(placement: Placement, nodes: Iterable[Node]) -> list[Node] | None:
@@ -74,11 +77,16 @@ def _fits(node: Node, constraint: str) -> bool | None:
     never starts a task where it does not know the property."""
     key, sign, wanted = _parts(constraint)
     known = _properties(node)
-    if key.startswith(_ENGINE_LABEL):
+    if key.startswith(_ENGINE_LABEL) and not node.facts:
         return None
-    if key not in known and not key.startswith(NODE_LABEL):
+    if key not in known and not key.startswith((NODE_LABEL, _ENGINE_LABEL)):
         return False
     value = known.get(key, "")
+    if key == "node.ip" and value:
+        try:
+            return (ip_address(value) in ip_network(wanted, strict=False)) is (sign == "==")
+        except ValueError:
+            return False
     return None if value is None else (value.casefold() == wanted.casefold()) is (sign == "==")
 
 
@@ -92,6 +100,7 @@ def _properties(node: Node) -> dict[str, str | None]:
         "node.platform.arch": node.architecture or None,
         NODE_LABEL + PHONE_LABEL: node.name,
         NODE_LABEL + ARCHITECTURE_LABEL: node.architecture or None,
+        **node.facts,
     }
 
 

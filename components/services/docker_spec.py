@@ -14,6 +14,8 @@ from components.compose import Attachment, FileReference, Mount, Port, Service, 
 from components.compose.model import RestartPolicy
 from components.compose.units import SECOND
 
+from .storage import home_constraint
+
 Spec = dict[str, Any]
 # Long enough for a manager to hear that a task has failed.
 PAUSE = 2 * SECOND
@@ -215,7 +217,7 @@ def _port(port: Port) -> Spec:
 def _placement(service: Service) -> Spec:
     placement = service.placement
     return _given(
-        Constraints=list(placement.constraints),
+        Constraints=[*placement.constraints, *map(home_constraint, service.pinned_volumes)],
         Preferences=[{"Spread": {"SpreadDescriptor": each}} for each in placement.spread],
         MaxReplicas=placement.max_replicas_per_node,
     )

@@ -103,7 +103,7 @@ def first_spec_digest(service: Service, contents: Iterable[str]) -> str:
     decimal of ``max_failure_ratio``. It protected no data, so a service that needs protection
     counts as changed.
     """
-    if service.guard_port:
+    if service.guard_port or service.pinned_volumes:
         return spec_digest(service, contents)
     return _spec_digest(service, contents, _first_fields)
 

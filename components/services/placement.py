@@ -2,39 +2,29 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 from dataclasses import replace
 
-from components.compose import Mount, Service, StackSpec
-from components.compose.names import LEAVES_VOLUME_LABEL, PHONE_LABEL
+from components.compose import Service, StackSpec
 
 from .constraints import NODE_LABEL, Node, candidates, meant
 
 
 def warnings(spec: StackSpec, nodes: Sequence[Node]) -> list[str]:
-    """A line for each surprise: data that stays on another phone, or a service that no phone may
-    run. ``spec`` is the stack after :func:`routing.routed`."""
+    """A line for each surprise: for example, a service that no phone may run.
+
+    ``spec`` is the stack after :func:`routing.routed`."""
     few = {
         spec.services[name].placement.constraints: line
         for name, needed in spec.phones_needed.items()
         if (line := _too_few(spec.services[name], needed, nodes))
     }
-    found = [
+    return [
         *(f"stacks.{spec.name}: {line}" for line in few.values()),
         *_nowhere(spec, nodes, reported=few),
         *_without_effect(spec, nodes),
         *_crowded(spec, nodes),
     ]
-    moving: dict[str, list[str]] = {}
-    phone = ""
-    for service in spec.services.values():
-        where = candidates(service.placement, nodes) or []
-        volumes = _volumes(service)
-        stays = service.mode == "global" or LEAVES_VOLUME_LABEL in service.labels
-        if volumes and len(where) > 1 and not stays:
-            moving[service.name] = volumes
-            phone = phone or where[0].name
-    return [*found, _left_behind(spec.name, moving, phone)] if moving else found
 
 
 def _nowhere(
@@ -118,31 +108,3 @@ def _too_few(service: Service, needed: int, nodes: Iterable[Node]) -> str:
         f"services.{service.name}: needs {needed} phones{what}, but the lab has "
         f"{len(found) or 'none'}{names}; {_meant(constraints, all_nodes) or remedy}"
     )
-
-
-def _volumes(service: Service) -> list[str]:
-    """The volumes whose data is on one phone only."""
-    return [
-        mount.source
-        for mount in service.mounts
-        if mount.type == "volume" and mount.source and not _may_be_remote(mount)
-    ]
-
-
-def _left_behind(stack: str, moving: Mapping[str, Sequence[str]], phone: str) -> str:
-    """One line for all services of a stack that may move away from their volumes."""
-    volumes = list(dict.fromkeys(volume for each in moving.values() for volume in each))
-    what = "volume {} stays" if len(volumes) == 1 else "volumes {} stay"
-    return (
-        f"stacks.{stack}: the {what.format(', '.join(volumes))} on the phone where Swarm first "
-        f"starts the service. If Swarm moves {', '.join(moving)} to another phone, the volume on "
-        "that phone is empty: pin each service with "
-        f"deploy.placement.constraints: [node.labels.{PHONE_LABEL} == {phone}]"
-    )
-
-
-def _may_be_remote(mount: Mount) -> bool:
-    """Whether a volume's data may be on the network, so that every phone has the same."""
-    file_system = mount.volume_driver_options.get("type", "")
-    others = mount.volume_driver not in (None, "", "local")
-    return others or file_system.startswith("nfs") or file_system == "cifs"

@@ -8,6 +8,8 @@ from dataclasses import replace
 from components.compose import Service, StackSpec
 from components.compose.names import ONE_TASK_LABEL, PHONE_LABEL
 
+from .storage import forbids_more_tasks
+
 
 def routed(
     spec: StackSpec, routing: str, entry_phone: str, *, entry_moves: bool = False
@@ -45,7 +47,7 @@ def left_behind(spec: StackSpec, routing: str, entry_phone: str) -> list[str]:
 
 
 def _tied(service: Service, entry_phone: str) -> Iterator[str]:
-    if _keeps_data(service):
+    if forbids_more_tasks(service):
         yield f"its volume is on {entry_phone}"
     elif _runs_once(service):
         yield f"it runs on one manager only, because of its label {ONE_TASK_LABEL}"
@@ -66,7 +68,7 @@ def impossible(
         if service.ports
         and service.mode == "replicated"
         and service.replicas > 1
-        and not (entry_moves and not _keeps_data(service) and not _runs_once(service))
+        and not (entry_moves and not forbids_more_tasks(service) and not _runs_once(service))
     ]
 
 
@@ -92,10 +94,6 @@ def _of_phones(service: Service) -> dict[str, list[int | None]]:
     return found
 
 
-def _keeps_data(service: Service) -> bool:
-    return any(mount.type == "volume" for mount in service.mounts)
-
-
 def _runs_once(service: Service) -> bool:
     return service.labels.get(ONE_TASK_LABEL) in ("true", "yes")
 
@@ -112,7 +110,7 @@ def _on_hosts(service: Service, entry_phone: str, *, entry_moves: bool) -> Servi
     )
     if service.mode == "replicated":
         constraint = f"node.labels.{PHONE_LABEL} == {entry_phone}"
-        if entry_moves and service.replicas and not _keeps_data(service):
+        if entry_moves and service.replicas and not forbids_more_tasks(service):
             if not _runs_once(service):
                 changed = replace(changed, mode="global")
             constraint = "node.role == manager"

@@ -5,10 +5,11 @@ The guard, routing, draining, upgrades, copies and restore all follow these rule
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from pathlib import PurePosixPath
 
 from components.compose import Mount, Service
+from components.compose.names import LEAVES_VOLUME_LABEL, OFF, VOLUME_LABEL
 
 # A bind of these lets a service look at the phone. It keeps no data of its own there.
 _SYSTEM_FOLDERS = (
@@ -57,3 +58,51 @@ def shares_a_phone(service: Service) -> bool:
         and service.placement.max_replicas_per_node != 1
         and not has_host_port(service)
     )
+
+
+def forbids_more_tasks(service: Service) -> bool:
+    """Whether routing must not run the service on every manager. Each task would have its own data,
+    or all would write to the same remote volume."""
+    return any(mount.type == "volume" for mount in service.mounts)
+
+
+def needs_its_data(service: Service) -> bool:
+    """Whether a task must not move away from its local data. A global task never moves."""
+    leaves = service.labels.get(LEAVES_VOLUME_LABEL, "no").lower() not in OFF
+    return service.mode.startswith("replicated") and not leaves
+
+
+def with_home(service: Service) -> tuple[str, ...]:
+    """The volumes at whose home, which is one phone, the service must run.
+
+    A volume with a device is a folder or disk that the phone's owner provides. A name with a
+    template, such as ``data-{{.Task.Slot}}``, stands for several volumes.
+    """
+    if not needs_its_data(service) or _is_spread(service):
+        return ()
+    names = {
+        mount.source
+        for mount in service.mounts
+        if mount.type == "volume"
+        and is_local_data(mount)
+        and "device" not in mount.volume_driver_options
+        and "{{" not in mount.source
+    }
+    return tuple(sorted(names))
+
+
+def _is_spread(service: Service) -> bool:
+    """Whether the file asks for tasks on several phones."""
+    placement = service.placement
+    is_limited = 0 < placement.max_replicas_per_node < service.replicas
+    return service.replicas > 1 and (is_limited or bool(placement.spread) or has_host_port(service))
+
+
+def home_constraint(volume: str) -> str:
+    """Only the volume's home meets this."""
+    return f"node.labels.{VOLUME_LABEL}{volume} == true"
+
+
+def without_homes(constraints: Iterable[str]) -> tuple[str, ...]:
+    """The constraints of a running service that its file and the routing gave it."""
+    return tuple(each for each in constraints if not each.startswith(f"node.labels.{VOLUME_LABEL}"))

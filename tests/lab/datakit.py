@@ -11,6 +11,7 @@ from labkit import PHONES, wait_for
 
 ROLES = dict.fromkeys(PHONES, "worker") | {"phone-1": "manager"}
 VOLUMES = "/var/lib/docker/volumes"
+COPIES = "/var/lib/cloudlet/copies/copies.sh"
 # As process 1 the shell ignores its stop signal, so it writes until the grace period is over.
 WRITE = "while :; do echo $$TASK >>/data/log; sleep 0.5; done"
 

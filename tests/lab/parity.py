@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from components.services import guard
+from components.services import guard, storage
 
 # Where Swarm cuts subnets from that no file asks for, one after the other.
 _FROM_THE_POOL = "10.20."
@@ -42,6 +42,12 @@ class Reason:
 _SPELT_OUT = "Swarm's own default, spelt out: a policy that the file begins is sent whole"
 _POLICY = r"service\.Spec\.(Update|Rollback)Config"
 REASONS = (
+    Reason(
+        path=r"service\.Spec\.Labels\.cloudlet\.leaves-volume",
+        docker=ABSENT,
+        ours="yes",
+        why="a hot phone may be drained, because the service's volumes are not on it",
+    ),
     Reason(path=rf"{_POLICY}\.Parallelism", docker=ABSENT, ours=1, why=_SPELT_OUT),
     Reason(path=rf"{_POLICY}\.FailureAction", docker=ABSENT, ours="pause", why=_SPELT_OUT),
     Reason(path=rf"{_POLICY}\.Monitor", docker=ABSENT, ours=5_000_000_000, why=_SPELT_OUT),
@@ -147,7 +153,7 @@ def _service(spec: dict[str, Any], networks: Mapping[str, str]) -> dict[str, Any
         "Target",
     )
     placement = dict(task.get("Placement") or {})
-    placement["Constraints"] = sorted(placement.get("Constraints") or [])
+    placement["Constraints"] = sorted(storage.without_homes(placement.get("Constraints") or []))
     task["Placement"] = placement
     endpoint = dict(spec.get("EndpointSpec") or {})
     endpoint["Ports"] = sorted(

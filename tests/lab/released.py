@@ -25,6 +25,7 @@ from stackkit import tiny_images
 
 # The first release. What it made must open in every later one.
 FIRST = "a20adcd77eeb90f4b312cba74ff100f3801e6a09"
+SECOND = "8c16d455ff4c453fb25875dd1077a2dd5a0e8da9"
 # Both are seen from a checkout, the release's or this one.
 GARDEN = Path("tests/upgrade/garden")
 RECORDED = ROOT / "tests" / "upgrade" / "recorded"
@@ -41,9 +42,9 @@ def missing() -> str:
     return "" if known.returncode == 0 else f"git's history lacks {FIRST}, as in a shallow clone"
 
 
-def unpack(folder: Path) -> Path:
+def unpack(folder: Path, release: str = FIRST) -> Path:
     """The release's checkout in ``folder``, ready to run with this one's packages and keys."""
-    packed = subprocess.run(["git", "archive", FIRST], cwd=ROOT, capture_output=True, check=True)
+    packed = subprocess.run(["git", "archive", release], cwd=ROOT, capture_output=True, check=True)
     with tarfile.open(fileobj=io.BytesIO(packed.stdout)) as tar:
         tar.extractall(folder, filter="data")
     (folder / ".venv").symlink_to(ROOT / ".venv")

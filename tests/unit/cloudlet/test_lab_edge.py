@@ -270,13 +270,12 @@ TWO_PHONES = json.dumps(
 )
 
 
-def test_data_that_may_stay_behind_is_a_warning_that_says_how_to_pin_it(root: Path) -> None:
+def test_a_service_stays_with_its_volume_without_a_line_in_its_file(root: Path) -> None:
     text = "services: {db: {image: db, volumes: ['data:/d']}}\nvolumes: {data: {}}"
     (root / "stacks" / "shop.yml").write_text(text)
-    (warning,) = read(root, phones=TWO_PHONES).warnings
-    assert warning.startswith("stacks.shop: the volume shop_data stays on the phone")
-    assert "[node.labels.cloudlet.phone == phone-1]" in warning
-    assert read(root).warnings == ()
+    lab = read(root, phones=TWO_PHONES)
+    assert lab.stacks["shop"].services["db"].pinned_volumes == ("shop_data",)
+    assert lab.warnings == ()
 
 
 def test_a_lab_has_the_digests_that_its_lock_file_has(root: Path) -> None:

@@ -14,7 +14,7 @@ from tests.lab import recipes
 ROOT = Path(__file__).parents[3]
 PAGES = [ROOT / "README.md", ROOT / "CONTRIBUTING.md", *sorted((ROOT / "docs").rglob("*.md"))]
 MAKEFILE = (ROOT / "Makefile").read_text()
-TARGETS = set(re.findall(r"^([a-z][a-z-]*):.*(?:##|#@)", MAKEFILE, re.MULTILINE))
+TARGETS = set(re.findall(r"^([a-z][a-z-]*):.* #", MAKEFILE, re.MULTILINE))
 # For whoever works on cloudlet itself, not for whoever has a lab.
 INNER = {"ready", "lab", "env", "lint", "test-unit", "test-lab", "test-long", "clean"}
 
@@ -99,6 +99,7 @@ def test_help_names_every_target_on_one_screen() -> None:
         ["make", "-s", "help"], cwd=ROOT, capture_output=True, text=True, check=True
     ).stdout.splitlines()
     told = {line.split()[0] for line in lines if line.startswith("  ")}
+    told |= set(lines[-2].removeprefix("The shop under load: ").split())
     itself = set(lines[-1].removeprefix("cloudlet itself: ").split())
     assert told | itself == TARGETS
     assert not told & itself

@@ -14,7 +14,7 @@ HELPERS = sorted(path for path in COMPONENTS.glob("*/**/*.py") if path.parent.na
 # Lower folders first: each imports from itself and from those before it.
 FOLDERS = (
     *("compose", "config", "remote", "dynamic", "services"),
-    *("images", "phones", "members"),
+    *("images", "phones", "members", "volumes"),
 )
 ANYWHERE = {
     # Every lab's state names its path, and it imports nothing of ours.

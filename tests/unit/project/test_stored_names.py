@@ -43,10 +43,12 @@ PROVIDERS = {
     ("swarm_end", "SwarmEndProvider"): "SwarmEnd",
     ("swarm_init", "SwarmInitProvider"): "SwarmInit",
     ("templated_content", "TemplatedContentProvider"): "TemplatedContent",
+    ("volume_homes", "VolumesProvider"): "Volumes",
+    ("volume_labels", "VolumeLabelsProvider"): "VolumeLabels",
     ("wifi", "WifiProvider"): "WifiJoined",
 }
 
-NOT_MADE_ANY_MORE = ("Scale",)
+NOT_MADE_ANY_MORE = ("Scale", "LostVolumes")
 
 
 def stored(module: str, name: str) -> str:

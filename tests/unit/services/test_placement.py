@@ -58,41 +58,6 @@ def told(**changes: object) -> list[str]:
     return warnings(StackSpec(name="shop", services={"db": service}), NODES)
 
 
-def test_a_volume_of_a_service_that_may_move_is_named_with_the_way_to_pin_it() -> None:
-    (line,) = told(mounts=DATA)
-    assert line.startswith("stacks.shop: the volume shop_data stays on the phone")
-    assert "If Swarm moves db to another phone" in line
-    assert line.endswith("[node.labels.cloudlet.phone == one]")
-
-
-def test_all_volumes_of_a_stack_that_may_be_left_behind_are_one_warning() -> None:
-    more = Mount(type="volume", source="shop_logs", target="/logs")
-    services = {
-        "db": Service(name="db", image="db", mounts=DATA),
-        "web": Service(name="web", image="web", mounts=(*DATA, more)),
-    }
-    (line,) = warnings(StackSpec(name="shop", services=services), NODES)
-    assert "the volumes shop_data, shop_logs stay" in line
-    assert "If Swarm moves db, web to another phone" in line
-
-
-@pytest.mark.parametrize(
-    "harmless",
-    [
-        {"mounts": DATA, "placement": TOP},
-        {"mounts": DATA, "mode": "global"},
-        {"mounts": DATA, "labels": {"cloudlet.leaves-volume": "yes"}},
-        {"mounts": DATA, "placement": Placement(constraints=("node.hostname == one",))},
-        {"mounts": (Mount(type="volume", target="/scratch"),)},
-        {"mounts": (Mount(type="bind", source="/srv", target="/srv"),)},
-        {"mounts": (Mount(type="volume", source="v", target="/v", volume_driver="nfs"),)},
-        {"mounts": (replace(DATA[0], volume_driver_options={"type": "nfs4"}),)},
-    ],
-)
-def test_data_that_cannot_be_left_behind_is_no_warning(harmless: dict[str, object]) -> None:
-    assert told(**harmless) == []
-
-
 def test_a_service_that_no_phone_takes_is_told_before_it_is_waited_for() -> None:
     nowhere = Placement(constraints=("node.labels.gpu == true",))
     (line,) = told(placement=nowhere)

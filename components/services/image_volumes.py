@@ -1,0 +1,48 @@
+"""Finds the folders that an image declares with ``VOLUME``, and that no mount covers."""
+
+from __future__ import annotations
+
+import posixpath
+from collections.abc import Iterable
+from typing import Any
+
+from components.compose.names import LEAVES_VOLUME_LABEL
+from components.remote.engine_api import Engine, engine
+from components.remote.ssh import PhoneError
+from components.remote.swarm_api import name_of
+from components.remote.whereabouts import host_of
+
+from .docker_spec import Spec
+
+
+def warning(spec: Spec, declared: Iterable[str]) -> str:
+    """Empty if all is covered. A mount of a folder above does not count: Docker still makes a
+    volume of its own."""
+    mounts = spec["TaskTemplate"]["ContainerSpec"].get("Mounts", ())
+    covered = {posixpath.normpath(mount["Target"]) for mount in mounts}
+    uncovered = sorted({*map(posixpath.normpath, declared)} - covered)
+    if not uncovered or LEAVES_VOLUME_LABEL in spec.get("Labels", ()):
+        return ""
+    return (
+        f"warning: {spec['Name']}: its image keeps data in {', '.join(uncovered)}, but the file "
+        "mounts nothing there, so each update or wifi drop deletes that data. Add a named volume, "
+        f"such as volumes: [data:{uncovered[0]}]; or write volumes: [{uncovered[0]}] if the data "
+        "may be lost"
+    )
+
+
+def declared_by(manager: Engine, service: str) -> list[str]:
+    """Asks a phone that runs the service, because it has the image. Empty if none answers."""
+    try:
+        filters = {"service": [service], "desired-state": ["running"]}
+        for task in manager.get("/tasks", filters=filters):
+            if task["Status"]["State"] != "running" or "NodeID" not in task:
+                continue
+            if host := host_of(name_of(manager.get(f"/nodes/{task['NodeID']}"))):
+                container = task["Status"]["ContainerStatus"]["ContainerID"]
+                with engine(host) as phone:
+                    config: dict[str, Any] = phone.get(f"/containers/{container}/json")["Config"]
+                return list(config.get("Volumes") or ())
+    except PhoneError:
+        pass
+    return []

@@ -1,0 +1,159 @@
+"""Chooses the home of each group, and refuses changes that part a service from its data. Pure."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+
+from cloudlet.commands import typed
+from components.compose.names import PHONE_LABEL
+from components.services.constraints import Node
+
+from .groups import Group
+from .locating import Census, HomeError, choose_hint, locate
+
+
+@dataclass(frozen=True, kw_only=True)
+class Choice:
+    """``home`` is empty if no phone may run the group. ``found`` has :func:`locate`'s answer for
+    each volume."""
+
+    group: Group
+    home: Sequence[str]
+    found: Mapping[str, Sequence[str]]
+
+
+def choose(groups: Sequence[Group], census: Census) -> list[Choice]:
+    """A choice for each group. Raises HomeError with a line for each group that needs the user."""
+    choices: list[Choice] = []
+    problems: list[str] = []
+    taken = Counter[str]()
+
+    def freedom(group: Group) -> tuple[bool, int]:
+        return not any(map(census.holders, group.volumes)), len(_fitting(group, census.nodes))
+
+    for group in sorted(groups, key=freedom):
+        try:
+            found = {volume: locate(volume, group, census) for volume in sorted(group.volumes)}
+            home = _with_data(group, found, census) or _best(group, found, census, taken)
+        except HomeError as error:
+            problems.append(str(error))
+        else:
+            taken.update(home)
+            choices.append(Choice(group=group, home=home, found=found))
+    if problems:
+        raise HomeError("\n".join(problems))
+    return choices
+
+
+def separation(group: Group, phone: str, nodes: Mapping[str, Node]) -> str:
+    """Why the group's services cannot stay on ``phone``, with the remedy; empty if they can."""
+    if phone not in nodes:
+        reason = f"the lab's file has no {phone}, so {group.users} would lose the data"
+    elif not (reason := group.obstacle(nodes[phone])):
+        return ""
+    if PHONE_LABEL in reason:
+        reason += " (with routing: host, a service with ports also needs the first manager)"
+    return (
+        f"{phone} has {group.names}, but {reason}. Undo this change; or move the data with "
+        f"`{_move_hint(group, nodes)}`, and then run `{typed('up')}`"
+    )
+
+
+def stoppage(group: Group, phone: str, nodes: Mapping[str, Node]) -> str:
+    """What a drain of ``phone`` means for the group; empty if the phone is not drained."""
+    if phone not in nodes or nodes[phone].availability != "drain":
+        return ""
+    return (
+        f"{group.users} will not run while {phone} is drained, because {phone} has {group.names}. "
+        f"`{_move_hint(group, nodes)}` moves data and services"
+    )
+
+
+def notes(choice: Choice, census: Census) -> Iterator[str]:
+    """What the user must know about a choice."""
+    group = choice.group
+    if len(choice.home) > 1:
+        yield (
+            f"{' and '.join(choice.home)} each have their own {group.names} in use, so "
+            f"{group.users} may run on all of them. To use one phone's data only, run "
+            f"`{choose_hint(min(group.volumes))}`"
+        )
+    elif choice.home:
+        (phone,) = choice.home
+        if phone in census.silent:
+            yield f"{phone} has {group.names} and does not answer, so {group.users} must wait"
+        if line := stoppage(group, phone, census.nodes):
+            yield line
+    for volume, found in choice.found.items():
+        left = [each for each in found if each not in choice.home and len(found) > 1]
+        for other in sorted({*census.others(volume, choice.home), *left}) if found else ():
+            yield (
+                f"{other} also has a volume {volume}, but the services use the one on "
+                f"{', '.join(choice.home)}. If {other} has the right data, run "
+                f"`{choose_hint(volume, other)}`"
+            )
+
+
+def _with_data(group: Group, found: Mapping[str, Sequence[str]], census: Census) -> list[str]:
+    """The phones to which data ties the group. An empty volume ties nothing."""
+    filled = {
+        volume: phones
+        for volume, phones in found.items()
+        if any(one in census.silent or not census.holders(volume)[one].is_empty for one in phones)
+    }
+    if not filled:
+        return []
+    common = sorted(set[str].intersection(*(set(phones) for phones in filled.values())))
+    if not common:
+        places = ", ".join(f"{name} is on {phones[0]}" for name, phones in filled.items())
+        raise HomeError(
+            f"{group.users} must have all volumes on one phone, but {places}. Bring them together "
+            f"with `{_move_hint(group, census.nodes)}`"
+        )
+    if staying := [phone for phone in common if not separation(group, phone, census.nodes)]:
+        return staying
+    raise HomeError(separation(group, common[0], census.nodes))
+
+
+def _best(
+    group: Group, found: Mapping[str, Sequence[str]], census: Census, taken: Mapping[str, int]
+) -> list[str]:
+    """The phone with most room, if there is no earlier home. Each group in ``taken`` counts against
+    its phone, because its services may not have started yet."""
+    for volume, phones in found.items():
+        earlier = [
+            phone
+            for phone in phones or census.record.homes.get(volume, ())
+            if phone in census.inventories and not separation(group, phone, census.nodes)
+        ]
+        if earlier:
+            return earlier if phones else earlier[:1]
+    free = {
+        phone: census.inventories[phone]
+        for phone in _fitting(group, census.nodes)
+        if phone in census.inventories
+    }
+    most_disk = max([1, *(each.free_disk_mb for each in free.values())])
+    most_memory = max([1, *(each.free_memory_mb for each in free.values())])
+
+    def room(phone: str) -> float:
+        own = free[phone]
+        scarcest = min(own.free_disk_mb / most_disk, own.free_memory_mb / most_memory)
+        return scarcest / (1 + taken[phone])
+
+    return [max(free, key=room)] if free else []
+
+
+def _fitting(group: Group, nodes: Mapping[str, Node]) -> list[str]:
+    return [
+        name
+        for name, node in nodes.items()
+        if node.availability == "active" and not group.obstacle(node)
+    ]
+
+
+def _move_hint(group: Group, nodes: Mapping[str, Node]) -> str:
+    phone = next(iter(_fitting(group, nodes)), "<phone>")
+    return typed("move", volume=min(group.volumes), phone=phone)

@@ -1,0 +1,108 @@
+"""Puts a volume's label on the node of its home, and stops its services while the home changes."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from functools import partial
+from typing import Any
+
+from components.compose.names import VOLUME_LABEL
+from components.remote.engine_api import Engine
+from components.remote.swarm_api import name_of, nodes_by_id, update_node, update_spec
+from components.services.docker_spec import Spec
+from components.services.storage import home_constraint
+
+# A service that a move has stopped has its number of replicas in this label.
+STOPPED_LABEL = "cloudlet.stopped-for-move"
+
+
+def homes(manager: Engine) -> dict[str, list[str]]:
+    """The phones with the label of each volume."""
+    found: dict[str, list[str]] = {}
+    for node in sorted(nodes_by_id(manager).values(), key=name_of):
+        for key in volume_labels(node["Spec"]):
+            found.setdefault(key.removeprefix(VOLUME_LABEL), []).append(name_of(node))
+    return found
+
+
+def volume_labels(node_spec: Spec) -> dict[str, str]:
+    """Those labels of a node that are for volumes."""
+    labels: dict[str, str] = node_spec.get("Labels") or {}
+    return {key: value for key, value in labels.items() if key.startswith(VOLUME_LABEL)}
+
+
+def label(manager: Engine, wanted: Mapping[str, Sequence[str]]) -> bool:
+    """Gives the volumes of ``wanted`` these homes; returns whether that changed a node.
+
+    Labels of other volumes stay: Swarm would stop their services at once, in no order.
+    """
+    changed = False
+    # Removing comes first, so that a volume never has an old and a new home at one time.
+    for adding in (False, True):
+        for node_id, node in nodes_by_id(manager).items():
+            has = volume_labels(node["Spec"])
+            keys = [
+                VOLUME_LABEL + volume
+                for volume, home in wanted.items()
+                if (name_of(node) in home) is adding and (VOLUME_LABEL + volume in has) != adding
+            ]
+            if keys:
+                update_node(manager, node_id, partial(_relabel, keys, adding=adding))
+                changed = True
+    return changed
+
+
+def _relabel(keys: Collection[str], spec: Spec, *, adding: bool) -> None:
+    others = {key: value for key, value in spec["Labels"].items() if key not in keys}
+    spec["Labels"] = others | dict.fromkeys(keys if adding else (), "true")
+
+
+def services_of(manager: Engine, volumes: Collection[str]) -> dict[str, Spec]:
+    """The specs of the replicated services that mount one of the volumes, by name."""
+    specs = [service["Spec"] for service in manager.get("/services")]
+    return {
+        spec["Name"]: spec
+        for spec in specs
+        if "Replicated" in spec["Mode"] and _mounted(spec, volumes)
+    }
+
+
+def stop(manager: Engine, service: str) -> None:
+    """Scales the service to 0 until :func:`resume`. A service whose work is done stays as it is,
+    because it would do the work again."""
+
+    def change(spec: Spec) -> None:
+        mode = spec["Mode"]["Replicated"]
+        spec["Labels"] = {STOPPED_LABEL: str(mode.get("Replicas", 1)), **spec["Labels"]}
+        mode["Replicas"] = 0
+
+    tasks = manager.get("/tasks", filters={"service": [service]})
+    if any(task["DesiredState"] in ("ready", "running") for task in tasks):
+        update_spec(manager, f"/services/{service}", change)
+
+
+def stopped(manager: Engine, volumes: Collection[str]) -> list[str]:
+    """The services of these volumes that wait for :func:`resume`."""
+    found = services_of(manager, volumes)
+    return sorted(name for name, spec in found.items() if STOPPED_LABEL in spec["Labels"])
+
+
+def resume(manager: Engine, volumes: Collection[str]) -> list[str]:
+    """Starts the stopped services of these volumes at their home, and returns their names."""
+
+    def change(spec: Spec) -> None:
+        spec["Mode"]["Replicated"]["Replicas"] = int(spec["Labels"].pop(STOPPED_LABEL))
+        # A service of an older release, or one made by hand, does not have the constraint yet.
+        own = spec["TaskTemplate"].setdefault("Placement", {}).setdefault("Constraints", [])
+        own += [each for each in map(home_constraint, _mounted(spec, volumes)) if each not in own]
+
+    services = stopped(manager, volumes)
+    for service in services:
+        update_spec(manager, f"/services/{service}", change)
+    return services
+
+
+def _mounted(spec: Spec, volumes: Collection[str]) -> list[str]:
+    container: Spec = spec["TaskTemplate"].get("ContainerSpec") or {}
+    mounts: list[dict[str, Any]] = container.get("Mounts") or []
+    return sorted({mount.get("Source", "") for mount in mounts} & {*volumes})

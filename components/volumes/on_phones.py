@@ -1,0 +1,158 @@
+"""Asks the phones for their volumes, and records a volume's home on its phone."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+from typing import Any
+
+from components.dynamic import run_script
+from components.remote.engine_api import engine
+from components.remote.ssh import Host, PhoneError, connect
+from components.services.constraints import Node
+
+from .locating import Census, Holding, Inventory, Record
+
+HOME = "volume_home.sh"
+FILES = "volume.sh"
+PARALLEL = 32
+LOOK_SECONDS = 60.0
+# Reading or unpacking a large volume on a slow phone.
+FILES_SECONDS = 3600.0
+# Stands between a volume's name and a time in the name of its old data.
+MOVED = ".moved-"
+_SERVICE_LABEL = "com.docker.swarm.service.name"
+
+Phone = Mapping[str, Any]
+
+
+def node_of(phone: Phone) -> Node:
+    """``phone`` is an item of the input ``phones`` of the resource ``Volumes``."""
+    return Node(**{key: phone[key] for key in ("name", "role", "labels", "availability")})
+
+
+def take_census(
+    phones: Sequence[Phone], stored: Mapping[str, Any]
+) -> tuple[Census, dict[str, Host]]:
+    """Asks ``phones``, and those that only the resource's ``stored`` outputs have. Also returns how
+    to reach each one."""
+    hosts = {phone["name"]: Host.from_inputs(phone["host"]) for phone in phones}
+    before = {phone["name"]: Host.from_inputs(phone["host"]) for phone in stored.get("phones", ())}
+    added = {host.host_key: name for name, host in hosts.items() if name not in before}
+    gone = {name: host for name, host in before.items() if name not in hosts}
+    renamed = {name: added[host.host_key] for name, host in gone.items() if host.host_key in added}
+    replaced = [
+        name for name, host in hosts.items() if before.get(name, host).host_key != host.host_key
+    ]
+    key_file = next(iter(hosts.values())).key_file
+    hosts |= {name: replace(gone[name], key_file=key_file) for name in gone if name not in renamed}
+    with ThreadPoolExecutor(PARALLEL) as pool:
+        answers = dict(zip(hosts, pool.map(_if_it_answers, hosts.values()), strict=True))
+    inventories = {name: answer for name, answer in answers.items() if answer}
+    census = Census(
+        nodes={phone["name"]: _with_facts(phone, answers[phone["name"]]) for phone in phones},
+        inventories=inventories,
+        silent=[name for name in hosts if name not in inventories],
+        replaced=replaced,
+        record=Record(
+            homes={
+                volume: [renamed.get(phone, phone) for phone in home]
+                for volume, home in stored.get("homes", {}).items()
+            },
+            generations={key: int(each) for key, each in stored.get("generations", {}).items()},
+            seen=stored.get("seen", {}),
+        ),
+    )
+    return census, hosts
+
+
+def _with_facts(phone: Phone, answer: Inventory | None) -> Node:
+    if answer is None:
+        return node_of(phone)
+    facts = {**answer.facts, "node.ip": phone["address"]}
+    return replace(node_of(phone), architecture=facts.get("node.platform.arch", ""), facts=facts)
+
+
+def _if_it_answers(host: Host) -> Inventory | None:
+    try:
+        return inventory(host)
+    except PhoneError:
+        return None
+
+
+def inventory(host: Host) -> Inventory:
+    """Raises PhoneError if the phone or its Docker does not answer."""
+    with engine(host) as client:
+        info = client.get("/info")
+    complete = run(host, FILES, "list").split()
+    disk, memory, *lines = run(host, HOME, "report", info["DockerRootDir"]).splitlines()
+    in_use = users(host)
+    labels: list[str] = info.get("Labels") or []
+    return Inventory(
+        volumes={
+            name: Holding(
+                generation=int(generation),
+                is_empty=content == "empty",
+                users=frozenset(in_use.get(name, ())),
+            )
+            for name, generation, content in map(str.split, lines)
+            if name in complete
+        },
+        free_disk_mb=int(disk),
+        free_memory_mb=int(memory),
+        facts={
+            "node.hostname": info["Name"],
+            "node.id": info["Swarm"]["NodeID"],
+            "node.platform.arch": info["Architecture"],
+            **{f"engine.labels.{one.partition('=')[0]}": one.partition("=")[2] for one in labels},
+        },
+    )
+
+
+def users(host: Host) -> dict[str, set[str]]:
+    """The services, or else containers, that run on each volume."""
+    found: dict[str, set[str]] = {}
+    with engine(host) as client:
+        for container in client.get("/containers/json"):
+            name = container["Labels"].get(_SERVICE_LABEL) or container["Id"][:12]
+            for mount in container["Mounts"]:
+                found.setdefault(mount.get("Name", ""), set()).add(name)
+    return found
+
+
+def next_generation(last: int = 0) -> int:
+    """The time, so that a phone that was away for long has a lower one."""
+    return max(int(time.time()), last + 1)
+
+
+def claim(
+    host: Host, volume: str, generation: int, labels: Mapping[str, str] | None = None
+) -> None:
+    """Makes the phone the volume's home. A missing volume is made, with these ``labels``."""
+    with engine(host) as client:
+        client.post("/volumes/create", {"Name": volume, "Labels": dict(labels or {})})
+    run(host, HOME, "claim", volume, str(generation))
+
+
+def retire(host: Host, volume: str, stack: str) -> str:
+    """Keeps the phone's files of the volume under a different name, and returns that name; nothing
+    if there are no files."""
+    name = f"{volume}{MOVED}{time.strftime('%Y%m%d-%H%M%S', time.gmtime())}"
+    return run(host, HOME, "retire", volume, name, stack, seconds=FILES_SECONDS).strip()
+
+
+def checksum(host: Host, volume: str, *, unpacked: bool = False) -> str:
+    """Of contents, names, owners and modes. ``unpacked``: of the files of ``volume.sh unpack``."""
+    folder = ["cloudlet.new"] if unpacked else []
+    words = run(host, HOME, "checksum", volume, *folder, seconds=FILES_SECONDS).split()
+    if words[0] != "complete":
+        raise PhoneError(f"{host.name} cannot read all files of {volume}; check the phone's disk")
+    return words[1]
+
+
+def run(host: Host, script: str, *arguments: str, seconds: float = LOOK_SECONDS) -> str:
+    """What a script prints on the phone."""
+    with connect(host) as session:
+        return run_script(session, script, *arguments, seconds=seconds)

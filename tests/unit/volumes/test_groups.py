@@ -1,0 +1,81 @@
+"""Which services a compose file ties to the phone of a volume."""
+
+import pytest
+
+from components import compose
+from components.services import image_volumes
+from components.services.constraints import Node
+from components.volumes import groups
+
+NODES = [Node(name=name, role="worker", labels={"shelf": name}) for name in "abc"]
+VOLUMES = """
+volumes:
+  one: {labels: {key: hidden}}
+  two:
+  three:
+  nas: {driver_opts: {type: nfs4, device: ":/data"}}
+  disk: {driver_opts: {type: none, o: bind, device: /mnt/card}}
+  slot: {name: "data-{{.Task.Slot}}"}
+"""
+
+
+def stack(**services):
+    lines = "".join(f"\n  {name}: {{image: db, {keys}}}" for name, keys in services.items())
+    text = f"services:{lines}{VOLUMES}"
+    loaded = compose.load(text, source="s.yml", stack="s", variables={}, read=lambda path: path)
+    return groups.pinned(loaded)
+
+
+def test_services_that_volumes_link_are_one_group():
+    spec = stack(
+        a="volumes: ['one:/d']",
+        b="volumes: ['two:/d:ro']",
+        c="volumes: ['one:/d', 'two:/e']",
+        d="volumes: ['three:/d']",
+    )
+    found = groups.groups([spec], ["hidden"])
+    assert [(each.names, each.users) for each in found] == [
+        ("s_one, s_two", "s_a, s_b, s_c"),
+        ("s_three", "s_d"),
+    ]
+    assert "hidden" not in str(found)
+    assert not list(groups.warnings(spec, NODES))
+
+
+@pytest.mark.parametrize(
+    ("keys", "warns"),
+    [
+        ("volumes: [/scratch, 'nas:/d']", False),
+        ("volumes: ['one:/d'], deploy: {mode: global}", False),
+        ("volumes: ['one:/d'], deploy: {labels: [cloudlet.leaves-volume=yes]}", False),
+        (
+            "volumes: ['one:/d'], deploy: {replicas: 3, placement: {max_replicas_per_node: 1}}",
+            False,
+        ),
+        ("volumes: ['one:/d'], deploy: {replicas: 2, placement: {max_replicas_per_node: 1}}", True),
+        ("volumes: ['/srv:/d']", True),
+        ("volumes: ['disk:/d']", True),
+        ("volumes: ['slot:/d']", True),
+    ],
+)
+def test_data_without_a_home_gets_a_warning_if_a_task_may_leave_it(keys, warns):
+    spec = stack(db=keys)
+    assert groups.groups([spec]) == []
+    assert any("leaves its data behind" in line for line in groups.warnings(spec, NODES)) is warns
+
+
+def test_a_remote_volume_does_not_keep_a_service_on_a_hot_phone():
+    assert "cloudlet.leaves-volume" in stack(db="volumes: ['nas:/d']").services["db"].labels
+
+
+def test_services_that_share_a_volume_but_no_phone_are_refused():
+    keys = "volumes: ['one:/d'], deploy: {placement: {constraints: [node.labels.shelf == %s]}}"
+    (line,) = groups.problems([stack(x=keys % "a", y=keys % "b")], NODES)
+    assert "s_x, s_y share s_one, but no phone may run all of them" in line
+    assert not list(groups.problems([stack(x=keys % "a", y=keys % "a")], NODES))
+
+
+@pytest.mark.parametrize(("target", "warns"), [("/var/db/", False), ("/var", True), ("/x", True)])
+def test_only_a_mount_of_the_same_folder_covers_the_volume_of_an_image(target, warns):
+    spec = {"Name": "s_db", "TaskTemplate": {"ContainerSpec": {"Mounts": [{"Target": target}]}}}
+    assert ("keeps data in /var/db," in image_volumes.warning(spec, ["/var/db"])) is warns
