@@ -69,10 +69,10 @@ def test_what_a_person_does_with_a_lab_is_in_the_readme_or_the_recipes() -> None
 
 # What the pages name in passing, and where it is run.
 ELSEWHERE = {
-    "backup-test": "tests/lab/test_6_copies.py",
+    "backup-test": "tests/lab/restore/test_copies.py",
     "bench": "it takes hours: docs/performance.md shows what it wrote",
     "clean": "tests/unit/project/test_makefile.py",
-    "drill": "tests/lab/test_9_load.py",
+    "drill": "tests/lab/shop/test_load.py",
     "help": "below",
     "lint": "make test",
     "ready-tests": "make test",
@@ -80,7 +80,7 @@ ELSEWHERE = {
     "test-lab": "make test",
     "test-long": "it takes hours",
     "test-unit": "make test",
-    "upgrade": "tests/lab/test_6_upgrade.py",
+    "upgrade": "tests/lab/repairs/test_phone_upgrades.py",
 }
 
 

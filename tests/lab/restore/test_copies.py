@@ -8,7 +8,7 @@ from collections.abc import Iterator
 import pytest
 import yaml
 from labkit import LOOPBACK, PHONES, Lab, command_lines, wait_for
-from test_6_volumes import CUSTOMER, DATABASE, order, orders
+from restore.test_backups import CUSTOMER, DATABASE, order, orders
 
 pytestmark = pytest.mark.slow
 
