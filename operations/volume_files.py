@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Generator, Iterable
+from contextlib import suppress
 from itertools import chain
 
 from components.dynamic import run_script
@@ -15,6 +16,7 @@ from .volumes import Held
 SCRIPT = "volume.sh"
 # Deleting many small files, and counting them, takes an old phone minutes.
 SECONDS = 900.0
+RELEASE_SECONDS = 20.0
 # What stands in a tar after the name, mode, owner, size and time of its first file.
 _TAR_MARK, _TAR_MARK_AT = b"ustar", 257
 
@@ -65,7 +67,13 @@ def take(host: Host, held: Held) -> Generator[bytes]:
         if not start[_TAR_MARK_AT:].startswith(_TAR_MARK):
             what = f"the command {volume.command!r}" if settings else "tar"
             raise PhoneError(f"{host.name}: {volume.name}: {what} printed no tar archive")
-        yield from chain([start], pieces)
+        try:
+            yield from chain([start], pieces)
+        except PhoneError:
+            # The script cannot unpause the containers if it was killed.
+            with suppress(PhoneError):
+                run_script(session, SCRIPT, "release", seconds=RELEASE_SECONDS)
+            raise
 
 
 def unpack(session: Session, volume: Volume, pieces: Iterable[bytes]) -> None:

@@ -22,9 +22,9 @@ WAITS=cloudlet.waits
 # A paused service must not wait for a connection that broke: taking a volume may last this long, and a
 # second more for each megabyte.
 PATIENCE=60
-# Seconds for each piece of a tar, at most 4 MB. A service with a command is not paused, so it can wait longer.
+# Seconds for each piece of a tar, at most 4 MB: while a service is paused, and while none is.
 STALL=60
-COMMAND_STALL=120
+LONG_STALL=120
 # PostgreSQL prints nothing until its checkpoint is complete.
 COMMAND_START=600
 # Has a folder for each take, with the containers that it paused. No trap runs after SIGKILL.
@@ -117,13 +117,18 @@ take() {
 	trap 'mv "$own" "$own.ended" && release' EXIT
 	trap 'exit 1' HUP INT TERM PIPE
 	if [ -n "${COMMAND-}" ]; then
-		stream $((COMMAND_START + megabytes)) "$COMMAND_STALL" docker exec "$1" sh -c "$COMMAND" ||
+		stream $((COMMAND_START + megabytes)) "$LONG_STALL" docker exec "$1" sh -c "$COMMAND" ||
 			die "the command that copies $volume failed"
+		return
+	fi
+	if [ $# -eq 0 ]; then
+		# No service waits, so a slow wifi may take its time.
+		stream "$LONG_STALL" "$LONG_STALL" tar -C "$folder" --numeric-owner -cf - . || die "copying $volume failed"
 		return
 	fi
 	# Callers write a container's id in its long or its short form.
 	printf '%.12s ' "$@" >"$own/paused"
-	if [ $# -gt 0 ] && ! docker pause "$@" >/dev/null 2>&1; then
+	if ! docker pause "$@" >/dev/null 2>&1; then
 		for container; do is_paused "$container" || die "Docker cannot pause the containers that use $volume"; done
 	fi
 	stream "$STALL" "$STALL" bounded $((PATIENCE + megabytes)) tar -C "$folder" --numeric-owner -cf - . ||
