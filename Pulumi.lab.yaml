@@ -14,6 +14,8 @@ config:
   cloudlet:stacks:
     portainer: {file: stacks/portainer.yml}
     go_coffee: {file: stacks/go_coffee.yml}
+  # Phones copy each volume to other phones, encrypted with the secret backupPassword.
+  # cloudlet:backup: {every: 6h, keep: 14}
   # With a registry on a phone, stacks may have build:, and the lab downloads each image
   # of Docker Hub once for all phones.
   # cloudlet:registry: {phone: phone-1}

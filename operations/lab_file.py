@@ -18,6 +18,8 @@ from .errors import OperationError
 FILE = Path(__file__).resolve().parent.parent / "Pulumi.lab.yaml"
 # Three managers survive the loss of one; with fewer phones only a single manager makes sense.
 _MANAGERS = 3
+# The phone that has a volume, and two that keep its copies.
+_FOR_COPIES = 3
 _EXAMPLE = """\
 # An example to copy: a lab of four phones on their own wifi. `make new-lab NAME=<lab>` asks a few
 # questions and writes such a file with your answers and secrets."""
@@ -46,6 +48,11 @@ class Answers:
     forget: tuple[str, ...] = ()
     user: str = "cloudlet"
     key_file: str = "~/.ssh/id_ed25519"
+
+    @property
+    def has_copies(self) -> bool:
+        """Whether the new lab copies its volumes on schedule."""
+        return self.phones >= _FOR_COPIES
 
 
 # The question and an example for each field of the answers.
@@ -101,6 +108,8 @@ def text(answers: Answers, name: str = "") -> str:
         "  cloudlet:stacks:",
         "    portainer: {file: stacks/portainer.yml}",
         "    go_coffee: {file: stacks/go_coffee.yml}",
+        "  # Phones copy each volume to other phones, encrypted with the secret backupPassword.",
+        f"  {'' if name and answers.has_copies else '# '}cloudlet:backup: {{every: 6h, keep: 14}}",
         "  # With a registry on a phone, stacks may have build:, and the lab downloads each image",
         "  # of Docker Hub once for all phones.",
         "  # cloudlet:registry: {phone: phone-1}",

@@ -83,6 +83,11 @@ def new_lab(stack: PulumiStack, given: Mapping[str, str], tell: Callable[[str], 
         raise
     tell(f"wrote {stack.file.name}: {answers.phones} phones, the first at {answers.address}")
     tell("It also has new random passwords for Portainer, the database and the message broker.")
+    if answers.has_copies:
+        tell(
+            f"The phones will copy each volume to two other phones. Keep {stack.file.name} in a "
+            "second place, because it has the password of these copies."
+        )
     if not Path(answers.key_file).expanduser().exists():
         tell(
             f"You have no {answers.key_file} yet. To make one, run ssh-keygen -t ed25519 -f "
@@ -131,10 +136,10 @@ def _value(field: str, said: str) -> Any:
 
 def _secrets(answers: Answers) -> dict[str, str]:
     """Every secret as plain text, by its path in the configuration."""
-    made_up = {
-        f"secrets.{name}": "".join(secrets.choice(_LETTERS) for _ in range(_LENGTH))
-        for name in MADE_UP
-    }
+    paths = [f"secrets.{name}" for name in MADE_UP]
+    if answers.has_copies:
+        paths.append("backupPassword")
+    made_up = {path: "".join(secrets.choice(_LETTERS) for _ in range(_LENGTH)) for path in paths}
     return {
         "password": asking.secret(
             PHONE_PASSWORD, f"the password of the user {answers.user} on the phones"

@@ -23,6 +23,7 @@ SECRETS = {
     "wifiPassword": "my-secure-password",
     "secrets": json.dumps(dict.fromkeys(new_lab.MADE_UP, "long-enough-password")),
 }
+COPIES = {"backupPassword": "a-second-drawer"}
 
 
 def values(text: str) -> dict[str, str]:
@@ -62,7 +63,9 @@ def test_the_lab_to_copy_is_whole_but_for_its_secrets(monkeypatch: pytest.Monkey
 
 @pytest.mark.parametrize("phones", [1, 2, 3, 30])
 def test_a_lab_of_any_size_has_managers_and_a_phone_for_the_data(phones: int) -> None:
-    lab = config.load(values(lab_file.text(Answers(phones=phones), "school")) | SECRETS, root=ROOT)
+    secrets = SECRETS | (COPIES if phones >= 3 else {})
+    lab = config.load(values(lab_file.text(Answers(phones=phones), "school")) | secrets, root=ROOT)
+    assert (lab.backup is not None) == (phones >= 3)
     assert len(lab.phones) == phones
     assert len(lab.managers) == (3 if phones >= 3 else 1)
     assert [phone.name for phone in lab.phones.values() if phone.labels] == [f"phone-{phones}"]
@@ -72,7 +75,7 @@ def test_a_lab_of_any_size_has_managers_and_a_phone_for_the_data(phones: int) ->
 @pytest.mark.parametrize("name", ["on", "null", "~", "a: b", 'say "hi"', "kohvik ☕", "1234", "#x"])
 def test_a_wifi_may_have_any_name(name: str) -> None:
     text = lab_file.text(Answers(ssid=name, forget=(f"{name} 2", "other")), "school")
-    lab = config.load(values(text) | SECRETS, root=ROOT)
+    lab = config.load(values(text) | SECRETS | COPIES, root=ROOT)
     assert lab.wifi is not None
     assert lab.wifi.ssid == name
     assert lab.wifi.forget == (f"{name} 2", "other")
