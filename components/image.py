@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import json
 import re
+from collections.abc import Mapping
 from typing import Any
 
 import pulumi
@@ -17,7 +18,7 @@ from pulumi.dynamic import CreateResult, Resource, UpdateResult
 from cloudlet.commands import typed
 
 from .compose.image_names import familiar
-from .dynamic import Provider, tell
+from .dynamic import Provider, tell, tell_once
 from .dynamic.memo import once
 from .images.architecture import is_described, named
 from .images.registry_login import host_of, sent_with
@@ -27,9 +28,12 @@ from .remote.swarm_api import Access, manager_of
 
 # Services of one run that have the same image get the same answer.
 SAME_SECONDS = 60.0
+# A restore writes this key into the state, so that the next `up` checks the recorded digests.
+RESTORED = "restored"
 # What registries answer if they do not have an image, and if they may have it but want a login.
 _UNKNOWN = re.compile(r"\b(manifest|name) unknown\b|\bmanifest .*not found")
 _PRIVATE = re.compile(r"unauthorized|denied|authentication required|no basic auth")
+_BUSY = re.compile(r"too ?many ?requests", re.IGNORECASE)
 
 
 class NowhereError(PhoneError):
@@ -43,13 +47,24 @@ class ImageProvider(Provider):
     Fails if nobody has the image, before any service changes.
     """
 
-    updates = ("image",)
+    updates = ("image", RESTORED)
 
     def create(self, props: dict[str, Any]) -> CreateResult:
         return CreateResult(props["image"], _resolved(props))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        return UpdateResult(_resolved(_news))
+        if _olds["image"] != _news["image"]:
+            return UpdateResult(_resolved(_news))
+        recorded = _olds["reference"]
+        # A digest in the compose file is the user's decision.
+        if "@" in _news["image"] or not is_lost(_news, recorded, _news.get("auth", "")):
+            return UpdateResult({key: value for key, value in _olds.items() if key != RESTORED})
+        present = _resolved(_news)
+        tell_once(
+            f"warning: the registry no longer has {recorded}, which the backup recorded. cloudlet "
+            f"uses the tag's present version, {present['reference']}"
+        )
+        return UpdateResult(present)
 
 
 class Image(Resource, module="cloudlet", name="Image"):
@@ -87,6 +102,35 @@ class Image(Resource, module="cloudlet", name="Image"):
         )
 
 
+def is_lost(props: Mapping[str, Any], reference: str, auth: str) -> bool:
+    """Whether the registry answers, but no longer has the digest in ``reference``."""
+    tagged, _, digest = reference.partition("@")
+
+    def ask() -> bool:
+        with manager_of(props) as manager:
+            try:
+                _described(manager, reference, auth)
+            except EngineError as error:
+                reason = error.reason
+            else:
+                return False
+            if _UNKNOWN.search(reason):
+                return True
+            # If a mirror lacks the digest, Docker prints only why Docker Hub did not answer.
+            try:
+                present = _described(manager, tagged, auth)["Descriptor"]["digest"]
+            except EngineError:
+                return False
+            return present != digest and not _BUSY.search(reason)
+
+    return bool(digest) and once(("lost", props["swarm_id"], reference), ask, SAME_SECONDS)
+
+
+def _described(manager: Engine, image: str, auth: str) -> dict[str, Any]:
+    path = f"/distribution/{image}/json"
+    return json.loads(manager.request("GET", path, {}, headers=sent_with(auth)))
+
+
 def _resolved(props: dict[str, Any]) -> dict[str, Any]:
     tagged = familiar(props["image"])
     kept = {key: value for key, value in props.items() if key != "auth"}
@@ -104,8 +148,7 @@ def _ask(props: dict[str, Any], tagged: str) -> dict[str, Any]:
     auth = props.get("auth", "")
     with manager_of(props) as manager:
         try:
-            path = f"/distribution/{tagged}/json"
-            answer = json.loads(manager.request("GET", path, {}, headers=sent_with(auth)))
+            answer = _described(manager, tagged, auth)
         except EngineError as error:
             loaded = _loaded(manager, tagged)
             if not pinned and not loaded:

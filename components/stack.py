@@ -91,6 +91,7 @@ class Stack(pulumi.ComponentResource):
         self._before: list[pulumi.Resource] = [
             *(each.resource for each in externals.values()),
             *([FixedNames(f"{name}-fixed-names", spec=spec, opts=checks)] if fixed(spec) else []),
+            *images.locked(name, spec.services.values()),
             Compatibility(
                 f"{name}-compatibility",
                 stack=spec.name,

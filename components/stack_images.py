@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import base64
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -22,6 +22,7 @@ from .images.build_secrets import held
 from .images.image_lock import Lock
 from .images.registry_login import header_for
 from .images.registry_place import repository
+from .locked_images import LockedImages
 from .registry import Registry
 from .services.placement import Node, candidates
 from .services.service_args import Conceal
@@ -68,6 +69,28 @@ class Images:
             opts=pulumi.ResourceOptions(parent=self.parent, depends_on=[self.swarm]),
         )
         return image.reference, image.platforms
+
+    def locked(self, name: str, services: Iterable[Service]) -> list[pulumi.Resource]:
+        """The check of those images whose digests come from the lock file, if there are any."""
+        references = sorted(
+            {
+                f"{familiar(service.image)}@{locked.digest}"
+                for service in services
+                if service.build is None and (locked := image_lock.find(self.lock, service.image))
+            }
+        )
+        if not references:
+            return []
+        return [
+            LockedImages(
+                f"{name}-locked-images",
+                images=[self.conceal(each) for each in references],
+                logins=[header_for(each, self.registry_auth) for each in references],
+                phones=list(self.swarm.hosts.values()),
+                access=self.swarm.access,
+                opts=pulumi.ResourceOptions(parent=self.parent, depends_on=[self.swarm]),
+            )
+        ]
 
     def cached(
         self,

@@ -9,7 +9,6 @@ from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, replace
 from functools import cache, partial
 from pathlib import Path
-from typing import Any
 
 from cloudlet.commands import typed
 from components.contact import first_contact
@@ -95,7 +94,7 @@ def restore(
     if backup.volumes and not found.alive:
         plan = volume_restore.plan(lab, backup, wanted, found.shown.keys())
     confirm("\n".join([question(backup, found), *plan.lines()]), yes=yes)
-    state: dict[str, Any] = dict(backup.state)
+    state = state_edits.with_images_to_check(backup.state)
     # The phones may have changed since the backup, so `up` must look at each as at a new one.
     for name, key in found.shown.items():
         state = state_edits.take_over(state, name, key)

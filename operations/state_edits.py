@@ -11,8 +11,10 @@ import json
 from collections.abc import Collection, Mapping
 from typing import Any
 
+from components.image import RESTORED
 from components.volumes.locating import MOVING, UNSETTLED
 
+_IMAGES = ("cloudlet:Image", "cloudlet:LockedImages")
 _PHONE = "cloudlet:index:Phone"
 _MEMBERSHIP = "cloudlet:Membership"
 _REGISTRY = "cloudlet:Registry"
@@ -54,6 +56,17 @@ def as_workers(state: Mapping[str, Any], phones: Collection[str]) -> dict[str, A
     resources: list[dict[str, Any]] = deployment.get("resources") or []
     changed = [
         _with(resource, role="worker") if _phone_of(resource) in phones else resource
+        for resource in resources
+    ]
+    return {**state, "deployment": {**deployment, "resources": changed}}
+
+
+def with_images_to_check(state: Mapping[str, Any]) -> dict[str, Any]:
+    """The exported state after which the next `up` asks whether the recorded digests exist."""
+    deployment = state["deployment"]
+    resources: list[dict[str, Any]] = deployment.get("resources") or []
+    changed = [
+        _with(resource, **{RESTORED: True}) if resource["type"].endswith(_IMAGES) else resource
         for resource in resources
     ]
     return {**state, "deployment": {**deployment, "resources": changed}}

@@ -196,6 +196,11 @@ def explain(name: str, progress: Progress, log: Sequence[str], check: Sequence[s
                 f"`{typed('refresh up')}` "
                 "removes it"
             )
+        elif "No such image" in parts[-1] and "@sha256:" in parts[-1]:
+            parts.append(
+                f"if the registry no longer has this version, `{typed('lock')}` records the tag's "
+                "present one"
+            )
     if progress.given_up:
         parts.append(
             "Swarm does not start the task again, because deploy.restart_policy forbids it"

@@ -17,7 +17,14 @@ from operations import archive
 # What only looked something up, and is not needed with a lock or with this release.
 LOOKED_UP = ("cloudlet:Scale::", "cloudlet:Image::")
 # Steps that later releases have. They restart no task.
-NEWER_STEPS = ("-programs", "::swarm-end", "::images", "::volumes", "::volume-labels")
+NEWER_STEPS = (
+    "-programs",
+    "::swarm-end",
+    "::images",
+    "-locked-images",
+    "::volumes",
+    "::volume-labels",
+)
 
 
 def test_the_first_releases_state_file_and_lock_plan_nothing_new_and_no_end_of_what_runs(

@@ -32,6 +32,7 @@ PROVIDERS = {
     ("image", "ImageProvider"): "Image",
     ("kept_network", "KeptNetworkProvider"): "KeptNetwork",
     ("known_managers", "KnownManagersProvider"): "KnownManagers",
+    ("locked_images", "LockedImagesProvider"): "LockedImages",
     ("lost_volumes", "LostVolumesProvider"): "LostVolumes",
     ("membership", "MembershipProvider"): "Membership",
     ("registry", "RegistryProvider"): "Registry",
