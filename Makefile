@@ -91,7 +91,7 @@ backup-test: ready ## check that the newest scheduled copies can be restored
 
 restore: ready ## restore the lab from FILE=..., onto new phones, too
 	@$(CLOUDLET) restore --stack $(STACK) "$(FILE)" $(if $(VOLUMES),--volumes "$(VOLUMES)") \
-		$(if $(PHONE),--phone "$(PHONE)") $(if $(YES),--yes)
+		$(if $(PHONE),--phone "$(PHONE)") $(if $(AT),--at "$$AT") $(if $(LIST),--list) $(if $(YES),--yes)
 
 # $(call install,FOLDER,WHAT): the packages that FOLDER/requirements.txt locks, where they have changed.
 define install

@@ -23,7 +23,7 @@ _OPTIONS: Final = {
     "volumes": "--volumes",
     "at": "--at",
 }
-_FLAGS: Final = {"no_copy": "--no-copy"}
+_FLAGS: Final = {"no_copy": "--no-copy", "list": "--list"}
 # Variables that are options of these commands, and arguments of others.
 _OWN_OPTIONS: Final = {
     "restore": {"phone": "--phone"},

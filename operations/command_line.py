@@ -16,6 +16,7 @@ from . import (
     adopt,
     backup,
     copies,
+    copy_restore,
     homes,
     lock,
     logs,
@@ -29,7 +30,6 @@ from . import (
     status,
     subcommands,
     upgrade,
-    volume_restore,
 )
 from .errors import OperationError
 from .lab_file import QUESTIONS
@@ -118,12 +118,24 @@ def _backup_test(stack: PulumiStack, _arguments: argparse.Namespace) -> None:
 
 
 def _restore(stack: PulumiStack, arguments: argparse.Namespace) -> None:
-    if arguments.file:
+    if arguments.file and (arguments.at or arguments.list):
+        raise OperationError(
+            "AT and LIST are for scheduled copies, but a file has only one backup; leave out the "
+            "file, or leave out AT and LIST"
+        )
+    if arguments.list:
+        copy_restore.show(open_lab(stack), arguments.volumes, arguments.phone, _tell)
+    elif arguments.file:
         file = Path(arguments.file)
         restore.restore(stack, file, _tell, yes=arguments.yes, wanted=arguments.volumes)
     elif arguments.volumes:
-        volume_restore.from_copies(
-            open_lab(stack), arguments.volumes, arguments.phone, _tell, yes=arguments.yes
+        copy_restore.restore(
+            open_lab(stack),
+            arguments.volumes,
+            arguments.phone,
+            _tell,
+            yes=arguments.yes,
+            at=arguments.at,
         )
     else:
         raise OperationError(

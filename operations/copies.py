@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from functools import partial
 
+from cloudlet.commands import typed
 from components.copies import COPIES
 from components.dynamic import run_script
-from components.phones.copy_places import age, span
+from components.phones.copy_places import age, moment, span
 from components.remote.ssh import Host, PhoneError, connect
 from toolchain.tables import table
 
@@ -24,6 +25,8 @@ SECONDS = 30.0
 CHECK_SECONDS = 3600.0
 # Phones' clocks may differ by so many seconds.
 CLOCKS = 60
+# The user may have deleted the data, so the warning about a smaller volume ends.
+SHRANK_SECONDS = 7 * 86400
 NOTHING_YET = "No volume has been copied yet; the first copies are made soon after `up`."
 COLUMNS = ("volume", "of phone", "last copy", "copies on")
 
@@ -33,7 +36,8 @@ class Copied:
     """How a phone last copied a volume. ``made`` is when that last went well, 0 for never.
 
     Times are seconds since 1970. ``failed`` names the places that got no copy, with the reasons.
-    What no service uses (``used``) does not change, so its last copy stays good.
+    What no service uses (``used``) does not change, so its last copy stays good. ``shrank`` has
+    restic's times of the two copies between which the volume lost more than half of its data.
     """
 
     volume: str
@@ -43,6 +47,7 @@ class Copied:
     places: Sequence[str]
     failed: str
     used: bool = True
+    shrank: tuple[str, str] | None = None
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -78,6 +83,8 @@ def parse(phone: str, text: str) -> Report:
         kind, name, *rest = line.split("\t")
         if kind == "kept":
             kept[name] = int(rest[0])
+        elif kind == "shrank":
+            copied[-1] = replace(copied[-1], shrank=(rest[0], rest[1]))
         elif kind == "made":
             tried, made, places, failed, used = rest
             copied.append(
@@ -134,11 +141,22 @@ def warnings(every: int, copied: Iterable[Copied], now: float | None = None) -> 
         if one.failed:
             what = "is missing on" if one.places else "failed:"
             yield f"{one.volume}: the copy from {ago(one.tried, now)} {what} {one.failed}"
+        if one.shrank and now - moment(one.shrank[1]).timestamp() < SHRANK_SECONDS:
+            hint = typed("restore", volumes=one.volume.partition("@")[0], at=written(one.shrank[0]))
+            yield (
+                f"{one.volume}: lost more than half of its data. If you did not want this, "
+                f"`{hint}` restores the last copy before the loss"
+            )
         if one.used and now - one.made > 2 * every:
             yield (
                 f"{one.volume}: a new copy is late (cloudlet makes one every {span(every)})"
                 + ("" if one.phone else "; the phone that uses the volume does not answer")
             )
+
+
+def written(made: str) -> str:
+    """restic's time as a person can give it to ``AT``."""
+    return f"{moment(made):%Y-%m-%dT%H:%M:%SZ}"
 
 
 def ago(then: int, now: float) -> str:

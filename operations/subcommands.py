@@ -32,6 +32,7 @@ NAMES: Final = (
 
 _NAME: Final = re.compile(r"[a-z0-9][a-z0-9-]{0,61}")
 _REBOOT: Final = "how long a phone's reboot may take (default: 180)"
+_AT: Final = "use the last scheduled copy up to this time or age, as in 2026-12-01T08:00 or 12h"
 _VOLUMES: Final = 'only the volumes of these stacks, or these volumes, as in "go_coffee"; or none'
 
 
@@ -74,6 +75,8 @@ def add_to(commands: Any, parents: Sequence[argparse.ArgumentParser] = ()) -> No
     one = command("restore", "restore the lab from a backup")
     one.add_argument("file", nargs="?", default="", metavar="FILE", help="the file of a backup")
     one.add_argument("--phone", default="", help="whose scheduled copy to use, without a file")
+    one.add_argument("--at", default="", metavar="TIME", help=_AT)
+    one.add_argument("--list", action="store_true", help="only print the scheduled copies")
     one.add_argument("--volumes", default="", metavar="NAMES", help=_VOLUMES)
     one.add_argument("--yes", action="store_true", help="answer yes to every question")
     one = command("adopt", "first contact over the USB cable", phone=True)

@@ -4,26 +4,24 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
 from typing import Any
 
 from cloudlet.commands import typed
 from components.compose import Placement
-from components.phones.copy_places import age
 from components.remote.ssh import Host, PhoneError, connect
 from components.remote.swarm_api import any_manager, update_spec, wait_until
 from components.services import placement, storage
 from components.volumes import on_phones
 
-from . import archive, copies, volume_files, volumes
+from . import archive, volume_files, volumes
 from .archive import Backup, Volume
 from .asking import confirm
 from .errors import OperationError
 from .labs import Lab
 from .parallel import gather
-from .volumes import Found, Held
+from .volumes import Found
 
 # A database on a slow phone first reads what was restored.
 START_SECONDS = 300.0
@@ -147,60 +145,11 @@ def replace_running(
     for volume, phone in unpacked:
         with connect(lab.hosts[phone]) as session:
             volume_files.swap(session, volume.name)
-    _restart_with(lab, found, names, tell)
+    restart_with(lab, found, names, tell)
     for volume, phone in unpacked:
         with connect(lab.hosts[phone]) as session:
             volume_files.clean(session, volume.name)
         tell(f"restored {volume.name} on {phone}: {volumes.size(volume.size)}")
-
-
-def from_copies(
-    lab: Lab, wanted: str, maker: str, tell: Callable[[str], None], *, yes: bool
-) -> None:
-    """Replaces volumes of a lab that runs by their newest scheduled copies, after a question.
-
-    ``maker`` is the phone whose copies count; all phones' if empty.
-
-    Raises:
-        OperationError: a volume has no copy, or a service does not start with it.
-    """
-    if lab.configured.backup is None:
-        raise OperationError("the phones make no copies, because cloudlet:backup is missing")
-    found = volumes.find(lab)
-    names = volumes.chosen(wanted, {name: volume.stack for name, volume in found.used.items()})
-    lines: list[str] = []
-    held = [each for each in found.held if each.volume.name in names]
-    for each in held:
-        newest = copies.run(lab.hosts[each.phone], "newest", _copied_as(each), maker).split()
-        if not newest:
-            raise OperationError(
-                f"there is no copy of {each.volume.name}" + (maker and f" by {maker}")
-            )
-        old = age(newest[0], datetime.now(UTC))
-        lines.append(f"- {each.volume.name} on {each.phone}: the copy by {newest[1]}, {old} old")
-    if not held:
-        raise OperationError("no phone that answers has such a volume")
-    confirm(
-        "This replaces the data in these volumes. Newer data is lost:\n" + "\n".join(lines),
-        yes=yes,
-    )
-    for each in held:
-        copies.run(
-            lab.hosts[each.phone],
-            *("bring", _copied_as(each), each.volume.stack, maker),
-            seconds=copies.CHECK_SECONDS,
-        )
-    _restart_with(lab, found, names, tell)
-    for each in held:
-        with connect(lab.hosts[each.phone]) as session:
-            volume_files.clean(session, each.volume.name)
-        tell(f"restored {each.volume.name} on {each.phone}")
-
-
-def _copied_as(held: Held) -> str:
-    """What ``copies.sh`` calls the volume."""
-    name = held.volume.name
-    return f"{name}@{held.phone}" if held.volume.everywhere else name
 
 
 def _there(hosts: Mapping[str, Host]) -> dict[str, set[str]]:
@@ -238,7 +187,7 @@ def _unpacked(
         waiting = [place for place in waiting if place not in now.items()]
 
 
-def _restart_with(lab: Lab, found: Found, names: set[str], tell: Callable[[str], None]) -> None:
+def restart_with(lab: Lab, found: Found, names: set[str], tell: Callable[[str], None]) -> None:
     """Restarts the services that use these volumes, so that they see the restored files."""
     used = [found.used[name] for name in sorted(names & found.used.keys())]
     containers = {

@@ -222,7 +222,10 @@ class WrittenBackup(_Written):
         default="6h", description="how often each phone copies the volumes that it uses"
     )
     keep: Annotated[int, Field(ge=1, le=1000)] = Field(
-        default=14, description="how many copies of a volume stay in each place"
+        default=14,
+        description=(
+            "how many of a volume's newest copies stay in each place. A few older ones stay, too"
+        ),
     )
     to: list[fields.CopyPlace] = Field(
         default_factory=list[str],

@@ -80,10 +80,14 @@ def kept(report: str) -> set[str]:
     return {name for kind, name, *_ in lines if kind == "kept"}
 
 
+def moment(made: str) -> datetime:
+    """restic's time in UTC, to the second."""
+    return datetime.fromisoformat(f"{made[:19]}+00:00")
+
+
 def age(made: str, now: datetime) -> str:
     """How old a copy is; ``made`` is restic's time in UTC."""
-    # restic writes nanoseconds, which Python does not read.
-    return span(int((now - datetime.fromisoformat(f"{made[:19]}+00:00")).total_seconds()))
+    return span(int((now - moment(made)).total_seconds()))
 
 
 def span(seconds: int) -> str:

@@ -50,6 +50,8 @@ def test_elsewhere_it_is_cloudlet(elsewhere: Path) -> None:
 def test_the_parser_reads_a_hint_for_a_restore_as_it_was_meant(elsewhere: Path) -> None:
     read = parser().parse_args(typed("restore", volumes="data", phone="phone-4").split()[1:])
     assert (read.file, read.volumes, read.phone) == ("", "data", "phone-4")
+    read = parser().parse_args(typed("restore", at="3h", list="1").split()[1:])
+    assert (read.file, read.at, read.list) == ("", "3h", True)
 
 
 def test_what_a_person_fills_in_is_not_quoted_and_a_file_with_a_space_is() -> None:

@@ -62,3 +62,10 @@ def test_before_the_first_copy_it_says_so() -> None:
     assert shown(phone_1="") == [
         "No volume has been copied yet; the first copies are made soon after `up`."
     ]
+
+
+def test_a_volume_that_shrank_is_named_for_a_week_with_the_copy_to_restore() -> None:
+    shrank = made("a", 1, used="no") + "shrank\ta\t1970-01-04T08:00:00.5Z\t1970-01-04T14:00:00Z\n"
+    assert "`make restore VOLUMES=a AT=1970-01-04T08:00:00Z`" in shown(phone_1=shrank)[2]
+    later = report(HOUR, parse("phone-1", shrank).copied, NOW + 7 * 24 * HOUR)
+    assert "restore" not in later
