@@ -39,7 +39,7 @@ def unmade_folders(spec: StackSpec) -> Sequence[str]:
     """A line for each service that may run on any phone, and writes into a folder there."""
     return [
         f"stacks.{spec.name}: services.{service.name}: Swarm does not make {mount.source} on a "
-        "phone, and may move the service away from it; add a constraint for the phone that has "
+        "phone, so the service starts only where it exists; make "
         f"the folder, or {USE_COMPOSE} to get a new, empty volume"
         for service in spec.services.values()
         if service.mode == "replicated" and not service.placement.constraints

@@ -14,11 +14,12 @@ from collections.abc import Sequence
 from functools import cache
 from importlib import resources
 
+from components.compose.names import LEAVES_VOLUME_LABEL, OFF
 from components.compose.node import Node
 from components.compose.yaml_text import Value
 
 from .draft import Draft
-from .nodes import Keys, entries, made, mapping, put, text
+from .nodes import Keys, entries, items, made, mapping, put, text
 
 _IMAGE = "busybox:1"
 _RUN = 'trap exit TERM; sh -c "$0" fill "$@" || exit; : >/filled; sleep 3650d & wait'
@@ -44,6 +45,7 @@ def add_filler(
         "command": ["sh", "-c", _RUN, _script(), "/files.tar.gz", "/volume", _owner(users)],
         "configs": [{"source": volume, "target": "/files.tar.gz"}],
         "volumes": [{"type": "volume", "source": volume, "target": "/volume"}],
+        "deploy": {"mode": "global" if any(map(_has_no_home, users)) else "replicated"},
         "healthcheck": {
             "test": ["CMD", "test", "-e", "/filled"],
             "start_period": "10m",
@@ -51,17 +53,27 @@ def add_filler(
         },
     }
     draft.add("services", volume, made(place, filler))
-    for user in users:
-        deploy = entries(user, "deploy")
-        if text(deploy, "mode") == "global":
-            put(draft.services[volume], ("deploy", "mode"), deploy["mode"])
-        if "placement" in deploy:
-            put(draft.services[volume], ("deploy", "placement"), deploy["placement"])
     # A slow hash, because a file may contain a password.
     mark = hashlib.pbkdf2_hmac("sha256", gzip.decompress(archive), volume.encode(), 10_000)
     for user in users:
         put(user, ("depends_on", volume), made(place, None))
         put(user, ("labels", f"cloudlet-files.{volume}"), made(place, mark.hex()[:8]))
+
+
+def _has_no_home(user: Keys) -> bool:
+    """Whether tasks run on several phones, each of which then needs the files.
+
+    ``services/storage.py`` decides the same later, from the loaded service.
+    """
+    deploy = entries(user, "deploy")
+    leaves = text(entries(deploy, "labels"), LEAVES_VOLUME_LABEL) or "no"
+    spreads = entries(deploy, "placement").keys() & {"max_replicas_per_node", "preferences"}
+    on_host = any(text(port.entries(), "mode") == "host" for port in items(user, "ports"))
+    return (
+        text(deploy, "mode").startswith("global")
+        or leaves.lower() not in OFF
+        or (text(deploy, "replicas") not in ("", "0", "1") and (bool(spreads) or on_host))
+    )
 
 
 def _owner(users: Sequence[Keys]) -> str:

@@ -14,6 +14,7 @@ import pytest
 from components.compose import ComposeError, StackSpec
 from components.compose.translation.folders import key_of
 from components.services.fingerprints import content_name, spec_digest
+from components.services.storage import with_home
 from tests.unit.compose_comparison import GOLDEN, ours
 
 
@@ -106,6 +107,23 @@ def test_only_what_a_service_can_see_of_a_folder_is_sent(tmp_path: Path) -> None
     assert list(spec.configs) == ["dir-src"]
     assert sent(spec, "dir-src") == ["a", "link"]
     assert spec.services["web"].depends_on == ("dir-src",)
+
+
+@pytest.mark.parametrize(
+    "deploy",
+    [
+        "",
+        "replicas: 2",
+        "mode: global",
+        "replicas: 2, placement: {max_replicas_per_node: 1}",
+        "labels: [cloudlet.leaves-volume=yes]",
+    ],
+)
+def test_a_folders_files_are_on_each_phone_that_may_run_the_service(deploy: str) -> None:
+    spec = ours(app(f"volumes: [./www:/www], deploy: {{{deploy}}}", files={"www/a": "a"}))
+    web, filler = spec.services["web"], spec.services["dir-www"]
+    assert with_home(filler) == with_home(web)
+    assert with_home(web) or filler.mode == "global"
 
 
 def test_a_file_can_ask_for_the_phones_own_folder() -> None:
