@@ -9,7 +9,7 @@ CLOUDLET = $(PYTHON) -m cloudlet
 UNIT_TESTS = $(PYTHON) -m pytest -q --numprocesses logical --maxprocesses 4 --dist worksteal tests/unit
 
 .DEFAULT_GOAL := help
-.PHONY: help ready lab up preview refresh down new-lab status logs shell adopt upgrade drill-reboot lock recover volumes move backup backup-test restore ready-load ready-tests load load-ui drill bench test test-unit test-lab test-long lint env clean
+.PHONY: help ready lab up preview refresh down new-lab add status logs shell adopt upgrade drill-reboot lock recover volumes move backup backup-test restore ready-load ready-tests load load-ui drill bench test test-unit test-lab test-long lint env clean
 
 # On one screen: `##@` begins a part, `##` says what a target does, `#@` only names it.
 help:
@@ -43,6 +43,9 @@ new-lab: ready ## ask a few questions and write Pulumi.NAME.yaml for real phones
 		$(if $(GATEWAY),--gateway "$$GATEWAY") $(if $(SSID),--ssid "$$SSID") \
 		$(if $(FORGET),--forget "$$FORGET") $(if $(PHONE_USER),--user "$$PHONE_USER") \
 		$(if $(KEY_FILE),--key-file "$$KEY_FILE")
+
+add: ready ## check the application in the folder APP=..., and add it
+	@$(CLOUDLET) add --stack $(STACK) "$$APP" $(if $(filter command line,$(origin NAME)),--name "$$NAME")
 
 status: ready ## print a table of all phones; HTML=FILE also writes a web page
 	@$(CLOUDLET) status --stack $(STACK) $(if $(HTML),--html "$(HTML)")

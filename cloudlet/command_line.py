@@ -33,7 +33,7 @@ _PASSED_ON: Final = {
 }
 _PARTS: Final = {
     "A lab: cloudlet COMMAND --stack LAB; default: $STACK, or dev, the simulated lab": (
-        *("init", "up", "preview", "refresh", "down", "new-lab", "status", "logs", "shell"),
+        *("init", "up", "preview", "refresh", "down", "new-lab", "add", "status", "logs", "shell"),
     ),
     "Phones and repairs": (
         "adopt",

@@ -13,6 +13,7 @@ from components.remote.ssh import PhoneError
 from toolchain.ending import exit_code
 
 from . import (
+    add,
     adopt,
     backup,
     copies,
@@ -34,7 +35,7 @@ from . import (
 from .errors import OperationError
 from .lab_file import QUESTIONS
 from .labs import configured, open_lab
-from .pulumi_cli import PulumiStack
+from .pulumi_cli import ROOT, PulumiStack
 from .volumes import size
 
 
@@ -155,6 +156,10 @@ def _new_lab(_stack: PulumiStack, arguments: argparse.Namespace) -> None:
     new_lab.new_lab(PulumiStack(name=arguments.name), given, _tell)
 
 
+def _add(stack: PulumiStack, arguments: argparse.Namespace) -> None:
+    add.add(stack, arguments.app, arguments.name, ROOT, _tell)
+
+
 def _shell(stack: PulumiStack, arguments: argparse.Namespace) -> None:
     host = open_lab(stack).host(arguments.phone)
     ssh_command.become(host, arguments.command, terminal=sys.stdin.isatty())
@@ -184,6 +189,7 @@ def perform(stack: PulumiStack, arguments: argparse.Namespace) -> int:
         "restore": _restore,
         "adopt": _adopt,
         "new-lab": _new_lab,
+        "add": _add,
         "shell": _shell,
         "logs": _logs,
     }[arguments.operation]

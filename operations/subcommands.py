@@ -26,6 +26,7 @@ NAMES: Final = (
     "restore",
     "adopt",
     "new-lab",
+    "add",
     "shell",
     "logs",
 )
@@ -86,6 +87,9 @@ def add_to(commands: Any, parents: Sequence[argparse.ArgumentParser] = ()) -> No
     one.add_argument("name", metavar="NAME", type=_new_name, help="such as school")
     for field, (_, example) in QUESTIONS.items():
         one.add_argument(f"--{field.replace('_', '-')}", metavar="ANSWER", help=example)
+    one = command("add", "check an application for docker compose, and add it to the lab")
+    one.add_argument("app", nargs="+", metavar="PATH", type=_app, help="its folder, or its files")
+    one.add_argument("--name", default="", help="the stack's name (default: the folder's)")
     command("shell", "open a shell on a phone, or run a command there", phone=True).add_argument(
         "command",
         nargs="*",
@@ -111,6 +115,12 @@ def _new_name(name: str) -> str:
             "digits and hyphens"
         )
     return name
+
+
+def _app(path: str) -> Path:
+    if not path:
+        raise OperationError(f"name a folder, as in `{typed('add', app='apps/notes')}`")
+    return Path(path)
 
 
 def _service(name: str) -> str:

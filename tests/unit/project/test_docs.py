@@ -69,6 +69,7 @@ def test_what_a_person_does_with_a_lab_is_in_the_readme_or_the_recipes() -> None
 
 # What the pages name in passing, and where it is run.
 ELSEWHERE = {
+    "add": "tests/lab/apps/test_usual_style.py",
     "backup-test": "tests/lab/restore/test_copies.py",
     "bench": "it takes hours: docs/performance.md shows what it wrote",
     "clean": "tests/unit/project/test_makefile.py",
