@@ -169,7 +169,8 @@ class Engine(_Written):
     exchange_names: bool = Field(
         default=True,
         description="whether phones exchange the names of services again as soon as one of "
-        "them is back on the wifi; with false, Docker may need a minute",
+        "them is back on the wifi; with false, Docker may need a minute, and after a power cut "
+        "names may stay lost",
     )
 
 

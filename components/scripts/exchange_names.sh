@@ -12,6 +12,13 @@
 # If a phone comes back just when its last heartbeat expires, Swarm keeps it "down" until its Docker restarts. Only
 # the managers' leader can see this. So the leader puts the phone on a list, and the phone restarts its Docker. This
 # stops no task, because Swarm runs none on a phone that is down.
+#
+# After a power cut, Docker joins only the managers that listen already, and stops trying when it knows one of them.
+# Phones can then stay in separate groups, although Swarm lists all as ready. So each phone joins the managers that
+# it misses, until it has them all.
+#
+# If a phone boots with its clock in the past, Docker refuses its own certificate and never retries. So the phone
+# restarts its Docker when the clock is right. No task runs until then.
 set -u
 
 # When a phone joins a network, Docker exchanges all lists with its members. This network is for that only, so each
@@ -24,6 +31,8 @@ busy=/run/cloudlet-exchange-names.busy
 stuck='nid=cloudlet-stuck&tname=nodes&unsafe'
 # A folder for each entry of that list, so that Docker restarts only once for it.
 restarted=/run/cloudlet-exchange-names.restarted
+# This file is there if Docker has started or lost a phone since the last check for missing managers.
+changed=/run/cloudlet-exchange-names.changed
 
 docker_log() {
 	if [ -d /run/systemd/system ]; then
@@ -33,7 +42,7 @@ docker_log() {
 	fi
 }
 
-ask() { wget -q -O - "http://127.0.0.1:$port/$1" 2>/dev/null || curl -s "http://127.0.0.1:$port/$1"; }
+ask() { wget -q -T 60 -O - "http://127.0.0.1:$port/$1" 2>/dev/null || curl -s -m 60 "http://127.0.0.1:$port/$1"; }
 
 # Docker opens the port when it reads its settings again. The signal for that would end a Docker that starts and
 # does not answer yet.
@@ -50,8 +59,13 @@ open_port() {
 # The addresses of the phones that Docker reaches, and this one's.
 members() { ask clusterpeers | sed -n 's/.* -> //p'; }
 
+# join_phones LINES, each with an address
+join_phones() { ask "join?members=$(printf '%s' "$1" | tr '\n' ,)"; }
+
+# Docker retries only the addresses of its last join. So a phone that is alone must not join itself.
 exchange() {
-	ask "join?members=$(members | tr '\n' , | sed 's/,$//')"
+	known=$(members)
+	[ "$(echo "$known" | wc -l)" -lt 2 ] || join_phones "$known"
 	ask "leavenetwork?nid=$network"
 	ask "joinnetwork?nid=$network"
 } >/dev/null
@@ -83,9 +97,9 @@ docker_service() {
 	if [ -d /run/systemd/system ]; then systemctl "$1" docker; else rc-service docker "$1"; fi
 } </dev/null >/dev/null 2>&1
 
-# Docker cannot make an overlay network again while the network's old link exists.
+# restart_docker REASON. Docker cannot make an overlay network again while the network's old link exists.
 restart_docker() {
-	logger -t cloudlet 'Swarm keeps this phone down although it is connected, so Docker restarts'
+	logger -t cloudlet "$1, so Docker restarts"
 	docker_service stop
 	for link in /sys/class/net/vx-*; do ip link delete "${link##*/}" 2>/dev/null; done
 	docker_service start
@@ -100,9 +114,59 @@ restart_if_stuck() {
 		node=$(docker info --format '{{.Swarm.NodeID}}' 2>/dev/null | grep .) || continue
 		entry=$(printf '%s\n' "$list" | grep -o "$node-[0-9]*" | sort -r | head -n 1)
 		if [ -n "$entry" ] && mkdir "$restarted-$entry" 2>/dev/null; then
-			restart_docker
+			restart_docker 'Swarm keeps this phone down although it is connected'
 			return
 		fi
+	done
+}
+
+about_docker() { timeout 30 docker info --format "$1" 2>/dev/null; }
+
+# join_managers ADDRESS:PORT...: fails if one was missing. Docker waits seconds for each phone that is off, so
+# an exchange does not include this.
+join_managers() {
+	open_port && known=$(members | grep .) || return
+	missing=$(printf '%s\n' "$@" | sed 's/:[0-9]*$//' | grep -vxF "$known") || return 0
+	if join_phones "$missing" | grep -q '^OK'; then
+		exchange
+		restart_if_stuck &
+	fi
+	return 1
+}
+
+# Fails while the clock is before the time at which Docker saved its certificate.
+restart_if_clock_was_behind() {
+	about_docker '{{.Swarm.Error}}' | grep -Eq 'not valid before|current time .* is before' || return 0
+	saved=$(stat -c %Y "$(about_docker '{{.DockerRootDir}}')/swarm/certificates/swarm-node.crt") || return
+	[ "$(date +%s)" -ge "$saved" ] || return
+	if mkdir "$restarted-clock" 2>/dev/null; then restart_docker 'Docker started before the clock was right'; fi
+}
+
+# Fails if the next check should come soon.
+check_swarm() {
+	# shellcheck disable=SC2046
+	set -- $(about_docker '{{.Swarm.LocalNodeState}}{{range .Swarm.RemoteManagers}} {{.Addr}}{{end}}')
+	case $* in
+	inactive | locked) ;;
+	error) restart_if_clock_was_behind ;;
+	*:*) shift && join_managers "$@" ;;
+	*) return 1 ;;
+	esac
+}
+
+# Docker logs each order to the flash. So the pause grows to a minute while a manager stays off, and is ten minutes
+# while all is well.
+keep_checking() {
+	failures=0
+	while :; do
+		if rm "$changed" 2>/dev/null; then failures=0; fi
+		if check_swarm; then
+			failures=0 pause=600
+		else
+			failures=$((failures + 1))
+			pause=$((failures < 30 ? 10 : 60))
+		fi
+		while sleep 10 && pause=$((pause - 10)) && [ "$pause" -gt 0 ] && [ ! -e "$changed" ]; do :; done
 	done
 }
 
@@ -137,7 +201,14 @@ watch() {
 			continue
 			;;
 		*', joined gossip cluster'*) note found ;;
-		*'API listen on'* | *'Initializing Libnetwork Agent'*) note started ;;
+		*'API listen on'* | *'Initializing Libnetwork Agent'*)
+			touch "$changed"
+			note started
+			;;
+		*', left gossip cluster'*)
+			touch "$changed"
+			continue
+			;;
 		*'memberlist: Refuting a'*) note missed ;;
 		*) continue ;;
 		esac
@@ -153,6 +224,7 @@ main() {
 		exchange
 		restart_if_stuck &
 	fi
+	keep_checking &
 	watch &
 	wait
 }

@@ -45,7 +45,8 @@ def all_orders(phone: FakePhone, *log: str, wget: str = _WGET) -> list[str]:
     phone.program("curl", "exit 7\n")
     phone.program("tail", "\n".join(["cat <<'END'", *log, "END", ""]))
     # All lines are there before somebody looks at them.
-    done = phone.sh(re.sub("sleep [35]", ":", phone.text(PROGRAM)).replace("sleep 2", "sleep 0.5"))
+    text = re.sub("sleep [35]", ":", phone.text(PROGRAM)).replace("sleep 2", "sleep 0.5")
+    done = phone.sh(text.replace("keep_checking &", "check_swarm; check_swarm"))
     assert done.returncode == 0, done.stderr
     before = "http://127.0.0.1:7945/"
     asked = [call[-1].removeprefix(before) for call in phone.calls() if call[0] == "wget"]
@@ -92,7 +93,7 @@ def test_a_docker_that_answers_is_told_to_open_its_port_and_one_that_starts_is_l
             assert docker.poll() is None
             docker.terminate()
         assert docker.wait(10) == -(signal.SIGHUP if answers else signal.SIGTERM)
-    assert len(done) == (3 if answers else 0)
+    assert len(done) == (2 if answers else 0)
 
 
 @pytest.mark.parametrize(
@@ -117,6 +118,54 @@ def test_only_the_listed_phone_restarts_its_docker_and_only_once(
     phone.program("rc-service", f"echo $2 >>{phone.root}/asked\n")
     listed = "case $* in *gettable*) echo '0) k:`abc-1000` -> v:`down` owner:`1f0c`' ;; esac\n"
     all_orders(phone, STARTED, wget=listed)
+    assert phone.read("asked").split() == wanted
+
+
+def test_a_phone_that_is_alone_keeps_the_addresses_that_docker_retries(phone: FakePhone) -> None:
+    alone = "case $* in *clusterpeers) echo '0) d -> 10.0.0.14' ;; esac\n"
+    assert orders(phone, IN_SWARM, wget=alone) == 3 * EXCHANGED[1:]
+
+
+@pytest.mark.parametrize(
+    ("managers", "answer", "each_check"),
+    [
+        ("10.0.0.11:2377 10.0.0.12:2377", "OK", []),
+        ("10.0.0.11:2377 10.0.0.111:2377", "OK", ["join?members=10.0.0.111", *EXCHANGED]),
+        ("10.0.0.1:2377 10.0.0.2:2377", "FAIL", ["join?members=10.0.0.1,10.0.0.2"]),
+    ],
+    ids=["none", "one in a different group", "two that are off"],
+)
+def test_a_phone_joins_the_managers_that_it_misses(
+    phone: FakePhone, managers: str, answer: str, each_check: list[str]
+) -> None:
+    phone.program("docker", f"echo active {managers}\n")
+    wget = f"{_WGET}case $* in *members=*) echo {answer} ;; esac\n"
+    assert orders(phone, wget=wget) == EXCHANGED + 2 * each_check
+
+
+@pytest.mark.parametrize(
+    ("error", "clock", "wanted"),
+    [
+        ("certificate (1 - abc) not valid before Mon", 6000, ["stop", "start"]),
+        ("not yet valid: current time 1970-01-01 is before 2026-01-01", 6000, ["stop", "start"]),
+        ("certificate (1 - abc) not valid before Mon", 10, []),
+        ("certificate (1 - abc) not valid after Mon", 6000, []),
+    ],
+    ids=["own certificate", "root certificate", "clock still behind", "expired"],
+)
+def test_a_docker_that_started_in_the_past_restarts_once_when_the_clock_is_right(
+    phone: FakePhone, error: str, clock: int, wanted: list[str]
+) -> None:
+    certificate = "swarm/certificates/swarm-node.crt"
+    phone.write(certificate, "")
+    os.utime(phone.root / certificate, (5000, 5000))
+    (phone.state / "clock").write_text(str(clock))
+    answers = f"*Error*) echo '{error}' ;; *RootDir*) echo {phone.root} ;; *) echo error ;;"
+    phone.program("docker", f"case $* in {answers} esac\n")
+    phone.program("logger", "")
+    phone.write("asked", "")
+    phone.program("rc-service", f"echo $2 >>{phone.root}/asked\n")
+    all_orders(phone)
     assert phone.read("asked").split() == wanted
 
 

@@ -1,0 +1,90 @@
+"""A lab with light services on every phone, its power, and whether the services answer."""
+
+from __future__ import annotations
+
+import subprocess
+import time
+
+import yaml
+from asking import container
+from labkit import PHONES, Lab, python_on
+
+PROMISED_SECONDS = 120
+# Swarm may still replace a task that has just answered.
+CALM_SECONDS = 15
+_WEB = {"image": "busybox:1", "command": "httpd -f -h /etc", "stop_signal": "SIGKILL"}
+_SERVICES = {
+    **{
+        f"on-{phone}": _WEB
+        | {"deploy": {"placement": {"constraints": [f"node.labels.cloudlet.phone == {phone}"]}}}
+        for phone in PHONES
+    },
+    "everywhere": _WEB | {"deploy": {"mode": "global"}},
+    "anywhere": _WEB | {"deploy": {"replicas": 2}},
+    "postgres": {
+        "image": "postgres:14-alpine",
+        "environment": {"POSTGRES_PASSWORD": "only-for-this-test"},
+        "volumes": ["data:/var/lib/postgresql/data"],
+    },
+}
+_ASKED = (
+    *(f"on-{phone}:80:1" for phone in PHONES),
+    f"everywhere:80:{len(PHONES)}",
+    "anywhere:80:2",
+    "postgres:5432:1",
+)
+_EVIDENCE = """
+curl -s -m 5 http://127.0.0.1:7945/clusterpeers
+timeout 10 docker stack ps --no-trunc -f desired-state=running power 2>&1
+{ cat /var/log/docker.log || journalctl -o cat -u docker; } | grep -v diagnostic | tail -n 60
+"""
+
+
+def deploy(lab: Lab) -> None:
+    file = lab.folder / "power.yml"
+    file.write_text(yaml.safe_dump({"services": _SERVICES, "volumes": {"data": None}}))
+    lab.configure(stacks={"power": {"file": str(file)}}, secrets=None, cleanup=["volumes"])
+    lab.up().ok()
+
+
+def cut_power() -> None:
+    subprocess.run(["docker", "kill", *map(container, PHONES)], check=True, capture_output=True)
+
+
+def switch_on(*phones: str) -> None:
+    """Unlike `lab start`, this does not wait until the phones have booted."""
+    subprocess.run(["docker", "start", *map(container, phones)], check=True, capture_output=True)
+
+
+def first_fault() -> str:
+    """Empty if a task on each phone finds every task by name, and gets its answer."""
+    for phone in PHONES:
+        command = python_on(phone, "ask_services.py", "power_everywhere", *_ASKED)
+        done = subprocess.run(command, input="", capture_output=True, text=True, check=False)
+        if done.returncode or done.stdout.strip():
+            return f"{phone}: {done.stdout.strip()}{done.stderr}"
+    return ""
+
+
+def seconds_until_all_answer(lab: Lab) -> float:
+    """From now until the end of the first round of questions after which none failed."""
+    start = time.monotonic()
+    good_since = None
+    while good_since is None or time.monotonic() - good_since < CALM_SECONDS:
+        time.sleep(2)
+        fault = first_fault()
+        good_since = None if fault else good_since or time.monotonic()
+        if (good_since or time.monotonic()) - start > PROMISED_SECONDS:
+            evidence = "".join(f"\n{phone}:\n{lab.on(phone, _EVIDENCE)}" for phone in PHONES)
+            raise AssertionError(f"not back after {PROMISED_SECONDS} s: {fault}{evidence}")
+    return good_since - start
+
+
+def sql(lab: Lab, statement: str) -> str:
+    """What the one PostgreSQL answers, on whichever phone it runs."""
+    ((phone, task),) = [
+        (phone, task)
+        for phone in PHONES
+        for task in lab.on(phone, "docker ps -q -f name=power_postgres").split()
+    ]
+    return lab.on(phone, f"docker exec {task} psql -U postgres -Atc '{statement}'").strip()
