@@ -8,12 +8,14 @@ the builder's own PATH.
 from __future__ import annotations
 
 import json
+import platform
 import shutil
 import subprocess
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from . import architecture
 from .builder_login import for_buildah, for_docker
 from .builder_run import BUILDAH, BuildError, Tell, quietly, run
 from .scratch import scratch
@@ -126,6 +128,8 @@ def _buildah_build(order: Order, made: str, folder: Path) -> list[str]:
         f"--manifest={made}",
         f"--platform={','.join(order.platforms)}",
         f"--file={order.dockerfile}",
+        # Otherwise buildah 1.28 ignores FROM --platform=$BUILDPLATFORM, and emulates the compiler.
+        f"--build-arg=BUILDPLATFORM={architecture.platform_of(platform.machine())}",
         *([f"--ignorefile={order.ignore}"] if order.ignore else []),
         *for_buildah(folder, order.logins),
         *_given(order, folder),

@@ -335,3 +335,12 @@ def test_a_machine_needs_nothing_for_its_own_programs(monkeypatch: pytest.Monkey
 def test_no_argument_is_shown(tmp_path: Path) -> None:
     assert "secret-token" not in repr(order(tmp_path))
     assert os.environ.get("TOKEN") is None
+
+
+def test_buildah_runs_a_cross_compiler_on_this_computers_processor(
+    machine: Machine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("platform.machine", lambda: "aarch64")
+    machine.has("buildah")
+    Buildah().push(order(tmp_path), "hello/web:1", WAYS, print)
+    assert any("--build-arg=BUILDPLATFORM=linux/arm64 " in call for call in machine.calls())
