@@ -42,7 +42,7 @@ new-lab: ready ## ask a few questions and write Pulumi.NAME.yaml for real phones
 		$(if $(PHONES),--phones "$$PHONES") $(if $(ADDRESS),--address "$$ADDRESS") \
 		$(if $(GATEWAY),--gateway "$$GATEWAY") $(if $(SSID),--ssid "$$SSID") \
 		$(if $(FORGET),--forget "$$FORGET") $(if $(PHONE_USER),--user "$$PHONE_USER") \
-		$(if $(KEY_FILE),--key-file "$$KEY_FILE")
+		$(if $(KEY_FILE),--key-file "$$KEY_FILE") $(if $(SHOP),--shop "$$SHOP")
 
 add: ready ## check the application in the folder APP=..., and add it
 	@$(CLOUDLET) add --stack $(STACK) "$$APP" $(if $(filter command line,$(origin NAME)),--name "$$NAME")

@@ -13,6 +13,8 @@ config:
   cloudlet:wifi: {ssid: cloudlet, forget: [ut-public], static: {gateway: 192.168.8.1}}
   cloudlet:stacks:
     portainer: {file: stacks/portainer.yml}
+    # The original shop is stacks/go_coffee.yml. cloudlet's shop is stacks/shop/stack.yml,
+    # and needs the registry.
     go_coffee: {file: stacks/go_coffee.yml}
   # Phones copy each volume to other phones, encrypted with the secret backupPassword.
   # cloudlet:backup: {every: 6h, keep: 14}

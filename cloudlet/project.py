@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import shutil
 from pathlib import Path
 from typing import Final
@@ -32,7 +33,9 @@ def is_empty(folder: Path) -> bool:
 
 
 def write_project(folder: Path) -> list[str]:
-    """Writes a new project into `folder`, and returns its files. Existing files stay as they are.
+    """Writes a new project into `folder`, and returns its paths, at most two levels deep.
+
+    Existing files stay as they are.
 
     Raises:
         ProjectError: there is a project already.
@@ -47,8 +50,10 @@ def write_project(folder: Path) -> list[str]:
         if not target.exists():
             target.parent.mkdir(parents=True, exist_ok=True)
             shutil.copyfile(TEMPLATE / name, target)
-            written.append(name)
-    return written
+            # Images run some of the scripts.
+            target.chmod(target.stat().st_mode | (TEMPLATE / name).stat().st_mode & 0o111)
+            written.append("/".join(name.split("/")[:2]))
+    return list(dict.fromkeys(written))
 
 
 def keep_up(folder: Path) -> None:
@@ -67,8 +72,10 @@ def keep_up(folder: Path) -> None:
 
 
 def _files() -> list[str]:
+    # In a checkout, the template links to whole folders, and Path.rglob would not enter them.
     return [
-        path.relative_to(TEMPLATE).as_posix()
-        for path in TEMPLATE.rglob("*")
-        if path.is_file() and "__pycache__" not in path.parts
+        Path(folder, name).relative_to(TEMPLATE).as_posix()
+        for folder, _, names in os.walk(TEMPLATE, followlinks=True)
+        for name in names
+        if Path(folder).name != "__pycache__"
     ]

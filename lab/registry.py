@@ -16,7 +16,7 @@ from lab import machine_images
 from lab.docker import Docker
 from lab.errors import LabError
 from lab.images import build
-from lab.images.catalogue import Image
+from lab.images.catalogue import SHOP, Image
 from lab.names import REGISTRY_PUSH_PORT, Lab
 from lab.system import STATE, Log
 
@@ -58,7 +58,7 @@ def _recorded() -> set[str]:
 
 
 def _made_of() -> str:
-    return machine_images.fingerprint(machine_images.HERE / "images")
+    return "".join(map(machine_images.fingerprint, (machine_images.HERE / "images", SHOP)))
 
 
 def put(docker: Docker, lab: Lab, images: Mapping[str, str], log: Log) -> None:

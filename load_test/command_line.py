@@ -14,9 +14,16 @@ from load_test import drill, page, subcommands
 from load_test.run import LOCUSTFILE, Load, new_folder, run
 from load_test.shop import open_shop
 from operations.errors import OperationError
-from operations.labs import open_lab
+from operations.labs import Lab, open_lab
 from operations.pulumi_cli import PulumiStack
 from toolchain.ending import exit_code
+
+_KNOWN_FAULTS = (
+    "This lab runs the original go-coffee programs. Lost items are a known fault of these "
+    "programs, even on healthy phones. They also stop making items after a restart of RabbitMQ, "
+    "and cannot list more than about 6000 orders. cloudlet's shop (stacks/shop/stack.yml) has "
+    "none of these faults; see cloudlet's docs/shop.md."
+)
 
 
 def parser() -> argparse.ArgumentParser:
@@ -37,10 +44,14 @@ def _run(stack: PulumiStack, arguments: argparse.Namespace) -> int:
             "--climb and --time are both 0; write a number of seconds for one of them"
         )
     folder = arguments.folder or new_folder("load")
-    done = run(open_lab(stack), load, folder, _tell)
+    lab = open_lab(stack)
+    original = _warn_of_original(lab)
+    done = run(lab, load, folder, _tell)
     for line in page.lines(done):
         _tell(line)
     _tell(f"wrote {page.write(done, folder)}")
+    if original and done.account.items_unaccounted:
+        _tell("The lost items are a known fault of the original go-coffee programs.")
     return 0 if done.account.whole else 1
 
 
@@ -50,11 +61,19 @@ def _drill(stack: PulumiStack, arguments: argparse.Namespace) -> int:
     lab = open_lab(stack)
     if arguments.phone:
         lab.host(arguments.phone)  # refuses a phone that is not in the lab
+    _warn_of_original(lab)
     rows = drill.drill(lab, load, folder, arguments.lab, _tell, arguments.phone)
     _tell(f"\n{drill.shown(rows)}")
     (folder / "drill.md").write_text(drill.markdown(rows), encoding="utf-8")
     _tell(f"\nwrote {folder}: a report for each line, and drill.md")
     return 0 if all(row.account.whole for row in rows) else 1
+
+
+def _warn_of_original(lab: Lab) -> bool:
+    """Warns before the run, because these faults can end it. Returns whether it warned."""
+    if original := open_shop(lab).original:
+        _tell(_KNOWN_FAULTS)
+    return original
 
 
 def _ui(stack: PulumiStack, _arguments: argparse.Namespace) -> int:

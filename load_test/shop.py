@@ -36,6 +36,8 @@ class Shop:
     api: str
     broker: str
     login: str
+    # Whether it runs the original go-coffee programs.
+    original: bool = False
 
     def orders(self) -> Book:
         """All orders in the database."""
@@ -113,7 +115,17 @@ def open_shop(lab: Lab) -> Shop:
         api = json.loads(answer.read())["url"]
     user = stack.variables.get("RABBITMQ_USER", "coffee")
     login = f"{user}:{secret.get_secret_value()}"
-    return Shop(api=api, broker=_broker(lab, pages["RabbitMQ"]), login=login)
+    broker = _broker(lab, pages["RabbitMQ"])
+    return Shop(api=api, broker=broker, login=login, original=is_original(pages["The shop"]))
+
+
+def is_original(page: str) -> bool:
+    """Whether the original go-coffee serves the page at this address.
+
+    The images' names do not show it, because a simulated lab has stand-ins with the same names.
+    """
+    with ask(page) as answer:
+        return b"<title>CoffeeShop POS</title>" in answer.read()
 
 
 def _broker(lab: Lab, page: str) -> str:

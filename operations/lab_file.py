@@ -20,6 +20,7 @@ FILE = Path(__file__).resolve().parent.parent / "Pulumi.lab.yaml"
 _MANAGERS = 3
 # The phone that has a volume, and two that keep its copies.
 _FOR_COPIES = 3
+SHOPS = {"original": "stacks/go_coffee.yml", "cloudlet": "stacks/shop/stack.yml"}
 _EXAMPLE = """\
 # An example to copy: a lab of four phones on their own wifi. `make new-lab NAME=<lab>` asks a few
 # questions and writes such a file with your answers and secrets."""
@@ -48,6 +49,7 @@ class Answers:
     forget: tuple[str, ...] = ()
     user: str = "cloudlet"
     key_file: str = "~/.ssh/id_ed25519"
+    shop: str = "original"
 
     @property
     def has_copies(self) -> bool:
@@ -71,6 +73,11 @@ QUESTIONS = {
     ),
     "user": ("User on the phones?", "cloudlet"),
     "key_file": ("Your SSH key?", "~/.ssh/id_ed25519"),
+    "shop": (
+        "Which coffee shop: original (32-bit ARM only, loses items) or cloudlet (your computer "
+        "builds it, with buildx or buildah)?",
+        "original or cloudlet",
+    ),
 }
 EXAMPLE = Answers(forget=("ut-public",))
 
@@ -107,12 +114,14 @@ def text(answers: Answers, name: str = "") -> str:
         f"  cloudlet:wifi: {{{wifi}}}",
         "  cloudlet:stacks:",
         "    portainer: {file: stacks/portainer.yml}",
-        "    go_coffee: {file: stacks/go_coffee.yml}",
+        f"    # The original shop is {SHOPS['original']}. cloudlet's shop is {SHOPS['cloudlet']},",
+        "    # and needs the registry.",
+        f"    go_coffee: {{file: {SHOPS[answers.shop]}}}",
         "  # Phones copy each volume to other phones, encrypted with the secret backupPassword.",
         f"  {'' if name and answers.has_copies else '# '}cloudlet:backup: {{every: 6h, keep: 14}}",
         "  # With a registry on a phone, stacks may have build:, and the lab downloads each image",
         "  # of Docker Hub once for all phones.",
-        "  # cloudlet:registry: {phone: phone-1}",
+        f"  {'' if answers.shop == 'cloudlet' else '# '}cloudlet:registry: {{phone: phone-1}}",
         "  # mesh: published ports are open on every phone. Kernels without ip_vs need host: then",
         "  # they are open on the first manager only.",
         "  cloudlet:routing: mesh",

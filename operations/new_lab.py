@@ -130,6 +130,8 @@ def _value(field: str, said: str) -> Any:
             return int(said)
         case "forget":
             return tuple(name.strip() for name in said.split(",") if name.strip())
+        case "shop" if said not in lab_file.SHOPS:
+            raise OperationError(f"{said!r} is not a shop; write {' or '.join(lab_file.SHOPS)}")
         case _:
             return said
 

@@ -1,4 +1,5 @@
 # go-coffee: a coffee shop of six services, a database and a message broker.
+# These are the original programs. docs/shop.md lists their faults; stacks/shop has none of them.
 #
 # POSTGRES_PASSWORD and RABBITMQ_PASSWORD (letters and digits, as they become part of addresses)
 # belong under cloudlet:secrets. ENTRY_ADDRESS, where a browser reaches the published ports, comes
@@ -19,6 +20,12 @@ x-database: &database
 # What an ordinary coffee service may use of a phone's 2 GB.
 x-small: &small
   limits: {memory: 128M}
+
+# The proxy and the counter call other services without a deadline. If such a service's phone dies,
+# Linux retries for 15 minutes, and all orders hang. With this setting, it gives up after half a
+# minute. A lower number would end the counter's connection to the broker sooner, and for good.
+x-give-up: &give-up
+  net.ipv4.tcp_retries2: "6"
 
 services:
   postgres:
@@ -111,6 +118,7 @@ services:
       <<: *database
       APP_NAME: counter-service
       PRODUCT_CLIENT_URL: product:5001
+    sysctls: *give-up
     depends_on: [postgres, rabbitmq, product]
     deploy:
       replicas: ${COUNTER_REPLICAS:-1}
@@ -123,7 +131,7 @@ services:
       APP_NAME: barista-service
     depends_on: [postgres, rabbitmq]
     deploy:
-      # One barista makes about one drink a second.
+      # The original counter sends drinks to the kitchen, so only KITCHEN_REPLICAS adds capacity.
       replicas: ${BARISTA_REPLICAS:-1}
       resources: *small
 
@@ -145,6 +153,7 @@ services:
       GRPC_PRODUCT_PORT: "5001"
       GRPC_COUNTER_HOST: counter
       GRPC_COUNTER_PORT: "5002"
+    sysctls: *give-up
     ports:
       - "5000:5000"
     depends_on: [product, counter]

@@ -12,6 +12,7 @@ Report = TypeVar("Report", pytest.TestReport, pytest.CollectReport)
 # How each reason begins.
 ALLOWED_SKIPS = (
     # Tests that run only on request.
+    "CLOUDLET_ORIGINAL_SHOP ",
     "CLOUDLET_STACK_FILES ",
     "CLOUDLET_DROPS_WITHOUT_REPAIR ",
     # Unit tests must run without these programs, which cloudlet does not install for them.

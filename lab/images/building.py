@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import nullcontext
 from itertools import groupby
 from pathlib import Path
 
@@ -14,7 +15,7 @@ from lab.engine import Engine
 from lab.errors import LabError
 from lab.images.archive import archive
 from lab.images.catalogue import IMAGES, BaseImage, DebianImage, GoImage, Image, PackedImage
-from lab.images.compiling import compile_module
+from lab.images.compiling import compile_module, context_with_go
 from lab.images.naming import pulled_tag, stand_in_tag
 from lab.images.pulling import pull
 from lab.system import Log
@@ -93,15 +94,15 @@ def _make(images: list[Image], docker: Docker, architecture: str, log: Log) -> d
 
 def _debian(image: DebianImage, tag: str, base: str, docker: Docker, log: Log) -> None:
     name = image.package or image.folder.name
-    log(f"{name}: building it from Debian's packages (about half a minute)")
+    source = "this computer's Go" if image.with_go else "Debian's packages"
+    log(f"{name}: building it from {source} (about half a minute)")
     package = [f"PACKAGE={image.package}"] if image.package else []
-    docker.build(
-        tag,
-        str(image.folder),
-        lambda _: None,
-        [f"BASE={base}", *package, *_proxies(docker)],
-        what=name,
-    )
+    arguments = [f"BASE={base}", *package, *_proxies(docker)]
+    folder = image.folder
+    with (
+        context_with_go(folder, docker.system) if image.with_go else nullcontext(folder) as context
+    ):
+        docker.build(tag, str(context), lambda _: None, arguments, what=name)
     log(f"{name}: built")
 
 

@@ -5,7 +5,10 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from cloudlet.project import TEMPLATE
+
 HERE = Path(__file__).parent
+SHOP = (TEMPLATE / "stacks" / "shop").resolve()
 PORTAINER_TAG = "2.33.6"
 
 
@@ -46,6 +49,8 @@ class DebianImage:
     folder: Path
     # The Dockerfile's ARG PACKAGE, if it serves several images.
     package: str = ""
+    # Whether the Dockerfile copies this computer's Go.
+    with_go: bool = False
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -70,7 +75,7 @@ Image = GoImage | DebianImage | PackedImage | BaseImage
 def _coffee(service: str, *, memory: str, ports: tuple[int, ...] = ()) -> GoImage:
     return GoImage(
         reference=f"docker.io/juangonzalout/go-coffeeshop-{service}:latest",
-        folder=HERE / "coffee",
+        folder=SHOP,
         entrypoint=("/coffee", service),
         ports=ports,
         environment={"GOMEMLIMIT": memory},
@@ -120,4 +125,8 @@ IMAGES: tuple[Image, ...] = (
     _prometheus("node-exporter:v1.9.1", package="prometheus-node-exporter"),
     _prometheus("prometheus:v3.5.0", package="prometheus"),
     _prometheus("alertmanager:v0.28.1", package="prometheus-alertmanager"),
+)
+# Large, so a lab gets it only if a Dockerfile of its stacks names it.
+GOLANG = DebianImage(
+    reference="docker.io/library/golang:1.26-alpine", folder=HERE / "golang", with_go=True
 )

@@ -3,7 +3,11 @@
 from __future__ import annotations
 
 import os
+import shutil
+import ssl
 import tempfile
+from collections.abc import Generator
+from contextlib import contextmanager
 from pathlib import Path
 
 from lab.errors import LabError
@@ -12,6 +16,7 @@ from toolchain.errors import ToolchainError
 from toolchain.golang import compiler, out_of_home
 from toolchain.layout import Layout
 
+_CERTIFICATES = "etc/ssl/certs/ca-certificates.crt"
 _FLAGS = ("-trimpath", "-buildvcs=false", "-gcflags=all=-dwarf=false", "-ldflags=-s -w -buildid=")
 
 
@@ -33,6 +38,23 @@ def compile_module(folder: Path, architecture: str, system: System) -> bytes:
         if not done.ok:
             raise LabError(f"cannot build the Go program in {folder.name}: {done.last_line}")
         return program.read_bytes()
+
+
+@contextmanager
+def context_with_go(folder: Path, system: System) -> Generator[Path]:
+    """A copy of a build context. Its folder root has this computer's Go and certificates."""
+    settings = [f"{key}={value}" for key, value in out_of_home(STATE / "cache", os.environ).items()]
+    asked = system.run(["env", *settings, go_command(), "env", "GOROOT"])
+    if not asked.ok:
+        raise LabError(f"cannot find the files of Go: {asked.last_line}")
+    unused = shutil.ignore_patterns("test", "testdata", "*_test.go", "cmd", "api", "*.syso")
+    with tempfile.TemporaryDirectory(prefix="cloudlet-go-") as scratch:
+        context = Path(shutil.copytree(folder, Path(scratch) / "context"))
+        shutil.copytree(asked.out.strip(), context / "root/usr/local/go", ignore=unused)
+        certificates = context / "root" / _CERTIFICATES
+        certificates.parent.mkdir(parents=True)
+        shutil.copyfile(ssl.get_default_verify_paths().cafile or f"/{_CERTIFICATES}", certificates)
+        yield context
 
 
 def environment(architecture: str) -> dict[str, str]:

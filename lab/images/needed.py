@@ -7,7 +7,7 @@ from typing import Any
 
 import yaml
 
-from lab.images.catalogue import IMAGES, Image
+from lab.images.catalogue import GOLANG, IMAGES, Image
 
 # Most labs have no monitoring. The other images are always there, because a Dockerfile, a variable
 # or a setting may name them.
@@ -25,9 +25,13 @@ def needed_by(lab_file: Path, project: Path) -> tuple[Image, ...]:
                 path = project / name
                 for file in path.glob("*.y*ml") if path.is_dir() else [path]:
                     text += file.read_text("utf-8")
+                    if (dockerfile := file.with_name("Dockerfile")).is_file():
+                        text += dockerfile.read_text("utf-8")
     except (OSError, ValueError, LookupError, TypeError, AttributeError, yaml.YAMLError):
         # The program reads these files next, and names the mistake.
         return IMAGES
-    return tuple(
+    compiler = (GOLANG,) if GOLANG.reference.rpartition("/")[2] in text else ()
+    usual = tuple(
         each for each in IMAGES if _OF_MONITORING in text or _OF_MONITORING not in each.reference
     )
+    return usual + compiler

@@ -109,15 +109,15 @@ def _sent(*where: str) -> int:
     return int(subprocess.run(command, capture_output=True, text=True, check=True).stdout)
 
 
-def with_emulation() -> None:
-    """This machine runs programs for 32-bit ARM, as one with Debian's qemu-user-static does."""
+def with_emulation(processor: str = "arm") -> None:
+    """This machine runs programs for a processor (qemu's word), with Debian's qemu-user-static."""
     formats = Path("/proc/sys/fs/binfmt_misc")
     if not (formats / "register").exists():
         subprocess.run(["mount", "-t", "binfmt_misc", "binfmt_misc", formats], check=True)
-    if not (formats / "qemu-arm").exists():
+    if not (formats / f"qemu-{processor}").exists():
         install("qemu-user-static", "binfmt-support")
-        subprocess.run(["update-binfmts", "--enable", "qemu-arm"], check=False)
-    assert (formats / "qemu-arm").exists()
+        subprocess.run(["update-binfmts", "--enable", f"qemu-{processor}"], check=False)
+    assert (formats / f"qemu-{processor}").exists()
 
 
 def push_busybox_for_arm_too() -> None:

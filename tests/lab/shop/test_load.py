@@ -20,11 +20,10 @@ ADDRESS = LabNames(name=NAME).phone(1).address.rpartition(".")[0] + ".200"
 def shop(lab: Lab) -> Iterator[Lab]:
     """Any phone may die: three have the database, and the shop's address belongs to none."""
     imagekit.ensure_builder()
-    lab.lab("up", str(PHONES)).ok()
     phones = own_configuration(PHONES)["cloudlet:phones"]
     for name, phone in phones.items():
         phone["labels"] = {"database": "true"} if name in DATABASE else {}
-    files = [ROOT / "stacks" / "database" / "stack.yml", ROOT / "stacks" / "go_coffee.yml"]
+    files = [ROOT / "stacks" / "database" / "stack.yml", ROOT / "stacks" / "shop" / "stack.yml"]
     variables = {"POSTGRES_HOST": "database", "PRODUCT_REPLICAS": "2", "COUNTER_REPLICAS": "2"}
     lab.configure(
         phones=phones,
@@ -33,6 +32,7 @@ def shop(lab: Lab) -> Iterator[Lab]:
         entryAddress=None,
         stacks={"go_coffee": {"files": list(map(str, files)), "variables": variables}},
     )
+    lab.lab("up", str(PHONES), f"--images-for={lab.config}").ok()
     lab.up().ok()
     yield lab
     lab.destroy().ok()

@@ -86,6 +86,16 @@ def test_init_writes_a_project_and_leaves_what_is_there(
     assert "has a Pulumi.yaml already" in capsys.readouterr().err
 
 
+def test_init_writes_the_whole_source_of_the_shop(installed: Path) -> None:
+    def files(root: Path) -> dict[Path, bytes]:
+        paths = (root / "stacks" / "shop").rglob("*")
+        return {path.relative_to(root): path.read_bytes() for path in paths if path.is_file()}
+
+    assert command_line.main(["init"]) == 0
+    assert files(installed) == files(Path(__file__).parents[3]) != {}
+    assert (installed / "stacks" / "database" / "fetch.sh").stat().st_mode & 0o100
+
+
 def test_up_in_an_empty_folder_begins_with_a_project(
     installed: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -129,3 +129,35 @@ def test_one_variable_gives_the_shop_a_database_that_survives_its_phone() -> Non
         assert "database" in spec.services[name].depends_on
         assert "@database:5432/" in (spec.services[name].environment["PG_URL"] or "")
     assert VARIABLES["POSTGRES_PASSWORD"] not in str(spec.services["replicas"])
+
+
+def shop(*names: str, builds: bool = True, **variables: str) -> StackSpec:
+    return load_files(
+        [ComposeFile(source=name, text=(STACKS / name).read_text()) for name in names],
+        stack="go_coffee",
+        variables=VARIABLES | variables,
+        read=lambda path: path,
+        builds=builds,
+    )
+
+
+def test_a_switch_of_shops_changes_neither_database_nor_broker_nor_ports() -> None:
+    ours, original = shop("shop/stack.yml"), shop("go_coffee.yml")
+    assert ours.warnings == ()
+    assert published(ours) == published(original)
+    for name in ("postgres", "rabbitmq"):
+        assert ours.services[name] == original.services[name]
+
+
+def test_our_shop_and_the_database_file_fit_together() -> None:
+    names = ["database/stack.yml", "shop/stack.yml"]
+    services = shop(*names, POSTGRES_HOST="database").services
+    for name in COFFEE:
+        build = services[name].build
+        assert build is not None
+        assert ((STACKS / names[0]).parent / build.context).resolve() == STACKS / "shop"
+
+
+def test_our_shop_without_a_registry_says_what_to_write() -> None:
+    with pytest.raises(ComposeError, match="cloudlet:registry"):
+        shop("shop/stack.yml", builds=False)

@@ -16,7 +16,7 @@ from lab.docker import Docker
 from lab.errors import LabError
 from lab.images import building
 from lab.images.archive import archive
-from lab.images.catalogue import IMAGES, GoImage, Health
+from lab.images.catalogue import GOLANG, IMAGES, GoImage, Health
 from lab.images.compiling import environment, go_command
 from lab.images.naming import content_hash, local_name, pulled_tag, stand_in_tag
 from lab.images.needed import needed_by
@@ -26,7 +26,7 @@ from toolchain.errors import ToolchainError
 ROOT = Path(__file__).parents[3]
 COFFEE = GoImage(
     reference="docker.io/shop/coffee:latest",
-    folder=ROOT / "lab" / "images" / "coffee",
+    folder=ROOT / "stacks" / "shop",
     entrypoint=("/coffee", "web"),
     ports=(8888,),
     environment={"GOMEMLIMIT": "32MiB"},
@@ -42,14 +42,16 @@ def test_every_image_of_the_stacks_but_grafana_is_in_the_lab() -> None:
             used.add(re.sub(r"\$\{\w+:-([^}]*)\}", r"\1", name))
     assert used
     for dockerfile in (ROOT / "stacks").glob("*/Dockerfile"):
-        stages = re.findall(r"^FROM (\S+)(?: AS (\S+))?", dockerfile.read_text(), re.MULTILINE)
+        stages = re.findall(
+            r"^FROM (?:--\S+ )?(?!scratch)(\S+)(?: AS (\S+))?", dockerfile.read_text(), re.MULTILINE
+        )
         used |= {f"docker.io/library/{name}" for name, _ in stages} - {
             f"docker.io/library/{stage}" for _, stage in stages
         }
     # Debian has no Grafana from which to build a stand-in, so phones pull it from Docker Hub.
-    assert {name.split(":")[0] for name in used - {image.reference for image in IMAGES}} == {
-        "docker.io/grafana/grafana"
-    }
+    assert {
+        name.split(":")[0] for name in used - {image.reference for image in (*IMAGES, GOLANG)}
+    } == {"docker.io/grafana/grafana"}
 
 
 @pytest.mark.parametrize(
@@ -69,6 +71,13 @@ def test_a_lab_without_monitoring_does_not_build_its_images(
     file = tmp_path / "Pulumi.dev.yaml"
     file.write_text(f"config:\n  cloudlet:stacks:\n    one: {stack}\n")
     assert len(IMAGES) - len(needed_by(file, ROOT)) == left_out
+
+
+@pytest.mark.parametrize("stack", ["shop/stack.yml", "hello/stack.yml", "go_coffee.yml"])
+def test_only_a_lab_that_builds_the_shop_gets_the_compiler(tmp_path: Path, stack: str) -> None:
+    file = tmp_path / "Pulumi.dev.yaml"
+    file.write_text(f"config:\n  cloudlet:stacks:\n    one: {{file: stacks/{stack}}}\n")
+    assert (GOLANG in needed_by(file, ROOT)) == stack.startswith("shop")
 
 
 def test_an_image_of_the_lab_is_named_so_that_lab_down_finds_it() -> None:

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import io
 import json
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
-from load_test import shop
+from load_test import command_line, shop
 from load_test.shop import QUEUES, Shop
 
 
@@ -37,3 +38,24 @@ def test_what_was_lost_before_a_run_is_not_counted_as_lost_in_it(
     lost_earlier = quiet.lost_so_far()
     assert lost_earlier == 19
     assert quiet.account(set(), lost_earlier=lost_earlier).whole
+
+
+@pytest.mark.parametrize(("original", "lost"), [(True, 19), (True, 0), (False, 19)])
+def test_only_items_that_the_original_programs_lose_are_a_known_fault(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], original: bool, lost: int
+) -> None:
+    monkeypatch.setattr(shop, "SETTLE_SECONDS", 0.0)
+    monkeypatch.setattr(shop.time, "sleep", lambda _seconds: None)
+    monkeypatch.setattr(QuietShop, "waiting", lost)
+    monkeypatch.setenv(command_line.LAB, "dev")
+    quiet = QuietShop(api="", broker="", login="", original=original)
+    done = SimpleNamespace(account=quiet.account(set()))
+    monkeypatch.setattr(command_line, "open_lab", lambda _: None)
+    monkeypatch.setattr(command_line, "open_shop", lambda _: quiet)
+    monkeypatch.setattr(command_line, "run", lambda *_: done)
+    monkeypatch.setattr(command_line.page, "lines", lambda _: [])
+    monkeypatch.setattr(command_line.page, "write", lambda *_: "report.html")
+    assert command_line.main(["run"]) == (1 if lost else 0)
+    before, after = capsys.readouterr().out.split("wrote report.html")
+    assert ("stacks/shop/stack.yml" in before) == original
+    assert ("known fault" in after) == (original and lost > 0)

@@ -253,3 +253,16 @@ def test_a_lab_that_runs_without_its_file_is_left_alone(
     )
     assert stack.size() == 70
     assert not stack.file.exists()
+
+
+def test_a_new_lab_with_cloudlets_shop_builds_it(stack: Stack) -> None:
+    make(stack, {"shop": "cloudlet", "phones": "2"})
+    lab = config.load(values(stack.file.read_text()) | SECRETS, root=ROOT)
+    assert lab.registry is not None
+    assert list(lab.stacks["go_coffee"].files) == [ROOT / "stacks" / "shop" / "stack.yml"]
+
+
+def test_an_unknown_shop_is_refused_with_the_choices(stack: Stack) -> None:
+    with pytest.raises(OperationError, match="'tea' is not a shop; write original or cloudlet"):
+        make(stack, {"shop": "tea"})
+    assert not stack.file.exists()

@@ -14,8 +14,8 @@ func get(path string) *httptest.ResponseRecorder {
 
 func TestThePageSaysWhatItIsAndLoadsItsParts(t *testing.T) {
 	page := get("/").Body.String()
-	if !strings.Contains(page, "stand-in") {
-		t.Error("the page does not say that it is a stand-in")
+	if !strings.Contains(page, "not the original") {
+		t.Error("the page does not say that it is not the original")
 	}
 	for _, part := range []string{"/static/page.css", "/static/page.js"} {
 		if !strings.Contains(page, part) || get(part).Code != 200 {

@@ -34,21 +34,9 @@ var (
 	Kitchen = Place{name: "kitchen", queue: broker.ToKitchen}
 )
 
-func (p Place) schema() string {
-	return fmt.Sprintf(`CREATE SCHEMA IF NOT EXISTS %[1]s;
-CREATE TABLE IF NOT EXISTS %[1]s.%[1]s_orders (
-    id uuid PRIMARY KEY,
-    item_type integer NOT NULL,
-    item_name text NOT NULL,
-    time_up timestamptz NOT NULL,
-    created timestamptz NOT NULL DEFAULT now(),
-    updated timestamptz
-);`, p.name)
-}
-
 // Run makes what comes until the context ends, or the broker has been away for a minute.
 func (p Place) Run(ctx context.Context) error {
-	pool, err := pg.Open(ctx, 3, p.schema())
+	pool, err := pg.Open(ctx, 3)
 	if err != nil {
 		return err
 	}
@@ -160,7 +148,7 @@ func (h *Hands) Make(ctx context.Context, job broker.Job) error {
 			return err
 		}
 	}
-	report := broker.Made{OrderID: job.OrderID, ItemID: job.ItemID, TimeUp: when}
+	report := broker.Made{OrderID: job.OrderID, ItemID: job.ItemID, Type: job.Type, TimeUp: when}
 	return h.Send(ctx, []broker.Letter{{Queue: broker.ToCounter, Value: report}})
 }
 
@@ -191,7 +179,7 @@ func (l *ledger) Find(ctx context.Context, item string) (when time.Time, ok bool
 func (l *ledger) Enter(ctx context.Context, job broker.Job, when time.Time) error {
 	limit, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	_, err := l.pool.Exec(limit, "INSERT INTO "+l.place+"."+l.place+`_orders (id, item_type, item_name, time_up)
-VALUES ($1, $2, $3, $4) ON CONFLICT (id) DO NOTHING`, job.ItemID, job.Type, menu.Name(job.Type), when)
+	_, err := l.pool.Exec(limit, "INSERT INTO "+l.place+"."+l.place+`_orders (id, item_type, item_name, time_up, order_id)
+VALUES ($1, $2, $3, $4, $5) ON CONFLICT (id) DO NOTHING`, job.ItemID, job.Type, menu.Name(job.Type), when, job.OrderID)
 	return err
 }

@@ -3,6 +3,8 @@ package pg
 
 import (
 	"context"
+	"crypto/sha256"
+	_ "embed"
 	"errors"
 	"fmt"
 	"os"
@@ -14,12 +16,17 @@ import (
 	"cloudlet.lab/coffee/internal/rpc"
 )
 
+// schema runs again after each change of its text, so its statements must be idempotent.
+//
+//go:embed schema.sql
+var schema string
+
 // startPatience is how long a starting service waits for its database before it exits.
 const startPatience = 10 * time.Second
 
-// Open connects with PG_URL, or PG_DSN_URL where that is missing, and runs the statements of the
-// schema, which must bear being run again. No error holds the password.
-func Open(ctx context.Context, connections int32, schema string) (*pgxpool.Pool, error) {
+// Open connects with PG_URL, or PG_DSN_URL where that is missing, and brings the tables up to
+// date. No error holds the password.
+func Open(ctx context.Context, connections int32) (*pgxpool.Pool, error) {
 	config, err := settings()
 	if err != nil {
 		return nil, err
@@ -37,7 +44,7 @@ func Open(ctx context.Context, connections int32, schema string) (*pgxpool.Pool,
 	}
 	deadline := time.Now().Add(startPatience)
 	for {
-		err := migrate(ctx, pool, schema)
+		err := migrate(ctx, pool)
 		if err == nil {
 			return pool, nil
 		}
@@ -69,14 +76,21 @@ func settings() (*pgxpool.Config, error) {
 }
 
 // migrate lets one of several starting replicas at the schema at a time.
-func migrate(ctx context.Context, pool *pgxpool.Pool, schema string) error {
+func migrate(ctx context.Context, pool *pgxpool.Pool) error {
 	limit, cancel := context.WithTimeout(ctx, startPatience)
 	defer cancel()
 	return pgx.BeginFunc(limit, pool, func(tx pgx.Tx) error {
 		if _, err := tx.Exec(limit, "SELECT pg_advisory_xact_lock(7102)"); err != nil {
 			return err
 		}
-		_, err := tx.Exec(limit, schema)
+		// ALTER TABLE blocks all orders even if it changes nothing, so skip a schema that has run.
+		wanted := fmt.Sprintf("cloudlet %x", sha256.Sum256([]byte(schema)))
+		var found string
+		err := tx.QueryRow(limit, `SELECT coalesce(obj_description(to_regnamespace('"order"'), 'pg_namespace'), '')`).Scan(&found)
+		if err != nil || found == wanted {
+			return err
+		}
+		_, err = tx.Exec(limit, schema+`COMMENT ON SCHEMA "order" IS '`+wanted+`'`)
 		return err
 	})
 }

@@ -33,7 +33,7 @@ type counter struct {
 // Run serves on port 5002 until the context ends. It takes orders while the broker is away, once it
 // has seen it: they wait in the database.
 func Run(ctx context.Context) error {
-	pool, err := pg.Open(ctx, connections, schema)
+	pool, err := pg.Open(ctx, connections)
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,5 @@
-// Coffee is the lab's stand-in for the images of go-coffeeshop, which exist for linux/arm/v7 only:
-// one binary whose first argument names the service to be. It speaks the same HTTP, takes the same
-// environment and works with PostgreSQL and RabbitMQ as the original does.
+// Coffee is cloudlet's shop: one binary whose first argument names the service to be. It has the HTTP
+// API, the environment, the tables and the messages of the original go-coffee.
 package main
 
 import (
@@ -9,6 +8,7 @@ import (
 	"log"
 	"os"
 	"os/signal"
+	"runtime"
 	"sort"
 	"strings"
 	"syscall"
@@ -49,7 +49,7 @@ func main() {
 
 	log.SetFlags(log.LstdFlags | log.LUTC | log.Lmsgprefix)
 	log.SetPrefix(name + ": ")
-	log.Printf("a stand-in of cloudlet's lab for go-coffeeshop-%s", name)
+	log.Printf("cloudlet's shop, built for %s", runtime.GOARCH)
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
 	defer stop()
 	if err := run(ctx); err != nil && ctx.Err() == nil {

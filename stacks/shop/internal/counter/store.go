@@ -13,37 +13,6 @@ import (
 	"cloudlet.lab/coffee/internal/menu"
 )
 
-// The tables of go-coffeeshop, and `dispatched`: false until the broker has confirmed a message for
-// every item. The orders themselves are the outbox.
-const schema = `CREATE SCHEMA IF NOT EXISTS "order";
-CREATE TABLE IF NOT EXISTS "order".orders (
-    id uuid PRIMARY KEY,
-    order_source integer NOT NULL,
-    loyalty_member_id uuid NOT NULL,
-    order_status integer NOT NULL,
-    location integer NOT NULL DEFAULT 0,
-    created timestamptz NOT NULL DEFAULT now(),
-    updated timestamptz,
-    dispatched boolean NOT NULL DEFAULT false
-);
-CREATE INDEX IF NOT EXISTS orders_to_dispatch ON "order".orders (id) WHERE NOT dispatched;
-CREATE TABLE IF NOT EXISTS "order".line_items (
-    id uuid PRIMARY KEY,
-    item_type integer NOT NULL,
-    name text NOT NULL,
-    price numeric NOT NULL,
-    item_status integer NOT NULL,
-    is_barista_order boolean NOT NULL,
-    order_id uuid NOT NULL REFERENCES "order".orders (id),
-    created timestamptz NOT NULL DEFAULT now(),
-    updated timestamptz
-);
-CREATE INDEX IF NOT EXISTS line_items_order ON "order".line_items (order_id, id);
-CREATE TABLE IF NOT EXISTS "order".broker (
-    one boolean PRIMARY KEY DEFAULT true CHECK (one),
-    mark uuid NOT NULL
-);`
-
 // errReplaced says that the shop has moved on to a new broker. What the old one still takes is lost
 // with it.
 var errReplaced = errors.New("a new broker has replaced this one")

@@ -26,6 +26,15 @@ const (
 	ToCounter = "counter-order-queue"
 )
 
+// types has the type of each queue's messages. After a switch to the original go-coffee, its programs
+// get the messages that still wait, and they never acknowledge one without a type. Its counter treats
+// the reports of barista and kitchen alike.
+var types = map[string]string{
+	ToBarista: "barista-order-created",
+	ToKitchen: "kitchen-order-created",
+	ToCounter: "kitchen-order-updated",
+}
+
 // Job is one item to be made: what counter sends to barista and kitchen.
 type Job struct {
 	OrderID string `json:"orderId"`
@@ -37,6 +46,7 @@ type Job struct {
 type Made struct {
 	OrderID string    `json:"orderId"`
 	ItemID  string    `json:"itemLineId"`
+	Type    int       `json:"itemType"`
 	TimeUp  time.Time `json:"timeUp"`
 }
 
@@ -161,7 +171,7 @@ func (p *Publisher) Send(ctx context.Context, letters []Letter) error {
 			return err
 		}
 		confirmations[i], err = p.channel.PublishWithDeferredConfirmWithContext(limit, "", letter.Queue, true, false,
-			amqp.Publishing{ContentType: "application/json", DeliveryMode: amqp.Persistent, Body: body})
+			amqp.Publishing{Type: types[letter.Queue], ContentType: "application/json", DeliveryMode: amqp.Persistent, Body: body})
 		if err != nil {
 			return err
 		}
