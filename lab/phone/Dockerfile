@@ -26,11 +26,13 @@ RUN rm -f /etc/ssh/ssh_host_* /etc/machine-id /var/lib/dbus/machine-id /etc/runl
  && dpkg-divert --quiet --rename --divert /usr/libexec/date --add /usr/bin/date
 COPY rootfs/ /
 RUN chmod 755 /etc/init.d/docker /etc/init.d/networkmanager \
-      /usr/bin/date /usr/local/sbin/phone-init /usr/local/lib/phone/kind \
+      /usr/bin/date /usr/local/sbin/phone-init /usr/local/lib/phone/kind /usr/local/lib/phone/programs \
  && find /usr/local/lib/phone/kinds -type f \( -path '*/*bin/*' -o -path '*/libexec/*' -o -path '*/init.d/*' \) \
       -exec chmod 755 {} + \
  && chmod 644 /etc/ssh/sshd_config.d/phone.conf \
- && cp -a --parents /etc/init.d/docker /usr/local/lib/phone/packages/docker
+ && cp -a --parents /etc/init.d/docker /usr/local/lib/phone/packages/docker \
+ && /usr/local/lib/phone/programs keep
+ENV PATH=/opt/debian:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 # Docker's overlay file system can't lie on the container's own.
 VOLUME /var/lib/containerd
 CMD ["/usr/local/sbin/phone-init"]

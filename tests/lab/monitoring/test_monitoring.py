@@ -233,7 +233,8 @@ def test_the_owner_is_told_of_everything_that_is_wrong_and_of_nothing_else(
         # The page's task runs and answers nobody.
         ("phone-1", f"kill -STOP {TASK % 'page'}"),
         ("phone-3", FULL_MEMORY),
-        ("phone-1", FULL_DISK),
+        # With OpenRC, a running task does not see a new mount.
+        ("phone-3", FULL_DISK),
     ):
         print(watched.on(phone, f"{{ {fault}\n}} 2>&1"))
     wanted = {
@@ -248,16 +249,14 @@ def test_the_owner_is_told_of_everything_that_is_wrong_and_of_nothing_else(
         ("CopyLate", "phone-4"),
         ("PageSilent", "phone-1"),
         ("MemoryNearlyFull", "phone-3"),
-        ("DiskNearlyFull", "phone-1"),
+        ("DiskNearlyFull", "phone-3"),
     }
     assert wait_for(lambda: owner.told >= wanted, MESSAGE_SECONDS), wanted - owner.told
     assert owner.told == wanted
     owner.refuses.clear()
-    watched.on(
-        "phone-1", f"kill -CONT {TASK % 'page'}; umount /srv/small; losetup -d $(cat /var/tmp/loop)"
-    )
+    watched.on("phone-1", f"kill -CONT {TASK % 'page'}")
     watched.on("phone-2", "cat /var/tmp/date >/usr/bin/date")
-    watched.on("phone-3", "umount /srv/memory")
+    watched.on("phone-3", "umount /srv/memory /srv/small; losetup -d $(cat /var/tmp/loop)")
 
 
 def test_the_owner_is_told_if_phones_do_not_find_the_services_of_one(
