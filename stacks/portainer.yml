@@ -7,8 +7,8 @@
 
 services:
   agent:
-    # An LTS release. Before 2.33.5, Portainer does not work with Docker 29.0 to 29.2.
-    image: docker.io/portainer/agent:${PORTAINER_TAG:-2.33.6}
+    # An LTS release, which Portainer plans to maintain until May 2027.
+    image: docker.io/portainer/agent:${PORTAINER_TAG:-2.45.3}
     environment:
       AGENT_CLUSTER_ADDR: tasks.agent
       # Without a secret an agent obeys whichever server speaks to it first, and stops after
@@ -26,7 +26,7 @@ services:
         limits: {memory: 128M}
 
   portainer:
-    image: docker.io/portainer/portainer-ce:${PORTAINER_TAG:-2.33.6}
+    image: docker.io/portainer/portainer-ce:${PORTAINER_TAG:-2.45.3}
     # The password's file counts at the first start only, when it spares the setup by hand.
     command:
       - --host=tcp://tasks.agent:9001

@@ -9,7 +9,7 @@ from cloudlet.project import TEMPLATE
 
 HERE = Path(__file__).parent
 SHOP = (TEMPLATE / "stacks" / "shop").resolve()
-PORTAINER_TAG = "2.33.6"
+PORTAINER_TAG = "2.45.3"
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -23,6 +23,8 @@ import labkit
 from labkit import ROOT, Lab
 from stackkit import tiny_images
 
+from lab.images.catalogue import PORTAINER_TAG
+
 # The first release. What it made must open in every later one.
 FIRST = "a20adcd77eeb90f4b312cba74ff100f3801e6a09"
 SECOND = "8c16d455ff4c453fb25875dd1077a2dd5a0e8da9"
@@ -30,6 +32,8 @@ SECOND = "8c16d455ff4c453fb25875dd1077a2dd5a0e8da9"
 GARDEN = Path("tests/upgrade/garden")
 RECORDED = ROOT / "tests" / "upgrade" / "recorded"
 KINDS = {"phone-1": "doas", "phone-2": "sudo-rs,systemd"}
+# The same version in each release, so that an upgrade has no reason to restart it.
+PORTAINER = {"file": "stacks/portainer.yml", "variables": {"PORTAINER_TAG": PORTAINER_TAG}}
 # They protect nothing: anyone can read lab/passphrase.
 SECRETS = {"GARDEN_KEY": "under-the-stone", "GARDEN_TOKEN": "two-lumps"}
 
@@ -93,7 +97,7 @@ def bare_phones(lab: Lab) -> None:
 
 def first_up(lab: Lab) -> None:
     """Portainer, and a stack that uses about every key."""
-    stacks = {"portainer": {"file": "stacks/portainer.yml"}}
+    stacks = {"portainer": PORTAINER}
     plant(lab, holder="phone-2", phones=len(KINDS), stacks=stacks)
     lab.up().ok()
     # To the garden it is external.

@@ -191,7 +191,7 @@ def test_a_lab_of_the_first_release_moves_in_unchanged(
         old.lab("up", "2").ok()
         own = labkit.own_configuration(2)
         changes = {key.removeprefix("cloudlet:"): value for key, value in own.items()}
-        old.configure(**changes, stacks={"portainer": {"file": "stacks/portainer.yml"}})
+        old.configure(**changes, stacks={"portainer": released.PORTAINER})
         with released.at_work(code):
             old.up().ok()
             old.pulumi("preview", "--expect-no-changes").ok()
