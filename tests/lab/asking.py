@@ -44,6 +44,21 @@ def whole(lab: Lab, phone: str) -> dict[str, str]:
     }
 
 
+def rules_by_chain(ruleset: str) -> list[tuple[str, str, str]]:
+    """Each line of nft's ruleset with its table and chain. Sorted, because a Docker that starts
+    writes its chains and rules in a different order."""
+    table = chain = ""
+    found: list[tuple[str, str, str]] = []
+    for line in map(str.strip, ruleset.splitlines()):
+        if line.startswith("table "):
+            table, chain = line, ""
+        elif line.startswith("chain "):
+            chain = line
+        if line not in ("", "}"):
+            found.append((table, chain, line))
+    return sorted(found)
+
+
 def changed(done: Run) -> set[str]:
     return set(CHANGE.findall(done.output))
 

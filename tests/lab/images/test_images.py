@@ -143,8 +143,16 @@ def test_a_registry_starts_with_its_phone_and_keeps_what_it_has(page: Page) -> N
     answers = f"curl -sf http://{PLACE}/v2/page/web/tags/list || true"
     assert wait_for(lambda: "page/web" in page.lab.on("phone-3", answers), 60)
     # The phone's task starts later than its registry.
-    preview = ("preview", "--refresh", "--expect-no-changes")
-    assert wait_for(lambda: page.lab.pulumi(*preview).status == 0, 90)
+    assert wait_for(lambda: _swarm_lists_new_task(page), 90)
+    page.lab.pulumi("preview", "--refresh", "--expect-no-changes").ok()
+
+
+def _swarm_lists_new_task(page: Page) -> bool:
+    """At first, the managers still list the task from before the reboot."""
+    label = '{{.Label "com.docker.swarm.task.id"}}'
+    task = page.lab.on(HOLDER, f"docker ps -f name=page_web --format '{label}'").strip()
+    state = f"docker inspect --type task -f '{{{{.Status.State}}}}' {task} || true"
+    return bool(task) and page.lab.on("phone-3", state) == "running\n"
 
 
 @pytest.mark.slow

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from asking import WIFI_PASSWORD, changed, container, host_of, join, ready, whole
+from asking import WIFI_PASSWORD, changed, container, host_of, join, ready, rules_by_chain, whole
 from labkit import KINDS, PHONES, Lab, Run, wait_for
 from phonekit import switch
 
@@ -225,10 +225,12 @@ def test_a_file_with_which_docker_does_not_run_goes_again(phones: Lab, phone: st
         put_keys(host_of(phones, phone), {"data-root": "/proc/no-such-place"})
     after = whole(phones, phone)
     assert after.pop("dockerd") != before.pop("dockerd")
-    # A Docker that starts writes its own rules anew; "firewall" has the phone's and ours.
-    del after["rules"], before["rules"]
+    rules = rules_by_chain(before.pop("rules"))
+    del after["rules"]
     assert after == before
     assert wait_for(lambda: ready(phones, phone), 30)
+    # Docker writes the swarm's rules only when it is a member again.
+    assert rules_by_chain(whole(phones, phone)["rules"]) == rules
 
 
 BACK = "The phone is on wifi 'cloudlet'"
