@@ -62,7 +62,7 @@ def test_names_that_differ_in_a_number_are_no_mistake() -> None:
         (
             "cloudlet.colour: red",
             "write cloudlet.page.PORT, cloudlet.backup.VOLUME, cloudlet.one-task, "
-            "cloudlet.leaves-volume",
+            "cloudlet.one-writer or cloudlet.leaves-volume",
         ),
     ],
 )
