@@ -79,18 +79,18 @@ class Customer:
         assert member, "the shop confirmed no order"
         return member
 
-    def made(self) -> set[str]:
-        """The members of the orders whose items are all made."""
+    def made(self) -> list[str]:
+        """The members of the orders that list their one item as made."""
         with ask(f"{self.api}/v1/fulfillment-orders") as answer:
             orders = json.load(answer)["orders"]
-        return {
+        return [
             order["loyaltyMemberId"]
             for order in orders
-            if {item.get("itemStatus") for item in order["lineItems"]} == {MADE}
-        }
+            if [item.get("itemStatus") for item in order["lineItems"]] == [MADE]
+        ]
 
     def gets(self, *members: str) -> bool:
-        return wait_for(lambda: self.made() >= set(members), 90)
+        return wait_for(lambda: set(self.made()) >= set(members), 90)
 
 
 class Containers:

@@ -19,7 +19,8 @@ from components.images.builder import Buildah, Order, Ways
 from lab.images import IMAGES, build
 from lab.images.catalogue import GOLANG, Image
 from lab.registry import mirror_name
-from load_test.shop import is_original
+from load_test.shop import ask, is_original
+from operations.errors import OperationError
 
 pytestmark = pytest.mark.slow
 
@@ -48,6 +49,14 @@ def local(name: str) -> str:
     return tag
 
 
+def answers(url: str) -> bool:
+    try:
+        with ask(url):
+            return True
+    except OperationError:
+        return False
+
+
 @pytest.fixture(scope="module")
 def built() -> Iterator[dict[str, str]]:
     """What `build:` makes of stacks/shop, by Go's word for the processor."""
@@ -57,6 +66,7 @@ def built() -> Iterator[dict[str, str]]:
     images: dict[str, str] = {}
     try:
         host = docker("port", registry, "5000")
+        assert wait_for(lambda: answers(f"http://{host}/v2/"), START_SECONDS)
         compiler = f"{host}/{mirror_name(GOLANG.reference)}"
         docker("tag", local("golang"), f"{compiler}-native")
         docker("push", "--quiet", f"{compiler}-native")
@@ -156,6 +166,8 @@ def test_each_shop_keeps_the_orders_of_the_other_and_makes_those_that_wait(
         customer = start(shop, file, ours if file == OURS else original)
         orders += [customer.order(), customer.order(food=True)]
         assert customer.gets(*orders), file
+        if file == OURS:
+            assert customer.made()[-2:] == orders[-2:], "the page shows the end of the list"
         assert is_original(shop.address("web", 8888)) == (file == ORIGINAL)
         shop.remove("barista", "kitchen")
         orders += [customer.order(), customer.order(food=True)]

@@ -15,7 +15,7 @@ func (s *Store) All(ctx context.Context, emit func([]byte) error) error {
 	// Through the index of each table in turn: no large sort, whatever the number of orders.
 	rows, err := s.pool.Query(ctx, `SELECT o.id, o.order_source, o.loyalty_member_id, o.order_status,
     o.location, l.id, l.item_type, l.name, l.price::float8, l.item_status, l.is_barista_order
-FROM "order".orders o JOIN "order".line_items l ON l.order_id = o.id ORDER BY o.id, l.id`)
+FROM "order".orders o JOIN "order".line_items l ON l.order_id = o.id ORDER BY o.created, o.id, l.id`)
 	if err != nil {
 		return err
 	}

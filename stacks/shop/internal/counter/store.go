@@ -58,7 +58,7 @@ func (s *Store) Dispatch(ctx context.Context, mark uuid.UUID, most int, send fun
 	err := pgx.BeginFunc(limit, s.pool, func(tx pgx.Tx) error {
 		// Locked rows are skipped: several counters share the work and none sends another's order.
 		rows, err := tx.Query(limit, `SELECT id FROM "order".orders WHERE NOT dispatched
-ORDER BY id LIMIT $1 FOR UPDATE SKIP LOCKED`, most)
+ORDER BY created LIMIT $1 FOR UPDATE SKIP LOCKED`, most)
 		if err != nil {
 			return err
 		}

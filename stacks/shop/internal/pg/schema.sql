@@ -14,7 +14,8 @@ ALTER TABLE "order".orders
     -- False until the broker has confirmed a message for every item: the orders are the outbox. The
     -- original never sets it, so this shop makes the items that the original lost.
     ADD IF NOT EXISTS dispatched boolean NOT NULL DEFAULT false;
-CREATE INDEX IF NOT EXISTS orders_to_dispatch ON "order".orders (id) WHERE NOT dispatched;
+CREATE INDEX IF NOT EXISTS orders_to_dispatch ON "order".orders (created) WHERE NOT dispatched;
+CREATE INDEX IF NOT EXISTS orders_by_age ON "order".orders (created, id);
 
 CREATE TABLE IF NOT EXISTS "order".line_items (
     id uuid PRIMARY KEY,

@@ -53,7 +53,9 @@ func Handler(menu, orders, list Caller) http.Handler {
 			return
 		}
 		// The id is given here, so that an order repeated because a counter went away is one order.
-		id, err := uuid.NewV7()
+		// It must not begin with the time: the original counter compares only the first 32 bits, and
+		// after a switch it would list each item under all orders of the same minute.
+		id, err := uuid.NewRandom()
 		if err != nil {
 			serve.Problem(w, http.StatusInternalServerError, 13, err.Error())
 			return
