@@ -161,6 +161,10 @@ test-unit: ready-tests #@ all tests that need no phone and no Docker; about a mi
 test-lab: ready-tests #@ the real Pulumi engine against simulated phones
 	@$(PYTHON) -m pytest -v -m "not slow" $(SIDE_BY_SIDE) tests/lab
 
-test-long: ready-tests #@ all tests, slow ones included
-	@CLOUDLET_FUZZ=$${CLOUDLET_FUZZ:-1000} $(UNIT_TESTS)
-	@$(PYTHON) -m pytest -v tests/lab
+PARTS = unit $(sort $(notdir $(patsubst %/,%,$(dir $(wildcard tests/lab/*/test_*.py)))))
+CHOSEN = $(or $(PART),$(PARTS))
+
+test-long: ready-tests #@ all tests, slow ones included; PART=swarm runs one subject
+	$(if $(filter-out $(PARTS),$(PART)),$(error PART: there is no part $(PART); write one of: $(PARTS)))
+	@$(if $(filter unit,$(CHOSEN)),CLOUDLET_FUZZ=$${CLOUDLET_FUZZ:-1000} $(UNIT_TESTS))
+	@$(if $(filter-out unit,$(CHOSEN)),$(PYTHON) -m pytest -v $(addprefix tests/lab/,$(filter-out unit,$(CHOSEN))))

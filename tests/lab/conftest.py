@@ -1,4 +1,4 @@
-"""One simulated lab for all tests here; it is gone when they end."""
+"""Each file of tests gets blank phones, so it runs alone and in any order."""
 
 from __future__ import annotations
 
@@ -10,23 +10,28 @@ from phonekit import docker_inventory, snapshot
 
 
 @pytest.fixture(scope="session")
-def lab(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Lab]:
+def removed_at_the_end(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+    """With the last lab, its images go, too. The next file would have to load them again."""
+    yield
+    Lab(tmp_path_factory.mktemp("end")).lab("down").ok()
+
+
+@pytest.fixture(scope="module")
+def lab(tmp_path_factory: pytest.TempPathFactory, removed_at_the_end: None) -> Lab:
     """Four bare phones, of the kinds in KINDS; nothing has been done to them."""
     made = Lab(tmp_path_factory.mktemp("lab"))
-    # A run that was killed, or a machine that was, may have left phones with Docker and a swarm.
     made.lab_up("--blank")
     made.configure()
-    yield made
-    made.lab("down").ok()
+    return made
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def as_found(lab: Lab) -> dict[str, dict[str, str]]:
     """Each phone as it was before cloudlet."""
     return {phone: {**docker_inventory(lab, phone), **snapshot(lab, phone)} for phone in PHONES}
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def empty(tmp_path_factory: pytest.TempPathFactory) -> Lab:
     """A configuration whose phones do not exist, and nothing in the state."""
     made = Lab(tmp_path_factory.mktemp("empty"))

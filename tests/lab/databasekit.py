@@ -15,7 +15,7 @@ from lab import registry
 from lab.base import ensure_base
 from lab.docker import Docker
 
-FOLDER = Path(__file__).parent / "data" / "databases"
+FOLDER = Path(__file__).parent / "databases" / "app"
 DATABASES = ("postgres", "mariadb", "redis", "sqlite")
 # PostgreSQL notices a second server on its files only after a minute.
 COUNT_AFTER_SECONDS = 90

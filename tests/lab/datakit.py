@@ -72,10 +72,3 @@ def drop_wifi(lab, phone, meanwhile=lambda: None):
         meanwhile()
     finally:
         lab.lab("wifi", phone, "on").ok()
-
-
-def remove(lab):
-    """Leaves the phones without a swarm and without volumes, for the next file."""
-    lab.destroy().ok()
-    lab.configure()
-    lab.lab_up("--blank")

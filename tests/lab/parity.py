@@ -164,7 +164,7 @@ def _service(spec: dict[str, Any], networks: Mapping[str, str]) -> dict[str, Any
 
 
 def _is_guard(port: dict[str, Any]) -> bool:
-    """cloudlet adds it on purpose; tests/lab/data proves it."""
+    """cloudlet adds it on purpose; tests/lab/guard proves it."""
     kind = (port["Protocol"], port["PublishMode"])
     return (
         kind == ("udp", "host") and port.get("PublishedPort") == port["TargetPort"] in guard.PORTS

@@ -25,8 +25,7 @@ def app(lab):
     datakit.edit_phone(lab, "phone-1", availability="pause")
     lab.up().ok()
     lab.on(home(lab), f"echo precious >{FILES}/marker; ln -s marker '{FILES}/a link'")
-    yield lab
-    datakit.remove(lab)
+    return lab
 
 
 def home(lab):

@@ -7,21 +7,16 @@ import os
 import re
 import subprocess
 from collections.abc import Iterator
-from dataclasses import dataclass, field
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
-from threading import Event, Thread
 from urllib.parse import quote
 
 import pytest
 import yaml
-from labkit import NAME, PHONES, ROOT, Lab, LabNames, http, python_on, wait_for
+from labkit import PHONES, ROOT, Lab, http, python_on, wait_for
 from swarmkit import STACKS
 
 pytestmark = pytest.mark.slow
 
-# This computer's own address in the lab's network.
-COMPUTER = LabNames(name=NAME).registry_address.rpartition(".")[0] + ".1"
 SERVICES = {
     "still_web",
     "still_keeper",
@@ -70,51 +65,8 @@ done
 """
 
 
-@dataclass(frozen=True, kw_only=True)
-class Owner:
-    """``told``: the alerts that came to ``address``, each with its phone or service. ``signs`` is
-    one word for each life sign that came to ``outside``. With ``refuses``, life signs fail."""
-
-    address: str
-    told: set[tuple[str, str]] = field(default_factory=set)
-    signs: list[str] = field(default_factory=list)
-    refuses: Event = field(default_factory=Event)
-
-    @property
-    def outside(self) -> str:
-        return f"{self.address}life-signs"
-
-
 @pytest.fixture(scope="module")
-def owner() -> Iterator[Owner]:
-    class Webhook(BaseHTTPRequestHandler):
-        def do_POST(self) -> None:
-            message = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
-            for alert in message["alerts"]:
-                labels = alert["labels"]
-                if self.path != "/":
-                    owner.signs.append(labels["alertname"])
-                    continue
-                print(alert["status"], alert["annotations"]["summary"], flush=True)
-                if alert["status"] == "resolved":
-                    continue
-                place = labels.get("phone") or labels.get("service") or labels["on"]
-                owner.told.add((labels["alertname"], place))
-            self.send_response(404 if self.path != "/" and owner.refuses.is_set() else 200)
-            self.end_headers()
-
-        def log_message(self, format: str, *args: object) -> None:  # noqa: A002  (its name there)
-            """A line for each request would hide what the messages say."""
-
-    with ThreadingHTTPServer((COMPUTER, 0), Webhook) as server:
-        owner = Owner(address=f"http://{COMPUTER}:{server.server_port}/")
-        Thread(target=server.serve_forever, daemon=True).start()
-        yield owner
-        server.shutdown()
-
-
-@pytest.fixture(scope="module")
-def watched(lab: Lab, owner: Owner) -> Iterator[Lab]:
+def watched(lab: Lab, owner) -> Iterator[Lab]:
     # The worst case for memory: all services on one manager.
     placed = {"deploy": {"placement": {"constraints": ["node.labels.cloudlet.phone == phone-1"]}}}
     together = lab.folder / "together.yml"
@@ -202,7 +154,7 @@ def megabytes(*options: str) -> dict[str, int]:
 
 
 def test_a_healthy_lab_sends_nothing_but_life_signs_and_needs_little_memory(
-    watched: Lab, owner: Owner
+    watched: Lab, owner
 ) -> None:
     print("MB with the code that only a start needs:", megabytes())
     # The kernel drops only what it has written to the disk.
@@ -218,7 +170,7 @@ def test_a_healthy_lab_sends_nothing_but_life_signs_and_needs_little_memory(
 
 
 def test_the_owner_is_told_of_everything_that_is_wrong_and_of_nothing_else(
-    watched: Lab, owner: Owner
+    watched: Lab, owner
 ) -> None:
     owner.refuses.set()
     copies = "/var/lib/cloudlet/copies/status/still_data"
@@ -259,9 +211,7 @@ def test_the_owner_is_told_of_everything_that_is_wrong_and_of_nothing_else(
     watched.on("phone-3", "umount /srv/memory /srv/small; losetup -d $(cat /var/tmp/loop)")
 
 
-def test_the_owner_is_told_if_phones_do_not_find_the_services_of_one(
-    watched: Lab, owner: Owner
-) -> None:
+def test_the_owner_is_told_if_phones_do_not_find_the_services_of_one(watched: Lab, owner) -> None:
     """That phone sends its heartbeats, so Swarm calls it ready and its tasks running.
 
     It finds nobody, and each of the others may find it again for moments. So the first message may
@@ -282,9 +232,7 @@ def availability(lab: Lab) -> str:
     return lab.on("phone-1", f"docker node inspect -f '{{{{.Spec.Availability}}}}' {phone}").strip()
 
 
-def test_a_hot_phone_is_drained_and_comes_back_without_a_computer(
-    watched: Lab, owner: Owner
-) -> None:
+def test_a_hot_phone_is_drained_and_comes_back_without_a_computer(watched: Lab, owner) -> None:
     watched.on("phone-3", f"echo 600 >{BATTERY}/temp")
     assert wait_for(lambda: availability(watched) == "drain", 200)
     assert wait_for(lambda: ("PhoneDrained", "phone-3") in owner.told, 200)
@@ -298,7 +246,7 @@ def test_a_hot_phone_is_drained_and_comes_back_without_a_computer(
     assert wait_for(lambda: availability(watched) == "active", 200)
 
 
-def test_the_owner_is_told_of_a_dead_phone_and_its_service(watched: Lab, owner: Owner) -> None:
+def test_the_owner_is_told_of_a_dead_phone_and_its_service(watched: Lab, owner) -> None:
     before = set(owner.told)
     # The service `keeper` may run on this phone only.
     watched.lab("stop", "phone-4").ok()

@@ -10,12 +10,7 @@ import pytest
 from labkit import LOOPBACK, PHONES, Lab, wait_for
 from phonekit import has_systemd, runs, started_at_boot
 
-
-@pytest.fixture(scope="module", autouse=True)
-def blank(lab: Lab) -> None:
-    """These tests may come after others that had Docker installed."""
-    if lab.output:
-        lab.lab_up("--blank")
+pytestmark = pytest.mark.slow
 
 
 def as_user(lab: Lab, phone: str, command: str) -> str:

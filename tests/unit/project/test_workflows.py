@@ -61,7 +61,7 @@ def test_a_job_has_no_more_rights_than_it_names(workflow: Path) -> None:
     assert text["permissions"] == {}
     for job in text["jobs"].values():
         assert set(job["permissions"].items()) <= {("contents", "read"), ("pull-requests", "write")}
-        assert job["timeout-minutes"] <= 60
+        assert job["timeout-minutes"] <= (180 if workflow.stem == "long-tests" else 60)
 
 
 def test_no_code_of_a_fork_meets_a_secret(workflow: Path) -> None:
@@ -134,3 +134,13 @@ def test_each_lab_with_secrets_is_previewed_and_only_dev_for_a_fork(tmp_path: Pa
     assert find(tmp_path, trusted=True) == ["dev", "school-3"]
     (tmp_path / "output").unlink()
     assert find(tmp_path, trusted=False) == ["dev"]
+
+
+def test_the_scheduled_run_has_every_file_of_lab_tests(tmp_path: Path) -> None:
+    assert "schedule" in named("long-tests")[True]
+    (script,) = (step for step in named("long-tests")["jobs"]["parts"]["steps"] if "run" in step)
+    output = tmp_path / "output"
+    environment = os.environ | {"GITHUB_OUTPUT": str(output)}
+    subprocess.run(["bash", "-ec", script["run"]], cwd=ROOT, env=environment, check=True)
+    folders = {file.parent.name for file in (ROOT / "tests/lab").rglob("test_*.py")}
+    assert {*json.loads(output.read_text().removeprefix("names="))} == {"unit", *folders}

@@ -34,8 +34,7 @@ def taken_over(lab, tmp_path_factory):
     tasks = tasks_of(lab, "a_client")
     plan = lab.pulumi("preview").ok().output
     lab.up().ok()
-    yield plan, tasks
-    datakit.remove(lab)
+    return plan, tasks
 
 
 @pytest.fixture

@@ -64,4 +64,5 @@ def test_the_new_task_waits_for_the_old_one_unless_the_guard_is_off(lab, routing
         unguarded = writers(lab, PHONE, "app_off")
         assert len(unguarded) > len({*unguarded})
     finally:
-        datakit.remove(lab)
+        lab.destroy().ok()
+        lab.lab_up("--blank")

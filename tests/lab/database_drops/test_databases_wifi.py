@@ -5,7 +5,6 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 import databasekit
-import datakit
 import pytest
 import yaml
 from databasekit import DATABASES
@@ -22,8 +21,7 @@ DROPS = 10
 @pytest.fixture(scope="module")
 def databases(lab):
     databasekit.deploy(lab, STACKS)
-    yield lab
-    datakit.remove(lab)
+    return lab
 
 
 def drops(lab, number):

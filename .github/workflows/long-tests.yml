@@ -1,0 +1,51 @@
+# `make test-long` once a week, each part on a machine of its own. The part `virtual` has its own kernel, and sends
+# traffic through Swarm's mesh.
+name: long tests
+
+on:
+  schedule:
+    - cron: "17 2 * * 0"
+  workflow_dispatch:
+
+permissions: {}
+
+jobs:
+  parts:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    permissions:
+      contents: read
+    outputs:
+      names: ${{ steps.find.outputs.names }}
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - id: find
+        run: |
+          folders=$(printf '%s\n' tests/lab/*/test_*.py | cut -d / -f 3 | sort -u | xargs printf ', "%s"')
+          echo "names=[\"unit\"$folders]" >>"$GITHUB_OUTPUT"
+
+  test:
+    needs: parts
+    strategy:
+      fail-fast: false
+      matrix:
+        part: ${{ fromJSON(needs.parts.outputs.names) }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+          # Tests of upgrades take older releases from the history.
+          fetch-depth: 0
+      - name: Require Pulumi's official plugins
+        run: |
+          make ready
+          if grep Stand-ins .cloudlet/toolchain; then exit 1; fi
+      - run: make test-long
+        env:
+          PART: ${{ matrix.part }}
