@@ -78,7 +78,8 @@ def service(olds: Mapping[str, str], news: Mapping[str, str] | Unknown) -> list[
     """
     if isinstance(news, Unknown):
         return []
-    keys = dict.fromkeys([*news, *olds])
+    # Pulumi hands over the keys in any order.
+    keys = dict.fromkeys([*_ADDED, *sorted({*news, *olds})])
     changed = [key for key in keys if olds.get(key) != news.get(key)]
     told = [
         _ADDED[key] if key in _ADDED and key not in olds else key.replace("_", " ")

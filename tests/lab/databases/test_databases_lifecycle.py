@@ -33,7 +33,7 @@ def taken_over(lab, tmp_path_factory):
         databasekit.deploy(lab, ["a"], ROLES, backup=BACKUP)
     tasks = tasks_of(lab, "a_client")
     plan = lab.pulumi("preview").ok().output
-    lab.up().ok()
+    print(plan, lab.up().ok().output)
     return plan, tasks
 
 
@@ -49,7 +49,7 @@ def configure(lab, roles=ROLES):
 
 def test_an_older_lab_is_taken_over_and_only_services_with_volumes_restart(lab, taken_over):
     plan, tasks = taken_over
-    assert sorted({*re.findall(r"(\w+): restarts once", plan)}) == sorted(SERVICES)
+    assert sorted({*re.findall(r"(\w+): restarts once", plan)}) == sorted(SERVICES), plan
     assert tasks_of(lab, "a_client") == tasks
     lab.pulumi("preview", "--refresh", "--expect-no-changes").ok()
     assert harmed(lab, SERVICES) == {}
