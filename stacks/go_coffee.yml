@@ -98,6 +98,8 @@ services:
         cloudlet.page.15672: RabbitMQ
         # Two brokers would know nothing of each other's messages.
         cloudlet.one-task: "true"
+        # The broker may move, and starts without its queues. Remove this if you give it a volume.
+        cloudlet.leaves-volume: "yes"
       resources:
         limits: {memory: 512M}
         reservations: {memory: 192M}

@@ -72,6 +72,8 @@ services:
     # Swarm then counts Prometheus when it looks for the manager with the fewest tasks.
     depends_on: [prometheus]
     deploy:
+      # Without its data, Alertmanager only sends a message once more.
+      labels: {cloudlet.leaves-volume: "yes"}
       placement: *managers
       resources:
         limits: {memory: 64M}

@@ -43,8 +43,6 @@ services:
     secrets: [portainer_admin]
     deploy:
       labels: {cloudlet.page.9000: Portainer}
-      # The volume stays on the manager where the server ran first. Where there are several
-      # managers, a node label of your own instead of the role pins it to one.
       placement:
         constraints: [node.role == manager]
       resources:

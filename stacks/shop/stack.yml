@@ -81,6 +81,8 @@ services:
       labels:
         cloudlet.page.15672: RabbitMQ
         cloudlet.one-task: "true"
+        # The broker may move, and starts without its queues. Remove this if you give it a volume.
+        cloudlet.leaves-volume: "yes"
       resources:
         limits: {memory: 512M}
         reservations: {memory: 192M}
