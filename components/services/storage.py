@@ -6,17 +6,10 @@ The guard, routing, draining, upgrades, copies and restore all follow these rule
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from pathlib import PurePosixPath
 
 from components.compose import Mount, Service
 from components.compose.names import LEAVES_VOLUME_LABEL, OFF, VOLUME_LABEL
-
-# A bind of these lets a service look at the phone. It keeps no data of its own there.
-_SYSTEM_FOLDERS = (
-    *("/bin", "/boot", "/dev", "/etc", "/lib", "/proc", "/run", "/sbin", "/sys", "/tmp"),  # noqa: S108
-    *("/usr/bin", "/usr/lib", "/usr/sbin", "/usr/share/zoneinfo"),
-    *("/var/lib/containerd", "/var/lib/docker", "/var/log", "/var/run"),
-)
+from components.compose.system_paths import is_system
 
 
 def is_remote(driver: str | None, options: Mapping[str, str]) -> bool:
@@ -27,9 +20,7 @@ def is_remote(driver: str | None, options: Mapping[str, str]) -> bool:
 def is_local_data(mount: Mount) -> bool:
     """Whether the mount has files on the phone's disk that outlive a task."""
     if mount.type == "bind":
-        path = PurePosixPath(mount.source)
-        is_system = any(path.is_relative_to(folder) for folder in _SYSTEM_FOLDERS)
-        return bool(path.name) and path.suffix != ".sock" and not is_system
+        return not is_system(mount.source)
     options = mount.volume_driver_options
     return (
         mount.type == "volume"
