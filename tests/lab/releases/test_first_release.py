@@ -17,6 +17,7 @@ import released
 from labkit import ROOT, Lab
 from phonekit import docker_inventory, snapshot
 from released import KINDS
+from stackkit import tasks_of
 
 pytestmark = pytest.mark.slow
 
@@ -63,10 +64,12 @@ def state_of_phones(lab: Lab) -> dict[str, dict[str, str]]:
 
 
 def in_swarm(lab: Lab) -> dict[str, Any]:
-    """Every task that runs, and every object's id, by its kind."""
+    """Every task that runs, and every object's id, by its kind. Portainer's server may restart
+    once, because its volume gets a home."""
     ids = {kind: sorted(lab.on("phone-1", f"docker {kind} ls -q").split()) for kind in OBJECTS[1:]}
     services = lab.on("phone-1", "docker service ls --format '{{.ID}} {{.Name}}'").splitlines()
-    return {"tasks": lab.tasks(), "service": sorted(services), **ids}
+    tasks = sorted({*lab.tasks()} - {*tasks_of(lab, "portainer_portainer")})
+    return {"tasks": tasks, "service": sorted(services), **ids}
 
 
 def planned(lab: Lab) -> list[dict[str, Any]]:
@@ -90,10 +93,11 @@ def test_what_the_swarm_has_keeps_its_identity(upgrade: Upgrade, kind: str) -> N
 
 
 def test_the_next_up_has_nothing_to_do(upgrade: Upgrade) -> None:
+    tasks = upgrade.lab.tasks()
     upgrade.lab.pulumi("preview", "--expect-no-changes").ok()
     upgrade.lab.pulumi("preview", "--refresh", "--expect-no-changes").ok()
     upgrade.lab.pulumi("up", "--yes", "--skip-preview", "--expect-no-changes").ok()
-    assert upgrade.lab.tasks() == upgrade.before["tasks"]
+    assert upgrade.lab.tasks() == tasks
 
 
 def test_down_leaves_every_phone_as_the_first_release_found_it(upgrade: Upgrade) -> None:
