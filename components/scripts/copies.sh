@@ -359,6 +359,8 @@ bring() {
 	while read -r _ _ owner mode snapshot repository bytes _; do
 		if unpack "${1%@*}" "$2" "$owner" "$mode" "$snapshot" "$repository" "$bytes"; then
 			sh "$PLACE/volume.sh" swap "${1%@*}"
+			# Otherwise `make status` would advise the same restore again.
+			rm -f "$PLACE/shrank/$1"
 			return
 		fi
 	done <<-END

@@ -4,7 +4,7 @@
 #   volume.sh take VOLUME CONTAINER...
 #       prints the files as a tar, and pauses these containers meanwhile. If COMMAND is set, it runs in
 #       the first container instead, prints the tar itself, and nothing is paused.
-#   volume.sh release                unpauses the containers that a killed take left paused
+#   volume.sh release                unpauses the containers that a killed take left paused, and ends its COMMAND
 #   volume.sh unpack VOLUME STACK USER:GROUP MODE
 #       unpacks a tar from standard input beside the volume's present files
 #   volume.sh swap VOLUME            puts the unpacked files in the place of the present ones
@@ -60,6 +60,14 @@ identity() { awk '$3 != "Z" { print $1 "." $22 }' "/proc/$1/stat" 2>/dev/null ||
 
 is_paused() { [ "$(docker inspect --format '{{.State.Paused}}' "$1" 2>/dev/null)" = true ]; }
 
+# end_command MARK: kills the processes with this variable. When `docker exec` dies, its command stays in the
+# container for ever, and PostgreSQL keeps all its logs for a pg_basebackup that hangs.
+end_command() {
+	for each in /proc/[0-9]*; do
+		if tr '\000' '\n' <"$each/environ" | grep -qxF "$1"; then kill -9 "${each##*/}" || true; fi
+	done 2>/dev/null
+}
+
 release() {
 	needed='' ended=''
 	for record in "$TAKES"/*; do
@@ -72,6 +80,7 @@ release() {
 		fi
 	done
 	for record in $ended; do
+		if mark=$(grep -s . "$record/command"); then end_command "$mark"; fi
 		containers=$(cat "$record/paused" 2>/dev/null || true)
 		for container in $containers; do
 			# `make backup` and a scheduled copy may read one volume at the same time.
@@ -117,8 +126,11 @@ take() {
 	trap 'mv "$own" "$own.ended" && release' EXIT
 	trap 'exit 1' HUP INT TERM PIPE
 	if [ -n "${COMMAND-}" ]; then
-		stream $((COMMAND_START + megabytes)) "$LONG_STALL" docker exec "$1" sh -c "$COMMAND" ||
+		mark=CLOUDLET_COPY=${own##*/}
+		echo "$mark" >"$own/command"
+		stream $((COMMAND_START + megabytes)) "$LONG_STALL" docker exec -e "$mark" "$1" sh -c "$COMMAND" ||
 			die "the command that copies $volume failed"
+		rm "$own/command"
 		return
 	fi
 	if [ $# -eq 0 ]; then

@@ -33,7 +33,7 @@ info*) echo "${folder%/*}" ;;
 inspect*) [ -e "$STATE/paused" ] && echo true ;;
 pause*) [ ! -e "$STATE/refuses" ] && touch "$STATE/paused" ;;
 unpause*) rm "$STATE/paused" ;;
-exec*) shift 2; "$@" ;;
+exec*) mark=$3; shift 4; env "$mark" "$@" ;;
 esac
 """
 _TAR = """
@@ -198,3 +198,11 @@ def test_containers_stay_paused_for_a_copy_that_runs_and_not_for_a_killed_one(
     assert paused.exists()
     filled.succeeds(SCRIPT, "release")
     assert not paused.exists()
+
+
+def test_a_command_that_hangs_does_not_stay_in_its_container(filled: FakePhone) -> None:
+    text = unread_take(filled).replace("COMMAND_START=600", "COMMAND_START=2")
+    done = filled.sh(f"COMMAND='echo $$ >{filled.state}/pid; exec sleep 50 2>&-'\n{text}")
+    assert "made no progress" in done.stderr
+    pid = (filled.state / "pid").read_text().strip()
+    assert wait_for(lambda: not Path("/proc", pid, "cwd").exists())
