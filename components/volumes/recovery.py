@@ -131,7 +131,8 @@ class Recovery:
         except PhoneError as error:
             raise HomeError(
                 f"{error}\nNo phone has {volume}, and it must not start empty if a copy exists. "
-                f"Repair the place of the copies, or start empty with `{choose_hint(volume)}`"
+                "Repair the place of the copies: an SFTP server must accept the phones' keys. "
+                f"Or start empty with `{choose_hint(volume)}`"
             ) from None
         return _Copy(age=age(found[0], datetime.now(UTC)), maker=found[1]) if found else None
 
