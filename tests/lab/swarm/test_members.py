@@ -15,8 +15,6 @@ from swarmkit import USUAL, ask, configure, make_whole, node_id, settle, switch_
 
 @pytest.fixture(scope="module")
 def cluster(lab: Lab) -> Iterator[Lab]:
-    # Other tests formed swarms on these phones before.
-    lab.output = ""
     with swarmkit.cluster(
         lab,
         {"phone-1": "manager", "phone-2": "worker", "phone-3": "manager", "phone-4": "worker"},
@@ -41,7 +39,9 @@ def test_a_plan_shows_the_phone_that_goes_and_the_one_that_is_promoted_alone(clu
     changed = {(step["op"], step["urn"].rpartition("::")[2]) for step in steps}
     changed = {(op, name) for op, name in changed if op != "same"}
     gone = {(op, name) for op, name in changed if op == "delete" and "phone-4" in name}
-    assert changed - gone == {("update", "swarm-phone-2")}
+    # The other two check that the change separates no service from its volume.
+    updated = ("swarm-phone-2", "volumes", "volume-labels")
+    assert changed - gone == {("update", name) for name in updated}
     assert ("delete", "swarm-phone-4") in gone
     settle(cluster)
     assert docker_inventory(cluster, "phone-4")["swarm"] == "inactive\n"
