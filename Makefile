@@ -7,6 +7,10 @@ SHELL := /bin/sh
 PYTHON := .venv/bin/python
 CLOUDLET = $(PYTHON) -m cloudlet
 UNIT_TESTS = $(PYTHON) -m pytest -q --numprocesses logical --maxprocesses 4 --dist worksteal tests/unit
+# $(call flag,VALUE,FLAG): YES=no must not answer yes.
+flag = $(if $(filter-out 0 n N no No NO false False FALSE off Off OFF,$(1)),$(2))
+# Without VOLUMES, the command would take all volumes.
+NO_VOLUME = $(if $(filter command,$(origin VOLUME)),$(error `make $@` has no VOLUME; write VOLUMES=$(VOLUME)))
 
 .DEFAULT_GOAL := help
 .PHONY: help ready lab up preview refresh down new-lab add status logs shell adopt upgrade drill-reboot lock recover volumes move backup backup-test restore ready-load ready-tests load load-ui drill bench test test-unit test-lab test-long lint env clean
@@ -62,12 +66,12 @@ env: #@ shell lines for using pulumi by hand: eval "$(make -s env)"
 ##@ Phones and repairs
 
 adopt: ready ## first contact with PHONE=... over its USB cable
-	@$(CLOUDLET) adopt --stack $(STACK) "$(PHONE)" $(if $(USB),--cable "$(USB)") $(if $(YES),--yes)
+	@$(CLOUDLET) adopt --stack $(STACK) "$(PHONE)" $(if $(USB),--cable "$(USB)") $(call flag,$(YES),--yes)
 
 upgrade: ready ## install newer packages on one phone after the other
 	$(if $(filter command,$(origin PHONES)),$(error `make upgrade` has no PHONES; write PHONE=phone-2 for one phone, or nothing for all))
 	@$(CLOUDLET) upgrade --stack $(STACK) $(if $(PHONE),"$(PHONE)") \
-		$(if $(TIME),--seconds "$(TIME)") $(if $(YES),--yes)
+		$(if $(TIME),--seconds "$(TIME)") $(call flag,$(YES),--yes)
 
 drill-reboot: ready ## reboot PHONE=..., and check that it is back within 180 s
 	@$(CLOUDLET) drill-reboot --stack $(STACK) "$(PHONE)" $(if $(TIME),--seconds "$(TIME)")
@@ -76,25 +80,27 @@ lock: ready ## record the exact version of each image; asks no phone
 	@$(CLOUDLET) lock --stack $(STACK)
 
 recover: ready ## if most managers are lost, let PHONE=... continue alone
-	@$(CLOUDLET) recover --stack $(STACK) "$(PHONE)" $(if $(YES),--yes)
+	@$(CLOUDLET) recover --stack $(STACK) "$(PHONE)" $(call flag,$(YES),--yes)
 
 volumes: ready ## list the volumes with their phones, sizes, services and copies
 	@$(CLOUDLET) volumes --stack $(STACK)
 
 move: ready ## move VOLUME=... with its services to PHONE=...
 	@$(CLOUDLET) move --stack $(STACK) "$(VOLUME)" "$(PHONE)" \
-		$(if $(filter-out 0 no false,$(NO_COPY)),--no-copy) $(if $(YES),--yes)
+		$(call flag,$(NO_COPY),--no-copy) $(call flag,$(YES),--yes)
 
 backup: ready ## save the lab and its volumes in one encrypted FILE=...
+	$(NO_VOLUME)
 	@$(CLOUDLET) backup --stack $(STACK) $(if $(FILE),--file "$(FILE)") \
-		$(if $(VOLUMES),--volumes "$(VOLUMES)") $(if $(YES),--yes)
+		$(if $(VOLUMES),--volumes "$(VOLUMES)") $(call flag,$(YES),--yes)
 
 backup-test: ready ## check that the newest scheduled copies can be restored
 	@$(CLOUDLET) backup-test --stack $(STACK)
 
 restore: ready ## restore the lab from FILE=..., onto new phones, too
+	$(NO_VOLUME)
 	@$(CLOUDLET) restore --stack $(STACK) "$(FILE)" $(if $(VOLUMES),--volumes "$(VOLUMES)") \
-		$(if $(PHONE),--phone "$(PHONE)") $(if $(AT),--at "$$AT") $(if $(LIST),--list) $(if $(YES),--yes)
+		$(if $(PHONE),--phone "$(PHONE)") $(if $(AT),--at "$$AT") $(call flag,$(LIST),--list) $(call flag,$(YES),--yes)
 
 # $(call install,FOLDER,WHAT): the packages that FOLDER/requirements.txt locks, where they have changed.
 define install

@@ -89,3 +89,15 @@ def test_a_command_for_a_phone_reaches_it_as_it_was_typed(checkout: Checkout) ->
 def test_a_misspelt_phone_does_not_upgrade_all_phones(checkout: Checkout) -> None:
     assert "write PHONE=phone-2" in checkout.make("upgrade", "PHONES=phone-2").stderr
     assert checkout.asked == ["ready"]
+
+
+@pytest.mark.parametrize(("value", "is_yes"), [("1", True), ("0", False), ("No", False)])
+def test_no_does_not_switch_a_flag_on(tmp_path: Path, value: str, is_yes: bool) -> None:
+    Checkout(tmp_path).make("move", "VOLUME=v", "PHONE=p", f"NO_COPY={value}", f"YES={value}")
+    asked = (tmp_path / "asked").read_text()
+    assert asked.endswith("v p --no-copy --yes\n" if is_yes else "v p\n")
+
+
+def test_a_restore_of_one_volume_never_becomes_that_of_the_whole_lab(tmp_path: Path) -> None:
+    assert "write VOLUMES=v" in Checkout(tmp_path).make("restore", "FILE=f", "VOLUME=v").stderr
+    assert "restore" not in (tmp_path / "asked").read_text()
