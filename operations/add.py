@@ -31,7 +31,7 @@ def add(
     Raises:
         OperationError: nothing was written; one line for each mistake.
     """
-    paths = [Path(os.path.normpath(path.absolute())) for path in paths]
+    paths = [Path(os.path.abspath(os.path.expanduser(path))) for path in paths]  # noqa: PTH100, PTH111
     written = [portable(path, root) for path in paths]
     files = compose_files(paths[0])
     if not files:
@@ -55,7 +55,7 @@ def add(
         # Pulumi would write a folder named 2048 as a number.
         as_text = f"./{path}" if re.fullmatch(r"[0-9]+|true|false", path) else path
         stack.set(f'{NAMESPACE}stacks["{name}"].compose{place}', as_text)
-    show(f"wrote the stack {name} into {stack.file.name}; `{typed('up')}` starts it")
+    show(f"{stack.file.name} has the stack {name}; `{typed('up')}` starts it")
 
 
 def _checked(

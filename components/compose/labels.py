@@ -5,7 +5,15 @@ from __future__ import annotations
 from collections.abc import Container, Iterable, Sequence
 
 from .model import Mount, Port
-from .names import BACKUP_LABEL, LEAVES_VOLUME_LABEL, ONE_TASK_LABEL, ONE_WRITER_LABEL, PAGE_LABEL
+from .names import (
+    BACKUP_LABEL,
+    LEAVES_VOLUME_LABEL,
+    OFF,
+    ON,
+    ONE_TASK_LABEL,
+    ONE_WRITER_LABEL,
+    PAGE_LABEL,
+)
 from .node import Node, one_of
 from .spelling import nearest
 
@@ -34,6 +42,11 @@ def check_names(on_service: Node, mounts: Iterable[Mount], stack: str) -> None:
     for name, node in on_service.pairs().items():
         about = name.removeprefix(_OURS).partition(".")[2]
         possible = (*known, PAGE_LABEL + (about or "PORT"), *_SWITCHES)
+        if name in _SWITCHES and (node.value is None or node.scalar().lower() not in (*ON, *OFF)):
+            node.report.warn(
+                node.path,
+                "cloudlet ignores this value; write yes or no, in a list without quotes",
+            )
         if not name.startswith(_OURS) or name in possible:
             continue
         if name.startswith(BACKUP_LABEL):

@@ -20,6 +20,7 @@ ONE_TASK_LABEL = "cloudlet.one-task"
 LEAVES_VOLUME_LABEL = "cloudlet.leaves-volume"
 # With one of the values OFF, a service's new task may start while its old task still writes.
 ONE_WRITER_LABEL = "cloudlet.one-writer"
+ON = ("true", "yes", "on", "1")
 OFF = ("false", "no", "off", "0")
 # cloudlet sets these labels on every node, besides those in the lab's file.
 PHONE_LABEL = "cloudlet.phone"

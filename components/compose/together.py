@@ -90,8 +90,8 @@ def _ports(stacks: Mapping[str, StackSpec], *, on_one_phone: bool) -> Iterator[s
                 for other in before:
                     if other.stack != stack and (on_one_phone or _meet(mine, other)):
                         yield (
-                            f"stacks.{stack}: {other.name} already publishes port "
-                            f"{port.published}, as {mine.name} does; publish a different port"
+                            f"stacks.{stack}: {other.name} and {mine.name} both publish port "
+                            f"{port.published}; give one of them a different port"
                         )
                         break
                 before.append(mine)

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 
 from components.compose import Mount, Service
-from components.compose.names import LEAVES_VOLUME_LABEL, OFF, VOLUME_LABEL
+from components.compose.names import LEAVES_VOLUME_LABEL, ON, VOLUME_LABEL
 from components.compose.system_paths import is_system
 
 
@@ -59,7 +59,7 @@ def forbids_more_tasks(service: Service) -> bool:
 
 def needs_its_data(service: Service) -> bool:
     """Whether a task must not move away from its local data. A global task never moves."""
-    leaves = service.labels.get(LEAVES_VOLUME_LABEL, "no").lower() not in OFF
+    leaves = service.labels.get(LEAVES_VOLUME_LABEL, "no").lower() in ON
     return service.mode.startswith("replicated") and not leaves
 
 

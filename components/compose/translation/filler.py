@@ -14,7 +14,7 @@ from collections.abc import Sequence
 from functools import cache
 from importlib import resources
 
-from components.compose.names import LEAVES_VOLUME_LABEL, OFF
+from components.compose.names import LEAVES_VOLUME_LABEL, ON
 from components.compose.node import Node
 from components.compose.yaml_text import Value
 
@@ -71,7 +71,7 @@ def _has_no_home(user: Keys) -> bool:
     on_host = any(text(port.entries(), "mode") == "host" for port in items(user, "ports"))
     return (
         text(deploy, "mode").startswith("global")
-        or leaves.lower() not in OFF
+        or leaves.lower() in ON
         or (text(deploy, "replicas") not in ("", "0", "1") and (bool(spreads) or on_host))
     )
 

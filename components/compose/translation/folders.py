@@ -218,6 +218,12 @@ class _Folders:
                 f"{path} becomes a volume into which no service writes; to mount the phone's own "
                 "folder, write the long form with bind: {create_host_path: false}",
             )
+        elif not exists and is_local(path) and all(use.read_only for use in uses):
+            first.place.report.warn(
+                first.place.path,
+                f"{_shown(path)} is missing and no service writes into it, so it stays empty; "
+                "correct the path",
+            )
         self._volume(path, key_of(path), uses, files)
         self._done.add(path)
 

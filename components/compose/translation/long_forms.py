@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 from components.compose.build import REMOTE
 from components.compose.mounts import PROPAGATIONS
 from components.compose.node import Node
@@ -12,6 +14,7 @@ from .nodes import Keys, items, made, mapping, text
 
 # Marks a mount whose file asks for writing in so many words.
 WRITABLE = "x-cloudlet-writable"
+_MOUNT_OPTIONS = ("ro", "rw", "z", "Z", "nocopy", "cached", "delegated", "consistent")
 
 
 def long_service(node: Node, folder: str) -> Node:
@@ -100,11 +103,16 @@ def _mount(node: Node, folder: str) -> Node:
 def _short_mount(node: Node) -> Node:
     """A wrong mount stays as it is, and the loader reports it."""
     parts = node.text().split(":")
+    if re.match(r"(\.\.?|[A-Za-z]:)\\", node.text()):
+        node.problem("is a path of Windows; write one from the compose file's folder, as in ./data")
+        return mapping(node, type="tmpfs", target=parts[-1])
     if len(parts) > 3 or "" in parts or (len(parts[0]) == 1 and parts[0].isalpha()):
         return node
     if len(parts) == 1:
         return mapping(node, type="volume", target=parts[0])
     options = "".join(parts[2:]).split(",")
+    if {*options} - {"", *_MOUNT_OPTIONS, *PROPAGATIONS}:
+        node.report.warn(node.path, "Docker ignores an option here; for read-only, write ro")
     is_bind = parts[0].startswith((".", "/", "~"))
     propagation = next((each for each in options if each in PROPAGATIONS), None)
     return mapping(

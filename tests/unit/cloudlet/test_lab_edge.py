@@ -160,7 +160,7 @@ def test_two_stacks_cannot_publish_one_port(root: Path) -> None:
     text = "services: {web: {image: web, ports: ['80:80']}}"
     (root / "stacks" / "shop.yml").write_text(text)
     both = json.dumps({name: {"file": "stacks/shop.yml"} for name in ("a", "b")})
-    with pytest.raises(pulumi.RunError, match="a_web already publishes port 80, as b_web does"):
+    with pytest.raises(pulumi.RunError, match="a_web and b_web both publish port 80"):
         read(root, stacks=both)
 
 

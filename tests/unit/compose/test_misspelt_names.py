@@ -86,11 +86,16 @@ def test_a_copy_of_a_volume_that_the_service_lacks_is_a_warning(volume: str, hin
     )
 
 
+def test_a_switch_with_an_unclear_value_is_a_warning() -> None:
+    (line,) = stack("""deploy: {labels: ['cloudlet.leaves-volume="false"']}""").warnings
+    assert "cloudlet ignores this value" in line
+
+
 @pytest.mark.parametrize(
     "label", ["page.80", "backup.database", "backup.shop_database", "one-task", "leaves-volume"]
 )
 def test_a_label_that_cloudlet_reads_is_no_warning(label: str) -> None:
-    service = f"volumes: ['database:/data'], deploy: {{labels: {{cloudlet.{label}: x}}}}"
+    service = f"volumes: ['database:/data'], deploy: {{labels: {{cloudlet.{label}: yes}}}}"
     assert stack(f"ports: ['80:8080'], {service}").warnings == ()
 
 

@@ -125,6 +125,6 @@ def test_two_stacks_cannot_have_a_port_of_the_same_phone(
 def test_a_port_belongs_to_one_stack() -> None:
     text = "services: {web: {image: shop, ports: ['80:80', '81:81/udp', '82']}}"
     assert conflicts(stacks(a=text, b=text)) == [
-        "stacks.b: a_web already publishes port 80, as b_web does; publish a different port",
-        "stacks.b: a_web already publishes port 81, as b_web does; publish a different port",
+        "stacks.b: a_web and b_web both publish port 80; give one of them a different port",
+        "stacks.b: a_web and b_web both publish port 81; give one of them a different port",
     ]

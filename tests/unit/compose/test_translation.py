@@ -203,3 +203,17 @@ def test_a_refusal_is_one_line_with_its_cause(
         ours(app(web, files=files))
     (line,) = caught.value.problems
     assert reason in line
+
+
+@pytest.mark.parametrize("path", [r".\html", r"C:\Users\me"])
+def test_a_path_of_windows_does_not_become_an_empty_volume(path: str) -> None:
+    with pytest.raises(ComposeError, match="is a path of Windows"):
+        ours(app(f"volumes: ['{path}:/h']"))
+
+
+@pytest.mark.parametrize(
+    ("mount", "words"), [("./data:/d:readonly", "write ro"), ("./htlm:/h:ro", "stays empty")]
+)
+def test_a_misspelt_mount_is_a_warning(mount: str, words: str) -> None:
+    (line,) = ours(app(f"volumes: ['{mount}']")).warnings
+    assert words in line

@@ -55,7 +55,7 @@ def test_an_application_that_builds_gets_a_registry(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("arguments", "reason"),
     [
-        (["build: ., ports: ['80:80']"], "already publishes port 80"),
+        (["build: ., ports: ['80:80']"], "both publish port 80"),
         (["build: nowhere"], "services.web.build"),
         (["image: web", "shop"], "already has a different stack shop"),
         (["image: web", "a.b"], "cannot be a stack's name"),
