@@ -14,6 +14,7 @@ pytestmark = pytest.mark.slow
 
 # Three workers lose their wifi ten times each, so each kind of database goes through 30 drops.
 STACKS = ("a", "b", "c")
+SERVICES = [f"{stack}_{name}" for stack in STACKS for name in DATABASES]
 WORKERS = PHONES[1:]
 DROPS = 10
 
@@ -24,24 +25,25 @@ def databases(lab):
     return lab
 
 
-def drops(lab, number):
-    """The databases that the drops have harmed."""
+def drops(lab, rounds):
+    """The databases that the drops have harmed.
 
-    def of_phone(phone):
-        services, chance = databasekit.on(lab, phone), random.Random(phone)
-        assert services
-        # So that the databases of one phone start while the others are idle.
-        time.sleep(40 * WORKERS.index(phone))
-        for _ in range(number):
-            lab.lab("wifi", phone, "off").ok()
-            time.sleep(chance.uniform(20, 60))
-            lab.lab("wifi", phone, "on").ok()
-            if harmed := databasekit.harmed(lab, services):
-                return harmed
-        return {}
+    It counts only when all phones are back: a returning phone reports the others as failed, and
+    Docker then forgets their names for a moment.
+    """
+    chance = random.Random(1)
 
-    with ThreadPoolExecutor() as pool:
-        return {name: how for each in pool.map(of_phone, WORKERS) for name, how in each.items()}
+    def drop(phone, seconds):
+        lab.lab("wifi", phone, "off").ok()
+        time.sleep(seconds)
+        lab.lab("wifi", phone, "on").ok()
+
+    for _ in range(rounds):
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(drop, WORKERS, [chance.uniform(20, 60) for _ in WORKERS]))
+        if harmed := databasekit.harmed(lab, SERVICES):
+            return harmed
+    return {}
 
 
 def test_thirty_wifi_drops_lose_no_acknowledged_write(databases):
@@ -54,8 +56,7 @@ def test_without_the_guard_the_same_drops_lose_writes(databases):
     file.write_text(yaml.safe_dump({"services": off}))
     databasekit.configure(databases, STACKS, files=("client.yml", file))
     databases.up().ok()
-    services = [f"{stack}_{name}" for stack in STACKS for name in DATABASES]
-    databasekit.await_writes(databases, services)
+    databasekit.await_writes(databases, SERVICES)
     harmed = drops(databases, 2)
     print(harmed)
     assert any(each.get("missing") for each in harmed.values())
