@@ -66,7 +66,7 @@ def first_fault() -> str:
     return ""
 
 
-def seconds_until_all_answer(lab: Lab) -> float:
+def seconds_until_all_answer(lab: Lab, limit: float = PROMISED_SECONDS) -> float:
     """From now until the end of the first round of questions after which none failed."""
     start = time.monotonic()
     good_since = None
@@ -74,9 +74,9 @@ def seconds_until_all_answer(lab: Lab) -> float:
         time.sleep(2)
         fault = first_fault()
         good_since = None if fault else good_since or time.monotonic()
-        if (good_since or time.monotonic()) - start > PROMISED_SECONDS:
+        if (good_since or time.monotonic()) - start > limit:
             evidence = "".join(f"\n{phone}:\n{lab.on(phone, _EVIDENCE)}" for phone in PHONES)
-            raise AssertionError(f"not back after {PROMISED_SECONDS} s: {fault}{evidence}")
+            raise AssertionError(f"not back after {limit} s: {fault}{evidence}")
     return good_since - start
 
 

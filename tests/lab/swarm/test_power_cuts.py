@@ -14,7 +14,15 @@ from collections.abc import Iterator
 import pytest
 from asking import WIFI_PASSWORD, ready
 from labkit import PHONES, Lab, wait_for
-from powerkit import cut_power, deploy, first_fault, seconds_until_all_answer, sql, switch_on
+from powerkit import (
+    PROMISED_SECONDS,
+    cut_power,
+    deploy,
+    first_fault,
+    seconds_until_all_answer,
+    sql,
+    switch_on,
+)
 
 pytestmark = pytest.mark.slow
 
@@ -146,7 +154,9 @@ def test_after_each_cut_of_a_series_every_service_answers_and_no_row_is_lost(clu
             drop_wifi(cluster, chance)
         cut_power()
         switch_on_within(spread, order, chance)
-        took.append(seconds_until_all_answer(cluster))
+        # A late return fails the test at its end, so that the other cuts are still measured.
+        took.append(seconds_until_all_answer(cluster, limit=2 * PROMISED_SECONDS))
         print(f"  back after {took[-1]:.0f} s, load average {os.getloadavg()[0]:.1f}", flush=True)
         assert sql(cluster, "select count(*) from cuts") == str(number)
     print(f"{CUTS} cuts: median {statistics.median(took):.0f} s, longest {max(took):.0f} s")
+    assert max(took) <= PROMISED_SECONDS, took
