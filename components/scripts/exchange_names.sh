@@ -170,6 +170,15 @@ keep_checking() {
 	done
 }
 
+# After a boot, Docker leaves and joins each network while it replaces the old tasks. A phone that misses the join
+# ignores the new tasks' names until the next exchange.
+exchange_while_tasks_start() {
+	for _ in 1 2 3; do
+		sleep 25
+		if open_port; then exchange; fi
+	done
+}
+
 # The second time is for phones that came back a little later.
 look() {
 	mkdir "$busy" 2>/dev/null || return
@@ -204,6 +213,7 @@ watch() {
 		*'API listen on'* | *'Initializing Libnetwork Agent'*)
 			touch "$changed"
 			note started
+			case $line in *Libnetwork*) exchange_while_tasks_start & ;; esac
 			;;
 		*', left gossip cluster'*)
 			touch "$changed"
@@ -223,6 +233,7 @@ main() {
 	if open_port; then
 		exchange
 		restart_if_stuck &
+		if members | grep -q .; then exchange_while_tasks_start & fi
 	fi
 	keep_checking &
 	watch &

@@ -37,7 +37,7 @@ EXCHANGED = [
 ]
 
 
-def all_orders(phone: FakePhone, *log: str, wget: str = _WGET) -> list[str]:
+def all_orders(phone: FakePhone, *log: str, wget: str = _WGET, later: bool = False) -> list[str]:
     """What the program orders of Docker while Docker's log gets these lines."""
     phone.write(DAEMON_JSON, '{\n  "log-driver": "local",\n  "network-diagnostic-port": 7945\n}\n')
     phone.write("run/empty", "")
@@ -45,7 +45,8 @@ def all_orders(phone: FakePhone, *log: str, wget: str = _WGET) -> list[str]:
     phone.program("curl", "exit 7\n")
     phone.program("tail", "\n".join(["cat <<'END'", *log, "END", ""]))
     # All lines are there before somebody looks at them.
-    text = re.sub("sleep [35]", ":", phone.text(PROGRAM)).replace("sleep 2", "sleep 0.5")
+    text = phone.text(PROGRAM).replace("sleep 25", ":" if later else "return")
+    text = re.sub("sleep [35]", ":", text).replace("sleep 2", "sleep 0.5")
     done = phone.sh(text.replace("keep_checking &", "check_swarm; check_swarm"))
     assert done.returncode == 0, done.stderr
     before = "http://127.0.0.1:7945/"
@@ -119,6 +120,14 @@ def test_only_the_listed_phone_restarts_its_docker_and_only_once(
     listed = "case $* in *gettable*) echo '0) k:`abc-1000` -> v:`down` owner:`1f0c`' ;; esac\n"
     all_orders(phone, STARTED, wget=listed)
     assert phone.read("asked").split() == wanted
+
+
+@pytest.mark.parametrize(("log", "more"), [([], 3), ([MISSED], 3), ([STARTED, IN_SWARM], 6)])
+def test_three_more_exchanges_follow_each_start_but_no_wifi_drop(
+    phone: FakePhone, log: list[str], more: int
+) -> None:
+    at_once = all_orders(phone, *log).count(EXCHANGED[-1])
+    assert all_orders(phone, *log, later=True).count(EXCHANGED[-1]) == at_once + more
 
 
 def test_a_phone_that_is_alone_keeps_the_addresses_that_docker_retries(phone: FakePhone) -> None:
