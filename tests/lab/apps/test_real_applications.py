@@ -1,14 +1,16 @@
-"""What somebody saves in DokuWiki, Miniflux and WordPress stays through an update."""
+"""What somebody saves in DokuWiki, Miniflux and WordPress stays through the faults of a lab."""
 
 from __future__ import annotations
 
 import shutil
+import time
 from collections.abc import Iterator
 from pathlib import Path
 
 import imagekit
 import pytest
-from labkit import LOOPBACK, ROOT, Lab, http, wait_for
+from databasekit import COUNT_AFTER_SECONDS
+from labkit import LOOPBACK, PHONES, ROOT, Lab, http, wait_for
 from playwright.sync_api import Browser, Page, sync_playwright
 from stackkit import tasks_of
 
@@ -119,4 +121,27 @@ def test_the_notes_stay_after_an_update(lab: Lab, apps: Path, browser: Browser) 
             config.write("# edited\n")
     lab.up().ok()
     assert before.isdisjoint(lab.tasks())
+    check_notes(browser)
+
+
+def test_the_notes_stay_after_a_wifi_drop(lab: Lab, apps: Path, browser: Browser) -> None:
+    for phone in PHONES:
+        lab.lab("wifi", phone, "off").ok()
+    # Swarm gives up a phone after 15 s.
+    time.sleep(40)
+    for phone in PHONES:
+        lab.lab("wifi", phone, "on").ok()
+    # The old tasks answer at first, before Swarm replaces them. Damage shows even later.
+    time.sleep(COUNT_AFTER_SECONDS)
+    check_notes(browser)
+
+
+def test_the_notes_come_back_onto_blank_phones(lab: Lab, apps: Path, browser: Browser) -> None:
+    file = str(apps / "backup")
+    lab.operations("backup", "--file", file, "--yes").ok()
+    for phone in PHONES:
+        lab.lab("replace", phone).ok()
+    shutil.rmtree(lab.folder / "state" / ".pulumi")
+    lab.operations("restore", file, "--yes").ok()
+    lab.up().ok()
     check_notes(browser)
