@@ -117,7 +117,7 @@ ready-load: ready
 
 ready-tests: ready-load
 	$(call install,tests,the tools for tests)
-	@sh toolchain/test-programs.sh
+	@sh cloudlet/toolchain/test-programs.sh
 
 ##@ The shop under load: load load-ui drill
 
@@ -135,7 +135,7 @@ drill: ready-load # lose each phone under load, or PHONE=..., and count lost ord
 # cloudlet itself
 
 ready: #@ install what is missing: Python packages and Pulumi, inside this checkout
-	@sh toolchain/bootstrap.sh
+	@sh cloudlet/toolchain/bootstrap.sh
 
 lab: ready #@ start the simulated phones (dev only; real labs have real ones)
 	@if [ "$(STACK)" = dev ]; then $(CLOUDLET) lab up; fi
@@ -152,9 +152,10 @@ bench: ready-load #@ measure a lab's life beside Ansible, with more phones, and 
 lint: ready-tests #@ formatting, lint, types and the shell scripts
 	@.venv/bin/ruff format --check .
 	@.venv/bin/ruff check .
+	@.venv/bin/lint-imports --no-cache
 	@.venv/bin/pyright -p .
-	@PATH="$$PWD/.venv/bin:$$PATH" shellcheck components/scripts/*.sh bench/*.sh load_test/*.sh toolchain/*.sh \
-		$$(grep -rlE '^#!/(bin/sh|sbin/openrc-run)' lab/phone/rootfs lab/virtual/disk)
+	@PATH="$$PWD/.venv/bin:$$PATH" shellcheck components/scripts/*.sh bench/*.sh load_test/*.sh cloudlet/toolchain/*.sh \
+		$$(grep -rlE '^#!/(bin/sh|sbin/openrc-run)' cloudlet/simulator/phone/rootfs cloudlet/simulator/virtual/disk)
 
 # A lab test mostly waits for phones, so two cores are enough for four labs. Files with most tests start first.
 SIDE_BY_SIDE = -n 4 --dist loadfile

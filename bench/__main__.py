@@ -16,13 +16,13 @@ from bench.cluster import PREVIEW, ROOT, UP, Cluster, life, many
 from bench.measure import Measured
 from bench.network import Speeds
 from bench.results import Result
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import open_lab
+from cloudlet.operations.pulumi_cli import PulumiStack
+from cloudlet.toolchain.ending import exit_code
 from components.remote.ssh import PhoneError
 from load_test import page
 from load_test.run import Load, judged, locust, new_folder
-from operations.errors import OperationError
-from operations.labs import open_lab
-from operations.pulumi_cli import PulumiStack
-from toolchain.ending import exit_code
 
 FOLDER = ROOT / ".cloudlet" / "bench"
 DOCS = ROOT / "docs" / "performance"

@@ -16,8 +16,8 @@ import yaml
 from bench import large_images, network
 from bench.measure import Measured, measure
 from bench.network import UNLIMITED, Speeds
-from lab.engine import Engine
-from lab.names import Lab
+from cloudlet.simulator.engine import Engine
+from cloudlet.simulator.names import Lab
 
 ROOT = Path(__file__).resolve().parent.parent
 STACK_FILE = "bench/stack.yml"

@@ -5,11 +5,11 @@ from __future__ import annotations
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from cloudlet.operations.labs import Lab
+from cloudlet.toolchain.tables import table
 from components.dynamic import checked
 from components.remote.shell import command, parse_facts
 from components.remote.ssh import Host, connect
-from operations.labs import Lab
-from toolchain.tables import table
 
 _WRITES = (Path(__file__).parent / "idle.sh").read_text()
 _SAMPLE = (Path(__file__).parent.parent / "load_test" / "sample.sh").read_text()

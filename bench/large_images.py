@@ -9,9 +9,9 @@ from pathlib import Path
 
 import yaml
 
-from lab import registry
-from lab.docker import Docker
-from lab.names import Lab
+from cloudlet.simulator import registry
+from cloudlet.simulator.docker import Docker
+from cloudlet.simulator.names import Lab
 
 _MEGABYTE = 1_000_000
 # A program that runs on every phone. The registry of every lab has it.

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from lab import machine_images
-from lab.docker import Docker
-from lab.names import Lab
+from cloudlet.simulator import machine_images
+from cloudlet.simulator.docker import Docker
+from cloudlet.simulator.names import Lab
 
 # As much as an access point keeps for a phone before it drops packets.
 _QUEUE = ("burst", "128kb", "latency", "100ms")

@@ -14,10 +14,10 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from bench.cluster import ROOT
+from cloudlet.operations.errors import OperationError
+from cloudlet.simulator.docker import Docker
 from components import compose
-from lab.docker import Docker
 from load_test.shop import Shop, ask
-from operations.errors import OperationError
 
 NAME = "cloudlet-plain"
 # No lab uses this loopback address: theirs end in 1 to 252.
@@ -35,7 +35,9 @@ def shop(tell: Callable[[str], None]) -> Generator[Shop]:
     Raises:
         RuntimeError: it does not come up.
     """
-    images: dict[str, str] = importlib.import_module("lab.images").build(tell, Docker())
+    images: dict[str, str] = importlib.import_module("cloudlet.simulator.images").build(
+        tell, Docker()
+    )
     file = ROOT / "stacks" / "go_coffee.yml"
     spec = compose.load(
         file.read_text(),

@@ -7,24 +7,23 @@ import os
 import shlex
 from collections.abc import Sequence
 from difflib import get_close_matches
-from importlib import metadata
+from importlib import import_module, metadata
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
-import load_test.subcommands
-import operations.subcommands
-from operations.errors import OperationError
-from toolchain.ending import exit_code
-from toolchain.environment import difference
-from toolchain.errors import ToolchainError
-from toolchain.layout import here
+from cloudlet.operations import subcommands
+from cloudlet.operations.errors import OperationError
+from cloudlet.toolchain.ending import exit_code
+from cloudlet.toolchain.environment import difference
+from cloudlet.toolchain.errors import ToolchainError
+from cloudlet.toolchain.layout import here
+from components.project.folder import PROJECT_FILE, SOURCE, is_checkout, lab_folder, project_folder
+from components.project.hints import DEFAULT_STACK, LAB, typed
 
 from . import completion, lab_files, project
-from .commands import DEFAULT_STACK, LAB, typed
-from .folder import PROJECT_FILE, SOURCE, is_checkout, lab_folder, project_folder
 
 if TYPE_CHECKING:
-    from operations.pulumi_cli import PulumiStack
+    from cloudlet.operations.pulumi_cli import PulumiStack
 
 # All words after these two commands are for another program, options too.
 _PASSED_ON: Final = {
@@ -48,6 +47,8 @@ _PARTS: Final = {
         "restore",
     ),
 }
+# pip installs it inside our package, because its name is too general.
+_LOAD_TEST: Final = "load_test" if (SOURCE / "Makefile").is_file() else "cloudlet.load_test"
 _LOAD: Final = ("load", "load-ui", "drill")
 # In an empty folder, these commands first write a project; the first two for the dev lab only.
 _FIRST: Final = ("up", "preview", "new-lab")
@@ -92,7 +93,7 @@ def parser() -> _Parser:
     of_a_lab.add_argument(
         "--stack",
         metavar="LAB",
-        type=operations.subcommands.lab_name,
+        type=subcommands.lab_name,
         default=os.environ.get("STACK", DEFAULT_STACK),
         help="the lab whose file is Pulumi.LAB.yaml (default: $STACK, or dev)",
     )
@@ -114,10 +115,10 @@ def parser() -> _Parser:
     # For make, which runs `up` itself.
     one.add_argument("--before-up", action="store_true", help=argparse.SUPPRESS)
     command("down", "remove what `up` made, simulated phones too")
-    operations.subcommands.add_to(commands, [of_a_lab])
+    subcommands.add_to(commands, [of_a_lab])
     command("env", 'shell lines for using pulumi by hand: eval "$(cloudlet env)"')
     names = {"run": "load", "drill": "drill", "ui": "load-ui"}
-    load_test.subcommands.add_to(commands, names, [of_a_lab])
+    import_module(f"{_LOAD_TEST}.subcommands").add_to(commands, names, [of_a_lab])
     command("ready", "install Pulumi and its plugins, if they are missing", lab=False)
     for name, text in _PASSED_ON.items():
         command(name, text, lab=False)
@@ -146,13 +147,13 @@ def _run(words: Sequence[str]) -> int:
     if words[:1] in (["pulumi"], ["lab"]):
         _require_project(words[0])
     if words[:1] == ["pulumi"]:
-        from toolchain import run
+        from cloudlet.toolchain import run
 
         if not here().report.is_file():
             _make_ready()
         run.pulumi(here(), words[2:] if words[1:2] == ["--"] else words[1:])
     if words[:1] == ["lab"]:
-        from lab.__main__ import main as lab
+        from cloudlet.simulator.__main__ import main as lab
 
         return lab(words[1:])
     made = parser()
@@ -192,7 +193,7 @@ def _parsed(made: _Parser, words: Sequence[str]) -> argparse.Namespace:
 
 def _in_project(arguments: argparse.Namespace) -> int:
     if "operation" in arguments:
-        from operations import command_line
+        from cloudlet.operations import command_line
 
         return command_line.perform(_pulumi_stack(arguments), arguments)
     if "load_test" in arguments:
@@ -200,14 +201,14 @@ def _in_project(arguments: argparse.Namespace) -> int:
     if arguments.word == "ready":
         return 0
     if arguments.word == "env":
-        from toolchain import run
+        from cloudlet.toolchain import run
 
         run.make_stack(here(), arguments.stack)
         for name, value in difference(here(), os.environ, stack=arguments.stack).items():
             print(f"export {name}={shlex.quote(value)}")
         return 0
     if arguments.word == "preview":
-        from toolchain import run
+        from cloudlet.toolchain import run
 
         run.pulumi(here(), ("preview", "--stack", arguments.stack, "--suppress-progress"))
     from . import life
@@ -226,7 +227,7 @@ def _in_project(arguments: argparse.Namespace) -> int:
 
 
 def _pulumi_stack(arguments: argparse.Namespace) -> PulumiStack:
-    from operations.pulumi_cli import PulumiStack
+    from cloudlet.operations.pulumi_cli import PulumiStack
 
     file = os.environ.get("PULUMI_OPTION_CONFIG_FILE")
     return PulumiStack(name=arguments.stack, config_file=Path(file) if file else None)
@@ -234,7 +235,7 @@ def _pulumi_stack(arguments: argparse.Namespace) -> PulumiStack:
 
 def _load_test(arguments: argparse.Namespace) -> int:
     try:
-        from load_test import command_line
+        command_line = import_module(f"{_LOAD_TEST}.command_line")
     except ModuleNotFoundError as error:
         raise ToolchainError(
             f"{error.name} is not installed; install what the load test needs: "
@@ -279,7 +280,7 @@ def _make_ready() -> None:
     folder = lab_folder()
     if is_checkout(folder):
         return
-    from toolchain import ensure
+    from cloudlet.toolchain import ensure
 
     project.keep_up(folder)
     try:

@@ -10,8 +10,8 @@ from typing import Any, Final, cast
 
 import yaml
 
-from .commands import DEFAULT_STACK
-from .folder import lab_folder
+from components.project.folder import lab_folder
+from components.project.hints import DEFAULT_STACK
 
 Map = dict[str, Any]
 

@@ -12,7 +12,6 @@ from pathlib import Path
 import pulumi
 from pydantic import SecretStr
 
-from cloudlet.commands import typed
 from components import compose, config
 from components.compose import StackSpec
 from components.compose.units import parse_duration
@@ -26,6 +25,7 @@ from components.images.registry_place import RegistryPlace
 from components.phone import PhoneArgs, Wifi
 from components.phones import battery, copy_places, daemon_json
 from components.phones.copy_places import ssh_place
+from components.project.hints import typed
 from components.remote.ssh import Host, PhoneError, load_key
 from components.swarm_init import SwarmSettings
 from components.wifi import Static

@@ -6,13 +6,12 @@ import os
 import re
 from pathlib import Path
 
-from toolchain import lab_yaml
-from toolchain.errors import ToolchainError
-from toolchain.layout import here
-from toolchain.project import missing_file, state_files
-
-from .commands import typed
-from .folder import lab_folder
+from cloudlet.toolchain import lab_yaml
+from cloudlet.toolchain.errors import ToolchainError
+from cloudlet.toolchain.layout import here
+from cloudlet.toolchain.project import missing_file, state_files
+from components.project.folder import lab_folder
+from components.project.hints import typed
 
 # Labs of the first release may have their project's name in front of their keys.
 _LABS_KEY = re.compile(r"^ +[\"']?(cloudlet:|[\w-]+:phones\b)", re.MULTILINE)

@@ -11,17 +11,16 @@ import sys
 from pathlib import Path
 from types import FrameType
 
-from lab import __main__ as simulated
-from lab import configuration
-from lab.names import Lab
-from operations import summary
-from toolchain.ending import STOPPED
-from toolchain.errors import ToolchainError
-from toolchain.layout import Layout
-from toolchain.project import state_files
-
-from .commands import DEFAULT_STACK, typed
-from .folder import lab_folder
+from cloudlet.operations import summary
+from cloudlet.simulator import __main__ as simulated
+from cloudlet.simulator import configuration
+from cloudlet.simulator.names import Lab
+from cloudlet.toolchain.ending import STOPPED
+from cloudlet.toolchain.errors import ToolchainError
+from cloudlet.toolchain.layout import Layout
+from cloudlet.toolchain.project import state_files
+from components.project.folder import lab_folder
+from components.project.hints import DEFAULT_STACK, typed
 
 _QUIETLY = ("--suppress-outputs", "--suppress-progress")
 _AT_ONCE = ("--yes", "--skip-preview")

@@ -7,16 +7,16 @@ import shutil
 from pathlib import Path
 from typing import Final
 
+from components.project.dial_file import DIAL, copy_if_changed
+from components.project.folder import PROJECT_FILE, SOURCE, is_checkout
+
 from . import lab_files
-from .folder import PROJECT_FILE, SOURCE, is_checkout
 
 _HERE: Final = Path(__file__).resolve().parent
 TEMPLATE: Final = next(
     (folder for folder in (_HERE / "lab_template", SOURCE / "lab_template") if folder.is_dir()),
     SOURCE,
 )
-# Pulumi's docker provider starts it in the lab's folder; states name this path.
-DIAL: Final = "components/dial.py"
 # Editors check labs' files with it. The first line of a lab's file names this path.
 SCHEMA: Final = "docs/Pulumi.schema.json"
 
@@ -65,10 +65,7 @@ def keep_up(folder: Path) -> None:
         # A project that has nothing to do with cloudlet.
         return
     for name in (DIAL, SCHEMA):
-        ours, theirs = (TEMPLATE / name).read_bytes(), folder / name
-        if not theirs.is_file() or theirs.read_bytes() != ours:
-            theirs.parent.mkdir(parents=True, exist_ok=True)
-            theirs.write_bytes(ours)
+        copy_if_changed(TEMPLATE / name, folder / name)
 
 
 def _files() -> list[str]:

@@ -26,7 +26,7 @@ from pulumi.dynamic import (
 )
 from pulumi.output import Unknown
 
-from cloudlet.commands import typed
+from components.project.hints import typed
 
 from .dynamic import Provider, changed_keys, show, tell, tell_once
 from .images import builder

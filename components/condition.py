@@ -22,7 +22,7 @@ from pulumi.dynamic import (
     UpdateResult,
 )
 
-from cloudlet.commands import typed
+from components.project.hints import typed
 
 from . import docker_config, wifi
 from .dynamic import (

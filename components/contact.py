@@ -15,7 +15,7 @@ import paramiko
 import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, Resource, UpdateResult
 
-from cloudlet.commands import typed
+from components.project.hints import typed
 
 from .dynamic import Provider, plan_words, run_script, tell, tell_once
 from .phones import access

@@ -14,7 +14,7 @@ from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
-from cloudlet.commands import typed
+from components.project.hints import typed
 
 from .dynamic import Provider, plan_words, run_script, tell, tell_once
 from .phones.copy_places import are_away

@@ -45,7 +45,7 @@ LOST_SECONDS = 10.0
 LEADERLESS = "has no leader"
 NO_ANSWER = "no manager of the swarm answers"
 MAJORITY_LOST = "the swarm has lost the majority of its managers"
-# `cloudlet.commands` decides in the same way, but this file cannot import it when ssh starts it.
+# `project.hints` decides in the same way, but this file cannot import it when ssh starts it.
 _MAKE = (Path(__file__).resolve().parents[1] / "Makefile").is_file()
 WAYS_OUT = (
     "Start the managers that are off. If that is impossible, "

@@ -9,10 +9,10 @@ from typing import Any
 import pulumi
 import pulumi_docker as docker
 
-from cloudlet.folder import lab_folder
-from cloudlet.project import DIAL, keep_up
-
 from . import dial
+from .project import dial_file
+from .project.dial_file import DIAL
+from .project.folder import lab_folder
 from .remote.ssh import Host
 from .remote.swarm_api import Access
 
@@ -22,7 +22,7 @@ PATIENCE_SECONDS = 60
 
 def provider(name: str, *, access: Access, after: pulumi.Resource) -> docker.Provider:
     """A provider for resources of the swarm. It connects when it is used."""
-    keep_up(lab_folder())
+    dial_file.update(lab_folder())
     return docker.Provider(
         name,
         host=access.reachable_through.apply(lambda phones: address(phones[0])),

@@ -15,7 +15,7 @@ import pulumi
 from pulumi.dynamic import CheckResult, CreateResult, DiffResult, ReadResult, Resource, UpdateResult
 from pulumi.output import Unknown
 
-from cloudlet.commands import typed
+from components.project.hints import typed
 
 from .dynamic import RUN_SECONDS, Provider, tell, tell_once
 from .dynamic.memo import once

@@ -9,7 +9,7 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
 
-from cloudlet.commands import typed
+from components.project.hints import typed
 
 from .dynamic import Provider, changed_keys, plan_words, repair_hint, run_script, tell_once
 from .remote.ssh import Host, PhoneError, UnreachableError, connect

@@ -15,7 +15,7 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
-from cloudlet.commands import typed
+from components.project.hints import typed
 
 from .compose.image_names import familiar
 from .dynamic import Provider, tell, tell_once

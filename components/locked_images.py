@@ -13,7 +13,7 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
-from cloudlet.commands import typed
+from components.project.hints import typed
 
 from .dynamic import Provider, tell_once
 from .image import RESTORED, is_lost

@@ -10,7 +10,7 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, ReadResult, Resource, UpdateResult
 
-from cloudlet.commands import typed
+from components.project.hints import typed
 
 from .dial import ELECTION_SECONDS, WAYS_OUT
 from .dynamic import Provider, plan_words, tell, tell_once

@@ -1,1 +1,5 @@
-"""Simulated phones on your computer, and what they need. See `python -m lab --help`."""
+"""The released name of ``cloudlet/simulator``, as in ``python -m lab``."""
+
+from cloudlet import simulator
+
+__path__ = simulator.__path__

@@ -8,15 +8,16 @@ import sys
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
-from cloudlet.commands import LAB
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import Lab, open_lab
+from cloudlet.operations.pulumi_cli import PulumiStack
+from cloudlet.toolchain.ending import exit_code
+from components.project.hints import LAB
 from components.remote.ssh import PhoneError
-from load_test import drill, page, subcommands
-from load_test.run import LOCUSTFILE, Load, new_folder, run
-from load_test.shop import open_shop
-from operations.errors import OperationError
-from operations.labs import Lab, open_lab
-from operations.pulumi_cli import PulumiStack
-from toolchain.ending import exit_code
+
+from . import drill, page, subcommands
+from .run import LOCUSTFILE, Load, new_folder, run
+from .shop import open_shop
 
 _KNOWN_FAULTS = (
     "This lab runs the original go-coffee programs. Lost items are a known fault of these "

@@ -8,19 +8,20 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from cloudlet.commands import typed
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import Lab
+from cloudlet.toolchain.tables import table
+from components.project.hints import typed
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import any_manager, wait_until
-from load_test import faults, page, record
-from load_test.accounting import Account
-from load_test.faults import DOOR, Fault
-from load_test.record import Request
-from load_test.run import Load, judged, locust
-from load_test.shop import STACK, open_shop
-from load_test.watch import Watch
-from operations.errors import OperationError
-from operations.labs import Lab
-from toolchain.tables import table
+
+from . import faults, page, record
+from .accounting import Account
+from .faults import DOOR, Fault
+from .record import Request
+from .run import Load, judged, locust
+from .shop import STACK, open_shop
+from .watch import Watch
 
 STATELESS = tuple(f"{STACK}_{name}" for name in ("product", "counter", "barista", "kitchen", "web"))
 CALM_BEFORE_SECONDS = 10.0

@@ -9,19 +9,20 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
-from cloudlet.commands import typed
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import Lab
+from cloudlet.operations.pulumi_cli import ROOT
 from components.compose.names import PHONE_LABEL
 from components.dynamic import run_script
+from components.project.hints import typed
 from components.remote.engine_api import Engine
 from components.remote.shell import command
 from components.remote.ssh import connect
 from components.remote.swarm_api import any_manager, update_node, update_spec
 from components.services.convergence import judge
-from load_test.shop import STACK
-from load_test.watch import Sight, look
-from operations.errors import OperationError
-from operations.labs import Lab
-from operations.pulumi_cli import ROOT
+
+from .shop import STACK
+from .watch import Sight, look
 
 DATABASE = f"{STACK}_postgres"
 DOOR = f"{STACK}_proxy"

@@ -9,10 +9,10 @@ from datetime import UTC, datetime
 from html import escape
 from pathlib import Path
 
-from load_test.plot import png
-from load_test.record import Summary, by_kind, percentile, summary
-from load_test.run import Run
-from load_test.watch import Event, Sample
+from .plot import png
+from .record import Summary, by_kind, percentile, summary
+from .run import Run
+from .watch import Event, Sample
 
 MOST_MARKS = 40
 

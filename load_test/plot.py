@@ -9,9 +9,9 @@ import matplotlib as mpl
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 
-from load_test.record import Second, seconds
-from load_test.run import Run
-from load_test.watch import Event, Sample
+from .record import Second, seconds
+from .run import Run
+from .watch import Event, Sample
 
 Draw = Callable[[Axes], None]
 # Lines differ in dashes and greys, not in colours.

@@ -12,14 +12,15 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
 
-from load_test import record
-from load_test.accounting import Account
-from load_test.record import Request
-from load_test.shop import Shop, open_shop
-from load_test.watch import Event, Sample, Watch
-from operations.errors import OperationError
-from operations.labs import Lab
-from operations.pulumi_cli import ROOT
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import Lab
+from cloudlet.operations.pulumi_cli import ROOT
+
+from . import record
+from .accounting import Account
+from .record import Request
+from .shop import Shop, open_shop
+from .watch import Event, Sample, Watch
 
 LOCUSTFILE = Path(__file__).parent / "locustfile.py"
 # A request at the end of the run may still get its answer.

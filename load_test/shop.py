@@ -13,13 +13,14 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
-from cloudlet.commands import typed
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import Lab
+from components.project.hints import typed
 from components.remote.reasons import reason
 from components.remote.swarm_api import any_manager
-from load_test.accounting import NONE, Account, Book, Depth, book, depth, judge, settle
-from load_test.watch import look
-from operations.errors import OperationError
-from operations.labs import Lab
+
+from .accounting import NONE, Account, Book, Depth, book, depth, judge, settle
+from .watch import look
 
 # The queues for barista and kitchen, and for their reports to the counter.
 QUEUES = ("barista-order-queue", "kitchen-order-queue", "counter-order-queue")

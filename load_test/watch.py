@@ -9,12 +9,12 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+from cloudlet.operations.labs import Lab
 from components.compose.names import PHONE_LABEL
 from components.remote.engine_api import Engine
 from components.remote.shell import command, parse_facts
 from components.remote.ssh import Host, PhoneError, connect
 from components.remote.swarm_api import any_manager
-from operations.labs import Lab
 
 EVERY_SECONDS = 3.0
 ANSWER_SECONDS = 10.0

@@ -1,1 +1,5 @@
-"""The commands for a running lab besides ``up``: status, adopt, recover, backup and others."""
+"""The released name of ``cloudlet/operations``, as in ``python -m operations``."""
+
+from cloudlet import operations
+
+__path__ = operations.__path__

@@ -1,1 +1,5 @@
-"""Installs Pulumi and its plugins, and runs them for a lab."""
+"""The released name of ``cloudlet/toolchain``, as in ``python -m toolchain``."""
+
+from cloudlet import toolchain
+
+__path__ = toolchain.__path__

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Literal
 
-from cloudlet.commands import set_secret
+from components.project.hints import set_secret
 
 from .beginnings import BEGINS_WITH, warn_of_address, wrong_start
 from .collapse import collapse

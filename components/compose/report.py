@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
-from cloudlet.commands import set_secret
+from components.project.hints import set_secret
 
 from .origin import Origin, Origins
 

@@ -14,8 +14,8 @@ from typing import TypeAlias, cast
 
 from pydantic import SecretStr
 
-from cloudlet.commands import set_secret
 from components.compose.spelling import TYPING_MISTAKE, nearest
+from components.project.hints import set_secret
 
 from . import fields
 from .addresses import private_block

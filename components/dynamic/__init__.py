@@ -22,7 +22,7 @@ from pulumi.runtime import rpc
 from pulumi.runtime.proto.engine_pb2 import INFO, LogRequest
 from pulumi.runtime.proto.engine_pb2_grpc import EngineStub
 
-from cloudlet.commands import typed
+from components.project.hints import typed
 from components.remote import shell
 from components.remote.ssh import COMMAND_SECONDS, PhoneError, Result, Session
 

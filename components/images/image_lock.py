@@ -13,8 +13,8 @@ from typing import Any, cast
 
 import yaml
 
-from cloudlet.commands import typed
 from components.compose.image_names import familiar
+from components.project.hints import typed
 
 _DIGEST = re.compile(r"sha256:[0-9a-f]{64}")
 _HEAD = """\

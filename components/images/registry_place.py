@@ -7,8 +7,8 @@ import re
 from dataclasses import dataclass
 from typing import Any
 
-from cloudlet.commands import typed
 from components.compose.image_names import is_repository
+from components.project.hints import typed
 
 # The registry uses so many ports, one after the other.
 PORTS = 3

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from cloudlet.commands import typed
 from components.dynamic import tell
+from components.project.hints import typed
 from components.remote.engine_api import Engine, EngineError, engine
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import (

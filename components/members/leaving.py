@@ -10,9 +10,9 @@ import threading
 from collections.abc import Callable, Collection
 from typing import Any
 
-from cloudlet.commands import typed
 from components import dial
 from components.dynamic import tell, tell_once
+from components.project.hints import typed
 from components.remote.engine_api import Engine, NoLeaderError, engine
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import (

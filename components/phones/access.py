@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from typing import Literal
 from weakref import WeakKeyDictionary
 
-from cloudlet.commands import set_secret
+from components.project.hints import set_secret
 from components.remote import shell
 from components.remote.ssh import PhoneError, Result, Session
 from components.remote.terminal import answer

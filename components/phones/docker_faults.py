@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from cloudlet.commands import typed
+from components.project.hints import typed
 
 # The first and the last version with the fault. The names are those of moby's issues.
 _FAULTS = (

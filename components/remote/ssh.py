@@ -17,7 +17,7 @@ from typing import Any
 
 import paramiko
 
-from cloudlet.commands import set_secret, typed
+from components.project.hints import set_secret, typed
 
 from .reasons import reason
 

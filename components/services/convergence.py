@@ -6,8 +6,8 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from cloudlet.commands import typed
 from components.compose.units import SECOND
+from components.project.hints import typed
 
 from .task_records import (
     ENDED_WELL,

@@ -14,10 +14,10 @@ from typing import Any
 
 import pulumi
 
-from cloudlet.commands import typed
 from components import dial
 from components.compose.names import NAMESPACE_LABEL
 from components.dynamic.hooks import in_thread
+from components.project.hints import typed
 from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import Access, manager_of, wait_until

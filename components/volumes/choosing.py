@@ -6,8 +6,8 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
-from cloudlet.commands import typed
 from components.compose.names import PHONE_LABEL
+from components.project.hints import typed
 from components.services.constraints import Node
 
 from .groups import Group

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from cloudlet.commands import typed
+from components.project.hints import typed
 from components.services.constraints import Node
 
 from .groups import Group

@@ -8,8 +8,8 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import cached_property
 
-from cloudlet.commands import typed
 from components.phones.copy_places import age, kept
+from components.project.hints import typed
 from components.remote.ssh import Host, PhoneError
 
 from . import on_phones

@@ -11,9 +11,9 @@ import swarmkit
 import yaml
 from labkit import NAME, LabNames, wait_for
 
-from lab import registry
-from lab.base import ensure_base
-from lab.docker import Docker
+from cloudlet.simulator import registry
+from cloudlet.simulator.base import ensure_base
+from cloudlet.simulator.docker import Docker
 
 FOLDER = Path(__file__).parent / "databases" / "app"
 DATABASES = ("postgres", "mariadb", "redis", "sqlite")

@@ -11,12 +11,12 @@ from typing import Any
 
 from labkit import NAME, ROOT, Lab, LabNames, Run
 
+from cloudlet.simulator import base
+from cloudlet.simulator.docker import Docker
+from cloudlet.simulator.images import IMAGES, build
+from cloudlet.simulator.images.building import pack
+from cloudlet.simulator.images.catalogue import PackedImage
 from components.registry import CONTAINER
-from lab import base
-from lab.docker import Docker
-from lab.images import IMAGES, build
-from lab.images.building import pack
-from lab.images.catalogue import PackedImage
 
 HELLO = ROOT / "stacks" / "hello"
 BUSYBOX = "docker.io/library/busybox:1"

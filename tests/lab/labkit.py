@@ -19,8 +19,8 @@ from typing import Any
 
 import yaml
 
-from lab import configuration, kinds
-from lab.names import Lab as LabNames
+from cloudlet.simulator import configuration, kinds
+from cloudlet.simulator.names import Lab as LabNames
 
 ROOT = Path(__file__).parents[2]
 # Another name lets a second checkout run these tests at the same time. Each process of one run has

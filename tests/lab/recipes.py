@@ -14,7 +14,7 @@ import pytest
 import yaml
 from labkit import LOOPBACK, NAME, ROOT, SECONDS, Lab
 
-from lab.names import Lab as LabNames
+from cloudlet.simulator.names import Lab as LabNames
 
 PAGE = ROOT / "docs" / "operations.md"
 README = ROOT / "README.md"

@@ -23,7 +23,7 @@ import labkit
 from labkit import ROOT, Lab
 from stackkit import tiny_images
 
-from lab.images.catalogue import PORTAINER_TAG
+from cloudlet.simulator.images.catalogue import PORTAINER_TAG
 
 # The first release. What it made must open in every later one.
 FIRST = "a20adcd77eeb90f4b312cba74ff100f3801e6a09"

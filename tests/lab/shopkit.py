@@ -11,11 +11,11 @@ from pathlib import Path
 
 from labkit import NAME, ROOT, coffee, wait_for
 
+from cloudlet.operations.errors import OperationError
+from cloudlet.simulator.images.compiling import environment, go_command
 from components import compose
-from lab.images.compiling import environment, go_command
 from load_test.accounting import MADE
 from load_test.shop import ask
-from operations.errors import OperationError
 
 OURS = ROOT / "stacks" / "shop" / "stack.yml"
 ORIGINAL = ROOT / "stacks" / "go_coffee.yml"

@@ -8,7 +8,7 @@ from labkit import NAME, PHONES, Lab, LabNames, wait_for
 from parity import NAMESPACE, Objects, objects
 from tiny_images import TinyImages
 
-from lab.system import System
+from cloudlet.simulator.system import System
 
 # Those of the dev lab.
 MANAGERS = PHONES[:3]

@@ -13,10 +13,10 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from lab.images.compiling import compile_module
-from lab.names import REGISTRY_PUSH_PORT
-from lab.names import Lab as LabNames
-from lab.system import System
+from cloudlet.simulator.images.compiling import compile_module
+from cloudlet.simulator.names import REGISTRY_PUSH_PORT
+from cloudlet.simulator.names import Lab as LabNames
+from cloudlet.simulator.system import System
 
 IDLE = Path(__file__).parent / "idle"
 _MANIFEST = "application/vnd.docker.distribution.manifest.v2+json"

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from fake_phone import SHELLS, FakePhone
 
-from cloudlet.commands import LAB
+from components.project.hints import LAB
 
 
 @pytest.fixture(autouse=True)

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import Any
 
-from toolchain.stand_ins.docker.check import Naming, check
-from toolchain.stand_ins.docker.plan import plan, settle
-from toolchain.stand_ins.docker.schema_service import SERVICE
-from toolchain.stand_ins.docker.service_spec import service_spec
-from toolchain.stand_ins.docker.service_state import service_state
-from toolchain.stand_ins.docker.state import stored
-from toolchain.stand_ins.plugin.properties import public
+from cloudlet.toolchain.stand_ins.docker.check import Naming, check
+from cloudlet.toolchain.stand_ins.docker.plan import plan, settle
+from cloudlet.toolchain.stand_ins.docker.schema_service import SERVICE
+from cloudlet.toolchain.stand_ins.docker.service_spec import service_spec
+from cloudlet.toolchain.stand_ins.docker.service_state import service_state
+from cloudlet.toolchain.stand_ins.docker.state import stored
+from cloudlet.toolchain.stand_ins.plugin.properties import public
 
 
 def program_service() -> dict[str, Any]:

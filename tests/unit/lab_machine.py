@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
-from lab.system import Completed, Log, System
+from cloudlet.simulator.system import Completed, Log, System
 
 Answer = Callable[[Sequence[str]], Completed | None]
 

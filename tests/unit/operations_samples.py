@@ -10,13 +10,13 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import Any
 
+from cloudlet.operations.archive import Backup
+from cloudlet.operations.labs import Lab, hosts
+from cloudlet.operations.nodes import Node
+from cloudlet.operations.pulumi_cli import PulumiStack
 from components import config
 from components.config.lab import Phone
 from components.phones.survey import Docker, Survey, SwarmBelief, WifiSeen
-from operations.archive import Backup
-from operations.labs import Lab, hosts
-from operations.nodes import Node
-from operations.pulumi_cli import PulumiStack
 
 
 def phone(name: str, role: Any = "worker") -> Phone:

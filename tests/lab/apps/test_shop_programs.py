@@ -15,12 +15,12 @@ import shopkit
 from labkit import wait_for
 from shopkit import ORIGINAL, OURS, PREFIX, PROGRAMS, START_SECONDS, Containers, Customer, docker
 
+from cloudlet.operations.errors import OperationError
+from cloudlet.simulator.images import IMAGES, build
+from cloudlet.simulator.images.catalogue import GOLANG, Image
+from cloudlet.simulator.registry import mirror_name
 from components.images.builder import Buildah, Order, Ways
-from lab.images import IMAGES, build
-from lab.images.catalogue import GOLANG, Image
-from lab.registry import mirror_name
 from load_test.shop import ask, is_original
-from operations.errors import OperationError
 
 pytestmark = pytest.mark.slow
 

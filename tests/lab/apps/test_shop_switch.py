@@ -15,8 +15,8 @@ import yaml
 from labkit import LOOPBACK, NAME, Lab, LabNames
 from shopkit import ORIGINAL, OURS, PROGRAMS, Customer
 
-from lab import registry
-from lab.docker import Docker
+from cloudlet.simulator import registry
+from cloudlet.simulator.docker import Docker
 
 pytestmark = pytest.mark.slow
 

@@ -12,12 +12,12 @@ from collections.abc import Iterator
 import pytest
 from labkit import LOOPBACK, NAME, ROOT, Lab
 
+from cloudlet.simulator import arguments, kinds, machine_images
+from cloudlet.simulator.names import USER
+from cloudlet.simulator.names import Lab as LabNames
+from cloudlet.simulator.virtual.phone import VirtualPhone
+from cloudlet.simulator.virtual.place import CABLE_PORT
 from components.remote import shell
-from lab import arguments, kinds, machine_images
-from lab.names import USER
-from lab.names import Lab as LabNames
-from lab.virtual.phone import VirtualPhone
-from lab.virtual.place import CABLE_PORT
 
 pytestmark = pytest.mark.slow
 

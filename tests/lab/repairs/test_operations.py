@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from labkit import BACKUP_PASSPHRASE, LOOPBACK, NAME, PHONES, Lab, command_lines, wait_for
 
-from lab.names import Lab as LabNames
+from cloudlet.simulator.names import Lab as LabNames
 
 FIFTH_PORT = 2205
 

@@ -10,9 +10,9 @@ from collections.abc import Iterator
 import pytest
 from labkit import NAME, coffee, wait_for
 
-from lab.images import build
+from cloudlet.operations.errors import OperationError
+from cloudlet.simulator.images import build
 from load_test.shop import Shop, ask
-from operations.errors import OperationError
 
 pytestmark = pytest.mark.slow
 

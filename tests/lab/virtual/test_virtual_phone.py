@@ -13,10 +13,10 @@ import pytest
 import yaml
 from labkit import LOOPBACK, NAME, ROOT, Lab, wait_for
 
+from cloudlet.simulator.names import USER
+from cloudlet.simulator.virtual.place import ADDRESS, CABLE_PORT, WEB_PORT
 from components import wifi
 from components.remote.ssh import Host, PhoneError
-from lab.names import USER
-from lab.virtual.place import ADDRESS, CABLE_PORT, WEB_PORT
 
 pytestmark = pytest.mark.slow
 

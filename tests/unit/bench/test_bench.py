@@ -13,10 +13,10 @@ from bench.cluster import ROOT, STEPS, Cluster
 from bench.measure import Line, Measured, measure
 from bench.network import Speeds
 from bench.results import Result
+from cloudlet.simulator.docker import Docker
+from cloudlet.simulator.names import Lab
+from cloudlet.simulator.system import Completed
 from components import compose, config
-from lab.docker import Docker
-from lab.names import Lab
-from lab.system import Completed
 from tests.unit.lab_machine import Machine
 
 PRINTED = (

@@ -14,9 +14,10 @@ from typing import Any
 import pytest
 import yaml
 
-from cloudlet import command_line, completion, folder, life, project
-from cloudlet.commands import typed
-from operations import command_line as operations
+from cloudlet import command_line, completion, life, project
+from cloudlet.operations import command_line as operations
+from components.project import folder
+from components.project.hints import typed
 
 ROOT = Path(__file__).parents[3]
 # What make does for whoever works on cloudlet itself.
@@ -209,7 +210,7 @@ def test_a_shell_completes_the_names_in_a_labs_files(
 def test_a_command_for_a_phone_may_follow_options(
     installed: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """As :func:`cloudlet.commands.typed` writes it into messages."""
+    """As :func:`components.project.hints.typed` writes it into messages."""
     project.write_project(installed)
     (installed / "Pulumi.dev.yaml").rename(installed / "Pulumi.school.yaml")
     seen: list[Any] = []

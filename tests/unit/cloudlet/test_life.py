@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 
 from cloudlet import life
-from toolchain.errors import ToolchainError
-from toolchain.layout import Layout
+from cloudlet.toolchain.errors import ToolchainError
+from cloudlet.toolchain.layout import Layout
 
 OUTPUTS = '{"pages": {"The shop": "http://h:8888"}}'
 

@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from cloudlet.commands import LAB, set_secret, typed, typed_lab
-from cloudlet.folder import lab_folder
-from operations.command_line import parser
+from cloudlet.operations.command_line import parser
+from components.project.folder import lab_folder
+from components.project.hints import LAB, set_secret, typed, typed_lab
 
 CHECKOUT = Path(__file__).parents[3]
 

@@ -9,11 +9,11 @@ from typing import Any
 import pytest
 from fake_manager import ACCESS, Manager, talking
 
+from cloudlet.operations.state_edits import with_images_to_check
 from components import locked_images
 from components.image import ImageProvider
 from components.remote.engine_api import EngineError
 from components.remote.ssh import PhoneError
-from operations.state_edits import with_images_to_check
 
 OLD, NEW = (f"web:1@sha256:{letter * 64}" for letter in "ab")
 INPUTS = {"image": "web:1", "key": "image", **ACCESS}

@@ -2,13 +2,13 @@ from __future__ import annotations
 
 import pytest
 
+from cloudlet.operations.errors import OperationError
 from load_test import command_line as cli
 from load_test.accounting import NONE, Account, book, judge
 from load_test.drill import COLUMNS, markdown, outcome
 from load_test.faults import about, most_used, renamed
 from load_test.record import Request
 from load_test.watch import Sight
-from operations.errors import OperationError
 
 FAULT, MENDED = 100.0, 160.0
 ROLES = {

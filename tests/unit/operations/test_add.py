@@ -9,9 +9,9 @@ from typing import Any
 
 import pytest
 
-from operations.add import add
-from operations.errors import OperationError
-from operations.pulumi_cli import PulumiStack
+from cloudlet.operations.add import add
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.pulumi_cli import PulumiStack
 
 LAB = {
     "phones": {"phone-1": {"address": "10.0.0.1", "role": "manager"}},

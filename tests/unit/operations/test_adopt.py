@@ -11,10 +11,10 @@ from typing import Any
 
 import pytest
 
+from cloudlet.operations import adopt, asking, contact_settings
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.pulumi_cli import PulumiStack
 from components.remote.ssh import Host, UnreachableError
-from operations import adopt, asking, contact_settings
-from operations.errors import OperationError
-from operations.pulumi_cli import PulumiStack
 from tests.unit.operations_samples import host_key, state_of
 
 KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI" + "A" * 43

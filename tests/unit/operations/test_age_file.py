@@ -7,7 +7,7 @@ import io
 import pyrage
 import pytest
 
-from operations import age_file
+from cloudlet.operations import age_file
 
 CHUNK = 64 * 1024
 

@@ -14,9 +14,9 @@ from pathlib import Path
 import pyrage
 import pytest
 
-from operations import age_file, archive
-from operations.archive import Volume
-from operations.errors import OperationError
+from cloudlet.operations import age_file, archive
+from cloudlet.operations.archive import Volume
+from cloudlet.operations.errors import OperationError
 from tests.unit.operations_samples import a_backup
 
 PASSPHRASE = "correct horse"

@@ -9,13 +9,13 @@ from typing import Any
 
 import pytest
 
+from cloudlet.operations import age_file, archive, asking, backup
+from cloudlet.operations.backup import choose, costs_majority
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import Lab
+from cloudlet.operations.nodes import Node
+from cloudlet.operations.volumes import Found, Held, Used
 from components.remote.ssh import Host
-from operations import age_file, archive, asking, backup
-from operations.backup import choose, costs_majority
-from operations.errors import OperationError
-from operations.labs import Lab
-from operations.nodes import Node
-from operations.volumes import Found, Held, Used
 from tests.unit.operations_samples import lab, manager, node
 
 THREE = [manager("phone-1", leader=True), manager("phone-2"), manager("phone-3"), node("phone-4")]

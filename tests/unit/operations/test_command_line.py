@@ -13,10 +13,10 @@ from typing import Any
 
 import pytest
 
-from operations import asking, pulumi_cli
-from operations import command_line as cli
-from operations.errors import OperationError
-from operations.pulumi_cli import PulumiStack
+from cloudlet.operations import asking, pulumi_cli
+from cloudlet.operations import command_line as cli
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.pulumi_cli import PulumiStack
 
 
 @pytest.mark.parametrize(

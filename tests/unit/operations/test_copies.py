@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from operations.copies import newest, parse, report
+from cloudlet.operations.copies import newest, parse, report
 
 HOUR = 3600
 NOW = 100 * HOUR

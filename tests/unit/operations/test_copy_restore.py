@@ -8,8 +8,8 @@ import pytest
 from hypothesis import given, seed
 from hypothesis import strategies as st
 
-from operations.copy_restore import parse, read_time
-from operations.errors import OperationError
+from cloudlet.operations.copy_restore import parse, read_time
+from cloudlet.operations.errors import OperationError
 
 NOW = datetime(2026, 12, 9, 12, tzinfo=UTC)
 UNREAD = "unread phone-4: it does not answer\n"

@@ -10,8 +10,8 @@ from types import SimpleNamespace
 
 import pytest
 
+from cloudlet.operations import last_day
 from components.remote.ssh import Host, PhoneError
-from operations import last_day
 from tests.unit.operations_samples import lab
 
 TABLE = '<table class="graphs"></table>'

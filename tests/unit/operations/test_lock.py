@@ -13,13 +13,13 @@ from typing import Any, cast
 
 import pytest
 
+from cloudlet.operations import image_tags, lock
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.pulumi_cli import PulumiStack
 from components.config.lab import Lab
 from components.images import image_lock
 from components.images.image_lock import Locked
 from components.images.upstream import places
-from operations import image_tags, lock
-from operations.errors import OperationError
-from operations.pulumi_cli import PulumiStack
 
 INDEX = "application/vnd.oci.image.index.v1+json"
 MANIFEST = "application/vnd.oci.image.manifest.v1+json"

@@ -12,11 +12,11 @@ import pytest
 import yaml
 
 from cloudlet import lab_edge
+from cloudlet.operations import asking, lab_file, new_lab
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.lab_file import Answers
+from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from components import config
-from operations import asking, lab_file, new_lab
-from operations.errors import OperationError
-from operations.lab_file import Answers
-from operations.pulumi_cli import ROOT, PulumiStack
 
 SECRETS = {
     "password": "1234",

@@ -16,13 +16,13 @@ from typing import Any
 
 import pytest
 
+from cloudlet.operations import page, page_file, running
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.nodes import Node
+from cloudlet.operations.running import Running, Service, Task
+from cloudlet.operations.status import Sight
 from components.phones.survey import Survey
 from components.remote.ssh import PhoneError, UnreachableError
-from operations import page, page_file, running
-from operations.errors import OperationError
-from operations.nodes import Node
-from operations.running import Running, Service, Task
-from operations.status import Sight
 from tests.unit.operations_samples import lab as lab_of
 from tests.unit.operations_samples import manager, node, phone, seen
 

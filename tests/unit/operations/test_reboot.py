@@ -10,11 +10,11 @@ from typing import Any
 
 import pytest
 
+from cloudlet.operations import reboot
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import Lab
+from cloudlet.operations.nodes import Node
 from components.remote.ssh import Host, UnreachableError
-from operations import reboot
-from operations.errors import OperationError
-from operations.labs import Lab
-from operations.nodes import Node
 from tests.unit.operations_samples import lab, manager, node
 
 ACTIVE = {"LocalNodeState": "active", "NodeID": "id-phone-2"}

@@ -9,11 +9,11 @@ from typing import Any
 
 import pytest
 
+from cloudlet.operations import asking, recover
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.nodes import Node
+from cloudlet.operations.pulumi_cli import PulumiStack
 from components.remote.ssh import Host, PhoneError
-from operations import asking, recover
-from operations.errors import OperationError
-from operations.nodes import Node
-from operations.pulumi_cli import PulumiStack
 from tests.unit.operations_samples import lab, manager, state_of
 
 LOST = PhoneError("phone-1: Docker says: The swarm does not have a leader.")

@@ -8,11 +8,11 @@ from typing import Any
 
 import pytest
 
+from cloudlet.operations import asking, restore
+from cloudlet.operations.archive import Backup
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.pulumi_cli import PulumiStack
 from components.remote.ssh import Host, PhoneError, UnreachableError
-from operations import asking, restore
-from operations.archive import Backup
-from operations.errors import OperationError
-from operations.pulumi_cli import PulumiStack
 from tests.unit.operations_samples import a_backup, host_key, lab
 
 PHONES = {"phone-1": "manager", "phone-2": "worker"}

@@ -14,11 +14,11 @@ from typing import Any
 
 import pytest
 
+from cloudlet.operations import command_line as cli
+from cloudlet.operations import logs, ssh_command
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import Lab
 from components.remote.ssh import Host, PhoneError
-from operations import command_line as cli
-from operations import logs, ssh_command
-from operations.errors import OperationError
-from operations.labs import Lab
 from tests.unit.operations_samples import lab
 
 PHONE = Host(
@@ -92,8 +92,8 @@ def test_a_log_that_is_left_by_ctrl_c_ends_without_a_word_of_failure(tmp_path: P
     code = (
         # A job in the background may have been started with Ctrl-C off.
         "import signal, sys; signal.signal(signal.SIGINT, signal.default_int_handler); "
-        "from operations import ssh_command; from components.remote.ssh import Host; "
-        "from toolchain.ending import exit_code; "
+        "from cloudlet.operations import ssh_command; from components.remote.ssh import Host; "
+        "from cloudlet.toolchain.ending import exit_code; "
         f"host = Host(**{vars(PHONE)}); "
         "sys.exit(exit_code(lambda: ssh_command.watch(host, ['docker'])))"
     )

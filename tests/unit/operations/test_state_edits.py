@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from operations.state_edits import as_workers, forget, host_keys, renew_key, take_over
+from cloudlet.operations.state_edits import as_workers, forget, host_keys, renew_key, take_over
 from tests.unit.operations_samples import host_key, state_of
 
 STATE = {"version": 3, "deployment": {"resources": state_of("phone-1", "phone-2", "phone-10")}}

@@ -10,12 +10,12 @@ from typing import Any
 
 import pytest
 
+from cloudlet.operations import status
+from cloudlet.operations.nodes import Node, parse
+from cloudlet.operations.parallel import gather
+from cloudlet.operations.status import COLUMNS, Sight, batteries, look, notes, rows
 from components.phones.survey import Survey
 from components.remote.ssh import Host, PhoneError, UnreachableError
-from operations import status
-from operations.nodes import Node, parse
-from operations.parallel import gather
-from operations.status import COLUMNS, Sight, batteries, look, notes, rows
 from tests.unit.operations_samples import manager, node, phone, seen
 
 PHONES = {"phone-1": phone("phone-1", "manager"), "phone-2": phone("phone-2")}

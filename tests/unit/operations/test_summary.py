@@ -8,7 +8,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from operations.summary import summary
+from cloudlet.operations.summary import summary
 
 ROOT = Path(__file__).parents[3]
 

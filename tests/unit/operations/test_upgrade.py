@@ -10,12 +10,12 @@ from typing import Any
 
 import pytest
 
+from cloudlet.operations import upgrade
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.nodes import Node
+from cloudlet.operations.running import Running, Service
+from cloudlet.operations.volumes import Found, Held, Used
 from components.remote.ssh import Host, PhoneError
-from operations import upgrade
-from operations.errors import OperationError
-from operations.nodes import Node
-from operations.running import Running, Service
-from operations.volumes import Found, Held, Used
 from tests.unit.operations_samples import lab, manager, node
 
 ROLES = {"phone-1": "manager", "phone-2": "manager", "phone-3": "manager", "phone-4": "worker"}

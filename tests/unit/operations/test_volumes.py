@@ -7,11 +7,11 @@ from typing import Any
 
 import pytest
 
-from operations import volume_restore, volumes
-from operations.archive import Volume
-from operations.errors import OperationError
-from operations.volume_restore import Plan, place, plan
-from operations.volumes import Used, chosen, parse
+from cloudlet.operations import volume_restore, volumes
+from cloudlet.operations.archive import Volume
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.volume_restore import Plan, place, plan
+from cloudlet.operations.volumes import Used, chosen, parse
 from tests.unit.operations_samples import a_backup, lab
 
 PHONES = {"phone-1": "manager", "phone-2": "worker", "phone-3": "worker"}

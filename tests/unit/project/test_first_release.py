@@ -14,8 +14,8 @@ from typing import Any
 
 import pytest
 
+from cloudlet.operations import archive
 from components.images import image_lock
-from operations import archive
 
 ROOT = Path(__file__).parents[3]
 # It only counted a service's replicas, and is taken out of a state without touching anything.

@@ -19,8 +19,8 @@ class Checkout:
         self.folder = folder
         self.fails: tuple[str, int] = ("", 0)
         shutil.copy(ROOT / "Makefile", folder)
-        (folder / "toolchain").mkdir()
-        (folder / "toolchain" / "bootstrap.sh").write_text("echo ready >>asked\n")
+        (folder / "cloudlet/toolchain").mkdir(parents=True)
+        (folder / "cloudlet/toolchain" / "bootstrap.sh").write_text("echo ready >>asked\n")
         python = folder / ".venv" / "bin" / "python"
         python.parent.mkdir(parents=True)
         python.write_text('#!/bin/sh\necho "$*" >>asked\n[ "$3" != "$FAILS" ] || exit "$STATUS"\n')

@@ -117,6 +117,11 @@ def test_no_pin_lacks_its_hashes(file: str) -> None:
 
 
 def test_pip_never_chooses_a_package_that_no_lock_file_has() -> None:
-    for file in ("Makefile", "toolchain/bootstrap.sh", "toolchain/golang.py", "bench/ansible.py"):
+    for file in (
+        "Makefile",
+        "cloudlet/toolchain/bootstrap.sh",
+        "cloudlet/toolchain/golang.py",
+        "bench/ansible.py",
+    ):
         text = (ROOT / file).read_text()
         assert text.count("--require-hashes") == text.count("--no-deps") == 1, file

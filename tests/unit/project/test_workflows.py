@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 import yaml
 
-from toolchain import versions
+from cloudlet.toolchain import versions
 
 ROOT = Path(__file__).parents[3]
 FILES = sorted((ROOT / ".github" / "workflows").glob("*.yml"))

@@ -6,10 +6,10 @@ from typing import Any
 
 import pytest
 
-from toolchain.stand_ins.command.inputs import check
-from toolchain.stand_ins.command.plan import changes, preview_create, preview_update
-from toolchain.stand_ins.command.redaction import Redaction
-from toolchain.stand_ins.plugin.properties import UNKNOWN, Secret
+from cloudlet.toolchain.stand_ins.command.inputs import check
+from cloudlet.toolchain.stand_ins.command.plan import changes, preview_create, preview_update
+from cloudlet.toolchain.stand_ins.command.redaction import Redaction
+from cloudlet.toolchain.stand_ins.plugin.properties import UNKNOWN, Secret
 
 CONNECTION = {"host": "h", "user": "root", "port": 22, "dialErrorLimit": 10, "perDialTimeout": 15}
 INPUTS: dict[str, Any] = {"connection": Secret(CONNECTION), "create": "a"}

@@ -13,9 +13,15 @@ from typing import Any
 import pytest
 from ssh_server import PASSWORD, Answer, Phone, phone
 
-from toolchain.stand_ins.command.connection import Connection
-from toolchain.stand_ins.command.dialling import DialError, FinalDialError, Patience, dial, persist
-from toolchain.stand_ins.command.running import CommandError, Job, Listener, Printed, run
+from cloudlet.toolchain.stand_ins.command.connection import Connection
+from cloudlet.toolchain.stand_ins.command.dialling import (
+    DialError,
+    FinalDialError,
+    Patience,
+    dial,
+    persist,
+)
+from cloudlet.toolchain.stand_ins.command.running import CommandError, Job, Listener, Printed, run
 
 QUIET = Listener(stdout=None, stderr=None, warning=lambda _line: None)
 

@@ -6,13 +6,13 @@ from typing import Any
 
 import pytest
 
-from toolchain.stand_ins.docker import durations
-from toolchain.stand_ins.docker.check import Naming, check
-from toolchain.stand_ins.docker.provider import check_config
-from toolchain.stand_ins.docker.schema import Resource
-from toolchain.stand_ins.docker.schema_objects import CONFIG, NETWORK, SECRET
-from toolchain.stand_ins.docker.schema_service import SERVICE
-from toolchain.stand_ins.plugin.properties import UNKNOWN, Secret
+from cloudlet.toolchain.stand_ins.docker import durations
+from cloudlet.toolchain.stand_ins.docker.check import Naming, check
+from cloudlet.toolchain.stand_ins.docker.provider import check_config
+from cloudlet.toolchain.stand_ins.docker.schema import Resource
+from cloudlet.toolchain.stand_ins.docker.schema_objects import CONFIG, NETWORK, SECRET
+from cloudlet.toolchain.stand_ins.docker.schema_service import SERVICE
+from cloudlet.toolchain.stand_ins.plugin.properties import UNKNOWN, Secret
 
 NAMING = Naming(resource="res", seed=b"seed")
 

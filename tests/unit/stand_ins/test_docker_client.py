@@ -12,11 +12,11 @@ from typing import Any
 
 import pytest
 
-from toolchain.stand_ins.docker.client import Client, filters
-from toolchain.stand_ins.docker.errors import EngineError, PluginError
-from toolchain.stand_ins.docker.objects import Configs, Manager, Networks, Secrets
-from toolchain.stand_ins.docker.services import Services
-from toolchain.stand_ins.docker.transport import Address, parse_address
+from cloudlet.toolchain.stand_ins.docker.client import Client, filters
+from cloudlet.toolchain.stand_ins.docker.errors import EngineError, PluginError
+from cloudlet.toolchain.stand_ins.docker.objects import Configs, Manager, Networks, Secrets
+from cloudlet.toolchain.stand_ins.docker.services import Services
+from cloudlet.toolchain.stand_ins.docker.transport import Address, parse_address
 
 
 class _Engine(socketserver.ThreadingUnixStreamServer):

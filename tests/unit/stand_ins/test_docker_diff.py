@@ -7,13 +7,13 @@ from typing import Any
 import pytest
 from docker_plugin_samples import checked_service, stored_service
 
-from toolchain.stand_ins.docker.check import Naming, check
-from toolchain.stand_ins.docker.diff import Change, diff
-from toolchain.stand_ins.docker.objects import network_state
-from toolchain.stand_ins.docker.paths import keep, parse, show
-from toolchain.stand_ins.docker.schema_objects import NETWORK, SECRET
-from toolchain.stand_ins.docker.schema_service import SERVICE
-from toolchain.stand_ins.plugin.properties import UNKNOWN
+from cloudlet.toolchain.stand_ins.docker.check import Naming, check
+from cloudlet.toolchain.stand_ins.docker.diff import Change, diff
+from cloudlet.toolchain.stand_ins.docker.objects import network_state
+from cloudlet.toolchain.stand_ins.docker.paths import keep, parse, show
+from cloudlet.toolchain.stand_ins.docker.schema_objects import NETWORK, SECRET
+from cloudlet.toolchain.stand_ins.docker.schema_service import SERVICE
+from cloudlet.toolchain.stand_ins.plugin.properties import UNKNOWN
 
 UPDATE = Change(kind="UPDATE")
 REPLACE = Change(kind="UPDATE", replace=True)

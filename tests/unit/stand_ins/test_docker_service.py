@@ -7,13 +7,13 @@ from typing import Any
 import pytest
 from docker_plugin_samples import checked_service, described_service, stored_service
 
-from toolchain.stand_ins.docker import images, until_running
-from toolchain.stand_ins.docker.plan import plan, settle
-from toolchain.stand_ins.docker.schema_service import SERVICE
-from toolchain.stand_ins.docker.service_spec import service_spec
-from toolchain.stand_ins.docker.service_state import service_state
-from toolchain.stand_ins.docker.state import imported_inputs, refreshed_inputs, stored
-from toolchain.stand_ins.plugin.properties import UNKNOWN, Secret
+from cloudlet.toolchain.stand_ins.docker import images, until_running
+from cloudlet.toolchain.stand_ins.docker.plan import plan, settle
+from cloudlet.toolchain.stand_ins.docker.schema_service import SERVICE
+from cloudlet.toolchain.stand_ins.docker.service_spec import service_spec
+from cloudlet.toolchain.stand_ins.docker.service_state import service_state
+from cloudlet.toolchain.stand_ins.docker.state import imported_inputs, refreshed_inputs, stored
+from cloudlet.toolchain.stand_ins.plugin.properties import UNKNOWN, Secret
 
 SECOND = 10**9
 

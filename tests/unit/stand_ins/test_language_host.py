@@ -8,7 +8,7 @@ import pulumi
 import pytest
 
 from cloudlet import interruption
-from toolchain.stand_ins.language_host.program import Outcome, _judge
+from cloudlet.toolchain.stand_ins.language_host.program import Outcome, _judge
 
 
 @pytest.fixture

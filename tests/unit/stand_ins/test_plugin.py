@@ -13,9 +13,9 @@ from pathlib import Path
 import pytest
 from google.protobuf import struct_pb2
 
-from toolchain.stand_ins.plugin import answers
-from toolchain.stand_ins.plugin.engine_log import EngineLog
-from toolchain.stand_ins.plugin.properties import (
+from cloudlet.toolchain.stand_ins.plugin import answers
+from cloudlet.toolchain.stand_ins.plugin.engine_log import EngineLog
+from cloudlet.toolchain.stand_ins.plugin.properties import (
     UNKNOWN,
     Secret,
     decode,
@@ -28,7 +28,7 @@ SECRET = {"4dabf18193072939515e22adb298388d": "1b47061264138c4ac30d75fd1eb44270"
 OUTPUT = {"4dabf18193072939515e22adb298388d": "d0e6a833031e9bbcd3f4e8bde6ca49a4"}
 PLUGIN = """
 import sys, threading
-from toolchain.stand_ins.plugin import lifetime
+from cloudlet.toolchain.stand_ins.plugin import lifetime
 lifetime._LOOK_SECONDS = 0.05
 lifetime.end_with_engine(lambda: print("last", flush=True))
 print("up", flush=True)

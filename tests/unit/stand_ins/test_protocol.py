@@ -6,10 +6,10 @@ import subprocess
 import sys
 from pathlib import Path
 
-import toolchain
+import cloudlet
 
 PROGRAM = """
-from toolchain.stand_ins import protocol
+from cloudlet.toolchain.stand_ins import protocol
 protocol.without_sdk()
 from pulumi.runtime.proto import language_pb2
 import pulumi, sys
@@ -25,7 +25,7 @@ print(pulumi.Output.__name__)
 def test_the_sdk_comes_when_it_is_asked_for_and_with_the_same_protocol() -> None:
     done = subprocess.run(
         [sys.executable, "-c", PROGRAM],
-        cwd=Path(toolchain.__file__).parents[1],
+        cwd=Path(cloudlet.__file__).parents[1],
         capture_output=True,
         text=True,
         check=False,

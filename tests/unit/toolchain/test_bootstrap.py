@@ -7,19 +7,19 @@ import subprocess
 from pathlib import Path
 
 ROOT = Path(__file__).parents[3]
-# Says that ssh is missing until it is installed, as `python -m toolchain ensure` does.
+# Says that ssh is missing until it is installed, as `python -m cloudlet.toolchain ensure` does.
 PYTHON = """#!/bin/sh
 case "$*" in
 --version) echo "Python 3.11.2" ;;
-"-m toolchain ensure") [ -e installed ] || exit 3 ;;
+"-m cloudlet.toolchain ensure") [ -e installed ] || exit 3 ;;
 esac
 """
 APT = '#!/bin/sh\necho "$*" >>asked\ncase "$*" in *openssh-client*) touch installed ;; esac\n'
 
 
 def test_ssh_is_installed_where_pulumis_own_docker_plugin_needs_it(tmp_path: Path) -> None:
-    (tmp_path / "toolchain").mkdir()
-    shutil.copy(ROOT / "toolchain" / "bootstrap.sh", tmp_path / "toolchain")
+    (tmp_path / "cloudlet/toolchain").mkdir(parents=True)
+    shutil.copy(ROOT / "cloudlet/toolchain" / "bootstrap.sh", tmp_path / "cloudlet/toolchain")
     (tmp_path / "requirements.txt").touch()
     programs = tmp_path / "programs"
     for path, text in {
@@ -31,7 +31,7 @@ def test_ssh_is_installed_where_pulumis_own_docker_plugin_needs_it(tmp_path: Pat
         path.write_text(text)
         path.chmod(0o755)
     done = subprocess.run(
-        ["sh", "toolchain/bootstrap.sh"],
+        ["sh", "cloudlet/toolchain/bootstrap.sh"],
         cwd=tmp_path,
         env={"PATH": f"{programs}:/usr/bin:/bin"},
         capture_output=True,

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from toolchain.checkpoint import restore
-from toolchain.errors import ToolchainError
+from cloudlet.toolchain.checkpoint import restore
+from cloudlet.toolchain.errors import ToolchainError
 
 WHOLE = '{"version": 3}'
 

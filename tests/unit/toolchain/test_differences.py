@@ -40,7 +40,7 @@ def run(program: str, *, at_once: bool = False) -> subprocess.CompletedProcess[s
     """A program that prints without what is as it was, and then becomes ``sh -c program``."""
     start = (
         "import os, sys\n"
-        "from toolchain import differences\n"
+        "from cloudlet.toolchain import differences\n"
         f"differences.alone(at_once={at_once})\n"
         "print('Begun', flush=True)\n"
         "os.execvp('sh', ['sh', '-c', sys.argv[1]])"

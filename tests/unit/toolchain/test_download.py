@@ -14,9 +14,9 @@ from typing import Any
 
 import pytest
 
-from toolchain import download, ensure, launchers
-from toolchain.errors import ToolchainError
-from toolchain.layout import Layout
+from cloudlet.toolchain import download, ensure, launchers
+from cloudlet.toolchain.errors import ToolchainError
+from cloudlet.toolchain.layout import Layout
 
 NAME = download.archive_name() or ""
 SUMS = "pulumi-3.259.0-checksums.txt"

@@ -9,12 +9,12 @@ from pathlib import Path
 
 import pytest
 
-from toolchain import build, download, ensure, launchers, plugins
-from toolchain.environment import pulumi_environment
-from toolchain.errors import ToolchainError
-from toolchain.layout import Layout
-from toolchain.plugins import Plugin
-from toolchain.progress import Progress
+from cloudlet.toolchain import build, download, ensure, launchers, plugins
+from cloudlet.toolchain.environment import pulumi_environment
+from cloudlet.toolchain.errors import ToolchainError
+from cloudlet.toolchain.layout import Layout
+from cloudlet.toolchain.plugins import Plugin
+from cloudlet.toolchain.progress import Progress
 
 COMMAND = Plugin(name="command", version="1.2.1")
 

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from toolchain.environment import difference, path_without_ours, pulumi_environment
-from toolchain.layout import Layout
+from cloudlet.toolchain.environment import difference, path_without_ours, pulumi_environment
+from cloudlet.toolchain.layout import Layout
 
 
 @pytest.fixture
@@ -20,7 +20,7 @@ def test_everything_that_pulumi_keeps_is_inside_the_checkout(layout: Layout) -> 
     assert environment["PULUMI_HOME"] == str(layout.root / ".cloudlet" / "pulumi")
     assert environment["PULUMI_BACKEND_URL"] == f"file://{layout.root}/.cloudlet/state"
     passphrase = Path(environment["PULUMI_CONFIG_PASSPHRASE_FILE"])
-    assert passphrase == layout.root / "lab" / "passphrase"
+    assert passphrase == layout.root / "cloudlet/simulator/passphrase"
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from toolchain import lab_yaml
+from cloudlet.toolchain import lab_yaml
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from toolchain.lab_yaml import mistake
+from cloudlet.toolchain.lab_yaml import mistake
 
 LAUGHS = "a0: &a0 [x]\n" + "".join(
     f"a{n + 1}: &a{n + 1} [{', '.join([f'*a{n}'] * 9)}]\n" for n in range(9)

@@ -8,7 +8,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from toolchain.locks import Lock, Standing, judge, read
+from cloudlet.toolchain.locks import Lock, Standing, judge, read
 
 
 def _lock(pid: int = 7, host: str = "here") -> Lock:

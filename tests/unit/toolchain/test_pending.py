@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from toolchain.errors import ToolchainError
-from toolchain.project import plain_state_file, target
-from toolchain.run import _check_file, _check_project, _check_yaml, _unfinished
+from cloudlet.toolchain.errors import ToolchainError
+from cloudlet.toolchain.project import plain_state_file, target
+from cloudlet.toolchain.run import _check_file, _check_project, _check_yaml, _unfinished
 
 
 def state(folder: Path, **operations: str) -> Path:

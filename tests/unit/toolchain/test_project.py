@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from toolchain.errors import ToolchainError
-from toolchain.golang import required_version
-from toolchain.project import file_backend, state_file, target
-from toolchain.versions import compatible, parse
+from cloudlet.toolchain.errors import ToolchainError
+from cloudlet.toolchain.golang import required_version
+from cloudlet.toolchain.project import file_backend, state_file, target
+from cloudlet.toolchain.versions import compatible, parse
 
 
 @pytest.fixture

@@ -9,8 +9,8 @@ import subprocess
 import sys
 from pathlib import Path
 
-from toolchain.environment import difference, for_speed
-from toolchain.layout import here
+from cloudlet.toolchain.environment import difference, for_speed
+from cloudlet.toolchain.layout import here
 
 
 def python(*words: str, quick: bool = True, **more: str) -> str:

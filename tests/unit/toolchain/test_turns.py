@@ -14,7 +14,7 @@ import pytest
 RUN = """
 import os, sys
 from pathlib import Path
-from toolchain import turns
+from cloudlet.toolchain import turns
 turns.wait_for_turn(Path(sys.argv[1]))
 lock = Path(sys.argv[2])
 print("free" if not lock.exists() else "held", flush=True)

@@ -5,13 +5,13 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
+from cloudlet.operations import move
+from cloudlet.operations.errors import OperationError
 from components.remote.ssh import Host, PhoneError
 from components.volume_homes import VolumesProvider
 from components.volumes import on_phones
 from components.volumes.groups import Group
 from components.volumes.locating import Holding, HomeError, Inventory
-from operations import move
-from operations.errors import OperationError
 
 DATA = "shop_data"
 IN_USE = Holding(users=frozenset({"shop_db"}))

@@ -1,0 +1,112 @@
+"""Runs Pulumi's own commands, with the same engine, state and passphrase as ``make``."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import sys
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from cloudlet.toolchain.project import missing_file
+from components.project.folder import lab_folder
+
+from .errors import OperationError
+
+ROOT = lab_folder()
+
+
+@dataclass(frozen=True, kw_only=True)
+class PulumiStack:
+    """One stack. ``config_file`` is the path of its configuration, if that is not in the lab's
+    folder."""
+
+    name: str
+    config_file: Path | None = None
+
+    @property
+    def file(self) -> Path:
+        """The lab's file: ``Pulumi.<lab>.yaml``."""
+        return self.config_file or ROOT / f"Pulumi.{self.name}.yaml"
+
+    def configuration(self) -> dict[str, dict[str, Any]]:
+        """Every key with its namespace. Each has its ``value``, and whether it is ``secret``.
+
+        Secrets are plain text here: never print one.
+
+        Raises:
+            OperationError: there is no such file.
+        """
+        if not self.file.exists():
+            raise OperationError(missing_file(self.file, self.name))
+        return json.loads(self._call("config", "--json", "--show-secrets", *self._from_file()))
+
+    def set(self, path: str, value: str) -> None:
+        """Writes one plain value into the lab's file, and keeps the comments there."""
+        self._call("config", "set", "--plaintext", "--path", path, value, *self._from_file())
+
+    def set_secret(self, path: str, value: str) -> None:
+        """Writes one encrypted value into the lab's file. The value travels on standard input."""
+        self._call("config", "set", "--secret", "--path", path, *self._from_file(), given=value)
+
+    def make(self) -> None:
+        """Makes the stack, and encrypts it with the passphrase from the environment."""
+        self._call("stack", "init", "--no-select")
+
+    def size(self) -> int | None:
+        """The number of resources in the stack; None if there is no such stack."""
+        listed = json.loads(self._call("stack", "ls", "--json"))
+        return next(
+            (one.get("resourceCount") or 0 for one in listed if one["name"] == self.name), None
+        )
+
+    def remove(self) -> None:
+        """Removes the stack, but not the lab's file. Pulumi refuses this if the stack has
+        resources."""
+        self._call("stack", "rm", "--yes", "--preserve-config")
+
+    def outputs(self) -> dict[str, Any]:
+        """The program's outputs. Secrets are hidden; before the first `up` there are none."""
+        return json.loads(self._call("stack", "output", "--json"))
+
+    def export(self) -> dict[str, Any]:
+        """The stored state, with encrypted secrets."""
+        return json.loads(self._call("stack", "export"))
+
+    def replace_state(self, state: dict[str, Any]) -> None:
+        """Replaces Pulumi's state by ``state``, which is an export."""
+        self._call("stack", "import", given=json.dumps(state))
+
+    def refresh(self) -> None:
+        """Makes Pulumi read the present state of all resources."""
+        self._call("refresh", "--yes", "--skip-preview", *self._from_file())
+
+    def _from_file(self) -> list[str]:
+        return [] if self.config_file is None else ["--config-file", str(self.config_file)]
+
+    def _call(self, *arguments: str, given: str = "") -> str:
+        command = [sys.executable, "-m", "cloudlet", "pulumi", "--", *arguments]
+        done = subprocess.run(
+            [*command, "--stack", self.name, "--non-interactive"],
+            cwd=ROOT,
+            input=given,
+            capture_output=True,
+            text=True,
+            check=False,
+        )
+        if done.returncode != 0:
+            raise OperationError(_sentence(done.stderr) or f"pulumi {arguments[0]} failed")
+        return done.stdout
+
+
+def _sentence(errors: str) -> str:
+    """The last line of the output, without the name of its program."""
+    lines = [line.strip() for line in errors.splitlines() if line.strip()]
+    if not lines:
+        return ""
+    for speaker in ("toolchain: ", "error: "):
+        said = [line.removeprefix(speaker) for line in lines if line.startswith(speaker)]
+        if said:
+            return said[-1]
+    return lines[-1]

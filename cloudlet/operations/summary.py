@@ -1,0 +1,63 @@
+"""The last lines of `make up`: pages, passwords and phones.
+
+``python -m operations.summary STACK`` reads ``pulumi stack output --json`` on standard input.
+"""
+
+from __future__ import annotations
+
+import json
+import signal
+import sys
+from collections.abc import Mapping
+from typing import Any
+
+from cloudlet.toolchain.tables import table
+from components.project.hints import typed
+
+COLUMNS = ("phone", "address", "model", "architecture", "Docker", "memory", "battery")
+# The secret of the lab with the password of a page, for the stacks of this checkout.
+PASSWORDS = {"Portainer": "PORTAINER_ADMIN_PASSWORD", "RabbitMQ": "RABBITMQ_PASSWORD"}
+
+
+def summary(outputs: Mapping[str, Any], stack: str) -> list[str]:
+    """The lines for the user, from the program's outputs."""
+    lines: list[str] = []
+    if outputs.get("pages"):
+        lines += ["", "Where to look"]
+        lines += [f"  {line}" for line in table(list(outputs["pages"].items()))]
+    secrets = [PASSWORDS[title] for title in outputs.get("pages") or () if title in PASSWORDS]
+    if secrets:
+        lines += ["", "Passwords are in the configuration. To see them:"]
+        lines += [f'  eval "$({typed("env")})"']
+        lines += [
+            f"  pulumi config get --stack {stack} --path secrets.{secret}" for secret in secrets
+        ]
+    if outputs.get("phones"):
+        rows = [COLUMNS, *(_row(name, phone) for name, phone in outputs["phones"].items())]
+        lines += ["", *table(rows)]
+    return lines
+
+
+def _row(name: str, phone: Mapping[str, Any]) -> tuple[str, ...]:
+    facts = phone["facts"]
+    battery = f"{facts['batteryPercent']} %" if "batteryPercent" in facts else "-"
+    return (
+        name,
+        phone["address"],
+        facts["model"],
+        facts["architecture"],
+        facts["dockerVersion"],
+        f"{facts['memoryMB']} MB",
+        battery,
+    )
+
+
+def show(outputs: Mapping[str, Any], stack: str) -> None:
+    """Prints the summary. The reader may stop before its end, as `head` does."""
+    lines = summary(outputs, stack)
+    signal.signal(signal.SIGPIPE, signal.SIG_DFL)
+    print("\n".join(lines))
+
+
+if __name__ == "__main__":
+    show(json.load(sys.stdin), sys.argv[1])

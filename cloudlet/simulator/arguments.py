@@ -1,0 +1,140 @@
+"""Makes the arguments of the docker commands for a lab. Pure."""
+
+from __future__ import annotations
+
+import ipaddress
+from collections.abc import Iterable, Mapping, Sequence
+from pathlib import Path
+
+from cloudlet.simulator.kinds import Kind
+from cloudlet.simulator.names import (
+    KIND_LABEL,
+    LABEL,
+    PHONE_LABEL,
+    REGISTRY_PORT,
+    REGISTRY_PUSH_PORT,
+    Lab,
+    Phone,
+)
+
+# What Docker inside a phone needs. --privileged would ask for more: for devices and
+# CAP_SYS_RESOURCE, which a computer that is itself a container may not have. Older engines must get
+# an option that leaves it out, and newer ones refuse to drop what they do not have. No phone may
+# set the clock, because it is this computer's.
+CAPABILITIES = (
+    ("--cap-add=ALL", "--cap-drop=SYS_TIME", "--cap-drop=SYS_RESOURCE"),
+    ("--cap-add=ALL", "--cap-drop=SYS_TIME"),
+    ("--cap-add=ALL",),
+)
+_MACHINE = (
+    "--security-opt=seccomp=unconfined",
+    "--security-opt=apparmor=unconfined",
+    "--security-opt=systempaths=unconfined",
+    "--device-cgroup-rule=a *:* rwm",
+)
+_INIT = "/usr/local/sbin/phone-init"
+# The kernel's modules. Docker loads br_netfilter and ip_vs only when it needs them. A phone uses
+# this computer's kernel, so it loads them from this computer's folder.
+MODULES = "/lib/modules"
+_NEWER_DOCKER = "/usr/local/lib/phone/docker-29"
+MEMORY = "2g"
+# A phone's init needs this time to stop Docker, which stops its containers.
+STOP_SECONDS = 20
+
+
+def network(lab: Lab) -> list[str]:
+    """The lab's own network."""
+    return [
+        "network",
+        "create",
+        f"--label={LABEL}={lab.name}",
+        f"--subnet={lab.subnet}",
+        lab.network,
+    ]
+
+
+def volume(lab: Lab, phone: Phone) -> list[str]:
+    """The disk of a phone's Docker."""
+    return ["volume", "create", f"--label={LABEL}={lab.name}", phone.volume]
+
+
+def probe(image: str, capabilities: Sequence[str]) -> list[str]:
+    """Succeeds if the engine can run a phone with these capabilities."""
+    return ["run", "--rm", "--network=none", *capabilities, *_MACHINE, image, "true"]
+
+
+def phone(
+    lab: Lab,
+    phone: Phone,
+    kind: Kind,
+    image: str,
+    capabilities: Sequence[str],
+    *,
+    modules: bool = False,
+    newer_docker: Path | None = None,
+) -> list[str]:
+    """``capabilities`` is the first of CAPABILITIES for which `probe` succeeds.
+
+    `modules` says whether this computer has the folder MODULES: Docker would create an empty one.
+    `newer_docker` is the folder with another Docker, for phones that have one.
+    """
+    published = [f"--publish={lab.loopback}:{out}:{inside}" for out, inside in phone.ports.items()]
+    return [
+        "run",
+        "--detach",
+        f"--name={phone.container}",
+        f"--hostname={phone.name}",
+        f"--label={LABEL}={lab.name}",
+        f"--label={PHONE_LABEL}={phone.name}",
+        f"--label={KIND_LABEL}={'+'.join(kind.words)}",
+        f"--network={lab.network}",
+        f"--ip={phone.address}",
+        *published,
+        f"--memory={MEMORY}",
+        f"--memory-swap={MEMORY}",
+        f"--stop-timeout={STOP_SECONDS}",
+        # systemd reads this signal as the power button. OpenRC's init accepts Docker's own SIGTERM.
+        *(["--stop-signal=SIGRTMIN+3"] if kind.has_systemd else []),
+        # A reboot ends the container, and Docker starts it again. A phone that was switched off
+        # stays off.
+        "--restart=unless-stopped",
+        *capabilities,
+        *_MACHINE,
+        # /run is empty after a boot, as on a real machine.
+        "--tmpfs=/run:exec,mode=755",
+        # Docker's overlay file system cannot be on the container's own one.
+        f"--volume={phone.volume}:/var/lib/docker",
+        *([f"--volume={MODULES}:{MODULES}:ro"] if modules else []),
+        *([f"--volume={newer_docker}:{_NEWER_DOCKER}:ro"] if newer_docker else []),
+        image,
+        _INIT,
+        *kind.words,
+    ]
+
+
+def registry(lab: Lab, image: str, storage: str, user: str) -> list[str]:
+    """The registry. `storage` is a folder of this computer, and `user` its owner as uid:gid."""
+    return [
+        "run",
+        "--detach",
+        f"--name={lab.registry}",
+        "--hostname=registry",
+        f"--label={LABEL}={lab.name}",
+        f"--network={lab.network}",
+        f"--ip={lab.registry_address}",
+        f"--publish={lab.loopback}:{REGISTRY_PUSH_PORT}:{REGISTRY_PORT}",
+        # The storage is in the checkout, so its files must belong to the owner of the checkout.
+        f"--user={user}",
+        f"--volume={storage}:/var/lib/registry",
+        image,
+    ]
+
+
+def colliding(subnet: str, networks: Mapping[str, Iterable[str]]) -> list[str]:
+    """The names in `networks` (name to subnets) whose addresses overlap with `subnet`."""
+    wanted = ipaddress.ip_network(subnet)
+    return [
+        name
+        for name, subnets in networks.items()
+        if any(wanted.overlaps(each) for each in map(ipaddress.ip_network, subnets))
+    ]

@@ -1,0 +1,99 @@
+"""The base of all the lab's images: Debian 13, slim.
+
+The lab pulls it, or makes it with mmdebstrap if no registry answers. All images of the lab are
+called cloudlet-lab/..., so that `lab down` removes only these.
+"""
+
+from __future__ import annotations
+
+import re
+from threading import Lock
+
+from cloudlet.simulator.docker import Docker
+from cloudlet.simulator.errors import LabError
+from cloudlet.simulator.system import Log
+
+OFFICIAL = "debian:trixie-slim"
+OWN = "cloudlet-lab/debian:trixie-slim"
+SUITE = "trixie"
+_PULL_SECONDS = 90
+# Docker believes that an imported image is for its own processor.
+_PLATFORMS = {"armhf": ("--platform=linux/arm/v7",), "arm64": ("--platform=linux/arm64",)}
+_making = Lock()
+
+
+def ensure_base(docker: Docker, log: Log) -> str:
+    """Makes the base image ready; returns its name."""
+    with _making:
+        return _ensure_base(docker, log)
+
+
+def _ensure_base(docker: Docker, log: Log) -> str:
+    for reference in (OFFICIAL, OWN):
+        if docker.has_image(reference):
+            return reference
+    log(f"base image: pulling {OFFICIAL}")
+    pulled = docker.try_run("pull", "--quiet", OFFICIAL, timeout=_PULL_SECONDS)
+    if pulled.ok:
+        docker.run("tag", OFFICIAL, OWN)
+        docker.run("rmi", OFFICIAL)
+        return OWN
+    log("base image: cannot pull it here, so mmdebstrap builds it (about 20 s)")
+    bootstrap(docker, log)
+    return OWN
+
+
+def bootstrap(docker: Docker, log: Log, *, architecture: str = "", tag: str = OWN) -> None:
+    """Makes the base image from Debian's packages. For another `architecture` (Debian's word), this
+    computer must be able to emulate it."""
+    system = docker.system
+    root = [] if system.is_root() else ["sudo"]
+    if root and system.which("sudo") is None:
+        raise LabError(f"cannot pull {OFFICIAL}, and building it needs root or sudo")
+    if system.which("mmdebstrap") is None:
+        if system.which("apt-get") is None:
+            raise LabError(
+                f"cannot pull {OFFICIAL}, and building it needs apt-get: load it with docker load, "
+                "then try again"
+            )
+        log("base image: installing the package mmdebstrap, which builds it")
+        apt = [*root, "env", "DEBIAN_FRONTEND=noninteractive", "apt-get", "-q", "-y"]
+        for step in (["update"], ["install", "--no-install-recommends", "mmdebstrap"]):
+            done = system.run([*apt, *step])
+            if not done.ok:
+                raise LabError(f"apt-get {step[0]} failed: {done.last_line}")
+    # This computer may reach only its own mirror.
+    targets = system.run(
+        [
+            "apt-get",
+            "indextargets",
+            "--format",
+            "$(ORIGIN) $(SUITE) $(REPO_URI)",
+            "Created-By: Packages",
+        ]
+    )
+    source = debian_mirror(targets.out)
+    made = system.pipe(
+        [
+            *(*root, "mmdebstrap", "--variant=minbase", "--components=main", "--quiet"),
+            *([f"--architectures={architecture}"] if architecture else []),
+            # As in Debian's own image: a build need not wait for the disk after each file.
+            "--dpkgopt=force-unsafe-io",
+            '--aptopt=Acquire::Languages "none"',
+            *(SUITE, "-"),
+            *([f"deb {source} {SUITE} main"] if source else []),
+        ],
+        [*docker.command, "import", *_PLATFORMS.get(architecture, ()), "-", tag],
+    )
+    if not made.ok:
+        raise LabError(f"cannot build the base image: {made.last_line}")
+
+
+def debian_mirror(targets: str) -> str | None:
+    """The Debian mirror in apt's list of indexes, whose lines have origin, suite and address."""
+    for line in targets.splitlines():
+        match = re.fullmatch(r"Debian (\S+) (https?://\S+)", line.strip())
+        # Security and backports are separate archives, without a whole system.
+        if match and "security" not in match[1] + match[2] and "backports" not in match[1]:
+            return match[2].rstrip("/")
+    return None

@@ -1,0 +1,48 @@
+"""Makes the `config:` block of a Pulumi stack file for a lab, and finds the lab's phones in one."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+import yaml
+
+from cloudlet.simulator.names import MOST_PHONES, USER, Lab
+
+_MANAGERS = 3
+
+
+def block(lab: Lab, count: int) -> str:
+    """The YAML for `count` phones. Three of them are managers, or one if there are fewer than three
+    phones."""
+    managers = _MANAGERS if count >= _MANAGERS else 1
+    lines = ["config:", "  cloudlet:phones:"]
+    for number, phone in enumerate(lab.phones(count), 1):
+        role = "manager" if number <= managers else "worker"
+        # The last phone has the data. If it is a worker, no manager needs to have it.
+        labels = ', labels: {storage: "true"}' if number == count else ""
+        lines.append(
+            f"    {phone.name}: {{address: {phone.address}, role: {role}, "
+            f"ssh: {{host: {lab.loopback}, port: {phone.ssh_port}}}{labels}}}"
+        )
+    lines += [
+        f"  cloudlet:ssh: {{user: {USER}, privateKeyFile: .cloudlet/labs/{lab.name}/id_ed25519}}",
+        "  cloudlet:wifi: {ssid: cloudlet, forget: [ut-public]}",
+        f"  cloudlet:entryAddress: {lab.loopback}",
+        f"  cloudlet:engine: {{registryMirror: {json.dumps(lab.mirror)}}}",
+    ]
+    return "\n".join(lines) + "\n"
+
+
+def with_host_key(text: str, lab: Lab) -> list[str]:
+    """The names of phones in a lab's file that have a host key there and are simulated ones of
+    `lab`."""
+    if "hostKey" not in text:
+        return []
+    phones: dict[str, Any] = yaml.safe_load(text)["config"].get("cloudlet:phones") or {}
+    simulated = [{"host": lab.loopback, "port": each.ssh_port} for each in lab.phones(MOST_PHONES)]
+    return [
+        name
+        for name, phone in phones.items()
+        if phone and phone.get("hostKey") and phone.get("ssh") in simulated
+    ]

@@ -1,0 +1,112 @@
+"""Runs the docker command, and shortens its errors."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+from cloudlet.simulator.errors import LabError
+from cloudlet.simulator.kinds import Kind
+from cloudlet.simulator.names import KIND_LABEL, LABEL
+from cloudlet.simulator.system import Completed, Log, System
+
+# `Step 3/8 : RUN …` of the classic builder, `#7 [3/8] RUN …` of BuildKit.
+_STEP = re.compile(r"^(?:Step |#\d+ \[)(?P<done>\d+)/(?P<all>\d+)", re.MULTILINE)
+
+
+@dataclass(frozen=True, kw_only=True)
+class Container:
+    """A line of `docker ps`. `image` is the name of its image; `kind` is a phone's kind."""
+
+    name: str
+    image: str
+    running: bool
+    status: str
+    kind: Kind
+
+
+@dataclass(frozen=True, kw_only=True)
+class Docker:
+    """`command` is docker, or sudo and docker if only root may use the engine."""
+
+    command: tuple[str, ...] = ("docker",)
+    system: System = field(default_factory=System)
+
+    def try_run(
+        self, *arguments: str, stdin: bytes | None = None, timeout: float | None = None
+    ) -> Completed:
+        return self.system.run([*self.command, *arguments], stdin=stdin, timeout=timeout)
+
+    def run(self, *arguments: str, stdin: bytes | None = None) -> str:
+        """The output of a command. Raises LabError with docker's own last line."""
+        done = self.try_run(*arguments, stdin=stdin)
+        if not done.ok:
+            raise LabError(f"docker {arguments[0]} failed: {done.last_line}")
+        return done.out
+
+    def build(
+        self, tag: str, folder: str, log: Log, arguments: Sequence[str] = (), *, what: str
+    ) -> None:
+        """Builds an image, and prints its steps."""
+
+        def each_line(line: str) -> None:
+            if step := _STEP.match(line):
+                log(f"{what}: step {step['done']}/{step['all']}")
+
+        def build(*settings: str) -> Completed:
+            given = [f"--build-arg={each}" for each in arguments]
+            command = [*self.command[:-1], "env", *settings, self.command[-1], "build"]
+            return self.system.stream([*command, f"--tag={tag}", *given, folder], each_line)
+
+        # The classic builder leaves no cache that `lab down` could not find.
+        done = build("DOCKER_BUILDKIT=0")
+        if not done.ok and not _STEP.search(done.out) and self.try_run("buildx", "version").ok:
+            # A later release of Docker will have no classic builder.
+            done = build("BUILDX_BUILDER=default", "BUILDKIT_PROGRESS=plain")
+        if not done.ok:
+            raise LabError(f"cannot build {what}: {done.last_line}")
+
+    def has_image(self, reference: str) -> bool:
+        return self.try_run("image", "inspect", "--format={{.Id}}", reference).ok
+
+    def containers(self, *filters: str) -> list[Container]:
+        """All containers that match, even stopped ones."""
+        listed = self.run(
+            "ps", "--all", *(f"--filter={each}" for each in filters), "--format={{json .}}"
+        )
+        rows: list[dict[str, Any]] = [json.loads(line) for line in listed.splitlines()]
+        return [
+            Container(
+                name=row["Names"],
+                image=row["Image"],
+                running=row["State"] == "running",
+                status=row["Status"],
+                kind=_kind(row["Labels"]),
+            )
+            for row in rows
+        ]
+
+    def of_lab(self, name: str) -> dict[str, Container]:
+        """A lab's containers, by name."""
+        return {each.name: each for each in self.containers(f"label={LABEL}={name}")}
+
+    def networks(self) -> dict[str, list[str]]:
+        """The IPv4 subnets of every network of the engine, by the network's name."""
+        names = self.run("network", "ls", "--format={{.Name}}").split()
+        found: dict[str, list[str]] = {}
+        for each in json.loads(self.run("network", "inspect", *names)) if names else []:
+            configs = (each.get("IPAM") or {}).get("Config") or []
+            subnets = [config.get("Subnet", "") for config in configs]
+            found[each["Name"]] = [subnet for subnet in subnets if "." in subnet]
+        return found
+
+
+def _kind(labels: str) -> Kind:
+    # If a label's value had a comma, it would look like the next label.
+    match = re.search(rf"(?:^|,){re.escape(KIND_LABEL)}=([^,]*)", labels)
+    # Any kind is accepted here, because a newer checkout's lab may have kinds that this one does
+    # not know.
+    return Kind(words=tuple(match[1].split("+"))) if match else Kind()

@@ -1,0 +1,85 @@
+"""Changes the surroundings of phones: their clock, their radio, and the wifi networks near them."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import dataclass
+from typing import Any
+
+from cloudlet.simulator.docker import Docker
+from cloudlet.simulator.errors import LabError
+
+# Read by the stand-ins in phone/rootfs: usr/bin/date and .../lib/phone/service.py.
+CLOCK = "/var/lib/phone/clock-offset"
+AIR = "/usr/local/lib/phone/networks.json"
+
+
+@dataclass(frozen=True, kw_only=True)
+class Network:
+    """A wifi network near a phone. An open one has no `password`; `signal` is in percent."""
+
+    ssid: str
+    password: str | None = None
+    route: bool = True
+    signal: int = 70
+
+    def __post_init__(self) -> None:
+        if not 1 <= len(self.ssid.encode()) <= 32:
+            raise LabError(f"network {self.ssid!r}: write a name of 1 to 32 bytes")
+        if self.password is not None and not 8 <= len(self.password) <= 63:
+            raise LabError(f"network {self.ssid!r}: write a password of 8 to 63 characters")
+        if not 1 <= self.signal <= 100:
+            raise LabError(f"network {self.ssid!r}: write a signal from 1 to 100")
+
+
+def set_clock(docker: Docker, container: str, seconds: int) -> None:
+    """Makes the phone's clock differ by `seconds` from this computer's, until somebody sets it."""
+    _write(docker, container, CLOCK, f"{seconds}\n")
+
+
+def add_network(docker: Docker, container: str, network: Network) -> None:
+    """Starts a network near the phone. It replaces one with the same name."""
+    others = [each for each in _air(docker, container) if each["ssid"] != network.ssid]
+    number = 1 + max((int(each["bssid"][-2:], 16) for each in others), default=0)
+    added: dict[str, Any] = {
+        "ssid": network.ssid,
+        "bssid": f"02:C1:0D:00:00:{number:02X}",
+        "frequency": 5180,
+        "signal": network.signal,
+        "route": network.route,
+    }
+    if network.password is not None:
+        added["psk"] = network.password
+    _write(docker, container, AIR, json.dumps([*others, added], indent=1))
+
+
+def remove_network(docker: Docker, container: str, ssid: str) -> None:
+    """Stops a network near the phone. A phone on it loses its connection. Raises LabError if there
+    was no such network."""
+    air = _air(docker, container)
+    left = [each for each in air if each["ssid"] != ssid]
+    if left == air:
+        names = ", ".join(each["ssid"] for each in air) or "none"
+        raise LabError(f"the phone receives no network {ssid!r}, only {names}")
+    _write(docker, container, AIR, json.dumps(left, indent=1))
+
+
+def switch_wifi(docker: Docker, container: str, *, on: bool) -> None:
+    """Switches the phone's radio. Without it, the phone is unreachable, like a real one."""
+    # The order lets the phone join its network again. An interface that is up sends even without an
+    # address.
+    link = ("ip", "link", "set", "wlan0", "up" if on else "down")
+    radio = ("nmcli", "radio", "wifi", "on" if on else "off")
+    for command in (link, radio) if on else (radio, link):
+        docker.run("exec", container, *command)
+
+
+def _air(docker: Docker, container: str) -> list[dict[str, Any]]:
+    return json.loads(docker.run("exec", container, "cat", AIR))
+
+
+def _write(docker: Docker, container: str, path: str, text: str) -> None:
+    # Write the file in one step, because the phone may read it at any time.
+    script = 'cat >"$0.new" && mv "$0.new" "$0"'
+    command = ("exec", "--interactive", container, "sh", "-c", script, path)
+    docker.run(*command, stdin=text.encode())

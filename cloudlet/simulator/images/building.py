@@ -1,0 +1,158 @@
+"""Puts images of the catalogue into the engine, and builds only missing ones."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Sequence
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import nullcontext
+from itertools import groupby
+from pathlib import Path
+
+from cloudlet.simulator.base import ensure_base
+from cloudlet.simulator.docker import Docker
+from cloudlet.simulator.engine import Engine
+from cloudlet.simulator.errors import LabError
+from cloudlet.simulator.images.archive import archive
+from cloudlet.simulator.images.catalogue import (
+    IMAGES,
+    BaseImage,
+    DebianImage,
+    GoImage,
+    Image,
+    PackedImage,
+)
+from cloudlet.simulator.images.compiling import compile_module, context_with_go
+from cloudlet.simulator.images.naming import pulled_tag, stand_in_tag
+from cloudlet.simulator.images.pulling import pull
+from cloudlet.simulator.system import Log
+
+
+def build(
+    log: Log, docker: Docker | None = None, images: Sequence[Image] = IMAGES
+) -> dict[str, str]:
+    """Local tags by public reference. Quick where all are there; raises LabError."""
+    docker = docker or Engine(log=log).ensure()
+    architecture = docker.run("version", "--format={{.Server.Arch}}").strip()
+    there = set(
+        docker.run(
+            "image",
+            "ls",
+            "--format={{.Repository}}:{{.Tag}}",
+            "--filter=reference=cloudlet-lab/*",
+        ).split()
+    )
+    tags: dict[str, str] = {}
+    missing: list[Image] = []
+    for image in images:
+        wanted = (pulled_tag(image.reference), stand_in_tag(image, architecture))
+        tag = next((each for each in wanted if each in there), None)
+        if tag is None:
+            missing.append(image)
+        else:
+            tags[image.reference] = tag
+    tags |= _pull_what_can_be(missing, docker, architecture, log)
+    tags |= _make(
+        [each for each in missing if each.reference not in tags], docker, architecture, log
+    )
+    return {image.reference: tags[image.reference] for image in images}
+
+
+def _pull_what_can_be(
+    images: list[Image], docker: Docker, architecture: str, log: Log
+) -> dict[str, str]:
+    tags: dict[str, str] = {}
+    for image in images:
+        if isinstance(image, GoImage) and image.only_on not in ("", architecture):
+            continue
+        tag = pull(docker, image.reference, log)
+        if tag is None:
+            log("cannot pull public images here: building stand-ins")
+            break
+        tags[image.reference] = tag
+    return tags
+
+
+def _make(images: list[Image], docker: Docker, architecture: str, log: Log) -> dict[str, str]:
+    """All at once: one waits for the network while another keeps a processor busy."""
+    tags = {each.reference: stand_in_tag(each, architecture) for each in images}
+    debian = [each for each in images if isinstance(each, DebianImage)]
+    packed = [each for each in images if isinstance(each, PackedImage)]
+    programs = [each for each in images if isinstance(each, GoImage)]
+    bases = [each for each in images if isinstance(each, BaseImage)]
+    # One program after the other, so that Go compiles its own library only once.
+    with ThreadPoolExecutor() as pool, ThreadPoolExecutor(1) as go:
+        running: list[Future[None]] = []
+        for folder, group in groupby(programs, lambda each: each.folder):
+            tagged = {tags[each.reference]: each for each in group}
+            running.append(go.submit(_program, folder, tagged, docker, architecture, log))
+        base = ensure_base(docker, log) if debian or packed or bases else ""
+        tags |= {each.reference: base for each in bases}
+        running += [
+            pool.submit(_debian, each, tags[each.reference], base, docker, log) for each in debian
+        ]
+        running += [
+            pool.submit(pack, each, tags[each.reference], base, docker, log) for each in packed
+        ]
+        for each in running:
+            each.result()
+    return tags
+
+
+def _debian(image: DebianImage, tag: str, base: str, docker: Docker, log: Log) -> None:
+    name = image.package or image.folder.name
+    source = "this computer's Go" if image.with_go else "Debian's packages"
+    log(f"{name}: building it from {source} (about half a minute)")
+    package = [f"PACKAGE={image.package}"] if image.package else []
+    arguments = [f"BASE={base}", *package, *_proxies(docker)]
+    folder = image.folder
+    with (
+        context_with_go(folder, docker.system) if image.with_go else nullcontext(folder) as context
+    ):
+        docker.build(tag, str(context), lambda _: None, arguments, what=name)
+    log(f"{name}: built")
+
+
+def pack(image: PackedImage, tag: str, base: str, docker: Docker, log: Log) -> None:
+    """Have the image; `base` is Debian, for whichever architecture the image is to be."""
+    log(f"{image.folder.name}: packing it from Debian's packages (about ten seconds)")
+    script = (image.folder / "pack.sh").read_text(encoding="utf-8")
+    environment = [f"--env={each}" for each in _proxies(docker)]
+    # An image for another processor says so itself.
+    platform = docker.run("image", "inspect", "--format={{.Os}}/{{.Architecture}}", base).strip()
+    variant = "/v7" if platform == "linux/arm" else ""
+    packed = docker.system.pipe(
+        [*docker.command, "run", "--rm", *environment, base, "sh", "-c", script],
+        [
+            *docker.command,
+            "import",
+            f"--platform={platform}{variant}",
+            f"--change=CMD {json.dumps(image.command)}",
+            "--change=ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
+            f"--change=LABEL cloudlet.lab.stand-in='out of Debian for {image.reference}'",
+            "-",
+            tag,
+        ],
+    )
+    if not packed.ok:
+        raise LabError(f"cannot pack {image.folder.name}: {packed.last_line}")
+    log(f"{image.folder.name}: packed")
+
+
+def _proxies(docker: Docker) -> list[str]:
+    return [
+        f"{name}={docker.system.environment(name)}"
+        for name in ("http_proxy", "https_proxy", "no_proxy")
+        if docker.system.environment(name)
+    ]
+
+
+def _program(
+    folder: Path, images: dict[str, GoImage], docker: Docker, architecture: str, log: Log
+) -> None:
+    log(f"{folder.name}: building it with Go (the first time about half a minute)")
+    program = compile_module(folder, architecture, docker.system)
+    loaded = docker.try_run("load", "--quiet", stdin=archive(images, program, architecture))
+    if not loaded.ok:
+        raise LabError(f"cannot load the images of {folder.name}: {loaded.last_line}")
+    log(f"{folder.name}: built, {len(images)} images")

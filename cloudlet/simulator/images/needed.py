@@ -1,0 +1,37 @@
+"""Decides which images of the catalogue a lab needs."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+import yaml
+
+from cloudlet.simulator.images.catalogue import GOLANG, IMAGES, Image
+
+# Most labs have no monitoring. The other images are always there, because a Dockerfile, a variable
+# or a setting may name them.
+_OF_MONITORING = "prom/"
+
+
+def needed_by(lab_file: Path, project: Path) -> tuple[Image, ...]:
+    """The images for a lab's file, whose paths start at the folder `project`."""
+    try:
+        text = lab_file.read_text("utf-8")
+        stacks: dict[str, Any] = yaml.safe_load(text)["config"].get("cloudlet:stacks") or {}
+        for stack in stacks.values():
+            names = stack.get("compose") or stack.get("files") or stack["file"]
+            for name in [names] if isinstance(names, str) else names:
+                path = project / name
+                for file in path.glob("*.y*ml") if path.is_dir() else [path]:
+                    text += file.read_text("utf-8")
+                    if (dockerfile := file.with_name("Dockerfile")).is_file():
+                        text += dockerfile.read_text("utf-8")
+    except (OSError, ValueError, LookupError, TypeError, AttributeError, yaml.YAMLError):
+        # The program reads these files next, and names the mistake.
+        return IMAGES
+    compiler = (GOLANG,) if GOLANG.reference.rpartition("/")[2] in text else ()
+    usual = tuple(
+        each for each in IMAGES if _OF_MONITORING in text or _OF_MONITORING not in each.reference
+    )
+    return usual + compiler

@@ -1,0 +1,77 @@
+"""The kinds of simulated phones, which differ as real phones do."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+
+from cloudlet.simulator.errors import LabError
+
+DEFAULT = "sudo"
+# How a user becomes root; a phone has one of these.
+_ROOT = (DEFAULT, "sudo-rs", "doas")
+_NEWER_DOCKER = "docker-29"
+_ADDITIONS = ("systemd", "firewall", "apk", "wrong-clock", _NEWER_DOCKER)
+# One word for everything that a release of postmarketOS has.
+_RELEASES = {"nura": ("sudo-rs", "systemd", "firewall", "apk")}
+WORDS = (*_ROOT, *_ADDITIONS, *_RELEASES)
+
+
+@dataclass(frozen=True, kw_only=True)
+class Kind:
+    """A phone's kind. The first of `words` says how a user becomes root, the others what else
+    differs."""
+
+    words: tuple[str, ...] = (DEFAULT,)
+
+    def __str__(self) -> str:
+        return ",".join(self.words)
+
+    @property
+    def has_systemd(self) -> bool:
+        return "systemd" in self.words
+
+    @property
+    def has_newer_docker(self) -> bool:
+        return _NEWER_DOCKER in self.words
+
+
+def parse(text: str) -> Kind:
+    """A kind from words with commas, in any order; raises LabError."""
+    words = [word.strip() for word in text.split(",")]
+    for word in words:
+        if word not in WORDS:
+            raise LabError(f"there is no kind {word!r}; write one of {', '.join(WORDS)}")
+    words = [each for word in words for each in _RELEASES.get(word, (word,))]
+    roots = [word for word in _ROOT if word in words]
+    if len(roots) > 1:
+        raise LabError(
+            f"kind {text!r}: a phone has only one of {', '.join(roots)}; remove the others"
+        )
+    additions = [word for word in _ADDITIONS if word in words]
+    return Kind(words=(*(roots or [DEFAULT]), *additions))
+
+
+def parse_all(options: Iterable[str]) -> dict[str, Kind]:
+    """The kinds by phone, from options such as `phone-2=doas,firewall`; raises LabError."""
+    kinds: dict[str, Kind] = {}
+    for option in options:
+        phone, equals, words = option.partition("=")
+        if not equals:
+            raise LabError(f"--kind {option}: write a phone and its kind, such as phone-2=doas")
+        if phone in kinds:
+            raise LabError(f"--kind names {phone} twice; write its words together, with commas")
+        kinds[phone] = parse(words)
+    return kinds
+
+
+def require_same(wanted: Mapping[str, Kind], there: Mapping[str, Kind]) -> None:
+    """Raises LabError with one line for each existing phone of another kind."""
+    others = [
+        f"{phone} is of the kind {there[phone]}, and a phone keeps its kind; `replace {phone} "
+        f"--kind {kind}` replaces the phone"
+        for phone, kind in wanted.items()
+        if there.get(phone, kind) != kind
+    ]
+    if others:
+        raise LabError("\n".join(others))

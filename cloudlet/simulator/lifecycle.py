@@ -1,0 +1,333 @@
+"""Starts and removes a lab, and switches on, switches off or replaces single phones.
+
+Each step looks first, and does only what is missing. So you can repeat a command that was
+interrupted.
+"""
+
+from __future__ import annotations
+
+import os
+import shutil
+import time
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TypeVar
+
+from cloudlet.simulator import arguments, kinds, machine_images, newer_docker, ports, registry, ssh
+from cloudlet.simulator.docker import Container, Docker
+from cloudlet.simulator.engine import Engine
+from cloudlet.simulator.errors import LabError
+from cloudlet.simulator.images.catalogue import IMAGES, Image
+from cloudlet.simulator.kinds import Kind
+from cloudlet.simulator.names import LABEL, REGISTRY_PUSH_PORT, Lab, Phone
+from cloudlet.simulator.system import FOLDER, STATE, Log
+from components.project.hints import typed_lab
+
+T = TypeVar("T")
+
+_BOOT_SECONDS = 90
+_REGISTRY = "cache/registry"
+
+
+@dataclass(frozen=True, kw_only=True)
+class Lifecycle:
+    """The commands for one lab."""
+
+    lab: Lab
+    engine: Engine
+    log: Log
+
+    def up(
+        self,
+        count: int,
+        wanted_kinds: Mapping[str, Kind] | None = None,
+        *,
+        blank: bool = False,
+        images: Sequence[Image] = IMAGES,
+    ) -> None:
+        """Starts `count` phones, and puts `images` into their registry. More phones may exist.
+
+        `wanted_kinds` is by phone. Other phones keep their kind, and new ones get the default.
+        `blank`: first removes all existing phones, even those of a lab whose files are missing.
+        """
+        kind_of = dict(wanted_kinds or {})
+        wanted = self.lab.phones(count)
+        for name in kind_of:
+            if self.lab.phone_named(name) not in wanted:
+                raise LabError(f"--kind {name}: the lab has only {count} phones")
+        docker = self.engine.ensure()
+        if blank:
+            self._remove(docker, keep_images=True)
+        if other := self._other_folder(docker):
+            raise LabError(
+                f"lab {self.lab.name} runs already, for the folder {other}: go there and run "
+                "`make down` or `cloudlet down` first"
+            )
+        there = docker.of_lab(self.lab.name)
+        kinds.require_same(
+            kind_of,
+            {each.name: there[each.container].kind for each in wanted if each.container in there},
+        )
+        self._report(wanted, there)
+        ssh.ensure_key(self.folder, self.lab.name)
+        off = [each for each in wanted if not _runs(there.get(each.container))]
+        registry_off = not _runs(there.get(self.lab.registry))
+        self._require_ports(docker, off, *([REGISTRY_PUSH_PORT] if registry_off else []))
+        self._ensure_network(docker)
+        new = [each for each in off if each.container not in there]
+        with ThreadPoolExecutor(1) as meanwhile:
+            built = meanwhile.submit(registry.prepare, docker, self.log, images)
+            if new:
+                machine_images.ensure_phone(docker, self.log)
+            built.result()
+        if self.lab.registry not in there:
+            machine_images.ensure_registry(docker, self.log)
+        if registry_off:
+            self._start_registry(docker, there)
+        if off:
+            self.log(f"starting {', '.join(each.name for each in off)}")
+            if new:
+                self._create(docker, new, kind_of)
+            old = [each.container for each in off if each not in new]
+            _each(old, lambda container: docker.run("start", container))
+            _each(off, self._wait)
+        registry.fill(docker, self.lab, self.log, images)
+        if off or registry_off:
+            self.log(f"lab {self.lab.name} is up: {count} phones")
+        else:
+            self.log(f"lab {self.lab.name} was up already: {count} phones")
+
+    def down(self, *, keep_images: bool, only_own: bool = False) -> None:
+        """Removes the lab. With the last lab, also removes the images and stops the lab's own
+        engine. `only_own`: not if it runs for another folder."""
+        # After a reboot of this computer, no engine may run, but the lab's phones still exist.
+        docker = self.engine.ensure() if self.folder.exists() else self.engine.find()
+        if docker is not None:
+            if only_own and (other := self._other_folder(docker)):
+                self.log(f"the simulated phones stay, because they run for the folder {other}")
+                return
+            self._remove(docker, keep_images=keep_images)
+        shutil.rmtree(self.folder, ignore_errors=True)
+        if not self.engine.is_own():
+            return
+        if docker is not None and docker.containers("status=running"):
+            self.log(
+                "the Docker engine that the lab started keeps running, because it has other "
+                "containers"
+            )
+        else:
+            self.log("stopping the Docker engine that the lab started")
+            self.engine.stop_own()
+
+    def stop(self, name: str) -> None:
+        """Switches a phone off, as its power button does."""
+        docker, phone = self.existing(name)
+        self.log(f"switching {phone.name} off")
+        docker.run("stop", phone.container)
+
+    def kill(self, name: str) -> None:
+        """Takes the power from a phone, as an empty battery does."""
+        docker, phone = self.existing(name, running=True)
+        self.log(f"taking the power from {phone.name}")
+        docker.run("kill", phone.container)
+
+    def start(self, name: str) -> None:
+        """Switches a phone on, and waits until it answers."""
+        docker, phone = self.existing(name)
+        there = docker.of_lab(self.lab.name)
+        if not _runs(there[phone.container]):
+            self._require_ports(docker, [phone])
+            self.log(f"switching {phone.name} on")
+            docker.run("start", phone.container)
+        self._wait(phone)
+
+    def reboot(self, name: str) -> None:
+        """Reboots a phone, as `reboot` on the phone does, and waits until it answers again."""
+        docker, phone = self.existing(name, running=True)
+        self.log(f"rebooting {phone.name}")
+        before = _started(docker, phone)
+        docker.run("exec", phone.container, "reboot")
+        deadline = time.monotonic() + _BOOT_SECONDS
+        while _started(docker, phone) == before:
+            if time.monotonic() > deadline:
+                raise LabError(
+                    f"{phone.name} did not stop within {_BOOT_SECONDS} s; see docker logs "
+                    f"{phone.container}"
+                )
+            time.sleep(0.2)
+        self._wait(phone)
+
+    def replace(self, name: str, kind: Kind | None = None) -> None:
+        """Replaces a phone by a blank one with the same address and kind."""
+        docker, phone = self.existing(name)
+        kind = kind or docker.of_lab(self.lab.name)[phone.container].kind
+        self.log(f"replacing {phone.name} by a blank phone of the kind {kind}")
+        machine_images.ensure_phone(docker, self.log)
+        docker.run("rm", "--force", "--volumes", phone.container)
+        docker.run("volume", "rm", "--force", phone.volume)
+        self._require_ports(docker, [phone])
+        self._create(docker, [phone], {phone.name: kind})
+        self._wait(phone)
+
+    @property
+    def folder(self) -> Path:
+        """Where this lab's own files are."""
+        return STATE / "labs" / self.lab.name
+
+    def existing(self, name: str, *, running: bool = False) -> tuple[Docker, Phone]:
+        """The engine and a phone of this lab. Raises LabError if the phone does not exist, or is
+        off."""
+        phone = self.lab.phone_named(name)
+        docker = self.engine.find()
+        there = docker.of_lab(self.lab.name) if docker is not None else {}
+        if docker is None or phone.container not in there:
+            raise LabError(
+                f"lab {self.lab.name} has no {name}: `{typed_lab('up N', name=self.lab.name)}` "
+                "starts its phones"
+            )
+        if running and not there[phone.container].running:
+            raise LabError(f"{name} is off: `{typed_lab(f'start {name}', name=self.lab.name)}`")
+        return docker, phone
+
+    def _other_folder(self, docker: Docker) -> Path | None:
+        """Another folder that still has the key of this lab's phones, if this one has none."""
+        if (self.folder / ssh.KEY).exists():
+            return None
+        mounts = "--format={{range .Mounts}}{{println .Source}}{{end}}"
+        for source in docker.try_run("inspect", mounts, self.lab.registry).out.splitlines():
+            state = Path(source.removesuffix(f"/{_REGISTRY}"))
+            key = state / "labs" / self.lab.name / ssh.KEY
+            if state not in (Path(source), STATE) and docker.system.exists(str(key)):
+                return state.parent
+        return None
+
+    def _report(self, wanted: list[Phone], there: dict[str, Container]) -> None:
+        tag = machine_images.phone_tag()
+        for phone in wanted:
+            found = there.get(phone.container)
+            if found is not None and found.image != tag:
+                renew = typed_lab(f"replace {phone.name}", name=self.lab.name)
+                self.log(
+                    f"{phone.name} uses an older image ({found.image}); `{renew}` replaces the "
+                    "phone"
+                )
+
+    def _require_ports(self, docker: Docker, phones: Iterable[Phone], *more: int) -> None:
+        needed = [port for phone in phones for port in phone.ports]
+        ports.require_free(docker, self.lab.loopback, [*needed, *more])
+
+    def _ensure_network(self, docker: Docker) -> None:
+        networks = docker.networks()
+        if self.lab.network in networks:
+            return
+        for other in arguments.colliding(self.lab.subnet, networks):
+            raise LabError(
+                f"the Docker network {other} uses the lab's addresses, {self.lab.subnet}: remove "
+                f"it (docker network rm {other}) or give the lab another name (--name)"
+            )
+        docker.run(*arguments.network(self.lab))
+
+    def _start_registry(self, docker: Docker, there: dict[str, Container]) -> None:
+        if self.lab.registry in there:
+            docker.run("start", self.lab.registry)
+            return
+        storage = STATE / _REGISTRY
+        storage.mkdir(parents=True, exist_ok=True)
+        owner = FOLDER.stat()
+        os.chown(storage, owner.st_uid, owner.st_gid)
+        docker.run(
+            *arguments.registry(
+                self.lab,
+                machine_images.registry_tag(),
+                str(storage),
+                f"{owner.st_uid}:{owner.st_gid}",
+            )
+        )
+
+    def _create(self, docker: Docker, phones: list[Phone], kind_of: Mapping[str, Kind]) -> None:
+        image = machine_images.ensure_phone(docker, self.log)
+        capabilities = _capabilities(docker, image)
+        modules = docker.system.exists(arguments.MODULES)
+        newer = any(kind_of.get(phone.name, Kind()).has_newer_docker for phone in phones)
+        engine = newer_docker.ensure(docker, self.log) if newer else None
+
+        def create(phone: Phone) -> None:
+            kind = kind_of.get(phone.name, Kind())
+            run = arguments.phone(
+                self.lab,
+                phone,
+                kind,
+                image,
+                capabilities,
+                modules=modules,
+                newer_docker=engine if kind.has_newer_docker else None,
+            )
+            self._run(docker, phone, run)
+
+        _each(phones, create)
+
+    def _run(self, docker: Docker, phone: Phone, run: list[str]) -> None:
+        docker.run(*arguments.volume(self.lab, phone))
+        try:
+            docker.run(*run)
+        except LabError:
+            # A container that could not start would look like a phone later.
+            docker.try_run("rm", "--force", phone.container)
+            raise
+
+    def _wait(self, phone: Phone) -> None:
+        began = time.monotonic()
+        if not ssh.answers(self.lab.loopback, phone.ssh_port, _BOOT_SECONDS):
+            raise LabError(
+                f"{phone.name} did not answer on SSH ({self.lab.loopback}:{phone.ssh_port}) within "
+                f"{_BOOT_SECONDS} s; see docker logs {phone.container}"
+            )
+        self.log(f"{phone.name} answers after {time.monotonic() - began:.1f} s")
+
+    def _remove(self, docker: Docker, *, keep_images: bool) -> None:
+        mine = f"label={LABEL}={self.lab.name}"
+        containers = sorted(docker.of_lab(self.lab.name))
+        if containers:
+            self.log(f"removing {len(containers)} containers of lab {self.lab.name}")
+            _each(containers, lambda name: docker.run("rm", "--force", "--volumes", name))
+        volumes = docker.run("volume", "ls", "--quiet", f"--filter={mine}").split()
+        if volumes:
+            docker.run("volume", "rm", "--force", *volumes)
+        networks = docker.run("network", "ls", "--quiet", f"--filter={mine}").split()
+        if networks:
+            docker.run("network", "rm", *networks)
+        if not keep_images and not docker.containers(f"label={LABEL}"):
+            registry.remove_images(docker, self.log)
+
+
+def _capabilities(docker: Docker, image: str) -> Sequence[str]:
+    trouble = ""
+    for capabilities in arguments.CAPABILITIES:
+        probed = docker.try_run(*arguments.probe(image, capabilities))
+        if probed.ok:
+            return capabilities
+        trouble = probed.last_line
+    raise LabError(f"Docker on this computer cannot run a simulated phone: {trouble}")
+
+
+def _started(docker: Docker, phone: Phone) -> str:
+    return docker.run("inspect", "--format={{.State.StartedAt}}", phone.container)
+
+
+def _runs(container: Container | None) -> bool:
+    return container is not None and container.running
+
+
+def _each(items: Iterable[T], action: Callable[[T], object]) -> None:
+    """Does this for all phones at the same time. Raises LabError with the lines of all that
+    failed."""
+    with ThreadPoolExecutor(max_workers=8) as pool:
+        futures = [pool.submit(action, item) for item in items]
+    failed = [error for future in futures if (error := future.exception()) is not None]
+    for error in failed:
+        if not isinstance(error, LabError):
+            raise error
+    if failed:
+        raise LabError("\n".join(str(error) for error in failed))

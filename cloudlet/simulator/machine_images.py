@@ -1,0 +1,85 @@
+"""Builds the images of the lab's own machines: the phone and the registry.
+
+A tag changes with the files of its image, so that an older container can be recognized. Archives of
+built images stay in .cloudlet/cache, because `lab down` removes the images from the engine.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from pathlib import Path
+
+from cloudlet.simulator.base import ensure_base
+from cloudlet.simulator.docker import Docker
+from cloudlet.simulator.images.naming import content_hash
+from cloudlet.simulator.system import STATE, Log
+
+HERE = Path(__file__).parent
+CACHE = STATE / "cache" / "images"
+
+
+def fingerprint(folder: Path) -> str:
+    """The part of an image's tag that changes with the files in the folder."""
+    return content_hash(folder)[:12]
+
+
+def phone_tag() -> str:
+    """The local tag of the phone's image, from its present files."""
+    return f"cloudlet-lab/phone:{fingerprint(HERE / 'phone')}"
+
+
+def registry_tag() -> str:
+    """The local tag of the registry's image, from its present files."""
+    return f"cloudlet-lab/registry:{fingerprint(HERE / 'registry_image')}"
+
+
+def ensure_phone(docker: Docker, log: Log) -> str:
+    """Makes the phone's image ready; returns its tag."""
+    return _ensure(docker, log, phone_tag(), HERE / "phone", "phone image")
+
+
+def ensure_registry(docker: Docker, log: Log) -> str:
+    """Makes the registry's image ready; returns its tag."""
+    return _ensure(docker, log, registry_tag(), HERE / "registry_image", "registry image")
+
+
+def _ensure(docker: Docker, log: Log, tag: str, folder: Path, what: str) -> str:
+    def build() -> None:
+        log(f"{what}: building it (about half a minute)")
+        proxies = [
+            f"{name}={docker.system.environment(name)}"
+            for name in ("http_proxy", "https_proxy", "no_proxy")
+            if docker.system.environment(name)
+        ]
+        base = ensure_base(docker, log)
+        docker.build(tag, str(folder), log, [f"BASE={base}", *proxies], what=what)
+
+    ensure_cached(docker, log, tag, what, build)
+    return tag
+
+
+def ensure_cached(docker: Docker, log: Log, tag: str, what: str, build: Callable[[], None]) -> None:
+    """Makes the image `tag` ready. It is in the engine already, or comes from the archive, or is
+    built and archived."""
+    name, version = tag.replace("/", "-").split(":")
+    archive = CACHE / f"{name}-{version}.tar"
+    if not docker.has_image(tag) and archive.exists():
+        log(f"{what}: loading it from {archive.relative_to(STATE.parent)}")
+        if not docker.try_run("load", f"--input={archive}").ok:
+            archive.unlink()
+    if not docker.has_image(tag):
+        build()
+    if not archive.exists():
+        log(f"{what}: keeping it in {CACHE.relative_to(STATE.parent)} for the next time")
+        # This also deletes incomplete archives of a killed docker.
+        _store(docker, tag, archive, CACHE.glob(f"*{name}-*"))
+
+
+def _store(docker: Docker, tag: str, archive: Path, older: Iterable[Path]) -> None:
+    archive.parent.mkdir(parents=True, exist_ok=True)
+    for each in older:
+        each.unlink()
+    # Write the archive in one step: an incomplete one would count as the image.
+    part = archive.with_suffix(".part")
+    docker.run("save", f"--output={part}", tag)
+    part.rename(archive)

@@ -1,0 +1,52 @@
+"""Builds Docker 29 from its Go modules, for phones of the kind `docker-29`.
+
+Debian has no package of it. The command `docker` and the program that starts containers are
+Debian's.
+"""
+
+from __future__ import annotations
+
+import shutil
+from pathlib import Path
+
+from cloudlet.simulator.docker import Docker
+from cloudlet.simulator.errors import LabError
+from cloudlet.simulator.images.compiling import environment, go_command
+from cloudlet.simulator.machine_images import fingerprint
+from cloudlet.simulator.system import STATE, Log
+
+MODULE = Path(__file__).parent / "docker_29"
+CACHE = STATE / "cache" / "docker-29"
+# These tags leave out parts that no phone needs, such as Kubernetes' part of containerd. Without
+# inlining, compiling takes half the time.
+_TAGS = "osusergo,no_cri,no_btrfs,no_devmapper,no_zfs,no_aufs,no_tracing,disable_grpc_modules"
+# Docker prints this version.
+_VERSION = "-X github.com/moby/moby/v2/dockerversion.Version=29.5.2"
+_FLAGS = (f"-tags={_TAGS}", "-trimpath", "-gcflags=all=-l", f"-ldflags=-s -w {_VERSION}")
+
+
+def ensure(docker: Docker, log: Log) -> Path:
+    """Builds the engine's programs if needed; returns their folder. An interrupted build continues.
+    Raises LabError."""
+    made = CACHE / fingerprint(MODULE)
+    if made.exists():
+        return made
+    log("Docker 29: building it from its Go modules (about twenty minutes, once)")
+    part, scratch = CACHE / "part", CACHE / "scratch"
+    part.mkdir(parents=True, exist_ok=True)
+    settings = {
+        **environment(docker.run("version", "--format={{.Server.Arch}}").strip()),
+        # Sources and compiled packages are gigabytes, and nobody needs them afterwards.
+        "GOMODCACHE": str(scratch / "modules"),
+        "GOCACHE": str(scratch / "compiled"),
+    }
+    command = ["env", *(f"{key}={value}" for key, value in settings.items())]
+    command += [go_command(), "-C", str(MODULE), "build", *_FLAGS, f"-o={part}/", "tool"]
+    done = docker.system.run(command)
+    if not done.ok:
+        raise LabError(f"Docker 29 could not be built: {done.last_line}")
+    for older in CACHE.iterdir():
+        if older != part:
+            shutil.rmtree(older)
+    part.rename(made)
+    return made

@@ -1,0 +1,176 @@
+"""Runs commands on this computer, as root if needed. Tests replace it."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import subprocess
+import time
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from functools import cache
+from pathlib import Path
+
+from components.project.folder import lab_folder
+
+FOLDER = lab_folder()
+# The lab writes only here; git ignores this folder.
+STATE = FOLDER / ".cloudlet"
+
+# docker begins messages of the engine with this text.
+_DAEMON = "docker: Error response from daemon: "
+# docker ends its messages with this text; it differs by version.
+_HINTS = ("See 'docker", "Run 'docker")
+
+# The exit code of the command `timeout`, too.
+TOO_LATE = 124
+
+Log = Callable[[str], None]
+
+
+@dataclass(frozen=True, kw_only=True)
+class Completed:
+    """The result of a command."""
+
+    code: int
+    out: str = ""
+    error: str = ""
+
+    @property
+    def ok(self) -> bool:
+        return self.code == 0
+
+    @property
+    def last_line(self) -> str:
+        """The last line of the output, where most programs print their error."""
+        lines = (self.error.strip() or self.out.strip()).splitlines()
+        told = [line.strip() for line in lines if line.strip() and not line.startswith(_HINTS)]
+        return told[-1].removeprefix(_DAEMON) if told else f"exit code {self.code}"
+
+
+class System:
+    """It only runs commands. All decisions are in other modules, where they can be tested.
+
+    A command may begin with `sudo`. Then this prints a sentence before sudo asks for the password.
+    """
+
+    def which(self, name: str) -> str | None:
+        return shutil.which(name) or shutil.which(name, path="/usr/sbin:/sbin:/usr/local/sbin")
+
+    def run(
+        self, command: Sequence[str], *, stdin: bytes | None = None, timeout: float | None = None
+    ) -> Completed:
+        """Raises no error for a command that fails, is missing (127) or takes too long (124)."""
+        _announce(command)
+        limited, patience = command, timeout
+        if command[0] == "sudo" and timeout is not None:
+            # Only root can stop a program that root started. The time to type a password does not
+            # count.
+            limited = ["sudo", "timeout", "--kill-after=5", f"{timeout:g}", *command[1:]]
+            patience = None
+        try:
+            # A command without its own input must not read ours.
+            done = subprocess.run(
+                limited, check=False, capture_output=True, timeout=patience, input=stdin or b""
+            )
+        except FileNotFoundError:
+            return Completed(code=127, error=f"{command[0]}: not found")
+        except subprocess.TimeoutExpired as late:
+            code, out, error = TOO_LATE, late.stdout or b"", b""
+        else:
+            code, out, error = done.returncode, done.stdout, done.stderr
+        told = error.decode(errors="replace")
+        if timeout is not None and code == TOO_LATE:
+            told += f"{command[0]}: no answer in {timeout:g} s"
+        return Completed(code=code, out=out.decode(errors="replace"), error=told)
+
+    def stream(self, command: Sequence[str], each_line: Log) -> Completed:
+        """Runs a command, and passes on each line of its output at once."""
+        _announce(command)
+        lines: list[str] = []
+        with subprocess.Popen(
+            command,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            errors="replace",
+        ) as process:
+            assert process.stdout is not None
+            for line in process.stdout:
+                lines.append(line)
+                each_line(line.rstrip("\n"))
+        return Completed(code=process.returncode, out="".join(lines))
+
+    def pipe(self, producer: Sequence[str], consumer: Sequence[str]) -> Completed:
+        """Runs `producer | consumer`; fails if one of them does."""
+        _announce(producer)
+        _announce(consumer)
+        with subprocess.Popen(producer, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as first:
+            second = subprocess.run(consumer, check=False, stdin=first.stdout, capture_output=True)
+            assert first.stdout is not None
+            assert first.stderr is not None
+            first.stdout.close()
+            trouble = first.stderr.read().decode(errors="replace")
+        if first.returncode:
+            return Completed(code=first.returncode, error=trouble)
+        return Completed(
+            code=second.returncode,
+            out=second.stdout.decode(errors="replace"),
+            error=second.stderr.decode(errors="replace"),
+        )
+
+    def spawn(self, command: Sequence[str], log: Path) -> None:
+        """Starts a program that continues after this command. It writes to `log`."""
+        if command[0] == "sudo":
+            # In a separate session, sudo could not ask for the password.
+            detached = 'trap "" HUP; setsid "$@" >>"$0" 2>&1 </dev/null &'
+            self.run(["sudo", "sh", "-c", detached, str(log), *command[1:]])
+            return
+        with log.open("ab") as stream:
+            subprocess.Popen(
+                command,
+                stdin=subprocess.DEVNULL,
+                stdout=stream,
+                stderr=stream,
+                start_new_session=True,
+            )
+
+    def is_root(self) -> bool:
+        return os.geteuid() == 0
+
+    def exists(self, path: str) -> bool:
+        """Also true for what another user keeps from us."""
+        try:
+            return Path(path).exists()
+        except PermissionError:
+            return True
+
+    def read(self, path: str) -> str:
+        """The file's content; empty if it cannot be read."""
+        try:
+            return Path(path).read_text(errors="replace")
+        except OSError:
+            return ""
+
+    def environment(self, name: str) -> str:
+        return os.environ.get(name, "")
+
+    def sleep(self, seconds: float) -> None:
+        time.sleep(seconds)
+
+
+def _announce(command: Sequence[str]) -> None:
+    if command[0] == "sudo":
+        words = (word for word in command[1:] if word != "env" and "=" not in word)
+        _announce_sudo(next(words))
+
+
+@cache
+def _announce_sudo(program: str) -> None:
+    """Prints the sentence once for each program, and only if sudo would ask."""
+    asks = subprocess.run(
+        ["sudo", "-n", "true"], check=False, stdin=subprocess.DEVNULL, capture_output=True
+    )
+    if asks.returncode:
+        print(f"lab: {program} needs root here, so sudo may ask for your password", flush=True)

@@ -1,0 +1,125 @@
+"""Starts and stops a lab's virtual phone, and switches its access points."""
+
+from __future__ import annotations
+
+import hashlib
+import shlex
+import shutil
+import time
+from dataclasses import dataclass
+from pathlib import Path
+
+from cloudlet.simulator import ports, ssh
+from cloudlet.simulator.errors import LabError
+from cloudlet.simulator.names import Lab
+from cloudlet.simulator.system import Log, System
+from cloudlet.simulator.virtual import disk_image, place, qemu
+
+# Long enough for a busy computer.
+BOOT_SECONDS = 1800.0
+ANSWER_SECONDS = 300.0
+
+
+@dataclass(frozen=True, kw_only=True)
+class VirtualPhone:
+    """The virtual phone of a lab, which is called ``phone-1``."""
+
+    lab: Lab
+    log: Log
+    system: System = System()  # noqa: RUF009  it has no state
+
+    @property
+    def place(self) -> place.Place:
+        return place.Place(lab=self.lab)
+
+    def up(self) -> None:
+        """Starts the phone, and waits until it answers on its cable. It is blank if it did not
+        exist. Raises LabError."""
+        ssh.ensure_key(self.place.folder.parent, self.lab.name)
+        disk_image.ensure_tools(self.system, self.log)
+        if self._machine(Path()).is_running():
+            self.log("the virtual phone is on")
+            return
+        for port in self.place.ports:
+            if not ports.is_free(self.lab.loopback, port):
+                raise LabError(
+                    f"another program uses port {self.lab.loopback}:{port}: stop it, or give the "
+                    "lab another name (--name)"
+                )
+        image = disk_image.ensure(self.system, self.log)
+        booted = self._ensure_booted(image)
+        began = time.monotonic()
+        shutil.rmtree(self.place.folder, ignore_errors=True)
+        machine = self._machine(image)
+        machine.start(self.system, booted / "disk.qcow2", booted / "state")
+        # Its clock continues from the moment when its state was saved.
+        self.run(f"date -s @{time.time():.0f}")
+        if not ssh.answers(self.lab.loopback, place.CABLE_PORT, ANSWER_SECONDS, ANSWER_SECONDS):
+            raise LabError(
+                f"the virtual phone does not answer on its cable within {ANSWER_SECONDS:.0f} s; "
+                f"see {self.place.folder}/console.log"
+            )
+        self.log(
+            f"the virtual phone answers after {time.monotonic() - began:.1f} s, on its cable at "
+            f"{self.lab.loopback}:{place.CABLE_PORT}"
+        )
+
+    def down(self) -> None:
+        """Removes the phone with all changes. Its original disk stays."""
+        if not self.place.folder.exists():
+            return
+        self._machine(Path()).end()
+        shutil.rmtree(self.place.folder)
+        self.log("the virtual phone is gone")
+
+    def air(self, ssid: str, *, on: bool) -> None:
+        """Switches an access point on or off; raises LabError."""
+        self.run(f"/usr/local/sbin/air {'on' if on else 'off'} {shlex.quote(ssid)}")
+
+    def run(self, script: str, seconds: float = 120.0) -> str:
+        """Runs a script on the phone as root; returns its output. Raises LabError if it fails."""
+        done = self._machine(Path()).run(script, seconds)
+        if not done.ok:
+            raise LabError(f"the virtual phone: {done.last_line}")
+        return done.out
+
+    def _ensure_booted(self, image: Path) -> Path:
+        """The folder with disk and memory of a phone after its first boot."""
+        # Another version of QEMU, or other settings, could not continue from this state.
+        version = self.system.run(["qemu-system-x86_64", "--version"]).out
+        any_lab = qemu.Machine(name="", folder=Path(), image=Path(), loopback="", ports={})
+        made_by = "\0".join([version, *any_lab.command()]).encode()
+        booted = image / f"booted-{hashlib.sha256(made_by).hexdigest()[:12]}"
+        if booted.exists():
+            return booted
+        self.log("virtual phone: its first boot (about two minutes, more on a busy computer)")
+        for older in image.glob("booted*"):
+            shutil.rmtree(older)
+        part = image / "booted.part"
+        machine = self._machine(image, part)
+        try:
+            machine.start(self.system, image / "disk.img")
+            self._wait_booted(machine)
+            machine.save(part / "state")
+        finally:
+            machine.end()
+        part.rename(booted)
+        return booted
+
+    def _wait_booted(self, machine: qemu.Machine) -> None:
+        deadline = time.monotonic() + BOOT_SECONDS
+        done = machine.run("systemctl is-system-running --wait; sync", BOOT_SECONDS)
+        # The phone is on its first wifi.
+        while "ut-public" not in machine.run("nmcli -g name connection show --active").out:
+            if time.monotonic() > deadline:
+                raise LabError(f"the virtual phone did not boot: {done.last_line}")
+            time.sleep(2)
+
+    def _machine(self, image: Path, folder: Path | None = None) -> qemu.Machine:
+        return qemu.Machine(
+            name=self.place.name,
+            folder=folder or self.place.folder,
+            image=image,
+            loopback=self.lab.loopback,
+            ports=self.place.ports,
+        )

@@ -1,0 +1,96 @@
+"""The environment in which Pulumi runs for a lab."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Final
+
+from components.project.folder import is_checkout
+
+from .layout import Layout
+from .project import DEFAULT_STACK
+
+# Set if nobody watches. Lines that disappear on a terminal would stay in a file.
+UNWATCHED: Final = "CLOUDLET_UNWATCHED"
+# The Pulumi command that runs now. The program's messages depend on it.
+COMMAND: Final = "CLOUDLET_COMMAND"
+PASSPHRASES: Final = ("PULUMI_CONFIG_PASSPHRASE", "PULUMI_CONFIG_PASSPHRASE_FILE")
+
+
+def pulumi_environment(
+    layout: Layout, given: Mapping[str, str] | None = None, *, stack: str = DEFAULT_STACK
+) -> dict[str, str]:
+    """`given` (default: this process' environment) with everything that Pulumi needs.
+
+    Every ``PULUMI_*`` variable of the user wins, and a passphrase may be in either of its two
+    variables. The passphrase of the simulated lab, which anyone can read, is only for its own
+    `stack`. `.cloudlet/bin` comes first on PATH, because cloudlet needs the versions there: a
+    Pulumi of its own, if the computer has none that fits, and stand-ins for plugins.
+    """
+    environment = dict(os.environ if given is None else given)
+    for name, value in _defaults(layout).items():
+        if name in PASSPHRASES and (
+            stack != DEFAULT_STACK or any(other in environment for other in PASSPHRASES)
+        ):
+            continue
+        environment.setdefault(name, value)
+    environment["PATH"] = _path(layout, environment.get("PATH", os.defpath))
+    return environment
+
+
+def for_speed(layout: Layout, given: Mapping[str, str]) -> dict[str, str]:
+    """More variables for one command of Pulumi. A shell must not get them, because they change
+    every program in Python or Go."""
+    quick_start = str(layout.source / "cloudlet/toolchain/quick_start")
+    return {
+        "PYTHONPATH": os.pathsep.join(filter(None, [quick_start, given.get("PYTHONPATH")])),
+        # The docker provider starts python3 for each connection; that of pyenv is a slow script.
+        "PATH": os.pathsep.join([str(layout.python.parent), given.get("PATH", os.defpath)]),
+        # Pulumi makes a copy of the whole state before and after each step.
+        "GOGC": given.get("GOGC", "300"),
+    }
+
+
+def difference(
+    layout: Layout, given: Mapping[str, str], *, stack: str = DEFAULT_STACK
+) -> dict[str, str]:
+    """What `pulumi_environment` adds to `given` or changes in it, and STACK, for a shell.
+
+    With STACK, `make` uses the same lab in that shell.
+    """
+    wanted = {**pulumi_environment(layout, given, stack=stack), "STACK": stack}
+    return {name: value for name, value in wanted.items() if given.get(name) != value}
+
+
+def pulumi_home(layout: Layout, given: Mapping[str, str]) -> Path:
+    """The folder in which Pulumi looks for downloaded plugins."""
+    return Path(given.get("PULUMI_HOME", layout.pulumi_home))
+
+
+def path_without_ours(layout: Layout, given: Mapping[str, str]) -> str:
+    """The user's own PATH, without our folder."""
+    entries = given.get("PATH", os.defpath).split(os.pathsep)
+    return os.pathsep.join(entry for entry in entries if Path(entry or ".") != layout.bin)
+
+
+def _defaults(layout: Layout) -> dict[str, str]:
+    # A checkout's Pulumi.yaml names the Python environment. Other projects may have none.
+    python = {} if is_checkout(layout.root) else {"PULUMI_PYTHON_CMD": str(layout.python)}
+    return {
+        **python,
+        "PULUMI_HOME": str(layout.pulumi_home),
+        "PULUMI_BACKEND_URL": layout.state.as_uri(),
+        "PULUMI_CONFIG_PASSPHRASE_FILE": str(layout.passphrase_file),
+        "PULUMI_SKIP_UPDATE_CHECK": "true",
+        # Copilot and its hint are only for users with an account.
+        "PULUMI_SUPPRESS_COPILOT_LINK": "true",
+    }
+
+
+def _path(layout: Layout, path: str) -> str:
+    entries = [entry for entry in path.split(os.pathsep) if Path(entry or ".") != layout.bin]
+    if layout.bin.is_dir() and any(layout.bin.iterdir()):
+        entries.insert(0, str(layout.bin))
+    return os.pathsep.join(entries)

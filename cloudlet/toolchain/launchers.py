@@ -1,0 +1,45 @@
+"""Writes the small programs with which Pulumi's engine starts our stand-ins."""
+
+from __future__ import annotations
+
+import shlex
+from pathlib import Path
+from typing import Final
+
+from .layout import Layout
+
+_MARK: Final = "made by `python -m toolchain ensure`"
+_HEAD: Final = 400
+# `-u` because the engine reads a plugin's output line by line. Our folder comes last on the path,
+# so that a program elsewhere finds its own modules first.
+_START: Final = (
+    "import runpy, sys; root, module = sys.argv[1:3]; del sys.argv[1:3]; sys.path.append(root); "
+    "from cloudlet.toolchain.stand_ins import protocol; protocol.without_sdk(); "
+    "runpy.run_module(module, run_name='__main__', alter_sys=True)"
+)
+
+
+def write(path: Path, module: str, layout: Layout) -> None:
+    """Makes `path` a program that runs `module` with cloudlet's Python."""
+    text = "\n".join(
+        (
+            "#!/bin/sh",
+            f"# Starts {module}; {_MARK}.",
+            f"exec {shlex.quote(str(layout.python))} -u -c {shlex.quote(_START)} "
+            f'{shlex.quote(str(layout.source))} {module} "$@"',
+            "",
+        )
+    )
+    if path.is_file() and path.read_text(encoding="utf-8") == text:
+        return
+    path.parent.mkdir(parents=True, exist_ok=True)
+    fresh = path.with_suffix(".new")
+    fresh.write_text(text, encoding="utf-8")
+    fresh.chmod(0o755)
+    fresh.replace(path)
+
+
+def is_launcher(path: Path) -> bool:
+    """Whether we wrote `path`, and it is not an official program with the same name."""
+    with path.open("rb") as opened:
+        return _MARK.encode() in opened.read(_HEAD)

@@ -1,0 +1,172 @@
+"""Installs Pulumi's plugins: the official ones if possible, otherwise our stand-ins."""
+
+from __future__ import annotations
+
+import shutil
+import subprocess
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final
+
+from . import launchers
+from .environment import path_without_ours, pulumi_environment, pulumi_home
+from .layout import Layout
+from .progress import Progress, say, shown
+from .versions import WANTED
+
+# These plugins come with Pulumi, which looks for them in its own folder.
+BUNDLED: Final = {
+    "pulumi-language-python": "cloudlet.toolchain.stand_ins.language_host",
+    "pulumi-resource-pulumi-python": "cloudlet.toolchain.stand_ins.dynamic_provider",
+}
+# Ours starts the same module of the SDK as the official program.
+_SAME_AS_OFFICIAL: Final = "pulumi-resource-pulumi-python"
+_STAND_INS: Final = {
+    "command": "cloudlet.toolchain.stand_ins.command",
+    "docker": "cloudlet.toolchain.stand_ins.docker",
+}
+
+
+@dataclass(frozen=True, kw_only=True)
+class Plugin:
+    """A plugin. For a provider, with the version that its SDK needs."""
+
+    name: str
+    version: str
+    kind: str = "resource"
+
+    @property
+    def file(self) -> str:
+        return f"pulumi-{self.kind}-{self.name}"
+
+    def directory(self, home: Path) -> Path:
+        """The folder of the downloaded plugin."""
+        return home / "plugins" / f"{self.kind}-{self.name}-v{self.version}"
+
+
+def ensure_bundled(layout: Layout, program: Path, given: Mapping[str, str]) -> list[str]:
+    """Makes the plugins that come with Pulumi ready; returns the names of stand-ins."""
+    ours: list[str] = []
+    home = pulumi_home(layout, given)
+    alone = program.parent != layout.bin and home == layout.pulumi_home
+    for name, module in BUNDLED.items():
+        _, kind, plain = name.split("-", 2)
+        on_path = layout.bin / name
+        kept = Plugin(name=plain, version=WANTED, kind=kind).directory(layout.pulumi_home) / name
+        # Pulumi warns in every run of a plugin on PATH that is not in its own folder. It does not
+        # warn of downloaded ones.
+        launcher, stale = (kept, on_path) if alone else (on_path, kept)
+        _remove(stale)
+        beside = program.resolve().parent / name
+        if shutil.which(name, path=path_without_ours(layout, given)) or _is_official(beside):
+            _remove(launcher)
+        elif not _is_official(launcher):
+            launchers.write(launcher, module, layout)
+            if name != _SAME_AS_OFFICIAL:
+                ours.append(name)
+    return ours
+
+
+def renew_launchers(layout: Layout) -> None:
+    """Updates launchers from an older release, whose modules may have moved.
+
+    So `pulumi` works after a `git pull`, even without `make`.
+    """
+    modules = BUNDLED | {f"pulumi-resource-{name}": module for name, module in _STAND_INS.items()}
+    kept = layout.pulumi_home / "plugins"
+    for path in (*layout.bin.glob("pulumi-*"), *kept.glob("*/pulumi-*")):
+        if path.name in modules and _is_ours(path):
+            launchers.write(path, modules[path.name], layout)
+
+
+def ensure_plugin(
+    layout: Layout,
+    program: Path,
+    plugin: Plugin,
+    given: Mapping[str, str],
+    *,
+    internet: Callable[[], bool],
+) -> bool:
+    """Makes a provider plugin ready; returns whether it is the official one.
+
+    `internet` says whether a download is possible. It is called only if the plugin is missing.
+    """
+    home = pulumi_home(layout, given)
+    # Pulumi does not warn of plugins in its own folder. But we may write there only if the user did
+    # not choose another folder.
+    kept, on_path = plugin.directory(home) / plugin.file, layout.bin / plugin.file
+    own = home == layout.pulumi_home
+    if own:
+        _remove_dead(kept)
+    launcher, stale = (kept, on_path) if own else (on_path, kept if _is_ours(kept) else on_path)
+    if stale != launcher:
+        _remove(stale)
+    if shutil.which(plugin.file, path=path_without_ours(layout, given)) or _is_official(kept):
+        _remove(launcher)
+        return True
+    if own and _adopt(plugin, home):
+        return True
+    if internet():
+        _remove(launcher)
+        if _install(layout, program, plugin, given):
+            return True
+    launchers.write(launcher, _STAND_INS[plugin.name], layout)
+    return False
+
+
+def _adopt(plugin: Plugin, home: Path) -> bool:
+    """Uses a plugin that the user's own Pulumi has already downloaded."""
+    source = plugin.directory(Path.home() / ".pulumi")
+    broken_off = source.with_name(source.name + ".partial").exists()
+    if broken_off or not _is_official(source / plugin.file):
+        return False
+    target = plugin.directory(home)
+    shutil.rmtree(target, ignore_errors=True)
+    target.mkdir(parents=True)
+    # The plugin needs a real folder, because the engine ignores one that is a link.
+    for file in source.iterdir():
+        (target / file.name).symlink_to(file)
+    return True
+
+
+def _remove_dead(kept: Path) -> None:
+    """Removes links to plugins that the user has deleted, and folders that are links."""
+    if kept.parent.is_symlink():
+        kept.parent.unlink()
+    elif kept.is_symlink() and not kept.exists():
+        shutil.rmtree(kept.parent)
+
+
+def _install(layout: Layout, program: Path, plugin: Plugin, given: Mapping[str, str]) -> bool:
+    say(f"Downloading Pulumi's {plugin.name} plugin {plugin.version}.")
+    command = [str(program), "plugin", "install", "resource", plugin.name, plugin.version]
+    with shown(Progress(what=f"downloading the {plugin.name} plugin")):
+        done = subprocess.run(
+            command,
+            env=pulumi_environment(layout, given),
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            check=False,
+        )
+    if done.returncode != 0:
+        say(f"The download failed: {' '.join(done.stderr.split())}")
+    return done.returncode == 0
+
+
+def _is_ours(path: Path) -> bool:
+    return path.is_file() and not _is_official(path)
+
+
+def _is_official(path: Path) -> bool:
+    return path.is_file() and not launchers.is_launcher(path)
+
+
+def _remove(launcher: Path) -> None:
+    """Removes one of our launchers, with its folder."""
+    if not _is_ours(launcher):
+        return
+    launcher.unlink()
+    if launcher.parent.name.startswith(("language-", "resource-")):
+        shutil.rmtree(launcher.parent)

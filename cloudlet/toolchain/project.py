@@ -1,0 +1,159 @@
+"""Finds out which project and stack a `pulumi` command line means."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any, Final, cast
+
+import yaml
+
+from components.project.folder import PROJECT_FILE, project_folder
+from components.project.hints import DEFAULT_STACK, typed
+
+from .errors import ToolchainError
+
+# The name in Pulumi.yaml. The keys of a lab's file begin with it.
+PROJECT: Final = "cloudlet"
+# The commands that change a stack's state, and so take its lock.
+CHANGING: Final = frozenset({"up", "update", "refresh", "destroy", "import", "watch"})
+# These commands need an existing stack.
+_NEEDING: Final = CHANGING | {"preview", "config", "stack", "console", "logs", "state"}
+# These commands of `pulumi stack` make or list stacks themselves.
+_WITHOUT: Final = frozenset({"init", "ls", "rm", "select", "unselect"})
+# A state file with one of these endings is compressed (PULUMI_DIY_BACKEND_GZIP, …_ZSTD).
+_COMPRESSED: Final = (".gz", ".zst")
+_VALUED: Final = ("--cwd", "-C", "--stack", "-s", "--color", "--profiling", "--tracing", "-v")
+
+
+@dataclass(frozen=True, kw_only=True)
+class Target:
+    """The project and stack of a command line. `stack` is None if the command needs none."""
+
+    command: str
+    project: str
+    stack: str | None
+    directory: Path
+
+
+def missing_file(file: Path, stack: str) -> str:
+    """The message for a lab without its configuration file."""
+    return (
+        f"there is no {file.name}: write one with `{typed('new-lab', name=stack)}`, restore it, or "
+        f"name a different lab, as in `{typed('up', stack='school')}`"
+    )
+
+
+def is_of_another(file: Path, project: str) -> bool:
+    """Whether a lab's file was written for `PROJECT`, and has no keys for this `project`."""
+    keys = re.findall(
+        r"^ +[\"']?([\w-]+):[\w-]+[\"']?:", file.read_text("utf-8", "replace"), re.MULTILINE
+    )
+    return PROJECT in keys and project not in keys
+
+
+def declares_keys(directory: Path) -> bool:
+    """Whether Pulumi.yaml declares a lab's keys. Pulumi then requires them."""
+    return "phones" in (_project_file(directory).get("config") or {})
+
+
+def target(arguments: Sequence[str], here: Path) -> Target:
+    """Reads a command line as `pulumi` would.
+
+    Raises `ToolchainError` if there is no project, or if `--stack` is empty.
+    """
+    words = list(_words(arguments))
+    directory = here / (value_of(arguments, "--cwd", "-C") or ".")
+    directory = project_folder(directory) or directory
+    command = words[0] if words else ""
+    stack: str | None = None
+    if command in _NEEDING and not (command == "stack" and words[1:2] and words[1] in _WITHOUT):
+        stack = value_of(arguments, "--stack", "-s")
+        if stack is None:
+            stack = DEFAULT_STACK
+        if not stack:
+            raise ToolchainError(
+                "--stack is empty; write the name of a lab, as in Pulumi.<lab>.yaml"
+            )
+    project = _project(directory) if stack is not None else ""
+    return Target(command=command, project=project, stack=stack, directory=directory)
+
+
+def named_stack(arguments: Sequence[str]) -> bool:
+    """Whether the command line names a stack."""
+    return value_of(arguments, "--stack", "-s") is not None
+
+
+def file_backend(environment: dict[str, str]) -> Path | None:
+    """The folder of a `file://` backend; None for another kind."""
+    url = environment.get("PULUMI_BACKEND_URL", "")
+    if not url.startswith("file://"):
+        return None
+    path = url.removeprefix("file://").split("?", 1)[0]
+    return Path(path).expanduser()
+
+
+def plain_state_file(state: Path, project: str, stack: str) -> Path:
+    """The path of the stack's state, even if it does not exist yet. It ends in .json, unless the
+    user has it compressed."""
+    return state / ".pulumi" / "stacks" / project / f"{stack}.json"
+
+
+def state_file(state: Path, project: str, stack: str) -> Path | None:
+    """The path of the stack's state, if it exists."""
+    plain = plain_state_file(state, project, stack)
+    candidates = (plain, *(plain.with_name(plain.name + end) for end in _COMPRESSED))
+    return next((path for path in candidates if path.is_file()), None)
+
+
+def state_files(state: Path) -> list[Path]:
+    """The state files of all stacks, of any project."""
+    found = (state / ".pulumi" / "stacks").glob("*/*")
+    ends = (".json", *(f".json{end}" for end in _COMPRESSED))
+    return sorted(path for path in found if path.name.endswith(ends))
+
+
+def _words(arguments: Sequence[str]) -> list[str]:
+    words: list[str] = []
+    skip = False
+    for argument in arguments:
+        if skip:
+            skip = False
+        elif argument in _VALUED:
+            skip = True
+        elif not argument.startswith("-"):
+            words.append(argument)
+    return words
+
+
+def value_of(arguments: Sequence[str], *names: str) -> str | None:
+    """The value of an option on a command line. `names` are its spellings."""
+    for index, argument in enumerate(arguments):
+        if argument in names and index + 1 < len(arguments):
+            return arguments[index + 1]
+        for name in names:
+            if name.startswith("--") and argument.startswith(f"{name}="):
+                return argument.removeprefix(f"{name}=")
+    return None
+
+
+def _project(directory: Path) -> str:
+    name = _project_file(directory).get("name")
+    if not isinstance(name, str):
+        raise ToolchainError(f"{directory / PROJECT_FILE} has no name")
+    return name
+
+
+def _project_file(directory: Path) -> dict[str, Any]:
+    path = directory / PROJECT_FILE
+    try:
+        content: Any = yaml.safe_load(path.read_text(encoding="utf-8"))
+    except OSError:
+        raise ToolchainError(
+            f"no {PROJECT_FILE} in {directory}: go to the folder of a lab"
+        ) from None
+    except yaml.YAMLError as error:
+        raise ToolchainError(f"{path} is not YAML: {' '.join(str(error).split())}") from None
+    return cast("dict[str, Any]", content) if isinstance(content, dict) else {}

@@ -1,0 +1,22 @@
+"""Runs the SDK's own dynamic provider, and ends it together with the engine.
+
+No stand-in: the official program of this name is a script that runs the same module.
+"""
+
+from __future__ import annotations
+
+import runpy
+
+from cloudlet.toolchain.stand_ins import protocol
+from cloudlet.toolchain.stand_ins.plugin import lifetime
+
+
+def main() -> None:
+    """Serve dynamic providers until the engine ends this process."""
+    lifetime.end_with_engine()
+    protocol.with_sdk()
+    runpy.run_module("pulumi.dynamic", run_name="__main__", alter_sys=True)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,40 @@
+#!/bin/sh
+# Puts the programs that unit tests need into .venv/programs: BusyBox, the phones' shell, and promtool.
+# It unpacks this system's packages and does not install them. So it needs no root, starts no
+# Prometheus, and does not replace the BusyBox with which the system boots.
+set -eu
+cd "$(dirname "$0")/../.."
+programs=$PWD/.venv/programs
+
+if [ -x "$programs/busybox" ] && [ -x "$programs/promtool" ]; then exit; fi
+if ! command -v apt-get >/dev/null; then
+	for program in busybox promtool; do
+		command -v "$program" >/dev/null ||
+			echo "warning: some tests will fail without $program; install it with this system's package manager" >&2
+	done
+	exit
+fi
+
+echo "Unpacking BusyBox and promtool into .venv"
+scratch=$(mktemp -d)
+trap 'rm -rf "$scratch"' EXIT
+trap 'exit 130' INT TERM
+cd "$scratch"
+mkdir -p lists/partial cache "$programs"
+
+# With our own lists of packages, because the system's lists may be old or missing.
+packages() {
+	apt-get -qq -o "Dir::State::Lists=$scratch/lists" -o "Dir::Cache=$scratch/cache" \
+		-o "APT::Sandbox::User=$(id -un)" -o Acquire::Languages=none "$@"
+}
+
+# A source that fails may be one that we do not need.
+packages update || true
+packages download busybox
+# Before Debian 13, promtool has no package of its own.
+packages download promtool 2>/dev/null || packages download prometheus
+for package in ./*.deb; do dpkg-deb --extract "$package" files; done
+for program in busybox promtool; do
+	cp "$(find files -type f -path "*/bin/$program")" "$programs/$program.part"
+	mv "$programs/$program.part" "$programs/$program"
+done

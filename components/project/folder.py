@@ -1,0 +1,31 @@
+"""Finds the folder with a lab's files, which is the folder of its Pulumi.yaml."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Final
+
+PROJECT_FILE: Final = "Pulumi.yaml"
+# The folder that contains this package: a checkout, or the folder into which pip installs.
+SOURCE: Final = Path(__file__).resolve().parents[2]
+
+
+def project_folder(start: Path | None = None) -> Path | None:
+    """The folder of the Pulumi project that contains `start` (default: the current folder), or
+    `None`."""
+    here = (start or Path.cwd()).resolve()
+    return next((one for one in (here, *here.parents) if (one / PROJECT_FILE).is_file()), None)
+
+
+def is_checkout(folder: Path) -> bool:
+    """Whether `folder` is a checkout of cloudlet, and this package runs from it."""
+    return folder == SOURCE and (SOURCE / "Makefile").is_file()
+
+
+def lab_folder() -> Path:
+    """The folder of the present Pulumi project. Without a project, the checkout or the current
+    folder."""
+    found = project_folder()
+    if found is not None:
+        return found
+    return SOURCE if is_checkout(SOURCE) else Path.cwd()
