@@ -152,7 +152,7 @@ bench: ready-load #@ measure a lab's life beside Ansible, with more phones, and 
 lint: ready-tests #@ formatting, lint, types and the shell scripts
 	@.venv/bin/ruff format --check .
 	@.venv/bin/ruff check .
-	@.venv/bin/lint-imports --no-cache
+	@.venv/bin/lint-imports --no-cache --no-logo
 	@.venv/bin/pyright -p .
 	@PATH="$$PWD/.venv/bin:$$PATH" shellcheck components/scripts/*.sh bench/*.sh load_test/*.sh cloudlet/toolchain/*.sh \
 		$$(grep -rlE '^#!/(bin/sh|sbin/openrc-run)' cloudlet/simulator/phone/rootfs cloudlet/simulator/virtual/disk)

@@ -19,7 +19,7 @@ from bench.results import Result
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import open_lab
 from cloudlet.operations.pulumi_cli import PulumiStack
-from cloudlet.toolchain.ending import exit_code
+from cloudlet.toolchain.exit_codes import exit_code
 from components.remote.ssh import PhoneError
 from load_test import page
 from load_test.run import Load, judged, locust, new_folder
@@ -105,12 +105,17 @@ def _run(arguments: argparse.Namespace) -> None:
         for _ in range(arguments.runs):
             load = os.getloadavg()[0]
             try:
-                done = life(cluster, phones, _tell)
+                done = life(cluster, phones, _echo)
             finally:
                 cluster.gone()
             for step, measured in done.items():
                 _keep(
-                    arguments, "cloudlet", f"{step}{kind}{_told(cluster)}", phones, measured, load
+                    arguments,
+                    "cloudlet",
+                    f"{step}{kind}{_speeds(cluster)}",
+                    phones,
+                    measured,
+                    load,
                 )
             steps = timeline.spans(done[UP.name].lines)
             title = f"up, {phones} bare phones: {done[UP.name].seconds:.1f} s"
@@ -126,7 +131,7 @@ def _preview(arguments: argparse.Namespace) -> None:
         for _ in range(arguments.runs):
             load = os.getloadavg()[0]
             done = cluster.pulumi(PREVIEW)
-            _tell(f"{phones} phones out of reach: {done.seconds:.1f} s, {done.peak_mb:.0f} MB")
+            _echo(f"{phones} phones out of reach: {done.seconds:.1f} s, {done.peak_mb:.0f} MB")
             _keep(arguments, "cloudlet", "preview, none in reach", phones, done, load)
 
 
@@ -144,8 +149,8 @@ def _ansible(arguments: argparse.Namespace) -> None:
                     done = ansible.play(cluster, program, phones)
                     if step == "nothing to change" and ansible.changed(done):
                         raise RuntimeError(f"the playbook changes something twice:\n{done.output}")
-                    _tell(f"{phones} phones, Ansible, {step}: {done.seconds:.1f} s")
-                    name = f"up, {step}{_told(cluster)}"
+                    _echo(f"{phones} phones, Ansible, {step}: {done.seconds:.1f} s")
+                    name = f"up, {step}{_speeds(cluster)}"
                     _keep(arguments, "Ansible", name, phones, done, load)
             finally:
                 cluster.gone()
@@ -166,7 +171,7 @@ def _stack(arguments: argparse.Namespace) -> None:
     cluster = _cluster(arguments)
     load = os.getloadavg()[0]
     try:
-        done = many(cluster, arguments.services, arguments.runs, _tell)
+        done = many(cluster, arguments.services, arguments.runs, _echo)
     finally:
         cluster.gone()
     for step, measured in done:
@@ -181,20 +186,20 @@ def _plain(arguments: argparse.Namespace) -> None:
         tags=tuple(arguments.tags.split()),
     )
     folder = new_folder("plain")
-    with plain.shop(_tell) as shop:
+    with plain.shop(_echo) as shop:
         began = time.time()
         with locust(shop.api, load, folder) as process:
             process.wait(load.climb + load.hold + 120)
         done = judged(shop, load, folder, None, began=began, lost_earlier=0)
     for line in page.lines(done):
-        _tell(line)
-    _tell(f"wrote {page.write(done, folder)}")
+        _echo(line)
+    _echo(f"wrote {page.write(done, folder)}")
 
 
 def _services(_arguments: argparse.Namespace) -> None:
-    with plain.shop(_tell):
+    with plain.shop(_echo):
         for name, speed in services.speeds().items():
-            _tell(
+            _echo(
                 f"{name}: {speed.rate:.0f}/s over {services.CONNECTIONS} connections, "
                 f"p95 {speed.p95:.0f} ms, {speed.failures} failed"
             )
@@ -202,7 +207,7 @@ def _services(_arguments: argparse.Namespace) -> None:
 
 def _idle(arguments: argparse.Namespace) -> None:
     lab = open_lab(PulumiStack(name=arguments.stack, config_file=arguments.config_file))
-    _tell(idle.measured(lab, arguments.minutes))
+    _echo(idle.measured(lab, arguments.minutes))
 
 
 def _report(arguments: argparse.Namespace) -> None:
@@ -254,7 +259,7 @@ def _cluster(arguments: argparse.Namespace) -> Cluster:
     )
 
 
-def _told(cluster: Cluster) -> str:
+def _speeds(cluster: Cluster) -> str:
     return f", {cluster.speeds}" if cluster.speeds else ""
 
 
@@ -262,7 +267,7 @@ def _numbers(text: str) -> list[int]:
     return [int(word) for word in text.replace(",", " ").split()]
 
 
-def _tell(line: str) -> None:
+def _echo(line: str) -> None:
     print(line, flush=True)
 
 

@@ -159,19 +159,19 @@ class Cluster:
         return done.stdout
 
 
-def life(cluster: Cluster, phones: int, tell: Callable[[str], None]) -> dict[str, Measured]:
+def life(cluster: Cluster, phones: int, echo: Callable[[str], None]) -> dict[str, Measured]:
     """Measures each step from blank phones to none, by name; with limited speeds only the first
     ``up``, because the others send little."""
     cluster.bare(phones)
     found: dict[str, Measured] = {}
     for step in (UP,) if cluster.speeds else STEPS:
         found[step.name] = done = cluster.pulumi(step)
-        tell(f"{phones} phones, {step.name}: {done.seconds:.1f} s, {done.peak_mb:.0f} MB")
+        echo(f"{phones} phones, {step.name}: {done.seconds:.1f} s, {done.peak_mb:.0f} MB")
     return found
 
 
 def many(
-    cluster: Cluster, services: int, runs: int, tell: Callable[[str], None]
+    cluster: Cluster, services: int, runs: int, echo: Callable[[str], None]
 ) -> list[tuple[str, Measured]]:
     """Measures the plan and the start of a stack with many services, on four phones."""
     cluster.bare(4)
@@ -183,7 +183,7 @@ def many(
         for step in (PREVIEW_STACK, UP_STACK, PREVIEW_KEPT):
             done = cluster.pulumi(step)
             found.append((f"{step.name}, {services} services", done))
-            tell(f"{found[-1][0]}: {done.seconds:.1f} s, {done.peak_mb:.0f} MB")
+            echo(f"{found[-1][0]}: {done.seconds:.1f} s, {done.peak_mb:.0f} MB")
         cluster.without_stacks()
         cluster.pulumi(UP)
     return found

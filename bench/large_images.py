@@ -40,7 +40,7 @@ def ensure(docker: Docker, lab: Lab, stack_file: Path) -> None:
             (Path(folder) / "Dockerfile").write_text("\n".join(lines))
             tag = f"cloudlet-lab/{registry.mirror_name(reference)}"
             docker.build(tag, folder, lambda _: None, what=reference)
-            registry.put(docker, lab, {reference: tag}, _tell)
+            registry.put(docker, lab, {reference: tag}, _echo)
             docker.run("rmi", tag)
     docker.run("rmi", program)
 
@@ -51,5 +51,5 @@ def _layer(folder: Path, name: str, megabytes: int) -> str:
     return name
 
 
-def _tell(line: str) -> None:
+def _echo(line: str) -> None:
     print(line, file=sys.stderr)

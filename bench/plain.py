@@ -29,14 +29,14 @@ PASSWORD = "plain"
 
 
 @contextmanager
-def shop(tell: Callable[[str], None]) -> Generator[Shop]:
+def shop(echo: Callable[[str], None]) -> Generator[Shop]:
     """Runs the shop during the block. Afterwards, removes it with all its data.
 
     Raises:
         RuntimeError: it does not come up.
     """
     images: dict[str, str] = importlib.import_module("cloudlet.simulator.images").build(
-        tell, Docker()
+        echo, Docker()
     )
     file = ROOT / "stacks" / "go_coffee.yml"
     spec = compose.load(

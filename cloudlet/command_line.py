@@ -13,12 +13,12 @@ from typing import TYPE_CHECKING, Any, Final
 
 from cloudlet.operations import subcommands
 from cloudlet.operations.errors import OperationError
-from cloudlet.toolchain.ending import exit_code
 from cloudlet.toolchain.environment import difference
 from cloudlet.toolchain.errors import ToolchainError
+from cloudlet.toolchain.exit_codes import exit_code
 from cloudlet.toolchain.layout import here
 from components.project.folder import PROJECT_FILE, SOURCE, is_checkout, lab_folder, project_folder
-from components.project.hints import DEFAULT_STACK, LAB, typed
+from components.project.hints import DEFAULT_STACK, LAB, hint
 
 from . import completion, lab_files, project
 
@@ -211,19 +211,19 @@ def _in_project(arguments: argparse.Namespace) -> int:
         from cloudlet.toolchain import run
 
         run.pulumi(here(), ("preview", "--stack", arguments.stack, "--suppress-progress"))
-    from . import life
+    from . import lifecycle
 
     match arguments.word:
         case "up":
-            return life.up(arguments.stack)
+            return lifecycle.up(arguments.stack)
         case "refresh":
             before_up = arguments.before_up or arguments.then == "up"
-            status = life.refresh(arguments.stack, before_up=before_up)
-            return life.up(arguments.stack) if not status and arguments.then else status
+            status = lifecycle.refresh(arguments.stack, before_up=before_up)
+            return lifecycle.up(arguments.stack) if not status and arguments.then else status
         case "down":
-            return life.down(here(), arguments.stack)
+            return lifecycle.down(here(), arguments.stack)
         case _:
-            return life.clean(here())
+            return lifecycle.clean(here())
 
 
 def _pulumi_stack(arguments: argparse.Namespace) -> PulumiStack:
@@ -248,8 +248,8 @@ def _load_test(arguments: argparse.Namespace) -> int:
 
 def _init(folder: Path) -> int:
     print(f"wrote {', '.join(project.write_project(folder))}")
-    print(f"`{typed('up')}` makes the simulated lab dev.")
-    print(f"`{typed('new-lab', name='NAME')}` writes the file of a lab of real phones.")
+    print(f"`{hint('up')}` makes the simulated lab dev.")
+    print(f"`{hint('new-lab', name='NAME')}` writes the file of a lab of real phones.")
     return 0
 
 
@@ -264,7 +264,7 @@ def _require_project(word: str, stack: str = DEFAULT_STACK) -> None:
         return
     raise project.ProjectError(
         f"there is no {PROJECT_FILE} in {here}: go to the folder of your labs, or make one with "
-        f"`{typed('init')}`"
+        f"`{hint('init')}`"
     )
 
 
@@ -282,7 +282,7 @@ def _make_ready() -> None:
         return
     from cloudlet.toolchain import ensure
 
-    project.keep_up(folder)
+    project.update_own_files(folder)
     try:
         ensure.ensure(here())
     except ensure.NoSshError as error:

@@ -16,7 +16,7 @@ from types import FrameType
 import pulumi
 
 # With this exit code, Pulumi's language host knows that the message is already printed.
-TOLD = 32
+ALREADY_REPORTED = 32
 
 
 def end_quietly() -> None:
@@ -33,11 +33,11 @@ def _end(_signal: int, _frame: FrameType | None) -> None:
     sys.stdout.flush()
     sys.stderr.flush()
     # sys.exit would wait for threads that wait for the engine.
-    os._exit(TOLD)
+    os._exit(ALREADY_REPORTED)
 
 
 @contextmanager
-def told_once() -> Generator[None]:
+def report_run_error() -> Generator[None]:
     """During the block, a :class:`pulumi.RunError` ends the program and prints only its own text.
 
     Otherwise, Pulumi's language host would add that the program ended with exit code 1.
@@ -46,4 +46,4 @@ def told_once() -> Generator[None]:
         yield
     except pulumi.RunError as error:
         pulumi.log.error(str(error))
-        raise SystemExit(TOLD) from None
+        raise SystemExit(ALREADY_REPORTED) from None

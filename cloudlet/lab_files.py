@@ -11,7 +11,7 @@ from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.layout import here
 from cloudlet.toolchain.project import missing_file, state_files
 from components.project.folder import lab_folder
-from components.project.hints import typed
+from components.project.hints import hint
 
 # Labs of the first release may have their project's name in front of their keys.
 _LABS_KEY = re.compile(r"^ +[\"']?(cloudlet:|[\w-]+:phones\b)", re.MULTILINE)
@@ -37,7 +37,7 @@ def check(stack: str) -> None:
         if not is_labs(file):
             raise ToolchainError(
                 f"{file} is not a lab's file, because none of its keys begins with `cloudlet:`. Go "
-                f"to the folder of your labs, or make one with `{typed('init')}` in an empty folder"
+                f"to the folder of your labs, or make one with `{hint('init')}` in an empty folder"
             )
     elif "PULUMI_BACKEND_URL" not in os.environ and stack not in _with_state():
         raise ToolchainError(missing_file(file, stack))

@@ -56,7 +56,7 @@ def write_project(folder: Path) -> list[str]:
     return list(dict.fromkeys(written))
 
 
-def keep_up(folder: Path) -> None:
+def update_own_files(folder: Path) -> None:
     """Updates the two files of a project that belong to cloudlet."""
     if is_checkout(folder) or (folder / "components" / "__init__.py").exists():
         # In a checkout, these files are part of it.

@@ -30,7 +30,7 @@ from components.volume_homes import Volumes
 from components.volume_labels import VolumeLabels
 from components.volumes.groups import Group, groups
 
-from . import interruption, lab_edge, outputs
+from . import interruption, lab_inputs, outputs
 
 # The highest one that keepalived gives to a phone that does not own the address.
 HIGHEST_PRIORITY = 254
@@ -38,7 +38,7 @@ HIGHEST_PRIORITY = 254
 
 def make() -> tuple[dict[str, Phone], Swarm, dict[str, Stack], docker.Provider]:
     """Makes the resources, and exports the lab's outputs."""
-    with interruption.told_once():
+    with interruption.report_run_error():
         lab, plan = _read()
     for warning in (*lab.warnings, *plan.warnings):
         pulumi.warn(warning)
@@ -84,14 +84,14 @@ def make() -> tuple[dict[str, Phone], Swarm, dict[str, Stack], docker.Provider]:
     return phones, swarm, stacks, docker_provider
 
 
-def _read() -> tuple[lab_edge.LabArgs, stack_order.Plan]:
+def _read() -> tuple[lab_inputs.LabArgs, stack_order.Plan]:
     project = pulumi.get_project()
     values = {**given.get_config_env(), **given.CONFIG.get()}
     namespace = config.namespace(values, project)
     if namespace != project:
         # Those are for resources of the project's own.
         values = {key: value for key, value in values.items() if not key.startswith(f"{project}:")}
-    lab = lab_edge.read(
+    lab = lab_inputs.read(
         values,
         encrypted={key for key in values if given.is_config_secret(key)},
         project=namespace,
@@ -104,7 +104,7 @@ def _read() -> tuple[lab_edge.LabArgs, stack_order.Plan]:
 
 
 def _images(
-    lab: lab_edge.LabArgs, plan: stack_order.Plan, phones: Mapping[str, Phone]
+    lab: lab_inputs.LabArgs, plan: stack_order.Plan, phones: Mapping[str, Phone]
 ) -> SentImages | None:
     """Sends images to the phones while these join the swarm."""
     nodes = [
@@ -141,7 +141,7 @@ def _images(
     )
 
 
-def _copies(lab: lab_edge.LabArgs, phones: Mapping[str, Phone]) -> list[Copies]:
+def _copies(lab: lab_inputs.LabArgs, phones: Mapping[str, Phone]) -> list[Copies]:
     if not lab.backup:
         return []
     known_hosts = [
@@ -159,7 +159,7 @@ def _copies(lab: lab_edge.LabArgs, phones: Mapping[str, Phone]) -> list[Copies]:
 
 
 def _volumes(
-    lab: lab_edge.LabArgs,
+    lab: lab_inputs.LabArgs,
     phones: Mapping[str, Phone],
     linked: Sequence[Group],
     copies: Sequence[Copies],
@@ -185,7 +185,7 @@ def _volumes(
 
 
 def _volume_labels(
-    lab: lab_edge.LabArgs, swarm: Swarm, linked: Sequence[Group], volumes: Volumes
+    lab: lab_inputs.LabArgs, swarm: Swarm, linked: Sequence[Group], volumes: Volumes
 ) -> VolumeLabels:
     # The record also has the volumes of removed stacks.
     used = {volume for group in linked for volume in group.volumes}
@@ -200,7 +200,7 @@ def _volume_labels(
     )
 
 
-def _floating_address(lab: lab_edge.LabArgs, phones: Mapping[str, Phone], swarm: Swarm) -> None:
+def _floating_address(lab: lab_inputs.LabArgs, phones: Mapping[str, Phone], swarm: Swarm) -> None:
     if lab.floating_address is None:
         return
     first: list[pulumi.Resource] = []
@@ -221,7 +221,7 @@ def _floating_address(lab: lab_edge.LabArgs, phones: Mapping[str, Phone], swarm:
         first = first or [made]
 
 
-def _registry(lab: lab_edge.LabArgs, phones: Mapping[str, Phone]) -> Registry | None:
+def _registry(lab: lab_inputs.LabArgs, phones: Mapping[str, Phone]) -> Registry | None:
     if lab.registry is None:
         return None
     holder = phones[lab.registry.phone]
@@ -239,7 +239,7 @@ def _registry(lab: lab_edge.LabArgs, phones: Mapping[str, Phone]) -> Registry | 
 
 
 def _stacks(
-    lab: lab_edge.LabArgs,
+    lab: lab_inputs.LabArgs,
     plan: stack_order.Plan,
     swarm: Swarm,
     docker_provider: docker.Provider,

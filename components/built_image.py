@@ -26,9 +26,9 @@ from pulumi.dynamic import (
 )
 from pulumi.output import Unknown
 
-from components.project.hints import typed
+from components.project.hints import hint
 
-from .dynamic import Provider, changed_keys, show, tell, tell_once
+from .dynamic import Provider, changed_keys, echo, echo_once, show
 from .images import builder
 from .images.build_context import Context
 from .images.builder import BuildError, Order, Ways
@@ -39,7 +39,7 @@ from .images.registry_place import lost
 from .registry import ONE_AT_A_TIME, Registry, place_of, sweep
 from .remote.ssh import Host, PhoneError, Session, UnreachableError, connect
 from .remote.tunnel import tunnel
-from .services.company import at_work
+from .services.activity import at_work
 
 # A hidden input: whether this is a preview.
 _PREVIEW = "__preview"
@@ -84,7 +84,7 @@ class BuiltImageProvider(Provider):
             with _registry(props) as (_, api):
                 there = api.digest(props["repository"], wanted) is not None
         except PhoneError as error:
-            tell_once(str(error))
+            echo_once(str(error))
             there = True
         return ReadResult(id_, props if there else {**props, "digest": "missing in the registry"})
 
@@ -94,7 +94,7 @@ class BuiltImageProvider(Provider):
                 _sweep(session, api, _props["repository"], [])
             free(_props.get("phones", []), {_repository(_props)})
         except PhoneError as error:
-            tell_once(str(error))
+            echo_once(str(error))
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -167,7 +167,7 @@ def _plan(news: Mapping[str, Any]) -> None:
         what = "the processors that its phones report at first contact"
     else:
         what = ", ".join(platforms)
-    tell_once(f"{news['stack']}: would build {news['service']} for {what}")
+    echo_once(f"{news['stack']}: would build {news['service']} for {what}")
 
 
 def _built(props: dict[str, Any], earlier: list[str]) -> dict[str, Any]:
@@ -203,7 +203,7 @@ def _built(props: dict[str, Any], earlier: list[str]) -> dict[str, Any]:
             try:
                 by = builder.find(
                     lambda file, _: api.upload(file, props["repository"], tag),
-                    lambda line: tell(f"{what}: {line}"),
+                    lambda line: echo(f"{what}: {line}"),
                 )
                 reference = f"{props['repository']}:{tag}"
                 by.push(order, reference, Ways(push=push.port, cache=cache.port), step)
@@ -214,7 +214,7 @@ def _built(props: dict[str, Any], earlier: list[str]) -> dict[str, Any]:
                 raise PhoneError(why) from None
         _sweep(session, api, props["repository"], [tag, *earlier])
     seconds = time.monotonic() - started
-    tell(f"{what}: built for {platforms} and in the registry after {seconds:.1f} s")
+    echo(f"{what}: built for {platforms} and in the registry after {seconds:.1f} s")
     reference = f"{_repository(props)}:{tag}@{digest}"
     return {**kept, "reference": reference, "tag": tag, "earlier": earlier}
 
@@ -241,7 +241,7 @@ def _registry(props: Mapping[str, Any]) -> Generator[tuple[Session, RegistryApi]
         except UnreachableError as error:
             raise UnreachableError(f"{error} {lost(props['place']['name'])}") from None
         except PhoneError as error:
-            raise PhoneError(f"{error}. `{typed('refresh up')}` repairs the registry") from None
+            raise PhoneError(f"{error}. `{hint('refresh up')}` repairs the registry") from None
         # A connection that is idle while something is built may not be there afterwards.
         api.close()
         yield session, api
@@ -273,7 +273,7 @@ def _failed(props: Mapping[str, Any], host: Host, words: str, refused: str, *, r
         why += f"\n{refused}"
     if asked.status != 0:
         return (
-            f"{why}\n{host.name}: the lab's registry does not run; `{typed('refresh up')}` "
+            f"{why}\n{host.name}: the lab's registry does not run; `{hint('refresh up')}` "
             "repairs it"
         )
     free = (asked.stdout.split() or [""])[-3:][0]
@@ -284,4 +284,4 @@ def _failed(props: Mapping[str, Any], host: Host, words: str, refused: str, *, r
             "different phone into cloudlet:registry"
         )
     before = "The old version still runs. " if runs else ""
-    return f"{why}\n{before}Correct this, then `{typed('up')}` builds it."
+    return f"{why}\n{before}Correct this, then `{hint('up')}` builds it."

@@ -14,14 +14,14 @@ import pulumi
 from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
 from .compose.image_names import hub_repository
-from .dynamic import Provider, tell
+from .dynamic import Provider, echo
 from .images import arrivals
 from .images.architecture import builds, choose
 from .images.registry_api import RegistryApi
 from .images.registry_container import CONTAINER
 from .registry import Registry, place_of
 from .remote.ssh import Host, PhoneError, Session, connect
-from .services.company import at_work
+from .services.activity import at_work
 
 # We wait for a slow uplink as long as data comes.
 STALL_SECONDS = 60.0
@@ -93,7 +93,7 @@ def _fetch(props: Mapping[str, Any]) -> None:
             finally:
                 api.close()
     except PhoneError as error:
-        tell(f"{name} is not in the lab's cache, so each phone downloads it itself: {error}")
+        echo(f"{name} is not in the lab's cache, so each phone downloads it itself: {error}")
 
 
 def _blobs(api: RegistryApi, repository: str, digest: str, platforms: Sequence[str]) -> list[str]:

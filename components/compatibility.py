@@ -16,7 +16,7 @@ from pulumi.output import Unknown
 
 from .compose import Placement
 from .compose.phones_needed import SAME_WORD_SIZE
-from .dynamic import Provider, tell_once
+from .dynamic import Provider, echo_once
 from .images.architecture import doubts, misfits, mixed_word_sizes
 from .remote.ssh import PhoneError
 from .services.placement import Node
@@ -32,7 +32,7 @@ class CompatibilityProvider(Provider):
             # Pulumi would start a CheckFailure with the name of the resource that "has a problem".
             raise PhoneError("\n".join(lines))
         for line in warnings(news):
-            tell_once(f"warning: {line}")
+            echo_once(f"warning: {line}")
         return CheckResult(news, [])
 
     def create(self, props: dict[str, Any]) -> CreateResult:

@@ -22,16 +22,16 @@ from pulumi.dynamic import (
     UpdateResult,
 )
 
-from components.project.hints import typed
+from components.project.hints import hint
 
 from . import docker_config, wifi
 from .dynamic import (
     Provider,
     changed_keys,
+    echo_once,
     plan_words,
     repair_hint,
     run_script,
-    tell_once,
 )
 from .phones import access, aspects, daemon_json
 from .phones.survey import Survey, outdated, recent, survey
@@ -59,12 +59,12 @@ class ConditionProvider(Provider):
         if changed := ", ".join(
             plan_words.differences(_olds.get("programs"), news.get("programs"))
         ):
-            tell_once(f"phones: {changed}")
+            echo_once(f"phones: {changed}")
             newer = [step for step in newer if step != "programs"]
         if _olds and newer:
-            tell_once(
+            echo_once(
                 f"phones: this release of cloudlet has newer steps ({', '.join(newer)}); "
-                f"`{typed('up')}` runs them once on each phone, and no task restarts"
+                f"`{hint('up')}` runs them once on each phone, and no task restarts"
             )
         return CheckResult(news, [])
 
@@ -87,10 +87,10 @@ class ConditionProvider(Provider):
                 # Nobody changed the phone: the configuration has a new value.
                 words = "; ".join(plan_words.setting(aspect, is_, should_be))
                 same = daemon_json.reloaded(is_, should_be) if aspect == "daemon_json" else ""
-                tell_once(f"daemon.json of the phones: {same}" if same else f"{_id}: {words}")
+                echo_once(f"daemon.json of the phones: {same}" if same else f"{_id}: {words}")
                 continue
             words = aspects.describe(aspect, is_, should_be)
-            tell_once(f"{_id}: {words}; {aspects.advise(aspect, is_) or repair_hint()}")
+            echo_once(f"{_id}: {words}; {aspects.advise(aspect, is_) or repair_hint()}")
         return DiffResult(changes=bool(changed or changed_keys(_olds, _news, self.updates)))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
@@ -100,7 +100,7 @@ class ConditionProvider(Provider):
             if (
                 aspects.differing(_olds, _news) != ["daemon_json"]
                 or changed_keys(_olds, _news, self.updates)
-                or not _is_as_told(_olds)
+                or not _is_as_wanted(_olds)
             ):
                 raise
             keys = _olds["daemon_keys"]
@@ -153,7 +153,7 @@ class Condition(Resource, module="cloudlet", name="Condition"):
         )
 
 
-def _is_as_told(props: Mapping[str, Any]) -> bool:
+def _is_as_wanted(props: Mapping[str, Any]) -> bool:
     """Whether ``daemon.json`` last had the keys that cloudlet wrote."""
     return props["daemon_json"] == props["daemon_keys"]
 

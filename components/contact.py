@@ -15,9 +15,9 @@ import paramiko
 import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, Resource, UpdateResult
 
-from components.project.hints import typed
+from components.project.hints import hint
 
-from .dynamic import Provider, plan_words, run_script, tell, tell_once
+from .dynamic import Provider, echo, echo_once, plan_words, run_script
 from .phones import access
 from .remote import shell
 from .remote.logins import connect
@@ -49,7 +49,7 @@ class ContactProvider(Provider):
         if not host.host_key:
             # In the form of `ssh-keygen -l` on the phone, so that the user can compare.
             blob = base64.b64decode(contacted["host_key"].split()[1])
-            tell(f"{host.name}: host key recorded, {paramiko.Ed25519Key(data=blob).fingerprint}")
+            echo(f"{host.name}: host key recorded, {paramiko.Ed25519Key(data=blob).fingerprint}")
         return CreateResult(host.name, {**props, **contacted})
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
@@ -67,13 +67,13 @@ class ContactProvider(Provider):
             with connect(host) as session:
                 arguments = [host.name, host.user, *found, *_props["cleanup"]]
                 told = run_script(session, "restore.sh", *arguments)
-            _tell_what_is_left(host, told)
+            _print_leftovers(host, told)
         except PhoneError as error:
             # A dead phone must not stop a destroy; we print what stays on it.
-            tell_once(str(error))
-            tell(
+            echo_once(str(error))
+            echo(
                 f"{host.name} still has its place in the swarm and cloudlet's settings of Docker. "
-                f"When the phone answers again, add it to the lab's file and run `{typed('up')}`; "
+                f"When the phone answers again, add it to the lab's file and run `{hint('up')}`; "
                 "or, to remove it for good, run `docker swarm leave --force` on the phone and "
                 "disable Docker at boot"
             )
@@ -113,15 +113,15 @@ class Contact(Resource, module="cloudlet", name="Contact"):
         )
 
 
-def _tell_what_is_left(host: Host, told: str) -> None:
+def _print_leftovers(host: Host, told: str) -> None:
     """Prints what stays on the phone; ``told`` is the output of restore.sh."""
     for line in told.splitlines():
         if not line.startswith("root_rule="):
-            tell(f"{host.name}: {line}")
+            echo(f"{host.name}: {line}")
     if rule := shell.parse_facts(told).get("root_rule"):
-        tell_once(
+        echo_once(
             f"Your key (~/.ssh/authorized_keys) and the rule for root ({rule}) stay on the phones, "
-            f"so that the next `{typed('up')}` needs no password. Remove both before you give a "
+            f"so that the next `{hint('up')}` needs no password. Remove both before you give a "
             "phone away"
         )
 

@@ -14,9 +14,9 @@ from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
-from components.project.hints import typed
+from components.project.hints import hint
 
-from .dynamic import Provider, plan_words, run_script, tell, tell_once
+from .dynamic import Provider, echo, echo_once, plan_words, run_script
 from .phones.copy_places import are_away
 from .remote import shell
 from .remote.ssh import Host, PhoneError, UnreachableError, connect
@@ -71,14 +71,14 @@ class CopiesProvider(Provider):
         try:
             with connect(host) as session:
                 for line in run_script(session, SETUP, "remove").splitlines():
-                    tell(f"{host.name}: {line}")
+                    echo(f"{host.name}: {line}")
         except PhoneError as error:
-            tell_once(str(error))
+            echo_once(str(error))
 
 
 def _leave_for_later(error: UnreachableError) -> None:
     """A dead phone must not stop the others. The state then makes the next plan show the change."""
-    tell_once(f"{error} It gets the settings for copies of volumes at the next `{typed('up')}`")
+    echo_once(f"{error} It gets the settings for copies of volumes at the next `{hint('up')}`")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -197,9 +197,9 @@ def _install(props: Mapping[str, Any]) -> None:
             },
         )
     for line in told.splitlines():
-        tell(f"{host.name}: {line}")
+        echo(f"{host.name}: {line}")
     if by_ssh_away:
-        tell_once(
+        echo_once(
             "The phones need access to the server that keeps the copies. Add these lines to "
             f"~/.ssh/authorized_keys on that server:\n{public_keys(password, props['phones'])}"
         )

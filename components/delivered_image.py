@@ -19,7 +19,7 @@ import pulumi
 from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
 from .compose.image_names import registry_of, untagged
-from .dynamic import Provider, tell, tell_once
+from .dynamic import Provider, echo, echo_once
 from .images import arrivals, manifests, registry_login
 from .images.manifests import Manifest, for_platforms
 from .images.registry_api import RegistryApi
@@ -27,7 +27,7 @@ from .images.upstream import RefusedError, Upstream, places
 from .registry import ONE_AT_A_TIME, PULL_SECONDS, Registry, place_of, pull, sweep
 from .remote.engine_api import EngineError, engine
 from .remote.ssh import Host, PhoneError, connect
-from .services.company import at_work
+from .services.activity import at_work
 
 PARALLEL = 16
 Phone = Mapping[str, Any]
@@ -121,11 +121,11 @@ def _deliver(props: Mapping[str, Any]) -> None:
                 with _copied(props, source, copy, set(made.values())):
                     pulls = pool.map(_pull, left, [here] * len(left), theirs)
                     for problem in filter(None, pulls):
-                        tell(f"{problem}; it downloads {name} itself")
+                        echo(f"{problem}; it downloads {name} itself")
         except (PhoneError, RefusedError) as error:
-            tell(f"{name} is not in the lab's registry, so each phone downloads it itself: {error}")
+            echo(f"{name} is not in the lab's registry, so each phone downloads it itself: {error}")
             return
-    tell(f"{name}: downloaded once for {len(left)} phones, {time.monotonic() - started:.1f} s")
+    echo(f"{name}: downloaded once for {len(left)} phones, {time.monotonic() - started:.1f} s")
 
 
 def _lacking(
@@ -143,7 +143,7 @@ def _lacks(phone: Phone, image: str) -> bool:
     except EngineError as error:
         return error.status == 404
     except PhoneError as error:
-        tell_once(str(error))
+        echo_once(str(error))
     return False
 
 

@@ -9,9 +9,9 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
-from components.project.hints import typed
+from components.project.hints import hint
 
-from .dynamic import Provider, changed_keys, run_script, tell, tell_once
+from .dynamic import Provider, changed_keys, echo, echo_once, run_script
 from .images.registry_container import take_away
 from .phones import daemon_json
 from .remote.engine_api import Engine
@@ -76,9 +76,9 @@ class DockerConfigProvider(Provider):
                     _write(session, current, rest, "leave")
         except UnreachableError as error:
             # The phone's contact is deleted later and prints what stays on the phone.
-            tell_once(str(error))
+            echo_once(str(error))
         except PhoneError as error:
-            tell(f"{error}\n{host.name}: Docker's configuration stays as it is")
+            echo(f"{error}\n{host.name}: Docker's configuration stays as it is")
 
 
 class DockerConfig(Resource, module="cloudlet", name="DockerConfig"):
@@ -110,9 +110,9 @@ def leave_for_later(error: UnreachableError, olds: dict[str, Any], news: dict[st
     """
     if not daemon_json.differ_in_registries(olds, news):
         raise error
-    tell_once(
+    echo_once(
         f"{error} So this phone does not know the lab's new registry, and cannot pull images from "
-        f"there. When the phone is back, run `{typed('refresh up')}`. If it will not come back, "
+        f"there. When the phone is back, run `{hint('refresh up')}`. If it will not come back, "
         "remove the phone from cloudlet:phones"
     )
 
@@ -124,7 +124,7 @@ def _forget_registry(session: Session) -> None:
     try:
         take_away(client)
     except PhoneError as error:
-        tell(f"{error}; if {session.host.name} had the lab's registry, the registry is still on it")
+        echo(f"{error}; if {session.host.name} had the lab's registry, the registry is still on it")
     finally:
         client.close()
 

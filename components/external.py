@@ -15,9 +15,9 @@ import pulumi
 from pulumi.dynamic import CheckResult, CreateResult, DiffResult, ReadResult, Resource, UpdateResult
 from pulumi.output import Unknown
 
-from components.project.hints import typed
+from components.project.hints import hint
 
-from .dynamic import RUN_SECONDS, Provider, tell, tell_once
+from .dynamic import RUN_SECONDS, Provider, echo, echo_once
 from .dynamic.memo import once
 from .remote.engine_api import Engine, EngineError
 from .remote.ssh import PhoneError
@@ -47,7 +47,7 @@ class ExternalProvider(Provider):
         name, kind = news["object"], news["kind"]
         is_there = _olds or news.get("maker") or (kind == "networks" and name in DOCKERS_OWN)
         if news.get(_PREVIEW) is True and not is_there:
-            once(("missing", kind, name), lambda: tell(_missing(news)), RUN_SECONDS)
+            once(("missing", kind, name), lambda: echo(_missing(news)), RUN_SECONDS)
         return CheckResult(news, [])
 
     def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
@@ -57,7 +57,7 @@ class ExternalProvider(Provider):
             return found
         made, name = _news["made"], _news["made_name"]
         if isinstance(made, Unknown) or made != _olds["docker_id"] or name != _id:
-            tell_once(f"{_news['key']}: the stack {_news['maker']} makes a new one")
+            echo_once(f"{_news['key']}: the stack {_news['maker']} makes a new one")
             return DiffResult(changes=True, replaces=["made_name"] if name != _id else [])
         return found
 
@@ -73,7 +73,7 @@ class ExternalProvider(Provider):
             with manager_of(props) as manager:
                 found = look_up(manager, props["kind"], id_)
         except PhoneError as error:
-            tell(str(error))
+            echo(str(error))
             return ReadResult(id_, props)
         if found is None:
             return ReadResult(None, {})
@@ -176,8 +176,8 @@ def _missing(props: dict[str, Any]) -> str:
     has_swarm = _knows_managers(props)
     if kind == "network" and not props.get("meant"):
         yourself = f". To make it yourself, run {_command(props)}" if has_swarm else ""
-        return f"{start}if the swarm has none, `{typed('up')}` makes it{yourself}"
-    there = "" if has_swarm else f", after `{typed('up')}` has made the swarm"
+        return f"{start}if the swarm has none, `{hint('up')}` makes it{yourself}"
+    there = "" if has_swarm else f", after `{hint('up')}` has made the swarm"
     return (
         f"{start}{_did_you_mean(props.get('meant', ''))}it must exist in the swarm. To make it"
         f"{there}, run {_command(props)}"
@@ -199,7 +199,7 @@ def _make(manager: Engine, name: str) -> str | None:
             raise
         # Another stack that uses it has just made it.
         return look_up(manager, "networks", name)
-    tell(f"Made the network {name}, which no stack of this lab makes")
+    echo(f"Made the network {name}, which no stack of this lab makes")
     return made
 
 
@@ -224,7 +224,7 @@ def _command(props: dict[str, Any]) -> str:
         on_the_phone = f"docker {props['kind'].removesuffix('s')} create {name} -"
         content = " < FILE"
     lab = props.get("lab") or ""
-    return typed("shell", phone=phone, stack=lab, cmd=on_the_phone) + content
+    return hint("shell", phone=phone, stack=lab, cmd=on_the_phone) + content
 
 
 def look_up(manager: Engine, kind: str, name: str) -> str | None:

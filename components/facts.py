@@ -7,7 +7,7 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, ReadResult, Resource, UpdateResult
 
-from .dynamic import Provider, tell_once
+from .dynamic import Provider, echo_once
 from .phones import docker_faults
 from .phones.survey import read_facts, recent
 from .remote.ssh import Host, PhoneError
@@ -37,7 +37,7 @@ class FactsProvider(Provider):
     def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
         # One line for all phones with this version.
         if fault := docker_faults.known(_olds["facts"].get("docker_version", "")):
-            tell_once(fault)
+            echo_once(fault)
         return super().diff(_id, _olds, _news)
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:

@@ -9,9 +9,9 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
 
-from components.project.hints import typed
+from components.project.hints import hint
 
-from .dynamic import Provider, changed_keys, plan_words, repair_hint, run_script, tell_once
+from .dynamic import Provider, changed_keys, echo_once, plan_words, repair_hint, run_script
 from .remote.ssh import Host, PhoneError, UnreachableError, connect
 
 SCRIPT = "floating_address.sh"
@@ -40,7 +40,7 @@ class FloatingAddressProvider(Provider):
             with connect(Host.from_inputs(props["phone"])) as session:
                 wrong = run_script(session, SCRIPT, "state").strip()
         except PhoneError as error:
-            tell_once(str(error))
+            echo_once(str(error))
             return ReadResult(id_, props)
         return ReadResult(id_, {**known, **({AMISS: f"{id_}: {wrong}"} if wrong else {})})
 
@@ -51,7 +51,7 @@ class FloatingAddressProvider(Provider):
             if changed_keys(_olds, _news, self.updates) != ["others"]:
                 raise
             # This phone's death must not stop a change of the others. The next plan shows it again.
-            tell_once(f"{error} It gets the new list of managers at the next `{typed('up')}`.")
+            echo_once(f"{error} It gets the new list of managers at the next `{hint('up')}`.")
             return UpdateResult(dict(_olds))
         return UpdateResult(dict(_news))
 
@@ -61,7 +61,7 @@ class FloatingAddressProvider(Provider):
                 run_script(session, SCRIPT, "remove")
         except PhoneError as error:
             # Without our swarm, the phone never takes the address.
-            tell_once(str(error))
+            echo_once(str(error))
 
 
 @dataclass(frozen=True, kw_only=True)

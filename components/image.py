@@ -15,10 +15,10 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
-from components.project.hints import typed
+from components.project.hints import hint
 
 from .compose.image_names import familiar
-from .dynamic import Provider, tell, tell_once
+from .dynamic import Provider, echo, echo_once
 from .dynamic.memo import once
 from .images.architecture import is_described, named
 from .images.registry_login import host_of, sent_with
@@ -60,7 +60,7 @@ class ImageProvider(Provider):
         if "@" in _news["image"] or not is_lost(_news, recorded, _news.get("auth", "")):
             return UpdateResult({key: value for key, value in _olds.items() if key != RESTORED})
         present = _resolved(_news)
-        tell_once(
+        echo_once(
             f"warning: the registry no longer has {recorded}, which the backup recorded. cloudlet "
             f"uses the tag's present version, {present['reference']}"
         )
@@ -155,7 +155,7 @@ def _ask(props: dict[str, Any], tagged: str) -> dict[str, Any]:
                 words = _nowhere(tagged, manager.phone, error.reason, has_login=bool(auth))
                 raise NowhereError(words) from None
             if not pinned:
-                tell(
+                echo(
                     f"{tagged}: {_once(error.reason)}; cloudlet uses the image that somebody "
                     "loaded onto the phones"
                 )
@@ -172,7 +172,7 @@ def _nowhere(tagged: str, phone: str, reason: str, *, has_login: bool) -> str:
     """The error for an image that neither a registry nor the phone has, with what to do."""
     what = f"there is no {tagged}" if _UNKNOWN.search(reason) else f"{phone} cannot pull {tagged}"
     advice = (
-        f"if both are right, `{typed('shell', phone=phone, cmd=f'docker pull {tagged}')}` shows "
+        f"if both are right, `{hint('shell', phone=phone, cmd=f'docker pull {tagged}')}` shows "
         "the problem"
     )
     if _PRIVATE.search(reason):

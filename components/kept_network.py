@@ -14,7 +14,7 @@ from pulumi.dynamic import CreateResult, ReadResult, Resource
 
 from .compose import Network
 from .compose.names import NAMESPACE_LABEL
-from .dynamic import Provider, tell, tell_once
+from .dynamic import Provider, echo, echo_once
 from .remote.engine_api import Engine, EngineError
 from .remote.ssh import PhoneError
 from .remote.swarm_api import Access, manager_of
@@ -37,7 +37,7 @@ class KeptNetworkProvider(Provider):
                 if _is(network, wanted, stack) and _only_others_use(network["Id"], stack, manager)
             ]
         if kept:
-            tell(
+            echo(
                 f"{stack}: uses its old network {wanted['Name']} again, because other stacks "
                 "still use it"
             )
@@ -52,7 +52,7 @@ class KeptNetworkProvider(Provider):
         except PhoneError as error:
             if isinstance(error, EngineError) and error.status == 404:
                 return ReadResult(None, {})
-            tell_once(str(error))
+            echo_once(str(error))
         return ReadResult(id_, props)
 
 

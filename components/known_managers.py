@@ -14,7 +14,7 @@ import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, Resource, UpdateResult
 from pulumi.output import Unknown
 
-from .dynamic import Provider, tell_once
+from .dynamic import Provider, echo_once
 from .remote.swarm_api import also_ask
 
 # One must answer, and one may be off.
@@ -32,7 +32,7 @@ class KnownManagersProvider(Provider):
         also_ask(_olds["hosts"])
         worn = worn_out(_olds["hosts"], _news["hosts"], _news["managers"])
         if worn:
-            tell_once(
+            echo_once(
                 f"cloudlet now reaches the swarm through {', '.join(_news['managers'])}. Lines "
                 "with ~managers only record this"
             )

@@ -13,9 +13,9 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
-from components.project.hints import typed
+from components.project.hints import hint
 
-from .dynamic import Provider, tell_once
+from .dynamic import Provider, echo_once
 from .image import RESTORED, is_lost
 from .remote.engine_api import engine
 from .remote.ssh import Host, PhoneError
@@ -67,10 +67,10 @@ def _problem(props: Mapping[str, Any], reference: str, login: str) -> str:
     if not is_lost(props, reference, login):
         return ""
     lost = f"lock: the registry no longer has {reference}"
-    remedy = f"run `{typed('lock')}` to record the tag's present version, then `{typed('up')}`"
+    remedy = f"run `{hint('lock')}` to record the tag's present version, then `{hint('up')}`"
     if not any(_has(Host.from_inputs(phone), reference) for phone in props["phones"]):
         return f"{lost}; {remedy}"
-    tell_once(f"warning: {lost}, so it runs only on phones that have it already; {remedy}")
+    echo_once(f"warning: {lost}, so it runs only on phones that have it already; {remedy}")
     return ""
 
 

@@ -15,12 +15,13 @@ import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, ReadResult, Resource, UpdateResult
 
 from .compose.names import DRAINED_LABEL
-from .dynamic import Provider, plan_words, tell, tell_once
+from .dynamic import Provider, echo, echo_once, plan_words
 from .dynamic.memo import once
 from .members import joining, leaving, unlisted
 from .members.settling import await_tasks
 from .phones.survey import outdated, recent
 from .remote.engine_api import Engine, NoLeaderError, NotManagerError
+from .remote.host_cache import remember
 from .remote.ssh import Host, PhoneError
 from .remote.swarm_api import (
     ELECTION_LOOK_SECONDS,
@@ -32,7 +33,6 @@ from .remote.swarm_api import (
     nodes_by_id,
     update_node,
 )
-from .remote.whereabouts import remember
 from .volumes.in_swarm import volume_labels
 
 T = TypeVar("T")
@@ -79,7 +79,7 @@ class MembershipProvider(Provider):
     def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
         remember(_news["phone"])
         if _olds["address"] != _news["address"]:
-            tell_once(
+            echo_once(
                 f"{_news['phone']['name']}: its address changes from {_olds['address']} to "
                 f"{_news['address']}. Swarm cannot change a member's address, so the phone leaves "
                 "the swarm and joins again"
@@ -105,9 +105,9 @@ class MembershipProvider(Provider):
         node = listed.get(id_)
         elsewhere = _belongs_elsewhere(host, id_)
         if node is None:
-            tell(f"{host.name}: the managers no longer list it")
+            echo(f"{host.name}: the managers no longer list it")
         elif elsewhere:
-            tell(f"{host.name}: the managers list it as node {id_}, but the phone {elsewhere}")
+            echo(f"{host.name}: the managers list it as node {id_}, but the phone {elsewhere}")
         if node is None and elsewhere:
             # Pulumi's dynamic host reads an id of None with empty properties as "deleted".
             return ReadResult(None, {})
@@ -148,7 +148,7 @@ class MembershipProvider(Provider):
             # If this fails halfway, the next run continues.
             _through_a_manager(_props, lambda manager: _remove(manager, _id, host, _props))
         except NoManagerError as error:
-            tell_once(str(error))
+            echo_once(str(error))
             if _props["role"] == "worker":
                 leaving.leave(host, _id)
 
@@ -248,7 +248,7 @@ def _listed(props: dict[str, Any]) -> dict[str, dict[str, Any]] | None:
         with manager_of(props) as manager:
             return nodes_by_id(manager)
     except PhoneError as error:
-        tell_once(str(error))
+        echo_once(str(error))
         return None
 
 
@@ -286,7 +286,7 @@ def _address(host: Host, node: dict[str, Any], recorded: str) -> str:
     heard = node["Status"].get("Addr", "")
     moved = _is_usable(heard) and heard != recorded and node["Status"]["State"] == "ready"
     if now is None and moved:
-        tell(
+        echo(
             f"{host.name} does not answer, but the managers reach it at {heard}. If this is its "
             f"new address, write {heard} into phones.{host.name}.address"
         )

@@ -14,9 +14,9 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, ReadResult, Resource, UpdateResult
 
-from components.project.hints import typed
+from components.project.hints import hint
 
-from .dynamic import Provider, repair_hint, run_script, tell, tell_once
+from .dynamic import Provider, echo, echo_once, repair_hint, run_script
 from .images.registry_api import RegistryApi
 from .images.registry_container import CONTAINER, VOLUME, stop, take_away
 from .images.registry_place import RegistryPlace, lost
@@ -54,7 +54,7 @@ class RegistryProvider(Provider):
     def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
         if _olds["serves"] != _news["serves"]:
             what = f"{_news['name']}: the lab's registry {_olds['serves']}"
-            tell_once(f"{what}; {repair_hint()}")
+            echo_once(f"{what}; {repair_hint()}")
         return super().diff(_id, _olds, _news)
 
     def reasons(self, olds: dict[str, Any], news: dict[str, Any]) -> Iterable[str]:
@@ -81,10 +81,10 @@ class RegistryProvider(Provider):
                 }
                 client.close()
         except UnreachableError as error:
-            tell_once(f"{error} {lost(props['name'])}")
+            echo_once(f"{error} {lost(props['name'])}")
             seen = {}
         except PhoneError as error:
-            tell_once(str(error))
+            echo_once(str(error))
             seen = {}
         return ReadResult(id_, {**props, **seen})
 
@@ -93,11 +93,11 @@ class RegistryProvider(Provider):
             with engine(Host.from_inputs(_props["phone"])) as client:
                 take_away(client)
         except UnreachableError as error:
-            tell_once(str(error))
-            tell(
+            echo_once(str(error))
+            echo(
                 f"The lab's old registry is still on {_props['name']}, as the container and the "
                 f"volume {CONTAINER}. No running service needs this registry. When the phone is "
-                f"back and still in the lab, run `{typed('refresh up')}` to remove the registry. "
+                f"back and still in the lab, run `{hint('refresh up')}` to remove the registry. "
                 f"If the phone is no longer in the lab, run `docker rm -fv {CONTAINER}` and "
                 f"`docker volume rm {VOLUME}` on the phone"
             )

@@ -15,7 +15,7 @@ from pulumi.dynamic import CheckResult, CreateResult, ReadResult, Resource, Upda
 
 from .compose import Service
 from .compose.units import SECOND, whole_numbers
-from .dynamic import Provider, plan_words, recorded_inputs, tell_once
+from .dynamic import Provider, echo_once, plan_words, recorded_inputs
 from .images import arrivals
 from .remote.engine_api import Engine, EngineError, NoLeaderError
 from .remote.ssh import PhoneError
@@ -58,7 +58,7 @@ class RolloutProvider(Provider):
         digest = news["file_digest"]
         before = _olds.get("file_digest")
         if _olds and not before:
-            tell_once(
+            echo_once(
                 "stacks: resources of the type Scale are no longer needed; deleting them changes "
                 "nothing in the swarm"
             )
@@ -104,7 +104,7 @@ class RolloutProvider(Provider):
         except PhoneError as error:
             if isinstance(error, EngineError) and error.status == 404:
                 return ReadResult(None, {})
-            tell_once(str(error))
+            echo_once(str(error))
             return ReadResult(id_, props)
         known = {key: value for key, value in props.items() if key not in (AMISS, "undone")}
         replicas = replicas_of(service)
@@ -154,7 +154,7 @@ class RolloutProvider(Provider):
                 if error.status == 404:
                     return
                 raise
-            tell_once(str(error))
+            echo_once(str(error))
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -253,7 +253,7 @@ def _wait(manager: Engine, props: dict[str, Any], *, takes_back: bool) -> None:
             raise PhoneError(f"{error}\n{undone}") from None
         raise
     if line := image_volumes.warning(props["spec"], image_volumes.declared_by(manager, name)):
-        tell_once(line)
+        echo_once(line)
 
 
 def _go_on(manager: Engine, running: dict[str, Any], *, takes_back: bool) -> None:

@@ -12,14 +12,14 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, Resource, UpdateResult
 
-from .dynamic import Provider, recorded_inputs, tell_once
+from .dynamic import Provider, echo_once, recorded_inputs
 from .images import arrivals
 from .images.receiver import Receiver
 from .images.sending import send
 from .images.wanted import Wanted
 from .remote.logins import connect
 from .remote.ssh import Host, PhoneError
-from .services.company import at_work
+from .services.activity import at_work
 
 # Prints the way from the phone to this computer.
 _WAY = 'ip route get "$(echo "${SSH_CONNECTION%% *}" | cut -d % -f 1)"'
@@ -33,7 +33,7 @@ class SentImagesProvider(Provider):
         more = _more(_olds, _news)
         if more:
             names = ", ".join(each["image"] for each in more)
-            tell_once(f"images: your computer sends {names} to phones that lack it")
+            echo_once(f"images: your computer sends {names} to phones that lack it")
         return DiffResult(changes=bool(more))
 
     def create(self, props: dict[str, Any]) -> CreateResult:

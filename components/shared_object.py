@@ -12,7 +12,7 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, Resource
 
-from .dynamic import Provider, tell, tell_once
+from .dynamic import Provider, echo, echo_once
 from .remote.ssh import PhoneError
 from .remote.swarm_api import Access, manager_of
 from .services.orphans import remove_orphan
@@ -71,5 +71,5 @@ def delete_unused(props: dict[str, Any], docker_id: str) -> None:
         with manager_of(props) as manager:
             remove_orphan(manager, kind, docker_id, name=name, maker=maker)
     except PhoneError as error:
-        tell_once(str(error))
-        tell(f"The {kind.removesuffix('s')} {name} stays in the swarm; no stack needs it")
+        echo_once(str(error))
+        echo(f"The {kind.removesuffix('s')} {name} stays in the swarm; no stack needs it")

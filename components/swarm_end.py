@@ -12,7 +12,7 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import CreateResult, Resource
 
-from .dynamic import Provider, recorded_inputs, tell_once
+from .dynamic import Provider, echo_once, recorded_inputs
 from .members import joining, leaving
 from .remote.ssh import Host, PhoneError
 from .remote.swarm_api import Access, leader_of, manager_of
@@ -69,5 +69,5 @@ def _stop_tasks(props: Mapping[str, Any], hosts: Sequence[Host]) -> str:
             stop_all(manager, hosts)
             return leader_of(manager)[1]
     except PhoneError as error:
-        tell_once(str(error))
+        echo_once(str(error))
         return ""

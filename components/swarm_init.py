@@ -10,10 +10,10 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, ReadResult, Resource, UpdateResult
 
-from components.project.hints import typed
+from components.project.hints import hint
 
 from .dial import ELECTION_SECONDS, WAYS_OUT
-from .dynamic import Provider, plan_words, tell, tell_once
+from .dynamic import Provider, echo, echo_once, plan_words
 from .members import quorum
 from .remote.engine_api import Engine, engine
 from .remote.ssh import Host, PhoneError
@@ -77,7 +77,7 @@ class SwarmInitProvider(Provider):
         addresses = [manager["address"] for manager in managers]
         found = _existing(dict(zip(addresses, hosts, strict=True)))
         if found:
-            tell(f"{hosts[0].name}: using its existing swarm {found}")
+            echo(f"{hosts[0].name}: using its existing swarm {found}")
         swarm_id = found or _initialise(hosts[0], addresses[0], props["settings"])
         with any_manager(hosts, swarm_id) as client:
             if not found and len(hosts) < MANAGERS_THAT_BEAR_A_LOSS:
@@ -100,7 +100,7 @@ class SwarmInitProvider(Provider):
             with any_manager(hosts_of(props), id_) as client:
                 seen = {"reachability": managers_seen(client), **_tokens(client)}
         except PhoneError as error:
-            tell_once(str(error))
+            echo_once(str(error))
             return ReadResult(id_, props)
         return ReadResult(id_, {**props, **seen})
 
@@ -139,7 +139,7 @@ class SwarmInitProvider(Provider):
             # Otherwise we reached the last manager, and each other member printed its own line when
             # it left.
             for words in silent:
-                tell(words)
+                echo(words)
 
 
 class SwarmInit(Resource, module="cloudlet", name="SwarmInit"):
@@ -182,7 +182,7 @@ def _refuse_what_is_for_life(olds: Mapping[str, Any], news: Mapping[str, Any]) -
             old = olds[name] if isinstance(olds[name], str) else f"{olds[name]:.0f}"
             raise PhoneError(
                 f"swarm.{key} cannot change in a swarm that exists; write {old} again, or remove "
-                f"the lab with `{typed('down')}` and start it again"
+                f"the lab with `{hint('down')}` and start it again"
             )
 
 
@@ -226,7 +226,7 @@ def _existing(hosts: Mapping[str, Host]) -> str:
                 f"or, to delete that swarm, run `docker swarm leave --force` on {host.name}"
             )
         if not cluster_id(state):
-            tell(f"{host.name}: leaving an old swarm that has no other managers")
+            echo(f"{host.name}: leaving an old swarm that has no other managers")
             with engine(host) as client:
                 client.post("/swarm/leave", force=True)
         elif OURS not in (state["Cluster"]["Spec"].get("Labels") or ()):
@@ -305,9 +305,9 @@ def _renew_certificate(client: Engine) -> None:
     if not wait_until(
         lambda: not client.get("/swarm").get("RootRotationInProgress"), RENEWAL_SECONDS
     ):
-        tell(
+        echo(
             f"{client.phone}: its certificate was not renewed within {RENEWAL_SECONDS:.0f} s; "
-            f"run `{typed('up')}` again"
+            f"run `{hint('up')}` again"
         )
 
 

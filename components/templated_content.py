@@ -13,7 +13,7 @@ from typing import Any, Literal
 import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, ReadResult, Resource
 
-from .dynamic import Provider, tell_once
+from .dynamic import Provider, echo_once
 from .remote.engine_api import EngineError
 from .remote.ssh import PhoneError
 from .remote.swarm_api import Access, manager_of
@@ -43,7 +43,7 @@ class TemplatedContentProvider(Provider):
         except PhoneError as error:
             if isinstance(error, EngineError) and error.status == 404:
                 return ReadResult(None, {})
-            tell_once(str(error))
+            echo_once(str(error))
         return ReadResult(id_, props)
 
     def delete(self, _id: str, _props: dict[str, Any]) -> None:

@@ -11,9 +11,9 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
-from components.project.hints import typed
+from components.project.hints import hint
 
-from .dynamic import COMMAND, Provider, tell_once
+from .dynamic import COMMAND, Provider, echo_once
 from .remote.engine_api import engine
 from .remote.ssh import Host, PhoneError
 from .remote.swarm_api import name_of, nodes_by_id
@@ -42,7 +42,7 @@ class VolumesProvider(Provider):
                 if line := choosing.separation(group, phone, nodes):
                     yield f"warning: {line}"
                 if phone not in nodes and news["copies"]:
-                    yield f"If {phone} does not answer, `{typed('up')}` restores the newest copies"
+                    yield f"If {phone} does not answer, `{hint('up')}` restores the newest copies"
 
     def create(self, props: dict[str, Any]) -> CreateResult:
         census, hosts = on_phones.take_census(props["phones"], {})
@@ -99,7 +99,7 @@ def _settle(props: Mapping[str, Any], census: Census, hosts: Mapping[str, Host])
     for choice in choices:
         for volume, found in choice.found.items():
             for line in (recovery.doubts if found else recovery.fill)(volume, choice):
-                tell_once(line)
+                echo_once(line)
             if not choice.home:
                 continue
             generation = census.generation(volume)
@@ -109,7 +109,7 @@ def _settle(props: Mapping[str, Any], census: Census, hosts: Mapping[str, Host])
                     on_phones.claim(hosts[phone], volume, generation, choice.group.volumes[volume])
             homes[volume], generations[volume] = list(choice.home), generation
         for line in choosing.notes(choice, census):
-            tell_once(line)
+            echo_once(line)
     seen = {
         **census.record.seen,
         **{phone: sorted(each.volumes) for phone, each in census.inventories.items()},

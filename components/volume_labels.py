@@ -9,7 +9,7 @@ import pulumi
 from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
 
 from .compose.units import SECOND
-from .dynamic import Provider, tell, tell_once
+from .dynamic import Provider, echo, echo_once
 from .members.settling import await_tasks
 from .remote.engine_api import Engine
 from .remote.ssh import PhoneError
@@ -44,7 +44,7 @@ class VolumeLabelsProvider(Provider):
             with manager_of(props) as manager:
                 found = in_swarm.homes(manager)
         except PhoneError as error:
-            tell_once(str(error))
+            echo_once(str(error))
             return ReadResult(id_, props)
         known = {key: value for key, value in props.items() if key != MISLABELLED}
         wrong = sorted(name for name, home in props["homes"].items() if found.get(name) != home)
@@ -83,6 +83,6 @@ def _stop_predecessors(manager: Engine, props: Mapping[str, Any], removed: set[s
     """Pulumi deletes a service last. So a renamed service would start beside its old self."""
     for name, spec in in_swarm.services_of(manager, props["homes"]).items():
         if name in removed:
-            tell(f"{name} stops first, because a new service may use its volume")
+            echo(f"{name} stops first, because a new service may use its volume")
             grace = spec["TaskTemplate"]["ContainerSpec"].get("StopGracePeriod", 0) / SECOND
             drain(manager, name, grace)

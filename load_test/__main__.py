@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 
-from cloudlet.toolchain.ending import exit_code
+from cloudlet.toolchain.exit_codes import exit_code
 
 
 def _run() -> int:

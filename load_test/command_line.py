@@ -11,7 +11,7 @@ from pathlib import Path
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import Lab, open_lab
 from cloudlet.operations.pulumi_cli import PulumiStack
-from cloudlet.toolchain.ending import exit_code
+from cloudlet.toolchain.exit_codes import exit_code
 from components.project.hints import LAB
 from components.remote.ssh import PhoneError
 
@@ -47,12 +47,12 @@ def _run(stack: PulumiStack, arguments: argparse.Namespace) -> int:
     folder = arguments.folder or new_folder("load")
     lab = open_lab(stack)
     original = _warn_of_original(lab)
-    done = run(lab, load, folder, _tell)
+    done = run(lab, load, folder, _echo)
     for line in page.lines(done):
-        _tell(line)
-    _tell(f"wrote {page.write(done, folder)}")
+        _echo(line)
+    _echo(f"wrote {page.write(done, folder)}")
     if original and done.account.items_unaccounted:
-        _tell("The lost items are a known fault of the original go-coffee programs.")
+        _echo("The lost items are a known fault of the original go-coffee programs.")
     return 0 if done.account.whole else 1
 
 
@@ -63,17 +63,17 @@ def _drill(stack: PulumiStack, arguments: argparse.Namespace) -> int:
     if arguments.phone:
         lab.host(arguments.phone)  # refuses a phone that is not in the lab
     _warn_of_original(lab)
-    rows = drill.drill(lab, load, folder, arguments.lab, _tell, arguments.phone)
-    _tell(f"\n{drill.shown(rows)}")
+    rows = drill.drill(lab, load, folder, arguments.lab, _echo, arguments.phone)
+    _echo(f"\n{drill.shown(rows)}")
     (folder / "drill.md").write_text(drill.markdown(rows), encoding="utf-8")
-    _tell(f"\nwrote {folder}: a report for each line, and drill.md")
+    _echo(f"\nwrote {folder}: a report for each line, and drill.md")
     return 0 if all(row.account.whole for row in rows) else 1
 
 
 def _warn_of_original(lab: Lab) -> bool:
     """Warns before the run, because these faults can end it. Returns whether it warned."""
     if original := open_shop(lab).original:
-        _tell(_KNOWN_FAULTS)
+        _echo(_KNOWN_FAULTS)
     return original
 
 
@@ -83,7 +83,7 @@ def _ui(stack: PulumiStack, _arguments: argparse.Namespace) -> int:
     os.execv(sys.executable, [*command, "--web-host", "127.0.0.1"])  # noqa: S606  no shell
 
 
-def _tell(line: str) -> None:
+def _echo(line: str) -> None:
     print(line, flush=True)
 
 

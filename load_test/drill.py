@@ -11,7 +11,7 @@ from pathlib import Path
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import Lab
 from cloudlet.toolchain.tables import table
-from components.project.hints import typed
+from components.project.hints import hint
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import any_manager, wait_until
 
@@ -81,7 +81,7 @@ def drill(
     load: Load,
     folder: Path,
     simulated: str | None,
-    tell: Callable[[str], None],
+    echo: Callable[[str], None],
     only: str = "",
 ) -> list[Row]:
     """Causes each fault under load. Before and after each one, the lab must be complete.
@@ -93,7 +93,7 @@ def drill(
     """
     _require_whole(lab, 5.0)
     return [
-        _one(lab, load, fault, folder / f"{number}", tell)
+        _one(lab, load, fault, folder / f"{number}", echo)
         for number, fault in enumerate(_faults(lab, simulated, only), 1)
     ]
 
@@ -172,7 +172,7 @@ def _faults(lab: Lab, simulated: str | None, only: str) -> Iterable[Fault]:
         yield faults.drained(lab, phone)
 
 
-def _one(lab: Lab, load: Load, fault: Fault, folder: Path, tell: Callable[[str], None]) -> Row:
+def _one(lab: Lab, load: Load, fault: Fault, folder: Path, echo: Callable[[str], None]) -> Row:
     shop = open_shop(lab)
     lost_earlier = shop.lost_so_far()
     watch = Watch(lab=lab).start()
@@ -180,7 +180,7 @@ def _one(lab: Lab, load: Load, fault: Fault, folder: Path, tell: Callable[[str],
     try:
         with locust(shop.api, load, folder):
             time.sleep(load.climb + CALM_BEFORE_SECONDS)
-            tell(f"{fault.title}, at {load.users} users")
+            echo(f"{fault.title}, at {load.users} users")
             at = watch.note(fault.title)
             try:
                 fault.do()
@@ -196,7 +196,7 @@ def _one(lab: Lab, load: Load, fault: Fault, folder: Path, tell: Callable[[str],
     run = judged(open_shop(lab), load, folder, watch, began=began, lost_earlier=lost_earlier)
     page.write(run, folder)
     row = outcome(fault.title, run.requests, at, repaired, run.account)
-    tell(
+    echo(
         f"  {row.failed} of {row.requests} requests failed, served again: {_again(row.again)}; "
         f"{run.account}"
     )
@@ -235,7 +235,7 @@ def _require_whole(lab: Lab, seconds: float) -> None:
 
     if not wait_until(whole, seconds, every=1.0):
         raise OperationError(
-            f"the lab is not complete: {'; '.join(lacks)}. `{typed('refresh up')}` repairs it"
+            f"the lab is not complete: {'; '.join(lacks)}. `{hint('refresh up')}` repairs it"
         )
 
 

@@ -14,7 +14,7 @@ from cloudlet.operations.labs import Lab
 from cloudlet.operations.pulumi_cli import ROOT
 from components.compose.names import PHONE_LABEL
 from components.dynamic import run_script
-from components.project.hints import typed
+from components.project.hints import hint
 from components.remote.engine_api import Engine
 from components.remote.shell import command
 from components.remote.ssh import connect
@@ -175,7 +175,7 @@ def renamed(image: str) -> str:
     """Another name for the same image. Raises OperationError if the image has no digest."""
     name, _, digest = image.partition("@")
     if not digest:
-        raise OperationError(f"{image} has no digest; `{typed('up')}` adds it")
+        raise OperationError(f"{image} has no digest; `{hint('up')}` adds it")
     folder, slash, last = name.rpartition("/")
     bare, _, tag = last.partition(":")
     return f"{folder}{slash}{bare if tag else f'{bare}:drill'}@{digest}"
@@ -226,7 +226,7 @@ def _node(manager: Engine, phone: str) -> str:
     for node in manager.get("/nodes"):
         if _name(node) == phone:
             return node["ID"]
-    raise OperationError(f"{phone} is not in the swarm; run `{typed('up')}` to add it")
+    raise OperationError(f"{phone} is not in the swarm; run `{hint('up')}` to add it")
 
 
 def _name(node: Mapping[str, Any]) -> str:

@@ -58,7 +58,7 @@ class Run:
     account: Account
 
 
-def run(lab: Lab, load: Load, folder: Path, tell: Callable[[str], None]) -> Run:
+def run(lab: Lab, load: Load, folder: Path, echo: Callable[[str], None]) -> Run:
     """Puts the lab's shop under load and counts the orders. The records go into ``folder``.
 
     Raises:
@@ -67,7 +67,7 @@ def run(lab: Lab, load: Load, folder: Path, tell: Callable[[str], None]) -> Run:
     shop = open_shop(lab)
     lost_earlier = shop.lost_so_far()
     watch = Watch(lab=lab).start()
-    tell(f"{load}, at {shop.api}")
+    echo(f"{load}, at {shop.api}")
     began = time.time()
     try:
         with locust(shop.api, load, folder) as process:

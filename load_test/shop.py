@@ -15,7 +15,7 @@ from typing import Any
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import Lab
-from components.project.hints import typed
+from components.project.hints import hint
 from components.remote.reasons import reason
 from components.remote.swarm_api import any_manager
 
@@ -110,7 +110,7 @@ def open_shop(lab: Lab) -> Shop:
     if "The shop" not in pages or "RabbitMQ" not in pages or secret is None or stack is None:
         raise OperationError(
             f"the lab {lab.stack.name} has no shop; write the stack {STACK} under "
-            f"cloudlet:stacks, and run `{typed('up')}`"
+            f"cloudlet:stacks, and run `{hint('up')}`"
         )
     with ask(f"{pages['The shop']}/reverse-proxy-url") as answer:
         api = json.loads(answer.read())["url"]

@@ -14,7 +14,7 @@ from components import compose, config
 from components.config.fields import compose_files
 from components.config.paths import portable
 from components.images import lab_images
-from components.project.hints import typed
+from components.project.hints import hint
 
 from .errors import OperationError
 from .labs import NAMESPACE, own_values
@@ -55,7 +55,7 @@ def add(
         # Pulumi would write a folder named 2048 as a number.
         as_text = f"./{path}" if re.fullmatch(r"[0-9]+|true|false", path) else path
         stack.set(f'{NAMESPACE}stacks["{name}"].compose{place}', as_text)
-    show(f"{stack.file.name} has the stack {name}; `{typed('up')}` starts it")
+    show(f"{stack.file.name} has the stack {name}; `{hint('up')}` starts it")
 
 
 def _checked(

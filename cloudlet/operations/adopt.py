@@ -13,14 +13,14 @@ from components import wifi
 from components.config.fields import from_root
 from components.contact import first_contact
 from components.dynamic import run_script
-from components.project.hints import typed
+from components.project.hints import hint
 from components.remote.ssh import Host, PhoneError, connect
 
 from . import contact_settings, state_edits
-from .asking import confirm
 from .contact_settings import FirstLines
 from .errors import OperationError
 from .labs import own_values
+from .prompts import confirm
 from .pulumi_cli import ROOT, PulumiStack
 
 # postmarketOS uses this address on USB.
@@ -29,7 +29,7 @@ _NAME = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
 
 
 def adopt(
-    stack: PulumiStack, phone: str, cable: str, tell: Callable[[str], None], *, yes: bool
+    stack: PulumiStack, phone: str, cable: str, echo: Callable[[str], None], *, yes: bool
 ) -> None:
     """Makes the phone at ``cable`` (``HOST`` or ``HOST:PORT``) the lab's phone ``phone``.
 
@@ -50,17 +50,17 @@ def adopt(
     place = _static(lines, phone)
     host = _host(lines, phone, cable)
     password = lines.password.get_secret_value() if lines.password else ""
-    tell(f"reading the phone at {cable}")
+    echo(f"reading the phone at {cable}")
     with connect(host, password or None) as session:
         shown = session.host_key
     state = stack.export()
     _accept(lines, phone, shown, state_edits.host_keys(state), yes=yes)
 
     host = host.with_host_key(shown)
-    tell(f"{phone}: installing your SSH key")
+    echo(f"{phone}: installing your SSH key")
     first_contact(host, password)
     if lines.wifi is not None and lines.wifi_password is not None:
-        tell(f"{phone}: joining wifi {lines.wifi.ssid!r}")
+        echo(f"{phone}: joining wifi {lines.wifi.ssid!r}")
         password = lines.wifi_password.get_secret_value()
         wanted = wifi.Wifi(
             ssid=lines.wifi.ssid, password=password, forget=tuple(lines.wifi.forget), static=place
@@ -69,10 +69,10 @@ def adopt(
     address = _address(lines, host)
     if state_edits.host_keys(state).get(phone, shown) != shown:
         stack.replace_state(state_edits.take_over(state, phone, shown))
-        tell(f"{phone}: removed the old phone of this name from Pulumi's state")
-    _write(stack, lines, phone, address=address, host_key=shown, tell=tell)
-    _try_wifi(lines, replace(host, name=phone), address, tell)
-    tell(f"{phone} is adopted. You can remove the cable. Now run `{typed('up', stack=stack.name)}`")
+        echo(f"{phone}: removed the old phone of this name from Pulumi's state")
+    _write(stack, lines, phone, address=address, host_key=shown, echo=echo)
+    _try_wifi(lines, replace(host, name=phone), address, echo)
+    echo(f"{phone} is adopted. You can remove the cable. Now run `{hint('up', stack=stack.name)}`")
 
 
 def _host(lines: FirstLines, phone: str, cable: str) -> Host:
@@ -144,7 +144,7 @@ def _write(
     *,
     address: str,
     host_key: str,
-    tell: Callable[[str], None],
+    echo: Callable[[str], None],
 ) -> None:
     known = lines.phones.get(phone)
     for key, before, now in (
@@ -155,10 +155,10 @@ def _write(
             continue
         stack.set(f'cloudlet:phones["{phone}"].{key}', now)
         was = f" (before: {before})" if before else ""
-        tell(f"{stack.file.name}: phones.{phone}.{key} is {now}{was}")
+        echo(f"{stack.file.name}: phones.{phone}.{key} is {now}{was}")
 
 
-def _try_wifi(lines: FirstLines, host: Host, address: str, tell: Callable[[str], None]) -> None:
+def _try_wifi(lines: FirstLines, host: Host, address: str, echo: Callable[[str], None]) -> None:
     """Prints whether `up` will reach the phone without the cable."""
     known = lines.phones.get(host.name)
     there = replace(host, host=address, port=22)
@@ -166,6 +166,6 @@ def _try_wifi(lines: FirstLines, host: Host, address: str, tell: Callable[[str],
         there = replace(host, host=known.ssh.host, port=known.ssh.port)
     try:
         with connect(there):
-            tell(f"{host.name} answers over wifi, at {there.host}:{there.port}")
+            echo(f"{host.name} answers over wifi, at {there.host}:{there.port}")
     except PhoneError as error:
-        tell(f"{error} `{typed('up')}` needs this connection")
+        echo(f"{error} `{hint('up')}` needs this connection")

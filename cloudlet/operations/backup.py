@@ -10,17 +10,17 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from components.members import quorum
-from components.project.hints import typed
+from components.project.hints import hint
 from components.remote.engine_api import engine
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import cluster_id, swarm_state, wait_until
 
 from . import archive, swarm_folder, volume_files, volumes
 from .archive import Backup, Volume
-from .asking import confirm, passphrase
 from .errors import OperationError
 from .labs import Lab
 from .nodes import Node, listed
+from .prompts import confirm, passphrase
 from .pulumi_cli import ROOT
 from .volumes import Held
 
@@ -29,7 +29,7 @@ BACK_SECONDS = 60.0
 
 
 def back_up(
-    lab: Lab, file: Path | None, tell: Callable[[str], None], *, yes: bool, wanted: str = ""
+    lab: Lab, file: Path | None, echo: Callable[[str], None], *, yes: bool, wanted: str = ""
 ) -> Path:
     """Writes a backup and returns its file, in ``backups/`` by default.
 
@@ -59,8 +59,8 @@ def back_up(
         with engine(host) as client:
             swarm_id = cluster_id(swarm_state(client))
         with archive.writing(file, secret) as writer:
-            saved = tuple(_save(lab, each, writer, tell) for each in held)
-            swarm = _take(host, tell)
+            saved = tuple(_save(lab, each, writer, echo) for each in held)
+            swarm = _take(host, echo)
             writer.add_lab(
                 Backup(
                     made=made,
@@ -94,19 +94,19 @@ def _chosen(lab: Lab, wanted: str, *, yes: bool) -> list[Held]:
     return [each for each in found.held if each.volume.name in names]
 
 
-def _save(lab: Lab, held: Held, writer: archive.Writer, tell: Callable[[str], None]) -> Volume:
+def _save(lab: Lab, held: Held, writer: archive.Writer, echo: Callable[[str], None]) -> Volume:
     host = lab.hosts[held.phone]
     volume = volume_files.describe(host, held)
     size = writer.add_files(volume, volume_files.take(host, held))
-    tell(f"saved {volume.name} of {host.name}: {volumes.size(size)}")
+    echo(f"saved {volume.name} of {host.name}: {volumes.size(size)}")
     return replace(volume, size=size)
 
 
-def _take(host: Host, tell: Callable[[str], None]) -> bytes:
-    tell(f"stopping Docker on {host.name} to copy the swarm's data")
+def _take(host: Host, echo: Callable[[str], None]) -> bytes:
+    echo(f"stopping Docker on {host.name} to copy the swarm's data")
     started = time.monotonic()
     swarm = swarm_folder.take(host)
-    tell(f"Docker on {host.name} runs again, after {time.monotonic() - started:.0f} s")
+    echo(f"Docker on {host.name} runs again, after {time.monotonic() - started:.0f} s")
     return swarm
 
 
@@ -121,7 +121,7 @@ def choose(nodes: Sequence[Node], tasks: Mapping[str, int], hosts: Mapping[str, 
         node for node in nodes if node.reachable and node.state == "ready" and node.phone in hosts
     ]
     if not managers:
-        raise OperationError(f"no manager of the lab is ready; `{typed('status')}` says why")
+        raise OperationError(f"no manager of the lab is ready; `{hint('status')}` says why")
     return min(managers, key=lambda node: (tasks.get(node.id, 0), node.leader, node.phone))
 
 
@@ -157,7 +157,7 @@ def _wait_until_back(lab: Lab, before: Node) -> None:
     if not wait_until(lambda: _is_back(lab, before), BACK_SECONDS, every=1.0):
         raise OperationError(
             f"the backup is written, but {before.phone} is not back in the swarm after "
-            f"{BACK_SECONDS:.0f} s; `{typed('status')}` shows its state"
+            f"{BACK_SECONDS:.0f} s; `{hint('status')}` shows its state"
         )
 
 

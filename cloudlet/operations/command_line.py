@@ -8,8 +8,8 @@ import sys
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
-from cloudlet.toolchain.ending import exit_code
-from components.project.hints import LAB, typed
+from cloudlet.toolchain.exit_codes import exit_code
+from components.project.hints import LAB, hint
 from components.remote.ssh import PhoneError
 
 from . import (
@@ -68,14 +68,14 @@ def _status(stack: PulumiStack, arguments: argparse.Namespace) -> None:
         notes = list(copies.warnings(every, copied))
     if arguments.html is not None:
         page_file.write(arguments.html, lab, sight, notes)
-        _tell(f"wrote {arguments.html}")
+        _echo(f"wrote {arguments.html}")
 
 
 def _upgrade(stack: PulumiStack, arguments: argparse.Namespace) -> None:
     done = upgrade.upgrade(
         open_lab(stack),
         arguments.phone,
-        _tell,
+        _echo,
         seconds=arguments.seconds or reboot.SECONDS,
         yes=arguments.yes,
     )
@@ -85,17 +85,17 @@ def _upgrade(stack: PulumiStack, arguments: argparse.Namespace) -> None:
 
 def _drill_reboot(stack: PulumiStack, arguments: argparse.Namespace) -> None:
     took = reboot.drill(
-        open_lab(stack), arguments.phone, _tell, arguments.seconds or reboot.SECONDS
+        open_lab(stack), arguments.phone, _echo, arguments.seconds or reboot.SECONDS
     )
     print(f"{arguments.phone} was back in the swarm {took:.0f} s after its reboot")
 
 
 def _lock(stack: PulumiStack, _arguments: argparse.Namespace) -> None:
-    lock.lock(stack, configured(stack), _tell)
+    lock.lock(stack, configured(stack), _echo)
 
 
 def _recover(stack: PulumiStack, arguments: argparse.Namespace) -> None:
-    recover.recover(open_lab(stack), arguments.phone, _tell, yes=arguments.yes)
+    recover.recover(open_lab(stack), arguments.phone, _echo, yes=arguments.yes)
 
 
 def _volumes(stack: PulumiStack, _arguments: argparse.Namespace) -> None:
@@ -104,18 +104,18 @@ def _volumes(stack: PulumiStack, _arguments: argparse.Namespace) -> None:
 
 def _move(stack: PulumiStack, arguments: argparse.Namespace) -> None:
     volume, phone = arguments.volume, arguments.phone
-    move.move(open_lab(stack), volume, phone, _tell, copy=not arguments.no_copy, yes=arguments.yes)
+    move.move(open_lab(stack), volume, phone, _echo, copy=not arguments.no_copy, yes=arguments.yes)
 
 
 def _backup(stack: PulumiStack, arguments: argparse.Namespace) -> None:
     file = backup.back_up(
-        open_lab(stack), arguments.file, _tell, yes=arguments.yes, wanted=arguments.volumes
+        open_lab(stack), arguments.file, _echo, yes=arguments.yes, wanted=arguments.volumes
     )
     print(f"wrote {file}, {size(file.stat().st_size)}")
 
 
 def _backup_test(stack: PulumiStack, _arguments: argparse.Namespace) -> None:
-    copies.check(open_lab(stack), _tell)
+    copies.check(open_lab(stack), _echo)
 
 
 def _restore(stack: PulumiStack, arguments: argparse.Namespace) -> None:
@@ -125,39 +125,39 @@ def _restore(stack: PulumiStack, arguments: argparse.Namespace) -> None:
             "file, or leave out AT and LIST"
         )
     if arguments.list:
-        copy_restore.show(open_lab(stack), arguments.volumes, arguments.phone, _tell)
+        copy_restore.show(open_lab(stack), arguments.volumes, arguments.phone, _echo)
     elif arguments.file:
         file = Path(arguments.file)
-        restore.restore(stack, file, _tell, yes=arguments.yes, wanted=arguments.volumes)
+        restore.restore(stack, file, _echo, yes=arguments.yes, wanted=arguments.volumes)
     elif arguments.volumes:
         copy_restore.restore(
             open_lab(stack),
             arguments.volumes,
             arguments.phone,
-            _tell,
+            _echo,
             yes=arguments.yes,
             at=arguments.at,
         )
     else:
         raise OperationError(
-            f"name the file that `{typed('backup')}` wrote, as in "
+            f"name the file that `{hint('backup')}` wrote, as in "
             "FILE=backups/dev-2026-11-23T09-00-00Z.tar.gz.age; or name volumes that the phones "
             "copied, as in VOLUMES=go_coffee"
         )
 
 
 def _adopt(stack: PulumiStack, arguments: argparse.Namespace) -> None:
-    adopt.adopt(stack, arguments.phone, arguments.cable or adopt.CABLE, _tell, yes=arguments.yes)
+    adopt.adopt(stack, arguments.phone, arguments.cable or adopt.CABLE, _echo, yes=arguments.yes)
 
 
 def _new_lab(_stack: PulumiStack, arguments: argparse.Namespace) -> None:
     said = {field: getattr(arguments, field) for field in QUESTIONS}
     given = {field: answer for field, answer in said.items() if answer is not None}
-    new_lab.new_lab(PulumiStack(name=arguments.name), given, _tell)
+    new_lab.new_lab(PulumiStack(name=arguments.name), given, _echo)
 
 
 def _add(stack: PulumiStack, arguments: argparse.Namespace) -> None:
-    add.add(stack, arguments.app, arguments.name, ROOT, _tell)
+    add.add(stack, arguments.app, arguments.name, ROOT, _echo)
 
 
 def _shell(stack: PulumiStack, arguments: argparse.Namespace) -> None:
@@ -169,7 +169,7 @@ def _logs(stack: PulumiStack, arguments: argparse.Namespace) -> int:
     return logs.follow(open_lab(stack), arguments.service)
 
 
-def _tell(line: str) -> None:
+def _echo(line: str) -> None:
     print(line, flush=True)
 
 

@@ -12,7 +12,7 @@ from cloudlet.toolchain.tables import table
 from components.copies import COPIES
 from components.dynamic import run_script
 from components.phones.copy_places import age, moment, span
-from components.project.hints import typed
+from components.project.hints import hint
 from components.remote.ssh import Host, PhoneError, connect
 
 from .errors import OperationError
@@ -142,10 +142,12 @@ def warnings(every: int, copied: Iterable[Copied], now: float | None = None) -> 
             what = "is missing on" if one.places else "failed:"
             yield f"{one.volume}: the copy from {ago(one.tried, now)} {what} {one.failed}"
         if one.shrank and now - moment(one.shrank[1]).timestamp() < SHRANK_SECONDS:
-            hint = typed("restore", volumes=one.volume.partition("@")[0], at=written(one.shrank[0]))
+            advice = hint(
+                "restore", volumes=one.volume.partition("@")[0], at=written(one.shrank[0])
+            )
             yield (
                 f"{one.volume}: lost more than half of its data. If you did not want this, "
-                f"`{hint}` restores the last copy before the loss"
+                f"`{advice}` restores the last copy before the loss"
             )
         if one.used and now - one.made > 2 * every:
             yield (
@@ -164,7 +166,7 @@ def ago(then: int, now: float) -> str:
     return f"{span(int(now - then))} ago" if then else "never"
 
 
-def check(lab: Lab, tell: Callable[[str], None]) -> None:
+def check(lab: Lab, echo: Callable[[str], None]) -> None:
     """Unpacks the newest copy of each volume beside the running one, and deletes that again.
 
     Raises:
@@ -178,7 +180,7 @@ def check(lab: Lab, tell: Callable[[str], None]) -> None:
     failed: list[str] = []
     for one in found:
         try:
-            tell(_test(lab, one))
+            echo(_test(lab, one))
         except PhoneError as error:
             failed.append(f"{one.volume}: {error}")
     if failed:

@@ -9,13 +9,13 @@ from datetime import UTC, datetime, timedelta
 
 from cloudlet.toolchain.tables import table
 from components.phones.copy_places import age, moment
-from components.project.hints import typed
+from components.project.hints import hint
 from components.remote.ssh import connect
 
 from . import copies, volume_files, volumes
-from .asking import confirm
 from .errors import OperationError
 from .labs import Lab
+from .prompts import confirm
 from .volume_restore import restart_with
 from .volumes import Found, Held
 
@@ -103,7 +103,7 @@ def read_time(text: str, now: datetime) -> datetime:
         ) from None
 
 
-def show(lab: Lab, wanted: str, maker: str, tell: Callable[[str], None]) -> None:
+def show(lab: Lab, wanted: str, maker: str, echo: Callable[[str], None]) -> None:
     """Prints the copies of the volumes that ``wanted`` names; changes nothing."""
     found, names = _find(lab, wanted)
     askers = {_copied_as(each): each.phone for each in found.held if each.volume.name in names}
@@ -114,11 +114,11 @@ def show(lab: Lab, wanted: str, maker: str, tell: Callable[[str], None]) -> None
         "\n".join(_listing(lab, phone, name, maker).lines(datetime.now(UTC)))
         for name, phone in sorted(askers.items())
     ]
-    tell("\n\n".join(tables) or "no service of the lab has a volume")
+    echo("\n\n".join(tables) or "no service of the lab has a volume")
 
 
 def restore(
-    lab: Lab, wanted: str, maker: str, tell: Callable[[str], None], *, yes: bool, at: str = ""
+    lab: Lab, wanted: str, maker: str, echo: Callable[[str], None], *, yes: bool, at: str = ""
 ) -> None:
     """Replaces volumes of a lab that runs by scheduled copies, after a question.
 
@@ -142,12 +142,12 @@ def restore(
         lines += [f"  warning: {line}" for line in listing.warnings()]
     if not chosen:
         raise OperationError("no phone that answers has such a volume")
-    lines.append(f"`{typed('restore', volumes=wanted, list='1')}` shows all copies.")
+    lines.append(f"`{hint('restore', volumes=wanted, list='1')}` shows all copies.")
     confirm("\n".join(lines), yes=yes)
-    _bring(lab, found, chosen, tell)
+    _bring(lab, found, chosen, echo)
 
 
-def _bring(lab: Lab, found: Found, chosen: dict[Held, Copy], tell: Callable[[str], None]) -> None:
+def _bring(lab: Lab, found: Found, chosen: dict[Held, Copy], echo: Callable[[str], None]) -> None:
     brought: list[Held] = []
     try:
         for each, copy in chosen.items():
@@ -160,11 +160,11 @@ def _bring(lab: Lab, found: Found, chosen: dict[Held, Copy], tell: Callable[[str
     finally:
         # Even if the next volume fails: until its restart, a service writes into the old files.
         if brought:
-            restart_with(lab, found, {each.volume.name for each in brought}, tell)
+            restart_with(lab, found, {each.volume.name for each in brought}, echo)
         for each in brought:
             with connect(lab.hosts[each.phone]) as session:
                 volume_files.clean(session, each.volume.name)
-            tell(f"restored {each.volume.name} on {each.phone}")
+            echo(f"restored {each.volume.name} on {each.phone}")
 
 
 def _find(lab: Lab, wanted: str) -> tuple[Found, set[str]]:

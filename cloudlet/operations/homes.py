@@ -11,7 +11,7 @@ from functools import partial
 from cloudlet.lab_stacks import stacks
 from cloudlet.toolchain.tables import table
 from components.compose import ComposeError
-from components.project.hints import typed
+from components.project.hints import hint
 from components.remote.ssh import Host, PhoneError
 from components.volumes import choosing, on_phones
 from components.volumes.groups import Group, groups
@@ -125,7 +125,7 @@ def report(
 
 def old_data(volume: str, phone: str) -> str:
     """How to remove what a move has kept."""
-    command = typed("shell", phone=phone, cmd=f"docker volume rm {volume}")
+    command = hint("shell", phone=phone, cmd=f"docker volume rm {volume}")
     return f"{phone} keeps old data as {volume}; `{command}` removes it"
 
 

@@ -10,7 +10,7 @@ from cloudlet.toolchain.layout import here
 from cloudlet.toolchain.project import DEFAULT_STACK
 from components import config
 from components.config.lab import Lab as Configured
-from components.project.hints import typed
+from components.project.hints import hint
 from components.remote.ssh import Host
 
 from .errors import OperationError
@@ -58,7 +58,7 @@ def open_lab(stack: PulumiStack) -> Lab:
     # This key exists as long as the simulated phones.
     key = lab.ssh.private_key_file
     if stack.name == DEFAULT_STACK and here().generated in key.parents and not key.exists():
-        raise OperationError(f"the simulated lab is not running; `{typed('up')}` starts it")
+        raise OperationError(f"the simulated lab is not running; `{hint('up')}` starts it")
     known = stack.outputs()
     return Lab(
         stack=stack,

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pulumi
 
-from cloudlet import lab_edge
+from cloudlet import lab_inputs
 from components import compose
 from components.compose.image_names import familiar
 from components.config.lab import Lab
@@ -26,7 +26,7 @@ _SHORT = len("sha256:") + 12
 _IN_EVERY_ENTRY = b"digest: sha256:"
 
 
-def lock(stack: PulumiStack, lab: Lab, tell: Callable[[str], None]) -> None:
+def lock(stack: PulumiStack, lab: Lab, echo: Callable[[str], None]) -> None:
     """Asks the registries which build each tag means, and writes the lock file. Reaches no phone.
 
     If the lab's file names no lock file, this adds ``cloudlet:lock`` with
@@ -36,7 +36,7 @@ def lock(stack: PulumiStack, lab: Lab, tell: Callable[[str], None]) -> None:
         OperationError: nothing was written; one line for each thing that is wrong.
     """
     file = lab.lock or ROOT / "stacks" / f"{stack.name}.lock.yml"
-    name = lab_edge.portable(file, ROOT)
+    name = lab_inputs.portable(file, ROOT)
     before = _read(file, name, stack)
     images = {familiar(image) for image in _images(lab)}
     found = _resolved(sorted(image for image in images if "@" not in image), lab)
@@ -45,11 +45,11 @@ def lock(stack: PulumiStack, lab: Lab, tell: Callable[[str], None]) -> None:
     except OSError as error:
         raise OperationError(f"{name}: cannot be written: {error.strerror}") from None
     for line in changes(before, found):
-        tell(line)
-    tell(f"wrote {name}: {len(found)} image{'s' * (len(found) != 1)}")
+        echo(line)
+    echo(f"wrote {name}: {len(found)} image{'s' * (len(found) != 1)}")
     if lab.lock is None:
         stack.set("cloudlet:lock", name)
-        tell(f"wrote cloudlet:lock: {name} into {stack.file.name}")
+        echo(f"wrote cloudlet:lock: {name} into {stack.file.name}")
 
 
 def changes(before: Lock, after: Lock) -> Iterable[str]:
@@ -71,7 +71,7 @@ def _short(locked: Locked) -> str:
 
 def _images(lab: Lab) -> list[str]:
     try:
-        stacks, _ = lab_edge.stacks(lab, ROOT)
+        stacks, _ = lab_inputs.stacks(lab, ROOT)
     except (compose.ComposeError, pulumi.RunError) as error:
         raise OperationError(str(error)) from None
     return sorted(lab_images.pulled(stacks))

@@ -8,7 +8,7 @@ from components.remote.ssh import Host
 from . import ssh_command
 from .errors import OperationError
 from .labs import Lab
-from .parallel import first_to_tell
+from .parallel import first_answer
 
 SECONDS = 10.0
 # So many old lines of each task are shown first.
@@ -23,7 +23,7 @@ def follow(lab: Lab, service: str) -> int:
     Raises:
         OperationError: no manager answers, or the swarm has no such service.
     """
-    manager, services = first_to_tell(lab.managers, _services, SECONDS, "which services there are")
+    manager, services = first_answer(lab.managers, _services, SECONDS, "which services there are")
     if service not in services:
         raise OperationError(
             f"the swarm has no service {service!r}; it has {', '.join(services) or 'none'}"

@@ -11,11 +11,11 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, suppress
 from dataclasses import dataclass, replace
 
+from cloudlet.toolchain.file_lock import exclusive
 from cloudlet.toolchain.layout import here
-from cloudlet.toolchain.turns import only_one
 from components.compose.spelling import nearest
 from components.compose.units import SECOND
-from components.project.hints import typed
+from components.project.hints import hint
 from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError, connect
 from components.remote.swarm_api import any_manager, name_of, nodes_by_id, wait_until
@@ -26,9 +26,9 @@ from components.volumes.locating import Census, HomeError, choose_hint, locate
 
 from . import homes, state_edits, volume_files
 from .archive import Volume
-from .asking import confirm
 from .errors import OperationError
 from .labs import Lab
+from .prompts import confirm
 from .volumes import Held, Used, size
 
 # Added to a service's stop_grace_period.
@@ -50,7 +50,7 @@ def move(lab: Lab, volume: str, phone: str, say: Print, *, copy: bool, yes: bool
     """
     lab.host(phone)
     lock = here().generated / f"move-{lab.swarm_id}.lock"
-    with only_one(lock, lambda: say("waiting until a different move has ended")):
+    with exclusive(lock, lambda: say("waiting until a different move has ended")):
         found = homes.look(lab)
         group = group_of(volume, found.groups)
         check_target(group, phone, found.census)
@@ -69,8 +69,8 @@ def group_of(volume: str, groups: Iterable[Group]) -> Group:
         (name for name in known if name.endswith(f"_{volume}") or volume in known[name].services),
         nearest(volume, known),
     )
-    hint = f"did you mean {near}?" if near else f"these can: {', '.join(sorted(known)) or 'none'}"
-    raise OperationError(f"the lab has no volume {volume!r} that can move; {hint}")
+    advice = f"did you mean {near}?" if near else f"these can: {', '.join(sorted(known)) or 'none'}"
+    raise OperationError(f"the lab has no volume {volume!r} that can move; {advice}")
 
 
 def check_target(group: Group, phone: str, census: Census) -> None:
@@ -78,7 +78,7 @@ def check_target(group: Group, phone: str, census: Census) -> None:
     node = census.nodes[phone]
     if phone in census.silent:
         raise OperationError(
-            f"{phone} or its Docker does not answer; switch it on, or run `{typed('up')}` if the "
+            f"{phone} or its Docker does not answer; switch it on, or run `{hint('up')}` if the "
             "phone is new"
         )
     if obstacle := group.obstacle(node):
@@ -104,7 +104,7 @@ def sources(group: Group, named: str, census: Census, *, copy: bool) -> dict[str
             if copy:
                 raise OperationError(str(error)) from None
     if copy and not found:
-        raise OperationError(f"no phone has {named} yet; `{typed('up')}` makes it")
+        raise OperationError(f"no phone has {named} yet; `{hint('up')}` makes it")
     return found
 
 
@@ -113,7 +113,7 @@ def _source(volume: str, group: Group, census: Census) -> str:
     if silent := [phone for phone in phones if phone in census.silent]:
         raise HomeError(
             f"{volume} is on {silent[0]}, which does not answer; switch it on. If it is lost for "
-            f"good, take it out of the lab's file: `{typed('up')}` then looks for a copy"
+            f"good, take it out of the lab's file: `{hint('up')}` then looks for a copy"
         )
     if len(phones) > 1:
         raise HomeError(
@@ -121,7 +121,7 @@ def _source(volume: str, group: Group, census: Census) -> str:
             f"`{choose_hint(volume)}`"
         )
     if not phones and volume in census.record.homes:
-        raise HomeError(f"no phone has {volume} any more; `{typed('up')}` looks for a copy")
+        raise HomeError(f"no phone has {volume} any more; `{hint('up')}` looks for a copy")
     return phones[0] if phones else ""
 
 
@@ -160,7 +160,7 @@ class _Move:
         except (OperationError, PhoneError) as error:
             raise OperationError(
                 f"{error}\nNo data is lost, but {self.group.users} may be stopped. Run the same "
-                f"command again to move, or `{typed('up')}` to start without moving"
+                f"command again to move, or `{hint('up')}` to start without moving"
             ) from None
         for volume in volumes:
             host = self.found.hosts[self.target]
@@ -280,9 +280,7 @@ class _Move:
                     wait_converged(manager, service)
                     self.say(f"{service} runs on {self.target}")
                 else:
-                    self.say(
-                        f"{service} starts when `{typed('up')}` has applied your other changes"
-                    )
+                    self.say(f"{service} starts when `{hint('up')}` has applied your other changes")
 
     def _may_start(self, manager: Engine, service: str) -> bool:
         """By what the swarm has, which may be older than the user's files."""

@@ -17,9 +17,9 @@ from typing import Any
 import yaml
 
 from components import config
-from components.project.hints import typed
+from components.project.hints import hint
 
-from . import asking, lab_file
+from . import lab_file, prompts
 from .errors import OperationError
 from .lab_file import QUESTIONS, Answers
 from .labs import NAMESPACE
@@ -40,7 +40,7 @@ _LETTERS = string.ascii_letters + string.digits
 _LENGTH = 24
 
 
-def new_lab(stack: PulumiStack, given: Mapping[str, str], tell: Callable[[str], None]) -> None:
+def new_lab(stack: PulumiStack, given: Mapping[str, str], echo: Callable[[str], None]) -> None:
     """Writes the lab's file and makes its stack. Reaches no phone.
 
     ``given`` has answers, by the fields of :class:`Answers`. For missing ones, this asks on a
@@ -57,14 +57,14 @@ def new_lab(stack: PulumiStack, given: Mapping[str, str], tell: Callable[[str], 
         raise OperationError(
             f"Pulumi's state still has {size} resources of a lab {stack.name}, but "
             f"{stack.file.name} is missing; restore the file and run "
-            f"`{typed('down', stack=stack.name)}`, or choose a different name"
+            f"`{hint('down', stack=stack.name)}`, or choose a different name"
         )
     answers = _answers(given)
     text = lab_file.text(answers, stack.name)
     known = _secrets(answers)
     _check(text, known)
     if not any(os.environ.get(name) for name in PASSPHRASES):
-        os.environ[PASSPHRASES[0]] = asking.secret(
+        os.environ[PASSPHRASES[0]] = prompts.secret(
             PASSPHRASES[0], "a passphrase for the lab's secrets", twice=True
         )
     stack.file.write_text(text, encoding="utf-8")
@@ -81,22 +81,22 @@ def new_lab(stack: PulumiStack, given: Mapping[str, str], tell: Callable[[str], 
         with contextlib.suppress(OperationError):
             stack.remove()
         raise
-    tell(f"wrote {stack.file.name}: {answers.phones} phones, the first at {answers.address}")
-    tell("It also has new random passwords for Portainer, the database and the message broker.")
+    echo(f"wrote {stack.file.name}: {answers.phones} phones, the first at {answers.address}")
+    echo("It also has new random passwords for Portainer, the database and the message broker.")
     if answers.has_copies:
-        tell(
+        echo(
             f"The phones will copy each volume to two other phones. Keep {stack.file.name} in a "
             "second place, because it has the password of these copies."
         )
     if not Path(answers.key_file).expanduser().exists():
-        tell(
+        echo(
             f"You have no {answers.key_file} yet. To make one, run ssh-keygen -t ed25519 -f "
             f"{answers.key_file}"
         )
-    tell(
+    echo(
         f"Keep the passphrase, and set {PASSPHRASES[0]} to it. Then connect each phone by cable "
-        f"and run `{typed('adopt', phone='phone-1', stack=stack.name)}`. At the end, run "
-        f"`{typed('up', stack=stack.name)}`"
+        f"and run `{hint('adopt', phone='phone-1', stack=stack.name)}`. At the end, run "
+        f"`{hint('up', stack=stack.name)}`"
     )
 
 
@@ -108,8 +108,8 @@ def _answers(given: Mapping[str, str]) -> Answers:
         if field in given:
             answers = _with(answers, field, given[field])
         else:
-            answers = asking.again(
-                lambda asked=question, shown=shown: asking.answer(asked, shown),
+            answers = prompts.again(
+                lambda asked=question, shown=shown: prompts.answer(asked, shown),
                 partial(_with, answers, field),
             )
     return answers
@@ -143,10 +143,10 @@ def _secrets(answers: Answers) -> dict[str, str]:
         paths.append("backupPassword")
     made_up = {path: "".join(secrets.choice(_LETTERS) for _ in range(_LENGTH)) for path in paths}
     return {
-        "password": asking.secret(
+        "password": prompts.secret(
             PHONE_PASSWORD, f"the password of the user {answers.user} on the phones"
         ),
-        "wifiPassword": asking.secret(WIFI_PASSWORD, f"the password of the wifi {answers.ssid}"),
+        "wifiPassword": prompts.secret(WIFI_PASSWORD, f"the password of the wifi {answers.ssid}"),
         **made_up,
     }
 

@@ -11,7 +11,7 @@ from components.remote.engine_api import engine
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import nodes_by_id
 
-from .parallel import first_to_tell
+from .parallel import first_answer
 
 LIST_SECONDS = 8.0
 # For the message that no manager answers.
@@ -79,7 +79,7 @@ def listed(managers: Sequence[Host], seconds: float = LIST_SECONDS) -> list[Node
     Raises:
         OperationError: none does; the message has each one's reason.
     """
-    return first_to_tell(managers, listed_by, seconds, WHAT)[1]
+    return first_answer(managers, listed_by, seconds, WHAT)[1]
 
 
 def first_list(answers: Iterable[list[Node] | PhoneError]) -> list[Node] | None:

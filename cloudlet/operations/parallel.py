@@ -57,7 +57,7 @@ def gather(
     return answers
 
 
-def first_to_tell(
+def first_answer(
     managers: Sequence[Host], ask: Callable[[Host, float], T], seconds: float, what: str
 ) -> tuple[Host, T]:
     """The first manager that answers, and its answer. It asks all at the same time.
@@ -80,11 +80,11 @@ def first_to_tell(
     )
     found = told(answers)
     if found is None:
-        raise OperationError(nobody_tells(what, managers, answers, seconds))
+        raise OperationError(no_answer(what, managers, answers, seconds))
     return found
 
 
-def nobody_tells(
+def no_answer(
     what: str, managers: Sequence[Host], answers: Mapping[str, object], seconds: float
 ) -> str:
     """A sentence with the reasons why no manager says ``what``."""

@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 from components.dynamic import run_script
 from components.members import quorum
-from components.project.hints import typed
+from components.project.hints import hint
 from components.remote.engine_api import Engine
 from components.remote.ssh import Host, PhoneError, UnreachableError, connect
 from components.remote.swarm_api import swarm_state
@@ -21,7 +21,7 @@ SECONDS = 180.0
 ANSWER_SECONDS = 5.0
 
 
-def drill(lab: Lab, phone: str, tell: Callable[[str], None], seconds: float = SECONDS) -> float:
+def drill(lab: Lab, phone: str, echo: Callable[[str], None], seconds: float = SECONDS) -> float:
     """Reboots the phone. Returns after how many seconds it was a ready member again.
 
     Raises:
@@ -36,9 +36,9 @@ def drill(lab: Lab, phone: str, tell: Callable[[str], None], seconds: float = SE
         node_id = swarm_state(Engine(session))["NodeID"]
         before = _entry(managers, node_id)
         if before is None:
-            raise OperationError(f"{phone} is not in the swarm; run `{typed('up')}` to add it")
-        _warn(listed(managers), before, tell)
-        tell(f"{phone}: rebooting")
+            raise OperationError(f"{phone} is not in the swarm; run `{hint('up')}` to add it")
+        _warn(listed(managers), before, echo)
+        echo(f"{phone}: rebooting")
         started = time.monotonic()
         run_script(session, "reboot.sh")
     missing = ""
@@ -50,11 +50,11 @@ def drill(lab: Lab, phone: str, tell: Callable[[str], None], seconds: float = SE
             return took
         # While Docker starts, only the detailed reason in brackets changes.
         if now.partition(" (")[0] != missing.partition(" (")[0]:
-            tell(f"{took:5.1f} s  {now}")
+            echo(f"{took:5.1f} s  {now}")
         missing = now
     raise OperationError(
         f"{phone} is not back in the swarm {seconds:.0f} s after its reboot: {missing}. "
-        f"`{typed('status')}` shows when it is back"
+        f"`{hint('status')}` shows when it is back"
     )
 
 
@@ -92,11 +92,11 @@ def _entry(managers: list[Host], node_id: str) -> Node | None:
     return next((node for node in listed(managers) if node.id == node_id), None)
 
 
-def _warn(nodes: list[Node], going: Node, tell: Callable[[str], None]) -> None:
+def _warn(nodes: list[Node], going: Node, echo: Callable[[str], None]) -> None:
     managers = {node.id for node in nodes if node.role == "manager"}
     answering = {node.id for node in nodes if node.reachable} - {going.id}
     if going.id in managers and len(answering) < quorum.majority(len(managers)):
-        tell(
+        echo(
             f"Meanwhile nothing in the swarm can change, because {quorum.majority(len(managers))} "
             f"of {len(managers)} managers must answer. Running services continue"
         )

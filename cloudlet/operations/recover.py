@@ -5,19 +5,19 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from components.members import quorum
-from components.project.hints import typed
+from components.project.hints import hint
 from components.remote.engine_api import engine
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import cluster_id, swarm_state
 
 from . import sole_manager, state_edits
-from .asking import confirm
 from .errors import OperationError
 from .labs import Lab
 from .nodes import listed_by
+from .prompts import confirm
 
 
-def recover(lab: Lab, phone: str, tell: Callable[[str], None], *, yes: bool) -> None:
+def recover(lab: Lab, phone: str, echo: Callable[[str], None], *, yes: bool) -> None:
     """Makes the phone the swarm's only manager, after a question.
 
     Raises:
@@ -37,9 +37,9 @@ def recover(lab: Lab, phone: str, tell: Callable[[str], None], *, yes: bool) -> 
     )
     sole_manager.take_over(lab, host)
     lab.stack.replace_state(state_edits.as_workers(lab.stack.export(), others))
-    tell(
+    echo(
         f"{phone} leads the swarm alone. Now switch the other managers on and run "
-        f"`{typed('up', stack=lab.stack.name)}`, which makes them managers again"
+        f"`{hint('up', stack=lab.stack.name)}`, which makes them managers again"
     )
 
 

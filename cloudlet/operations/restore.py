@@ -12,18 +12,18 @@ from pathlib import Path
 
 from components.contact import first_contact
 from components.dynamic import run_script
-from components.project.hints import typed
+from components.project.hints import hint
 from components.remote.engine_api import engine
 from components.remote.ssh import AuthenticationError, Host, HostKeyError, PhoneError, connect
 from components.remote.swarm_api import cluster_id, delete_node, nodes_by_id, swarm_state
 
 from . import archive, sole_manager, state_edits, swarm_folder, volume_restore
 from .archive import Backup
-from .asking import confirm, passphrase
 from .errors import OperationError
 from .labs import Lab, open_lab
 from .nodes import listed_by, parse
 from .parallel import gather
+from .prompts import confirm, passphrase
 from .pulumi_cli import PulumiStack
 
 # Longer than we wait for a phone that is off.
@@ -53,7 +53,7 @@ class Found:
 
 
 def restore(
-    stack: PulumiStack, file: Path, tell: Callable[[str], None], *, yes: bool, wanted: str = ""
+    stack: PulumiStack, file: Path, echo: Callable[[str], None], *, yes: bool, wanted: str = ""
 ) -> None:
     """Brings the lab back as it was when ``file`` was written, after a question.
 
@@ -68,7 +68,7 @@ def restore(
     backup = archive.read(file, secret)
     if backup.stack != stack.name:
         raise OperationError(f"{file} is a backup of the lab {backup.stack}, not of {stack.name}")
-    _restore_file(stack, backup, tell)
+    _restore_file(stack, backup, echo)
     lab = open_lab(stack)
     keys = state_edits.host_keys(backup.state)
     lab = replace(lab, hosts={name: _known(host, keys) for name, host in lab.hosts.items()})
@@ -78,13 +78,13 @@ def restore(
         if not wanted:
             raise OperationError(
                 "the lab still runs, so nothing was restored; "
-                f"`{typed('status', stack=backup.stack)}` shows the lab. To restore only "
+                f"`{hint('status', stack=backup.stack)}` shows the lab. To restore only "
                 "volumes, name them or their stacks: "
-                f"`{typed('restore', file=str(file), volumes='…')}`"
+                f"`{hint('restore', file=str(file), volumes='…')}`"
             )
         # The backup may have older host keys.
         lab = open_lab(stack)
-        volume_restore.replace_running(lab, backup, file, secret(), wanted, tell, yes=yes)
+        volume_restore.replace_running(lab, backup, file, secret(), wanted, echo, yes=yes)
         return
     if target.name in found.silent and not found.alive:
         raise OperationError(
@@ -104,8 +104,8 @@ def restore(
         if lab.configured.phones[name].host_key not in (None, key):
             stack.set(f'cloudlet:phones["{name}"].hostKey', key)
     stack.replace_state(state)
-    tell(f"restored Pulumi's state of {backup.day}")
-    _let_in(lab, found, tell)
+    echo(f"restored Pulumi's state of {backup.day}")
+    _let_in(lab, found, echo)
     if not found.alive:
         hosts = {
             name: host.with_host_key(found.new_keys.get(name, host.host_key))
@@ -114,15 +114,15 @@ def restore(
         host = hosts[target.name]
         # Before the swarm comes back, because it starts the services at once.
         for phone in dict.fromkeys(phone for _, phone in plan.places):
-            _prepare(lab, hosts[phone], tell)
-        volume_restore.fill(hosts, file, secret(), plan.places, tell)
-        _restore_swarm(lab, host, backup, tell)
-        _remove_replaced(host, found.new_keys.keys() - {host.name}, tell)
+            _prepare(lab, hosts[phone], echo)
+        volume_restore.fill(hosts, file, secret(), plan.places, echo)
+        _restore_swarm(lab, host, backup, echo)
+        _remove_replaced(host, found.new_keys.keys() - {host.name}, echo)
     else:
-        tell("reading the running swarm, which may have changed since the backup")
+        echo("reading the running swarm, which may have changed since the backup")
         stack.refresh()
-    tell(
-        f"Now run `{typed('up', stack=stack.name)}`: it prepares the phones and joins them to the "
+    echo(
+        f"Now run `{hint('up', stack=stack.name)}`: it prepares the phones and joins them to the "
         "swarm"
     )
 
@@ -153,7 +153,7 @@ def look(lab: Lab, backup: Backup) -> Found:
             raise OperationError(
                 f"{name} still manages a swarm that has lost its majority. This swarm is newer "
                 "than the backup. To keep this swarm, run "
-                f"`{typed('recover', phone=name, stack=backup.stack)}`; to use the backup instead, "
+                f"`{hint('recover', phone=name, stack=backup.stack)}`; to use the backup instead, "
                 f"run `docker swarm leave --force` on {name}"
             )
     alive = backup.swarm_id in swarms.values()
@@ -178,7 +178,7 @@ def question(backup: Backup, found: Found) -> str:
             f"{name},"
         )
         lines.append(
-            f"  `{typed('up', stack=backup.stack)}` prepares it as a new phone. If you did not, "
+            f"  `{hint('up', stack=backup.stack)}` prepares it as a new phone. If you did not, "
             "another machine may pretend to be the phone"
         )
     if found.silent:
@@ -187,12 +187,12 @@ def question(backup: Backup, found: Found) -> str:
     return "\n".join(lines)
 
 
-def _restore_file(stack: PulumiStack, backup: Backup, tell: Callable[[str], None]) -> None:
+def _restore_file(stack: PulumiStack, backup: Backup, echo: Callable[[str], None]) -> None:
     if not stack.file.exists():
         stack.file.write_text(backup.configuration, encoding="utf-8")
-        tell(f"restored {stack.file.name} of {backup.day}")
+        echo(f"restored {stack.file.name} of {backup.day}")
     elif stack.file.read_text(encoding="utf-8") != backup.configuration:
-        tell(f"{stack.file.name} has changed since {backup.day}, so it was not restored")
+        echo(f"{stack.file.name} has changed since {backup.day}, so it was not restored")
 
 
 def _known(host: Host, keys: Mapping[str, str]) -> Host:
@@ -225,7 +225,7 @@ def _swarm_of(host: Host) -> str:
     return cluster_id(state) or LEADERLESS
 
 
-def _let_in(lab: Lab, found: Found, tell: Callable[[str], None]) -> None:
+def _let_in(lab: Lab, found: Found, echo: Callable[[str], None]) -> None:
     """Installs our key on every replaced phone that answers.
 
     A refresh tries to log in to all managers. After some failed logins, sshd refuses every login
@@ -237,33 +237,33 @@ def _let_in(lab: Lab, found: Found, tell: Callable[[str], None]) -> None:
     answers = gather(asked, CONTACT_SECONDS)
     for host in hosts:
         answer = answers.get(host.name, PhoneError(f"{host.name} was not ready in time"))
-        tell(str(answer) if isinstance(answer, PhoneError) else f"{host.name} accepts the login")
+        echo(str(answer) if isinstance(answer, PhoneError) else f"{host.name} accepts the login")
 
 
 def _password(lab: Lab) -> str:
     return lab.configured.password.get_secret_value() if lab.configured.password else ""
 
 
-def _prepare(lab: Lab, host: Host, tell: Callable[[str], None]) -> None:
-    tell(f"preparing {host.name} for Docker")
+def _prepare(lab: Lab, host: Host, echo: Callable[[str], None]) -> None:
+    echo(f"preparing {host.name} for Docker")
     first_contact(host, _password(lab))
     with connect(host) as session:
         run_script(session, "engine.sh", host.user, seconds=ENGINE_SECONDS)
 
 
-def _restore_swarm(lab: Lab, host: Host, backup: Backup, tell: Callable[[str], None]) -> None:
-    _prepare(lab, host, tell)
-    tell(f"restoring the swarm of {backup.day} on {host.name}")
+def _restore_swarm(lab: Lab, host: Host, backup: Backup, echo: Callable[[str], None]) -> None:
+    _prepare(lab, host, echo)
+    echo(f"restoring the swarm of {backup.day} on {host.name}")
     swarm_folder.put(host, backup.swarm)
     swarm_id = sole_manager.take_over(lab, host)
-    tell(f"{host.name} leads the swarm {swarm_id} alone")
+    echo(f"{host.name} leads the swarm {swarm_id} alone")
 
 
-def _remove_replaced(host: Host, phones: Collection[str], tell: Callable[[str], None]) -> None:
+def _remove_replaced(host: Host, phones: Collection[str], echo: Callable[[str], None]) -> None:
     """Removes replaced phones from the managers' list, so that Swarm starts their tasks elsewhere
     at once."""
     with engine(host) as client:
         for node in parse(nodes_by_id(client).values()):
             if node.phone in phones:
                 delete_node(client, node.id)
-                tell(f"removed the old entry of {node.phone} from the managers' list")
+                echo(f"removed the old entry of {node.phone} from the managers' list")

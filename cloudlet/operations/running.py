@@ -12,7 +12,7 @@ from components.remote.ssh import Host
 
 from .errors import OperationError
 from .nodes import LIST_SECONDS
-from .parallel import first_to_tell
+from .parallel import first_answer
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -62,12 +62,12 @@ def running(managers: Sequence[Host], seconds: float = LIST_SECONDS) -> Running 
     """The services and tasks, from the first manager that answers; ``None`` if none answers in
     time."""
     try:
-        return first_to_tell(managers, told_by, seconds, "what runs")[1]
+        return first_answer(managers, read_from, seconds, "what runs")[1]
     except OperationError:
         return None
 
 
-def told_by(host: Host, seconds: float = LIST_SECONDS) -> Running:
+def read_from(host: Host, seconds: float = LIST_SECONDS) -> Running:
     """The services and tasks, from this manager.
 
     Raises:

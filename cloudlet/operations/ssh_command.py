@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from typing import NoReturn
 
 from components import dial
-from components.project.hints import typed
+from components.project.hints import hint
 from components.remote.ssh import Host
 
 from .errors import OperationError
@@ -56,7 +56,7 @@ def ssh_command(host: Host, command: Sequence[str] = (), *, terminal: bool) -> l
     if not host.host_key:
         raise OperationError(
             f"cloudlet has never contacted {host.name}, so it does not know its host key; run "
-            f"`{typed('up')}`, or write the key to phones.{host.name}.hostKey"
+            f"`{hint('up')}`, or write the key to phones.{host.name}.hostKey"
         )
     options = dial.ssh_options(host.key_file, [host.host_key.split()[1]])
     return [

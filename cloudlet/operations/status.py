@@ -14,12 +14,12 @@ from components.images.registry_place import lost
 from components.members import quorum
 from components.phones import battery
 from components.phones.survey import Survey, survey
-from components.project.hints import typed, typed_lab
+from components.project.hints import hint, simulator_hint
 from components.remote.ssh import Host, PhoneError
 
 from .labs import Lab
 from .nodes import WHAT, Node, first_list, listed_by
-from .parallel import Answers, gather, nobody_tells
+from .parallel import Answers, gather, no_answer
 
 # Longer than we wait for a phone that is off or whose Docker does not answer, so that the table has
 # the real reason.
@@ -51,7 +51,9 @@ def report(lab: Lab, sight: Sight) -> str:
     limits = lab.configured.battery
     below += batteries(limits.ceiling, sight, untried=limits.untried_switches)
     if lab.stack.name == DEFAULT_STACK:
-        below.append(f"These phones are simulated: `{typed_lab('status')}` shows their containers.")
+        below.append(
+            f"These phones are simulated: `{simulator_hint('status')}` shows their containers."
+        )
     return "\n".join([*lines, "", *below] if below else lines)
 
 
@@ -83,7 +85,7 @@ def look(
     return Sight(
         phones=phones,
         nodes=nodes,
-        no_nodes="" if nodes is not None else nobody_tells(WHAT, speaking, lists, seconds),
+        no_nodes="" if nodes is not None else no_answer(WHAT, speaking, lists, seconds),
         listing=frozenset(name for name, got in lists.items() if not isinstance(got, PhoneError)),
     )
 
@@ -132,14 +134,14 @@ def notes(phones: Mapping[str, Phone], sight: Sight, registry: str = "") -> Iter
     members = [(name, node_of(name, seen, nodes)) for name, seen in sight.phones.items()]
     for name, node in members:
         if node is not None and node.role != phones[name].role:
-            yield f"{name} must be a {phones[name].role}; `{typed('refresh up')}` changes its role"
+            yield f"{name} must be a {phones[name].role}; `{hint('refresh up')}` changes its role"
         elif node is not None and node.drained:
             yield (
                 f"{name} runs no services for now, because its battery is {node.drained}; the "
                 "phones bring it back by themselves"
             )
         elif node is not None and _has_left(sight.phones[name], node):
-            yield f"{name} has left the swarm; with `{typed('refresh up')}` it joins again"
+            yield f"{name} has left the swarm; with `{hint('refresh up')}` it joins again"
     known = {node.id for _, node in members if node}
     for node in nodes:
         if node.id in known:
@@ -182,13 +184,13 @@ def _without_docker(phone: str, state: str) -> str:
     """What to do about a phone whose Docker does not run."""
     match state:
         case "stopped":
-            return f"Docker is stopped; `{typed('refresh up')}` starts it, now and at each boot"
+            return f"Docker is stopped; `{hint('refresh up')}` starts it, now and at each boot"
         case "missing":
-            return f"Docker is missing; `{typed('refresh up')}` installs it"
+            return f"Docker is missing; `{hint('refresh up')}` installs it"
         case "silent":
             return (
                 "Docker does not answer; if this does not change, reboot the phone with "
-                f"`{typed('drill-reboot', phone=phone)}`"
+                f"`{hint('drill-reboot', phone=phone)}`"
             )
         case _:
             return ""

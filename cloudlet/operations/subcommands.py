@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any, Final
 
-from components.project.hints import typed
+from components.project.hints import hint
 
 from .errors import OperationError
 from .lab_file import QUESTIONS
@@ -111,7 +111,7 @@ def lab_name(name: str) -> str:
 def _new_name(name: str) -> str:
     if not _NAME.fullmatch(name):
         raise OperationError(
-            f"name the lab, as in `{typed('new-lab', name='school')}`, with lower-case letters, "
+            f"name the lab, as in `{hint('new-lab', name='school')}`, with lower-case letters, "
             "digits and hyphens"
         )
     return name
@@ -119,7 +119,7 @@ def _new_name(name: str) -> str:
 
 def _app(path: str) -> Path:
     if not path:
-        raise OperationError(f"name a folder, as in `{typed('add', app='apps/notes')}`")
+        raise OperationError(f"name a folder, as in `{hint('add', app='apps/notes')}`")
     return Path(path)
 
 
@@ -131,7 +131,7 @@ def _service(name: str) -> str:
 
 def _volume(name: str) -> str:
     if not name:
-        example = typed("move", volume="go_coffee_postgres", phone="phone-2")
+        example = hint("move", volume="go_coffee_postgres", phone="phone-2")
         raise OperationError(f"name a volume, as in `{example}`")
     return name
 

@@ -12,29 +12,29 @@ from components.members.leaving import wait_drained
 from components.members.settling import await_tasks
 from components.phones import aspects
 from components.phones.survey import survey
-from components.project.hints import typed
+from components.project.hints import hint
 from components.remote.ssh import Host, PhoneError, connect
 from components.remote.swarm_api import any_manager, update_node, wait_until
 from components.services import placement
 
 from . import packages, reboot, volumes
-from .asking import confirm
 from .errors import OperationError
 from .labs import Lab
 from .nodes import LIST_SECONDS, Node, listed
-from .parallel import first_to_tell
-from .running import told_by
+from .parallel import first_answer
+from .prompts import confirm
+from .running import read_from
 
 # A database may have to repair its files first.
 SERVICES_SECONDS = 300.0
 HEARD_SECONDS = 40.0
 _NAMES_SHOWN = 4
 
-Tell = Callable[[str], None]
+Echo = Callable[[str], None]
 
 
 def upgrade(
-    lab: Lab, phone: str, tell: Tell, *, seconds: float = reboot.SECONDS, yes: bool = False
+    lab: Lab, phone: str, echo: Echo, *, seconds: float = reboot.SECONDS, yes: bool = False
 ) -> list[str]:
     """Upgrades each phone that has newer packages, or only ``phone``; returns their names.
 
@@ -56,15 +56,15 @@ def upgrade(
         node = _members(lab)[name]
         new = packages.waiting(lab.host(name))
         if not new and name not in unfinished:
-            tell(f"{name}: nothing to upgrade")
+            echo(f"{name}: nothing to upgrade")
             continue
-        tell(f"{name}: {_words(new)}")
+        echo(f"{name}: {_words(new)}")
         if not asked:
             _ask_about_volumes(lab, chosen)
             asked = True
-        _one(lab, node, tell, seconds)
+        _one(lab, node, echo, seconds)
         _await_services(lab, name, short)
-        tell(f"{name}: in service again")
+        echo(f"{name}: in service again")
         done.append(name)
     return done
 
@@ -147,7 +147,7 @@ def _members(lab: Lab) -> dict[str, Node]:
     if missing:
         raise OperationError(
             f"{', '.join(missing)}. cloudlet upgrades phones only while all phones are ready, "
-            f"because the other phones must take over the services. `{typed('status')}` has the "
+            f"because the other phones must take over the services. `{hint('status')}` has the "
             "reason. Repair the phone, or remove its line from the lab's file"
         )
     return found
@@ -170,14 +170,14 @@ def _ask_about_volumes(lab: Lab, phones: Collection[str]) -> None:
         )
 
 
-def _one(lab: Lab, node: Node, tell: Tell, seconds: float) -> None:
+def _one(lab: Lab, node: Node, echo: Echo, seconds: float) -> None:
     """Drains, upgrades, reboots and checks one phone, and puts it back into service."""
     host = lab.host(node.phone)
     before = _condition(lab, host)
-    _drain(lab, node, tell)
+    _drain(lab, node, echo)
     try:
         _install(host)
-        reboot.drill(lab, host.name, tell, seconds)
+        reboot.drill(lab, host.name, echo, seconds)
         _check(lab, host, before)
         packages.finish(host)
     except (PhoneError, OperationError) as error:
@@ -195,16 +195,16 @@ def _install(host: Host) -> None:
         ) from None
 
 
-def _drain(lab: Lab, node: Node, tell: Tell) -> None:
+def _drain(lab: Lab, node: Node, echo: Echo) -> None:
     _make(lab, node, "drain")
     before = _short(lab)
     with any_manager(lab.managers, lab.swarm_id, shun=node.phone) as manager:
         wait_drained(manager, node.id, node.phone)
         await_tasks(manager)
     off = _short(lab) - before
-    tell(f"{node.phone}: drained")
+    echo(f"{node.phone}: drained")
     if off:
-        tell(f"{', '.join(sorted(off))} cannot run on another phone, and will be back with it")
+        echo(f"{', '.join(sorted(off))} cannot run on another phone, and will be back with it")
 
 
 def _make(lab: Lab, node: Node, availability: str) -> None:
@@ -219,8 +219,8 @@ def _aftermath(lab: Lab, node: Node, before: Mapping[str, Any]) -> str:
     """What became of the phone where the upgrade stopped, and what to do."""
     name = node.phone
     again = (
-        f"Look at the phone with `{typed('shell', phone=name)}`. When the phone works again, run "
-        f"`{typed('upgrade')}` to continue"
+        f"Look at the phone with `{hint('shell', phone=name)}`. When the phone works again, run "
+        f"`{hint('upgrade')}` to continue"
     )
     stopped = f"The upgrade stopped at {name}; the phones after it are as they were."
     try:
@@ -253,13 +253,13 @@ def _check(lab: Lab, host: Host, before: Mapping[str, Any]) -> None:
     if wrong:
         raise OperationError(
             f"{host.name} is not as it was before the upgrade: {'; '.join(wrong)}. "
-            f"`{typed('refresh up')}` may repair it"
+            f"`{hint('refresh up')}` may repair it"
         )
 
 
 def _short(lab: Lab) -> set[str]:
     """The services that do not have all their tasks."""
-    services = first_to_tell(lab.managers, told_by, LIST_SECONDS, "what runs")[1].services
+    services = first_answer(lab.managers, read_from, LIST_SECONDS, "what runs")[1].services
     return {service.name for service in services if service.running < service.wanted}
 
 
@@ -279,5 +279,5 @@ def _await_services(lab: Lab, phone: str, before: Collection[str]) -> None:
         raise OperationError(
             f"{phone} is upgraded and in service, but {lacking} did not get all "
             f"tasks within {SERVICES_SECONDS:.0f} s, so cloudlet upgrades no other phone. "
-            f"`{typed('refresh')}` has the reason. After that, `{typed('upgrade')}` continues"
+            f"`{hint('refresh')}` has the reason. After that, `{hint('upgrade')}` continues"
         )

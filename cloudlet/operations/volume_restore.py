@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from components.compose import Placement
-from components.project.hints import typed
+from components.project.hints import hint
 from components.remote.ssh import Host, PhoneError, connect
 from components.remote.swarm_api import any_manager, update_spec, wait_until
 from components.services import placement, storage
@@ -17,10 +17,10 @@ from components.volumes import on_phones
 
 from . import archive, volume_files, volumes
 from .archive import Backup, Volume
-from .asking import confirm
 from .errors import OperationError
 from .labs import Lab
 from .parallel import gather
+from .prompts import confirm
 from .volumes import Found
 
 # A database on a slow phone first reads what was restored.
@@ -98,7 +98,7 @@ def fill(
     file: Path,
     secret: str,
     places: Iterable[tuple[Volume, str]],
-    tell: Callable[[str], None],
+    echo: Callable[[str], None],
 ) -> None:
     """Gives phones without these volumes their files; Docker runs there already."""
     generation = on_phones.next_generation()
@@ -108,7 +108,7 @@ def fill(
             volume_files.clean(session, volume.name)
         if not volume.everywhere:
             on_phones.claim(hosts[phone], volume.name, generation)
-        tell(f"restored {volume.name} on {phone}: {volumes.size(volume.size)}")
+        echo(f"restored {volume.name} on {phone}: {volumes.size(volume.size)}")
 
 
 def replace_running(
@@ -117,7 +117,7 @@ def replace_running(
     file: Path,
     secret: str,
     wanted: str,
-    tell: Callable[[str], None],
+    echo: Callable[[str], None],
     *,
     yes: bool,
 ) -> None:
@@ -145,11 +145,11 @@ def replace_running(
     for volume, phone in unpacked:
         with connect(lab.hosts[phone]) as session:
             volume_files.swap(session, volume.name)
-    restart_with(lab, found, names, tell)
+    restart_with(lab, found, names, echo)
     for volume, phone in unpacked:
         with connect(lab.hosts[phone]) as session:
             volume_files.clean(session, volume.name)
-        tell(f"restored {volume.name} on {phone}: {volumes.size(volume.size)}")
+        echo(f"restored {volume.name} on {phone}: {volumes.size(volume.size)}")
 
 
 def _there(hosts: Mapping[str, Host]) -> dict[str, set[str]]:
@@ -187,7 +187,7 @@ def _unpacked(
         waiting = [place for place in waiting if place not in now.items()]
 
 
-def restart_with(lab: Lab, found: Found, names: set[str], tell: Callable[[str], None]) -> None:
+def restart_with(lab: Lab, found: Found, names: set[str], echo: Callable[[str], None]) -> None:
     """Restarts the services that use these volumes, so that they see the restored files."""
     used = [found.used[name] for name in sorted(names & found.used.keys())]
     containers = {
@@ -196,11 +196,11 @@ def restart_with(lab: Lab, found: Found, names: set[str], tell: Callable[[str], 
         if held.volume.name in names
         for _, container in held.containers
     }
-    _restart(lab, used, containers, tell)
+    _restart(lab, used, containers, echo)
 
 
 def _restart(
-    lab: Lab, used: Sequence[volumes.Used], before: Collection[str], tell: Callable[[str], None]
+    lab: Lab, used: Sequence[volumes.Used], before: Collection[str], echo: Callable[[str], None]
 ) -> None:
     """Replaces all tasks that use the volumes; ``before`` are their containers until now."""
     services = sorted({service for volume in used for service in volume.services})
@@ -210,7 +210,7 @@ def _restart(
 
     with any_manager(lab.managers, lab.swarm_id) as manager:
         for service in services:
-            tell(f"restarting {service}")
+            echo(f"restarting {service}")
             update_spec(manager, f"/services/{service}", force)
 
         def started() -> bool:
@@ -229,5 +229,5 @@ def _restart(
         if services and not wait_until(started, START_SECONDS, every=1):
             raise OperationError(
                 f"the volumes are restored, but {', '.join(services)} did not start within "
-                f"{START_SECONDS:.0f} s; `{typed('logs', service=services[0])}` says why"
+                f"{START_SECONDS:.0f} s; `{hint('logs', service=services[0])}` says why"
             )

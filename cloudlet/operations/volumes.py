@@ -16,7 +16,7 @@ from components.volumes import in_swarm
 
 from .errors import OperationError
 from .labs import Lab
-from .parallel import first_to_tell, gather
+from .parallel import first_answer, gather
 
 NONE = "none"
 SECONDS = 30.0
@@ -73,7 +73,7 @@ def find(lab: Lab) -> Found:
     Raises:
         OperationError: no manager answers.
     """
-    used = first_to_tell(lab.managers, _used, SECONDS, "which volumes there are")[1]
+    used = first_answer(lab.managers, _used, SECONDS, "which volumes there are")[1]
     answers = gather(
         {name: partial(held_by, host, used) for name, host in lab.hosts.items()}, SECONDS
     )

@@ -18,8 +18,8 @@ from cloudlet.simulator.names import Lab
 from cloudlet.simulator.system import FOLDER, STATE
 from cloudlet.simulator.virtual import place
 from cloudlet.simulator.virtual.phone import VirtualPhone
-from cloudlet.toolchain.ending import exit_code
-from cloudlet.toolchain.turns import only_one
+from cloudlet.toolchain.exit_codes import exit_code
+from cloudlet.toolchain.file_lock import exclusive
 
 PHONES = 4
 
@@ -167,7 +167,7 @@ def in_the_field(lifecycle: Lifecycle, arguments: argparse.Namespace) -> None:
 def alone() -> AbstractContextManager[None]:
     """Lets commands that change a lab wait for each other, because all labs share images and
     engine."""
-    return only_one(STATE / "lab.lock", lambda: log("waiting for another lab command to end"))
+    return exclusive(STATE / "lab.lock", lambda: log("waiting for another lab command to end"))
 
 
 def main(argv: Sequence[str] | None = None) -> int:

@@ -23,7 +23,7 @@ from cloudlet.simulator.images.catalogue import IMAGES, Image
 from cloudlet.simulator.kinds import Kind
 from cloudlet.simulator.names import LABEL, REGISTRY_PUSH_PORT, Lab, Phone
 from cloudlet.simulator.system import FOLDER, STATE, Log
-from components.project.hints import typed_lab
+from components.project.hints import simulator_hint
 
 T = TypeVar("T")
 
@@ -184,11 +184,13 @@ class Lifecycle:
         there = docker.of_lab(self.lab.name) if docker is not None else {}
         if docker is None or phone.container not in there:
             raise LabError(
-                f"lab {self.lab.name} has no {name}: `{typed_lab('up N', name=self.lab.name)}` "
-                "starts its phones"
+                f"lab {self.lab.name} has no {name}: "
+                f"`{simulator_hint('up N', name=self.lab.name)}` starts its phones"
             )
         if running and not there[phone.container].running:
-            raise LabError(f"{name} is off: `{typed_lab(f'start {name}', name=self.lab.name)}`")
+            raise LabError(
+                f"{name} is off: `{simulator_hint(f'start {name}', name=self.lab.name)}`"
+            )
         return docker, phone
 
     def _other_folder(self, docker: Docker) -> Path | None:
@@ -208,7 +210,7 @@ class Lifecycle:
         for phone in wanted:
             found = there.get(phone.container)
             if found is not None and found.image != tag:
-                renew = typed_lab(f"replace {phone.name}", name=self.lab.name)
+                renew = simulator_hint(f"replace {phone.name}", name=self.lab.name)
                 self.log(
                     f"{phone.name} uses an older image ({found.image}); `{renew}` replaces the "
                     "phone"

@@ -9,9 +9,9 @@ import sys
 from collections.abc import Sequence
 
 from cloudlet.toolchain import ensure, golang, plugins, run
-from cloudlet.toolchain.ending import exit_code
 from cloudlet.toolchain.environment import difference
 from cloudlet.toolchain.errors import ToolchainError
+from cloudlet.toolchain.exit_codes import exit_code
 from cloudlet.toolchain.layout import here
 from cloudlet.toolchain.progress import say
 from cloudlet.toolchain.project import DEFAULT_STACK

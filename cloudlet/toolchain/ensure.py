@@ -13,10 +13,10 @@ from . import download, plugins, versions, without_clouds
 from .build import build
 from .environment import path_without_ours
 from .errors import ToolchainError
+from .file_lock import exclusive
 from .layout import Layout
 from .plugins import BUNDLED, Plugin
 from .progress import say
-from .turns import only_one
 
 
 class NoSshError(ToolchainError):
@@ -30,7 +30,7 @@ def ensure(layout: Layout, given: Mapping[str, str] | None = None) -> None:
     everything ready.
     """
     environment = dict(os.environ if given is None else given)
-    with only_one(
+    with exclusive(
         layout.generated / "toolchain.lock",
         lambda: say("Waiting for another command that looks whether Pulumi is installed."),
     ):
@@ -39,7 +39,7 @@ def ensure(layout: Layout, given: Mapping[str, str] | None = None) -> None:
         found = shutil.which("pulumi", path=path_without_ours(layout, environment))
         beside = environment
         if found is not None and (unfit := _unfit(Path(found))):
-            report.tell(
+            report.echo(
                 f"{found} is {unfit}, but cloudlet needs {versions.ALLOWED}: cloudlet installs "
                 "its own copy, and does not change yours"
             )
@@ -53,9 +53,9 @@ def ensure(layout: Layout, given: Mapping[str, str] | None = None) -> None:
                 layout, program, plugin, environment, internet=lambda: download.reachable(layout)
             ):
                 stand_ins.append(plugin.file)
-        report.tell(f"Pulumi: {program}")
+        report.echo(f"Pulumi: {program}")
         if stand_ins:
-            report.tell(f"Stand-ins for official plugins: {', '.join(stand_ins)}")
+            report.echo(f"Stand-ins for official plugins: {', '.join(stand_ins)}")
         report.keep()
     if "pulumi-resource-docker" not in stand_ins and _no_ssh(environment):
         raise NoSshError(
@@ -84,7 +84,7 @@ class _Report:
         self._before = file.read_text(encoding="utf-8").splitlines() if file.is_file() else []
         self._lines: list[str] = []
 
-    def tell(self, line: str) -> None:
+    def echo(self, line: str) -> None:
         self._lines.append(line)
         if line not in self._before:
             say(line)

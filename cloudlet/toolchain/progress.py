@@ -43,11 +43,11 @@ def shown(progress: Progress) -> Iterator[Progress]:
     """Prints `progress` every few seconds during the block."""
     ended = threading.Event()
 
-    def tell() -> None:
+    def echo() -> None:
         while not ended.wait(_EVERY_SECONDS):
             say(f"  {progress.line()}")
 
-    thread = threading.Thread(target=tell, daemon=True)
+    thread = threading.Thread(target=echo, daemon=True)
     thread.start()
     try:
         yield progress

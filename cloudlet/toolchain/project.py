@@ -11,7 +11,7 @@ from typing import Any, Final, cast
 import yaml
 
 from components.project.folder import PROJECT_FILE, project_folder
-from components.project.hints import DEFAULT_STACK, typed
+from components.project.hints import DEFAULT_STACK, hint
 
 from .errors import ToolchainError
 
@@ -41,8 +41,8 @@ class Target:
 def missing_file(file: Path, stack: str) -> str:
     """The message for a lab without its configuration file."""
     return (
-        f"there is no {file.name}: write one with `{typed('new-lab', name=stack)}`, restore it, or "
-        f"name a different lab, as in `{typed('up', stack='school')}`"
+        f"there is no {file.name}: write one with `{hint('new-lab', name=stack)}`, restore it, or "
+        f"name a different lab, as in `{hint('up', stack='school')}`"
     )
 
 

@@ -13,9 +13,9 @@ from functools import partial
 from pathlib import Path
 from typing import Final, NoReturn
 
-from components.project.hints import LAB, typed
+from components.project.hints import LAB, hint
 
-from . import checkpoint, differences, lab_yaml, locks, turns
+from . import checkpoint, file_lock, lab_yaml, locks, output_filter
 from .environment import COMMAND, UNWATCHED, for_speed, pulumi_environment
 from .errors import ToolchainError
 from .layout import Layout
@@ -53,11 +53,11 @@ def pulumi(layout: Layout, arguments: Sequence[str]) -> NoReturn:
     about = target(arguments, Path.cwd())
     if about.command in _TELLING and not sys.stdout.isatty():
         # This must come before we hold anything that only one process may hold.
-        differences.alone(at_once=about.command in _SHOWING_PROGRESS)
+        output_filter.alone(at_once=about.command in _SHOWING_PROGRESS)
     environment = pulumi_environment(layout, stack=about.stack or DEFAULT_STACK)
     program = shutil.which("pulumi", path=environment["PATH"])
     if program is None:
-        raise ToolchainError(f"pulumi is not installed yet; run `{typed('ready')}`")
+        raise ToolchainError(f"pulumi is not installed yet; run `{hint('ready')}`")
     given = list(arguments)
     state = file_backend(environment)
     if state is not None:
@@ -69,7 +69,7 @@ def pulumi(layout: Layout, arguments: Sequence[str]) -> NoReturn:
         if state_file(state, about.project, about.stack) is not None:
             _check_file(about, arguments)
         if about.command in CHANGING:
-            turns.wait_for_turn(state / f"{about.project}-{about.stack}.start")
+            file_lock.acquire(state / f"{about.project}-{about.stack}.start")
         half_changed = _prepare(program, environment, state, about)
         if half_changed and about.command == "up":
             print(
@@ -89,7 +89,7 @@ def pulumi(layout: Layout, arguments: Sequence[str]) -> NoReturn:
     sys.stdout.flush()
     if about.stack is not None and state is not None and about.command in CHANGING:
         held = partial(locks.read, state, about.project, about.stack)
-        turns.end_turn_when(lambda process: any(lock.pid == process for lock in held()))
+        file_lock.release_when(lambda process: any(lock.pid == process for lock in held()))
     os.execve(program, ["pulumi", *given], environment)  # noqa: S606  no shell is wanted
 
 
@@ -146,8 +146,8 @@ def _make_stack(program: str, environment: dict[str, str], about: Target, stack:
     if not configuration.is_file():
         raise ToolchainError(
             f"there is no stack {stack} and no {configuration.name}: make one with "
-            f"`{typed('new-lab', name=stack)}`, or name a different lab, as in "
-            f"`{typed('up', stack='school')}`"
+            f"`{hint('new-lab', name=stack)}`, or name a different lab, as in "
+            f"`{hint('up', stack='school')}`"
         )
     before = configuration.read_bytes()
     _call(program, environment, about, "stack", "init", stack)

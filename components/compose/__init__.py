@@ -22,7 +22,7 @@ from .model import (
 )
 from .origin import Origin
 from .report import ComposeError
-from .together import conflicts
+from .stack_conflicts import conflicts
 from .unused import misspelt_secrets, unused_variables
 from .yaml_text import decoded
 

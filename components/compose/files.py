@@ -7,7 +7,6 @@ from typing import Literal
 
 from components.project.hints import set_secret
 
-from .beginnings import BEGINS_WITH, warn_of_address, wrong_start
 from .collapse import collapse
 from .environment import Read, read_bytes
 from .filling import Text
@@ -15,6 +14,7 @@ from .formats import FORMAT, check_format
 from .model import Content, FileReference
 from .names import NAMESPACE_LABEL, check_content_name, external_name, own_name
 from .node import Node, no_such
+from .prefixes import BEGINS_WITH, warn_of_address, wrong_start
 from .report import as_secret
 
 Kind = Literal["secret", "config"]

@@ -6,7 +6,6 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from . import specification
-from .beginnings import check_environment
 from .dependencies import check_cycles, check_ends
 from .files import FROM_VARIABLE, contents
 from .filling import fill, variables_wanted
@@ -18,6 +17,7 @@ from .networks import networks
 from .node import Node
 from .origin import Origins
 from .phones_needed import phones_needed, same_word_size
+from .prefixes import check_environment
 from .replacement import replacements, without_replaced
 from .report import Report
 from .sections import Part, appearances, check_versions, last_entries, without_extensions

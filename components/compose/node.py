@@ -10,8 +10,8 @@ from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 from typing import TypeVar
 
-from .belonging import right_places
 from .filling import Text, not_set
+from .misplaced_keys import right_places
 from .report import Report, join
 from .spelling import misspelt, nearest
 from .yaml_blanks import ODD_BLANK, has_odd_blank

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TypeAlias
 
-from .beginnings import BEGINS_WITH
 from .files import FROM_VARIABLE
 from .formats import FORMAT
 from .node import Node
 from .phones_needed import PHONES_NEEDED, SAME_WORD_SIZE
+from .prefixes import BEGINS_WITH
 from .yaml_text import Value
 
 # Names the service that replaces this one; empty where none does.

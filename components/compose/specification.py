@@ -42,7 +42,7 @@ def check(parts: Sequence[Part]) -> None:
         document = {section: node.value for section, node in part.items()}
         for error in cast("Any", _validator()).iter_errors(document):
             for cause in _causes(error):
-                _tell(cause, part)
+                _report(cause, part)
 
 
 @cache
@@ -83,7 +83,7 @@ def _of_another_kind(error: ValidationError) -> bool:
     return error.validator == "type" and not error.relative_path
 
 
-def _tell(error: ValidationError, part: Part) -> None:
+def _report(error: ValidationError, part: Part) -> None:
     section, *rest = (str(step) if isinstance(step, str) else step for step in error.absolute_path)
     path = str(section)
     for step in rest:

@@ -8,7 +8,7 @@ from typing import Annotated
 
 from pydantic import AfterValidator, Field, JsonValue, WithJsonSchema
 
-from .fields import echo, text_like
+from .fields import quoted, text_like
 
 _HOST = r"^[A-Za-z0-9]([A-Za-z0-9.:_-]{0,251}[A-Za-z0-9])?$"
 # Addresses for one machine itself, for multicast, or reserved.
@@ -32,7 +32,7 @@ def _address(value: str) -> str:
         return str(IPv4Address(value))
     except ValueError:
         raise ValueError(
-            f"{echo(value)} is not an IPv4 address; write one like 192.168.8.12"
+            f"{quoted(value)} is not an IPv4 address; write one like 192.168.8.12"
         ) from None
 
 
@@ -52,9 +52,9 @@ def _network(value: str) -> str:
     except ValueError:
         network = None
     if network is None or "/" not in value:
-        raise ValueError(f"{echo(value)} is not a network; write one like 10.20.0.0/16")
+        raise ValueError(f"{quoted(value)} is not a network; write one like 10.20.0.0/16")
     if str(network) != value:
-        raise ValueError(f"{echo(value)} is not a network's first address; write {network}")
+        raise ValueError(f"{quoted(value)} is not a network's first address; write {network}")
     for block in _NOBODYS:
         if network.overlaps(block):
             how = "lies in" if network.subnet_of(block) else "holds"
@@ -76,7 +76,7 @@ def _data_path_port(value: int) -> int:
 
 def _host(value: str) -> str:
     if not re.fullmatch(_HOST, value):
-        raise ValueError(f"{echo(value)} is neither a host name nor an address")
+        raise ValueError(f"{quoted(value)} is neither a host name nor an address")
     return value
 
 

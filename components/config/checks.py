@@ -351,8 +351,8 @@ def _stack_files(written: Written, root: Path) -> Iterator[Problem]:
             if not fields.compose_files(fields.from_root(root, path)):
                 yield Problem(
                     path=(*place, "compose"),
-                    text=f"{fields.echo(path)} is neither a file nor a folder with compose.yaml or "
-                    "docker-compose.yml; write a path that starts at the folder of Pulumi.yaml",
+                    text=f"{fields.quoted(path)} is neither a file nor a folder with compose.yaml "
+                    "or docker-compose.yml; write a path that starts at the folder of Pulumi.yaml",
                 )
         else:
             yield from _not_there(written, (*place, *given), root)
@@ -377,8 +377,8 @@ def _not_there(written: Written, place: tuple[str, ...], root: Path) -> Iterator
             if near:
                 remedy = f"did you mean {near}?"
             if fields.compose_files(fields.from_root(root, path)):
-                remedy = f"for an application's folder, write compose: {fields.echo(path)}"
-            yield Problem(path=where, text=f"there is no file {fields.echo(path)}; {remedy}")
+                remedy = f"for an application's folder, write compose: {fields.quoted(path)}"
+            yield Problem(path=where, text=f"there is no file {fields.quoted(path)}; {remedy}")
 
 
 def _similar_file(path: str, root: Path) -> str:
@@ -412,7 +412,7 @@ def _lock(written: Written, root: Path) -> Iterator[Problem]:
     if wrong:
         yield Problem(
             path=("lock",),
-            text=f"{fields.echo(lock)} {wrong}; write the path of a new file, such as "
+            text=f"{fields.quoted(lock)} {wrong}; write the path of a new file, such as "
             "stacks/lab.lock.yml",
         )
 

@@ -42,7 +42,7 @@ _SECONDS = {"ms": 0.001, "s": 1.0, "m": 60.0, "h": 3600.0}
 _LONGEST_ECHO = 60
 
 
-def echo(text: str) -> str:
+def quoted(text: str) -> str:
     """A value as a message shows it: in quotes, on one line, and shortened."""
     return repr(text if len(text) <= _LONGEST_ECHO else text[:_LONGEST_ECHO] + "…")
 
@@ -116,7 +116,7 @@ def _label(name: str) -> str:
 def _label_value(value: str) -> str:
     if not re.fullmatch(_LABEL_VALUE, value):
         raise ValueError(
-            f"a placement constraint cannot match {echo(value)}; use at most 63 letters, digits, "
+            f"a placement constraint cannot match {quoted(value)}; use at most 63 letters, digits, "
             "spaces and . _ : / -, and start with a letter or digit"
         )
     return value
@@ -125,7 +125,7 @@ def _label_value(value: str) -> str:
 def _user(value: str) -> str:
     if not re.fullmatch(_USER, value):
         raise ValueError(
-            f"{echo(value)} is not a user name; use lower-case letters, digits, - and _"
+            f"{quoted(value)} is not a user name; use lower-case letters, digits, - and _"
         )
     return value
 
@@ -137,7 +137,7 @@ def _key_file(value: str) -> str:
         raise ValueError("is empty; write the path of your private key, such as ~/.ssh/id_ed25519")
     if value.endswith(".pub"):
         raise ValueError(
-            f"{echo(value)} is the public key; write the private one, {echo(value[:-4])}"
+            f"{quoted(value)} is the public key; write the private one, {quoted(value[:-4])}"
         )
     return value
 
@@ -162,7 +162,7 @@ def _lock_file(value: str) -> str:
     if value in ("true", "false"):
         raise ValueError("must be a path, not true or false; write one like stacks/lab.lock.yml")
     if "\0" in value or any(len(part.encode()) > _LONGEST_NAME for part in Path(value).parts):
-        raise ValueError(f"{echo(value)} cannot be the name of a file")
+        raise ValueError(f"{quoted(value)} cannot be the name of a file")
     return value
 
 
@@ -175,7 +175,7 @@ def _host_key(value: str) -> str:
             f"is an RSA key, which cloudlet cannot use; write the phone's ed25519 key: {how}"
         )
     if kind not in ("", "ssh-ed25519"):
-        raise ValueError(f"is a key of type {echo(kind)}; write the phone's ed25519 key: {how}")
+        raise ValueError(f"is a key of type {quoted(kind)}; write the phone's ed25519 key: {how}")
     try:
         blob = base64.b64decode(words[1], validate=True) if words[0] == kind else b""
     except (IndexError, binascii.Error):
@@ -201,7 +201,7 @@ def _mirror(value: str) -> str:
         raise ValueError(f"must end after host and port, as in {url.scheme}://{url.netloc}")
     if not re.fullmatch(_URL, value):
         raise ValueError(
-            f"{echo(value)} contains a character that no host name may have; remove it"
+            f"{quoted(value)} contains a character that no host name may have; remove it"
         )
     return f"{url.scheme}://{url.netloc}"
 
@@ -210,19 +210,19 @@ def _duration(value: str, *, least: str, most: str) -> str:
     if re.fullmatch(r"[0-9]{1,9}", value):
         raise ValueError(f"{value} has no unit; add s for seconds, m for minutes or h for hours")
     if not re.fullmatch(_DURATION, value):
-        raise ValueError(f"{echo(value)} is not a duration; write one like 20s, 90m or 8760h")
+        raise ValueError(f"{quoted(value)} is not a duration; write one like 20s, 90m or 8760h")
     if seconds(value) < seconds(least):
-        raise ValueError(f"{echo(value)} is too short for Swarm; write {least} or more")
+        raise ValueError(f"{quoted(value)} is too short for Swarm; write {least} or more")
     if seconds(value) > seconds(most):
-        raise ValueError(f"{echo(value)} is too long; write {most} or less")
+        raise ValueError(f"{quoted(value)} is too long; write {most} or less")
     return value
 
 
 def _copy_period(value: str) -> str:
     if not re.fullmatch(_DURATION, value):
-        raise ValueError(f"{echo(value)} is not a duration; write one like 30m, 6h or 24h")
+        raise ValueError(f"{quoted(value)} is not a duration; write one like 30m, 6h or 24h")
     if not seconds("1m") <= seconds(value) <= seconds("8760h"):
-        raise ValueError(f"{echo(value)} is not possible; write a time from 1m to 8760h")
+        raise ValueError(f"{quoted(value)} is not possible; write a time from 1m to 8760h")
     return value
 
 
@@ -234,7 +234,7 @@ def _copy_place(value: str) -> str:
         )
     if not re.fullmatch(f"{_PHONE_NAME}|{_COPY_ADDRESS}", value):
         raise ValueError(
-            f"{echo(value)} is neither a phone nor an address; write one like phone-2, "
+            f"{quoted(value)} is neither a phone nor an address; write one like phone-2, "
             "s3:https://s3.example.org/bucket or sftp://user@host/folder"
         )
     return value.rstrip("/")
@@ -251,14 +251,14 @@ def _expiry(value: str) -> str:
 def _log_size(value: str) -> str:
     if not re.fullmatch(_SIZE, value):
         raise ValueError(
-            f"{echo(value)} is not a size; write one like 5m (k, m or g, 6 digits at most)"
+            f"{quoted(value)} is not a size; write one like 5m (k, m or g, 6 digits at most)"
         )
     return _short_size(value)
 
 
 def _cache_size(value: str) -> str:
     if not re.fullmatch(_CACHE_SIZE, value):
-        raise ValueError(f"{echo(value)} is not a size; write one like 500m or 4g (m or g)")
+        raise ValueError(f"{quoted(value)} is not a size; write one like 500m or 4g (m or g)")
     return _short_size(value)
 
 
@@ -283,7 +283,7 @@ def _registry(name: str) -> str:
 
 def _login_name(value: str) -> str:
     if not re.fullmatch(_LOGIN_NAME, value):
-        raise ValueError(f"{echo(value)} is not a user name; write the name that you log in with")
+        raise ValueError(f"{quoted(value)} is not a user name; write the name that you log in with")
     return value
 
 

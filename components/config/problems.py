@@ -12,7 +12,7 @@ from pydantic.fields import FieldInfo
 
 from components.compose.spelling import TYPING_MISTAKE, nearest
 
-from .fields import echo
+from .fields import quoted
 
 Path = tuple[str | int, ...]
 _OF_THE_NAME = "[key]"  # pydantic's mark for an error in a map's key instead of its value
@@ -185,7 +185,7 @@ def _example(value: object, model: type[BaseModel]) -> str:
     needed = [key for key, field in _known(model).items() if field.is_required()] or either
     meant = "…"
     if isinstance(value, str) and len(needed) == 1:
-        meant = value if re.fullmatch(r"[\w./~-]+", value) else echo(value)
+        meant = value if re.fullmatch(r"[\w./~-]+", value) else quoted(value)
     return f"{{{', '.join(f'{key}: {meant}' for key in needed)}}}" if needed else ""
 
 
@@ -205,13 +205,13 @@ def _as_text(value: float, field: FieldInfo | None) -> str:
 def _wrong_type(fault: str, value: object) -> str:
     given = kind(value)
     if fault == "string_type":
-        quoted = "; write it in quotes" if isinstance(value, int | float) else ""
-        return f"must be text, not {given}{quoted}"
+        advice = "; write it in quotes" if isinstance(value, int | float) else ""
+        return f"must be text, not {given}{advice}"
     if fault.startswith("int"):
         if isinstance(value, float):
             return "must be a whole number"
-        quoted = "; write it without quotes" if isinstance(value, str) and value.isdecimal() else ""
-        return f"must be a whole number, not {given}{quoted}"
+        advice = "; write it without quotes" if isinstance(value, str) and value.isdecimal() else ""
+        return f"must be a whole number, not {given}{advice}"
     if fault.startswith("bool"):
         switch = _SWITCHES.get(str(value).lower())
         remedy = f"; write {switch} without quotes" if switch else ""

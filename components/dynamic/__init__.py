@@ -22,7 +22,7 @@ from pulumi.runtime import rpc
 from pulumi.runtime.proto.engine_pb2 import INFO, LogRequest
 from pulumi.runtime.proto.engine_pb2_grpc import EngineStub
 
-from components.project.hints import typed
+from components.project.hints import hint
 from components.remote import shell
 from components.remote.ssh import COMMAND_SECONDS, PhoneError, Result, Session
 
@@ -58,7 +58,7 @@ class Provider(ResourceProvider):
         replaces = [key for key in changed if key in self.replaces]
         if changed:
             for line in self.reasons(_olds, _news):
-                tell_once(line)
+                echo_once(line)
         return DiffResult(changes=bool(changed), replaces=replaces, delete_before_replace=True)
 
     def reasons(self, olds: dict[str, Any], news: dict[str, Any]) -> Iterable[str]:
@@ -162,10 +162,10 @@ def checked(session: Session, result: Result) -> str:
 
 def repair_hint() -> str:
     """Says who repairs a difference: the running `make up`, or the next one."""
-    return "repairing it now" if os.environ.get(COMMAND) == "up" else f"`{typed('up')}` repairs it"
+    return "repairing it now" if os.environ.get(COMMAND) == "up" else f"`{hint('up')}` repairs it"
 
 
-def tell(message: str) -> None:
+def echo(message: str) -> None:
     """Prints a line for the user; Pulumi shows what a provider prints."""
     # One write for text and line end, because other threads print, too.
     sys.stdout.write(f"{message}\n")
@@ -183,7 +183,7 @@ def show(message: str) -> None:
             pass
         else:
             return
-    tell(message)
+    echo(message)
 
 
 @functools.cache
@@ -196,6 +196,10 @@ def _engine() -> Any:
     return stub
 
 
-def tell_once(message: str) -> None:
-    """As :func:`tell`, but prints the same line only once in a run."""
-    once(("told", message), lambda: tell(message), RUN_SECONDS)
+def echo_once(message: str) -> None:
+    """As :func:`echo`, but prints the same line only once in a run."""
+    once(("told", message), lambda: echo(message), RUN_SECONDS)
+
+
+# Released names.
+tell, tell_once = echo, echo_once

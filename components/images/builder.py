@@ -17,7 +17,7 @@ from pathlib import Path
 
 from . import architecture
 from .builder_login import for_buildah, for_docker
-from .builder_run import BUILDAH, BuildError, Tell, quietly, run
+from .builder_run import BUILDAH, BuildError, Echo, quietly, run
 from .scratch import scratch
 
 # The image of buildx's own builder is pulled once.
@@ -65,7 +65,7 @@ class Buildah:
 
     name = BUILDAH
 
-    def push(self, order: Order, reference: str, ways: Ways, tell: Tell) -> None:
+    def push(self, order: Order, reference: str, ways: Ways, echo: Echo) -> None:
         """Builds and pushes; ``reference`` is a repository and a tag.
 
         Raises:
@@ -78,7 +78,7 @@ class Buildah:
             settings = {"CONTAINERS_REGISTRIES_CONF": str(registries)}
 
             def do(*command: str) -> None:
-                _run(self.name, command, order, settings, tell)
+                _run(self.name, command, order, settings, echo)
 
             def forget() -> None:
                 quietly(["buildah", "manifest", "rm", made])
@@ -152,7 +152,7 @@ def _given(order: Order, folder: Path) -> list[str]:
 
 
 def _run(
-    by: str, command: Sequence[str], order: Order, settings: Mapping[str, str], tell: Tell
+    by: str, command: Sequence[str], order: Order, settings: Mapping[str, str], echo: Echo
 ) -> None:
     hidden = {name: value for name, value in order.args.items() if order.is_hidden(value)}
     run(
@@ -161,7 +161,7 @@ def _run(
         hidden | dict(settings),
         platforms=order.platforms,
         hidden=order.hidden,
-        tell=tell,
+        echo=echo,
     )
 
 
@@ -193,7 +193,7 @@ class Buildx:
     upload: Callable[[Path, str], object]
     name = "docker buildx"
 
-    def push(self, order: Order, reference: str, ways: Ways, tell: Tell) -> None:
+    def push(self, order: Order, reference: str, ways: Ways, echo: Echo) -> None:
         """As :meth:`Buildah.push`."""
         del ways
         with scratch() as folder:
@@ -208,11 +208,11 @@ class Buildx:
                 f"--output=type=oci,dest={archive}",
                 str(order.folder),
             ]
-            _run(self.name, command, order, for_docker(folder, order.logins), tell)
+            _run(self.name, command, order, for_docker(folder, order.logins), echo)
             self.upload(archive, reference)
 
 
-def find(upload: Callable[[Path, str], object], tell: Tell) -> Buildah | Buildx:
+def find(upload: Callable[[Path, str], object], echo: Echo) -> Buildah | Buildx:
     """The builder of this computer; ``upload`` sends an OCI archive to the registry.
 
     Raises:
@@ -224,7 +224,7 @@ def find(upload: Callable[[Path, str], object], tell: Tell) -> Buildah | Buildx:
         return Buildx(upload=upload)
     if shutil.which("buildah"):
         if why:
-            tell(f"{why}; buildah builds instead")
+            echo(f"{why}; buildah builds instead")
         return Buildah()
     if shutil.which("apt-get"):
         how = "sudo apt-get install buildah"

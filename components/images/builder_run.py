@@ -26,7 +26,7 @@ _FOREIGN = re.compile(r"exec format error", re.IGNORECASE)
 # Lines about steps; each one is printed once.
 _STEP = re.compile(r"(\[[a-z0-9/]+\] )?STEP [0-9]+/[0-9]+: |#[0-9]+ \[.*[0-9]+/[0-9]+\] ")
 
-Tell = Callable[[str], None]
+Echo = Callable[[str], None]
 
 
 class BuildError(Exception):
@@ -40,7 +40,7 @@ def run(
     *,
     platforms: Sequence[str],
     hidden: Iterable[str],
-    tell: Tell,
+    echo: Echo,
 ) -> None:
     """Runs a command, prints its steps, and reports its last lines if it fails.
 
@@ -75,7 +75,7 @@ def run(
                 last.append(line.rstrip())
                 foreign = foreign or _FOREIGN.search(line) is not None
                 if _STEP.match(line):
-                    tell(line.rstrip())
+                    echo(line.rstrip())
         finally:
             bound.cancel()
     if process.returncode != 0:

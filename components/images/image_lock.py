@@ -14,7 +14,7 @@ from typing import Any, cast
 import yaml
 
 from components.compose.image_names import familiar
-from components.project.hints import typed
+from components.project.hints import hint
 
 _DIGEST = re.compile(r"sha256:[0-9a-f]{64}")
 _HEAD = """\
@@ -74,7 +74,7 @@ def write(lock: Lock) -> str:
         image: {"digest": lock[image].digest, "platforms": list(lock[image].platforms)}
         for image in sorted(lock)
     }
-    return _HEAD.format(typed("lock")) + yaml.safe_dump(
+    return _HEAD.format(hint("lock")) + yaml.safe_dump(
         document, sort_keys=False, default_flow_style=False
     )
 
@@ -92,4 +92,4 @@ def missing(lock: Lock, images: Iterable[str]) -> set[str]:
 
 
 def _remedy() -> str:
-    return f"write a new one with `{typed('lock')}`"
+    return f"write a new one with `{hint('lock')}`"

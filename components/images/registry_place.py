@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from components.compose.image_names import is_repository
-from components.project.hints import typed
+from components.project.hints import hint
 
 # The registry uses so many ports, one after the other.
 PORTS = 3
@@ -54,7 +54,7 @@ def lost(phone: str, another: str = "…") -> str:
     return (
         f"{phone} has the lab's registry. Running services continue. But until the phone is back, "
         "cloudlet cannot build images, and other phones cannot pull them. Start the phone. If the "
-        f"phone is broken, write cloudlet:registry: {{phone: {another}}} and run `{typed('up')}`, "
+        f"phone is broken, write cloudlet:registry: {{phone: {another}}} and run `{hint('up')}`, "
         "which builds all images again"
     )
 

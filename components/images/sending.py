@@ -12,7 +12,7 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass, field
 
 from components.compose.image_names import untagged
-from components.dynamic import show, tell
+from components.dynamic import echo, show
 
 from . import arrivals, manifests, registry_login
 from .receiver import Build, Receiver
@@ -144,7 +144,7 @@ def _download(image: str, source: Upstream, downloads: Mapping[str, SharedDownlo
             source.download(digest, download)
             download.end(is_whole=True)
     except RefusedError as error:
-        tell(f"{image}: {error}")
+        echo(f"{image}: {error}")
     finally:
         for download in downloads.values():
             download.end(is_whole=False)
@@ -168,7 +168,7 @@ def _end(
     arrivals.decide(image, is_there=not any(problems.values()))
     for name, problem in problems.items():
         if problem:
-            tell(f"{name}: {problem}; it downloads {image} itself")
+            echo(f"{name}: {problem}; it downloads {image} itself")
     good = sum(not problem for problem in problems.values())
     if good:
-        tell(f"{image}: downloaded once for {good} phones, {time.monotonic() - started:.1f} s")
+        echo(f"{image}: downloaded once for {good} phones, {time.monotonic() - started:.1f} s")

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from components.dynamic import tell
-from components.project.hints import typed
+from components.dynamic import echo
+from components.project.hints import hint
 from components.remote.engine_api import Engine, EngineError, engine
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import (
@@ -85,9 +85,9 @@ def wait_until_back(manager: Engine, node_id: str, name: str) -> None:
         return manager.get(f"/nodes/{node_id}")["Status"]["State"]
 
     if not wait_until(lambda: state() == "ready", BACK_SECONDS):
-        tell(
+        echo(
             f"{name}: after {BACK_SECONDS:.0f} s, its state in the swarm is still {state()}. "
-            f"Reboot it with `{typed('drill-reboot', phone=name)}`"
+            f"Reboot it with `{hint('drill-reboot', phone=name)}`"
         )
 
 
@@ -112,7 +112,7 @@ def remove_twins(manager: Engine, node_id: str, name: str) -> None:
             if twin["Spec"]["Role"] == "manager":
                 update_node(manager, twin_id, lambda spec: spec.update(Role="worker"))
             delete_node(manager, twin_id)
-            tell(f"{name}: removed its old entry {twin_id} from the managers' list")
+            echo(f"{name}: removed its old entry {twin_id} from the managers' list")
 
 
 def _leave_old_swarm(
@@ -125,7 +125,7 @@ def _leave_old_swarm(
             f"{host.name} manages a different swarm{named}. If nobody needs that swarm, run "
             f"`docker swarm leave --force` on {host.name}"
         )
-    tell(f"{host.name}: leaving its old swarm")
+    echo(f"{host.name}: leaving its old swarm")
     phone.post("/swarm/leave", force=True)
 
 

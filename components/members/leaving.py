@@ -11,8 +11,8 @@ from collections.abc import Callable, Collection
 from typing import Any
 
 from components import dial
-from components.dynamic import tell, tell_once
-from components.project.hints import typed
+from components.dynamic import echo, echo_once
+from components.project.hints import hint
 from components.remote.engine_api import Engine, NoLeaderError, engine
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import (
@@ -142,7 +142,7 @@ def leave_if(host: Host, belongs: Callable[[dict[str, Any]], bool]) -> None:
             if state["LocalNodeState"] != "inactive" and belongs(state):
                 phone.post("/swarm/leave", force=True)
     except PhoneError as error:
-        tell_once(str(error))
+        echo_once(str(error))
 
 
 def is_reachable(node: dict[str, Any]) -> bool:
@@ -177,7 +177,7 @@ def _ensure_majority(manager: Engine, node_id: str, name: str, staying: Collecti
             if dead and dead_id != node_id and name_of(node) not in staying:
                 _become_worker(manager, dead_id)
                 delete_node(manager, dead_id)
-                tell(
+                echo(
                     f"{name_of(node)} is down. cloudlet removed it from the swarm, because the "
                     f"swarm would otherwise lose its majority without {name}"
                 )
@@ -206,7 +206,7 @@ def _become_worker(manager: Engine, node_id: str) -> None:
     if not wait_until(done, ROLE_SECONDS):
         raise leaderless or PhoneError(
             f"{name_of(nodes_by_id(manager)[node_id])} still counts as a manager after "
-            f"{ROLE_SECONDS:.0f} s; run `{typed('up')}` again"
+            f"{ROLE_SECONDS:.0f} s; run `{hint('up')}` again"
         )
 
 
@@ -219,10 +219,10 @@ def wait_drained(manager: Engine, node_id: str, name: str) -> None:
         tasks = manager.get("/tasks", filters={"node": [node_id]})
         working = sum(task["Status"]["State"] in AT_WORK for task in tasks)
         if working and working != left:
-            tell(f"{name}: {working} task{'s' if working > 1 else ''} left")
+            echo(f"{name}: {working} task{'s' if working > 1 else ''} left")
         left = working
         return working == 0 or state_of(manager, node_id) == "down"
 
     # A phone that has just died still counts as ready for some seconds, and its tasks do not stop.
     if not wait_until(empty, DRAIN_SECONDS, every=0.5):
-        tell(f"{name}: {left} tasks did not stop within {DRAIN_SECONDS:.0f} s; continuing")
+        echo(f"{name}: {left} tasks did not stop within {DRAIN_SECONDS:.0f} s; continuing")

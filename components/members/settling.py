@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
-from components.dynamic import tell
+from components.dynamic import echo
 from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import wait_until
@@ -46,7 +46,7 @@ def await_tasks(manager: Engine) -> None:
     try:
         if not wait_until(settled, SETTLE_SECONDS, every=0.5) and missing:
             _given_up.update(missing)
-            tell(
+            echo(
                 f"{', '.join(sorted(missing))}: some tasks still do not run {SETTLE_SECONDS:.0f} s "
                 "after phones joined or left; continuing"
             )

@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from components import dial
-from components.dynamic import tell
+from components.dynamic import echo
 from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import Host
 from components.remote.swarm_api import (
@@ -46,7 +46,7 @@ def end_votes(manager: Engine, hosts: Sequence[Host], swarm_id: str) -> None:
             ended = other.phone != name and _hand_over(other, leader_id, name)
         dial.forget(swarm_id)
     if not ended:
-        tell(
+        echo(
             "the swarm still counts a removed manager. To correct this, wait until all managers "
             f"are up, and restart Docker on {name or 'the leader'}"
         )
@@ -55,11 +55,11 @@ def end_votes(manager: Engine, hosts: Sequence[Host], swarm_id: str) -> None:
 def _hand_over(other: Engine, leader_id: str, name: str) -> bool:
     """Makes the leader hand over to another manager. Returns whether it did, and votes again.
     ``other`` is the engine of another manager."""
-    tell(f"{name} lets another manager lead, because Swarm forgets removed managers only then")
+    echo(f"{name} lets another manager lead, because Swarm forgets removed managers only then")
     try:
         update_node(other, leader_id, lambda spec: spec.update(Role="worker"))
     except EngineError as error:
-        tell(str(error))
+        echo(str(error))
         return False
     # Some seconds after its vote has ended, the node becomes a worker. If it becomes a manager
     # again before that, the tasks that must run on a manager stay there.

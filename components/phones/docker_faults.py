@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from components.project.hints import typed
+from components.project.hints import hint
 
 # The first and the last version with the fault. The names are those of moby's issues.
 _FAULTS = (
@@ -25,5 +25,5 @@ def known(version: str) -> str:
     number = tuple(map(int, found.groups())) if found else ()
     for first, last, fault in _FAULTS:
         if first <= number <= last:
-            return f"Docker {version} {fault}. `{typed('upgrade')}` installs a newer one, if any"
+            return f"Docker {version} {fault}. `{hint('upgrade')}` installs a newer one, if any"
     return ""

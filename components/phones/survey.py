@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Literal
 
-from components.dynamic import checked, tell
+from components.dynamic import checked, echo
 from components.dynamic.memo import forget, once
 from components.remote import shell
 from components.remote.logins import connect
@@ -178,7 +178,7 @@ def recent(host: Host) -> Survey | None:
         try:
             return survey(host)
         except PhoneError as error:
-            tell(f"{error} Its facts stay as they are in the state")
+            echo(f"{error} Its facts stay as they are in the state")
             return None
 
     return once(_key(host), ask, RECENT_SECONDS)

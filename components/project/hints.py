@@ -32,10 +32,10 @@ _OWN_OPTIONS: Final = {
 }
 
 
-def typed(words: str, *, stack: str | None = None, cmd: str = "", **variables: str) -> str:
+def hint(words: str, *, stack: str | None = None, cmd: str = "", **variables: str) -> str:
     """A command as the reader of a message types it in the lab's folder.
 
-    ``typed("adopt", phone="phone-1", stack="school")`` is ``make adopt PHONE=phone-1
+    ``hint("adopt", phone="phone-1", stack="school")`` is ``make adopt PHONE=phone-1
     STACK=school`` in a checkout and ``cloudlet adopt phone-1 --stack school`` elsewhere. The names
     of `variables` are those of make in lower case. `cmd` is a shell line for ``shell``. Without
     `stack`, the command is for the same lab as the one that the reader used.
@@ -69,7 +69,7 @@ def _quoted(value: str) -> str:
     return shlex.quote(value) if re.search(r"[\s'\"$`\\;&|]", value) else value
 
 
-def typed_lab(words: str, *, name: str = DEFAULT_STACK) -> str:
+def simulator_hint(words: str, *, name: str = DEFAULT_STACK) -> str:
     """A command for simulated phones, as the reader of a message types it."""
     program = ".venv/bin/python -m lab" if is_checkout(lab_folder()) else "cloudlet lab"
     return f"{program} {'' if name == DEFAULT_STACK else f'--name {name} '}{words}"

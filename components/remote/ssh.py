@@ -17,7 +17,7 @@ from typing import Any
 
 import paramiko
 
-from components.project.hints import set_secret, typed
+from components.project.hints import hint, set_secret
 
 from .reasons import reason
 
@@ -314,8 +314,8 @@ def _handshake(host: Host) -> tuple[paramiko.Transport, Session]:
         raise HostKeyError(
             f"{host.name}: the phone at {host.host}:{host.port} shows a different host key than at "
             "first contact. If you replaced the phone or flashed it again, run "
-            f"`{typed('adopt', phone=host.name, usb=f'{host.host}:{host.port}')}` and "
-            f"`{typed('up')}`. If you did neither, another machine may pretend to be the phone",
+            f"`{hint('adopt', phone=host.name, usb=f'{host.host}:{host.port}')}` and "
+            f"`{hint('up')}`. If you did neither, another machine may pretend to be the phone",
             shown,
         )
     return transport, Session(host, transport, host_key=shown, made=made)

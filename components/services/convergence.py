@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from components.compose.units import SECOND
-from components.project.hints import typed
+from components.project.hints import hint
 
 from .task_records import (
     ENDED_WELL,
@@ -171,7 +171,7 @@ def judge(
 
 def once_more() -> str:
     """What the user can do after an update was rolled back."""
-    return f"`{typed('up')}` tries it again"
+    return f"`{hint('up')}` tries it again"
 
 
 def explain(name: str, progress: Progress, log: Sequence[str], check: Sequence[str] = ()) -> str:
@@ -193,12 +193,12 @@ def explain(name: str, progress: Progress, log: Sequence[str], check: Sequence[s
         if _LEFT_OVER in parts[-1]:
             parts.append(
                 "a restart of Docker left a network interface on the phone; "
-                f"`{typed('refresh up')}` "
+                f"`{hint('refresh up')}` "
                 "removes it"
             )
         elif "No such image" in parts[-1] and "@sha256:" in parts[-1]:
             parts.append(
-                f"if the registry no longer has this version, `{typed('lock')}` records the tag's "
+                f"if the registry no longer has this version, `{hint('lock')}` records the tag's "
                 "present one"
             )
     if progress.given_up:

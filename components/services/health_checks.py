@@ -8,9 +8,9 @@ from dataclasses import dataclass
 from typing import Any
 
 from components.remote.engine_api import Engine, engine
+from components.remote.host_cache import host_of
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import name_of, nodes_by_id
-from components.remote.whereabouts import host_of
 
 from .task_records import made_at
 

@@ -8,9 +8,9 @@ from typing import Any
 
 from components.compose.names import LEAVES_VOLUME_LABEL
 from components.remote.engine_api import Engine, engine
+from components.remote.host_cache import host_of
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import name_of
-from components.remote.whereabouts import host_of
 
 from .docker_spec import Spec
 

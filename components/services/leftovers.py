@@ -17,7 +17,7 @@ import pulumi
 from components import dial
 from components.compose.names import NAMESPACE_LABEL
 from components.dynamic.hooks import in_thread
-from components.project.hints import typed
+from components.project.hints import hint
 from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import Access, manager_of, wait_until
@@ -101,7 +101,7 @@ def _in_use(kind: str, name: str, item: dict[str, Any], stack: str, manager: Eng
     return (
         f"the network {name} exists already, and {users} use{'' if ', ' in users else 's'} it. "
         "Swarm cannot change a network. To change it, remove the stacks that use the network from "
-        f"cloudlet:stacks, run `{typed('up')}`, and add these stacks again. To use the network "
+        f"cloudlet:stacks, run `{hint('up')}`, and add these stacks again. To use the network "
         f"without changes, write `external: true` for it in the stack {stack}"
     )
 

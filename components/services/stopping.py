@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from components.compose.units import SECOND
-from components.dynamic import tell, tell_once
+from components.dynamic import echo, echo_once
 from components.remote.engine_api import REQUEST_SECONDS, Engine, engine
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import nodes_by_id, update_spec, wait_until
@@ -65,7 +65,7 @@ def drain(manager: Engine, service: str, grace_seconds: float) -> None:
     update_spec(manager, f"/services/{service}", _without_tasks)
     if not wait_until(gone, grace_seconds + 60, every=0.5):
         name = found["Spec"]["Name"]
-        tell(
+        echo(
             f"{name}: some tasks still run on phones that do not answer; they stop when those "
             "phones are back"
         )
@@ -104,7 +104,7 @@ def _containers(host: Host) -> dict[str, str]:
             found = phone.get("/containers/json", filters={"label": [TASK_LABEL]})
             return {each["Labels"][TASK_LABEL]: each["Id"] for each in found}
     except PhoneError as error:
-        tell_once(str(error))
+        echo_once(str(error))
         return {}
 
 
@@ -113,4 +113,4 @@ def _stop(host: Host, container: str, grace_seconds: float) -> None:
         with engine(host, REQUEST_SECONDS + grace_seconds) as phone:
             phone.post(f"/containers/{container}/stop", t=int(grace_seconds))
     except PhoneError as error:
-        tell(str(error))
+        echo(str(error))

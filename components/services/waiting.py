@@ -17,7 +17,7 @@ from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import nodes_by_id, update_spec, wait_until
 
-from .company import Work, at_work, quiet_seconds
+from .activity import Work, at_work, quiet_seconds
 from .convergence import Progress, explain, judge, log_lines, once_more
 from .convergence import start_seconds as healthy_after
 from .health_checks import UNHEALTHY, FailedCheck, has_health_check, last_failed_check

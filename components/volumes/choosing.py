@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 from components.compose.names import PHONE_LABEL
-from components.project.hints import typed
+from components.project.hints import hint
 from components.services.constraints import Node
 
 from .groups import Group
@@ -57,7 +57,7 @@ def separation(group: Group, phone: str, nodes: Mapping[str, Node]) -> str:
         reason += " (with routing: host, a service with ports also needs the first manager)"
     return (
         f"{phone} has {group.names}, but {reason}. Undo this change; or move the data with "
-        f"`{_move_hint(group, nodes)}`, and then run `{typed('up')}`"
+        f"`{_move_hint(group, nodes)}`, and then run `{hint('up')}`"
     )
 
 
@@ -156,4 +156,4 @@ def _fitting(group: Group, nodes: Mapping[str, Node]) -> list[str]:
 
 def _move_hint(group: Group, nodes: Mapping[str, Node]) -> str:
     phone = next(iter(_fitting(group, nodes)), "<phone>")
-    return typed("move", volume=min(group.volumes), phone=phone)
+    return hint("move", volume=min(group.volumes), phone=phone)

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from components.project.hints import typed
+from components.project.hints import hint
 from components.services.constraints import Node
 
 from .groups import Group
@@ -117,7 +117,7 @@ def locate(volume: str, group: Group, census: Census) -> list[str]:
     if (len(found) > 1 and not is_spread) or (found and used and not {*found} & {*used}):
         raise HomeError(
             f"{volume} is on {' and '.join(sorted({*found, *used}))}, and cloudlet cannot know "
-            f"which data is right. `{typed('volumes')}` shows the sizes. Choose the phone with "
+            f"which data is right. `{hint('volumes')}` shows the sizes. Choose the phone with "
             f"`{choose_hint(volume)}`; that deletes nothing"
         )
     return sorted(found)
@@ -125,4 +125,4 @@ def locate(volume: str, group: Group, census: Census) -> list[str]:
 
 def choose_hint(volume: str, phone: str = "<phone>") -> str:
     """The command that makes a phone the home, with the files that it has."""
-    return typed("move", volume=volume, phone=phone, no_copy="1")
+    return hint("move", volume=volume, phone=phone, no_copy="1")

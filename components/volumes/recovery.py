@@ -9,7 +9,7 @@ from datetime import UTC, datetime
 from functools import cached_property
 
 from components.phones.copy_places import age, kept
-from components.project.hints import typed
+from components.project.hints import hint
 from components.remote.ssh import Host, PhoneError
 
 from . import on_phones
@@ -64,13 +64,13 @@ class Recovery:
         elif copy:
             yield (
                 f"{copy.maker} does not have {volume} any more, so the volume starts empty. There "
-                f"is a copy, {copy.age} old: `{typed('restore', volumes=volume)}` restores it"
+                f"is a copy, {copy.age} old: `{hint('restore', volumes=volume)}` restores it"
             )
         elif before:
             yield (
                 f"warning: {volume} is gone from {', '.join(before)}, and there is no copy, so the "
                 f"volume starts empty. If you have a backup, run "
-                f"`{typed('restore', file='<file>', volumes=volume)}`"
+                f"`{hint('restore', file='<file>', volumes=volume)}`"
             )
 
     def doubts(self, volume: str, choice: Choice) -> Iterator[str]:
@@ -85,7 +85,7 @@ class Recovery:
             if copy:
                 yield (
                     f"{volume} was on {lost}, and is on {', '.join(choice.home)} now. If it "
-                    f"started empty there, `{typed('restore', volumes=volume, phone=lost)}` "
+                    f"started empty there, `{hint('restore', volumes=volume, phone=lost)}` "
                     f"replaces it by the last copy of {lost}, {copy.age} old"
                 )
 
@@ -112,7 +112,7 @@ class Recovery:
         if silent := [phone for phone in self.census.silent if phone in self.census.nodes]:
             yield (
                 f"warning: {' or '.join(silent)} does not answer, and may have a newer copy. When "
-                f"it is back, `{typed('restore', volumes=volume, phone=copy.maker)}` looks for it"
+                f"it is back, `{hint('restore', volumes=volume, phone=copy.maker)}` looks for it"
             )
 
     def _newest(self, volume: str, maker: str = "", *, is_lost: bool = False) -> _Copy | None:

@@ -21,7 +21,7 @@ from parity import Objects, differences
 
 from components.compose import ComposeError, StackSpec
 from components.compose.image_names import registry_of
-from components.compose.together import conflicts
+from components.compose.stack_conflicts import conflicts
 
 pytestmark = pytest.mark.slow
 

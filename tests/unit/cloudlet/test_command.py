@@ -14,10 +14,10 @@ from typing import Any
 import pytest
 import yaml
 
-from cloudlet import command_line, completion, life, project
+from cloudlet import command_line, completion, lifecycle, project
 from cloudlet.operations import command_line as operations
 from components.project import folder
-from components.project.hints import typed
+from components.project.hints import hint
 
 ROOT = Path(__file__).parents[3]
 # What make does for whoever works on cloudlet itself.
@@ -102,7 +102,7 @@ def test_up_in_an_empty_folder_begins_with_a_project(
 ) -> None:
     (installed / "venv").mkdir()
     (installed / "venv" / "pyvenv.cfg").touch()
-    monkeypatch.setattr(life, "up", lambda stack: 0 if stack == "dev" else 1)
+    monkeypatch.setattr(lifecycle, "up", lambda stack: 0 if stack == "dev" else 1)
     assert command_line.main(["up"]) == 0
     assert (installed / "Pulumi.yaml").is_file()
 
@@ -167,7 +167,7 @@ def test_an_unknown_command_is_told_with_the_one_that_was_meant(
 
 def test_another_project_gets_no_files_of_cloudlet(installed: Path) -> None:
     (installed / "Pulumi.dev.yaml").write_text("config:\n  aws:region: eu-north-1\n")
-    project.keep_up(installed)
+    project.update_own_files(installed)
     assert [path.name for path in installed.iterdir()] == ["Pulumi.dev.yaml"]
 
 
@@ -177,7 +177,7 @@ def test_cloudlets_own_files_in_a_project_follow_the_release(installed: Path) ->
     dial = installed / project.DIAL
     dial.write_text("old\n")
     (installed / project.SCHEMA).unlink()
-    project.keep_up(installed)
+    project.update_own_files(installed)
     assert dial.read_bytes() == (ROOT / "components" / "dial.py").read_bytes()
     assert (installed / project.SCHEMA).is_file()
 
@@ -186,7 +186,7 @@ def test_a_checkouts_files_are_its_own(installed: Path) -> None:
     (installed / "components").mkdir()
     (installed / "components" / "__init__.py").touch()
     (installed / project.DIAL).write_text("old\n")
-    project.keep_up(installed)
+    project.update_own_files(installed)
     assert (installed / project.DIAL).read_text() == "old\n"
 
 
@@ -215,7 +215,7 @@ def test_a_command_for_a_phone_may_follow_options(
     (installed / "Pulumi.dev.yaml").rename(installed / "Pulumi.school.yaml")
     seen: list[Any] = []
     monkeypatch.setattr(operations, "perform", lambda stack, given: seen.append((stack, given)))
-    words = typed("shell", phone="phone-1", stack="school", cmd="docker network ls -q").split()
+    words = hint("shell", phone="phone-1", stack="school", cmd="docker network ls -q").split()
     assert words[0] == "cloudlet"
     command_line.main(words[1:])
     ((stack, given),) = seen

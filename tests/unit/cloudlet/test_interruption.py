@@ -26,7 +26,11 @@ def test_an_interrupted_program_ends_without_a_traceback() -> None:
     done = subprocess.run(
         [sys.executable, "-c", program], cwd=ROOT, capture_output=True, text=True, check=False
     )
-    assert (done.returncode, done.stdout, done.stderr) == (interruption.TOLD, "a line\n", "")
+    assert (done.returncode, done.stdout, done.stderr) == (
+        interruption.ALREADY_REPORTED,
+        "a line\n",
+        "",
+    )
 
 
 def test_a_host_that_shares_its_process_with_the_program_keeps_its_own_answer() -> None:

@@ -149,7 +149,7 @@ def test_nothing_else_does(change: dict[str, Any]) -> None:
 def test_a_preview_says_what_it_would_build(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(built_image, "tell_once", print)
+    monkeypatch.setattr(built_image, "echo_once", print)
     news = PROPS | {"__preview": True}
     BuiltImageProvider().check({}, news)
     assert capsys.readouterr().out == "hello: would build web for linux/arm/v7, linux/arm64\n"

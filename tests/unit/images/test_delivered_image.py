@@ -124,7 +124,7 @@ def world(monkeypatch: pytest.MonkeyPatch) -> Iterator[World]:
         made.copy = f"{PLACE}/from/127.0.0.1-{made.outside.port}/shop/web"
         monkeypatch.setattr(delivered_image, "connect", connect)
         monkeypatch.setattr(delivered_image, "engine", engine)
-        monkeypatch.setattr(delivered_image, "tell_once", print)
+        monkeypatch.setattr(delivered_image, "echo_once", print)
         yield made
 
 

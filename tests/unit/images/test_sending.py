@@ -135,7 +135,7 @@ def world(monkeypatch: pytest.MonkeyPatch) -> Iterator[World]:
     monkeypatch.setattr(receiver, "engine", engine)
     monkeypatch.setattr(receiver, "connect", connect)
     monkeypatch.setattr(receiver, "Engine", lambda name, _seconds: made.phones[name])
-    monkeypatch.setattr(sending, "tell", print)
+    monkeypatch.setattr(sending, "echo", print)
     monkeypatch.setattr(sending, "show", print)
     monkeypatch.setattr(sending, "_SMALL", 0)
     with made.hub.serving():

@@ -67,7 +67,7 @@ def test_a_plan_names_the_images_to_come_and_no_other_change(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     told: list[str] = []
-    monkeypatch.setattr(sent_images, "tell_once", told.append)
+    monkeypatch.setattr(sent_images, "echo_once", told.append)
     provider = SentImagesProvider()
     olds, news = props("shop/web:1"), props("shop/web:2")
     assert provider.diff("images", olds, news).changes

@@ -107,7 +107,7 @@ def test_removal_goes_on_when_no_manager_answers(
     swarm: Swarm, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     told: list[str] = []
-    monkeypatch.setattr(membership, "tell_once", told.append)
+    monkeypatch.setattr(membership, "echo_once", told.append)
     for key in ("a", "b", "c"):
         swarm.nodes[key].on = False
     PROVIDER.delete("d", props("w1"))

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from cloudlet.operations import adopt, asking, contact_settings
+from cloudlet.operations import adopt, contact_settings, prompts
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
 from components.remote.ssh import Host, UnreachableError
@@ -148,7 +148,7 @@ def test_another_machine_takes_a_phones_place_only_after_a_yes(
 ) -> None:
     cable.phones = {"phone-3": {"address": "192.168.8.13", "hostKey": OTHER}}
     cable.known = ("phone-1", "phone-3")
-    monkeypatch.setattr(asking.sys.stdin, "isatty", lambda: False, raising=False)
+    monkeypatch.setattr(prompts.sys.stdin, "isatty", lambda: False, raising=False)
     with pytest.raises(OperationError, match="YES=1"):
         cable.adopt()
     assert (cable.did, cable.written, cable.state) == ([], {}, {})

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from cloudlet.operations import age_file, archive, asking, backup
+from cloudlet.operations import age_file, archive, backup, prompts
 from cloudlet.operations.backup import choose, costs_majority
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import Lab
@@ -84,7 +84,7 @@ class Phones:
         self.found = Found(held=(), used={}, silent={})
         monkeypatch.setattr(backup.volumes, "find", lambda _lab: self.found)
         monkeypatch.setattr(age_file, "_WORK", 1)
-        monkeypatch.setenv(asking.PASSPHRASE, "correct horse")
+        monkeypatch.setenv(prompts.PASSPHRASE, "correct horse")
 
     @contextmanager
     def engine(self, _host: Host) -> Generator[Any]:
@@ -131,7 +131,7 @@ def test_the_only_manager_is_not_stopped_without_a_yes(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     phones = Phones(monkeypatch, [manager("phone-1")])
-    monkeypatch.setattr(asking.sys.stdin, "isatty", lambda: False, raising=False)
+    monkeypatch.setattr(prompts.sys.stdin, "isatty", lambda: False, raising=False)
     made = lab(tmp_path, {"phone-1": "manager"})
     with pytest.raises(OperationError, match="YES=1"):
         backup.back_up(made, tmp_path / "backup", lambda _: None, yes=False)
@@ -147,8 +147,8 @@ def test_without_a_passphrase_nothing_is_stopped(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     phones = Phones(monkeypatch, THREE)
-    monkeypatch.delenv(asking.PASSPHRASE)
-    monkeypatch.setattr(asking.sys.stdin, "isatty", lambda: False, raising=False)
+    monkeypatch.delenv(prompts.PASSPHRASE)
+    monkeypatch.setattr(prompts.sys.stdin, "isatty", lambda: False, raising=False)
     made = lab(tmp_path, dict.fromkeys(("phone-1", "phone-2", "phone-3"), "manager"))
     with pytest.raises(OperationError, match="CLOUDLET_BACKUP_PASSPHRASE"):
         backup.back_up(made, tmp_path / "backup", lambda _: None, yes=False)
@@ -198,7 +198,7 @@ def test_a_volume_on_a_phone_that_is_off_is_left_out_only_after_a_yes(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     made = saving(monkeypatch, tmp_path, {"phone-4": "phone-4 does not answer"})
-    monkeypatch.setattr(asking.sys.stdin, "isatty", lambda: False, raising=False)
+    monkeypatch.setattr(prompts.sys.stdin, "isatty", lambda: False, raising=False)
     with pytest.raises(OperationError, match="YES=1"):
         backup.back_up(made, tmp_path / "backup", lambda _: None, yes=False)
     assert capsys.readouterr().out == (

@@ -13,8 +13,8 @@ from typing import Any
 
 import pytest
 
-from cloudlet.operations import asking, pulumi_cli
 from cloudlet.operations import command_line as cli
+from cloudlet.operations import prompts, pulumi_cli
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
 
@@ -117,34 +117,34 @@ def test_the_labs_file_is_named_where_it_is_not_the_usual_one(
 def test_a_passphrase_comes_from_the_environment_or_a_terminal_only(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setenv(asking.PASSPHRASE, "from outside")
-    assert asking.passphrase("of the backup") == "from outside"
-    monkeypatch.delenv(asking.PASSPHRASE)
-    monkeypatch.setattr(asking.sys.stdin, "isatty", lambda: True, raising=False)
+    monkeypatch.setenv(prompts.PASSPHRASE, "from outside")
+    assert prompts.passphrase("of the backup") == "from outside"
+    monkeypatch.delenv(prompts.PASSPHRASE)
+    monkeypatch.setattr(prompts.sys.stdin, "isatty", lambda: True, raising=False)
     typed = iter(["one", "one", "one", "two", "two", "two", ""])
-    monkeypatch.setattr(asking.getpass, "getpass", lambda _: next(typed))
-    assert asking.passphrase("for the backup", twice=True) == "one"
-    assert asking.passphrase("for the backup", twice=True) == "two", "asked again"
+    monkeypatch.setattr(prompts.getpass, "getpass", lambda _: next(typed))
+    assert prompts.passphrase("for the backup", twice=True) == "one"
+    assert prompts.passphrase("for the backup", twice=True) == "two", "asked again"
     with pytest.raises(OperationError, match="you typed nothing for a passphrase of the backup"):
-        asking.passphrase("of the backup")
+        prompts.passphrase("of the backup")
 
 
 def test_only_yes_is_yes(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(asking.sys.stdin, "isatty", lambda: True, raising=False)
+    monkeypatch.setattr(prompts.sys.stdin, "isatty", lambda: True, raising=False)
     answers = iter(["yes", "y"])
     monkeypatch.setattr("builtins.input", lambda _: next(answers))
-    asking.confirm("Go on?", yes=False)
+    prompts.confirm("Go on?", yes=False)
     with pytest.raises(OperationError, match="nothing was done"):
-        asking.confirm("Go on?", yes=False)
+        prompts.confirm("Go on?", yes=False)
 
 
 @pytest.mark.parametrize("key", [EOFError, KeyboardInterrupt])
 @pytest.mark.parametrize(
     "ask",
     [
-        lambda: asking.confirm("Go on?", yes=False),
-        lambda: asking.answer("How many phones?", "4"),
-        lambda: asking.passphrase("of the backup"),
+        lambda: prompts.confirm("Go on?", yes=False),
+        lambda: prompts.answer("How many phones?", "4"),
+        lambda: prompts.passphrase("of the backup"),
     ],
 )
 def test_ctrl_d_and_ctrl_c_at_a_question_stop_the_command_with_a_line_of_its_own(
@@ -156,10 +156,10 @@ def test_ctrl_d_and_ctrl_c_at_a_question_stop_the_command_with_a_line_of_its_own
     def pressed(_prompt: str) -> str:
         raise key
 
-    monkeypatch.delenv(asking.PASSPHRASE, raising=False)
-    monkeypatch.setattr(asking.sys.stdin, "isatty", lambda: True, raising=False)
+    monkeypatch.delenv(prompts.PASSPHRASE, raising=False)
+    monkeypatch.setattr(prompts.sys.stdin, "isatty", lambda: True, raising=False)
     monkeypatch.setattr("builtins.input", pressed)
-    monkeypatch.setattr(asking.getpass, "getpass", pressed)
+    monkeypatch.setattr(prompts.getpass, "getpass", pressed)
 
     def asks(_stack: PulumiStack, _arguments: argparse.Namespace) -> None:
         ask()

@@ -11,8 +11,8 @@ import pulumi
 import pytest
 import yaml
 
-from cloudlet import lab_edge
-from cloudlet.operations import asking, lab_file, new_lab
+from cloudlet import lab_inputs
+from cloudlet.operations import lab_file, new_lab, prompts
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.lab_file import Answers
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
@@ -45,9 +45,9 @@ def test_the_lab_to_copy_is_whole_but_for_its_secrets(monkeypatch: pytest.Monkey
     monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: True)
     given = {f"cloudlet:{key}": value for key, value in values(lab_file.FILE.read_text()).items()}
 
-    def read(**secrets: str) -> lab_edge.LabArgs:
+    def read(**secrets: str) -> lab_inputs.LabArgs:
         added = {f"cloudlet:{key}": value for key, value in secrets.items()}
-        return lab_edge.read(
+        return lab_inputs.read(
             {**given, **added}, encrypted=added.keys(), project="cloudlet", root=ROOT
         )
 
@@ -111,7 +111,7 @@ class Stack(PulumiStack):
 
 @pytest.fixture
 def stack(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Stack:
-    monkeypatch.setattr(asking.sys.stdin, "isatty", lambda: False, raising=False)
+    monkeypatch.setattr(prompts.sys.stdin, "isatty", lambda: False, raising=False)
     monkeypatch.setenv(new_lab.PHONE_PASSWORD, "1234")
     monkeypatch.setenv(new_lab.WIFI_PASSWORD, "my-secure-password")
     monkeypatch.setenv("PULUMI_CONFIG_PASSPHRASE", "drawer")
@@ -150,9 +150,9 @@ def test_a_person_is_asked_for_everything_and_for_a_passphrase_twice(
         asked.append(prompt)
         return "" if prompt.endswith("] ") else "long-enough"
 
-    monkeypatch.setattr(asking.sys.stdin, "isatty", lambda: True, raising=False)
+    monkeypatch.setattr(prompts.sys.stdin, "isatty", lambda: True, raising=False)
     monkeypatch.setattr("builtins.input", typed)
-    monkeypatch.setattr(asking.getpass, "getpass", typed)
+    monkeypatch.setattr(prompts.getpass, "getpass", typed)
     make(stack)
     assert stack.file.read_text() == lab_file.text(Answers(), "school")
     assert asked[0] == "How many phones? [4] "
@@ -170,7 +170,7 @@ def test_a_person_who_answers_wrongly_is_asked_just_that_again(
         asked.append(prompt.partition("?")[0])
         return next(said, "")
 
-    monkeypatch.setattr(asking.sys.stdin, "isatty", lambda: True, raising=False)
+    monkeypatch.setattr(prompts.sys.stdin, "isatty", lambda: True, raising=False)
     monkeypatch.setattr("builtins.input", typed)
     told = make(stack, {"key_file": "/no/such/key"})
     assert asked[:3] == ["How many phones"] * 3
@@ -244,7 +244,7 @@ def test_a_lab_that_runs_without_its_file_is_left_alone(
     stack: Stack, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     stack.__dict__["resources"] = 70
-    monkeypatch.setattr(asking, "answer", lambda *_: pytest.fail("is told before it asks"))
+    monkeypatch.setattr(prompts, "answer", lambda *_: pytest.fail("is told before it asks"))
     with pytest.raises(OperationError) as caught:
         make(stack)
     assert str(caught.value) == (

@@ -72,12 +72,12 @@ class Story:
     lab: Lab
 
 
-Tell = Callable[..., Story]
+Echo = Callable[..., Story]
 
 
 @pytest.fixture
-def story(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Tell:
-    def tell(*moments: Moment) -> Story:
+def story(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Echo:
+    def echo(*moments: Moment) -> Story:
         made = Story(*moments)
         made.lab = lab(tmp_path, {"phone-1": "manager", "phone-2": "worker"})
         monkeypatch.setattr(reboot, "connect", made.connect)
@@ -88,13 +88,13 @@ def story(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Tell:
         monkeypatch.setattr(reboot, "time", Clock())
         return made
 
-    return tell
+    return echo
 
 
 BACK = Moment(boot="second", nodes=(manager("phone-1"), node("phone-2", index=9)))
 
 
-def test_a_phone_is_back_when_the_managers_hear_it_again_after_its_boot(story: Tell) -> None:
+def test_a_phone_is_back_when_the_managers_hear_it_again_after_its_boot(story: Echo) -> None:
     told = story(
         Moment(),
         Moment(boot=None),
@@ -112,7 +112,7 @@ def test_a_phone_is_back_when_the_managers_hear_it_again_after_its_boot(story: T
     ]
 
 
-def test_an_entry_that_still_says_ready_proves_nothing(story: Tell) -> None:
+def test_an_entry_that_still_says_ready_proves_nothing(story: Echo) -> None:
     with pytest.raises(OperationError) as caught:
         story(Moment(), Moment(boot="second")).drill()
     assert str(caught.value) == (
@@ -121,17 +121,17 @@ def test_an_entry_that_still_says_ready_proves_nothing(story: Tell) -> None:
     )
 
 
-def test_a_phone_that_never_went_down_is_not_back(story: Tell) -> None:
+def test_a_phone_that_never_went_down_is_not_back(story: Echo) -> None:
     with pytest.raises(OperationError, match="phone-2 has not gone down yet"):
         story(Moment()).drill()
 
 
-def test_a_phone_that_stays_off_is_told_as_such(story: Tell) -> None:
+def test_a_phone_that_stays_off_is_told_as_such(story: Echo) -> None:
     with pytest.raises(OperationError, match=r"does not answer at 192\.168\.8\.12:22"):
         story(Moment(), Moment(boot=None)).drill()
 
 
-def test_a_manager_is_back_only_when_the_others_reach_it(story: Tell) -> None:
+def test_a_manager_is_back_only_when_the_others_reach_it(story: Echo) -> None:
     away = manager("phone-2", index=8, reachable=False)
     before = Moment(nodes=(manager("phone-1"), manager("phone-2")))
     told = story(
@@ -146,14 +146,14 @@ def test_a_manager_is_back_only_when_the_others_reach_it(story: Tell) -> None:
     assert told[-1].endswith("the other managers do not reach it yet")
 
 
-def test_a_phone_that_is_no_member_is_not_rebooted(story: Tell) -> None:
+def test_a_phone_that_is_no_member_is_not_rebooted(story: Echo) -> None:
     alone = story(Moment(nodes=(manager("phone-1"),)))
     with pytest.raises(OperationError, match="phone-2 is not in the swarm"):
         alone.drill()
     assert "reboot.sh" not in alone.scripts
 
 
-def test_the_phone_itself_is_asked_for_the_list_only_where_nobody_else_has_it(story: Tell) -> None:
+def test_the_phone_itself_is_asked_for_the_list_only_where_nobody_else_has_it(story: Echo) -> None:
     told = story(Moment(), BACK)
     told.drill()
     assert {*map(tuple, told.asked)} == {("phone-1",)}

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from cloudlet.operations import asking, recover
+from cloudlet.operations import prompts, recover
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.nodes import Node
 from cloudlet.operations.pulumi_cli import PulumiStack
@@ -81,7 +81,7 @@ def test_a_leader_that_has_just_lost_the_others_is_recovered_too(
 
 def test_without_a_yes_nothing_is_done(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     swarm = Swarm()
-    monkeypatch.setattr(asking.sys.stdin, "isatty", lambda: False, raising=False)
+    monkeypatch.setattr(prompts.sys.stdin, "isatty", lambda: False, raising=False)
     with pytest.raises(OperationError, match="YES=1"):
         swarm.recover(tmp_path, monkeypatch, yes=False)
     assert swarm.taken_over == []

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from cloudlet.operations import asking, restore
+from cloudlet.operations import prompts, restore
 from cloudlet.operations.archive import Backup
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
@@ -54,7 +54,7 @@ class World:
         monkeypatch.setattr(
             PulumiStack, "set", lambda _, key, value: self.pinned.update({key: value})
         )
-        monkeypatch.setenv(asking.PASSPHRASE, "correct horse")
+        monkeypatch.setenv(prompts.PASSPHRASE, "correct horse")
 
     def _shown(self, host: Host) -> str:
         answer = self.shown[host.name]
@@ -227,7 +227,7 @@ def test_where_a_backup_is_not_the_way_nothing_is_done(
 
 
 def test_without_a_yes_nothing_is_done(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(asking.sys.stdin, "isatty", lambda: False, raising=False)
+    monkeypatch.setattr(prompts.sys.stdin, "isatty", lambda: False, raising=False)
     with pytest.raises(OperationError, match="YES=1"):
         world.restore(yes=False)
     assert (world.state, world.put) == ({}, [])

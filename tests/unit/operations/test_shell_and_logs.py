@@ -93,7 +93,7 @@ def test_a_log_that_is_left_by_ctrl_c_ends_without_a_word_of_failure(tmp_path: P
         # A job in the background may have been started with Ctrl-C off.
         "import signal, sys; signal.signal(signal.SIGINT, signal.default_int_handler); "
         "from cloudlet.operations import ssh_command; from components.remote.ssh import Host; "
-        "from cloudlet.toolchain.ending import exit_code; "
+        "from cloudlet.toolchain.exit_codes import exit_code; "
         f"host = Host(**{vars(PHONE)}); "
         "sys.exit(exit_code(lambda: ssh_command.watch(host, ['docker'])))"
     )

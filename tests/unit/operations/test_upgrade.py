@@ -50,7 +50,7 @@ class Phones:
             raise PhoneError(self.broken[host.name])
         self.new[host.name] = []
 
-    def drill(self, _lab: Any, phone: str, _tell: Any, _seconds: float) -> float:
+    def drill(self, _lab: Any, phone: str, _echo: Any, _seconds: float) -> float:
         self.log.append(f"{phone} rebooted")
         return 30.0
 
@@ -97,7 +97,7 @@ def phones(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Phones:
     monkeypatch.setattr(upgrade, "update_node", made.update_node)
     monkeypatch.setattr(upgrade, "wait_drained", lambda *_: None)
     monkeypatch.setattr(upgrade, "await_tasks", lambda *_: None)
-    monkeypatch.setattr(upgrade, "first_to_tell", made.ask)
+    monkeypatch.setattr(upgrade, "first_answer", made.ask)
     monkeypatch.setattr(upgrade.volumes, "find", lambda _: Found(held=(), used={}, silent={}))
     return made
 

@@ -36,7 +36,7 @@ def off(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_a_registry_moves_though_a_phone_is_off_and_the_next_plan_has_that_phone(
     keys: dict[str, Any], monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.setattr(docker_config, "tell_once", print)
+    monkeypatch.setattr(docker_config, "echo_once", print)
     news = PROPS | {"keys": keys}
     outs = DockerConfigProvider().update("", PROPS, news).outs or {}
     assert capsys.readouterr().out == (

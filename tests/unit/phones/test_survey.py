@@ -14,7 +14,7 @@ from components.phones.survey import Firewall, SwarmBelief, parse, recent
 from components.remote.ssh import Host, UnreachableError
 
 HOST = Host(name="phone-7", host="h", port=22, user="cloudlet", key_file="k")
-TOLD = f"""clock=1000
+ALREADY_REPORTED = f"""clock=1000
 root=yes
 model=LGE Nexus 5
 kernel=6.16.3-msm8974
@@ -49,7 +49,7 @@ firewall_at_boot=
 
 
 def test_a_phone_is_told_with_its_units() -> None:
-    seen = parse(TOLD, asked_at=980, answered_at=990.5)
+    seen = parse(ALREADY_REPORTED, asked_at=980, answered_at=990.5)
     assert seen.facts["architecture"] == "armv7l"
     assert (seen.memory_mb, seen.free_memory_mb, seen.free_disk_mb) == (1904, 1200, 9000)
     assert (seen.battery_percent, seen.battery_celsius) == (87, 29.6)

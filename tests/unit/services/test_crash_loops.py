@@ -8,9 +8,9 @@ import pytest
 from fake_manager import Manager
 
 from components.remote.ssh import PhoneError
-from components.services import company
+from components.services import activity
 from components.services import waiting as converging
-from components.services.company import at_work, quiet_seconds
+from components.services.activity import at_work, quiet_seconds
 
 TEMPLATE: dict[str, Any] = {"ContainerSpec": {"Image": "app"}}
 DELAY = 5
@@ -32,9 +32,9 @@ class Clock:
 @pytest.fixture
 def clock(monkeypatch: pytest.MonkeyPatch) -> Clock:
     made = Clock()
-    for module in (converging, company):
+    for module in (converging, activity):
         monkeypatch.setattr(module, "time", made)
-    monkeypatch.setattr(company, "_run", company._Run())
+    monkeypatch.setattr(activity, "_run", activity._Run())
     return made
 
 

@@ -19,9 +19,9 @@ def logged(monkeypatch: pytest.MonkeyPatch) -> list[str]:
 
 
 def test_a_mistake_in_a_labs_file_is_logged_once(logged: list[str], tmp_path: Path) -> None:
-    with pytest.raises(SystemExit) as ended, interruption.told_once():
+    with pytest.raises(SystemExit) as ended, interruption.report_run_error():
         raise pulumi.RunError("phones: unknown key")
-    assert ended.value.code == interruption.TOLD
+    assert ended.value.code == interruption.ALREADY_REPORTED
     assert _judge(ended.value, tmp_path) == Outcome(shown=True)
     assert logged == ["phones: unknown key"]
 
@@ -35,5 +35,5 @@ def test_a_program_that_ends_with_a_status_of_its_own_is_told(
 
 
 def test_what_is_no_mistake_of_the_users_passes_through() -> None:
-    with pytest.raises(ValueError, match="ours"), interruption.told_once():
+    with pytest.raises(ValueError, match="ours"), interruption.report_run_error():
         raise ValueError("ours")

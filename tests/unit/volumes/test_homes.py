@@ -92,7 +92,7 @@ def phones(monkeypatch):
     made = Phones()
     for name in ("inventory", "claim", "run"):
         monkeypatch.setattr(on_phones, name, getattr(made, name))
-    monkeypatch.setattr("components.volume_homes.tell_once", print)
+    monkeypatch.setattr("components.volume_homes.echo_once", print)
     return made
 
 

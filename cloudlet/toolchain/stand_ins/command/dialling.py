@@ -58,7 +58,7 @@ class Patience:
 
 
 def dial(
-    connection: Connection, patience: Patience, tell: Callable[[str], None]
+    connection: Connection, patience: Patience, echo: Callable[[str], None]
 ) -> paramiko.Transport:
     """A logged-in connection, the proxy's behind it if there is one; raises `DialError`.
 
@@ -66,15 +66,15 @@ def dial(
     turns logins away for a while.
     """
     if connection.proxy is None:
-        return persist("Dial", connection, patience, tell, lambda: _log_in(connection, None))
+        return persist("Dial", connection, patience, echo, lambda: _log_in(connection, None))
     proxy = connection.proxy
     try:
-        outer = persist("Dial proxy", proxy, patience, tell, lambda: _log_in(proxy, None))
+        outer = persist("Dial proxy", proxy, patience, echo, lambda: _log_in(proxy, None))
         return persist(
             "Dial from proxy",
             connection,
             patience,
-            tell,
+            echo,
             lambda: _log_in(connection, _through(outer, connection)),
         )
     except DialError as error:
@@ -85,7 +85,7 @@ def persist(
     what: str,
     connection: Connection,
     patience: Patience,
-    tell: Callable[[str], None],
+    echo: Callable[[str], None],
     attempt: Callable[[], T],
 ) -> T:
     """`attempt` until it succeeds or has failed more often than the connection's limit."""
@@ -100,7 +100,7 @@ def persist(
             if limit >= 0 and failed >= limit:
                 raise DialError(f"after {failed} failed attempts: {error}") from None
         failed += 1
-        tell(f"{what} {failed}/{limit if limit >= 0 else 'inf'} failed: retrying")
+        echo(f"{what} {failed}/{limit if limit >= 0 else 'inf'} failed: retrying")
         patience.sleep(wait)
         wait = min(wait * _WAIT_GROWTH, _LONGEST_WAIT_SECONDS)
 

@@ -162,12 +162,12 @@ class _Stream:
                 parts.append(text)
                 self._together.append(text)
                 *lines, rest = (rest + text).split("\n")
-                self._tell(lines)
+                self._echo(lines)
         last = decoder.decode(b"", final=True)
         self.text = "".join([*parts, last])
-        self._tell([rest + last] if rest + last else [])
+        self._echo([rest + last] if rest + last else [])
 
-    def _tell(self, lines: list[str]) -> None:
+    def _echo(self, lines: list[str]) -> None:
         if self._hear is not None:
             for line in lines:
                 self._hear(line.rstrip("\r"))

@@ -152,17 +152,17 @@ class CommandProvider(provider_pb2_grpc.ResourceProviderServicer):
             },
         )
 
-        def tell(line: str) -> None:
+        def echo(line: str) -> None:
             self._log.status(redact(line), urn=urn)
 
         logging = "none" if redact.all_hidden else plain.get("logging", "stdoutAndStderr")
         listener = running.Listener(
-            stdout=tell if logging in ("stdout", "stdoutAndStderr") else None,
-            stderr=tell if logging in ("stderr", "stdoutAndStderr") else None,
+            stdout=echo if logging in ("stdout", "stdoutAndStderr") else None,
+            stderr=echo if logging in ("stderr", "stdoutAndStderr") else None,
             warning=lambda line: self._log.warning(line, urn=urn),
         )
         patience = Patience(deadline=deadline, cancelled=self._cancelled)
-        with contextlib.closing(dial(Connection.of(plain), patience, tell)) as transport:
+        with contextlib.closing(dial(Connection.of(plain), patience, echo)) as transport:
             return running.run(transport, job, listener, deadline=deadline)
 
 

@@ -16,7 +16,7 @@ from pulumi.runtime.proto import language_pb2, language_pb2_grpc, plugin_pb2
 from cloudlet.toolchain.stand_ins import protocol
 from cloudlet.toolchain.stand_ins.language_host import packages
 from cloudlet.toolchain.stand_ins.plugin.engine_log import EngineLog
-from components.project.hints import typed
+from components.project.hints import hint
 
 if TYPE_CHECKING:
     from cloudlet.toolchain.stand_ins.language_host.program import Outcome
@@ -88,7 +88,7 @@ class Host(language_pb2_grpc.LanguageRuntimeServicer):
 
     def InstallDependencies(self, request: Any, context: Any) -> Any:
         context.abort(
-            grpc.StatusCode.UNIMPLEMENTED, f"run `{typed('ready')}`, which installs all of it"
+            grpc.StatusCode.UNIMPLEMENTED, f"run `{hint('ready')}`, which installs all of it"
         )
 
     def GetProgramDependencies(self, request: Any, context: Any) -> Any:

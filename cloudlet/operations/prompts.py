@@ -30,7 +30,7 @@ def confirm(question: str, *, yes: bool) -> None:
         return
     if not sys.stdin.isatty():
         raise OperationError("there is no terminal for this question; to answer yes, add YES=1")
-    if _typed(input, "Type yes to continue: ").strip().lower() != "yes":
+    if _read(input, "Type yes to continue: ").strip().lower() != "yes":
         raise OperationError("nothing was done")
 
 
@@ -51,10 +51,10 @@ def secret(variable: str, what: str, *, twice: bool = False) -> str:
     if not sys.stdin.isatty():
         raise OperationError(f"cloudlet needs {what}: set {variable}, or run this on a terminal")
     while True:
-        given = _typed(getpass.getpass, f"{what[0].upper()}{what[1:]}: ")
+        given = _read(getpass.getpass, f"{what[0].upper()}{what[1:]}: ")
         if not given:
             raise OperationError(f"you typed nothing for {what}; nothing was done")
-        if not twice or _typed(getpass.getpass, "Type it again: ") == given:
+        if not twice or _read(getpass.getpass, "Type it again: ") == given:
             return given
         print("You typed two different texts. Try again.", flush=True)
 
@@ -80,10 +80,10 @@ def answer(question: str, default: str) -> str:
     """The user's answer. It is ``default`` for an empty line, or without a terminal."""
     if not sys.stdin.isatty():
         return default
-    return _typed(input, f"{question} [{default or 'none'}] ").strip() or default
+    return _read(input, f"{question} [{default or 'none'}] ").strip() or default
 
 
-def _typed(ask: Callable[[str], str], prompt: str) -> str:
+def _read(ask: Callable[[str], str], prompt: str) -> str:
     try:
         return ask(prompt)
     except (EOFError, KeyboardInterrupt):

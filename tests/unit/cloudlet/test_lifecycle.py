@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from cloudlet import life
+from cloudlet import lifecycle
 from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.layout import Layout
 
@@ -37,32 +37,32 @@ class Commands:
 @pytest.fixture
 def commands(monkeypatch: pytest.MonkeyPatch) -> Commands:
     made = Commands()
-    monkeypatch.setattr(life, "pulumi", made.pulumi)
-    monkeypatch.setattr(life.simulated, "main", made.simulated)
+    monkeypatch.setattr(lifecycle, "pulumi", made.pulumi)
+    monkeypatch.setattr(lifecycle.simulated, "main", made.simulated)
     monkeypatch.setattr(
-        life.subprocess,
+        lifecycle.subprocess,
         "run",
         lambda command, **_: subprocess.CompletedProcess(command, 0, OUTPUTS),
     )
-    monkeypatch.setattr(life.summary, "show", print)
+    monkeypatch.setattr(lifecycle.summary, "show", print)
     monkeypatch.delenv("PULUMI_BACKEND_URL", raising=False)
     return made
 
 
 def test_the_dev_lab_has_its_phones_first_and_others_have_real_ones(commands: Commands) -> None:
-    assert life.up("dev") == 0
+    assert lifecycle.up("dev") == 0
     assert commands.run == ["lab up", "up"]
-    assert life.up("school") == 0
+    assert lifecycle.up("school") == 0
     assert commands.run == ["lab up", "up", "up"]
 
 
 def test_an_up_ends_with_where_to_look_and_a_failed_one_with_its_error(
     commands: Commands, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    life.up("school")
+    lifecycle.up("school")
     assert "http://h:8888" in capsys.readouterr().out
     commands.fails = {"up": 255}
-    assert life.up("school") == 255
+    assert lifecycle.up("school") == 255
     assert capsys.readouterr().out == ""
 
 
@@ -74,21 +74,21 @@ def test_what_a_refresh_could_not_read_is_left_to_the_up_that_follows(
 ) -> None:
     """The only manager's Docker is stopped, say: `up` is what starts it."""
     commands.fails = {"refresh": status}
-    assert life.refresh("dev", before_up=before_up) == ends
+    assert lifecycle.refresh("dev", before_up=before_up) == ends
 
 
 def test_down_takes_the_phones_last_and_needs_a_lab(
     commands: Commands, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     layout = Layout(root=tmp_path)
-    assert life.down(layout, "dev") == 0
+    assert lifecycle.down(layout, "dev") == 0
     assert capsys.readouterr().out == "There is no lab to remove\n"
     layout.state.mkdir(parents=True)
     commands.fails = {"destroy": 1}
-    assert life.down(layout, "dev") == 1
+    assert lifecycle.down(layout, "dev") == 1
     assert commands.run == ["destroy"]
     commands.fails = {}
-    assert life.down(layout, "dev") == 0
+    assert lifecycle.down(layout, "dev") == 0
     assert commands.run == ["destroy", "destroy", "lab down"]
 
 
@@ -109,12 +109,12 @@ config:
     real: {address: 192.168.8.12, hostKey: ssh-ed25519 BBBB}
     tunnel: {ssh: {host: 127.0.0.1, port: 22}, hostKey: ssh-ed25519 CCCC}
 """)
-    monkeypatch.setattr(life, "lab_folder", lambda: tmp_path)
-    assert life.down(layout, "dev") == 0
+    monkeypatch.setattr(lifecycle, "lab_folder", lambda: tmp_path)
+    assert lifecycle.down(layout, "dev") == 0
     assert commands.run == ["destroy", "lab down", "config"]
     assert "Pulumi.dev.yaml: removed phones.phone-1.hostKey," in capsys.readouterr().out
     commands.fails = {"destroy": 1}
-    assert life.down(layout, "dev") == 1
+    assert lifecycle.down(layout, "dev") == 1
     assert commands.run[3:] == ["destroy"], "the phones are still there"
 
 
@@ -130,16 +130,16 @@ def test_clean_keeps_the_state_of_other_labs(
     state = stacks / f"school{end}"
     state.touch()
     with pytest.raises(ToolchainError, match=f"school{end}"):
-        life.clean(layout)
+        lifecycle.clean(layout)
     assert state.exists()
     state.unlink()
-    assert life.clean(layout) == 0
+    assert lifecycle.clean(layout) == 0
     assert not layout.generated.exists()
 
 
 def ending(monkeypatch: pytest.MonkeyPatch, program: str) -> Callable[[], int]:
-    monkeypatch.setattr(life, "_command", lambda *_: [sys.executable, "-c", program])
-    return life.pulumi
+    monkeypatch.setattr(lifecycle, "_command", lambda *_: [sys.executable, "-c", program])
+    return lifecycle.pulumi
 
 
 def test_the_exit_code_is_pulumis(monkeypatch: pytest.MonkeyPatch) -> None:

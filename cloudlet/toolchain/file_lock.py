@@ -15,7 +15,7 @@ _LOOK_SECONDS: Final = 0.05
 
 
 @contextmanager
-def only_one(path: Path, waiting: Callable[[], object]) -> Iterator[None]:
+def exclusive(path: Path, waiting: Callable[[], object]) -> Iterator[None]:
     """Runs the block while no other process holds `path`. Calls `waiting` before it waits."""
     path.parent.mkdir(parents=True, exist_ok=True)
     with path.open("w", encoding="utf-8") as lock:
@@ -27,24 +27,24 @@ def only_one(path: Path, waiting: Callable[[], object]) -> Iterator[None]:
         yield
 
 
-def wait_for_turn(file: Path) -> None:
+def acquire(file: Path) -> None:
     """Wait until no other run that uses `file` is starting.
 
     Pulumi takes its own lock some tenths of a second after its start. A second run that looked in
     that time would find no lock, and Pulumi would then refuse it with an error that does not help.
 
-    The turn ends when this process ends or becomes another program; see `end_turn_when`.
+    The lock ends when this process ends or becomes another program; see `release_when`.
     """
     file.parent.mkdir(parents=True, exist_ok=True)
     # Stays open, because closing the file releases the lock.
-    turn = os.open(file, os.O_RDWR | os.O_CREAT, 0o644)
-    fcntl.flock(turn, fcntl.LOCK_EX)
+    lock = os.open(file, os.O_RDWR | os.O_CREAT, 0o644)
+    fcntl.flock(lock, fcntl.LOCK_EX)
 
 
-def end_turn_when(has_lock: Callable[[int], bool]) -> None:
-    """Keep the turn while this process becomes another program, until that one has its lock.
+def release_when(has_lock: Callable[[int], bool]) -> None:
+    """Keep the lock while this process becomes another program, until that one has its own.
 
-    A child process keeps the turn meanwhile, and calls `has_lock` with this process' id.
+    A child process keeps the lock meanwhile, and calls `has_lock` with this process' id.
     """
     program = os.getpid()
     if os.fork():

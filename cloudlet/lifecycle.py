@@ -15,12 +15,12 @@ from cloudlet.operations import summary
 from cloudlet.simulator import __main__ as simulated
 from cloudlet.simulator import configuration
 from cloudlet.simulator.names import Lab
-from cloudlet.toolchain.ending import STOPPED
 from cloudlet.toolchain.errors import ToolchainError
+from cloudlet.toolchain.exit_codes import STOPPED
 from cloudlet.toolchain.layout import Layout
 from cloudlet.toolchain.project import state_files
 from components.project.folder import lab_folder
-from components.project.hints import DEFAULT_STACK, typed
+from components.project.hints import DEFAULT_STACK, hint
 
 _QUIETLY = ("--suppress-outputs", "--suppress-progress")
 _AT_ONCE = ("--yes", "--skip-preview")
@@ -69,7 +69,7 @@ def down(layout: Layout, stack: str) -> int:
         _forget_host_keys(stack)
     if not status:
         print(
-            f"Done. Pulumi.{stack}.yaml stays, and `{typed('up', stack=stack)}` makes the lab "
+            f"Done. Pulumi.{stack}.yaml stays, and `{hint('up', stack=stack)}` makes the lab "
             "again. Do not run `pulumi stack rm`, which Pulumi names above: it deletes this file"
         )
     return status
@@ -87,7 +87,7 @@ def clean(layout: Layout) -> int:
         raise ToolchainError(
             f"{layout.state} also has the state of other labs "
             f"({', '.join(file.name for file in others)}); run "
-            f"`{typed('down', stack='<lab>')}` and `pulumi stack rm` for them first"
+            f"`{hint('down', stack='<lab>')}` and `pulumi stack rm` for them first"
         )
     status = down(layout, DEFAULT_STACK)
     if not status:

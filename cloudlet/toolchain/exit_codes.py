@@ -22,13 +22,13 @@ def exit_code(
     try:
         return act() or 0
     except expected as error:
-        _tell(str(error), prefix)
+        _echo(str(error), prefix)
         return 1
     except KeyboardInterrupt:
-        _tell(stopped, prefix)
+        _echo(stopped, prefix)
         return STOPPED
 
 
-def _tell(text: str, prefix: str) -> None:
+def _echo(text: str, prefix: str) -> None:
     for line in text.splitlines():
         print(f"{prefix}{line}", file=sys.stderr)

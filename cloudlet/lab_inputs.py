@@ -25,7 +25,7 @@ from components.images.registry_place import RegistryPlace
 from components.phone import PhoneArgs, Wifi
 from components.phones import battery, copy_places, daemon_json
 from components.phones.copy_places import ssh_place
-from components.project.hints import typed
+from components.project.hints import hint
 from components.remote.ssh import Host, PhoneError, load_key
 from components.swarm_init import SwarmSettings
 from components.wifi import Static
@@ -237,7 +237,7 @@ def _lock(lab: config.Lab, stacks: Mapping[str, StackSpec], root: Path) -> tuple
     images = lab_images.pulled(stacks)
     if missing := sorted(image_lock.missing(lock, images)):
         return lock, [
-            f"lock: {name} does not have {', '.join(missing)}; run `{typed('lock')}` to add them"
+            f"lock: {name} does not have {', '.join(missing)}; run `{hint('lock')}` to add them"
         ]
     return lock, []
 

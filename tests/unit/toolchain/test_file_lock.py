@@ -14,11 +14,11 @@ import pytest
 RUN = """
 import os, sys
 from pathlib import Path
-from cloudlet.toolchain import turns
-turns.wait_for_turn(Path(sys.argv[1]))
+from cloudlet.toolchain import file_lock
+file_lock.acquire(Path(sys.argv[1]))
 lock = Path(sys.argv[2])
 print("free" if not lock.exists() else "held", flush=True)
-turns.end_turn_when(lambda process: lock.exists() and lock.read_text() == str(process))
+file_lock.release_when(lambda process: lock.exists() and lock.read_text() == str(process))
 script = f'sleep 0.5; printf %s "$$" >{lock}; exec sleep 30'
 os.execv("/bin/sh", ["sh", "-c", script])
 """

@@ -19,7 +19,7 @@ SAME = """\
     pulumi:providers:docker entry  |
     command:remote:Command phone-1-wifi  |
 """.replace("|", "")
-TOLD = """\
+ALREADY_REPORTED = """\
 Refreshing (dev):
 
  ~  pulumi-python:dynamic/cloudlet:Condition phone-2-condition updated (0.35s) |
@@ -40,8 +40,8 @@ def run(program: str, *, at_once: bool = False) -> subprocess.CompletedProcess[s
     """A program that prints without what is as it was, and then becomes ``sh -c program``."""
     start = (
         "import os, sys\n"
-        "from cloudlet.toolchain import differences\n"
-        f"differences.alone(at_once={at_once})\n"
+        "from cloudlet.toolchain import output_filter\n"
+        f"output_filter.alone(at_once={at_once})\n"
         "print('Begun', flush=True)\n"
         "os.execvp('sh', ['sh', '-c', sys.argv[1]])"
     )
@@ -52,13 +52,13 @@ def run(program: str, *, at_once: bool = False) -> subprocess.CompletedProcess[s
         text=True,
         check=False,
         timeout=20,
-        env=os.environ | {"SAME": SAME, "TOLD": TOLD},
+        env=os.environ | {"SAME": SAME, "ALREADY_REPORTED": ALREADY_REPORTED},
     )
 
 
 def test_only_what_differs_is_printed_and_all_else_that_pulumi_says() -> None:
-    done = run('printf \'%s%s%s\' "$SAME" "$TOLD" "$SAME"; echo apart >&2')
-    assert done.stdout == "Begun\n" + TOLD
+    done = run('printf \'%s%s%s\' "$SAME" "$ALREADY_REPORTED" "$SAME"; echo apart >&2')
+    assert done.stdout == "Begun\n" + ALREADY_REPORTED
     assert done.stderr == "apart\n"
     assert done.returncode == 0
 

@@ -8,7 +8,7 @@ import pytest
 
 from cloudlet.operations.command_line import parser
 from components.project.folder import lab_folder
-from components.project.hints import LAB, set_secret, typed, typed_lab
+from components.project.hints import LAB, hint, set_secret, simulator_hint
 
 CHECKOUT = Path(__file__).parents[3]
 
@@ -24,39 +24,42 @@ def elsewhere(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 def test_in_the_checkout_it_is_make(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(CHECKOUT / "docs")
-    assert typed("refresh up") == "make refresh up"
-    assert typed("up", stack="dev") == "make up"
-    assert typed("adopt", phone="phone-1", usb="10.0.0.1:22", stack="school") == (
+    assert hint("refresh up") == "make refresh up"
+    assert hint("up", stack="dev") == "make up"
+    assert hint("adopt", phone="phone-1", usb="10.0.0.1:22", stack="school") == (
         "make adopt PHONE=phone-1 USB=10.0.0.1:22 STACK=school"
     )
-    assert typed("shell", phone="phone-2", cmd="docker ps") == (
+    assert hint("shell", phone="phone-2", cmd="docker ps") == (
         "make shell PHONE=phone-2 CMD='docker ps'"
     )
-    assert typed("env") == "make -s env"
-    assert typed_lab("start phone-2", name="x") == ".venv/bin/python -m lab --name x start phone-2"
+    assert hint("env") == "make -s env"
+    assert (
+        simulator_hint("start phone-2", name="x")
+        == ".venv/bin/python -m lab --name x start phone-2"
+    )
 
 
 def test_elsewhere_it_is_cloudlet(elsewhere: Path) -> None:
-    assert typed("refresh up") == "cloudlet refresh up"
-    assert typed("up", stack="dev") == "cloudlet up"
-    assert typed("adopt", phone="phone-1", usb="10.0.0.1:22", stack="school") == (
+    assert hint("refresh up") == "cloudlet refresh up"
+    assert hint("up", stack="dev") == "cloudlet up"
+    assert hint("adopt", phone="phone-1", usb="10.0.0.1:22", stack="school") == (
         "cloudlet adopt phone-1 --cable 10.0.0.1:22 --stack school"
     )
-    assert typed("shell", phone="phone-2", cmd="docker ps") == "cloudlet shell phone-2 -- docker ps"
-    assert typed("env") == "cloudlet env"
-    assert typed_lab("start phone-2") == "cloudlet lab start phone-2"
+    assert hint("shell", phone="phone-2", cmd="docker ps") == "cloudlet shell phone-2 -- docker ps"
+    assert hint("env") == "cloudlet env"
+    assert simulator_hint("start phone-2") == "cloudlet lab start phone-2"
 
 
 def test_the_parser_reads_a_hint_for_a_restore_as_it_was_meant(elsewhere: Path) -> None:
-    read = parser().parse_args(typed("restore", volumes="data", phone="phone-4").split()[1:])
+    read = parser().parse_args(hint("restore", volumes="data", phone="phone-4").split()[1:])
     assert (read.file, read.volumes, read.phone) == ("", "data", "phone-4")
-    read = parser().parse_args(typed("restore", at="3h", list="1").split()[1:])
+    read = parser().parse_args(hint("restore", at="3h", list="1").split()[1:])
     assert (read.file, read.at, read.list) == ("", "3h", True)
 
 
 def test_what_a_person_fills_in_is_not_quoted_and_a_file_with_a_space_is() -> None:
-    assert typed("recover", phone="…", stack="<lab>") == "make recover PHONE=… STACK=<lab>"
-    assert typed("restore", file="my lab.age") == "make restore FILE='my lab.age'"
+    assert hint("recover", phone="…", stack="<lab>") == "make recover PHONE=… STACK=<lab>"
+    assert hint("restore", file="my lab.age") == "make restore FILE='my lab.age'"
 
 
 def test_a_message_names_the_lab_of_the_command_that_the_reader_used(
@@ -66,14 +69,14 @@ def test_a_message_names_the_lab_of_the_command_that_the_reader_used(
         "pulumi config set --stack <lab> --secret cloudlet:password"
     )
     monkeypatch.setenv(LAB, "school")
-    assert typed("refresh up") == "make refresh up STACK=school"
-    assert typed("up", stack="dev") == "make up"
-    assert typed("new-lab", name="club") == "make new-lab NAME=club"
+    assert hint("refresh up") == "make refresh up STACK=school"
+    assert hint("up", stack="dev") == "make up"
+    assert hint("new-lab", name="club") == "make new-lab NAME=club"
     assert set_secret("cloudlet:password") == (
         "pulumi config set --stack school --secret cloudlet:password"
     )
     monkeypatch.setenv(LAB, "dev")
-    assert typed("refresh up") == "make refresh up"
+    assert hint("refresh up") == "make refresh up"
 
 
 def test_a_labs_folder_is_that_of_its_project_file(elsewhere: Path) -> None:
