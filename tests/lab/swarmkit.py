@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 import subprocess
-from collections.abc import Collection, Generator, Mapping
-from contextlib import contextmanager
+from collections.abc import Collection, Mapping
 from typing import Any
 
-from labkit import NAME, PHONES, Lab, LabNames, own_configuration, wait_for
+from labkit import NAME, Lab, LabNames, own_configuration, wait_for
 
 STACKS = {"still": {"file": "tests/lab/still.yml"}}
 REPLICAS = 2
@@ -31,18 +30,12 @@ def configure(lab: Lab, roles: Mapping[str, str] = USUAL, **changes: Any) -> Non
     lab.configure(**{"stacks": STACKS, "phones": phones, **changes})
 
 
-@contextmanager
-def cluster(lab: Lab, roles: Mapping[str, str] = USUAL) -> Generator[Lab]:
-    """The phones run the small stack, whose volume holds a marker; gone at the end."""
+def cluster(lab: Lab, roles: Mapping[str, str] = USUAL) -> Lab:
+    """The phones run the small stack, whose volume holds a marker."""
     configure(lab, roles)
     lab.up().ok()
     mark(lab)
-    yield lab
-    for phone in PHONES:
-        lab.lab("start", phone).ok()
-    configure(lab)
-    lab.destroy().ok()
-    lab.configure()
+    return lab
 
 
 def mark(lab: Lab) -> None:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator
 
 import pytest
 import swarmkit
@@ -29,17 +28,11 @@ NAMES_SECONDS = 120
 
 
 @pytest.fixture(scope="module")
-def cluster(lab: Lab) -> Iterator[Lab]:
+def cluster(lab: Lab) -> Lab:
     """The usual phones, each with Docker 29."""
-    _replace(lab, ",docker-29")
-    with swarmkit.cluster(lab) as made:
-        yield made
-    _replace(lab, "")
-
-
-def _replace(lab: Lab, word: str) -> None:
     for phone in PHONES:
-        lab.lab("replace", phone, "--kind", f"{KINDS[phone]}{word}").ok()
+        lab.lab("replace", phone, "--kind", f"{KINDS[phone]},docker-29").ok()
+    return swarmkit.cluster(lab)
 
 
 def test_the_phones_are_a_swarm_that_needs_no_change(cluster: Lab) -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from pathlib import Path
 
 import bcrypt
@@ -38,7 +37,7 @@ docker rmi shop/private:1 {PLACE}/shop/web:1
 
 
 @pytest.fixture(scope="module")
-def private(lab: Lab) -> Iterator[Lab]:
+def private(lab: Lab) -> Lab:
     """A swarm, on each phone of which a registry asks for a login."""
     stackkit.tiny_images().push("shop/private:1", {"VERSION": "private"})
     lab.configure(stacks={})
@@ -46,11 +45,7 @@ def private(lab: Lab) -> Iterator[Lab]:
     users = f"me:{bcrypt.hashpw(PASSWORD.encode(), bcrypt.gensalt(5)).decode()}"
     for phone in PHONES:
         lab.on(phone, REGISTRY.replace("cat >", f"echo '{users}' >"))
-    yield lab
-    for phone in PHONES:
-        lab.on(phone, "docker rm -fv private; docker rmi registry:2; rm -r /tmp/private")
-    lab.configure()
-    lab.destroy().ok()
+    return lab
 
 
 @pytest.mark.slow

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import shutil
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
@@ -33,15 +32,11 @@ def test_what_cannot_be_done_is_one_sentence(
 
 
 @pytest.fixture(scope="module")
-def cluster(lab: Lab) -> Iterator[Lab]:
+def cluster(lab: Lab) -> Lab:
     """Three managers, a worker, and one stack."""
     lab.configure(stacks={"portainer": {"file": "stacks/portainer.yml"}})
     lab.up().ok()
-    yield lab
-    for phone in PHONES:
-        lab.lab("start", phone)
-    lab.destroy().ok()
-    lab.configure()
+    return lab
 
 
 def table(lab: Lab) -> dict[str, str]:

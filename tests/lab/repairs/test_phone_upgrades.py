@@ -35,16 +35,14 @@ INSTALLED = "/var/lib/installed"
 
 
 @pytest.fixture(scope="module")
-def shop(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Lab]:
+def shop(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Lab:
     """Two replicas, and two customers, each of whom asks them fifty times a second."""
     tiny_images().push("shop/web:1")
     file: Path = tmp_path_factory.mktemp("shop") / "shop.yml"
     file.write_text(SHOP)
     lab.configure(stacks={"shop": {"file": str(file)}})
     lab.up().ok()
-    yield lab
-    lab.destroy().ok()
-    lab.configure()
+    return lab
 
 
 @dataclass

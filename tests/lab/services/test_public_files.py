@@ -128,7 +128,7 @@ def by_docker(lab: Lab, corpus: Corpus, specs: Mapping[str, StackSpec]) -> Objec
 
 
 @pytest.fixture(scope="module")
-def outcomes(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[str, Outcome]]:
+def outcomes(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> dict[str, Outcome]:
     assert FOLDER
     folder = tmp_path_factory.mktemp("public") / "files"
     shutil.copytree(FOLDER, folder)
@@ -165,9 +165,7 @@ def outcomes(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[dic
                 for each in (theirs, ours)
             ]
             found[name] = Outcome(preview=preview, docker=mine[0], ours=mine[1])
-    yield found
-    lab.configure()
-    lab.destroy().ok()
+    return found
 
 
 @pytest.mark.skipif(not FOLDER, reason="CLOUDLET_STACK_FILES names no folder")

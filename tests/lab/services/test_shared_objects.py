@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
@@ -77,12 +76,10 @@ class Shared:
 
 
 @pytest.fixture(scope="module")
-def shared(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Shared]:
+def shared(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Shared:
     stackkit.tiny_images().push("shop/plain:1")
     stackkit.say_that_ip_vs_is_there(lab)
-    yield Shared(lab, tmp_path_factory.mktemp("shared"))
-    lab.configure()
-    lab.destroy().ok()
+    return Shared(lab, tmp_path_factory.mktemp("shared"))
 
 
 @pytest.mark.slow

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 
 import edits
@@ -28,16 +28,14 @@ def tiny() -> TinyImages:
 
 
 @pytest.fixture(scope="module")
-def swarm(lab: Lab, tiny: TinyImages) -> Iterator[Lab]:
+def swarm(lab: Lab, tiny: TinyImages) -> Lab:
     """A swarm without stacks, whose ports go through Swarm's mesh as docker stack deploy has it."""
     PARITY.push_images(tiny, PARITY.files())
     stackkit.say_that_ip_vs_is_there(lab)
     lab.configure(stacks={}, routing="mesh")
     lab.up().ok()
     stackkit.make_what_is_external(lab)
-    yield lab
-    lab.configure()
-    lab.destroy().ok()
+    return lab
 
 
 def check(lab: Lab, names: list[str]) -> set[str]:

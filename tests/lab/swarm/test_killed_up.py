@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -15,13 +14,12 @@ pytestmark = pytest.mark.slow
 
 
 @pytest.fixture(scope="module")
-def cluster(lab: Lab) -> Iterator[Lab]:
+def cluster(lab: Lab) -> Lab:
     """Killed while the swarm is made, and again while the second phone joins it."""
     configure(lab)
     lab.kill_up_when("SwarmInit swarm-init creating", later=0.3)
     lab.kill_up_when("Membership swarm-phone-2 creating", later=0.3)
-    with swarmkit.cluster(lab) as made:
-        yield made
+    return swarmkit.cluster(lab)
 
 
 def test_a_swarm_whose_making_and_joining_was_killed_is_one_swarm(cluster: Lab) -> None:

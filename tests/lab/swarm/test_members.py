@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator
 
 import pytest
 import swarmkit
@@ -14,12 +13,11 @@ from swarmkit import USUAL, ask, configure, make_whole, node_id, settle, switch_
 
 
 @pytest.fixture(scope="module")
-def cluster(lab: Lab) -> Iterator[Lab]:
-    with swarmkit.cluster(
+def cluster(lab: Lab) -> Lab:
+    return swarmkit.cluster(
         lab,
         {"phone-1": "manager", "phone-2": "worker", "phone-3": "manager", "phone-4": "worker"},
-    ) as made:
-        yield made
+    )
 
 
 def test_all_managers_join_together_and_then_all_workers(cluster: Lab) -> None:

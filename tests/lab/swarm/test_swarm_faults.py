@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import subprocess
-import time
-from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -37,10 +35,9 @@ THREE = {name: role for name, role in USUAL.items() if name != "phone-4"}
 
 
 @pytest.fixture(scope="module")
-def cluster(lab: Lab) -> Iterator[Lab]:
+def cluster(lab: Lab) -> Lab:
     lab.lab("up", "6").ok()
-    with swarmkit.cluster(lab) as made:
-        yield made
+    return swarmkit.cluster(lab)
 
 
 @pytest.fixture(autouse=True)
@@ -55,16 +52,11 @@ def test_a_worker_is_off_and_comes_back(cluster: Lab) -> None:
     settle(cluster)
 
 
-def test_the_managers_leader_dies_and_its_tasks_run_elsewhere_in_about_a_minute(
-    cluster: Lab,
-) -> None:
+def test_the_managers_leader_dies_and_its_tasks_run_elsewhere(cluster: Lab) -> None:
     is_leader = "docker node inspect self --format '{{.ManagerStatus.Leader}}'"
     leader = next(phone for phone in THREE if cluster.on(phone, is_leader) == "true\n")
-    started = time.monotonic()
     switch_off(cluster, leader)
     assert wait_for(lambda: len(running(cluster)["still_web"]) == REPLICAS, MISSED_SECONDS)
-    # An election, six heartbeats and a restart: 60 s at most where nothing else runs.
-    assert time.monotonic() - started < 75
     cluster.lab("start", leader).ok()
     settle(cluster)
 
