@@ -19,6 +19,7 @@ import paramiko
 
 from components.project.hints import hint, set_secret
 
+from .channels import open_session
 from .reasons import reason
 
 # Without a handler, Python prints the library's tracebacks beside our own message.
@@ -195,7 +196,7 @@ class Session:
         """A channel on which ``command`` runs, on a terminal if asked for; you can use it like a
         socket."""
         try:
-            channel = self._transport.open_session(timeout=BANNER_SECONDS)
+            channel = open_session(self._transport, BANNER_SECONDS)
             if terminal:
                 channel.get_pty(term="dumb")
             channel.exec_command(command)

@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
+from types import SimpleNamespace
 
 import paramiko
 import pytest
@@ -217,3 +218,32 @@ def test_a_port_of_the_phones_loopback_is_reached_though_sshd_forwards_nothing(
             assert channel.recv(100) == b"there and back"
             channel.close()
     assert served.commands == ["busybox nc 127.0.0.1 5081; exec >/dev/null 2>&1; exec cat"]
+
+
+def test_a_command_that_ends_at_once_sends_nothing_that_could_reach_the_next_one(
+    host: Host, server_key: paramiko.PKey, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """sshd gives the number of a closed channel to the next one."""
+    may_end, closed, sent = threading.Event(), threading.Event(), []
+    with phone(lambda _: Answer(hold=may_end), key=server_key) as served:
+        with ssh.connect(replace(host, port=served.port), PASSWORD) as session:
+            channel = session.open_channel("true")
+            lock, send = channel.lock, session._transport._send_message
+
+            def record(message):
+                sent.append(message.asbytes()[0])
+                send(message)
+                closed.set()
+
+            def release_and_lose_the_processor():
+                channel.lock = lock
+                lock.release()
+                may_end.set()
+                assert closed.wait(10)
+
+            monkeypatch.setattr(session._transport, "_send_message", record)
+            channel.lock = SimpleNamespace(
+                acquire=lock.acquire, release=release_and_lose_the_processor
+            )
+            channel.shutdown_write()
+    assert sent == [paramiko.common.MSG_CHANNEL_CLOSE]

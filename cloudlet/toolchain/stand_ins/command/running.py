@@ -14,6 +14,8 @@ from typing import Any, Final
 import paramiko
 from paramiko.common import cMSG_CHANNEL_REQUEST
 
+from components.remote.channels import open_session
+
 _BLOCK: Final = 32768
 _OPEN_SECONDS: Final = 30.0
 _LOOK_SECONDS: Final = 0.2
@@ -91,7 +93,7 @@ def _open(transport: paramiko.Transport, job: Job, listener: Listener) -> parami
     """A channel with its environment set. A refused variable closes a channel: open another."""
     offered = {name: value for name, value in job.previous.items() if value}
     while True:
-        channel = transport.open_session(timeout=_OPEN_SECONDS)
+        channel = open_session(transport, _OPEN_SECONDS)
         for name, value in job.environment.items():
             if not _set_environment(channel, name, value):
                 raise CommandError(

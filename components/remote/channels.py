@@ -1,0 +1,40 @@
+"""Opens SSH channels that send nothing after they have closed.
+
+paramiko checks that a channel is open, releases its lock, and then sends. If the command ends in
+between, paramiko's own thread closes the channel first, and sshd gives its number to the next one.
+A late "end of input" then reaches the next command, which never gets its input and hangs. If there
+is no next command, sshd ends the whole connection.
+"""
+
+from __future__ import annotations
+
+from threading import Lock
+from typing import Any, cast
+
+import paramiko
+from paramiko.common import cMSG_CHANNEL_CLOSE
+
+
+def open_session(transport: paramiko.Transport, seconds: float) -> paramiko.Channel:
+    """As ``transport.open_session``, with its errors."""
+    channel = transport.open_session(timeout=seconds)
+    channel.transport = cast(paramiko.Transport, _UntilClosed(transport))
+    return channel
+
+
+class _UntilClosed:
+    """The transport of one channel. paramiko has no public hook for a channel's messages."""
+
+    def __init__(self, transport: paramiko.Transport) -> None:
+        self._transport: Any = transport
+        self._sending = Lock()
+        self._closed = False
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._transport, name)
+
+    def _send_user_message(self, message: paramiko.Message) -> None:
+        with self._sending:
+            if not self._closed:
+                self._closed = message.asbytes().startswith(cMSG_CHANNEL_CLOSE)
+                self._transport._send_user_message(message)  # noqa: SLF001
