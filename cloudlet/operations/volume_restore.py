@@ -8,11 +8,11 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from components.compose import Placement
+from components.compose import Placement, storage
 from components.project.hints import hint
 from components.remote.ssh import Host, PhoneError, connect
 from components.remote.swarm_api import any_manager, update_spec, wait_until
-from components.services import placement, storage
+from components.services import placement
 from components.volumes import on_phones
 
 from . import archive, volume_files, volumes

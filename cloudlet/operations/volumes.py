@@ -9,9 +9,9 @@ from functools import partial
 from typing import Any
 
 from components.compose.names import BACKUP_LABEL, NAMESPACE_LABEL
+from components.compose.storage import home_constraint, is_remote
 from components.remote.engine_api import Engine, engine
 from components.remote.ssh import Host, PhoneError
-from components.services.storage import home_constraint, is_remote
 from components.volumes import in_swarm
 
 from .errors import OperationError

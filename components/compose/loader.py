@@ -24,6 +24,7 @@ from .sections import Part, appearances, check_versions, last_entries, without_e
 from .services import Surroundings, service
 from .templates import ESCAPED
 from .translation.disk import Disk
+from .translation.filler import spread_fillers
 from .translation.steps import translate
 from .yaml_text import Value, parse
 
@@ -119,6 +120,7 @@ def load_compose(
     }
     return replace(
         spec,
+        services=spread_fillers(spec.services),
         replaced=done.project.replaced,
         notes=done.draft.notes(),
         secret_values=spec.secret_values | hidden,

@@ -12,9 +12,8 @@ from typing import Any
 
 from components.compose import Attachment, FileReference, Mount, Port, Service, UpdatePolicy
 from components.compose.model import RestartPolicy
+from components.compose.storage import home_constraint
 from components.compose.units import SECOND
-
-from .storage import home_constraint
 
 Spec = dict[str, Any]
 # Long enough for a manager to hear that a task has failed.

@@ -11,10 +11,8 @@ import zlib
 from collections.abc import Container, Iterable, Iterator, Mapping
 from dataclasses import replace
 
-from components.compose import Service, StackSpec
+from components.compose import Service, StackSpec, storage
 from components.compose.names import OFF, ONE_WRITER_LABEL
-
-from . import storage
 
 # Above the ports that Linux chooses for outgoing connections.
 PORTS = range(61000, 65536)

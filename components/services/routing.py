@@ -7,8 +7,7 @@ from dataclasses import replace
 
 from components.compose import Service, StackSpec
 from components.compose.names import ONE_TASK_LABEL, PHONE_LABEL
-
-from .storage import forbids_more_tasks
+from components.compose.storage import forbids_more_tasks
 
 
 def routed(

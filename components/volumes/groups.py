@@ -5,9 +5,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from components.compose import Placement, Service, StackSpec
+from components.compose import Placement, Service, StackSpec, storage
 from components.compose.names import LEAVES_VOLUME_LABEL, PHONE_LABEL
-from components.services import storage
 from components.services.constraints import Node, candidates
 
 

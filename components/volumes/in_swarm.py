@@ -7,10 +7,10 @@ from functools import partial
 from typing import Any
 
 from components.compose.names import VOLUME_LABEL
+from components.compose.storage import home_constraint
 from components.remote.engine_api import Engine
 from components.remote.swarm_api import name_of, nodes_by_id, update_node, update_spec
 from components.services.docker_spec import Spec
-from components.services.storage import home_constraint
 
 # A service that a move has stopped has its number of replicas in this label.
 STOPPED_LABEL = "cloudlet.stopped-for-move"

@@ -11,7 +11,8 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from components.services import guard, storage
+from components.compose import storage
+from components.services import guard
 
 # Where Swarm cuts subnets from that no file asks for, one after the other.
 _FROM_THE_POOL = "10.20."

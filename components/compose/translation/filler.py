@@ -10,18 +10,21 @@ from __future__ import annotations
 import gzip
 import hashlib
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from functools import cache
 from importlib import resources
 
-from components.compose.names import LEAVES_VOLUME_LABEL, ON
+from components.compose.model import Service
 from components.compose.node import Node
+from components.compose.storage import with_home
 from components.compose.yaml_text import Value
 
 from .draft import Draft
-from .nodes import Keys, entries, items, made, mapping, put, text
+from .nodes import Keys, entries, made, mapping, put, text
 
 _IMAGE = "busybox:1"
+_USER_LABEL = "cloudlet-files."
 _RUN = 'trap exit TERM; sh -c "$0" fill "$@" || exit; : >/filled; sleep 3650d & wait'
 # The first user of a Linux computer, who owns the files there.
 _USUAL_OWNER = "1000:1000"
@@ -45,7 +48,6 @@ def add_filler(
         "command": ["sh", "-c", _RUN, _script(), "/files.tar.gz", "/volume", _owner(users)],
         "configs": [{"source": volume, "target": "/files.tar.gz"}],
         "volumes": [{"type": "volume", "source": volume, "target": "/volume"}],
-        "deploy": {"mode": "global" if any(map(_has_no_home, users)) else "replicated"},
         "healthcheck": {
             "test": ["CMD", "test", "-e", "/filled"],
             "start_period": "10m",
@@ -57,23 +59,17 @@ def add_filler(
     mark = hashlib.pbkdf2_hmac("sha256", gzip.decompress(archive), volume.encode(), 10_000)
     for user in users:
         put(user, ("depends_on", volume), made(place, None))
-        put(user, ("labels", f"cloudlet-files.{volume}"), made(place, mark.hex()[:8]))
+        put(user, ("labels", _USER_LABEL + volume), made(place, mark.hex()[:8]))
 
 
-def _has_no_home(user: Keys) -> bool:
-    """Whether tasks run on several phones, each of which then needs the files.
-
-    ``services/storage.py`` decides the same later, from the loaded service.
-    """
-    deploy = entries(user, "deploy")
-    leaves = text(entries(deploy, "labels"), LEAVES_VOLUME_LABEL) or "no"
-    spreads = entries(deploy, "placement").keys() & {"max_replicas_per_node", "preferences"}
-    on_host = any(text(port.entries(), "mode") == "host" for port in items(user, "ports"))
-    return (
-        text(deploy, "mode").startswith("global")
-        or leaves.lower() in ON
-        or (text(deploy, "replicas") not in ("", "0", "1") and (bool(spreads) or on_host))
-    )
+def spread_fillers(services: Mapping[str, Service]) -> dict[str, Service]:
+    """A filler runs on every phone if a user of its volume has no home, and so may run anywhere."""
+    homeless = [each for each in services.values() if not with_home(each)]
+    labels = {label for each in homeless for label in each.container_labels}
+    return {
+        key: replace(each, mode="global") if _USER_LABEL + key in labels else each
+        for key, each in services.items()
+    }
 
 
 def _owner(users: Sequence[Keys]) -> str:

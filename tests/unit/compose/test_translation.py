@@ -12,9 +12,9 @@ from pathlib import Path
 import pytest
 
 from components.compose import ComposeError, StackSpec
+from components.compose.storage import with_home
 from components.compose.translation.folders import key_of
 from components.services.fingerprints import content_name, spec_digest
-from components.services.storage import with_home
 from tests.unit.compose_comparison import GOLDEN, ours
 
 
@@ -116,6 +116,7 @@ def test_only_what_a_service_can_see_of_a_folder_is_sent(tmp_path: Path) -> None
         "replicas: 2",
         "mode: global",
         "replicas: 2, placement: {max_replicas_per_node: 1}",
+        "replicas: 2, placement: {max_replicas_per_node: 2}",
         "labels: [cloudlet.leaves-volume=yes]",
     ],
 )

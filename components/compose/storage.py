@@ -7,9 +7,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
-from components.compose import Mount, Service
-from components.compose.names import LEAVES_VOLUME_LABEL, ON, VOLUME_LABEL
-from components.compose.system_paths import is_system
+from .model import Mount, Service
+from .names import LEAVES_VOLUME_LABEL, ON, VOLUME_LABEL
+from .system_paths import is_system
 
 
 def is_remote(driver: str | None, options: Mapping[str, str]) -> bool:
