@@ -30,7 +30,6 @@ def own(lab, tmp_path):
     push("old")
     configure(made)
     yield made
-    lab.lab("replace", PHONE).ok()
     shutil.rmtree(REPOSITORIES / NAME)
 
 

@@ -80,7 +80,7 @@ class Seen:
 
 
 @pytest.fixture(scope="module")
-def shop(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Lab]:
+def shop(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Lab:
     tiny_images().push("shop/web:1")
     everywhere: Path = tmp_path_factory.mktemp("everywhere") / "everywhere.yml"
     everywhere.write_text(EVERYWHERE)
@@ -88,11 +88,7 @@ def shop(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Lab]:
     stacks = {"go_coffee": coffee, "everywhere": {"file": str(everywhere)}}
     lab.configure(stacks=stacks, swarm={"heartbeat": HEARTBEAT})
     lab.up().ok()
-    yield lab
-    for phone in PHONES:
-        switch_wifi(lab, phone, "on")
-    lab.destroy().ok()
-    lab.configure()
+    return lab
 
 
 def switch_wifi(lab: Lab, phone: str, state: str) -> None:

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
 import pytest
 from labkit import NAME, PHONES, Lab, LabNames, wait_for
 
@@ -23,14 +21,12 @@ services:
 
 
 @pytest.fixture(scope="module")
-def page(lab: Lab) -> Iterator[Lab]:
+def page(lab: Lab) -> Lab:
     """A page on the entry phone, whose address moves."""
     (lab.folder / "page.yml").write_text(PAGE)
     lab.configure(stacks={"page": {"file": str(lab.folder / "page.yml")}}, floatingAddress=ADDRESS)
     lab.up().ok()
-    yield lab
-    lab.lab_up()
-    lab.configure()
+    return lab
 
 
 def holders(lab: Lab, phones: tuple[str, ...] = MANAGERS) -> list[str]:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
 
 import pytest
 from labkit import Lab, http, wait_for
@@ -19,14 +18,11 @@ NEXUS_5 = f"""
 cd {SUPPLIES} && mv battery/temp /var/tmp && mkdir battery/temp bq24190-charger
 echo USB >bq24190-charger/type && echo Fast >{SWITCH}
 """
-AS_BEFORE = f"cd {SUPPLIES} && rm -r battery/temp bq24190-charger && mv /var/tmp/temp battery"
 
 
 @pytest.fixture(scope="module")
-def strict(lab: Lab) -> Iterator[Lab]:
+def strict(lab: Lab) -> Lab:
     """A manager with OpenRC, and a Nexus 5 with postmarketOS, under monitoring."""
-    lab.configure()
-    lab.destroy().ok()
     phones = lab.value("phones")
     lab.configure(
         phones={OPENRC: phones[OPENRC], NURA: phones[NURA] | {"role": "worker"}},
@@ -41,14 +37,8 @@ def strict(lab: Lab) -> Iterator[Lab]:
         lab.pulumi("config", "set", "--secret", "--path", key, value).ok()
     lab.lab_up()
     lab.on(NURA, NEXUS_5)
-    try:
-        lab.up().ok()
-        yield lab
-        lab.destroy().ok()
-        assert lab.on(NURA, f"cat {SWITCH}") == "Fast\n"
-    finally:
-        lab.on(NURA, AS_BEFORE)
-        lab.configure()
+    lab.up().ok()
+    return lab
 
 
 def test_scripts_find_busybox_and_nothing_that_postmarketos_lacks(strict: Lab) -> None:
@@ -85,3 +75,8 @@ def test_the_next_upgrade_repairs_a_package_whose_trigger_failed(strict: Lab) ->
     strict.on(NURA, "touch /var/tmp/room")
     assert f"upgraded {NURA}" in strict.operations("upgrade", NURA, "--yes").ok().output
     assert "nothing to upgrade" in strict.operations("upgrade", NURA).ok().output
+
+
+def test_the_phone_charges_again_when_the_lab_is_gone(strict: Lab) -> None:
+    strict.destroy().ok()
+    assert strict.on(NURA, f"cat {SWITCH}") == "Fast\n"

@@ -24,6 +24,3 @@ def test_a_phone_stops_charging_at_the_ceiling_and_the_plan_names_one_that_canno
     lab.configure(stacks={})
     assert CANNOT not in lab.up().ok().output
     assert wait_for(lambda: lab.on("phone-2", f"cat {LIMIT}") == "100\n", 20)
-    lab.destroy().ok()
-    lab.on("phone-2", f"rm {LIMIT}")
-    lab.configure()

@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 import subprocess
 import time
-from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -20,13 +19,10 @@ from components.remote.ssh import PhoneError
 
 
 @pytest.fixture(scope="module")
-def first_up(lab: Lab) -> Iterator[Run]:
+def first_up(lab: Lab) -> Run:
     """The phones and their swarm, and no stack on them."""
     lab.configure(stacks=None, secrets=None)
-    yield lab.up()
-    lab.configure(stacks=None, secrets=None)
-    lab.destroy().ok()
-    lab.configure()
+    return lab.up()
 
 
 @pytest.fixture(scope="module")

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import shutil
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
@@ -19,15 +18,14 @@ ORDERS = "SELECT count(*), md5(string_agg(id::text, ',' ORDER BY id)) FROM \"ord
 
 
 @pytest.fixture(scope="module")
-def shop(lab: Lab) -> Iterator[Lab]:
+def shop(lab: Lab) -> Lab:
     """Both stacks, on three managers and a worker that has the database, and a service that never
     changes its volume."""
     lab.configure()
     stacks = {**lab.value("stacks"), "still": {"file": str(ROOT / "tests" / "lab" / "still.yml")}}
     lab.configure(stacks=stacks)
     lab.up().ok()
-    yield lab
-    lab.destroy().ok()
+    return lab
 
 
 def order(count: int) -> None:

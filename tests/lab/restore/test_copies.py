@@ -3,35 +3,27 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator
 
 import pytest
 import yaml
+from copykit import COPIES, HELD, KEPT
 from labkit import LOOPBACK, PHONES, Lab, command_lines, wait_for
 from restore.test_backups import CUSTOMER, DATABASE, order, orders
 
 pytestmark = pytest.mark.slow
 
 PASSWORD = "a-second-drawer"
-KEPT = "/var/lib/cloudlet-copies/volumes"
-HELD = "/var/lib/cloudlet/copies"
-COPIES = f"sh {HELD}/copies.sh"
-# In every order of the tests, and so in the database's files.
 
 
 @pytest.fixture(scope="module")
-def shop(lab: Lab) -> Iterator[Lab]:
+def shop(lab: Lab) -> Lab:
     """The dev lab, whose phones copy the volumes every minute; phone-4 has the database."""
     lab.configure(backup={"every": "1m", "keep": 5})
     lab.pulumi("config", "set", "--secret", "cloudlet:backupPassword", PASSWORD).ok()
     with command_lines(lab) as seen:
         lab.up().ok()
     assert not [line for line in seen if PASSWORD in line]
-    yield lab
-    for phone in PHONES:
-        lab.lab("start", phone)
-    lab.destroy().ok()
-    lab.configure()
+    return lab
 
 
 def keepers(lab: Lab, volume: str = DATABASE) -> list[str]:
@@ -109,9 +101,7 @@ def test_a_database_whose_phone_was_taken_out_starts_elsewhere_with_its_data(sho
     before = orders(shop)
     shop.on("phone-4", f"{COPIES} now")
     shop.lab("stop", "phone-4").ok()
-    text = shop.config.read_text()
     take_out(shop, "phone-4", "phone-3")
     said = shop.up().ok().output
     assert f"{DATABASE} was on phone-4 only. phone-3 now has its newest copy, " in said
     assert wait_for(lambda: orders(shop, "phone-3") == before, 120)
-    shop.config.write_text(text)
