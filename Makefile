@@ -154,7 +154,7 @@ lint: ready-tests #@ formatting, lint, types and the shell scripts
 	@.venv/bin/ruff check .
 	@.venv/bin/lint-imports --no-cache --no-logo
 	@.venv/bin/pyright -p .
-	@PATH="$$PWD/.venv/bin:$$PATH" shellcheck components/scripts/*.sh bench/*.sh load_test/*.sh cloudlet/toolchain/*.sh \
+	@PATH="$$PWD/.venv/bin:$$PATH" shellcheck -P components/scripts components/scripts/*.sh components/scripts/*/*.sh bench/*.sh load_test/*.sh cloudlet/toolchain/*.sh \
 		$$(grep -rlE '^#!/(bin/sh|sbin/openrc-run)' cloudlet/simulator/phone/rootfs cloudlet/simulator/virtual/disk)
 
 # A lab test mostly waits for phones, so two cores are enough for four labs. Files with most tests start first.

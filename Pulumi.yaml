@@ -28,7 +28,7 @@ config:
   # entryAddress  the IPv4 address where a browser reaches published ports
   # floatingAddress  an address that no machine has; one healthy manager takes it
   # engine        settings of Docker on every phone: {registryMirror, logMaxSize, logMaxFiles,
-  #               exchangeNames}
+  #               exchangeNames, watchdog}
   # battery       how the phones charge: {ceiling: 80}
   # registry      a registry on a phone, for built images and copies from Docker Hub: {phone, port,
   #               cacheSize}

@@ -156,12 +156,13 @@ def _phones(lab: config.Lab, root: Path) -> dict[str, PhoneArgs]:
             private_key = pulumi.Output.secret(key_file.read_text(encoding="ascii"))
         except PhoneError as error:
             raise pulumi.RunError(str(error)) from None
+    drains = battery.drains(lab.battery.drain_below, lab.battery.drain_above)
     daemon = daemon_json.wanted(
         registry_mirror=lab.engine.registry_mirror,
         log_max_size=lab.engine.log_max_size,
         log_max_files=lab.engine.log_max_files,
         registry=registry_place(lab),
-        exchange_names=lab.engine.exchange_names,
+        diagnostic_port=lab.engine.exchange_names or lab.engine.watchdog or drains,
     )
     return {
         name: PhoneArgs(
@@ -179,10 +180,11 @@ def _phones(lab: config.Lab, root: Path) -> dict[str, PhoneArgs]:
             docker_config=daemon,
             routing=lab.routing,
             exchange_names=lab.engine.exchange_names,
+            watchdog=lab.engine.watchdog,
             ceiling=lab.battery.ceiling,
             untried_switches=lab.battery.untried_switches,
-            drain_below=lab.battery.drain_below if lab.engine.exchange_names else 0,
-            drain_above=lab.battery.drain_above if lab.engine.exchange_names else battery.HOTTEST,
+            drain_below=lab.battery.drain_below,
+            drain_above=lab.battery.drain_above,
             wifi=_wifi(lab.wifi, phone.address),
             cleanup=tuple(sorted(lab.cleanup)),
         )

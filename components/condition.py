@@ -125,7 +125,7 @@ class ConditionArgs:
     password: pulumi.Input[str]
     wifi: Wifi | None
     steps: Mapping[str, str]
-    programs: Mapping[str, int] = field(default_factory=dict[str, int])
+    programs: Mapping[str, int | None] = field(default_factory=dict[str, int | None])
 
 
 class Condition(Resource, module="cloudlet", name="Condition"):

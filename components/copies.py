@@ -20,8 +20,9 @@ from .dynamic import Provider, echo, echo_once, plan_words, run_script
 from .phones.copy_places import are_away
 from .remote import shell
 from .remote.ssh import Host, PhoneError, UnreachableError, connect
+from .volumes.on_phones import FILES
 
-SETUP, COPIES, FILES = "copies_setup.sh", "copies.sh", "volume.sh"
+SETUP = "copies_setup.sh"
 # A copy that is due starts at most this many seconds later.
 LONGEST_LOOK = 300
 _SALT = b"cloudlet's key for copies of volumes"
@@ -119,9 +120,7 @@ class Copies(Resource, module="cloudlet", name="Copies"):
                 "commands": pulumi.Output.secret(list(args.commands)),
                 "password": pulumi.Output.secret(args.password),
                 "environment": pulumi.Output.secret(dict(args.environment)),
-                "scripts": hashlib.sha256(
-                    "".join(map(shell.script, (SETUP, COPIES, FILES))).encode()
-                ).hexdigest()[:8],
+                "scripts": shell.digest(shell.script(SETUP, _scripts())),
             },
             opts,
         )
@@ -154,6 +153,10 @@ def public_keys(password: str, phones: Sequence[str]) -> str:
         + f" {phone}"
         for phone in phones
     )
+
+
+def _scripts() -> dict[str, str]:
+    return {"COPIES_SCRIPT": shell.program("copies.sh"), "VOLUME_SCRIPT": shell.script(FILES)}
 
 
 def _install(props: Mapping[str, Any]) -> None:
@@ -192,8 +195,7 @@ def _install(props: Mapping[str, Any]) -> None:
                 "KEY": private.decode().strip(),
                 "PUBLIC_KEYS": public_keys(password, props["phones"]),
                 "KNOWN_HOSTS": "\n".join(props["known_hosts"]),
-                "COPIES_SCRIPT": shell.script(COPIES),
-                "VOLUME_SCRIPT": shell.script(FILES),
+                **_scripts(),
             },
         )
     for line in told.splitlines():

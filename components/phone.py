@@ -36,7 +36,8 @@ class PhoneArgs:
     ``ceiling`` is the percentage at which the battery stops charging, if the kernel can do that.
     ``untried_switches`` also allows chargers' switches that nobody has tried on a real phone.
     The phones drain one whose charge is below ``drain_below`` percent, or whose battery is hotter
-    than ``drain_above`` °C; this needs Docker's diagnostic port, too.
+    than ``drain_above`` °C. The ``watchdog``, by default on with ``exchange_names``, restarts a
+    Docker that cannot return to the swarm. Draining and the watchdog need the port, too.
     """
 
     host: Host
@@ -49,6 +50,7 @@ class PhoneArgs:
     wifi: Wifi | None = None
     cleanup: tuple[str, ...] = ()
     exchange_names: bool = False
+    watchdog: bool | None = None
     ceiling: int = battery.FULL
     untried_switches: bool = False
     drain_below: int = 0
@@ -109,26 +111,9 @@ class Phone(pulumi.ComponentResource):
         engine = self._command("engine", "engine.sh", [args.host.user], root=True, depends_on=ready)
         place = [args.host.name, args.address, str(args.data_path_port)]
         network = self._command("network", "network.sh", place, root=True, depends_on=ready)
-        limits = args.ceiling < battery.FULL
-        drains = args.drain_below > 0 or args.drain_above < battery.HOTTEST
+        limits = [str(args.ceiling), str(args.drain_below), str(args.drain_above)]
         programs = self._command(
-            "programs",
-            "programs.sh",
-            [
-                "on" if args.exchange_names else "off",
-                str(args.ceiling),
-                *([str(args.drain_below), str(args.drain_above)] if drains else []),
-            ],
-            given={
-                # The state has each text twice for every phone.
-                "EXCHANGE_NAMES": shell.program("exchange_names.sh") if args.exchange_names else "",
-                "LIMIT_CHARGING": shell.program("limit_charging.sh") if limits else "",
-                "DRAIN_PHONES": shell.program("drain_phones.sh") if drains else "",
-                "CHARGES_IN_FULL": battery.CHARGES_IN_FULL,
-                "UNTRIED_SWITCHES": "yes" if args.untried_switches else "",
-            },
-            root=True,
-            depends_on=[engine],
+            "programs", "programs.sh", limits, given=_programs(args), root=True, depends_on=[engine]
         )
         facts = Facts(
             f"{name}-facts",
@@ -175,6 +160,7 @@ class Phone(pulumi.ComponentResource):
                 steps=self._steps,
                 programs={
                     "engine.exchangeNames": args.exchange_names,
+                    "engine.watchdog": args.watchdog,
                     "battery.ceiling": args.ceiling,
                     "battery.drainBelow": args.drain_below,
                     "battery.drainAbove": args.drain_above,
@@ -230,6 +216,18 @@ class Phone(pulumi.ComponentResource):
 
     async def _check_answers(self, _args: pulumi.ResourceHookArgs) -> None:
         await in_thread(check_answers, self._args.host)
+
+
+def _programs(args: PhoneArgs) -> dict[str, str]:
+    """The variables for programs.sh."""
+    switches = {
+        "exchange_names": args.exchange_names,
+        "watchdog": args.exchange_names if args.watchdog is None else args.watchdog,
+        "limit_charging": args.ceiling < battery.FULL,
+        "drain_phones": battery.drains(args.drain_below, args.drain_above),
+    }
+    texts = {name.upper(): shell.program(f"{name}.sh") for name, on in switches.items() if on}
+    return texts | {"UNTRIED_SWITCHES": "yes" if args.untried_switches else ""}
 
 
 def check_answers(host: Host) -> None:

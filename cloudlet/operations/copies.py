@@ -9,11 +9,11 @@ from datetime import UTC, datetime
 from functools import partial
 
 from cloudlet.toolchain.tables import table
-from components.copies import COPIES
 from components.dynamic import run_script
 from components.phones.copy_places import age, moment, span
 from components.project.hints import hint
 from components.remote.ssh import Host, PhoneError, connect
+from components.volumes.recovery import COPIES
 
 from .errors import OperationError
 from .labs import Lab
@@ -70,13 +70,13 @@ def _ask(host: Host) -> Report:
 
 
 def run(host: Host, *arguments: str, seconds: float = SECONDS) -> str:
-    """What ``copies.sh`` prints on a phone."""
+    """What ``read_copies.sh`` prints on a phone."""
     with connect(host) as session:
         return run_script(session, COPIES, *arguments, seconds=seconds)
 
 
 def parse(phone: str, text: str) -> Report:
-    """The output of ``copies.sh report``."""
+    """The output of ``read_copies.sh report``."""
     copied: list[Copied] = []
     kept: dict[str, int] = {}
     for line in text.splitlines():

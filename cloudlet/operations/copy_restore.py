@@ -71,7 +71,7 @@ class Listing:
 
 
 def parse(volume: str, text: str) -> Listing:
-    """The output of ``copies.sh list``."""
+    """The output of ``read_copies.sh list``."""
     found: dict[str, Copy] = {}
     unread: list[str] = []
     for line in text.splitlines():
@@ -180,6 +180,6 @@ def _listing(lab: Lab, phone: str, name: str, maker: str) -> Listing:
 
 
 def _copied_as(held: Held) -> str:
-    """What ``copies.sh`` calls the volume."""
+    """What ``read_copies.sh`` calls the volume."""
     name = held.volume.name
     return f"{name}@{held.phone}" if held.volume.everywhere else name

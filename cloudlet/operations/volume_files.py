@@ -9,11 +9,11 @@ from itertools import chain
 from components.dynamic import run_script
 from components.remote import shell, streams
 from components.remote.ssh import Host, PhoneError, Session, connect
+from components.volumes.on_phones import FILES
 
 from .archive import Volume
 from .volumes import Held
 
-SCRIPT = "volume.sh"
 # Deleting many small files, and counting them, takes an old phone minutes.
 SECONDS = 900.0
 RELEASE_SECONDS = 20.0
@@ -60,7 +60,7 @@ def take(host: Host, held: Held) -> Generator[bytes]:
         containers, settings = makers[:1], {"COMMAND": volume.command}
     with connect(host) as session:
         line = shell.command("take", volume.name, *containers, root=True)
-        pieces = streams.received(session, line, shell.script(SCRIPT, settings))
+        pieces = streams.received(session, line, shell.script(FILES, settings))
         start = b""
         while len(start) < _TAR_MARK_AT + len(_TAR_MARK) and (piece := next(pieces, b"")):
             start += piece
@@ -72,14 +72,14 @@ def take(host: Host, held: Held) -> Generator[bytes]:
         except PhoneError:
             # The script cannot unpause the containers if it was killed.
             with suppress(PhoneError):
-                run_script(session, SCRIPT, "release", seconds=RELEASE_SECONDS)
+                run_script(session, FILES, "release", seconds=RELEASE_SECONDS)
             raise
 
 
 def unpack(session: Session, volume: Volume, pieces: Iterable[bytes]) -> None:
     """Puts the files beside those that the volume has now; :func:`swap` then makes them its own."""
     line = shell.command_for_data(
-        script := shell.script(SCRIPT),
+        script := shell.script(FILES),
         "unpack",
         volume.name,
         volume.stack,
@@ -100,4 +100,4 @@ def clean(session: Session, volume: str) -> None:
 
 
 def _run(session: Session, *arguments: str) -> str:
-    return run_script(session, SCRIPT, *arguments, seconds=SECONDS)
+    return run_script(session, FILES, *arguments, seconds=SECONDS)

@@ -264,11 +264,6 @@ def _warnings(written: Configuration, managers: int) -> tuple[str, ...]:
             f"entryAddress: browsers use {written.entry_address}, which may die with its phone; to "
             "use floatingAddress instead, remove entryAddress"
         )
-    limits = {"drain_below", "drain_above"} & written.battery.model_fields_set
-    if limits and not written.engine.exchange_names:
-        warnings.append(
-            "battery: drainBelow and drainAbove are not used, because engine.exchangeNames is false"
-        )
     if seconds(written.swarm.heartbeat) > seconds("1m"):
         warnings.append(
             f"swarm.heartbeat: Swarm notices a dead phone only after three times "

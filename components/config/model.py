@@ -172,6 +172,12 @@ class Engine(_Written):
         "them is back on the wifi; with false, Docker may need a minute, and after a power cut "
         "names may stay lost",
     )
+    watchdog: bool | None = Field(
+        default=None,
+        description="whether a phone restarts its Docker if Swarm keeps the phone down although it "
+        "is connected, or if Docker started before the clock was right; by default, the value of "
+        "exchangeNames",
+    )
 
 
 class Battery(_Written):

@@ -10,6 +10,11 @@ CHARGES_IN_FULL = "charges in full"
 HAS_UNTRIED_SWITCH = "has an untried switch"
 
 
+def drains(below: int, above: int) -> bool:
+    """Whether a battery can reach one of these limits."""
+    return below > 0 or above < HOTTEST
+
+
 def warning(phone: str) -> str:
     """For a lab whose file sets a ceiling."""
     return (

@@ -75,7 +75,7 @@ def volumes_of(service: Service) -> Iterator[str]:
 
 
 def kept(report: str) -> set[str]:
-    """The volumes of which a phone keeps copies, from what ``copies.sh report`` prints."""
+    """The volumes of which a phone keeps copies, from what ``read_copies.sh report`` prints."""
     lines = (line.split("\t") for line in report.splitlines())
     return {name for kind, name, *_ in lines if kind == "kept"}
 

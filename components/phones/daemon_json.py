@@ -12,7 +12,7 @@ from components.images.registry_place import RegistryPlace
 # A running Docker reads these keys without a restart.
 _REGISTRIES = frozenset({"insecure-registries", "registry-mirrors"})
 _DIAGNOSTIC_PORT = "network-diagnostic-port"
-# It is open to programs on the phone only. exchange_names.sh reads the number from the file.
+# It is open to programs on the phone only. include/dockerd.sh reads the number from the file.
 _DIAGNOSTIC_PORT_NUMBER = 7945
 _LISTS = ("registry-mirrors", "insecure-registries")
 
@@ -27,11 +27,9 @@ def wanted(
     log_max_size: str,
     log_max_files: int,
     registry: RegistryPlace | None = None,
-    exchange_names: bool = False,
+    diagnostic_port: bool = False,
 ) -> dict[str, Any]:
     """The keys that cloudlet sets: bounded logs, and the lab's mirror and registry if any.
-
-    ``exchange_names``: exchange_names.sh needs Docker's diagnostic port.
 
     The registry's cache is asked first. Where it does not answer, Docker goes on to the mirror
     and to Docker Hub.
@@ -52,7 +50,7 @@ def wanted(
         keys["registry-mirrors"] = mirrors
     if insecure:
         keys["insecure-registries"] = insecure
-    if exchange_names:
+    if diagnostic_port:
         keys[_DIAGNOSTIC_PORT] = _DIAGNOSTIC_PORT_NUMBER
     return keys
 

@@ -13,9 +13,11 @@ import re
 import shlex
 from collections.abc import Mapping
 from importlib.resources import files
+from itertools import takewhile
 
 _SCRIPTS = files("components") / "scripts"
 _HERE_DOCUMENT = re.compile(r"<<-?'?(?P<end>[A-Z]+)'?$")
+_INCLUDE = re.compile(r"^\. (include/\w+\.sh)\n", re.MULTILINE)
 _WORD = re.compile(r"\w+")
 # A function, a constant, or another line.
 _DEFINITION = re.compile(
@@ -56,14 +58,19 @@ def assignments(values: Mapping[str, str]) -> str:
 
 
 def program(name: str) -> str:
-    """``scripts/<name>`` with its comments, for lib.sh to put on the phone as a file."""
-    return (_SCRIPTS / name).read_text(encoding="utf-8").rstrip("\n")
+    """``scripts/programs/<name>`` as a file for the phone. Its first comment stays, so that the
+    phone's owner can read what it is for."""
+    lines = (_SCRIPTS / "programs" / name).read_text(encoding="utf-8").splitlines(keepends=True)
+    comment = "".join(takewhile(lambda line: line.startswith("#"), lines))
+    return comment + script(f"programs/{name}").rstrip("\n")
 
 
 @functools.cache
 def text(name: str) -> str:
-    """``scripts/<name>`` without comments, because the state has it twice for every phone."""
-    return without_comments((_SCRIPTS / name).read_text(encoding="utf-8"))
+    """``scripts/<name>`` with the files that it includes. It has no comments, because the state
+    has it twice for every phone."""
+    own = without_comments((_SCRIPTS / name).read_text(encoding="utf-8"))
+    return _INCLUDE.sub(lambda line: text(line[1]), own)
 
 
 def digest(script: str) -> str:

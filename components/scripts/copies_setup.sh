@@ -1,15 +1,14 @@
-# copies_setup.sh install, copies_setup.sh remove; as root. Sets up copies.sh, which copies volumes on schedule,
+# copies_setup.sh install, copies_setup.sh remove; as root. Sets up programs/copies.sh, which copies volumes on schedule,
 # and lets the lab's other phones leave their copies here.
 # These variables come before this text: SETTINGS, PLACES, COMMANDS, ENVIRONMENT, PASSWORD, KEY, PUBLIC_KEYS,
 # KNOWN_HOSTS, COPIES_SCRIPT, VOLUME_SCRIPT. COMMANDS has lines with volume, service and command, between tabs.
 # shellcheck shell=sh disable=SC2153
+. include/services.sh
 
 PLACE=$HELD/copies
 # Outside of $HELD, so that the copies stay when the phone leaves the lab.
 KEPT=/var/lib/cloudlet-copies
 GUEST=cloudlet-copies
-OPENRC=$SERVICES/cloudlet-copies
-SYSTEMD=$UNITS/cloudlet-copies.service
 
 can_copy() { have restic && restic backup --help 2>/dev/null | grep -q -e --stdin-from-command; }
 
@@ -49,45 +48,14 @@ let_copies_in() {
 		"$(printf '%s\n' "$PUBLIC_KEYS" | sed 's/^/restrict,command="internal-sftp" /')" || true
 }
 
+put() { put_file "$PLACE/$1" 600 "$2" || true; }
+
 put_commands() {
 	rm -rf "$PLACE/commands"
 	mkdir "$PLACE/commands"
 	printf '%s\n' "$COMMANDS" | while IFS="$(printf '\t')" read -r volume service command; do
 		[ -z "$volume" ] || printf '%s\n%s\n' "$service" "$command" >"$PLACE/commands/$volume"
 	done
-}
-
-start() {
-	if booted_with_systemd; then
-		put_file "$SYSTEMD" 644 "# Made by cloudlet.
-[Unit]
-Description=Copies volumes to other phones
-After=docker.service network-online.target
-
-[Service]
-ExecStart=/bin/sh $PLACE/copies.sh loop
-Restart=always
-RestartSec=10
-
-[Install]
-WantedBy=multi-user.target" || true
-		systemctl daemon-reload
-	else
-		put_file "$OPENRC" 755 "#!/sbin/openrc-run
-# Made by cloudlet.
-description=\"Copies volumes to other phones\"
-supervisor=supervise-daemon
-command=/bin/sh
-command_args=\"$PLACE/copies.sh loop\"
-respawn_delay=10
-respawn_max=0
-
-depend() {
-	after docker
-}" || true
-	fi
-	service_is_enabled "$GUEST" || service_enable "$GUEST"
-	service_do restart "$GUEST" || die "the service $GUEST did not start"
 }
 
 install() {
@@ -99,30 +67,22 @@ install() {
 	if [ -s "$PLACE/password" ] && [ "$(cat "$PLACE/password")" != "$PASSWORD" ]; then
 		mv "$PLACE/password" "$PLACE/password.old"
 	fi
-	for file in settings places password key known_hosts copies.sh volume.sh; do
-		case $file in
-		settings) text="$SETTINGS
-$ENVIRONMENT" ;;
-		places) text=$PLACES ;;
-		password) text=$PASSWORD ;;
-		key) text=$KEY ;;
-		known_hosts) text=$KNOWN_HOSTS ;;
-		copies.sh) text=$COPIES_SCRIPT ;;
-		volume.sh) text=$VOLUME_SCRIPT ;;
-		esac
-		put_file "$PLACE/$file" 600 "$text" || true
-	done
+	put settings "$SETTINGS$ENVIRONMENT"
+	put places "$PLACES"
+	put password "$PASSWORD"
+	put key "$KEY"
+	put known_hosts "$KNOWN_HOSTS"
+	put copies.sh "$COPIES_SCRIPT"
+	put volume.sh "$VOLUME_SCRIPT"
 	put_commands
-	start
+	put_service copies "Copies volumes to other phones" "/bin/sh $PLACE/copies.sh loop" || true
+	start_service copies restart >/dev/null
 }
 
 remove() {
-	service_do stop "$GUEST" || true
+	remove_service copies
 	sh "$PLACE/volume.sh" release 2>/dev/null || true
-	if service_is_enabled "$GUEST"; then service_disable "$GUEST"; fi
-	rm -rf "$OPENRC" "$SYSTEMD" "$KEPT/.ssh"
-	if booted_with_systemd; then systemctl daemon-reload; fi
-	rm -rf "$PLACE"
+	rm -rf "$PLACE" "$KEPT/.ssh"
 	if id -u "$GUEST" >/dev/null 2>&1; then
 		if have userdel; then userdel -f "$GUEST" 2>/dev/null; else deluser "$GUEST"; fi
 	fi

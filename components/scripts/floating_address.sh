@@ -2,11 +2,10 @@
 # floating_address.sh remove; as root. The managers watch each other with keepalived, and the healthy one with
 # the highest PRIORITY has ADDRESS. It is a service of our own, so that the owner's keepalived stays as it is.
 # shellcheck shell=sh
+. include/services.sh
 
 NAME=cloudlet-address
 PLACE=$HELD/floating-address
-OPENRC=$SERVICES/$NAME
-SYSTEMD=$UNITS/$NAME.service
 ADDRESS_FIREWALL=/etc/nftables.d/61_$NAME.nft
 # Not like the marks of network.sh, which deletes its own rules.
 ADDRESS_MARK='floating address'
@@ -56,40 +55,6 @@ configuration() {
 	END
 }
 
-put_service() {
-	started="$(command -v keepalived) --vrrp --dont-fork --log-console --use-file=$PLACE/keepalived.conf"
-	started="$started --pid=/run/$NAME.pid --vrrp_pid=/run/$NAME-vrrp.pid"
-	if booted_with_systemd; then
-		put_file "$SYSTEMD" 644 "# Made by cloudlet.
-[Unit]
-Description=The lab's floating address
-After=docker.service
-StartLimitIntervalSec=0
-
-[Service]
-ExecStart=$started
-Restart=always
-RestartSec=10
-
-[Install]
-WantedBy=multi-user.target" || return 0
-		systemctl daemon-reload
-	else
-		put_file "$OPENRC" 755 "#!/sbin/openrc-run
-# Made by cloudlet.
-description=\"The lab's floating address\"
-supervisor=supervise-daemon
-command=${started%% *}
-command_args=\"${started#* }\"
-respawn_delay=10
-respawn_max=0
-
-depend() {
-	after docker
-}" || true
-	fi
-}
-
 # Managers ask each other with a protocol of its own, VRRP.
 open_firewall() {
 	firewall_drops || return 0
@@ -128,14 +93,12 @@ case \$(timeout 5 docker info --format '{{.Swarm.ControlAvailable}} {{with .Swar
 *) exit 1 ;;
 esac"; then changed=yes; fi
 	if put_file "$PLACE/keepalived.conf" 644 "$(configuration "$@")"; then changed=yes; fi
-	put_service
+	started="$(command -v keepalived) --vrrp --dont-fork --log-console --use-file=$PLACE/keepalived.conf"
+	put_service address "The lab's floating address" "$started --pid=/run/$NAME.pid --vrrp_pid=/run/$NAME-vrrp.pid" || true
 	open_firewall
-	service_is_enabled "$NAME" || service_enable "$NAME"
-	if ! service_do status "$NAME"; then
-		service_do start "$NAME" || die "keepalived did not start"
-	elif [ -n "$changed" ]; then
-		kill -HUP "$(cat "/run/$NAME.pid")"
-	fi
+	# A restart would drop the address.
+	if [ -n "$changed" ] && service_do status "$NAME"; then kill -HUP "$(cat "/run/$NAME.pid")"; fi
+	start_service address
 }
 
 # Prints what is wrong, or nothing.
@@ -148,11 +111,9 @@ state() {
 }
 
 remove() {
-	service_do stop "$NAME" || true
-	if service_is_enabled "$NAME"; then service_disable "$NAME"; fi
+	remove_service address
 	if firewall_drops; then firewall_rules | nft -f -; fi
-	rm -rf "$PLACE" "$OPENRC" "$SYSTEMD" "$ADDRESS_FIREWALL"
-	if booted_with_systemd; then systemctl daemon-reload; fi
+	rm -rf "$PLACE" "$ADDRESS_FIREWALL"
 }
 
 main() { "$@"; }

@@ -34,10 +34,6 @@ HELD=/var/lib/cloudlet
 # This file is there while Docker still runs with settings that daemon_json.sh has taken back.
 DOCKER_RESTART_DUE=$HELD/docker-restart-due
 
-# Here are the services of the small programs that cloudlet keeps running on the phone.
-SERVICES=/etc/init.d
-UNITS=/etc/systemd/system
-
 # held_by_another PHONE: whether the phone now has another name than PHONE in its lab.
 held_by_another() { [ -s "$HELD/name" ] && [ "$(cat "$HELD/name")" != "$1" ]; }
 
@@ -76,17 +72,6 @@ service_enable() {
 
 service_disable() {
 	if booted_with_systemd; then systemctl --quiet disable "$1"; else rc-update --quiet delete "$1" default; fi
-}
-
-# remove_program NAME: stops and removes one of our programs, if it is there
-remove_program() {
-	service=cloudlet-$1
-	[ -e "$SERVICES/$service" ] || [ -e "$UNITS/$service.service" ] || return 0
-	service_do stop "$service" || true
-	if service_is_enabled "$service"; then service_disable "$service"; fi
-	rm -f "$HELD/$1" "$SERVICES/$service" "$UNITS/$service.service"
-	rm -rf "/run/$service".*
-	if booted_with_systemd; then systemctl daemon-reload; fi
 }
 
 # Whether the battery or its charger has one of the kernel's usual switches for limit_charging.sh.

@@ -2,6 +2,7 @@
 # three are yes or no, as contact.sh found them. Undoes what cloudlet and the swarm changed on the phone.
 # Removes images and volumes only if the owner asked for it.
 # shellcheck shell=sh
+. include/services.sh
 
 # Removes what Swarm leaves behind: stopped tasks, as on a phone that was off, and a network that the
 # next join makes again.
@@ -83,9 +84,7 @@ main() {
 		return
 	fi
 	shift
-	remove_program exchange-names
-	remove_program limit-charging
-	remove_program drain-phones
+	for program in watchdog exchange-names limit-charging drain-phones; do remove_program "$program"; done
 	remove_leavings
 	remove_registry
 	case " $* " in *' images '*) docker image prune -af >/dev/null ;; esac

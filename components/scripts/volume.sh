@@ -11,14 +11,8 @@
 #   volume.sh count VOLUME           prints the number of the unpacked files and their size in KB
 #   volume.sh clean VOLUME           deletes what unpack and swap left beside the files
 # shellcheck shell=sh
+. include/volumes.sh
 
-# A container that still runs keeps the files that it started with, even after swap renamed their folder.
-NEW=cloudlet.new
-OLD=cloudlet.old
-# Folders that are half written or half deleted have this name and a number, so that swap never takes one.
-PART=cloudlet.part
-# Stands beside a volume that unpack made, until it gets its files: an interrupted restore must not look done.
-WAITS=cloudlet.waits
 # A paused service must not wait for a connection that broke: taking a volume may last this long, and a
 # second more for each megabyte.
 PATIENCE=60
@@ -29,8 +23,6 @@ LONG_STALL=120
 COMMAND_START=600
 # Has a folder for each take, with the containers that it paused. No trap runs after SIGKILL.
 TAKES=/run/cloudlet-copies.takes
-
-folder_of() { docker volume inspect --format '{{.Mountpoint}}' "$1" 2>/dev/null; }
 
 # finish_swap FOLDER: a swap that was killed between its two steps left the volume without a folder
 finish_swap() {
@@ -210,10 +202,6 @@ clean() {
 	discard "$beside/$PART".* "$beside/$NEW" "$beside/$OLD"
 }
 
-main() {
-	task=$1
-	shift
-	"$task" "$@"
-}
+main() { "$@"; }
 
 main "$@"

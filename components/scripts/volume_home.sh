@@ -3,15 +3,14 @@
 #                                    generation, and whether it is empty
 #   volume_home.sh claim VOLUME GENERATION [unpacked]
 #                                    with `unpacked`, the generation counts only after `volume.sh swap`
-#   volume_home.sh checksum VOLUME [FOLDER]
-#                                    prints one checksum of the volume's files, or of FOLDER beside them
+#   volume_home.sh checksum VOLUME [unpacked]
+#                                    prints one checksum of the volume's files, or of those of `volume.sh unpack`
 #   volume_home.sh retire VOLUME NAME STACK
 #                                    renames a volume that no running container uses
 # shellcheck shell=sh
+. include/volumes.sh
 
 GENERATION=cloudlet.generation
-
-folder_of() { docker volume inspect --format '{{.Mountpoint}}' "$1" 2>/dev/null; }
 
 is_empty() { [ -d "$1" ] && entries=$(ls -A "$1") && [ -z "$entries" ]; }
 
@@ -34,7 +33,7 @@ claim() {
 	file=${folder%/*}/$GENERATION
 	echo "$2" >"$file.new"
 	mv "$file.new" "$file"
-	[ -n "${3-}" ] || rm -f "${folder%/*}/cloudlet.waits"
+	[ -n "${3-}" ] || rm -f "${folder%/*}/$WAITS"
 }
 
 # each TYPE COMMAND...: runs it for the entries of this type, in the same order on every phone
@@ -46,7 +45,7 @@ each() {
 
 checksum() {
 	folder=$(folder_of "$1") || die "the volume $1 is not here"
-	[ -z "${2-}" ] || folder=${folder%/*}/$2
+	[ -z "${2-}" ] || folder=${folder%/*}/$NEW
 	cd "$folder" || exit
 	# The files must outlive a power cut before their phone becomes the home.
 	sync
@@ -81,10 +80,6 @@ retire() {
 	docker volume rm "$1" >/dev/null 2>&1 || true
 }
 
-main() {
-	task=$1
-	shift
-	"$task" "$@"
-}
+main() { "$@"; }
 
 main "$@"

@@ -145,8 +145,8 @@ def retire(host: Host, volume: str, stack: str) -> str:
 
 def checksum(host: Host, volume: str, *, unpacked: bool = False) -> str:
     """Of contents, names, owners and modes. ``unpacked``: of the files of ``volume.sh unpack``."""
-    folder = ["cloudlet.new"] if unpacked else []
-    words = run(host, HOME, "checksum", volume, *folder, seconds=FILES_SECONDS).split()
+    which = ["unpacked"] if unpacked else []
+    words = run(host, HOME, "checksum", volume, *which, seconds=FILES_SECONDS).split()
     if words[0] != "complete":
         raise PhoneError(f"{host.name} cannot read all files of {volume}; check the phone's disk")
     return words[1]

@@ -16,7 +16,7 @@ from . import on_phones
 from .choosing import Choice
 from .locating import Census, HomeError, choose_hint
 
-COPIES = "copies.sh"
+COPIES = "read_copies.sh"
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from contextlib import contextmanager
-
 import swarmkit
 import yaml
 
@@ -29,20 +27,12 @@ def write_stack(lab, services):
     return {"notes": {"file": str(file)}}
 
 
-@contextmanager
-def copying(lab, **backup):
-    """The lab with these settings for copies; afterwards its two phones are blank."""
+def deploy(lab, **backup):
+    """The lab with these settings for copies."""
     roles = {HOLDER: "manager", KEEPER: "worker"}
     swarmkit.configure(lab, roles, stacks=write_stack(lab, {"pad": SERVICE}), backup=backup)
     lab.pulumi("config", "set", "--secret", "cloudlet:backupPassword", "a-second-drawer").ok()
-    try:
-        lab.up().ok()
-        yield lab
-    finally:
-        lab.destroy().ok()
-        lab.configure()
-        for phone in roles:
-            lab.lab("replace", phone).ok()
+    lab.up().ok()
 
 
 def write(lab, text):

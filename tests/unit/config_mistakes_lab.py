@@ -265,7 +265,7 @@ LAB: dict[str, tuple[dict[str, Any], str]] = {
     "text for what needs nothing": (
         {"engine": "docker"},
         "engine: must be a map (key: value), not text; its keys are exchangeNames, logMaxFiles, "
-        "logMaxSize, registryMirror",
+        "logMaxSize, registryMirror, watchdog",
     ),
     "number for text": (
         {"stacks/web/variables": {"REPLICAS": 3}},

@@ -1,19 +1,19 @@
 """No fault during a copy stops the schedule, freezes a service, or hides the good copies."""
 
 import re
+import shlex
 from contextlib import contextmanager
 
 import pytest
 from copykit import (
     BESIDE,
-    COPIES,
     HELD,
     HOLDER,
     KEEPER,
     KEPT,
     SERVICE,
     VOLUME,
-    copying,
+    deploy,
     listed,
     note,
     restore,
@@ -22,8 +22,12 @@ from copykit import (
 )
 from labkit import wait_for
 
+from components.remote import shell
+
 pytestmark = pytest.mark.slow
 
+READER = "/run/read_copies.sh"
+COPIES = f"sh {READER}"
 STATUS = f"{HELD}/status/{VOLUME}"
 TAKES = "/run/cloudlet-copies.takes"
 LARGE = f"{BESIDE}/_data/large"
@@ -34,13 +38,15 @@ COPY_SECONDS = 300
 
 @pytest.fixture(scope="module")
 def notes(lab):
-    with copying(lab, every="6h", keep=2):
-        # The schedule may have copied the empty volume already.
-        lab.on(HOLDER, "systemctl stop cloudlet-copies")
-        lab.on(KEEPER, f"rm -rf {KEPT}/{VOLUME}")
-        write(lab, "first")
-        copy(lab)
-        yield lab
+    deploy(lab, every="6h", keep=2)
+    for phone in (HOLDER, KEEPER):
+        lab.on(phone, f"printf %s {shlex.quote(shell.script('read_copies.sh'))} >{READER}")
+    # The schedule may have copied the empty volume already.
+    lab.on(HOLDER, "systemctl stop cloudlet-copies")
+    lab.on(KEEPER, f"rm -rf {KEPT}/{VOLUME}")
+    write(lab, "first")
+    copy(lab)
+    return lab
 
 
 def make_due(lab):
@@ -181,8 +187,8 @@ def test_a_killed_schedule_goes_on_and_a_killed_restore_never_looks_complete(not
 @pytest.mark.parametrize("command", ["", "tar -C /data -c ."], ids=["paused", "command"])
 def test_after_a_broken_connection_the_service_and_the_schedule_go_on(notes, command):
     if command:
-        deploy = SERVICE["deploy"] | {"labels": {"cloudlet.backup.data": command}}
-        write_stack(notes, {"pad": SERVICE | {"deploy": deploy}})
+        labelled = SERVICE["deploy"] | {"labels": {"cloudlet.backup.data": command}}
+        write_stack(notes, {"pad": SERVICE | {"deploy": labelled}})
         notes.up().ok()
     with large_copy(notes), keeper_offline(notes):
         assert is_paused(notes) == (not command)

@@ -1,7 +1,7 @@
 """A volume comes back from a scheduled copy, and from a backup."""
 
 import pytest
-from copykit import HELD, HOLDER, KEEPER, KEPT, VOLUME, copying, listed, note, restore, write
+from copykit import HELD, HOLDER, KEEPER, KEPT, VOLUME, deploy, listed, note, restore, write
 from labkit import wait_for
 
 MOVED = f"{VOLUME}.moved-20261201"
@@ -9,9 +9,9 @@ MOVED = f"{VOLUME}.moved-20261201"
 
 @pytest.fixture(scope="module")
 def notes(lab):
-    with copying(lab, every="6h"):
-        lab.on(HOLDER, f"docker volume create {MOVED}")
-        yield lab
+    deploy(lab, every="6h")
+    lab.on(HOLDER, f"docker volume create {MOVED}")
+    return lab
 
 
 def test_a_phone_copies_its_volume_by_itself_and_the_copy_comes_back(notes):

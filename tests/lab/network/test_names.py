@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -38,15 +37,13 @@ CALM_SECONDS = 10
 
 
 @pytest.fixture(scope="module")
-def cluster(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Lab]:
+def cluster(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Lab:
     tiny_images().push("shop/web:1")
     file: Path = tmp_path_factory.mktemp("names") / "names.yml"
     file.write_text(STACK)
     lab.configure(stacks={"names": {"file": str(file)}})
     switch(lab, on=False)
-    yield lab
-    lab.destroy().ok()
-    lab.configure()
+    return lab
 
 
 def switch(lab: Lab, *, on: bool) -> None:
@@ -79,15 +76,16 @@ def seconds_without(lab: Lab, phone: str, away: int) -> float:
     return last - back
 
 
-def programs(lab: Lab) -> list[str]:
-    running = "ps ax -o args | grep -c '^/bin/sh /var/lib/cloudlet/exchange-names' || true"
+def programs(lab: Lab, name: str = "exchange-names") -> list[str]:
+    running = f"ps ax -o args | grep -c '^/bin/sh /var/lib/cloudlet/{name}' || true"
     return [phone for phone in PHONES if lab.on(phone, running).strip() != "0"]
 
 
 def test_names_are_found_again_and_the_programs_come_and_go_without_a_restarted_task(
     cluster: Lab,
 ) -> None:
-    assert programs(cluster) == []
+    assert programs(cluster) == programs(cluster, "watchdog") == []
+    assert programs(cluster, "drain-phones") == list(PHONES)
     for on in (False, True):
         before = cluster.tasks()
         switch(cluster, on=on)

@@ -7,7 +7,7 @@ these two, the leader stores "down", and later heartbeats do not change that.
 from __future__ import annotations
 
 import time
-from collections.abc import Generator, Iterator
+from collections.abc import Generator
 from contextlib import contextmanager
 
 import pytest
@@ -22,10 +22,11 @@ TRIES = 10
 
 
 @pytest.fixture
-def cluster(lab: Lab) -> Iterator[Lab]:
-    yield lab
-    lab.destroy().ok()
-    lab.configure()
+def cluster(lab: Lab) -> Lab:
+    """Each test makes a new swarm, so that LEADER leads it."""
+    if lab.output:
+        lab.destroy().ok()
+    return lab
 
 
 def start(lab: Lab, worker: str, *, repair: bool) -> None:
@@ -37,7 +38,7 @@ def start(lab: Lab, worker: str, *, repair: bool) -> None:
         secrets=None,
         phones=phones,
         swarm={"heartbeat": "2s"},
-        engine=lab.value("engine") | {"exchangeNames": repair},
+        engine=lab.value("engine") | {"watchdog": repair},
     )
     lab.up().ok()
 

@@ -90,6 +90,7 @@ def test_defaults_are_filled_in(root: Path) -> None:
         "log_max_size": "5m",
         "log_max_files": 2,
         "exchange_names": True,
+        "watchdog": None,
     }
     assert lab.swarm.model_dump() == {
         "address_pool": "10.20.0.0/16",
@@ -229,14 +230,6 @@ def test_an_entry_that_dies_with_its_phone_beside_a_floating_address_is_a_warnin
         phones__third={"address": "192.168.8.31", "role": "manager"},
     ).warnings
     assert warning.startswith("entryAddress: browsers use 192.168.8.11")
-
-
-def test_limits_of_the_battery_that_cannot_work_are_a_warning(root: Path) -> None:
-    without = {"exchangeNames": False}
-    assert sound(root, engine=without, battery={"ceiling": 80}).warnings == ()
-    assert sound(root, engine=without, battery={"drainBelow": 20}).warnings == (
-        "battery: drainBelow and drainAbove are not used, because engine.exchangeNames is false",
-    )
 
 
 @pytest.mark.parametrize("host", ["localhost", "127.0.0.1"])

@@ -51,7 +51,7 @@ def test_every_link_leads_somewhere(page: Path) -> None:
 
 
 def test_every_message_that_a_page_explains_is_printed(page: Path) -> None:
-    sources = [*ROOT.glob("components/**/*.py"), *ROOT.glob("components/scripts/*.sh")]
+    sources = [*ROOT.glob("components/**/*.py"), *ROOT.glob("components/scripts/**/*.sh")]
     # Long messages stand on several lines of Python.
     printed = re.sub(r'"\n +f?"', "", "".join(path.read_text() for path in sources))
     _, _, table = page.read_text(encoding="utf-8").partition("| what you see |")

@@ -95,9 +95,9 @@ def test_facts_are_read_from_lines_and_noise_is_left_out() -> None:
     assert shell.parse_facts(text) == {"a": "1", "model": "LGE Nexus 5", "os": "a=b"}
 
 
-@pytest.mark.parametrize("path", sorted(SCRIPTS.glob("*.sh")), ids=lambda path: path.name)
+@pytest.mark.parametrize("path", sorted(SCRIPTS.rglob("*.sh")), ids=lambda path: path.name)
 def test_nothing_runs_before_the_whole_script_is_read(path: Path) -> None:
     """A script arrives on standard input: a command in it could otherwise eat the rest."""
     lines = [line for line in path.read_text().splitlines() if line.strip()]
-    if path.name != "lib.sh":
+    if path.name != "lib.sh" and path.parent.name != "include":
         assert lines[-1] == 'main "$@"'

@@ -107,9 +107,8 @@ def test_the_charger_resumes_when_the_program_starts_and_when_it_ends(
 def test_the_phone_reports_the_switch_and_gets_the_request(charger: Charger, asked: str) -> None:
     printed = charger.phone.succeeds(
         "programs.sh",
-        *("off", "80"),
+        *("80", "0", "100"),
         LIMIT_CHARGING=PROGRAM,
-        CHARGES_IN_FULL=battery.CHARGES_IN_FULL,
         UNTRIED_SWITCHES=asked,
     )
     assert battery.HAS_UNTRIED_SWITCH in printed

@@ -10,7 +10,7 @@ from fake_phone import SHELLS, FakePhone
 
 from components.remote import shell
 
-SCRIPT = "copies.sh"
+PROGRAM, SCRIPT = "programs/copies.sh", "read_copies.sh"
 HELD = "var/lib/cloudlet/copies"
 VOLUMES = "var/lib/docker/volumes"
 DATABASE = "shop_data"
@@ -93,7 +93,7 @@ def report(phone: FakePhone) -> dict[str, list[str]]:
 
 
 def test_each_volume_has_two_copies_on_other_phones(phone: FakePhone) -> None:
-    phone.succeeds(SCRIPT, "now")
+    phone.succeeds(PROGRAM, "now")
     assert report(phone) == {
         DATABASE: ["phone-2 phone-3", ""],
         "log@phone-1": ["phone-2 phone-3", ""],
@@ -108,13 +108,13 @@ def test_each_volume_has_two_copies_on_other_phones(phone: FakePhone) -> None:
 
 def test_a_phone_that_is_off_is_named_and_replaced_by_the_next(phone: FakePhone) -> None:
     (phone.state / "off").write_text("10.0.0.2")
-    phone.succeeds(SCRIPT, "now")
+    phone.succeeds(PROGRAM, "now")
     assert report(phone)[DATABASE] == ["phone-3 phone-4", "phone-2: it does not answer"]
 
 
 def test_too_few_copies_are_told_with_the_reason(phone: FakePhone) -> None:
     (phone.state / "off").write_text("10.0.0.2 10.0.0.4")
-    phone.succeeds(SCRIPT, "now")
+    phone.succeeds(PROGRAM, "now")
     assert report(phone)[DATABASE] == [
         "phone-3",
         "phone-2: it does not answer; phone-4: it does not answer",
@@ -131,30 +131,30 @@ def test_too_few_copies_are_told_with_the_reason(phone: FakePhone) -> None:
 def test_what_failed_is_told_and_the_last_copy_counts(
     phone: FakePhone, fault: str, reason: str
 ) -> None:
-    phone.succeeds(SCRIPT, "now")
+    phone.succeeds(PROGRAM, "now")
     made = phone.read(f"{HELD}/status/{DATABASE}").splitlines()[1]
     (phone.state / fault).touch()
-    phone.succeeds(SCRIPT, "now")
+    phone.succeeds(PROGRAM, "now")
     there, failed = report(phone)[DATABASE]
     assert (there, failed.partition("; ")[0]) == ("", f"phone-2: {reason}")
     assert made in phone.read(f"{HELD}/status/{DATABASE}")
 
 
 def test_copies_get_the_labs_new_password(phone: FakePhone) -> None:
-    phone.succeeds(SCRIPT, "now")
+    phone.succeeds(PROGRAM, "now")
     (phone.state / "wrong").touch()
     phone.write(f"{HELD}/password.old", "secret")
-    phone.succeeds(SCRIPT, "now")
+    phone.succeeds(PROGRAM, "now")
     assert report(phone)[DATABASE] == ["phone-2 phone-3", ""]
 
 
 def test_a_copy_is_made_when_it_is_due(phone: FakePhone) -> None:
-    phone.succeeds(SCRIPT, "now", "due")
+    phone.succeeds(PROGRAM, "now", "due")
     phone.calls()
-    phone.succeeds(SCRIPT, "now", "due")
+    phone.succeeds(PROGRAM, "now", "due")
     assert not [call for call in phone.calls() if call[0] == "restic"]
     (phone.state / "clock").write_text("4601")
-    phone.succeeds(SCRIPT, "now", "due")
+    phone.succeeds(PROGRAM, "now", "due")
     assert [call for call in phone.calls() if "backup" in call]
 
 
@@ -169,7 +169,7 @@ def test_a_phone_tells_how_old_the_copies_are_that_it_keeps(phone: FakePhone) ->
 
 def test_there_is_no_copy_only_if_every_place_says_so(phone: FakePhone) -> None:
     assert phone.succeeds(SCRIPT, "newest", DATABASE) == ""
-    phone.succeeds(SCRIPT, "now")
+    phone.succeeds(PROGRAM, "now")
     (phone.state / "off").write_text("10.0.0.2")
     assert "10.0.0.3" in phone.succeeds(SCRIPT, "newest", DATABASE)
     (phone.state / "off").write_text("10.0.0.2 10.0.0.3")
@@ -182,7 +182,7 @@ def test_there_is_no_copy_only_if_every_place_says_so(phone: FakePhone) -> None:
 
 
 def test_a_copy_that_came_in_part_never_becomes_the_volume(phone: FakePhone) -> None:
-    phone.succeeds(SCRIPT, "now")
+    phone.succeeds(PROGRAM, "now")
     phone.write(f"{HELD}/volume.sh", 'case $1 in unpack) cat ;; *) echo "$1" ;; esac\n')
     assert phone.succeeds(SCRIPT, "bring", DATABASE, "shop") == "swap\n"
     (phone.state / "cut").touch()
@@ -198,7 +198,7 @@ def staying(phone: FakePhone, sizes: list[str], hours: float) -> list[int]:
         kept[number] = f"{made.isoformat()}Z phone-1 0:0 755 {number} place {size}\n"
         if len(sizes) - number > 10:
             continue
-        done = phone.takes("".join(kept.values()).encode(), SCRIPT, "sift")
+        done = phone.takes("".join(kept.values()).encode(), PROGRAM, "sift")
         for kind, which, *_ in map(str.split, done.stdout.decode().splitlines()):
             if kind == "forget":
                 del kept[int(which)]

@@ -70,6 +70,16 @@ def test_a_stopped_service_is_named_and_started_again(manager: FakePhone) -> Non
     assert manager.succeeds(SCRIPT, "state") == ""
 
 
+def test_the_service_of_an_older_release_is_replaced_without_a_restart(manager: FakePhone) -> None:
+    manager.succeeds(*HOLD)
+    before = manager.files()
+    manager.write(f"etc/init.d/{SERVICE}", "# An older text.")
+    manager.calls()
+    manager.succeeds(*HOLD)
+    assert manager.files() == before
+    assert {call[2] for call in manager.calls() if call[0] == "rc-service"} == {"status"}
+
+
 @pytest.mark.parametrize("init", ["openrc", "systemd"])
 def test_nothing_of_it_stays_after_its_removal(manager: FakePhone, init: str) -> None:
     manager.with_firewall()

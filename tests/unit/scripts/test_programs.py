@@ -11,9 +11,11 @@ import subprocess
 import pytest
 from fake_phone import DAEMON_JSON, FakePhone, wait_for
 
+from components.phones.battery import CHARGES_IN_FULL
 from components.remote import shell
 
 PROGRAM = shell.program("exchange_names.sh")
+WATCHDOG = shell.program("watchdog.sh")
 CHARGING = shell.program("limit_charging.sh")
 MISSED = "memberlist: Refuting a dead message (from: 6d6ad5f5e8a1)"
 STARTED = 'level=info msg="API listen on /var/run/docker.sock"'
@@ -37,7 +39,9 @@ EXCHANGED = [
 ]
 
 
-def all_orders(phone: FakePhone, *log: str, wget: str = _WGET, later: bool = False) -> list[str]:
+def orders(
+    phone: FakePhone, *log: str, wget: str = _WGET, later: bool = False, program: str = PROGRAM
+) -> list[str]:
     """What the program orders of Docker while Docker's log gets these lines."""
     phone.write(DAEMON_JSON, '{\n  "log-driver": "local",\n  "network-diagnostic-port": 7945\n}\n')
     phone.write("run/empty", "")
@@ -45,7 +49,7 @@ def all_orders(phone: FakePhone, *log: str, wget: str = _WGET, later: bool = Fal
     phone.program("curl", "exit 7\n")
     phone.program("tail", "\n".join(["cat <<'END'", *log, "END", ""]))
     # All lines are there before somebody looks at them.
-    text = phone.text(PROGRAM).replace("sleep 25", ":" if later else "return")
+    text = phone.text(program).replace("sleep 25", ":" if later else "return")
     text = re.sub("sleep [35]", ":", text).replace("sleep 2", "sleep 0.5")
     done = phone.sh(text.replace("keep_checking &", "check_swarm; check_swarm"))
     assert done.returncode == 0, done.stderr
@@ -54,8 +58,12 @@ def all_orders(phone: FakePhone, *log: str, wget: str = _WGET, later: bool = Fal
     return [order for order in asked if order not in ("ready", "clusterpeers")]
 
 
-def orders(phone: FakePhone, *log: str, wget: str = _WGET) -> list[str]:
-    return [order for order in all_orders(phone, *log, wget=wget) if "cloudlet-stuck" not in order]
+def watchdog_orders(phone: FakePhone, *log: str, wget: str = _WGET) -> list[str]:
+    """Only the log makes it check, and its loops end after two rounds."""
+    text = WATCHDOG.replace('\ttouch "$marks.join" "$marks.registers"\n', "checks=0\n")
+    text = text.replace("keep_checking &\n\twatch &", "watch; keep_checking")
+    text = text.replace("while sleep 10", 'round=0; while [ "$((round += 1))" -le 2 ]')
+    return orders(phone, *log, wget=wget, program=text)
 
 
 @pytest.mark.parametrize(
@@ -105,20 +113,27 @@ def test_the_leader_lists_only_a_phone_that_registered_and_is_still_down(
 ) -> None:
     phone.program("docker", f"echo {state}\n")
     line = 'level=info msg="worker abc was successfully registered" method="(*Dispatcher).register"'
-    given = all_orders(phone, line)
+    given = watchdog_orders(phone, line)
     assert [order.partition("?")[0] for order in given if "key=abc-" in order] == wanted
 
 
-@pytest.mark.parametrize(("own", "wanted"), [("abc", ["stop", "start"]), ("xyz", []), ("", [])])
+@pytest.mark.parametrize(
+    ("own", "line", "wanted"),
+    [
+        *(("abc", line, ["stop", "start"]) for line in (IN_SWARM, MISSED, "agent: session failed")),
+        ("xyz", MISSED, []),
+        ("", MISSED, []),
+    ],
+)
 def test_only_the_listed_phone_restarts_its_docker_and_only_once(
-    phone: FakePhone, own: str, wanted: list[str]
+    phone: FakePhone, own: str, line: str, wanted: list[str]
 ) -> None:
     phone.program("docker", f"echo {own}\n")
     phone.program("logger", "")
     phone.write("asked", "")
     phone.program("rc-service", f"echo $2 >>{phone.root}/asked\n")
     listed = "case $* in *gettable*) echo '0) k:`abc-1000` -> v:`down` owner:`1f0c`' ;; esac\n"
-    all_orders(phone, STARTED, wget=listed)
+    watchdog_orders(phone, line, wget=listed)
     assert phone.read("asked").split() == wanted
 
 
@@ -126,8 +141,8 @@ def test_only_the_listed_phone_restarts_its_docker_and_only_once(
 def test_three_more_exchanges_follow_each_start_but_no_wifi_drop(
     phone: FakePhone, log: list[str], more: int
 ) -> None:
-    at_once = all_orders(phone, *log).count(EXCHANGED[-1])
-    assert all_orders(phone, *log, later=True).count(EXCHANGED[-1]) == at_once + more
+    at_once = orders(phone, *log).count(EXCHANGED[-1])
+    assert orders(phone, *log, later=True).count(EXCHANGED[-1]) == at_once + more
 
 
 def test_a_phone_that_is_alone_keeps_the_addresses_that_docker_retries(phone: FakePhone) -> None:
@@ -174,14 +189,15 @@ def test_a_docker_that_started_in_the_past_restarts_once_when_the_clock_is_right
     phone.program("logger", "")
     phone.write("asked", "")
     phone.program("rc-service", f"echo $2 >>{phone.root}/asked\n")
-    all_orders(phone)
+    watchdog_orders(phone, STARTED)
     assert phone.read("asked").split() == wanted
 
 
-def test_a_program_that_is_stopped_leaves_nothing_running(phone: FakePhone) -> None:
+@pytest.mark.parametrize("text", [PROGRAM, WATCHDOG], ids=["names", "watchdog"])
+def test_a_program_that_is_stopped_leaves_nothing_running(phone: FakePhone, text: str) -> None:
     reads = phone.state / "reads"
     phone.program("tail", f"touch {reads}\nexec sleep 60\n")
-    with phone.started(phone.text(PROGRAM)) as program:
+    with phone.started(phone.text(text)) as program:
         assert wait_for(reads.exists)
         program.terminate()
         assert program.wait(10) == 0
@@ -202,7 +218,7 @@ TEXTS = {
     "EXCHANGE_NAMES": PROGRAM,
     "LIMIT_CHARGING": CHARGING,
     "DRAIN_PHONES": shell.program("drain_phones.sh"),
-    "CHARGES_IN_FULL": "no way",
+    "WATCHDOG": WATCHDOG,
 }
 
 
@@ -213,8 +229,8 @@ def test_the_programs_are_there_as_written_run_at_boot_and_go_again(
     if init == "systemd":
         phone.with_systemd()
     before = phone.files()
-    said = phone.is_right_for_good("programs.sh", "on", "80", "10", "55", **TEXTS)
-    names = ("exchange-names", "limit-charging", "drain-phones")
+    said = phone.is_right_for_good("programs.sh", "80", "10", "55", **TEXTS)
+    names = ("exchange-names", "watchdog", "limit-charging", "drain-phones")
     assert said == "".join(f"started cloudlet-{name}\n" for name in names)
     for name in names:
         program = phone.root / "var/lib/cloudlet" / name
@@ -222,13 +238,13 @@ def test_the_programs_are_there_as_written_run_at_boot_and_go_again(
         assert stat.S_IMODE(program.stat().st_mode) == 0o755
         assert (phone.state / f"cloudlet-{name}.enabled").exists()
         assert (phone.state / f"cloudlet-{name}.on").exists()
-    phone.is_right_for_good("programs.sh", "off", "100", **TEXTS)
+    phone.is_right_for_good("programs.sh", "100", "0", "100")
     assert phone.files() == before
 
 
 def test_a_phone_that_leaves_the_lab_keeps_no_program(phone: FakePhone) -> None:
     before = phone.files()
-    phone.succeeds("programs.sh", "on", "80", "10", "55", **TEXTS)
+    phone.succeeds("programs.sh", "80", "10", "55", **TEXTS)
     phone.succeeds("restore.sh", "phone-1", "cloudlet", "yes", "yes", "yes")
     assert phone.files() == before
 
@@ -238,7 +254,7 @@ def test_a_phone_that_leaves_the_lab_keeps_no_program(phone: FakePhone) -> None:
     [
         ("charge_control_end_threshold", "100", ""),
         ("charge_behaviour", "[auto] inhibit-charge", ""),
-        ("charge_behaviour", "[auto] force-discharge", "no way\n"),
+        ("charge_behaviour", "[auto] force-discharge", f"{CHARGES_IN_FULL}\n"),
     ],
 )
 def test_a_phone_whose_kernel_cannot_stop_charging_says_so(
@@ -246,20 +262,16 @@ def test_a_phone_whose_kernel_cannot_stop_charging_says_so(
 ) -> None:
     phone.write(f"{BATTERY}/type", "Battery\n")
     phone.write(f"{BATTERY}/{file}", f"{text}\n")
-    printed = phone.succeeds("programs.sh", "off", "80", **TEXTS)
+    printed = phone.succeeds("programs.sh", "80", "0", "100", LIMIT_CHARGING=CHARGING)
     assert printed == f"started cloudlet-limit-charging\n{said}"
 
 
 def test_a_new_ceiling_restarts_only_the_program_for_charging(phone: FakePhone) -> None:
-    phone.succeeds("programs.sh", "on", "80", **TEXTS)
-    assert phone.succeeds("programs.sh", "on", "70", **TEXTS) == "started cloudlet-limit-charging\n"
-
-
-@pytest.mark.parametrize("text", [PROGRAM, CHARGING, TEXTS["DRAIN_PHONES"]])
-def test_a_program_is_sound(text: str) -> None:
-    """It runs by itself, without what all other scripts have in front."""
-    done = subprocess.run(["sh", "-n"], input=text, text=True, capture_output=True, check=False)
-    assert done.stderr == ""
+    phone.succeeds("programs.sh", "80", "10", "55", **TEXTS)
+    assert (
+        phone.succeeds("programs.sh", "70", "10", "55", **TEXTS)
+        == "started cloudlet-limit-charging\n"
+    )
 
 
 def charge(phone: FakePhone, percent: int) -> None:

@@ -5,9 +5,9 @@
 # Celsius, its services move to other phones until it is charged or cool again. So they do not stop with the phone.
 #
 # Only a manager can drain a phone. So each phone that needs it says so, and the managers' leader looks once a
-# minute who does. Phones hear of each other through Docker, which passes small entries on to all phones. Docker
-# takes them at its diagnostic port, which only programs on this phone can reach.
-set -u
+# minute who does. Phones hear of each other through Docker, which passes small entries on to all phones.
+set +e
+. include/dockerd.sh
 
 # The phone comes back when it is so much better than at the limit.
 charge_back=20 cooler=10
@@ -15,8 +15,6 @@ charge_back=20 cooler=10
 network=cloudlet-drained
 # The leader marks the phones that it drained, and lets others be that a person drained.
 mark=cloudlet.drained
-
-ask() { wget -q -O - "http://127.0.0.1:$port/$1" 2>/dev/null || curl -s "http://127.0.0.1:$port/$1"; }
 
 # figure FILE: the number in the battery's FILE, or nothing
 figure() {
@@ -48,8 +46,8 @@ look_at_battery() {
 
 # Each time anew, because phones forget the entries of one that is off the wifi, and Docker may have restarted.
 report_need() {
-	node=$(docker info --format '{{.Swarm.NodeID}}' 2>/dev/null)
-	[ -n "$node" ] || return
+	node=$(about_docker '{{.Swarm.NodeID}}')
+	[ -n "$node" ] && open_port || return
 	entry="nid=$network&tname=needs&key=$node&value=$need&unsafe"
 	ask "joinnetwork?nid=$network"
 	ask "updateentry?$entry" | grep -q '^OK' || ask "createentry?$entry"
@@ -101,7 +99,7 @@ may_go() {
 bring_back() { docker node update --availability active --label-rm "$mark" "$1"; } >/dev/null
 
 look_after_others() {
-	leads || return 0
+	leads && open_port || return 0
 	ask "joinnetwork?nid=$network" >/dev/null
 	# A line is: 0) k:`NODE` -> v:`hot` owner:`1f0c…`
 	ask "gettable?nid=$network&tname=needs&unsafe" | tr '`' ' ' | while read -r _ _ node _ _ needs _; do
@@ -127,7 +125,6 @@ end() {
 
 main() {
 	below=$1 above=$2
-	port=$(sed -n 's/.*"network-diagnostic-port" *: *\([0-9]*\).*/\1/p' /etc/docker/daemon.json)
 	trap end TERM INT
 	# After a start, the phone may still be drained from before. So it reports for a while that it needs nothing.
 	highest=0 need=none reports=20

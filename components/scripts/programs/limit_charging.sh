@@ -4,7 +4,7 @@
 # limit-charging PERCENT [untried]: charges the battery up to there. A full battery ages fast, and may swell.
 # Some kernels take the limit itself, others only an order to stop charging. So this program looks at the battery
 # every minute. When it ends, the phone charges as before.
-set -u
+set +e
 
 # write FILE VALUE: only a new value, because some chargers start anew at each write
 write() { [ "$(cat "$1")" = "$2" ] || echo "$2" >"$1"; }

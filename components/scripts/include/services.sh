@@ -1,0 +1,56 @@
+# Installs what stays on a phone as the service cloudlet-NAME, with OpenRC or systemd.
+# shellcheck shell=sh
+
+SERVICES=/etc/init.d
+UNITS=/etc/systemd/system
+reload_due=''
+
+# put_service NAME DESCRIPTION COMMAND: fails if the service is written like this already
+put_service() {
+	if booted_with_systemd; then
+		put_file "$UNITS/cloudlet-$1.service" 644 "# Made by cloudlet.
+[Unit]
+Description=$2
+After=docker.service
+StartLimitIntervalSec=0
+[Service]
+ExecStart=$3
+Restart=always
+RestartSec=10
+[Install]
+WantedBy=multi-user.target" && reload_due=yes
+	else
+		put_file "$SERVICES/cloudlet-$1" 755 "#!/sbin/openrc-run
+description=\"$2 (made by cloudlet)\"
+supervisor=supervise-daemon
+command=${3%% *}
+command_args=\"${3#* }\"
+respawn_delay=10
+respawn_max=0
+depend() { after docker; }"
+	fi
+}
+
+# start_service NAME [restart]: it then runs, now and after each boot
+start_service() {
+	[ -z "$reload_due" ] || systemctl daemon-reload
+	reload_due=''
+	service_is_enabled "cloudlet-$1" || service_enable "cloudlet-$1"
+	if [ -z "${2-}" ] && service_do status "cloudlet-$1"; then return; fi
+	service_do restart "cloudlet-$1" || die "the service cloudlet-$1 did not start"
+	echo "started cloudlet-$1"
+}
+
+remove_service() {
+	[ -e "$SERVICES/cloudlet-$1" ] || [ -e "$UNITS/cloudlet-$1.service" ] || return 0
+	service_do stop "cloudlet-$1" || true
+	if service_is_enabled "cloudlet-$1"; then service_disable "cloudlet-$1"; fi
+	rm -f "$SERVICES/cloudlet-$1" "$UNITS/cloudlet-$1.service"
+	if booted_with_systemd; then systemctl daemon-reload; fi
+}
+
+# remove_program NAME: one that programs.sh has installed
+remove_program() {
+	remove_service "$1"
+	rm -rf "${HELD:?}/$1" "/run/cloudlet-$1".*
+}

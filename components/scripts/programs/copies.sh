@@ -1,0 +1,189 @@
+# Made by cloudlet, for a lab with cloudlet:backup. Copies volumes while no computer is on.
+#   copies.sh loop             copies each volume that is in use here whenever that is due
+#   copies.sh now              copies all of them now
+# shellcheck shell=sh disable=SC2153
+. include/restic.sh
+
+# After a failure, the next try comes sooner than the next copy.
+RETRY=900
+# Beyond the newest copies, so many stay for days, for weeks, for months, and for times when the volume shrank.
+OLDER=3
+
+# open_repository REPOSITORY [OTHER]: makes it if needed, so that OTHER's data can be copied into it
+open_repository() {
+	status=0
+	# A phone that died meanwhile may have left a lock.
+	why=$(attempt "$1" unlock) || status=$?
+	case $status in
+	0) ;;
+	10)
+		if [ -n "${2-}" ]; then
+			attempt "$1" init --from-repo "$2" --from-password-file "$PLACE/password" --copy-chunker-params
+		else
+			attempt "$1" init
+		fi
+		;;
+	*)
+		if [ "$status" -eq 12 ] && renew "$1"; then return; fi
+		echo "$why"
+		return 1
+		;;
+	esac
+}
+
+# users_of VOLUME: the running containers that use it. If a service has a command that copies the volume,
+# only that service's.
+users_of() {
+	if [ -s "$PLACE/commands/$1" ]; then
+		docker ps -q --filter "label=com.docker.swarm.service.name=$(head -n 1 "$PLACE/commands/$1")"
+	else
+		docker ps -q --filter "volume=$1"
+	fi
+}
+
+release() { sh "$PLACE/volume.sh" release >/dev/null || true; }
+
+# copy VOLUME FOLDER REPOSITORY: a new copy of the volume's files
+copy() {
+	COMMAND=$(sed 1d "$PLACE/commands/$1" 2>/dev/null || true)
+	export COMMAND
+	tags=$(stat -c '%u:%g,%a' "$2"),files=$(find "$2" -type f -size +0 2>/dev/null | wc -l)
+	copied=0
+	# shellcheck disable=SC2046
+	attempt "$3" backup --host "$PHONE" --tag "$tags" --stdin-filename files.tar \
+		--stdin-from-command -- sh "$PLACE/volume.sh" take "$1" $(users_of "$1") || copied=$?
+	release
+	return "$copied"
+}
+
+# sift <COPIES: prints `forget SNAPSHOT` for each copy that need not stay, and `shrank BEFORE AFTER` with the times
+# of two copies if this phone's volume lost half of its bytes or files between them, and is still that small.
+# Nobody can see here whether a database is damaged, so the first copies of some days, weeks and months stay.
+sift() {
+	grep -v '^unread ' | sort -k 2,2 -k 1,1r | awk -v keep="$KEEP" -v older="$OLDER" -v own="$PHONE" '
+	function is_half(new, old) {
+		return 2 * bytes[new] < bytes[old] + 0 || (files[new] != "-" && 2 * files[new] < files[old] + 0)
+	}
+	function period(kind, name) {
+		if (($2, kind, name) in first || ++periods[$2, kind] <= older) first[$2, kind, name] = NR
+	}
+	NF {
+		time[NR] = $1; id[NR] = $5; bytes[NR] = $7; files[NR] = $8
+		if (++count[$2] <= keep) stays[NR] = 1
+		split($1, date, /[-T]/)
+		year = date[1] - (date[2] + 0 < 3)
+		day = int(365.25 * year) + int(30.6 * ((date[2] + 9) % 12) + 0.5) + date[3]
+		period("day", day); period("week", int(day / 7)); period("month", substr($1, 1, 7))
+		if (count[$2] > 1 && is_half(NR - 1, NR) && ++shrinks[$2] <= older) {
+			# The small copy stays, too. It shows the loss even after the volume has grown again.
+			stays[NR] = stays[NR - 1] = 1
+			if ($2 == own && shrinks[$2] == 1 && is_half(NR - count[$2] + 1, NR)) print "shrank", $1, time[NR - 1]
+		}
+	}
+	END {
+		for (key in first) stays[first[key]] = 1
+		for (line in id) if (!(line in stays)) print "forget", id[line]
+	}'
+}
+
+# thin_out REPOSITORY: deletes the copies that need not stay; prints the times of `shrank`
+thin_out() {
+	verdicts=$(snapshots "$1" | sift)
+	unwanted=$(printf '%s\n' "$verdicts" | sed -n 's/^forget //p')
+	# shellcheck disable=SC2086
+	[ -z "$unwanted" ] || attempt "$1" forget --prune $unwanted >/dev/null || true
+	printf '%s\n' "$verdicts" | sed -n 's/^shrank //p'
+}
+
+# save VOLUME NAME: copies the volume to as many places as it needs, and writes down how that went. NAME is
+# what its repositories are called.
+save() {
+	first='' there='' count=0 failed='' shrank=''
+	folder=$(docker volume inspect --format '{{.Mountpoint}}' "$1") || return 0
+	kilobytes=$(du -sk "$folder" 2>/dev/null | cut -f 1)
+	while read -r name url; do
+		[ "$name" != "$PHONE" ] || continue
+		[ "$count" -lt "$COPIES" ] || break
+		why=$(
+			open_repository "$url/$2" "$first" || exit
+			if [ -z "$first" ]; then
+				copy "$1" "$folder" "$url/$2"
+			else
+				attempt "$url/$2" copy --from-repo "$first" --from-password-file "$PLACE/password"
+			fi
+		) || {
+			failed="$failed${failed:+; }$name: $why"
+			continue
+		}
+		times=$(thin_out "$url/$2")
+		shrank=${shrank:-$times}
+		[ -n "$first" ] || first=$url/$2
+		there="$there${there:+ }$name"
+		count=$((count + 1))
+	done <"$PLACE/places"
+	now=$(date +%s)
+	made=$(sed -n 's/^made=//p' "$PLACE/status/$2" 2>/dev/null || true)
+	if [ "$count" -gt 0 ]; then
+		made=$now
+		put_file "$PLACE/shrank/$2" 600 "$shrank" || true
+	fi
+	printf 'tried=%s\nmade=%s\nplaces=%s\nfailed=%s\n' "$now" "$made" "$there" "$failed" >"$PLACE/status/$2.new"
+	mv "$PLACE/status/$2.new" "$PLACE/status/$2"
+}
+
+# is_elsewhere VOLUME: whether its files are on a server
+is_elsewhere() {
+	case $(docker volume inspect --format '{{.Driver}} {{index .Options "type"}}' "$1" 2>/dev/null) in
+	'local nfs'* | 'local cifs') ;;
+	'local '*) return 1 ;;
+	esac
+}
+
+# Prints each named volume that a stack uses here, and what its repositories are called. Each phone has its
+# own volume for a global service, whose tasks have a node's id in their name instead of a number.
+in_use() {
+	containers=$(docker ps -q --filter label=com.docker.stack.namespace) || return 1
+	[ -n "$containers" ] || return 0
+	# shellcheck disable=SC2086
+	docker inspect --format '{{$task := index .Config.Labels "com.docker.swarm.task.name"}}{{range .Mounts}}{{if eq .Type "volume"}}{{.Name}} {{$task}}
+{{end}}{{end}}' $containers 2>/dev/null | sort -u | while read -r volume task; do
+		if [ -z "$volume" ] || [ "${#volume}" -eq 64 ] || is_elsewhere "$volume"; then continue; fi
+		task=${task#*.}
+		case ${task%%.*} in
+		*[!0-9]*) printf '%s %s\n' "$volume" "$volume@$PHONE" ;;
+		*) printf '%s %s\n' "$volume" "$volume" ;;
+		esac
+	done | sort -u
+}
+
+# is_due NAME
+is_due() {
+	[ -s "$PLACE/status/$1" ] || return 0
+	tried=$(sed -n 's/^tried=//p' "$PLACE/status/$1")
+	pause=$EVERY
+	# If there is one copy, the next one would only push out older ones.
+	if grep -qx 'places=' "$PLACE/status/$1" && [ "$RETRY" -lt "$EVERY" ]; then pause=$RETRY; fi
+	[ "$(date +%s)" -ge "$((tried + pause))" ]
+}
+
+now() {
+	release
+	users=$(in_use) || return 1
+	put_file "$PLACE/in_use" 600 "$users" || true
+	while read -r volume name; do
+		[ -n "$volume" ] || continue
+		if [ "${1-}" != due ] || is_due "$name"; then save "$volume" "$name" </dev/null; fi
+	done <"$PLACE/in_use"
+}
+
+loop() {
+	while :; do
+		# Docker may be restarting.
+		now due || true
+		sleep "$LOOK"
+	done
+}
+
+main() { "$@"; }
+
+main "$@"

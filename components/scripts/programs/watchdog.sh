@@ -1,0 +1,86 @@
+#!/bin/sh
+# Made by cloudlet. `cloudlet:engine: {watchdog: false}` in the lab's file removes it.
+#
+# If a phone comes back just when its last heartbeat expires, Swarm keeps it "down" until its Docker restarts. Only
+# the managers' leader can see this. So the leader puts the phone on a list, and the phone restarts its Docker. This
+# stops no task, because Swarm runs none on a phone that is down.
+#
+# If a phone boots with its clock in the past, Docker refuses its own certificate and never retries. So the phone
+# restarts its Docker when the clock is right. No task runs until then.
+set +e
+. include/dockerd.sh
+
+stuck='nid=cloudlet-stuck&tname=nodes&unsafe'
+# The log's reader leaves marks: `.registers` if this phone registers anew, `.join` if it may have missed entries.
+marks=/run/cloudlet-watchdog
+
+is_down() { [ "$(docker node inspect --format '{{.Status.State}}' "$1" 2>/dev/null)" = down ]; }
+
+# report_if_stuck NODE, which has just registered, and so should be ready.
+report_if_stuck() {
+	sleep 5
+	is_down "$1" && open_port || return
+	ask "joinnetwork?$stuck"
+	entry="$stuck&key=$1-$(date +%s)"
+	ask "createentry?$entry&value=down"
+	for _ in 1 2 3 4 5 6 7 8 9 10; do
+		sleep 3
+		is_down "$1" || break
+	done
+	ask "deleteentry?$entry"
+} >/dev/null
+
+# restart_once KEY REASON
+restart_once() {
+	mkdir "$marks.restarted-$1" 2>/dev/null || return 0
+	logger -t cloudlet "$2, so Docker restarts"
+	docker_restart
+}
+
+restart_if_stuck() {
+	if [ -e "$marks.join" ] && open_port; then rm "$marks.join" && ask "joinnetwork?$stuck" >/dev/null; fi
+	list=$(ask "gettable?$stuck" | grep down) && node=$(about_docker '{{.Swarm.NodeID}}' | grep .) || return
+	entry=$(printf '%s\n' "$list" | grep -o "$node-[0-9]*" | sort -r | head -n 1)
+	[ -z "$entry" ] || restart_once "$entry" 'Swarm keeps this phone down although it is connected'
+}
+
+restart_if_clock_was_behind() {
+	while sleep 10 && about_docker '{{.Swarm.Error}}' | grep -Eq 'not valid before|current time .* is before'; do
+		saved=$(stat -c %Y "$(about_docker '{{.DockerRootDir}}')/swarm/certificates/swarm-node.crt")
+		[ "$(date +%s)" -ge "$saved" ] && restart_once clock 'Docker started before the clock was right' && return
+	done
+}
+
+watch() {
+	docker_log | while read -r line; do
+		case $line in
+		*'"worker '*' was successfully registered"'*)
+			line=${line#*\"worker }
+			report_if_stuck "${line%% *}" &
+			;;
+		*'API listen on'*) restart_if_clock_was_behind & ;;
+		*'Initializing Libnetwork Agent'* | *'agent: session failed'* | *'memberlist: Refuting a'*)
+			touch "$marks.join" "$marks.registers" ;;
+		*', joined gossip cluster'*) touch "$marks.join" ;;
+		esac
+	done
+}
+
+# Docker logs each order to the flash. So the phone reads the list only for a minute after it has registered.
+keep_checking() {
+	while sleep 10; do
+		if rm "$marks.registers" 2>/dev/null; then checks=6; fi
+		if [ "$((checks -= 1))" -ge 0 ]; then restart_if_stuck; fi
+	done
+}
+
+main() {
+	stop_children_at_end
+	touch "$marks.join" "$marks.registers"
+	restart_if_clock_was_behind &
+	keep_checking &
+	watch &
+	wait
+}
+
+main "$@"

@@ -1,0 +1,98 @@
+# As root. Reads the copies that programs/copies.sh has made.
+#   report                     prints what the phone knows about copies, for `make status`
+#   newest NAME [PHONE]        prints the newest copy, a line for each place that has it: time, phone, user:group,
+#                              mode, snapshot, repository. NAME is the volume's, with @PHONE for a service that runs
+#                              on every phone. The second PHONE, here and below, asks for the newest copy that this
+#                              phone made. Prints nothing only if there surely is no copy: if it finds none and
+#                              cannot read a place, it fails
+#   list NAME [PHONE]          prints all copies, the newest first: as newest does, and then bytes and files. Before
+#                              them, it prints `unread PLACE: REASON` for each place that it cannot read
+#   check NAME                 unpacks the newest copy of each place beside the volume, counts its files and
+#                              deletes them
+#   bring NAME STACK [PHONE [TIME]]
+#                              makes the newest copy the volume's content, or the copy with this TIME of list.
+#                              Containers that run keep the old files, until they are restarted; then
+#                              `volume.sh clean` deletes these
+# shellcheck shell=sh
+. include/restic.sh
+
+KEPT=/var/lib/cloudlet-copies/volumes
+
+report() {
+	for file in "$PLACE"/status/*; do
+		[ -s "$file" ] || continue
+		used=no
+		if grep -qs " ${file##*/}\$" "$PLACE/in_use"; then used=yes; fi
+		printf 'made\t%s\t%s%s\n' "${file##*/}" "$(cut -d= -f2- "$file" | tr '\n' '\t')" "$used"
+		times=$(cat "$PLACE/shrank/${file##*/}" 2>/dev/null || true)
+		[ -z "$times" ] || printf 'shrank\t%s\t%s\t%s\n' "${file##*/}" "${times% *}" "${times#* }"
+	done
+	for folder in "$KEPT"/*/snapshots; do
+		newest=$(find "$folder" -type f -exec stat -c %Y {} + 2>/dev/null | sort -n | tail -n 1)
+		[ -z "$newest" ] || printf 'kept\t%s\t%s\n' "$(basename "${folder%/snapshots}")" "$newest"
+	done
+}
+
+list() {
+	while read -r name url; do
+		[ -n "$url" ] || continue
+		snapshots "$url/$1" "${2-}" | NAME=$name awk '$1 == "unread" { $1 = "unread " ENVIRON["NAME"] ":" } 1'
+	done <"$PLACE/places" | sort -r
+}
+
+# choose NAME [PHONE [TIME]]: sets $chosen to the lines of list for one copy
+choose() {
+	[ -s "$PLACE/places" ] || die "cannot read the copies of $1: this phone has no list of their places"
+	all=$(list "$1" "${2-}")
+	chosen=$(printf '%s\n' "$all" | awk -v time="${3-}" '$1 != "unread" { if (time == "") time = $1; if ($1 == time) print }')
+	unread=$(printf '%s\n' "$all" | sort | awk 'sub(/^unread /, "") { printf "%s%s", (n++ ? "; " : ""), $0 }')
+	[ -n "$chosen" ] || [ -z "$unread" ] || die "cannot read the copies of $1 on $unread"
+}
+
+newest() {
+	choose "$@"
+	[ -z "$chosen" ] || printf '%s\n' "$chosen" | cut -d ' ' -f 1-6
+}
+
+# unpack VOLUME STACK USER:GROUP MODE SNAPSHOT REPOSITORY BYTES: one copy, beside the files that the volume has
+unpack() {
+	kilobytes=$(($7 / 1024))
+	# tar accepts an archive that ends between two files, so restic must confirm the end.
+	end=$({
+		{ ask "$6" dump --no-lock "$5" /files.tar 3>&- && echo complete >&3; } |
+			sh "$PLACE/volume.sh" unpack "$1" "$2" "$3" "$4" >/dev/null
+	} 3>&1) && [ "$end" = complete ]
+}
+
+check() {
+	volume=${1%@*}
+	docker volume inspect "$volume" >/dev/null 2>&1 || die "the volume is not here any more"
+	choose "$1"
+	[ -n "$chosen" ] || die "there is no copy of $1"
+	trap 'sh "$PLACE/volume.sh" clean "$volume"' EXIT
+	printf '%s\n' "$chosen" | while read -r _ _ owner mode snapshot repository bytes _; do
+		unpack "$volume" '' "$owner" "$mode" "$snapshot" "$repository" "$bytes" ||
+			die "the copy in $repository is damaged, or the connection broke"
+	done
+	printf '%s %s\n' "$(sh "$PLACE/volume.sh" count "$volume")" "$(printf '%s\n' "$chosen" | head -n 1 | cut -d ' ' -f 1,2)"
+}
+
+bring() {
+	choose "$1" "${3-}" "${4-}"
+	[ -n "$chosen" ] || die "there is no copy of $1${4:+ from $4}"
+	while read -r _ _ owner mode snapshot repository bytes _; do
+		if unpack "${1%@*}" "$2" "$owner" "$mode" "$snapshot" "$repository" "$bytes"; then
+			sh "$PLACE/volume.sh" swap "${1%@*}"
+			# Otherwise `make status` would advise the same restore again.
+			rm -f "$PLACE/shrank/$1"
+			return
+		fi
+	done <<-END
+		$chosen
+	END
+	die "the copy of $1 cannot be restored from any place, so the volume did not change"
+}
+
+main() { "$@"; }
+
+main "$@"
