@@ -183,7 +183,7 @@ class Session:
             while _drain(channel, output, errors):
                 pass
             return Result(
-                status=channel.recv_exit_status() if channel.exit_status_ready() else LOST,
+                status=LOST if channel.exit_status < 0 else channel.exit_status,
                 stdout=output.decode("utf-8", "replace"),
                 stderr=errors.decode("utf-8", "replace"),
             )

@@ -30,7 +30,7 @@ def answer(
     deadline = time.monotonic() + seconds
     heard, given = bytearray(), False
     try:
-        while not (channel.exit_status_ready() and channel.eof_received):
+        while True:
             channel.settimeout(max(deadline - time.monotonic(), 0.01))
             block = channel.recv(4096)
             if not block:

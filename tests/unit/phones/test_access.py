@@ -45,7 +45,7 @@ class Terminal:
         self.typed: list[bytes] = []
 
     def recv(self, _size: int) -> bytes:
-        if not self._heard:
+        if self._words and not self._heard:
             raise TimeoutError
         self._heard = False
         return self._words.pop(0) if self._words else b""
@@ -90,6 +90,12 @@ class Phone:
 
 def using(function: Callable[..., Any], phone: Phone, password: str = PASSWORD) -> Any:
     return function(phone, password)
+
+
+def test_a_refusal_is_explained_though_the_command_ended_before_we_read_it(monkeypatch) -> None:
+    monkeypatch.setattr(Terminal, "eof_received", True)
+    with pytest.raises(PhoneError, match="may not become root"):
+        using(access.check, Phone("doas asks", DOAS_NO_RULE))
 
 
 def test_where_root_asks_nothing_a_configured_password_is_not_used() -> None:

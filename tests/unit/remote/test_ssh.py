@@ -106,6 +106,12 @@ def test_a_command_that_does_not_end_is_given_up(host: Host, server_key: paramik
                 session.run("sleep", seconds=0.2)
 
 
+def test_a_command_that_is_cut_off_counts_as_lost(host: Host, server_key: paramiko.PKey) -> None:
+    with phone(lambda _: Answer(status=None), key=server_key) as served:
+        with ssh.connect(replace(host, port=served.port), PASSWORD) as session:
+            assert session.run("anything").status == ssh.LOST
+
+
 def silent() -> socket.socket:
     """A server that accepts and then says nothing, as a phone does whose flash is dying."""
     return socket.create_server(("127.0.0.1", 0))
