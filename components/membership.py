@@ -136,7 +136,7 @@ class MembershipProvider(Provider):
         def change(manager: Engine) -> None:
             _set_spec(manager, _id, host.name, _news)
             if _olds.get("state") == DOWN:
-                joining.wait_until_back(manager, _id, host.name)
+                joining.wait_until_back(manager, _id, host)
             await_tasks(manager)
 
         _through_a_manager(_news, change)
@@ -266,10 +266,16 @@ def _belongs_elsewhere(host: Host, node_id: str) -> str:
 
 def _state(host: Host, node: dict[str, Any]) -> str:
     """The state of a membership. A phone that does not answer is not ``down``: it may be off for a
-    while. Nor is one that a new leader has not heard from yet (``unknown``)."""
+    while.
+
+    Until a rebooted phone reaches the leader, the managers list its old tasks as running, so no
+    rollout waits for them. The phone is then ``unknown`` to a new leader, or says ``pending``.
+    """
     now = recent(host)
-    missed = node["Status"]["State"] == "down"
-    return DOWN if now and (missed or now.docker.state != "running") else READY
+    if now is None:
+        return READY
+    heard = node["Status"]["State"] == "ready" and now.swarm.state != "pending"
+    return READY if heard and now.docker.state == "running" else DOWN
 
 
 def _address(host: Host, node: dict[str, Any], recorded: str) -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import Any
 
 from components.dynamic import echo
@@ -74,14 +75,20 @@ def _order(phone: Engine, request: dict[str, Any]) -> None:
             raise
 
 
-def wait_until_back(manager: Engine, node_id: str, name: str) -> None:
+def wait_until_back(manager: Engine, node_id: str, host: Host) -> None:
     """Waits until the managers call a member ready that was down. Only then do they start tasks of
     global services on it, and no rollout waits for those.
 
     Prints a line, and does not fail, if that takes longer than :data:`BACK_SECONDS`.
     """
 
+    name = host.name
+
     def state() -> str:
+        # After a quick reboot, the managers call the phone ready before it has reached them.
+        with suppress(PhoneError), engine(host) as phone:
+            if swarm_state(phone)["LocalNodeState"] == "pending":
+                return "pending"
         return manager.get(f"/nodes/{node_id}")["Status"]["State"]
 
     if not wait_until(lambda: state() == "ready", BACK_SECONDS):

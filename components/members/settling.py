@@ -10,15 +10,15 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
 from components.dynamic import echo
-from components.remote.engine_api import Engine
+from components.remote.engine_api import Engine, NoLeaderError
 from components.remote.ssh import PhoneError
-from components.remote.swarm_api import wait_until
+from components.remote.swarm_api import name_of, wait_until
 from components.services.convergence import judge
 
 SETTLE_SECONDS = 60.0
 LOOKS = 2
 
-# Services that did not start in this process. Later changes of members do not wait for them again.
+# Services and phones that this process waited for in vain. It does not wait for them again.
 _given_up: set[str] = set()
 
 
@@ -33,12 +33,15 @@ def await_tasks(manager: Engine) -> None:
     calm = 0
 
     def settled() -> bool:
-        nonlocal calm
-        services = manager.get("/services", status=True)
-        if not services:
-            return True
-        missing.clear()
-        missing.update(lacking(services, manager.get("/tasks")) - _given_up)
+        nonlocal calm, missing
+        try:
+            services = manager.get("/services", status=True)
+            if not services:
+                return True
+            missing = (_unheard(manager) | lacking(services, manager.get("/tasks"))) - _given_up
+        except NoLeaderError:
+            calm = 0
+            return False
         calm = 0 if missing else calm + 1
         # At the first look, Swarm may not have started to move the tasks yet.
         return calm == LOOKS
@@ -47,11 +50,21 @@ def await_tasks(manager: Engine) -> None:
         if not wait_until(settled, SETTLE_SECONDS, every=0.5) and missing:
             _given_up.update(missing)
             echo(
-                f"{', '.join(sorted(missing))}: some tasks still do not run {SETTLE_SECONDS:.0f} s "
+                f"{', '.join(sorted(missing))}: still not ready {SETTLE_SECONDS:.0f} s "
                 "after phones joined or left; continuing"
             )
     except PhoneError:
         return
+
+
+def _unheard(manager: Engine) -> set[str]:
+    """The phones that a new leader has not heard from yet.
+
+    Swarm gives them no task, so a service seems to find no phone. It also lists their tasks as
+    running, even those that a reboot has ended.
+    """
+    nodes = manager.get("/nodes")
+    return {name_of(node) for node in nodes if node["Status"]["State"] == "unknown"}
 
 
 def lacking(

@@ -144,12 +144,6 @@ def make_whole(lab: Lab, roles: Mapping[str, str] = USUAL) -> None:
         lab.pulumi("up", "--refresh", "--yes", "--skip-preview").ok()
 
 
-def _unheard_since_election(lab: Lab) -> bool:
-    shown = "{{.Status.State}} {{.Status.Message}}"
-    listed = ask(lab, f"docker node inspect $(docker node ls -q) --format '{shown}'").splitlines()
-    return any(line.startswith("unknown ") and "leadership change" in line for line in listed)
-
-
 def settle(lab: Lab, *, off: Collection[str] = ()) -> str:
     """One `up --refresh` mends whatever happened; what it printed.
 
@@ -159,8 +153,6 @@ def settle(lab: Lab, *, off: Collection[str] = ()) -> str:
     """
     _whole.pop(NAME, None)
     output = lab.pulumi("up", "--refresh", "--yes", "--skip-preview").ok().output
-    # A new leader lists each phone as unknown until it hears from it. The phone's tasks go on.
-    assert wait_for(lambda: not _unheard_since_election(lab), MISSED_SECONDS)
     assert all_run(lab), f"{running(lab)}\n{members(lab)}\n{output}"
     lab.pulumi("preview", "--refresh", "--expect-no-changes").ok()
     assert all_run(lab), f"{running(lab)}\n{output}"

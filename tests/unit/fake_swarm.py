@@ -44,6 +44,8 @@ class Node:
     remote_managers: tuple[str, ...] = ()
     leads: bool = False
     votes: bool = True
+    listed_state: str = "ready"
+    own_state: str = "active"
 
     @property
     def name(self) -> str:
@@ -61,7 +63,7 @@ class Node:
             "Version": {"Index": 1},
             "Description": {"Hostname": self.hostname},
             "Status": {
-                "State": "ready" if self.on and self.swarm == SWARM else "down",
+                "State": self.listed_state if self.on and self.swarm == SWARM else "down",
                 "Addr": self.heard_at or "0.0.0.0",
             },
             "Spec": {"Role": self.role, "Availability": self.availability, "Labels": self.labels},
@@ -125,7 +127,7 @@ class Swarm:
             return None
         key = self.id_of(host.name)
         address = self.nodes[key].address if key else ""
-        state = "active" if key else "inactive"
+        state = self.nodes[key].own_state if key else "inactive"
         return SimpleNamespace(
             swarm=SimpleNamespace(state=state, node_id=key, address=address),
             docker=SimpleNamespace(state="running" if self.dockers_run else "stopped"),

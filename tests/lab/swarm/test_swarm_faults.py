@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -14,7 +13,6 @@ from swarmkit import (
     REPLICAS,
     USUAL,
     advertised,
-    all_run,
     ask,
     configure,
     make_whole,
@@ -100,9 +98,6 @@ def test_all_phones_are_rebooted_at_once(cluster: Lab) -> None:
     with ThreadPoolExecutor() as pool:
         for done in pool.map(lambda phone: cluster.lab("reboot", phone), USUAL):
             done.ok()
-    # At first, the managers still list the tasks from before the reboot.
-    keeper = "docker ps -q -f name=still_keeper || true"
-    assert wait_for(lambda: cluster.on(swarmkit.KEEPER, keeper) and _answers(cluster), BACK_SECONDS)
     settle(cluster)
 
 
@@ -218,10 +213,3 @@ def _move(lab: Lab, phone: str) -> tuple[str, str]:
     phones[phone]["address"] = new
     lab.configure(stacks=swarmkit.STACKS, phones=phones)
     return old, new
-
-
-def _answers(lab: Lab) -> bool:
-    try:
-        return all(" ready " in place for place in members(lab).values()) and all_run(lab)
-    except (AssertionError, subprocess.TimeoutExpired):
-        return False

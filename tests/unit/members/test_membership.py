@@ -127,6 +127,14 @@ def test_a_member_without_its_docker_is_down_until_the_managers_call_it_ready(
     assert capsys.readouterr().out == ""
 
 
+@pytest.mark.parametrize(("listed", "own"), [("unknown", "active"), ("ready", "pending")])
+def test_a_phone_that_has_not_reported_since_its_reboot_is_waited_for(
+    swarm: Swarm, listed: str, own: str
+) -> None:
+    swarm.nodes["d"].listed_state, swarm.nodes["d"].own_state = listed, own
+    assert PROVIDER.read("d", props("w1")).outs["state"] == "down"
+
+
 def test_a_membership_recorded_before_there_was_a_state_is_as_it_was(swarm: Swarm) -> None:
     recorded = {key: value for key, value in props("w1").items() if key != "state"}
     assert not PROVIDER.diff("d", recorded, props("w1")).changes

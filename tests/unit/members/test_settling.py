@@ -8,7 +8,7 @@ import pytest
 
 from components.members import settling
 from components.remote import swarm_api as managers
-from components.remote.engine_api import Engine
+from components.remote.engine_api import Engine, NoLeaderError
 from components.remote.ssh import PhoneError
 
 
@@ -41,8 +41,17 @@ class Manager(Engine):
         self.services = services
         self.looks = list(looks)
         self.asked = 0
+        self.unheard_for = 0
+        self.leaderless_for = 0
 
     def get(self, path: str, **_query: Any) -> Any:
+        if self.leaderless_for:
+            self.leaderless_for -= 1
+            raise NoLeaderError("phone-1", 503, "no leader")
+        if path == "/nodes":
+            state = "unknown" if self.asked < self.unheard_for else "ready"
+            spec = {"Labels": {"cloudlet.phone": "phone-2"}}
+            return [{"ID": "n", "Spec": spec, "Status": {"State": state}}]
         if path == "/services":
             return self.services
         self.asked += 1
@@ -84,14 +93,39 @@ def test_a_service_that_does_not_come_to_run_is_named_and_waited_for_once(
 ) -> None:
     manager = Manager([service("web", 1), service("db", 1)], [task("db", "running")])
     settling.await_tasks(manager)
-    assert (
-        "web: some tasks still do not run 60 s after phones joined or left"
-        in capsys.readouterr().out
-    )
+    assert "web: still not ready 60 s after phones joined or left" in capsys.readouterr().out
     asked = manager.asked
     settling.await_tasks(manager)
     assert manager.asked == asked + settling.LOOKS
     assert capsys.readouterr().out == ""
+
+
+@pytest.mark.parametrize(
+    "meanwhile", [task("web", "running"), task("web", "pending", error="no suitable node")]
+)
+def test_the_tasks_count_only_when_a_new_leader_has_heard_from_the_phones(meanwhile) -> None:
+    looks = [[meanwhile]] * 5 + [[task("web", "starting")], [task("web", "running")]]
+    manager = Manager([service("web", 1)], *looks)
+    manager.unheard_for = 5
+    settling.await_tasks(manager)
+    assert manager.asked == 6 + settling.LOOKS
+
+
+def test_a_phone_that_stays_unheard_is_named_and_waited_for_once(capsys) -> None:
+    manager = Manager([service("web", 1)], [task("web", "running")])
+    manager.unheard_for = 10_000
+    settling.await_tasks(manager)
+    assert "phone-2: " in capsys.readouterr().out
+    asked = manager.asked
+    settling.await_tasks(manager)
+    assert manager.asked == asked + settling.LOOKS
+
+
+def test_an_election_does_not_end_the_wait_for_tasks() -> None:
+    manager = Manager([service("web", 1)], [], [task("web", "running")])
+    manager.leaderless_for = 3
+    settling.await_tasks(manager)
+    assert manager.asked == 1 + settling.LOOKS
 
 
 def test_without_services_no_task_is_asked_for() -> None:
