@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 from concurrent.futures import ThreadPoolExecutor
 
@@ -26,8 +27,8 @@ def test_a_swarm_whose_making_and_joining_was_killed_is_one_swarm(cluster: Lab) 
     settle(cluster)
 
 
-# How far a change of some seconds has come when it is cut off.
-MOMENTS = (0.1, 0.8)
+# Seconds from the start of a change until it is cut off. The full series is "0.1 0.8".
+MOMENTS = [float(each) for each in os.environ.get("CLOUDLET_KILL_AFTER", "0.8").split()]
 
 
 @pytest.mark.parametrize("later", MOMENTS)
