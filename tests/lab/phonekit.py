@@ -54,6 +54,10 @@ def snapshot(lab: Lab, phone: str) -> dict[str, str]:
         "! -name resolv.conf ! -name group ! -name gshadow -exec sha256sum {} + | sort -k 2"
     )
     packaged = lab.on(phone, f"cd {DOCKER_PACKAGE} 2>/dev/null && find etc -type f || true").split()
+    firewall = "nft list table inet filter 2>/dev/null || true"
+    if packaged:
+        # A reboot loads the rules of Docker's package.
+        firewall = f"({firewall}) | sed '/comment \"containers\"/d'"
     return {
         "files under /etc": "\n".join(
             line
@@ -65,7 +69,7 @@ def snapshot(lab: Lab, phone: str) -> dict[str, str]:
         "boot entries": started_at_boot(lab, phone),
         "groups": lab.on(phone, "id cloudlet"),
         "record": lab.on(phone, "ls /var/lib/cloudlet 2>/dev/null || true"),
-        "firewall": lab.on(phone, "nft list table inet filter 2>/dev/null || true"),
+        "firewall": lab.on(phone, firewall),
         "docker": "on" if runs(lab, phone, "docker") else "off",
     }
 
