@@ -92,7 +92,7 @@ class Lifecycle:
                 self._create(docker, new, kind_of)
             old = [each.container for each in off if each not in new]
             _each(old, lambda container: docker.run("start", container))
-            _each(off, self._wait)
+            _each(off, lambda phone: self._wait(docker, phone))
         registry.fill(docker, self.lab, self.log, images)
         if off or registry_off:
             self.log(f"lab {self.lab.name} is up: {count} phones")
@@ -141,7 +141,7 @@ class Lifecycle:
             self._require_ports(docker, [phone])
             self.log(f"switching {phone.name} on")
             docker.run("start", phone.container)
-        self._wait(phone)
+        self._wait(docker, phone)
 
     def reboot(self, name: str) -> None:
         """Reboots a phone, as `reboot` on the phone does, and waits until it answers again."""
@@ -157,7 +157,7 @@ class Lifecycle:
                     f"{phone.container}"
                 )
             time.sleep(0.2)
-        self._wait(phone)
+        self._wait(docker, phone)
 
     def replace(self, name: str, kind: Kind | None = None) -> None:
         """Replaces a phone by a blank one with the same address and kind."""
@@ -169,7 +169,7 @@ class Lifecycle:
         docker.run("volume", "rm", "--force", phone.volume)
         self._require_ports(docker, [phone])
         self._create(docker, [phone], {phone.name: kind})
-        self._wait(phone)
+        self._wait(docker, phone)
 
     @property
     def folder(self) -> Path:
@@ -279,12 +279,14 @@ class Lifecycle:
             docker.try_run("rm", "--force", phone.container)
             raise
 
-    def _wait(self, phone: Phone) -> None:
+    def _wait(self, docker: Docker, phone: Phone) -> None:
         began = time.monotonic()
         if not ssh.answers(self.lab.loopback, phone.ssh_port, _BOOT_SECONDS):
+            # A test removes the phone, with its log, before anybody can look.
+            log = docker.try_run("logs", "--timestamps", "--tail=15", phone.container)
             raise LabError(
                 f"{phone.name} did not answer on SSH ({self.lab.loopback}:{phone.ssh_port}) within "
-                f"{_BOOT_SECONDS} s; see docker logs {phone.container}"
+                f"{_BOOT_SECONDS} s; its log ends with:\n{log.out}{log.error}"
             )
         self.log(f"{phone.name} answers after {time.monotonic() - began:.1f} s")
 

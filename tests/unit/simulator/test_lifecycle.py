@@ -60,6 +60,8 @@ class Host(Machine):
             return Completed(code=0, out=f"boot {self.boots}")
         if words[0] == "exec" and words[-1] == "reboot":
             self.boots += 1
+        if words[0] == "logs":
+            return Completed(code=0, error="init: no space left")
         if words[0] == "rm":
             del self.containers[words[-1]]
         if words[0] == "run" and self.refused and self.refused in words:
@@ -337,3 +339,10 @@ def test_a_phone_that_the_lab_does_not_have_can_not_be_stopped(tmp_path: Path) -
     host = Host(running(2), {LAB.network: LAB.subnet})
     with pytest.raises(LabError, match="lab unit has no phone-3"):
         lab(host, tmp_path).stop("phone-3")
+
+
+def test_a_phone_that_does_not_boot_shows_the_end_of_its_log(tmp_path, monkeypatch) -> None:
+    monkeypatch.setattr(ssh, "answers", lambda *_: False)
+    host = Host({LAB.phone(1).container: (True, "image")}, {})
+    with pytest.raises(LabError, match="its log ends with:\ninit: no space left"):
+        lab(host, tmp_path).start("phone-1")
