@@ -7,15 +7,19 @@ SHELL := /bin/sh
 PYTHON := .venv/bin/python
 CLOUDLET = $(PYTHON) -m cloudlet
 UNIT_TESTS = $(PYTHON) -m pytest -q --numprocesses logical --maxprocesses 4 --dist worksteal tests/unit
-# $(call flag,VALUE,FLAG): YES=no must not answer yes.
-flag = $(if $(filter-out 0 n N no No NO false False FALSE off Off OFF,$(1)),$(2))
+# A target only forwards to the command with its name. A value travels in the environment, so the shell does not read it.
+FORWARD = @exec $(CLOUDLET) $@ --stack $(STACK)
+option = $(if $($(1)),$(2) "$$$(1)")
+# YES=no must not answer yes.
+flag = $(if $(filter-out 0 n N no No NO false False FALSE off Off OFF,$($(1))),$(2))
+COMMAND_LINE = $(if $(value CMD),-- sh -c '$(subst ','\'',$(value CMD))')
 # Without VOLUMES, the command would take all volumes.
 NO_VOLUME = $(if $(filter command,$(origin VOLUME)),$(error `make $@` has no VOLUME; write VOLUMES=$(VOLUME)))
 
 .DEFAULT_GOAL := help
-.PHONY: help ready lab up preview refresh down new-lab add status logs shell adopt upgrade drill-reboot lock recover volumes move backup backup-test restore ready-load ready-tests load load-ui drill bench test test-unit test-lab test-long lint env clean
+.PHONY: $(shell sed -n 's/^\([a-z-]*\):.*/\1/p' Makefile)
 
-# On one screen: `##@` begins a part, `##` says what a target does, `#@` only names it.
+# `##@` begins a part, `##` says what a target does, `#@` only names it.
 help:
 	@sed -n -e 's/^##@ //p' -e 's/^\([a-z-]*\):.*## /  \1\t/p' Makefile | expand -t 16
 	@echo "cloudlet itself:" $$(sed -n 's/^\([a-z-]*\):.*#@ .*/\1/p' Makefile)
@@ -23,13 +27,13 @@ help:
 ##@ A lab: make TARGET STACK=<lab>; without STACK it is dev, the simulated lab
 
 up: ready ## start the lab, or change it, as Pulumi.<lab>.yaml says
-	@$(CLOUDLET) up --stack $(STACK)
+	$(FORWARD)
 
 preview: ready ## show what `make up` would change; reaches no phone
-	@$(CLOUDLET) preview --stack $(STACK)
+	$(FORWARD)
 
 refresh: ready ## show what somebody changed on the phones by hand
-	@$(CLOUDLET) refresh --stack $(STACK) $(if $(filter up,$(MAKECMDGOALS)),--before-up)
+	$(FORWARD) $(if $(filter up,$(MAKECMDGOALS)),--before-up)
 
 # Where no lab was made, these two install nothing.
 MADE := $(PULUMI_BACKEND_URL)$(wildcard .cloudlet/state)
@@ -42,65 +46,62 @@ clean: $(if $(MADE),ready) ## remove the dev lab and all that cloudlet installed
 	@rm -rf .venv .cloudlet .pytest_cache .ruff_cache
 
 new-lab: ready ## ask a few questions and write Pulumi.NAME.yaml for real phones
-	@$(CLOUDLET) new-lab "$(NAME)" \
-		$(if $(PHONES),--phones "$$PHONES") $(if $(ADDRESS),--address "$$ADDRESS") \
-		$(if $(GATEWAY),--gateway "$$GATEWAY") $(if $(SSID),--ssid "$$SSID") \
-		$(if $(FORGET),--forget "$$FORGET") $(if $(PHONE_USER),--user "$$PHONE_USER") \
-		$(if $(KEY_FILE),--key-file "$$KEY_FILE") $(if $(SHOP),--shop "$$SHOP")
+	@$(CLOUDLET) new-lab "$$NAME" \
+		$(call option,PHONES,--phones) $(call option,ADDRESS,--address) \
+		$(call option,GATEWAY,--gateway) $(call option,SSID,--ssid) \
+		$(call option,FORGET,--forget) $(call option,PHONE_USER,--user) \
+		$(call option,KEY_FILE,--key-file) $(call option,SHOP,--shop)
 
 add: ready ## check the application in the folder APP=..., and add it
-	@$(CLOUDLET) add --stack $(STACK) "$$APP" $(if $(filter command line,$(origin NAME)),--name "$$NAME")
+	$(FORWARD) "$$APP" $(if $(filter command line,$(origin NAME)),--name "$$NAME")
 
 status: ready ## print a table of all phones; HTML=FILE also writes a web page
-	@$(CLOUDLET) status --stack $(STACK) $(if $(HTML),--html "$(HTML)")
+	$(FORWARD) $(call option,HTML,--html)
 
 logs: ready ## print and follow the log of SERVICE=..., such as go_coffee_web
-	@exec $(CLOUDLET) logs --stack $(STACK) "$(SERVICE)"
+	$(FORWARD) "$$SERVICE"
 
 shell: ready ## open a shell on PHONE=..., or run the command CMD=... there
-	@$(CLOUDLET) shell --stack $(STACK) "$(PHONE)" $(if $(CMD),-- sh -c '$(subst ','\'',$(value CMD))')
+	$(FORWARD) "$$PHONE" $(COMMAND_LINE)
 
 env: #@ shell lines for using pulumi by hand: eval "$(make -s env)"
-	@$(CLOUDLET) env --stack $(STACK)
+	$(FORWARD)
 
 ##@ Phones and repairs
 
 adopt: ready ## first contact with PHONE=... over its USB cable
-	@$(CLOUDLET) adopt --stack $(STACK) "$(PHONE)" $(if $(USB),--cable "$(USB)") $(call flag,$(YES),--yes)
+	$(FORWARD) "$$PHONE" $(call option,USB,--cable) $(call flag,YES,--yes)
 
 upgrade: ready ## install newer packages on one phone after the other
 	$(if $(filter command,$(origin PHONES)),$(error `make upgrade` has no PHONES; write PHONE=phone-2 for one phone, or nothing for all))
-	@$(CLOUDLET) upgrade --stack $(STACK) $(if $(PHONE),"$(PHONE)") \
-		$(if $(TIME),--seconds "$(TIME)") $(call flag,$(YES),--yes)
+	$(FORWARD) $(if $(PHONE),"$$PHONE") $(call option,TIME,--seconds) $(call flag,YES,--yes)
 
 drill-reboot: ready ## reboot PHONE=..., and check that it is back within 180 s
-	@$(CLOUDLET) drill-reboot --stack $(STACK) "$(PHONE)" $(if $(TIME),--seconds "$(TIME)")
+	$(FORWARD) "$$PHONE" $(call option,TIME,--seconds)
 
 lock: ready ## record the exact version of each image; asks no phone
-	@$(CLOUDLET) lock --stack $(STACK)
+	$(FORWARD)
 
 recover: ready ## if most managers are lost, let PHONE=... continue alone
-	@$(CLOUDLET) recover --stack $(STACK) "$(PHONE)" $(call flag,$(YES),--yes)
+	$(FORWARD) "$$PHONE" $(call flag,YES,--yes)
 
 volumes: ready ## list the volumes with their phones, sizes, services and copies
-	@$(CLOUDLET) volumes --stack $(STACK)
+	$(FORWARD)
 
 move: ready ## move VOLUME=... with its services to PHONE=...
-	@$(CLOUDLET) move --stack $(STACK) "$(VOLUME)" "$(PHONE)" \
-		$(call flag,$(NO_COPY),--no-copy) $(call flag,$(YES),--yes)
+	$(FORWARD) "$$VOLUME" "$$PHONE" $(call flag,NO_COPY,--no-copy) $(call flag,YES,--yes)
 
 backup: ready ## save the lab and its volumes in one encrypted FILE=...
 	$(NO_VOLUME)
-	@$(CLOUDLET) backup --stack $(STACK) $(if $(FILE),--file "$(FILE)") \
-		$(if $(VOLUMES),--volumes "$(VOLUMES)") $(call flag,$(YES),--yes)
+	$(FORWARD) $(call option,FILE,--file) $(call option,VOLUMES,--volumes) $(call flag,YES,--yes)
 
 backup-test: ready ## check that the newest scheduled copies can be restored
-	@$(CLOUDLET) backup-test --stack $(STACK)
+	$(FORWARD)
 
 restore: ready ## restore the lab from FILE=..., onto new phones, too
 	$(NO_VOLUME)
-	@$(CLOUDLET) restore --stack $(STACK) "$(FILE)" $(if $(VOLUMES),--volumes "$(VOLUMES)") \
-		$(if $(PHONE),--phone "$(PHONE)") $(if $(AT),--at "$$AT") $(call flag,$(LIST),--list) $(call flag,$(YES),--yes)
+	$(FORWARD) "$$FILE" $(call option,VOLUMES,--volumes) \
+		$(call option,PHONE,--phone) $(call option,AT,--at) $(call flag,LIST,--list) $(call flag,YES,--yes)
 
 # $(call install,FOLDER,WHAT): the packages that FOLDER/requirements.txt locks, where they have changed.
 define install
@@ -122,15 +123,13 @@ ready-tests: ready-load
 ##@ The shop under load: load load-ui drill
 
 load: ready-load # send users to the shop, count orders (USERS=300 TIME=180)
-	@$(CLOUDLET) load --stack $(STACK) $(if $(USERS),--users "$(USERS)") $(if $(CLIMB),--climb "$(CLIMB)") \
-		$(if $(TIME),--time "$(TIME)") $(if $(TAGS),--tags "$(TAGS)")
+	$(FORWARD) $(call option,USERS,--users) $(call option,CLIMB,--climb) $(call option,TIME,--time) $(call option,TAGS,--tags)
 
 load-ui: ready-load # control the load from a web page
-	@$(CLOUDLET) load-ui --stack $(STACK)
+	$(FORWARD)
 
 drill: ready-load # lose each phone under load, or PHONE=..., and count lost orders
-	@$(CLOUDLET) drill --stack $(STACK) $(if $(USERS),--users "$(USERS)") $(if $(TAGS),--tags "$(TAGS)") \
-		$(if $(PHONE),--phone "$(PHONE)")
+	$(FORWARD) $(call option,USERS,--users) $(call option,TAGS,--tags) $(call option,PHONE,--phone)
 
 # cloudlet itself
 

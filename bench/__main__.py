@@ -19,7 +19,6 @@ from bench.results import Result
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import open_lab
 from cloudlet.operations.pulumi_cli import PulumiStack
-from cloudlet.toolchain.exit_codes import exit_code
 from components.remote.ssh import PhoneError
 from load_test import page
 from load_test.run import Load, judged, locust, new_folder
@@ -274,13 +273,14 @@ def _echo(line: str) -> None:
 def main(argv: Sequence[str] | None = None) -> int:
     """The exit code: 1 for a failed step, 130 for Ctrl-C."""
     arguments = parser().parse_args(argv)
-    return exit_code(
-        lambda: arguments.do(arguments),
-        RuntimeError,
-        OperationError,
-        PhoneError,
-        stopped="stopped; the measurements so far are saved",
-    )
+    try:
+        return arguments.do(arguments) or 0
+    except (RuntimeError, OperationError, PhoneError) as error:
+        print(error, file=sys.stderr)
+        return 1
+    except KeyboardInterrupt:
+        print("stopped; the measurements so far are saved", file=sys.stderr)
+        return 130
 
 
 if __name__ == "__main__":

@@ -12,11 +12,10 @@ from pathlib import Path
 from types import FrameType
 
 from cloudlet.operations import summary
-from cloudlet.simulator import __main__ as simulated
+from cloudlet.simulator import commands as simulator
 from cloudlet.simulator import configuration
 from cloudlet.simulator.names import Lab
 from cloudlet.toolchain.errors import ToolchainError
-from cloudlet.toolchain.exit_codes import STOPPED
 from cloudlet.toolchain.layout import Layout
 from cloudlet.toolchain.project import state_files
 from components.project.folder import lab_folder
@@ -31,8 +30,9 @@ _SIGNALLED = 128
 def up(stack: str) -> int:
     """Makes or changes the lab as its file says, and prints where to look. Returns the exit
     code."""
-    status = _simulated("up", stack, f"--images-for={_lab_file(stack)}")
-    status = status or pulumi("up", "--stack", stack, *_AT_ONCE, *_QUIETLY)
+    if stack == DEFAULT_STACK:
+        simulator.up(Lab(name=stack), _lab_file(stack))
+    status = pulumi("up", "--stack", stack, *_AT_ONCE, *_QUIETLY)
     if status:
         return status
     asked = subprocess.run(
@@ -58,14 +58,19 @@ def refresh(stack: str, *, before_up: bool) -> int:
     return status
 
 
+def has_state(layout: Layout) -> bool:
+    """Whether a lab may exist. If none does, nobody must install Pulumi to remove it."""
+    return "PULUMI_BACKEND_URL" in os.environ or layout.state.is_dir()
+
+
 def down(layout: Layout, stack: str) -> int:
     """Removes what `up` made, simulated phones too. Returns the exit code."""
-    if "PULUMI_BACKEND_URL" not in os.environ and not layout.state.is_dir():
+    if not has_state(layout):
         print("There is no lab to remove")
         return 0
     status = pulumi("destroy", "--stack", stack, *_AT_ONCE, "--suppress-progress")
-    status = status or _simulated("down", stack, "--only-own")
     if not status and stack == DEFAULT_STACK:
+        simulator.down(Lab(name=stack), only_own=True)
         _forget_host_keys(stack)
     if not status:
         print(
@@ -121,13 +126,8 @@ def pulumi(*arguments: str) -> int:
             for number, handler in before.items():
                 signal.signal(number, handler)
     if stopped:
-        return STOPPED
+        return _SIGNALLED + signal.SIGINT
     return status if status >= 0 else _SIGNALLED - status
-
-
-def _simulated(command: str, stack: str, *options: str) -> int:
-    """Starts or removes the simulated phones of `stack`; only the dev lab has them."""
-    return simulated.main([command, *options]) if stack == DEFAULT_STACK else 0
 
 
 def _forget_host_keys(stack: str) -> None:

@@ -7,6 +7,7 @@ import shutil
 from pathlib import Path
 from typing import Final
 
+from cloudlet.toolchain.errors import ToolchainError
 from components.project.dial_file import DIAL, copy_if_changed
 from components.project.folder import PROJECT_FILE, SOURCE, is_checkout
 
@@ -19,10 +20,6 @@ TEMPLATE: Final = next(
 )
 # Editors check labs' files with it. The first line of a lab's file names this path.
 SCHEMA: Final = "docs/Pulumi.schema.json"
-
-
-class ProjectError(Exception):
-    """The project cannot be written. The text says what to do."""
 
 
 def is_empty(folder: Path) -> bool:
@@ -38,10 +35,10 @@ def write_project(folder: Path) -> list[str]:
     Existing files stay as they are.
 
     Raises:
-        ProjectError: there is a project already.
+        ToolchainError: there is a project already.
     """
     if (folder / PROJECT_FILE).exists():
-        raise ProjectError(f"{folder} has a {PROJECT_FILE} already")
+        raise ToolchainError(f"{folder} has a {PROJECT_FILE} already")
     written: list[str] = []
     # The project file comes last, so that a second try can complete an interrupted one.
     files = sorted(_files(), key=lambda name: name == PROJECT_FILE)

@@ -1,17 +1,6 @@
-"""Starts ``python -m operations``. Ctrl-C prints no traceback, even while its modules load."""
+"""Starts ``python -m operations``."""
 
-from __future__ import annotations
-
-import sys
-
-from cloudlet.toolchain.exit_codes import exit_code
-
-
-def _run() -> int:
-    from cloudlet.operations.command_line import main
-
-    return main()
-
+from cloudlet.cli import main
 
 if __name__ == "__main__":
-    sys.exit(exit_code(_run, stopped="stopped; you can run the same command again"))
+    raise SystemExit(main(entry="entries:operations"))

@@ -14,7 +14,7 @@ from components import compose, config
 from components.config.fields import compose_files
 from components.config.paths import portable
 from components.images import lab_images
-from components.project.hints import hint
+from components.project.hints import hint, option_hint
 
 from .errors import OperationError
 from .labs import NAMESPACE, own_values
@@ -73,8 +73,8 @@ def _checked(
     stacks = json.loads(values.get("stacks", "{}"))
     if stacks.setdefault(name, {"compose": entry}).get("compose") != entry:
         raise OperationError(
-            f"the lab already has a different stack {name}; choose a name with --name, or with "
-            "NAME= for make"
+            f"the lab already has a different stack {name}; choose a name with "
+            f"{option_hint('name', '<name>', 'add')}"
         )
     lab, phone = lab_with(stacks=stacks), ""
     spec = lab_stacks.load(lab, lab.stacks[name], root, builds=True)

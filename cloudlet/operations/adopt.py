@@ -13,7 +13,7 @@ from components import wifi
 from components.config.fields import from_root
 from components.contact import first_contact
 from components.dynamic import run_script
-from components.project.hints import hint
+from components.project.hints import hint, option_hint
 from components.remote.ssh import Host, PhoneError, connect
 
 from . import contact_settings, state_edits
@@ -79,7 +79,8 @@ def _host(lines: FirstLines, phone: str, cable: str) -> Host:
     address, _, port = cable.partition(":")
     if not address or not (port or "22").isdecimal():
         raise OperationError(
-            f"USB={cable} is not an address; write one like 172.16.42.1, or ADDRESS:PORT"
+            f"{option_hint('usb', cable)} is not an address; "
+            "write one like 172.16.42.1, or ADDRESS:PORT"
         )
     return Host(
         name=phone,

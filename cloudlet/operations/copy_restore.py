@@ -142,7 +142,7 @@ def restore(
         lines += [f"  warning: {line}" for line in listing.warnings()]
     if not chosen:
         raise OperationError("no phone that answers has such a volume")
-    lines.append(f"`{hint('restore', volumes=wanted, list='1')}` shows all copies.")
+    lines.append(f"`{hint('restore', volumes=wanted, list=True)}` shows all copies.")
     confirm("\n".join(lines), yes=yes)
     _bring(lab, found, chosen, echo)
 

@@ -11,6 +11,8 @@ import sys
 from collections.abc import Callable
 from typing import TypeVar
 
+from components.project.hints import option_hint
+
 from .errors import OperationError
 
 PASSPHRASE = "CLOUDLET_BACKUP_PASSPHRASE"
@@ -26,10 +28,12 @@ def confirm(question: str, *, yes: bool) -> None:
     """
     print(question, flush=True)
     if yes:
-        print("Yes (YES=1).", flush=True)
+        print(f"Yes ({option_hint('yes')}).", flush=True)
         return
     if not sys.stdin.isatty():
-        raise OperationError("there is no terminal for this question; to answer yes, add YES=1")
+        raise OperationError(
+            f"there is no terminal for this question; to answer yes, add {option_hint('yes')}"
+        )
     if _read(input, "Type yes to continue: ").strip().lower() != "yes":
         raise OperationError("nothing was done")
 

@@ -103,10 +103,5 @@ class PulumiStack:
 def _sentence(errors: str) -> str:
     """The last line of the output, without the name of its program."""
     lines = [line.strip() for line in errors.splitlines() if line.strip()]
-    if not lines:
-        return ""
-    for speaker in ("toolchain: ", "error: "):
-        said = [line.removeprefix(speaker) for line in lines if line.startswith(speaker)]
-        if said:
-            return said[-1]
-    return lines[-1]
+    said = [line.removeprefix("error: ") for line in lines if line.startswith("error: ")]
+    return (said or lines or [""])[-1]

@@ -12,6 +12,8 @@ from dataclasses import dataclass
 
 from cloudlet.simulator.errors import LabError
 
+# The size of a lab, unless the user names another.
+PHONES = 4
 LABEL = "cloudlet.lab"
 PHONE_LABEL = "cloudlet.phone"
 KIND_LABEL = "cloudlet.kind"

@@ -145,7 +145,7 @@ fi
 
 status=0
 .venv/bin/python -m cloudlet.toolchain ensure || status=$?
-# NO_SSH of cloudlet/toolchain/__main__.py
+# ssh is missing: see cloudlet/cli/entries.py.
 if [ "$status" -eq 3 ]; then
 	install_packages "for Pulumi's Docker plugin" openssh-client
 	status=0

@@ -15,46 +15,46 @@ DEFAULT_STACK: Final = "dev"
 LAB: Final = "CLOUDLET_LAB"
 # These commands are for no lab, or for a new one.
 _WITHOUT_LAB: Final = ("init", "new-lab", "ready", "clean")
-# Variables of make that are options of `cloudlet`; the others are arguments.
-_OPTIONS: Final = {
-    "usb": "--cable",
-    "stack": "--stack",
-    "html": "--html",
-    "volumes": "--volumes",
-    "at": "--at",
-}
-_FLAGS: Final = {"no_copy": "--no-copy", "list": "--list"}
-# Variables that are options of these commands, and arguments of others.
-_OWN_OPTIONS: Final = {
-    "restore": {"phone": "--phone"},
-    "drill": {"phone": "--phone"},
-    "backup": {"file": "--file"},
+# Variables of make that are arguments of `cloudlet`, except for these commands. The others are
+# options with the variable's name.
+_ARGUMENTS: Final = {
+    "app": (),
+    "file": ("backup",),
+    "name": ("add",),
+    "phone": ("restore", "drill"),
+    "service": (),
+    "volume": (),
 }
 
 
-def hint(words: str, *, stack: str | None = None, cmd: str = "", **variables: str) -> str:
+def hint(words: str, *, stack: str | None = None, cmd: str = "", **variables: str | bool) -> str:
     """A command as the reader of a message types it in the lab's folder.
 
     ``hint("adopt", phone="phone-1", stack="school")`` is ``make adopt PHONE=phone-1
     STACK=school`` in a checkout and ``cloudlet adopt phone-1 --stack school`` elsewhere. The names
-    of `variables` are those of make in lower case. `cmd` is a shell line for ``shell``. Without
+    of `variables` are those of make in lower case; a flag is `True`. `cmd` is a shell line. Without
     `stack`, the command is for the same lab as the one that the reader used.
     """
     if stack is None:
         stack = "" if words in _WITHOUT_LAB else os.environ.get(LAB, "")
     given = {**variables, "stack": "" if stack == DEFAULT_STACK else stack}
-    given = {name: _quoted(value) for name, value in given.items() if value}
-    if is_checkout(lab_folder()):
+    answers = [option_hint(name, value, words) for name, value in given.items() if value]
+    if words != "init" and is_checkout(lab_folder()):
         # A shell reads its output, and make would also print the command.
         words = "-s env" if words == "env" else words
-        answers = [f"{name.upper()}={value}" for name, value in given.items()]
         return " ".join(["make", words, *answers, *([f"CMD={shlex.quote(cmd)}"] if cmd else [])])
-    options = _OPTIONS | _OWN_OPTIONS.get(words, {})
-    answers = [
-        _FLAGS.get(name) or (f"{options[name]} {value}" if name in options else value)
-        for name, value in given.items()
-    ]
     return " ".join(["cloudlet", words, *answers, *(["--", cmd] if cmd else [])])
+
+
+def option_hint(name: str, value: str | bool = True, command: str = "") -> str:
+    """One variable of :func:`hint`: ``YES=1`` in a checkout and ``--yes`` elsewhere."""
+    text = _quoted(value) if isinstance(value, str) else "1"
+    if is_checkout(lab_folder()):
+        return f"{name.upper()}={text}"
+    if name in _ARGUMENTS and command not in _ARGUMENTS[name]:
+        return text
+    option = "--cable" if name == "usb" else f"--{name.replace('_', '-')}"
+    return option if value is True else f"{option} {text}"
 
 
 def set_secret(key: str) -> str:

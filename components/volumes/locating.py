@@ -125,4 +125,4 @@ def locate(volume: str, group: Group, census: Census) -> list[str]:
 
 def choose_hint(volume: str, phone: str = "<phone>") -> str:
     """The command that makes a phone the home, with the files that it has."""
-    return hint("move", volume=volume, phone=phone, no_copy="1")
+    return hint("move", volume=volume, phone=phone, no_copy=True)

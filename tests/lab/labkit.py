@@ -96,7 +96,7 @@ class Lab:
         return yaml.safe_load(self.config.read_text())["config"][f"cloudlet:{key}"]
 
     def lab(self, *arguments: str) -> Run:
-        return self._run([sys.executable, "-m", "lab", "--name", NAME, *arguments], BUILD_SECONDS)
+        return self._run(cloudlet("lab", "--name", NAME, *arguments), BUILD_SECONDS)
 
     def lab_up(self, *options: str) -> None:
         """The phones of :data:`KINDS`, all running, and the images for the configuration."""
@@ -116,11 +116,18 @@ class Lab:
     def destroy(self) -> Run:
         return self.pulumi("destroy", "--yes", "--skip-preview")
 
-    def operations(self, *arguments: str) -> Run:
-        """What ``make status``, ``make backup`` and their like run."""
-        return self.tool("operations", *arguments)
+    def operations(self, *arguments: str, seconds: float = SECONDS) -> Run:
+        """``cloudlet status``, ``cloudlet backup`` and their like."""
+        return self._run(self.command(*arguments), seconds)
+
+    def command(self, *arguments: str) -> list[str]:
+        """``cloudlet`` with this lab's file; it needs :attr:`environment`. Not for `up` and `down`,
+        which would start and remove the phones of the lab dev."""
+        file = f"PULUMI_OPTION_CONFIG_FILE={self.config}"
+        return ["env", "STACK=dev", file, *cloudlet(*arguments)]
 
     def tool(self, module: str, *arguments: str, seconds: float = SECONDS) -> Run:
+        """A released entry, such as ``python -m load_test``."""
         file = ["--config-file", str(self.config)]
         return self._run([sys.executable, "-m", module, *file, *arguments], seconds)
 
@@ -193,7 +200,7 @@ class Lab:
         own = ["--stack", "dev", "--non-interactive"]
         if arguments[0] != "stack":
             own += ["--config-file", str(self.config)]
-        return [sys.executable, "-m", "toolchain", "pulumi", "--", *arguments, *own]
+        return cloudlet("pulumi", *arguments, *own)
 
     def _run(self, command: list[str], seconds: float = SECONDS) -> Run:
         started = time.monotonic()
@@ -210,6 +217,14 @@ class Lab:
         )
         took = time.monotonic() - started
         return Run(status=done.returncode, output=done.stdout, seconds=took)
+
+
+def cloudlet(*words: str) -> list[str]:
+    """What a user types. The first release had no command `cloudlet` yet."""
+    if (ROOT / "cloudlet").is_dir():
+        return [sys.executable, "-m", "cloudlet", *words]
+    old = {"lab": ["lab"], "pulumi": ["toolchain", "pulumi", "--"]}
+    return [sys.executable, "-m", *old.get(words[0], ["operations", words[0]]), *words[1:]]
 
 
 def python_on(phone: str, program: str, *arguments: str) -> list[str]:

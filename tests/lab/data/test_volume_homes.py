@@ -3,7 +3,6 @@
 import os
 import signal
 import subprocess
-import sys
 
 import datakit
 import pytest
@@ -82,9 +81,8 @@ def test_a_constraint_away_from_the_data_is_refused_until_the_data_has_moved(app
 
 
 def kill_move(lab, phone, when):
-    command = [sys.executable, "-m", "operations", "--config-file", str(lab.config)]
     with subprocess.Popen(
-        [*command, "move", VOLUME, phone],
+        lab.command("move", VOLUME, phone),
         cwd=ROOT,
         env=lab.environment,
         stdout=subprocess.PIPE,

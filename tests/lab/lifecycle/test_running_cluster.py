@@ -110,7 +110,7 @@ def test_portainer_takes_the_configured_password_and_sees_the_cluster(cluster: L
 
 def test_twenty_users_lose_nothing_and_leave_a_report(cluster: Lab, tmp_path: Path) -> None:
     load = ["--users=20", "--climb=5", "--time=10", f"--folder={tmp_path}"]
-    printed = cluster.tool("load_test", "run", *load).ok().output
+    printed = cluster.operations("load", *load).ok().output
     figures = re.search(r"order +(\d+) requests, 0 failed", printed)
     assert figures is not None, printed
     assert f"{figures[1]} orders confirmed, 0 lost" in printed

@@ -40,7 +40,7 @@ def shop(lab: Lab) -> Iterator[Lab]:
 
 def test_each_phone_lost_and_images_updated_lose_no_order(shop: Lab, tmp_path: Path) -> None:
     drill = ["drill", f"--lab={NAME}", f"--folder={tmp_path}"]
-    printed = shop.tool("load_test", *drill, seconds=7200).ok().output
+    printed = shop.operations(*drill, seconds=7200).ok().output
     print(printed)
     head, _, *rows = (
         [cell.strip() for cell in line.strip("| \n").split("|")]

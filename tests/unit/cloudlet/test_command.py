@@ -2,22 +2,19 @@
 
 from __future__ import annotations
 
-import os
 import re
 import subprocess
 import sys
-from argparse import Namespace
 from pathlib import Path
-from types import SimpleNamespace
-from typing import Any
 
 import pytest
 import yaml
 
-from cloudlet import command_line, completion, lifecycle, project
-from cloudlet.operations import command_line as operations
+from cloudlet import cli, lifecycle, project
+from cloudlet.cli import prepare
 from components.project import folder
-from components.project.hints import hint
+from tests.unit import command_reference
+from tests.unit.command_reference import WORDS
 
 ROOT = Path(__file__).parents[3]
 # What make does for whoever works on cloudlet itself.
@@ -28,8 +25,8 @@ OURS = {"help", "lint", "bench", "test", "test-unit", "test-lab", "test-long"}
 def installed(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Path:
     """An empty folder, for a cloudlet that runs from no checkout and has all that it needs."""
     monkeypatch.setattr(folder, "SOURCE", tmp_path / "site-packages")
-    monkeypatch.setattr(command_line, "SOURCE", tmp_path / "site-packages")
-    monkeypatch.setattr(command_line, "_make_ready", lambda: None)
+    monkeypatch.setattr(prepare, "SOURCE", tmp_path / "site-packages")
+    monkeypatch.setattr(prepare, "pulumi", lambda: None)
     here = tmp_path / "labs"
     here.mkdir()
     monkeypatch.chdir(here)
@@ -37,43 +34,52 @@ def installed(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Path:
 
 
 def test_there_is_a_word_for_each_thing_that_make_does() -> None:
-    targets = re.findall(
-        r"^([a-z][a-z-]*):.*(?:##|#@)", (ROOT / "Makefile").read_text(), re.MULTILINE
+    targets = re.findall(r"^([a-z][a-z-]*):.* #", (ROOT / "Makefile").read_text(), re.MULTILINE)
+    assert set(WORDS) - {"init", "completion", "pulumi"} == set(targets) - OURS
+
+
+def test_help_has_one_line_for_each_command(capsys, monkeypatch) -> None:
+    monkeypatch.setenv("COLUMNS", "80")
+    assert cli.main([]) == 0
+    lines = capsys.readouterr().out.partition("A lab:")[2].splitlines()
+    assert sorted(line.split()[0] for line in lines if line.startswith(" ")) == sorted(WORDS)
+
+
+def test_help_loads_no_slow_library() -> None:
+    code = "import sys, cloudlet.cli; cloudlet.cli.main([]); print(*sys.modules)"
+    printed = subprocess.check_output([sys.executable, "-c", code], cwd=ROOT, text=True)
+    assert not {"paramiko", "pulumi", "pydantic"} & set(printed.splitlines()[-1].split())
+
+
+def test_the_reference_is_up_to_date() -> None:
+    assert command_reference.PAGE.read_text() == command_reference.text(), (
+        "run .venv/bin/python -m tests.unit.command_reference"
     )
-    assert set(command_line.parser().texts) >= set(targets) - OURS
 
 
-def test_help_has_every_command_on_one_screen(capsys: pytest.CaptureFixture[str]) -> None:
-    made = command_line.parser()
-    assert command_line.main([]) == 0
-    lines = capsys.readouterr().out.splitlines()
-    for word in made.texts:
-        assert any(re.search(rf"(^  |: .*\b){word}\b", line) for line in lines), word
-    assert len(lines) <= 24
-    assert max(map(len, lines)) <= 82
+def test_a_checkout_tells_where_it_is_instead_of_a_version(capsys) -> None:
+    assert cli.main(["--version"]) == 0
+    assert capsys.readouterr().out == f"cloudlet from the checkout in {ROOT}\n"
 
 
-def test_a_checkout_tells_where_it_is_instead_of_a_version(
-    capsys: pytest.CaptureFixture[str],
-) -> None:
-    with pytest.raises(SystemExit) as caught:
-        command_line.main(["--version"])
-    assert caught.value.code == 0
-    assert capsys.readouterr().out.split() == [
-        "cloudlet",
-        "from",
-        "the",
-        "checkout",
-        "in",
-        str(ROOT),
-    ]
+@pytest.mark.parametrize("words", ["env", "pulumi version", "preview", "ready", "down"])
+def test_a_command_renews_the_launchers_of_an_older_release(installed, monkeypatch, words) -> None:
+    project.write_project(installed)
+    launcher = installed / ".cloudlet/bin/pulumi-language-python"
+    launcher.parent.mkdir(parents=True)
+    launcher.write_text("# made by `python -m toolchain ensure`\nexec python cloudlet/parts\n")
+    monkeypatch.setenv("PATH", "")
+    monkeypatch.setattr(sys.stdout, "isatty", lambda: True)
+    cli.main(words.split())
+    assert "cloudlet/parts" not in launcher.read_text()
+    assert "cloudlet.toolchain.stand_ins" in launcher.read_text()
 
 
 def test_init_writes_a_project_and_leaves_what_is_there(
     installed: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     (installed / ".gitignore").write_text("mine\n")
-    assert command_line.main(["init"]) == 0
+    assert cli.main(["init"]) == 0
     told = capsys.readouterr().out
     assert "`cloudlet up`" in told
     assert (installed / ".gitignore").read_text() == "mine\n"
@@ -83,7 +89,7 @@ def test_init_writes_a_project_and_leaves_what_is_there(
     ]
     assert all((installed / stack["file"]).is_file() for stack in stacks.values())
     assert not (installed / "stacks" / "go_coffee.yml").is_symlink()
-    assert command_line.main(["init"]) == 1
+    assert cli.main(["init"]) == 1
     assert "has a Pulumi.yaml already" in capsys.readouterr().err
 
 
@@ -92,7 +98,7 @@ def test_init_writes_the_whole_source_of_the_shop(installed: Path) -> None:
         paths = (root / "stacks" / "shop").rglob("*")
         return {path.relative_to(root): path.read_bytes() for path in paths if path.is_file()}
 
-    assert command_line.main(["init"]) == 0
+    assert cli.main(["init"]) == 0
     assert files(installed) == files(Path(__file__).parents[3]) != {}
     assert (installed / "stacks" / "database" / "fetch.sh").stat().st_mode & 0o100
 
@@ -103,19 +109,19 @@ def test_up_in_an_empty_folder_begins_with_a_project(
     (installed / "venv").mkdir()
     (installed / "venv" / "pyvenv.cfg").touch()
     monkeypatch.setattr(lifecycle, "up", lambda stack: 0 if stack == "dev" else 1)
-    assert command_line.main(["up"]) == 0
+    assert cli.main(["up"]) == 0
     assert (installed / "Pulumi.yaml").is_file()
 
 
 @pytest.mark.parametrize(
     ("word", "file"),
-    [("up", "letter.txt"), ("status", ".hidden"), ("pulumi", ".hidden"), ("lab", ".hidden")],
+    [("up", "letter.txt"), ("status", ".hidden"), ("pulumi", ".hidden"), ("lab status", ".hidden")],
 )
 def test_elsewhere_it_asks_for_the_folder_of_a_lab_and_writes_nothing(
     installed: Path, word: str, file: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     (installed / file).touch()
-    assert command_line.main([word]) == 1
+    assert cli.main(word.split()) == 1
     assert "make one with `cloudlet init`" in capsys.readouterr().err
     assert [path.name for path in installed.iterdir()] == [file]
 
@@ -137,10 +143,10 @@ def test_a_mistake_in_a_labs_files_is_told_before_anything_is_installed(
     words: list[str],
     told: str,
 ) -> None:
-    monkeypatch.setattr(command_line, "_make_ready", lambda: pytest.fail("it installs Pulumi"))
+    monkeypatch.setattr(prepare, "pulumi", lambda: pytest.fail("it installs Pulumi"))
     (installed / "Pulumi.yaml").write_text("name: cloudlet\nruntime: python\n")
     (installed / "Pulumi.dev.yaml").write_text(file)
-    assert command_line.main(words) == 1
+    assert cli.main(words) == 1
     (line,) = capsys.readouterr().err.splitlines()
     assert told in line
 
@@ -148,21 +154,17 @@ def test_a_mistake_in_a_labs_files_is_told_before_anything_is_installed(
 def test_a_lab_can_be_restored_where_its_file_is_lost(
     installed: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.setattr(command_line, "_make_ready", lambda: None)
+    monkeypatch.setattr(prepare, "pulumi", lambda: None)
     (installed / "Pulumi.yaml").write_text("name: cloudlet\nruntime: python\n")
-    assert command_line.main(["restore", "lost.age", "--stack", "school"]) == 1
+    assert cli.main(["restore", "lost.age", "--stack", "school"]) == 1
     assert "lost.age" in capsys.readouterr().err
 
 
 def test_an_unknown_command_is_told_with_the_one_that_was_meant(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    with pytest.raises(SystemExit) as caught:
-        command_line.main(["upp"])
-    assert caught.value.code == 2
-    assert capsys.readouterr().err == (
-        "there is no command upp; did you mean `cloudlet up`? `cloudlet --help` lists them\n"
-    )
+    assert cli.main(["upp"]) == 2
+    assert "Did you mean 'up'?" in capsys.readouterr().err
 
 
 def test_another_project_gets_no_files_of_cloudlet(installed: Path) -> None:
@@ -191,45 +193,21 @@ def test_a_checkouts_files_are_its_own(installed: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("dest", "names"),
+    ("line", "names"),
     [
-        ("stack", {"dev"}),
-        ("phone", {"phone-1", "phone-2", "phone-3", "phone-4"}),
-        ("service", {"go_coffee_web", "portainer_agent"}),
+        ("dr", ["drill", "drill-reboot"]),
+        ("up --st", ["--stack"]),
+        ("up --stack s", ["school"]),
+        ("shell p", ["phone-1", "phone-2", "phone-3", "phone-4"]),
+        ("shell --stack school p", ["pixel"]),
+        ("logs go_coffee_w", ["go_coffee_web"]),
     ],
 )
-def test_a_shell_completes_the_names_in_a_labs_files(
-    installed: Path, dest: str, names: set[str]
-) -> None:
+def test_a_shell_completes_commands_and_names(installed, monkeypatch, capsys, line, names) -> None:
     project.write_project(installed)
-    action: Any = SimpleNamespace(dest=dest)
-    found = completion.names(prefix="", action=action, parsed_args=Namespace(stack="dev"))
-    assert set(found) >= names
-
-
-def test_a_command_for_a_phone_may_follow_options(
-    installed: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """As :func:`components.project.hints.typed` writes it into messages."""
-    project.write_project(installed)
-    (installed / "Pulumi.dev.yaml").rename(installed / "Pulumi.school.yaml")
-    seen: list[Any] = []
-    monkeypatch.setattr(operations, "perform", lambda stack, given: seen.append((stack, given)))
-    words = hint("shell", phone="phone-1", stack="school", cmd="docker network ls -q").split()
-    assert words[0] == "cloudlet"
-    command_line.main(words[1:])
-    ((stack, given),) = seen
-    assert (stack.name, given.phone) == ("school", "phone-1")
-    assert given.command == ["docker", "network", "ls", "-q"]
-
-
-def test_a_shell_completes_commands(tmp_path: Path) -> None:
-    answer = tmp_path / "answer"
-    asked = {"_ARGCOMPLETE": "1", "COMP_LINE": "cloudlet dr", "COMP_POINT": "11"}
-    subprocess.run(
-        [sys.executable, "-m", "cloudlet"],
-        cwd=ROOT,
-        env=os.environ | asked | {"_ARGCOMPLETE_STDOUT_FILENAME": str(answer), "IFS": "\n"},
-        check=True,
-    )
-    assert set(re.split(r"\s+", answer.read_text().strip())) == {"drill", "drill-reboot"}
+    (installed / "Pulumi.school.yaml").write_text("config: {'cloudlet:phones': {pixel: {}}}")
+    monkeypatch.setenv("_CLOUDLET_COMPLETE", "bash_complete")
+    monkeypatch.setenv("COMP_WORDS", f"cloudlet {line}")
+    monkeypatch.setenv("COMP_CWORD", str(len(line.split())))
+    assert cli.main([]) == 0
+    assert capsys.readouterr().out.split() == [f"plain,{name}" for name in names]

@@ -6,7 +6,6 @@ from pathlib import Path
 
 import pytest
 
-from cloudlet.operations.command_line import parser
 from components.project.folder import lab_folder
 from components.project.hints import LAB, hint, set_secret, simulator_hint
 
@@ -48,13 +47,6 @@ def test_elsewhere_it_is_cloudlet(elsewhere: Path) -> None:
     assert hint("shell", phone="phone-2", cmd="docker ps") == "cloudlet shell phone-2 -- docker ps"
     assert hint("env") == "cloudlet env"
     assert simulator_hint("start phone-2") == "cloudlet lab start phone-2"
-
-
-def test_the_parser_reads_a_hint_for_a_restore_as_it_was_meant(elsewhere: Path) -> None:
-    read = parser().parse_args(hint("restore", volumes="data", phone="phone-4").split()[1:])
-    assert (read.file, read.volumes, read.phone) == ("", "data", "phone-4")
-    read = parser().parse_args(hint("restore", at="3h", list="1").split()[1:])
-    assert (read.file, read.at, read.list) == ("", "3h", True)
 
 
 def test_what_a_person_fills_in_is_not_quoted_and_a_file_with_a_space_is() -> None:

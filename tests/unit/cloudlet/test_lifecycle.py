@@ -29,16 +29,13 @@ class Commands:
         self.run.append(arguments[0])
         return self.fails.get(arguments[0], 0)
 
-    def simulated(self, arguments: list[str]) -> int:
-        self.run.append(f"lab {arguments[0]}")
-        return 0
-
 
 @pytest.fixture
 def commands(monkeypatch: pytest.MonkeyPatch) -> Commands:
     made = Commands()
     monkeypatch.setattr(lifecycle, "pulumi", made.pulumi)
-    monkeypatch.setattr(lifecycle.simulated, "main", made.simulated)
+    monkeypatch.setattr(lifecycle.simulator, "up", lambda *_: made.run.append("lab up"))
+    monkeypatch.setattr(lifecycle.simulator, "down", lambda *_, **__: made.run.append("lab down"))
     monkeypatch.setattr(
         lifecycle.subprocess,
         "run",

@@ -2,8 +2,8 @@ from __future__ import annotations
 
 import pytest
 
+from cloudlet import cli
 from cloudlet.operations.errors import OperationError
-from load_test import command_line as cli
 from load_test.accounting import NONE, Account, book, judge
 from load_test.drill import COLUMNS, markdown, outcome
 from load_test.faults import about, most_used, renamed
@@ -131,16 +131,15 @@ def test_the_table_for_the_docs_has_a_cell_for_each_column() -> None:
     [
         (
             ["--users", "abc"],
-            "argument --users: 'abc' is not a number of users; write one like 300",
+            "'--users': 'abc' is not a number of users; write one like 300",
         ),
-        (["--users", "0"], "argument --users: '0' is not a number of users; write one like 300"),
-        (["--time", "1h"], "argument --time: '1h' is not a number of seconds up to 3600"),
-        (["--climb", "nan"], "argument --climb: 'nan' is not a number of seconds up to 3600"),
+        (["--users", "0"], "'--users': '0' is not a number of users; write one like 300"),
+        (["--time", "1h"], "'--time': '1h' is not a number of seconds up to 3600"),
+        (["--climb", "nan"], "'--climb': 'nan' is not a number of seconds up to 3600"),
     ],
 )
 def test_a_wrong_number_is_told_with_what_to_write(
     given: list[str], sentence: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    with pytest.raises(SystemExit):
-        cli.parser().parse_args(["run", *given])
+    assert cli.main(["load", *given]) == 2
     assert sentence in capsys.readouterr().err

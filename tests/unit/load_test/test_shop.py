@@ -9,7 +9,8 @@ from typing import Any
 
 import pytest
 
-from load_test import command_line, shop
+from cloudlet import cli
+from load_test import commands, shop
 from load_test.shop import QUEUES, Shop
 
 
@@ -47,15 +48,14 @@ def test_only_items_that_the_original_programs_lose_are_a_known_fault(
     monkeypatch.setattr(shop, "SETTLE_SECONDS", 0.0)
     monkeypatch.setattr(shop.time, "sleep", lambda _seconds: None)
     monkeypatch.setattr(QuietShop, "waiting", lost)
-    monkeypatch.setenv(command_line.LAB, "dev")
     quiet = QuietShop(api="", broker="", login="", original=original)
     done = SimpleNamespace(account=quiet.account(set()))
-    monkeypatch.setattr(command_line, "open_lab", lambda _: None)
-    monkeypatch.setattr(command_line, "open_shop", lambda _: quiet)
-    monkeypatch.setattr(command_line, "run", lambda *_: done)
-    monkeypatch.setattr(command_line.page, "lines", lambda _: [])
-    monkeypatch.setattr(command_line.page, "write", lambda *_: "report.html")
-    assert command_line.main(["run"]) == (1 if lost else 0)
+    monkeypatch.setattr(commands, "open_lab", lambda _: None)
+    monkeypatch.setattr(commands, "open_shop", lambda _: quiet)
+    monkeypatch.setattr(commands, "run", lambda *_: done)
+    monkeypatch.setattr(commands.page, "lines", lambda _: [])
+    monkeypatch.setattr(commands.page, "write", lambda *_: "report.html")
+    assert cli.main(["load"]) == (1 if lost else 0)
     before, after = capsys.readouterr().out.split("wrote report.html")
     assert ("stacks/shop/stack.yml" in before) == original
     assert ("known fault" in after) == (original and lost > 0)

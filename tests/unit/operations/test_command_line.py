@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import argparse
 import json
 import os
 import subprocess
@@ -13,7 +12,8 @@ from typing import Any
 
 import pytest
 
-from cloudlet.operations import command_line as cli
+from cloudlet import cli
+from cloudlet.cli import prepare
 from cloudlet.operations import prompts, pulumi_cli
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
@@ -22,18 +22,18 @@ from cloudlet.operations.pulumi_cli import PulumiStack
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        (["drill-reboot", ""], "name a phone, as in PHONE=phone-2"),
+        (["drill-reboot", ""], "name a phone, as in `make drill-reboot PHONE=phone-2`"),
         (
             ["drill-reboot", "phone-2", "--seconds", "5m"],
             "'5m' is not a number of seconds from 1 to 3600; write one like 300",
         ),
-        (["recover", ""], "name a phone, as in PHONE=phone-2"),
-        (["restore", ""], "name the file that `make backup` wrote, as in FILE=backups/"),
-        (["shell", ""], "name a phone, as in PHONE=phone-2"),
-        (["logs", ""], "name a service, as in SERVICE=go_coffee_web"),
+        (["recover", ""], "name a phone, as in `make recover PHONE=phone-2`"),
+        (["restore", ""], "name the file of a backup, as in `make restore FILE=backups/"),
+        (["shell", ""], "name a phone, as in `make shell PHONE=phone-2`"),
+        (["logs", ""], "name a service, as in `make logs SERVICE=go_coffee_web`"),
         (["new-lab", ""], "name the lab, as in `make new-lab NAME=school`"),
         (["new-lab", "My lab"], "with lower-case letters, digits and hyphens"),
-        (["--stack", "", "status"], "--stack is empty"),
+        (["status", "--stack", ""], "--stack is empty"),
     ],
 )
 def test_what_make_was_not_told_is_asked_for(
@@ -64,7 +64,7 @@ def pulumi(monkeypatch: pytest.MonkeyPatch) -> Pulumi:
 @pytest.mark.parametrize(
     ("said", "sentence"),
     [
-        ("toolchain: there is no stack lab\n", "there is no stack lab"),
+        ("there is no stack lab\n", "there is no stack lab"),
         ("warning: x\nerror: incorrect passphrase\n\n", "incorrect passphrase"),
         ("panic\n", "panic"),
         ("", "pulumi config failed"),
@@ -81,7 +81,7 @@ def test_a_mistake_in_the_file_is_told_by_its_key(
     pulumi: Pulumi, capsys: pytest.CaptureFixture[str]
 ) -> None:
     pulumi.stdout = '{"cloudlet:phonez": {"value": "{}", "secret": false}}'
-    assert cli.main(["--stack", "lab", "status"]) == 1
+    assert cli.main(["status", "--stack", "lab"]) == 1
     assert "phonez: unknown key; did you mean phones?" in capsys.readouterr().err
 
 
@@ -99,7 +99,7 @@ def test_a_simulated_lab_that_does_not_run_is_told_with_the_command_that_starts_
             for key, value in values.items()
         }
     )
-    assert cli.main(["--stack", "dev", *command]) == 1
+    assert cli.main(command) == 1
     assert capsys.readouterr().err == "the simulated lab is not running; `make up` starts it\n"
 
 
@@ -161,10 +161,7 @@ def test_ctrl_d_and_ctrl_c_at_a_question_stop_the_command_with_a_line_of_its_own
     monkeypatch.setattr("builtins.input", pressed)
     monkeypatch.setattr(prompts.getpass, "getpass", pressed)
 
-    def asks(_stack: PulumiStack, _arguments: argparse.Namespace) -> None:
-        ask()
-
-    monkeypatch.setattr(cli, "_lock", asks)
+    monkeypatch.setattr(prepare, "stack", lambda _: ask())
     assert cli.main(["lock"]) == 130
     assert capsys.readouterr().err == "\nstopped; you can run the same command again\n"
 
@@ -182,9 +179,9 @@ def test_how_much_a_stack_has_is_none_where_there_is_no_such_stack(pulumi: Pulum
     assert sizes == [70, 0, None]
 
 
-@pytest.mark.parametrize("module", ["operations", "load_test"])
+@pytest.mark.parametrize("module", ["cloudlet", "operations", "load_test", "lab", "toolchain"])
 def test_ctrl_c_while_a_command_is_loaded_is_no_traceback(module: str, tmp_path: Path) -> None:
-    (tmp_path / "paramiko.py").write_text("raise KeyboardInterrupt")
+    (tmp_path / "click.py").write_text("raise KeyboardInterrupt")
     done = subprocess.run(
         [sys.executable, "-m", module, "--help"],
         cwd=pulumi_cli.ROOT,

@@ -14,7 +14,6 @@ from typing import Any
 
 import pytest
 
-from cloudlet.operations import command_line as cli
 from cloudlet.operations import logs, ssh_command
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import Lab
@@ -43,11 +42,6 @@ def test_a_command_arrives_on_the_phone_word_by_word() -> None:
     line = ssh_command.ssh_command(PHONE, ["sh", "-c", "echo 'a  b'; id"], terminal=False)
     assert line[-4:-1] == ["-T", "--", "192.168.8.12"]
     assert line[-1] == """sh -c 'echo '"'"'a  b'"'"'; id'"""
-
-
-def test_what_stands_after_two_dashes_is_the_command() -> None:
-    arguments = cli.parser().parse_args(["shell", "phone-2", "--", "sh", "-c", "id"])
-    assert (arguments.phone, arguments.command) == ("phone-2", ["sh", "-c", "id"])
 
 
 def test_a_phone_that_was_never_contacted_is_not_trusted_blindly() -> None:
@@ -93,9 +87,8 @@ def test_a_log_that_is_left_by_ctrl_c_ends_without_a_word_of_failure(tmp_path: P
         # A job in the background may have been started with Ctrl-C off.
         "import signal, sys; signal.signal(signal.SIGINT, signal.default_int_handler); "
         "from cloudlet.operations import ssh_command; from components.remote.ssh import Host; "
-        "from cloudlet.toolchain.exit_codes import exit_code; "
         f"host = Host(**{vars(PHONE)}); "
-        "sys.exit(exit_code(lambda: ssh_command.watch(host, ['docker'])))"
+        "sys.exit(ssh_command.watch(host, ['docker']))"
     )
     with subprocess.Popen(
         [sys.executable, "-c", code],

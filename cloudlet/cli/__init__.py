@@ -1,0 +1,20 @@
+"""The command line. It loads its modules inside `main`, so that Ctrl-C prints no traceback."""
+
+import sys
+from collections.abc import Sequence
+from pkgutil import resolve_name
+
+
+def main(words: Sequence[str] | None = None, entry: str = "root:cloudlet") -> int:
+    """Runs a command of `entry`, a Click group of this package.
+
+    The exit code is 1 for an error that was printed, 2 for wrong usage, 130 for Ctrl-C, and
+    otherwise the command's own.
+    """
+    try:
+        from .root import run
+
+        return run(resolve_name(f"{__name__}.{entry}"), sys.argv[1:] if words is None else words)
+    except KeyboardInterrupt:
+        print("stopped; you can run the same command again", file=sys.stderr)
+        return 130

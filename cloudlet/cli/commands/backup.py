@@ -1,0 +1,20 @@
+from pathlib import Path
+
+import click
+
+from cloudlet.cli import options, prepare
+from cloudlet.cli.root import Section, command, echo
+
+
+@command(Section.DATA)
+@click.option("--file", type=options.FILE, help="The new file. Default: one in backups/.")
+@options.volumes
+@options.yes
+@options.stack
+def run(file: Path | None, volumes: str, yes: bool, stack: str) -> None:
+    """Save the lab and its volumes in one encrypted file."""
+    from cloudlet.operations.backup import back_up
+    from cloudlet.operations.volumes import size
+
+    file = back_up(prepare.lab(stack), file, echo, yes=yes, wanted=volumes)
+    print(f"wrote {file}, {size(file.stat().st_size)}")

@@ -1,0 +1,22 @@
+import os
+import shlex
+
+from cloudlet.cli import options, prepare
+from cloudlet.cli.root import Section, command
+from cloudlet.toolchain.environment import difference
+from cloudlet.toolchain.layout import here
+from cloudlet.toolchain.run import make_stack
+
+
+@command(Section.TOOLS)
+@options.stack
+def run(stack: str) -> None:
+    """Print shell lines for using `pulumi` by hand.
+
+    Use them with `eval "$(cloudlet env)"`.
+    """
+    # It installs nothing, because a shell would run the messages of an installation.
+    prepare.folder()
+    make_stack(here(), stack)
+    for name, value in difference(here(), os.environ, stack=stack).items():
+        print(f"export {name}={shlex.quote(value)}")

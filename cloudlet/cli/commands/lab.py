@@ -1,0 +1,163 @@
+from pathlib import Path
+
+import click
+
+from cloudlet.cli import names, options, prepare
+from cloudlet.cli.root import Section, command
+from cloudlet.simulator import commands, configuration, field, images, kinds, status
+from cloudlet.simulator.commands import locked, log
+from cloudlet.simulator.engine import Engine
+from cloudlet.simulator.names import PHONES, Lab
+from cloudlet.simulator.virtual import place
+from cloudlet.simulator.virtual.phone import VirtualPhone
+from components.project.hints import DEFAULT_STACK
+
+_count = click.argument("count", default=PHONES)
+_phone = click.argument("phone", shell_complete=names.phones)
+_state = click.argument("state", type=click.Choice(["on", "off"]))
+
+
+@command(Section.TOOLS, cls=click.Group)
+@click.option("--name", default=DEFAULT_STACK, help="Which simulated lab. Default: dev.")
+def run(name: str) -> None:
+    """Control the simulated phones."""
+    prepare.folder()
+    click.get_current_context().obj = Lab(name=name)
+
+
+def _lab() -> Lab:
+    return click.get_current_context().obj
+
+
+@run.command()
+@_count
+@click.option("--kind", multiple=True, help=f"As phone-2=doas,firewall; {', '.join(kinds.WORDS)}.")
+@click.option("--blank", is_flag=True, help="Replace the phones that exist.")
+@click.option("--images-for", type=options.FILE, help="Only the images that this lab's file needs.")
+def up(count: int, kind: tuple[str, ...], blank: bool, images_for: Path | None) -> None:
+    """Start COUNT phones and a registry with their images."""
+    commands.up(_lab(), images_for, count, kind, blank)
+
+
+@run.command()
+@click.option("--keep-images", is_flag=True, help="Keep the lab's images in Docker.")
+@click.option("--only-own", is_flag=True, help="Only if the lab runs for this folder.")
+def down(keep_images: bool, only_own: bool) -> None:
+    """Remove the lab, with its containers and images."""
+    commands.down(_lab(), keep_images=keep_images, only_own=only_own)
+
+
+@run.command("status")
+def table() -> None:
+    """Print a table of the phones."""
+    docker = Engine(log=log).find()
+    print("no Docker engine runs" if docker is None else status.table(docker, _lab()))
+
+
+@run.command()
+@_count
+def config(count: int) -> None:
+    """Print the lab's Pulumi configuration."""
+    print(configuration.block(_lab(), count), end="")
+
+
+@run.command("images")
+def build_images() -> None:
+    """Build missing images, and print which stand-in replaces which."""
+    with locked(Lab(name=DEFAULT_STACK)):
+        tags = images.build(log)
+    for reference, tag in tags.items():
+        print(f"{reference:{max(map(len, tags))}}  {tag}")
+
+
+def _power(phone: str) -> None:
+    with locked(_lab()) as lifecycle:
+        getattr(lifecycle, str(click.get_current_context().info_name))(phone)
+
+
+run.command("stop", help="Switch a phone off.")(_phone(_power))
+run.command("kill", help="Take the power from a phone.")(_phone(_power))
+run.command("start", help="Switch a phone on.")(_phone(_power))
+run.command("reboot", help="Reboot a phone.")(_phone(_power))
+
+
+@run.command()
+@_phone
+@click.option("--kind", metavar="WORDS", help="A new kind. Default: the old one.")
+def replace(phone: str, kind: str | None) -> None:
+    """Replace a phone by a blank one."""
+    with locked(_lab()) as lifecycle:
+        lifecycle.replace(phone, None if kind is None else kinds.parse(kind))
+
+
+@run.command(context_settings={"ignore_unknown_options": True})
+@_phone
+@click.argument("seconds", type=int)
+def clock(phone: str, seconds: int) -> None:
+    """Make a phone's clock wrong by SECONDS, such as -7200."""
+    with locked(_lab()) as lifecycle:
+        docker, found = lifecycle.existing(phone, running=True)
+        field.set_clock(docker, found.container, seconds)
+
+
+@run.command()
+@_phone
+@_state
+def wifi(phone: str, state: str) -> None:
+    """Switch a phone's radio on or off."""
+    with locked(_lab()) as lifecycle:
+        docker, found = lifecycle.existing(phone, running=True)
+        field.switch_wifi(docker, found.container, on=state == "on")
+
+
+@run.command()
+@_phone
+@click.argument("action", type=click.Choice(["add", "remove"]))
+@click.argument("ssid")
+@click.option("--password", help="Without a password, the network is open.")
+@click.option("--no-route", is_flag=True, help="The network has no way to other networks.")
+@click.option("--signal", default=70, metavar="PERCENT", help="Default: 70.")
+def air(
+    phone: str, action: str, ssid: str, password: str | None, no_route: bool, signal: int
+) -> None:
+    """Start, replace or stop a wifi network near a phone."""
+    with locked(_lab()) as lifecycle:
+        docker, found = lifecycle.existing(phone, running=True)
+        if action == "remove":
+            field.remove_network(docker, found.container, ssid)
+        else:
+            network = field.Network(ssid=ssid, password=password, route=not no_route, signal=signal)
+            field.add_network(docker, found.container, network)
+
+
+@run.group()
+def virtual() -> None:
+    """Control a phone with its own kernel and wifi, in QEMU."""
+
+
+@virtual.command("up")
+def virtual_up() -> None:
+    """Start a blank phone; it answers on its cable."""
+    with locked(_lab()):
+        VirtualPhone(lab=_lab(), log=log).up()
+
+
+@virtual.command("down")
+def virtual_down() -> None:
+    """Remove the phone."""
+    with locked(_lab()):
+        VirtualPhone(lab=_lab(), log=log).down()
+
+
+@virtual.command("config")
+def virtual_config() -> None:
+    """Print the phone's Pulumi configuration."""
+    print(place.configuration(VirtualPhone(lab=_lab(), log=log).place), end="")
+
+
+@virtual.command("air")
+@click.argument("ssid")
+@_state
+def virtual_air(ssid: str, state: str) -> None:
+    """Switch one of the phone's access points on or off."""
+    VirtualPhone(lab=_lab(), log=log).air(ssid, on=state == "on")

@@ -1,0 +1,19 @@
+import click
+
+from cloudlet.cli import names, options, prepare
+from cloudlet.cli.root import Section, command, echo
+
+_BOTH = options.not_empty("a volume and a phone", volume="go_coffee_postgres", phone="phone-2")
+
+
+@command(Section.DATA)
+@click.argument("volume", callback=_BOTH)
+@click.argument("phone", callback=_BOTH, shell_complete=names.phones)
+@click.option("--no-copy", is_flag=True, help="Use what PHONE has of the volume, or start empty.")
+@options.yes
+@options.stack
+def run(volume: str, phone: str, no_copy: bool, yes: bool, stack: str) -> None:
+    """Move a volume with its services to a different phone."""
+    from cloudlet.operations.move import move
+
+    move(prepare.lab(stack), volume, phone, echo, copy=not no_copy, yes=yes)

@@ -1,0 +1,32 @@
+import re
+
+import click
+
+from cloudlet.cli import prepare
+from cloudlet.cli.root import Section, command, echo
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.lab_file import QUESTIONS
+from cloudlet.operations.pulumi_cli import PulumiStack
+from components.project.hints import hint
+
+_ANSWERS = [
+    click.Option([f"--{field.replace('_', '-')}"], help=f"{question} Example: {example}.")
+    for field, (question, example) in QUESTIONS.items()
+]
+
+
+@command(Section.LAB, params=_ANSWERS)
+@click.argument("name")
+@click.option("--stack", hidden=True, expose_value=False, help="Released, and without effect.")
+def run(name: str, **answers: str | None) -> None:
+    """Ask a few questions, and write a file for real phones."""
+    from cloudlet.operations.new_lab import new_lab
+
+    if not re.fullmatch(r"[a-z0-9][a-z0-9-]{0,61}", name):
+        raise OperationError(
+            f"name the lab, as in `{hint('new-lab', name='school')}`, with lower-case letters, "
+            "digits and hyphens"
+        )
+    prepare.stack(name, create=True, check=False)
+    given = {field: answer for field, answer in answers.items() if answer is not None}
+    new_lab(PulumiStack(name=name), given, echo)

@@ -1,0 +1,13 @@
+from cloudlet.cli import options, prepare
+from cloudlet.cli.root import Section, command
+from cloudlet.toolchain.layout import here
+from cloudlet.toolchain.run import pulumi
+from components.project.hints import DEFAULT_STACK
+
+
+@command(Section.LAB)
+@options.stack
+def run(stack: str) -> None:
+    """Show what `up` would change; reaches no phone."""
+    prepare.stack(stack, create=stack == DEFAULT_STACK)
+    pulumi(here(), ("preview", "--stack", stack, "--suppress-progress"))

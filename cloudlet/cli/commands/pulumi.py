@@ -1,0 +1,16 @@
+import click
+
+from cloudlet.cli import options, prepare
+from cloudlet.cli.root import Section, command
+from cloudlet.toolchain.layout import here
+from cloudlet.toolchain.run import pulumi
+
+
+@command(Section.TOOLS, context_settings=options.PASS_ON, add_help_option=False)
+@click.argument("arguments", nargs=-1)
+def run(arguments: tuple[str, ...]) -> None:
+    """Run Pulumi with the lab's engine, state and passphrase."""
+    prepare.folder()
+    if not here().report.is_file():
+        prepare.pulumi()
+    pulumi(here(), arguments)

@@ -1,0 +1,13 @@
+from cloudlet.cli import options, prepare
+from cloudlet.cli.root import Section, command, echo
+
+
+@command(Section.PHONES)
+@options.phone
+@options.yes
+@options.stack
+def run(phone: str, yes: bool, stack: str) -> None:
+    """If most managers are lost, let one continue alone."""
+    from cloudlet.operations.recover import recover
+
+    recover(prepare.lab(stack), phone, echo, yes=yes)

@@ -1,0 +1,40 @@
+from pathlib import Path
+
+import click
+
+from cloudlet.cli import names, options, prepare
+from cloudlet.cli.root import Section, command, echo
+from cloudlet.operations.errors import OperationError
+from components.project.hints import hint, option_hint
+
+
+@command(Section.DATA)
+@click.argument("file", default="", type=click.Path(readable=False))
+@options.volumes
+@click.option("--phone", default="", shell_complete=names.phones, help="Use this phone's copy.")
+@click.option("--at", default="", help="Use the last copy up to then: 2026-12-01T08:00, or 12h.")
+@click.option("--list", "show", is_flag=True, help="Only print the scheduled copies.")
+@options.yes
+@options.stack
+def run(file: str, volumes: str, phone: str, at: str, show: bool, yes: bool, stack: str) -> None:
+    """Restore a backup's file, or scheduled copies of volumes."""
+    from cloudlet.operations import copy_restore, restore
+
+    if file and (at or show):
+        raise OperationError(
+            f"{option_hint('at', at) if at else option_hint('list')} is for scheduled copies, but "
+            "a file has only one backup; leave out one of the two"
+        )
+    if show:
+        copy_restore.show(prepare.lab(stack), volumes, phone, echo)
+    elif file:
+        # The lab's file may be lost: the backup has one.
+        chosen = prepare.stack(stack, check=False)
+        restore.restore(chosen, Path(file), echo, yes=yes, wanted=volumes)
+    elif volumes:
+        copy_restore.restore(prepare.lab(stack), volumes, phone, echo, yes=yes, at=at)
+    else:
+        raise OperationError(
+            f"name the file of a backup, as in `{hint('restore', file='backups/<file>')}`; or name "
+            f"volumes that the phones copied, as in `{hint('restore', volumes='go_coffee')}`"
+        )

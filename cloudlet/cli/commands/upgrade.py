@@ -1,0 +1,19 @@
+import click
+
+from cloudlet.cli import names, options, prepare
+from cloudlet.cli.root import Section, command, echo
+
+
+@command(Section.PHONES)
+@click.argument("phone", default="", shell_complete=names.phones)
+@options.seconds
+@options.yes
+@options.stack
+def run(phone: str, seconds: float | None, yes: bool, stack: str) -> None:
+    """Install newer packages on one phone after the other."""
+    from cloudlet.operations.reboot import SECONDS
+    from cloudlet.operations.upgrade import upgrade
+
+    done = upgrade(prepare.lab(stack), phone, echo, seconds=seconds or SECONDS, yes=yes)
+    newest = f"{phone} has" if phone else "all phones have"
+    print(f"upgraded {', '.join(done)}" if done else f"{newest} the newest packages")

@@ -1,0 +1,55 @@
+"""The released entries ``python -m operations``, ``load_test`` and ``toolchain``."""
+
+import os
+
+import click
+
+from cloudlet.toolchain import ensure, golang
+from cloudlet.toolchain.layout import here
+from cloudlet.toolchain.progress import say
+from components.project.hints import DEFAULT_STACK
+
+from .commands import drill, env, load, load_ui, pulumi
+from .root import Commands
+
+
+@click.group("python -m operations", cls=Commands)
+@click.option("--stack", default=DEFAULT_STACK, help="Which lab. Default: dev.")
+@click.option("--config-file", help="The lab's file, if not the usual one.")
+@click.pass_context
+def operations(context: click.Context, stack: str, config_file: str | None) -> None:
+    """Commands of `cloudlet`, with the lab before the command."""
+    # Here, a drill uses the simulator only if the user names a simulated lab.
+    context.default_map = {str(context.invoked_subcommand): {"stack": stack, "lab": ""}}
+    if config_file and context.invoked_subcommand != "new-lab":
+        os.environ["PULUMI_OPTION_CONFIG_FILE"] = config_file
+
+
+load_test = click.Group(
+    "python -m load_test",
+    {"run": load.run, "drill": drill.run, "ui": load_ui.run},
+    params=operations.params,
+    callback=operations.callback,
+)
+toolchain = click.Group(
+    "python -m toolchain",
+    [env.run, pulumi.run],
+    context_settings={"default_map": {"env": {"stack": DEFAULT_STACK}}},
+)
+
+
+@toolchain.command("ensure")
+def install() -> int:
+    """Install Pulumi and its plugins. Exit code 3 asks bootstrap.sh for ssh."""
+    try:
+        ensure.ensure(here())
+    except ensure.NoSshError as error:
+        say(str(error))
+        return 3
+    return 0
+
+
+@toolchain.command()
+def go() -> None:
+    """Print a Go compiler that is new enough; install it if needed."""
+    print(golang.compiler(here(), os.environ))

@@ -1,0 +1,65 @@
+"""Completes names when the user presses TAB. It reads only files, so it is quick."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from pathlib import Path
+from typing import Any, cast
+
+import click
+import yaml
+
+from components.project.folder import lab_folder
+from components.project.hints import DEFAULT_STACK
+
+Map = dict[str, Any]
+
+
+def labs(_context: click.Context, _parameter: click.Parameter, start: str) -> list[str]:
+    """The labs that have a file."""
+    return _matching(start, (it.name.split(".")[1] for it in lab_folder().glob("Pulumi.*.yaml")))
+
+
+def phones(context: click.Context, _parameter: click.Parameter, start: str) -> list[str]:
+    """The phones in the lab's file."""
+    return _matching(start, _setting(context, "phones"))
+
+
+def services(context: click.Context, _parameter: click.Parameter, start: str) -> list[str]:
+    """The services in the lab's compose files."""
+    folder, stacks = lab_folder(), _setting(context, "stacks")
+    found: list[str] = []
+    for stack in stacks:
+        written = _map(stacks, stack)
+        files: list[str] = [written[key] for key in ("file",) if key in written]
+        match written.get("compose"):
+            case str(path):
+                files += [path, *(str(it) for it in (folder / path).glob("*compose*.y*ml"))]
+            case several:
+                files += several or ()
+        for file in [*files, *(written.get("files") or ())]:
+            found += [f"{stack}_{name}" for name in _map(_read(folder / file), "services")]
+    return _matching(start, found)
+
+
+def _matching(start: str, names: Iterable[object]) -> list[str]:
+    return sorted({name for name in map(str, names) if name.startswith(start)})
+
+
+def _setting(context: click.Context, key: str) -> Map:
+    file = lab_folder() / f"Pulumi.{context.params.get('stack') or DEFAULT_STACK}.yaml"
+    return _map(_map(_read(file), "config"), f"cloudlet:{key}")
+
+
+def _map(content: Map, key: str) -> Map:
+    found = content.get(key)
+    return cast("Map", found) if isinstance(found, dict) else {}
+
+
+def _read(file: Path) -> Map:
+    """A file's content; empty if it cannot be read, because a shell must not show errors here."""
+    try:
+        content: object = yaml.safe_load(file.read_text(encoding="utf-8"))
+    except (OSError, ValueError, yaml.YAMLError):
+        return {}
+    return cast("Map", content) if isinstance(content, dict) else {}

@@ -1,0 +1,81 @@
+"""Options and arguments that several commands share."""
+
+import os
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any, Final
+
+import click
+
+from cloudlet.operations.errors import OperationError
+from components.project.hints import DEFAULT_STACK, LAB, hint
+
+from . import names
+
+# For a command whose last words belong to another program, options too.
+PASS_ON: Final = {"ignore_unknown_options": True, "allow_interspersed_args": False}
+# The operation checks the path, and has the better message.
+FILE: Final = click.Path(readable=False, path_type=Path)
+_TAGS: Final = ("menu", "orders", "list")
+
+
+def not_empty(what: str, **example: str) -> Callable[[click.Context, click.Parameter, Any], Any]:
+    """Refuses the empty word that make passes for a variable that the user left out."""
+
+    def check(context: click.Context, _parameter: click.Parameter, value: Any) -> Any:
+        if value in ("", ("",)):
+            raise OperationError(f"name {what}, as in `{hint(str(context.info_name), **example)}`")
+        return value
+
+    return check
+
+
+def _choose_lab(_context: click.Context, _parameter: click.Parameter, name: str) -> str:
+    if not name:
+        raise OperationError("--stack is empty; write the name of a lab, as in Pulumi.<lab>.yaml")
+    os.environ[LAB] = name
+    return name
+
+
+def _reboot_seconds(text: str) -> float:
+    if not text.isdecimal() or not 1 <= int(text) <= 3600:
+        raise OperationError(
+            f"{text!r} is not a number of seconds from 1 to 3600; write one like 300"
+        )
+    return float(text)
+
+
+def users(text: str) -> int:
+    """The type of --users."""
+    if not text.isdecimal() or int(text) < 1:
+        raise click.BadParameter(f"{text!r} is not a number of users; write one like 300")
+    return int(text)
+
+
+def tags(text: str) -> tuple[str, ...]:
+    """The type of --tags."""
+    given = tuple(text.replace(",", " ").split())
+    if unknown := [tag for tag in given if tag not in _TAGS]:
+        raise click.BadParameter(f"there is no tag {unknown[0]}; write one of {', '.join(_TAGS)}")
+    return given
+
+
+stack = click.option(
+    "--stack",
+    metavar="LAB",
+    default=lambda: os.environ.get("STACK", DEFAULT_STACK),
+    callback=_choose_lab,
+    is_eager=True,
+    shell_complete=names.labs,
+    help="The lab of Pulumi.LAB.yaml. Default: $STACK, or dev, the simulated lab.",
+)
+phone = click.argument(
+    "phone", callback=not_empty("a phone", phone="phone-2"), shell_complete=names.phones
+)
+yes = click.option("--yes", is_flag=True, help="Answer yes to every question.")
+seconds = click.option(
+    "--seconds", type=_reboot_seconds, metavar="N", help="How long a reboot may take. Default: 180."
+)
+volumes = click.option(
+    "--volumes", default="", help="Only these volumes, those of these stacks, or `none`."
+)

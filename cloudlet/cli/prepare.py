@@ -1,0 +1,73 @@
+"""Checks the user's folder and installs Pulumi before a command starts."""
+
+from __future__ import annotations
+
+import os
+from importlib import import_module
+from pathlib import Path
+from types import ModuleType
+from typing import TYPE_CHECKING
+
+from cloudlet import lab_files, project
+from cloudlet.operations.pulumi_cli import PulumiStack
+from cloudlet.toolchain import plugins
+from cloudlet.toolchain.errors import ToolchainError
+from cloudlet.toolchain.layout import here
+from components.project.folder import PROJECT_FILE, SOURCE, is_checkout, lab_folder, project_folder
+from components.project.hints import hint
+
+if TYPE_CHECKING:
+    from cloudlet.operations.labs import Lab
+
+
+def folder(*, create: bool = False) -> None:
+    """Fails if there is no project here. With `create`, an empty folder gets one."""
+    if project_folder() is not None or is_checkout(SOURCE):
+        plugins.renew_launchers(here())
+    elif create and project.is_empty(Path.cwd()):
+        print(f"wrote {', '.join(project.write_project(Path.cwd()))}", flush=True)
+    else:
+        raise ToolchainError(
+            f"there is no {PROJECT_FILE} in {Path.cwd()}: go to the folder of your labs, or make "
+            f"one with `{hint('init')}`"
+        )
+
+
+def pulumi() -> None:
+    """Installs Pulumi and its plugins if needed. In a checkout, `make ready` does that."""
+    if not is_checkout(lab_folder()):
+        from cloudlet.toolchain.ensure import ensure
+
+        project.update_own_files(lab_folder())
+        ensure(here())
+
+
+def stack(
+    name: str, *, create: bool = False, check: bool = True, install: bool = True
+) -> PulumiStack:
+    """With `check`, it finds mistakes in the lab's file before the slow installation."""
+    folder(create=create)
+    if check:
+        lab_files.check(name)
+    if install:
+        pulumi()
+    file = os.environ.get("PULUMI_OPTION_CONFIG_FILE")
+    return PulumiStack(name=name, config_file=Path(file) if file else None)
+
+
+def lab(name: str) -> Lab:
+    """The lab with a way to each of its phones."""
+    from cloudlet.operations.labs import open_lab
+
+    return open_lab(stack(name))
+
+
+def load_test() -> ModuleType:
+    """pip installs it inside our package, because its name is too general."""
+    try:
+        return import_module(f"{'' if is_checkout(SOURCE) else 'cloudlet.'}load_test.commands")
+    except ModuleNotFoundError as error:
+        raise ToolchainError(
+            f"{error.name} is not installed; install what the load test needs: "
+            "python -m pip install locust matplotlib"
+        ) from None

@@ -1,0 +1,112 @@
+"""Finds the commands of ``cloudlet``, runs one, and turns its error into a sentence."""
+
+import os
+import pkgutil
+import sys
+from collections.abc import Callable, Sequence
+from enum import Enum
+from functools import partial
+from textwrap import indent
+from typing import Any, Final
+
+import click
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.simulator.errors import LabError
+from cloudlet.toolchain.errors import ToolchainError
+from components.project.folder import SOURCE, is_checkout
+
+from . import commands
+
+# A shell sets this variable when the user presses TAB.
+COMPLETE: Final = "_CLOUDLET_COMPLETE"
+echo: Callable[[str], None] = partial(print, flush=True)
+
+
+class Section(Enum):
+    """The parts of the help, in their order."""
+
+    LAB = "A lab"
+    APPLICATIONS = "Applications"
+    DATA = "Data"
+    PHONES = "Phones"
+    LOAD = "The shop under load"
+    TOOLS = "Tools"
+
+
+_SECTIONS: dict[click.Command, Section] = {}
+
+
+def command(section: Section, **settings: Any) -> Callable[[Callable[..., int | None]], Any]:
+    """Click's decorator for a command. The handler may return an exit code."""
+
+    def decorate(handler: Callable[..., int | None]) -> click.Command:
+        name = handler.__module__.rpartition(".")[2].replace("_", "-")
+        made = click.command(name, **settings)(handler)
+        _SECTIONS[made] = section
+        return made
+
+    return decorate
+
+
+class Commands(click.Group):
+    """Loads a module of :mod:`.commands` only when somebody needs its command."""
+
+    def list_commands(self, ctx: click.Context) -> list[str]:
+        return [module.name.replace("_", "-") for module in pkgutil.iter_modules(commands.__path__)]
+
+    def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
+        if cmd_name in (known := self.list_commands(ctx)):
+            return pkgutil.resolve_name(f"{commands.__name__}.{cmd_name.replace('-', '_')}:run")
+        if ctx.resilient_parsing:
+            return None
+        # Click itself would suggest only commands that are loaded.
+        raise click.exceptions.NoSuchCommand(cmd_name, possibilities=known, ctx=ctx)
+
+    def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        found = [it for name in self.list_commands(ctx) if (it := self.get_command(ctx, name))]
+        for section in Section:
+            own = [it for it in found if _SECTIONS[it] is section]
+            with formatter.section(section.value):
+                formatter.write_dl([(f"{it.name:12}", it.get_short_help_str(80)) for it in own])
+
+
+@click.group(cls=Commands, invoke_without_command=True)
+@click.version_option(
+    f"from the checkout in {SOURCE}" if is_checkout(SOURCE) else None,
+    package_name="cloudlet",
+    message="cloudlet %(version)s",
+)
+@click.pass_context
+def cloudlet(context: click.Context) -> None:
+    """A Docker Swarm out of old phones. `cloudlet COMMAND --help` has the options."""
+    if context.invoked_subcommand is None:
+        echo(context.get_help())
+
+
+def run(group: click.Command, words: Sequence[str]) -> int:
+    """Click's own `main` would end with 1 after Ctrl-C, and ignore a handler's exit code."""
+    if asked := os.environ.get(COMPLETE):
+        from click.shell_completion import shell_complete
+
+        return shell_complete(group, {}, "cloudlet", COMPLETE, asked)
+    try:
+        with group.make_context(group.name, [*words], help_option_names=["-h", "--help"]) as made:
+            return group.invoke(made) or 0
+    except click.exceptions.Exit as end:
+        return end.exit_code
+    except click.ClickException as error:
+        error.show()
+        return error.exit_code
+    except LabError as error:
+        print(indent(str(error), "lab: "), file=sys.stderr)
+    except (OperationError, ToolchainError) as error:
+        print(error, file=sys.stderr)
+    except Exception as error:
+        # Not at the top, because SSH loads slowly and many commands do not need it.
+        from components.remote.ssh import PhoneError
+
+        if not isinstance(error, PhoneError):
+            raise
+        print(error, file=sys.stderr)
+    return 1

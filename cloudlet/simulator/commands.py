@@ -1,0 +1,45 @@
+"""Starts and removes simulated labs, one command at a time."""
+
+import sys
+from collections.abc import Generator, Sequence
+from contextlib import contextmanager
+from pathlib import Path
+
+from cloudlet.simulator import kinds
+from cloudlet.simulator.engine import Engine
+from cloudlet.simulator.images import IMAGES
+from cloudlet.simulator.images.needed import needed_by
+from cloudlet.simulator.lifecycle import Lifecycle
+from cloudlet.simulator.names import PHONES, Lab
+from cloudlet.simulator.system import FOLDER, STATE
+from cloudlet.simulator.virtual.phone import VirtualPhone
+from cloudlet.toolchain.file_lock import exclusive
+
+
+def log(line: str) -> None:
+    """One write for the whole line, because several images are built at the same time."""
+    sys.stdout.write(f"lab: {line}\n")
+    sys.stdout.flush()
+
+
+@contextmanager
+def locked(lab: Lab) -> Generator[Lifecycle]:
+    """Commands that change a lab wait for each other, because all labs share images and engine."""
+    with exclusive(STATE / "lab.lock", lambda: log("waiting for another lab command to end")):
+        yield Lifecycle(lab=lab, engine=Engine(log=log), log=log)
+
+
+def up(
+    lab: Lab, file: Path | None, count: int = PHONES, kind: Sequence[str] = (), blank: bool = False
+) -> None:
+    """With a lab's `file`, the registry gets only the images that this file needs."""
+    with locked(lab) as lifecycle:
+        images = needed_by(file, FOLDER) if file else IMAGES
+        lifecycle.up(count, kinds.parse_all(kind), blank=blank, images=images)
+
+
+def down(lab: Lab, *, only_own: bool, keep_images: bool = False) -> None:
+    """Removes the virtual phone, too."""
+    with locked(lab) as lifecycle:
+        VirtualPhone(lab=lab, log=log).down()
+        lifecycle.down(keep_images=keep_images, only_own=only_own)

@@ -1,0 +1,89 @@
+"""What ``load``, ``drill`` and ``load-ui`` do and print."""
+
+from __future__ import annotations
+
+import os
+import sys
+from collections.abc import Callable
+from pathlib import Path
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import Lab, open_lab
+from cloudlet.operations.pulumi_cli import PulumiStack
+
+from . import drill, page
+from .run import LOCUSTFILE, Load, new_folder, run
+from .shop import open_shop
+
+Echo = Callable[[str], None]
+Tags = tuple[str, ...]
+
+_KNOWN_FAULTS = (
+    "This lab runs the original go-coffee programs. Lost items are a known fault of these "
+    "programs, even on healthy phones. They also stop making items after a restart of RabbitMQ, "
+    "and cannot list more than about 6000 orders. cloudlet's shop (stacks/shop/stack.yml) has "
+    "none of these faults; see cloudlet's docs/shop.md."
+)
+
+
+def run_load(
+    stack: PulumiStack,
+    echo: Echo,
+    users: int,
+    climb: float,
+    time: float,
+    tags: Tags,
+    folder: Path | None,
+) -> int:
+    """The exit code is 1 if the shop lost something."""
+    load = Load(users=users, climb=climb, hold=time, tags=tags)
+    if not load.climb + load.hold:
+        raise OperationError(
+            "--climb and --time are both 0; write a number of seconds for one of them"
+        )
+    folder = folder or new_folder("load")
+    lab = open_lab(stack)
+    original = _warn_of_original(lab, echo)
+    done = run(lab, load, folder, echo)
+    for line in page.lines(done):
+        echo(line)
+    echo(f"wrote {page.write(done, folder)}")
+    if original and done.account.items_unaccounted:
+        echo("The lost items are a known fault of the original go-coffee programs.")
+    return 0 if done.account.whole else 1
+
+
+def run_drill(
+    lab: Lab,
+    echo: Echo,
+    simulated: str | None,
+    users: int,
+    tags: Tags,
+    folder: Path | None,
+    phone: str,
+) -> int:
+    """The exit code is 1 if the shop lost something."""
+    load = Load(users=users, climb=5.0, hold=0.0, tags=tags)
+    folder = folder or new_folder("drill")
+    if phone:
+        lab.host(phone)  # refuses a phone that is not in the lab
+    _warn_of_original(lab, echo)
+    rows = drill.drill(lab, load, folder, simulated, echo, phone)
+    echo(f"\n{drill.shown(rows)}")
+    (folder / "drill.md").write_text(drill.markdown(rows), encoding="utf-8")
+    echo(f"\nwrote {folder}: a report for each line, and drill.md")
+    return 0 if all(row.account.whole for row in rows) else 1
+
+
+def _warn_of_original(lab: Lab, echo: Echo) -> bool:
+    """Warns before the run, because these faults can end it. Returns whether it warned."""
+    if original := open_shop(lab).original:
+        echo(_KNOWN_FAULTS)
+    return original
+
+
+def run_ui(lab: Lab) -> None:
+    """Replaces this process by locust."""
+    shop = open_shop(lab)
+    command = [sys.executable, "-m", "locust", "--locustfile", str(LOCUSTFILE), "--host", shop.api]
+    os.execv(sys.executable, [*command, "--web-host", "127.0.0.1"])  # noqa: S606  no shell

@@ -1,0 +1,78 @@
+"""Writes docs/commands.md: ``.venv/bin/python -m tests.unit.command_reference``."""
+
+import inspect
+import re
+from pathlib import Path
+
+import click
+
+from cloudlet.cli.root import _SECTIONS, Section, cloudlet
+
+ROOT = Path(__file__).parents[2]
+PAGE = ROOT / "docs" / "commands.md"
+TOP = click.Context(cloudlet, info_name="cloudlet")
+WORDS = cloudlet.list_commands(TOP)
+HEAD = """\
+# Commands
+
+<!-- Written by `.venv/bin/python -m tests.unit.command_reference`. -->
+
+After `pip install`, type `cloudlet move notes_db phone-2 --yes`. In a checkout, make forwards the
+same command: `make move VOLUME=notes_db PHONE=phone-2 YES=1`. For what has no make target or
+variable, a checkout has `.venv/bin/python -m cloudlet`.
+
+`--stack LAB` (make: `STACK=LAB`) chooses the lab of `Pulumi.LAB.yaml`. The default is the
+environment's `STACK`, or `dev`, the simulated lab.
+
+| exit code | meaning |
+|---|---|
+| 0 | done |
+| 1 | an error, which the command printed |
+| 2 | an unknown command or option, or a wrong value |
+| 130 | stopped by Ctrl-C |
+
+A command that runs Pulumi, or a program on a phone, ends with that program's exit code.
+"""
+
+
+def text():
+    commands = [cloudlet.get_command(TOP, word) for word in WORDS]
+    parts = [HEAD]
+    for section in Section:
+        parts.append(f"## {section.value}\n")
+        for command in commands:
+            if _SECTIONS[command] is section:
+                parts += [f"### {command.name}\n", *describe(command, TOP)]
+    return "\n".join(parts)
+
+
+def describe(command, parent):
+    context = click.Context(command, parent, command.name, **command.context_settings)
+    words = context.command_path.split()[1:]
+    rule = rf"^{'-'.join(words)}:.*\n((?:\t.*\n)+)"
+    recipe = "".join(re.findall(rule, (ROOT / "Makefile").read_text(), re.MULTILINE))
+    variables = {
+        option: f"`{name}={'1' if kind == 'flag' else '…'}`"
+        for kind, name, option in re.findall(r"(option|flag),(\w+),([a-z-]+)", recipe)
+    }
+    arguments = re.findall(r'"\$\$(\w+)"', recipe) + ["CMD"] * ("COMMAND_LINE" in recipe)
+    usage = " ".join([context.command_path, *command.collect_usage_pieces(context)])
+    make = " ".join(["make", "-".join(words), *(f"{name}=…" for name in arguments)])
+    is_group = isinstance(command, click.Group)
+    yield f"`{usage}`" + (f" or `{make}`\n" if recipe and not is_group else "\n")
+    yield inspect.cleandoc(command.help) + "\n"
+    rows = [
+        f"| `{record[0]}` | {variables.get(max(one.opts, key=len), '')} | {record[1]} |\n"
+        for one in command.params
+        if isinstance(one, click.Option) and one.name != "stack"
+        if (record := one.get_help_record(context))
+    ]
+    if rows:
+        yield "| option | with make | meaning |\n|---|---|---|\n" + "".join(rows)
+    for inner in command.commands.values() if is_group else ():
+        yield f"#### {' '.join(words)} {inner.name}\n"
+        yield from describe(inner, context)
+
+
+if __name__ == "__main__":
+    PAGE.write_text(text(), encoding="utf-8")
