@@ -70,10 +70,10 @@ def count(lab, services):
     return found
 
 
-def harmed(lab, services):
-    """Counts 90 s from now. Returns the databases that lack a write or accept no new one."""
+def harmed(lab, services, seconds=COUNT_AFTER_SECONDS):
+    """Waits, and counts. Returns the databases that lack a write or accept no new one."""
     begun = time.time()
-    time.sleep(COUNT_AFTER_SECONDS)
+    time.sleep(seconds)
     found = count(lab, services)
     print({name: (each["acknowledged"], each.get("missing")) for name, each in found.items()})
     return {

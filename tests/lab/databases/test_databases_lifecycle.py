@@ -1,6 +1,7 @@
 """Four real databases keep each acknowledged write through a lab's life, which begins with the
 second release. That release gave them neither a guard nor a phone."""
 
+import os
 import re
 import time
 
@@ -9,7 +10,7 @@ import datakit
 import packagekit
 import pytest
 import released
-from databasekit import DATABASES, harmed
+from databasekit import DATABASES
 from labkit import LOOPBACK, PHONES
 from stackkit import tasks_of
 
@@ -20,6 +21,8 @@ SERVICES = [f"a_{name}" for name in DATABASES]
 ROLES = {"phone-2": "manager", "phone-1": "manager", "phone-3": "manager", "phone-4": "worker"}
 WITH_DATA = PHONES[1:]
 BACKUP = {"every": "24h"}
+# Each count covers all earlier writes, so a loss that shows late fails a later test.
+COUNT_AFTER_SECONDS = int(os.environ.get("CLOUDLET_COUNT_AFTER", "20"))
 
 
 @pytest.fixture(scope="module")
@@ -47,19 +50,24 @@ def configure(lab, roles=ROLES):
     databasekit.configure(lab, ["a"], roles, release="2", backup=BACKUP)
 
 
+def harmed(lab, seconds=COUNT_AFTER_SECONDS):
+    databasekit.await_writes(lab, SERVICES)
+    return databasekit.harmed(lab, SERVICES, seconds)
+
+
 def test_an_older_lab_is_taken_over_and_only_services_with_volumes_restart(lab, taken_over):
     plan, tasks = taken_over
     assert sorted({*re.findall(r"(\w+): restarts once", plan)}) == sorted(SERVICES), plan
     assert tasks_of(lab, "a_client") == tasks
     lab.pulumi("preview", "--refresh", "--expect-no-changes").ok()
-    assert harmed(lab, SERVICES) == {}
+    assert harmed(lab) == {}
 
 
 def test_an_update_loses_no_write(databases):
     before = {task for service in SERVICES for task in tasks_of(databases, service)}
     databases.up().ok()
     assert not before & {*databases.tasks()}
-    assert harmed(databases, SERVICES) == {}
+    assert harmed(databases) == {}
 
 
 def test_a_drain_names_the_services_that_stop_and_loses_no_write(databases):
@@ -70,13 +78,13 @@ def test_a_drain_names_the_services_that_stop_and_loses_no_write(databases):
     assert databasekit.on(databases, "phone-1") == []
     configure(databases)
     databases.up().ok()
-    assert harmed(databases, SERVICES) == {}
+    assert harmed(databases) == {}
 
 
 def test_a_reboot_loses_no_write(databases):
     for phone in WITH_DATA:
         databases.operations("drill-reboot", phone).ok()
-    assert harmed(databases, SERVICES) == {}
+    assert harmed(databases) == {}
 
 
 def test_a_move_loses_no_write(databases):
@@ -85,25 +93,25 @@ def test_a_move_loses_no_write(databases):
             databases.operations("move", service, "phone-3").ok()
         print(databases.operations("move", service, "phone-2").ok().output)
     assert databasekit.on(databases, "phone-2") == sorted(SERVICES)
-    assert harmed(databases, SERVICES) == {}
+    assert harmed(databases) == {}
 
 
 def test_an_upgrade_of_the_phone_loses_no_write(databases):
     packagekit.offer(databases, "phone-2", "newer", "true")
     assert "upgraded phone-2" in databases.operations("upgrade", "phone-2").ok().output
-    assert harmed(databases, SERVICES) == {}
+    assert harmed(databases) == {}
 
 
 def test_a_demoted_first_manager_loses_no_write(databases):
     configure(databases, ROLES | {"phone-2": "worker", "phone-4": "manager"})
     databases.up().ok()
-    assert harmed(databases, SERVICES) == {}
+    assert harmed(databases) == {}
 
 
 def test_down_and_up_lose_no_write(databases):
     databases.destroy().ok()
     databases.up().ok()
-    assert harmed(databases, SERVICES) == {}
+    assert harmed(databases, databasekit.COUNT_AFTER_SECONDS) == {}
 
 
 def test_on_a_blank_phone_the_databases_return_from_their_copies(databases):
