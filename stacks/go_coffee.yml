@@ -9,7 +9,7 @@
 #
 # One phone must carry the label storage=true: the database's volume stays there. Or the shop uses
 # a database that survives its phone, with POSTGRES_HOST and stacks/database/stack.yml: see
-# docs/operations.md, "Let the database survive its phone".
+# docs/shop.md, "Let the database survive its phone".
 
 x-database: &database
   IN_DOCKER: "true"

@@ -1,25 +1,29 @@
-"""The recipes of docs/operations.md, read as a person reads them and run on a simulated lab."""
+"""The recipes of the manual, read as a person reads them and run on a simulated lab."""
 
 from __future__ import annotations
 
 import re
 import shlex
 import subprocess
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Literal
 
 import pytest
 import yaml
-from labkit import LOOPBACK, NAME, ROOT, SECONDS, Lab
+from labkit import LOOPBACK, NAME, PHONES, ROOT, SECONDS, Lab, wait_for
 
 from cloudlet.simulator.names import Lab as LabNames
 
-PAGE = ROOT / "docs" / "operations.md"
+DOCS = ROOT / "docs"
 README = ROOT / "README.md"
-PHONES_PAGE = ROOT / "docs" / "phones.md"
-README_COMMANDS = "Other commands"
+# The pages that each part of `make test-long` follows.
+PAGES = {
+    "manual": ("troubleshooting", "phones", "lab"),
+    "manual_apps": ("data", "applications", "shop"),
+}
 FIRST_CONTACT = "First contact"
 # Before any title: what brings a lab and takes it away.
 OPENING = "Before any heading"
@@ -78,7 +82,7 @@ def recipes(page: str) -> dict[str, list[Step]]:
             quick = True
         elif match["reason"]:
             kept_out = True
-        elif kept_out or match["kind"] == "text":
+        elif kept_out or match["kind"] in ("text", "yaml", "python"):
             kept_out = False
         else:
             kind = "hands" if match["hands"] else match["kind"]
@@ -136,6 +140,24 @@ class Runner:
             case "sh":
                 self._shell(step.text)
 
+    def follow(self, title: str, steps: list[Step]) -> None:
+        """Runs a recipe. Afterwards, the swarm must have just the phones of the lab's file."""
+        for step in steps:
+            self.run(step)
+        phones = yaml.safe_load(self.file.read_text())["config"]["cloudlet:phones"]
+        wanted = set() if title == "Remove the lab" else set(phones)
+        assert wait_for(lambda: self._members() == wanted, 90), title
+
+    def _members(self) -> set[str]:
+        """The nodes that are ready, from the first manager that answers."""
+        for phone in PHONES:
+            try:
+                nodes = self.lab.on(phone, "docker node ls --format '{{.Hostname}} {{.Status}}'")
+            except AssertionError:
+                continue
+            return {line.split()[0] for line in nodes.splitlines() if line.endswith(" Ready")}
+        return set()
+
     def copy_of(self, compose_file: str) -> Path:
         """What is changed in place of a compose file of the checkout, beside it."""
         path = ROOT / compose_file
@@ -147,7 +169,7 @@ class Runner:
         document = changed(yaml.safe_load(before.read_text()), step)
         copy.write_text(yaml.safe_dump(document, sort_keys=False))
         for stack in stacks.values():
-            if stack["file"] == step.compose_file:
+            if stack.get("file") == step.compose_file:
                 stack["file"] = str(copy.relative_to(ROOT))
 
     def _shell(self, text: str) -> None:
@@ -182,6 +204,10 @@ def _simulated(config: dict[str, Any]) -> dict[str, Any]:
             simulated = names.phone(int(phone["address"].removeprefix(_NETWORK)))
             phone["address"] = simulated.address
             phone["ssh"] = {"host": LOOPBACK, "port": simulated.ssh_port}
+    if floating := config.get("cloudlet:floatingAddress"):
+        network = names.phone(1).address.rpartition(".")[0]
+        config["cloudlet:floatingAddress"] = f"{network}.{floating.rpartition('.')[2]}"
+        config.pop("cloudlet:entryAddress", None)
     return config
 
 
@@ -194,23 +220,43 @@ def opening() -> list[Step]:
 
 def first_contact() -> list[Step]:
     """From blank phones to a lab, as the page about real phones has it."""
-    return recipes(PHONES_PAGE.read_text(encoding="utf-8"))[FIRST_CONTACT]
+    return recipes((DOCS / "phones.md").read_text(encoding="utf-8"))[FIRST_CONTACT]
 
 
-def parameters(*, quick: bool) -> list[Any]:
-    """Every recipe's title and steps for a test of each.
+@contextmanager
+def fresh_lab(folder: Path) -> Iterator[Runner]:
+    """Blank phones after the README's `make up`, as a lab with a name of its own."""
+    lab = Lab(folder)
+    lab.lab_up("--blank")
+    lab.configure()
+    runner = Runner(lab=lab, stack=NAME, file=ROOT / f"Pulumi.{NAME}.yaml")
+    # A killed run leaves its backup, and cloudlet never writes over one.
+    _remove_written_files()
+    runner.file.write_text(lab.config.read_text())
+    try:
+        runner.run(opening()[0])
+        yield runner
+    finally:
+        _remove_written_files()
 
-    With ``quick`` it is the steps that are. Otherwise the README's commands for a running lab are
-    there too; those that are quick name the dev lab, and its others make and end one.
-    """
-    readme = recipes(README.read_text(encoding="utf-8"))
-    page = recipes(PAGE.read_text(encoding="utf-8"))
-    if quick:
-        both = [*page.items(), *readme.items()]
-        chosen = [(title, [step for step in steps if step.quick]) for title, steps in both]
-    else:
-        others = [step for step in readme[README_COMMANDS] if not step.quick]
-        chosen = list(page.items())
-        # They name the fifth phone.
-        chosen.insert(list(page).index("Add a phone") + 1, (README_COMMANDS, others))
-    return [pytest.param(title, steps, id=title) for title, steps in chosen if steps]
+
+def _remove_written_files() -> None:
+    for pattern in (f"Pulumi.{NAME}.yaml", f"stacks/{NAME}[.-]*.yml", f".cloudlet/{NAME}.age"):
+        for file in ROOT.glob(pattern):
+            file.unlink()
+
+
+def of_page(name: str) -> dict[str, list[Step]]:
+    """The page's recipes for a running lab."""
+    found = recipes((DOCS / f"{name}.md").read_text(encoding="utf-8"))
+    return {title: steps for title, steps in found.items() if title != FIRST_CONTACT}
+
+
+def quick() -> list[Any]:
+    """The title and the quick steps of each recipe on any page, for a test of each."""
+    return [
+        pytest.param(title, chosen, id=title)
+        for page in (README, *sorted(DOCS.glob("*.md")))
+        for title, steps in recipes(page.read_text(encoding="utf-8")).items()
+        if (chosen := [step for step in steps if step.quick])
+    ]

@@ -128,7 +128,7 @@ def test_a_refresh_finds_nothing_changed(cluster: Lab) -> None:
     cluster.pulumi("preview", "--refresh", "--expect-no-changes").ok()
 
 
-@pytest.mark.parametrize(("_title", "steps"), recipes.parameters(quick=True))
+@pytest.mark.parametrize(("_title", "steps"), recipes.quick())
 def test_what_the_recipes_tell_to_look_at_is_there(
     cluster: Lab, _title: str, steps: list[recipes.Step]
 ) -> None:

@@ -61,9 +61,10 @@ def test_every_message_that_a_page_explains_is_printed(page: Path) -> None:
             assert part in printed, message
 
 
-def test_what_a_person_does_with_a_lab_is_in_the_readme_or_the_recipes() -> None:
-    told = names(ROOT / "README.md") | names(ROOT / "docs" / "operations.md")
-    assert told | INNER >= TARGETS
+def test_what_a_person_does_with_a_lab_is_in_the_manual() -> None:
+    # The generated reference names every target.
+    explained = {name for page in PAGES if page.stem != "commands" for name in names(page)}
+    assert explained | INNER >= TARGETS
     assert TARGETS >= INNER
 
 
@@ -115,8 +116,9 @@ KINDS = {"sh", "diff", "text", "yaml", "python"}
 
 def run_by_a_test() -> set[str]:
     """The text of every block that a lab test runs."""
-    both = [*recipes.parameters(quick=True), *recipes.parameters(quick=False)]
-    steps = [step for each in both for step in each.values[1]]
+    pages = [recipes.of_page(name) for part in recipes.PAGES.values() for name in part]
+    steps = [step for page in pages for recipe in page.values() for step in recipe]
+    steps += [step for each in recipes.quick() for step in each.values[1]]
     opening = "".join(f"{step.text}\n" for step in recipes.opening())
     return {step.text for step in [*steps, *recipes.first_contact()]} | {opening}
 
@@ -147,9 +149,11 @@ def test_every_block_of_commands_is_run_by_a_test_or_says_why_not(page: Path) ->
 def test_the_pages_have_blocks_of_each_kind() -> None:
     kinds = {kind for page in PAGES for _, kind, _ in blocks(page)}
     assert kinds == KINDS
-    assert any(
-        step.quick for steps in recipes.recipes(recipes.PAGE.read_text()).values() for step in steps
-    )
+    assert recipes.quick()
+
+
+def test_the_readme_is_short() -> None:
+    assert len(recipes.README.read_text(encoding="utf-8").splitlines()) <= 120
 
 
 def test_what_the_readme_has_of_real_phones_is_what_their_page_has_step_by_step() -> None:
