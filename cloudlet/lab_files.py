@@ -17,7 +17,7 @@ from components.project.hints import hint
 _LABS_KEY = re.compile(r"^ +[\"']?(cloudlet:|[\w-]+:phones\b)", re.MULTILINE)
 
 
-def is_labs(file: Path) -> bool:
+def is_lab_file(file: Path) -> bool:
     """Whether cloudlet reads anything in this ``Pulumi.<lab>.yaml``."""
     return _LABS_KEY.search(file.read_text("utf-8", "replace")) is not None
 
@@ -34,7 +34,7 @@ def check(stack: str) -> None:
     if file.is_file():
         if mistake := lab_yaml.mistake(file):
             raise ToolchainError(mistake)
-        if not is_labs(file):
+        if not is_lab_file(file):
             raise ToolchainError(
                 f"{file} is not a lab's file, because none of its keys begins with `cloudlet:`. Go "
                 f"to the folder of your labs, or make one with `{hint('init')}` in an empty folder"

@@ -132,7 +132,7 @@ def _lab(
 ) -> config.Lab:
     ours = f"{project}:"
     own = [key for key in values if key.startswith(ours)]
-    problems = config.strays(values, project)
+    problems = config.stray_keys(values, project)
     try:
         lab = config.load(
             {key.removeprefix(ours): values[key] for key in own},

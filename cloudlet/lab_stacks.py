@@ -8,7 +8,7 @@ from pathlib import Path
 
 from components import compose, config
 from components.compose import StackSpec
-from components.compose.other_meaning import unmade_folders, unread_files
+from components.compose.compose_differences import unmade_folders, unread_files
 from components.config.paths import portable
 from components.images import build_secrets, lab_images
 from components.services import guard, placement

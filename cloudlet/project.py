@@ -58,7 +58,7 @@ def update_own_files(folder: Path) -> None:
     if is_checkout(folder) or (folder / "components" / "__init__.py").exists():
         # In a checkout, these files are part of it.
         return
-    if not any(map(lab_files.is_labs, folder.glob("Pulumi.*.yaml"))):
+    if not any(map(lab_files.is_lab_file, folder.glob("Pulumi.*.yaml"))):
         # A project that has nothing to do with cloudlet.
         return
     for name in (DIAL, SCHEMA):

@@ -17,7 +17,7 @@ from components.floating_address import FloatingAddress, FloatingAddressArgs
 from components.images.registry_login import header_for, header_for_cache, host_of
 from components.images.wanted import wanted
 from components.phone import Phone
-from components.phones.copy_places import are_away
+from components.phones.copy_places import are_external
 from components.registry import Registry, RegistryArgs
 from components.roll_call import RollCall
 from components.sent_images import SentImages
@@ -179,7 +179,7 @@ def _volumes(
         ],
         groups=linked,
         copies=bool(lab.backup),
-        away=any(are_away(args.places) for args in lab.backup.values()),
+        away=any(are_external(args.places) for args in lab.backup.values()),
         opts=pulumi.ResourceOptions(depends_on=[*phones.values(), *copies]),
     )
 

@@ -104,7 +104,7 @@ class ConditionProvider(Provider):
             ):
                 raise
             keys = _olds["daemon_keys"]
-            docker_config.leave_for_later(error, keys, _news["daemon_keys"])
+            docker_config.defer_change(error, keys, _news["daemon_keys"])
             return UpdateResult(_kept({**_news, "daemon_json": keys, "daemon_keys": keys}))
         return UpdateResult(_kept(_news))
 
@@ -181,7 +181,7 @@ def _repair(host: Host, props: Mapping[str, Any]) -> None:
     """
     try:
         with connect(host) as session:
-            access.open_up(session, props["password"])
+            access.install_root_rule(session, props["password"])
         for aspect in _wrong(host, props):
             _REPAIRS[aspect](host, props)
         left = _wrong(host, props)

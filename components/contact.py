@@ -134,7 +134,7 @@ def first_contact(host: Host, password: str) -> dict[str, Any]:
     """
     with connect(host, password or None) as session:
         key = load_key(host.key_file)
-        access.open_up(session, password)
+        access.install_root_rule(session, password)
         told = run_script(
             session,
             "contact.sh",

@@ -17,7 +17,7 @@ from pulumi.dynamic import CreateResult, Resource, UpdateResult
 from components.project.hints import hint
 
 from .dynamic import Provider, echo, echo_once, plan_words, run_script
-from .phones.copy_places import are_away
+from .phones.copy_places import are_external
 from .remote import shell
 from .remote.ssh import Host, PhoneError, UnreachableError, connect
 from .volumes.on_phones import FILES
@@ -168,7 +168,7 @@ def _install(props: Mapping[str, Any]) -> None:
         serialization.NoEncryption(),
     )
     places: Sequence[str] = props["places"]
-    by_ssh_away = are_away(places) and any(" sftp://" in place for place in places)
+    by_ssh_away = are_external(places) and any(" sftp://" in place for place in places)
     settings = {
         "PHONE": host.name,
         "EVERY": str(every),

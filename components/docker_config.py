@@ -12,7 +12,7 @@ from pulumi.dynamic import CreateResult, Resource, UpdateResult
 from components.project.hints import hint
 
 from .dynamic import Provider, changed_keys, echo, echo_once, run_script
-from .images.registry_container import take_away
+from .images.registry_container import uninstall
 from .phones import daemon_json
 from .remote.engine_api import Engine
 from .remote.logins import connect
@@ -58,7 +58,7 @@ class DockerConfigProvider(Provider):
         except UnreachableError as error:
             if changed_keys(_olds, _news, self.updates) != ["keys"]:
                 raise
-            leave_for_later(error, _olds["keys"], _news["keys"])
+            defer_change(error, _olds["keys"], _news["keys"])
             return UpdateResult({**_news, "keys": _olds["keys"], "late": True})
         return UpdateResult(dict(_news))
 
@@ -98,7 +98,7 @@ class DockerConfig(Resource, module="cloudlet", name="DockerConfig"):
         )
 
 
-def leave_for_later(error: UnreachableError, olds: dict[str, Any], news: dict[str, Any]) -> None:
+def defer_change(error: UnreachableError, olds: dict[str, Any], news: dict[str, Any]) -> None:
     """Prints that the phone keeps ``olds`` until it is back, if only the registry's address
     changes.
 
@@ -122,7 +122,7 @@ def _forget_registry(session: Session) -> None:
     another phone meanwhile."""
     client = Engine(session)
     try:
-        take_away(client)
+        uninstall(client)
     except PhoneError as error:
         echo(f"{error}; if {session.host.name} had the lab's registry, the registry is still on it")
     finally:

@@ -22,7 +22,7 @@ from .dynamic.memo import once
 from .remote.engine_api import Engine, EngineError
 from .remote.ssh import PhoneError
 from .remote.swarm_api import Access, manager_of
-from .services.stack_order import likely_meant
+from .services.stack_order import closest_name
 from .shared_object import delete_unused
 
 # A hidden input: whether this is a preview.
@@ -144,7 +144,7 @@ def _found(props: dict[str, Any]) -> dict[str, Any]:
     kind, name = props["kind"], props["object"]
     with manager_of(props) as manager:
         found = look_up(manager, kind, name)
-        meant = "" if found else props.get("meant") or likely_meant(name, _names(manager, kind))
+        meant = "" if found else props.get("meant") or closest_name(name, _names(manager, kind))
         if found is None and kind == "networks" and name not in DOCKERS_OWN and not meant:
             found = _make(manager, name)
     if found is None:

@@ -15,7 +15,7 @@ from pulumi.dynamic import CreateResult, DiffResult, Resource, UpdateResult
 from pulumi.output import Unknown
 
 from .dynamic import Provider, echo_once
-from .remote.swarm_api import also_ask
+from .remote.swarm_api import set_known_managers
 
 # One must answer, and one may be off.
 ENOUGH = 2
@@ -29,8 +29,8 @@ class KnownManagersProvider(Provider):
         return CreateResult("managers", dict(props))
 
     def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
-        also_ask(_olds["hosts"])
-        worn = worn_out(_olds["hosts"], _news["hosts"], _news["managers"])
+        set_known_managers(_olds["hosts"])
+        worn = is_outdated(_olds["hosts"], _news["hosts"], _news["managers"])
         if worn:
             echo_once(
                 f"cloudlet now reaches the swarm through {', '.join(_news['managers'])}. Lines "
@@ -40,7 +40,7 @@ class KnownManagersProvider(Provider):
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
         hosts = renewed(_olds["hosts"], _news["hosts"])
-        also_ask(hosts)
+        set_known_managers(hosts)
         return UpdateResult({**_news, "hosts": hosts})
 
 
@@ -65,7 +65,7 @@ class KnownManagers(Resource, module="cloudlet", name="KnownManagers"):
         )
 
 
-def worn_out(
+def is_outdated(
     recorded: Sequence[Mapping[str, Any]], configured: Sequence[Any], managers: Collection[str]
 ) -> bool:
     """Whether too few of the recorded phones are still managers at their recorded address.

@@ -18,9 +18,9 @@ from components.project.hints import hint
 
 from .dynamic import Provider, echo, echo_once, repair_hint, run_script
 from .images.registry_api import RegistryApi
-from .images.registry_container import CONTAINER, VOLUME, stop, take_away
+from .images.registry_container import CONTAINER, VOLUME, stop, uninstall
 from .images.registry_place import RegistryPlace, lost
-from .images.registry_spec import IMAGE, MARK, container, give_login, place_of
+from .images.registry_spec import IMAGE, MARK, container, copy_login, place_of
 from .images.upstream import HUB
 from .remote.engine_api import Engine, EngineError, engine, failure_in
 from .remote.ssh import Host, PhoneError, Session, UnreachableError, connect
@@ -91,7 +91,7 @@ class RegistryProvider(Provider):
     def delete(self, _id: str, _props: dict[str, Any]) -> None:
         try:
             with engine(Host.from_inputs(_props["phone"])) as client:
-                take_away(client)
+                uninstall(client)
         except UnreachableError as error:
             echo_once(str(error))
             echo(
@@ -253,7 +253,7 @@ def _start(
     asked["HostConfig"]["Dns"] = name_servers
     try:
         client.post("/containers/create", asked, name=CONTAINER)
-        give_login(session, props.get("login", ""))
+        copy_login(session, props.get("login", ""))
         client.post(f"/containers/{CONTAINER}/start")
     except EngineError as error:
         stop(client)

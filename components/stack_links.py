@@ -10,7 +10,7 @@ import pulumi
 
 from .compose import Service, StackSpec
 from .external import External, Made
-from .services.stack_order import Plan, Thing, likely_meant, things
+from .services.stack_order import Plan, Thing, closest_name, objects_by_kind
 from .shared_object import SharedObject
 from .swarm import Swarm
 
@@ -48,7 +48,7 @@ class StackLinks:
                 parent=parent,
                 swarm=swarm,
             )
-            for kind, items in things(spec).items()
+            for kind, items in objects_by_kind(spec).items()
             for key, item in items.items()
             if item.external
         }
@@ -64,7 +64,7 @@ class StackLinks:
             key=key,
             access=swarm.access,
             made=made,
-            meant=likely_meant(thing[1], self._plan.offers.get(thing[0], ())),
+            meant=closest_name(thing[1], self._plan.offers.get(thing[0], ())),
             opts=pulumi.ResourceOptions(
                 parent=parent,
                 depends_on=[swarm, *([shared] if shared else [])],
@@ -91,7 +91,7 @@ class StackLinks:
         the returned resources."""
         offered: list[pulumi.Resource] = []
         for (kind, key), (docker_id, full) in made.items():
-            thing = (kind, things(spec)[kind][key].name)
+            thing = (kind, objects_by_kind(spec)[kind][key].name)
             if self._plan.makers.get(thing) != spec.name:
                 continue
             shared = SharedObject(

@@ -37,7 +37,7 @@ class VolumesProvider(Provider):
         homes: Mapping[str, Sequence[str]] = olds.get("homes", {})
         for group in (Group(**each) for each in news["groups"]):
             for phone in sorted({one for name in group.volumes for one in homes.get(name, ())}):
-                if line := choosing.stoppage(group, phone, nodes):
+                if line := choosing.drain_warning(group, phone, nodes):
                     yield line
                 if line := choosing.separation(group, phone, nodes):
                     yield f"warning: {line}"

@@ -14,7 +14,7 @@ from typing import Final
 
 from . import without_clouds
 from .errors import ToolchainError
-from .golang import compiler, out_of_home
+from .golang import compiler, telemetry_settings
 from .layout import Layout
 from .progress import Progress, say, shown
 from .versions import WANTED
@@ -71,7 +71,7 @@ def _environment(layout: Layout, given: Mapping[str, str]) -> dict[str, str]:
     """The environment for Go. The computer's own settings decide from where Go downloads."""
     return {
         **given,
-        **out_of_home(layout.cache, given),
+        **telemetry_settings(layout.cache, given),
         "PWD": str(layout.cli_module),
         "CGO_ENABLED": "0",
         "GOPATH": str(_scratch(layout)),

@@ -26,7 +26,7 @@ def compiler(layout: Layout, environment: Mapping[str, str]) -> Path:
     return _install(layout)
 
 
-def out_of_home(cache: Path, given: Mapping[str, str]) -> dict[str, str]:
+def telemetry_settings(cache: Path, given: Mapping[str, str]) -> dict[str, str]:
     """Settings with which Go writes its telemetry below `cache`, and still reads `go env -w`."""
     config = Path(given.get("XDG_CONFIG_HOME") or Path.home() / ".config")
     return {

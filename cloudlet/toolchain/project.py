@@ -46,7 +46,7 @@ def missing_file(file: Path, stack: str) -> str:
     )
 
 
-def is_of_another(file: Path, project: str) -> bool:
+def has_wrong_namespace(file: Path, project: str) -> bool:
     """Whether a lab's file was written for `PROJECT`, and has no keys for this `project`."""
     keys = re.findall(
         r"^ +[\"']?([\w-]+):[\w-]+[\"']?:", file.read_text("utf-8", "replace"), re.MULTILINE

@@ -26,7 +26,7 @@ from .project import (
     Target,
     declares_keys,
     file_backend,
-    is_of_another,
+    has_wrong_namespace,
     missing_file,
     named_stack,
     plain_state_file,
@@ -177,7 +177,7 @@ def _check_project(about: Target, arguments: Sequence[str], state: Path | None) 
     file = about.directory / (_other_file(arguments) or f"Pulumi.{about.stack}.yaml")
     if about.command not in _READING_FILE or not file.is_file():
         return
-    if is_of_another(file, about.project) and (
+    if has_wrong_namespace(file, about.project) and (
         declares_keys(about.directory) or _is_made_as(PROJECT, state, about)
     ):
         raise ToolchainError(

@@ -9,13 +9,13 @@ from components.project.hints import set_secret
 
 from .collapse import collapse
 from .environment import Read, read_bytes
-from .filling import Text
 from .formats import FORMAT, check_format
 from .model import Content, FileReference
 from .names import NAMESPACE_LABEL, check_content_name, external_name, own_name
 from .node import Node, no_such
-from .prefixes import BEGINS_WITH, warn_of_address, wrong_start
+from .prefixes import BEGINS_WITH, missing_prefix, warn_of_address
 from .report import as_secret
+from .substitution import Text
 
 Kind = Literal["secret", "config"]
 
@@ -72,7 +72,9 @@ def _content(
             what = "empty" if not data else f"larger than {LARGEST[kind]} bytes"
             remedy = _correction(place, given[0])
             place.problem(f"the {kind} is {what}, which Swarm refuses; {remedy}")
-        elif data and BEGINS_WITH in fields and (wrong := wrong_start(data, fields[BEGINS_WITH])):
+        elif (
+            data and BEGINS_WITH in fields and (wrong := missing_prefix(data, fields[BEGINS_WITH]))
+        ):
             what = f"the {kind}" if given[0] in _WRITTEN else f"the value of {place.shown}"
             place.problem(f"{what} {wrong}; {_correction(place, given[0])}")
         elif data and BEGINS_WITH in fields:

@@ -8,7 +8,6 @@ from dataclasses import dataclass, replace
 from . import specification
 from .dependencies import check_cycles, check_ends
 from .files import FROM_VARIABLE, contents
-from .filling import fill, variables_wanted
 from .keys import TOP_IGNORED, TOP_KEYS, TOP_REFUSED
 from .model import Content, Service, StackSpec
 from .mounts import volumes
@@ -22,6 +21,7 @@ from .replacement import replacements, without_replaced
 from .report import Report
 from .sections import Part, appearances, check_versions, last_entries, without_extensions
 from .services import Surroundings, service
+from .substitution import fill, variables_wanted
 from .templates import ESCAPED
 from .translation.disk import Disk
 from .translation.filler import spread_fillers

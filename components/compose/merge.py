@@ -13,9 +13,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TypeAlias
 
-from .filling import Text
 from .node import Node
 from .report import KEPT
+from .substitution import Text
 from .units import parse_duration, parse_size
 
 Rule: TypeAlias = Callable[[Node, Node], Node]

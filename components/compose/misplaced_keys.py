@@ -19,7 +19,7 @@ _SECTIONS = {"networks": "network", "volumes": "volume", "secrets": "secret", "c
 _MOST = 3
 
 
-def right_places(path: str) -> list[str]:
+def suggested_paths(path: str) -> list[str]:
     """The most likely places for the last key of ``path``, which is in a wrong place.
 
     Messages name places like this: ``services.web.replicas``.

@@ -10,10 +10,10 @@ from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 from typing import TypeVar
 
-from .filling import Text, not_set
-from .misplaced_keys import right_places
+from .misplaced_keys import suggested_paths
 from .report import Report, join
 from .spelling import misspelt, nearest
+from .substitution import Text, not_set
 from .yaml_blanks import ODD_BLANK, has_odd_blank
 from .yaml_mistakes import glued_key
 from .yaml_text import Value, go_text
@@ -263,7 +263,7 @@ def unknown_key(entry: Node, key: str, known: Collection[str]) -> str:
         hint = f"write {sure}"
     elif entry.path == key and entry.is_mapping and {"image", "build"} & entry.entries().keys():
         hint = "services belong under services:"
-    elif places := right_places(entry.path):
+    elif places := suggested_paths(entry.path):
         hint = f"write {one_of(places)}"
     elif near := nearest(key, known):
         hint = f"write {near}"

@@ -32,7 +32,7 @@ def check_environment(
             wanted = place.entries().get(BEGINS_WITH)
             for variable, starts in wanted.entries().items() if wanted else ():
                 value = services[name].environment.get(variable, "")
-                if value and (wrong := wrong_start(value.encode(), starts)):
+                if value and (wrong := missing_prefix(value.encode(), starts)):
                     _written(variable, places, starts).problem(wrong)
                 else:
                     warn_of_address(value, _written(variable, places, starts))
@@ -45,7 +45,7 @@ def warn_of_address(value: str, place: Node) -> None:
             place.report.warn(place.path, f"the address {words}")
 
 
-def wrong_start(data: bytes, starts: Node) -> str:
+def missing_prefix(data: bytes, starts: Node) -> str:
     """How ``data`` must begin, if it begins with none of the texts in ``starts``; else empty."""
     texts = starts.texts()
     if not texts or any(_begins(data, text) for text in texts):

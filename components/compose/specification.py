@@ -12,12 +12,12 @@ from collections.abc import Iterator, Mapping, Sequence
 from functools import cache
 from typing import TYPE_CHECKING, Any, cast
 
-from .filling import Text, not_set
 from .keys import SERVICE_IGNORED
 from .node import Node, one_of, unknown_key
 from .published import schema, service_keys
 from .report import join
 from .sections import Part
+from .substitution import Text, not_set
 from .yaml_text import Value
 
 if TYPE_CHECKING:

@@ -3,7 +3,7 @@
 from .lab import Backup, Lab, LabWifi, Login, Phone, Ssh, Stack
 from .loading import load
 from .model import Engine, Swarm
-from .namespaces import namespace, strays
+from .namespaces import namespace, stray_keys
 from .problems import ConfigError
 
 __all__ = [
@@ -19,5 +19,5 @@ __all__ = [
     "Swarm",
     "load",
     "namespace",
-    "strays",
+    "stray_keys",
 ]

@@ -67,7 +67,9 @@ def _map(value: object) -> Mapping[str, object]:
     return cast("Mapping[str, object]", value) if isinstance(value, Mapping) else {}
 
 
-def across(written: Written, *, root: Path, encrypted: Collection[str] | None) -> Iterator[Problem]:
+def check_across_keys(
+    written: Written, *, root: Path, encrypted: Collection[str] | None
+) -> Iterator[Problem]:
     """All mistakes between keys. ``encrypted`` has the keys that Pulumi keeps secret, or ``None``
     if unknown."""
     yield from _members(written)

@@ -49,7 +49,9 @@ def load(values: Mapping[str, str], *, root: Path, encrypted: Collection[str] | 
     reported = {problem.path for problem in problems}
     problems += [problem for problem in found if problem.path not in reported]
     document = checks.Written(raw, problems)
-    problems = once([*problems, *checks.across(document, root=root, encrypted=encrypted)])
+    problems = once(
+        [*problems, *checks.check_across_keys(document, root=root, encrypted=encrypted)]
+    )
     if written is None or problems:
         raise ConfigError(str(problem) for problem in sorted(problems, key=_place))
     return _lab(written, root, plain_stacks=encrypted is not None and "stacks" not in encrypted)

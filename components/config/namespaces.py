@@ -18,7 +18,7 @@ def namespace(keys: Iterable[str], project: str) -> str:
     return project if f"{project}:phones" in keys else "cloudlet"
 
 
-def strays(keys: Iterable[str], project: str) -> list[str]:
+def stray_keys(keys: Iterable[str], project: str) -> list[str]:
     """A line for each key that nobody reads, but that begins with a name like ``project`` or has
     the name of a setting of ours."""
     told: list[str] = []

@@ -15,7 +15,7 @@ def stop(client: Engine) -> None:
     _gone(client, f"/containers/{CONTAINER}", force=True)
 
 
-def take_away(client: Engine) -> None:
+def uninstall(client: Engine) -> None:
     """Removes container and volume, if they exist."""
     stop(client)
     _gone(client, f"/volumes/{VOLUME}")

@@ -65,7 +65,7 @@ def container(props: Mapping[str, Any]) -> dict[str, Any]:
     return asked
 
 
-def give_login(session: Session, text: str) -> None:
+def copy_login(session: Session, text: str) -> None:
     """Copies the login into the container before it starts."""
     login = read(text)
     if login is None:

@@ -70,7 +70,7 @@ def check(session: Session, password: str) -> None:
         _as_root(session, root, password, "true")
 
 
-def open_up(session: Session, password: str) -> None:
+def install_root_rule(session: Session, password: str) -> None:
     """Lets the user become root without a password from now on. This is the only use of
     ``password``.
 

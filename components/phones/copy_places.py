@@ -35,7 +35,7 @@ def places(backup: Backup, phones: Sequence[Phone], own: str) -> list[str]:
     ]
 
 
-def are_away(places: Iterable[str]) -> bool:
+def are_external(places: Iterable[str]) -> bool:
     """Whether these places are outside of the lab."""
     return not all(f" sftp://{GUEST}@" in place for place in places)
 

@@ -28,7 +28,7 @@ AVOID_SECONDS = 30.0
 _silent: dict[tuple[str, int], tuple[float, str]] = {}
 _last: dict[str, str] = {}
 _lost: dict[str, float] = {}
-# The newest list of managers to ask: see :func:`also_ask`.
+# The newest list of managers to ask: see :func:`set_known_managers`.
 _also: list[Mapping[str, Any]] = []
 
 
@@ -66,7 +66,7 @@ def hosts_of(props: Mapping[str, Any]) -> list[Host]:
     return [Host.from_inputs(manager) for manager in (*given, *newer)]
 
 
-def also_ask(recorded: Sequence[Mapping[str, Any]]) -> None:
+def set_known_managers(recorded: Sequence[Mapping[str, Any]]) -> None:
     """Tells all resources of this run the managers from the lab's record."""
     _also[:] = recorded
 

@@ -12,7 +12,7 @@ from components.project.hints import hint
 from .task_records import (
     ENDED_WELL,
     FAILED,
-    ended_for_good,
+    is_completed,
     is_given_up,
     iteration,
     last_of_each,
@@ -122,7 +122,7 @@ def judge(
         and same_spec(task["Spec"], template)
     ]
     last = [task for task in last_of_each(tasks) if same_spec(task["Spec"], template)]
-    ended = sum(ended_for_good(task, job=job) for task in last)
+    ended = sum(is_completed(task, job=job) for task in last)
     desired = _desired(service, tasks, ended)
     ended = min(ended, desired)
     running = sum(task["Status"]["State"] == "running" for task in current)
@@ -169,7 +169,7 @@ def judge(
     )
 
 
-def once_more() -> str:
+def retry_hint() -> str:
     """What the user can do after an update was rolled back."""
     return f"`{hint('up')}` tries it again"
 
@@ -336,7 +336,7 @@ def _ends(tasks: Sequence[Mapping[str, Any]], template: Mapping[str, Any]) -> di
 
 def _verdict(state: str, message: str) -> str:
     if state in _ROLLED_BACK:
-        return f"the update failed and was rolled back ({message}); {once_more()}"
+        return f"the update failed and was rolled back ({message}); {retry_hint()}"
     if state == "paused":
         return f"the update was paused ({message})"
     return ""

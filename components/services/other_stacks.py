@@ -10,15 +10,15 @@ from components.compose.replacement import REPLACED_BY
 from components.compose.spelling import misspelt
 
 
-def the_service(stacks: Mapping[str, StackSpec], mine: str, wanted: str) -> tuple[str, str] | None:
+def find_service(stacks: Mapping[str, StackSpec], mine: str, wanted: str) -> tuple[str, str] | None:
     """The stack and Swarm's name of the service that a file of the stack ``mine`` calls ``wanted``,
     if just one has that name."""
     found = _services(stacks, mine, wanted)
     return found[0] if len(found) == 1 else None
 
 
-def why_none(stacks: Mapping[str, StackSpec], mine: str, wanted: str) -> str:
-    """Why :func:`the_service` finds none, and what to write instead."""
+def explain_not_found(stacks: Mapping[str, StackSpec], mine: str, wanted: str) -> str:
+    """Why :func:`find_service` finds none, and what to write instead."""
     if several := [full for _, full in _services(stacks, mine, wanted)]:
         return f"several stacks have a service of that name; write {one_of(several)}"
     own = stacks[mine].services

@@ -10,7 +10,7 @@ from itertools import pairwise
 from components.compose import Content, Network, StackSpec
 from components.compose.spelling import misspelt
 
-from .other_stacks import the_service, why_none, without_replacement
+from .other_stacks import explain_not_found, find_service, without_replacement
 
 Thing = tuple[str, str]
 """A kind (networks, secrets or configs) and the name by which compose files call one."""
@@ -68,12 +68,12 @@ def arrange(stacks: Mapping[str, StackSpec]) -> Plan:
     lacking = without_replacement(stacks)
     warnings = [*lacking.values()]
     for name, service, wanted in _dependencies(stacks):
-        found = the_service(stacks, name, wanted)
+        found = find_service(stacks, name, wanted)
         if found is None:
             if (name, wanted) not in lacking:
                 warnings.append(
                     f"stacks.{name}: services.{service}.depends_on: cloudlet does not wait for "
-                    f"{wanted}, because {why_none(stacks, name, wanted)}"
+                    f"{wanted}, because {explain_not_found(stacks, name, wanted)}"
                 )
             continue
         other, full = found
@@ -94,7 +94,7 @@ def arrange(stacks: Mapping[str, StackSpec]) -> Plan:
     )
 
 
-def likely_meant(name: str, known: Sequence[str]) -> str:
+def closest_name(name: str, known: Sequence[str]) -> str:
     """The one of the ``known`` names that the user probably meant by ``name``; empty if none.
 
     Many people write ``proxy`` for the network ``proxy`` of the stack ``edge``, but Swarm calls it
@@ -105,14 +105,14 @@ def likely_meant(name: str, known: Sequence[str]) -> str:
     return misspelt(name, known)
 
 
-def things(spec: StackSpec) -> dict[str, Mapping[str, Network | Content]]:
+def objects_by_kind(spec: StackSpec) -> dict[str, Mapping[str, Network | Content]]:
     """The stack's networks, secrets and configs by kind, external ones included."""
     return {"networks": spec.networks, "secrets": spec.secrets, "configs": spec.configs}
 
 
 def _things(spec: StackSpec, *, own: bool) -> Iterator[Thing]:
     """The objects that the stack makes (``own``), or those that it uses from others."""
-    for kind, items in things(spec).items():
+    for kind, items in objects_by_kind(spec).items():
         for item in items.values():
             if item.external != own:
                 yield kind, item.name

@@ -29,7 +29,7 @@ def made_at(task: Mapping[str, Any]) -> str:
     return task.get("CreatedAt", "").rstrip("Z")
 
 
-def ended_for_good(task: Mapping[str, Any], *, job: bool) -> bool:
+def is_completed(task: Mapping[str, Any], *, job: bool) -> bool:
     """Whether the task ended well and Swarm does not replace it."""
     return task["Status"]["State"] == ENDED_WELL and (job or _restarts(task) != "any")
 

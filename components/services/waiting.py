@@ -18,7 +18,7 @@ from components.remote.ssh import PhoneError
 from components.remote.swarm_api import nodes_by_id, update_spec, wait_until
 
 from .activity import Work, at_work, quiet_seconds
-from .convergence import Progress, explain, judge, log_lines, once_more
+from .convergence import Progress, explain, judge, log_lines, retry_hint
 from .convergence import start_seconds as healthy_after
 from .health_checks import UNHEALTHY, FailedCheck, has_health_check, last_failed_check
 
@@ -287,7 +287,7 @@ def roll_back(manager: Engine, name: str) -> str:
 
     wait_until(settled, ROLLBACK_SECONDS, every=0.5)
     if _update_state(manager.get(f"/services/{name}")) == "rollback_completed":
-        return f"the old version runs again; {once_more()}"
+        return f"the old version runs again; {retry_hint()}"
     return ""
 
 

@@ -61,7 +61,7 @@ def separation(group: Group, phone: str, nodes: Mapping[str, Node]) -> str:
     )
 
 
-def stoppage(group: Group, phone: str, nodes: Mapping[str, Node]) -> str:
+def drain_warning(group: Group, phone: str, nodes: Mapping[str, Node]) -> str:
     """What a drain of ``phone`` means for the group; empty if the phone is not drained."""
     if phone not in nodes or nodes[phone].availability != "drain":
         return ""
@@ -84,7 +84,7 @@ def notes(choice: Choice, census: Census) -> Iterator[str]:
         (phone,) = choice.home
         if phone in census.silent:
             yield f"{phone} has {group.names} and does not answer, so {group.users} must wait"
-        if line := stoppage(group, phone, census.nodes):
+        if line := drain_warning(group, phone, census.nodes):
             yield line
     for volume, found in choice.found.items():
         left = [each for each in found if each not in choice.home and len(found) > 1]

@@ -13,7 +13,7 @@ from pathlib import Path
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.system import FOLDER, STATE, System
 from cloudlet.toolchain.errors import ToolchainError
-from cloudlet.toolchain.golang import compiler, out_of_home
+from cloudlet.toolchain.golang import compiler, telemetry_settings
 from cloudlet.toolchain.layout import Layout
 
 _CERTIFICATES = "etc/ssl/certs/ca-certificates.crt"
@@ -43,7 +43,9 @@ def compile_module(folder: Path, architecture: str, system: System) -> bytes:
 @contextmanager
 def context_with_go(folder: Path, system: System) -> Generator[Path]:
     """A copy of a build context. Its folder root has this computer's Go and certificates."""
-    settings = [f"{key}={value}" for key, value in out_of_home(STATE / "cache", os.environ).items()]
+    settings = [
+        f"{key}={value}" for key, value in telemetry_settings(STATE / "cache", os.environ).items()
+    ]
     asked = system.run(["env", *settings, go_command(), "env", "GOROOT"])
     if not asked.ok:
         raise LabError(f"cannot find the files of Go: {asked.last_line}")
@@ -61,7 +63,7 @@ def environment(architecture: str) -> dict[str, str]:
     """What Go needs to know; its caches are in .cloudlet unless the user has put them."""
     cache = STATE / "cache"
     return {
-        **out_of_home(cache, os.environ),
+        **telemetry_settings(cache, os.environ),
         "CGO_ENABLED": "0",
         # A compiler runs only for a moment, so it need not free its memory often.
         "GOGC": "400",

@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
-from components.compose.filling import Text
 from components.compose.node import Node
+from components.compose.substitution import Text
 
 from .draft import Draft
 from .nodes import Keys, made

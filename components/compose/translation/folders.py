@@ -9,8 +9,8 @@ from dataclasses import dataclass, replace
 from pathlib import PurePosixPath
 
 from components.compose.files import LARGEST
-from components.compose.filling import Text
 from components.compose.node import Node
+from components.compose.substitution import Text
 from components.compose.system_paths import is_system, looks_like_file
 
 from .disk import Disk, Entry, is_local, located

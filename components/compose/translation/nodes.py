@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TypeAlias
 
-from components.compose.filling import Text
 from components.compose.node import Node
+from components.compose.substitution import Text
 from components.compose.yaml_text import Value
 
 # The keys of one service, or the entries of one section.

@@ -7,7 +7,6 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from components.compose.build import REMOTE
-from components.compose.filling import fill
 from components.compose.keys import TOP_KEYS, TOP_REFUSED
 from components.compose.model import Replacement
 from components.compose.node import Node, no_such
@@ -15,6 +14,7 @@ from components.compose.origin import Origin
 from components.compose.replacement import replacements, without_replaced
 from components.compose.report import Report
 from components.compose.sections import Part, without_extensions
+from components.compose.substitution import fill
 from components.compose.yaml_text import decoded, parse
 
 from .disk import Disk, located

@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 from pulumi.output import Unknown
 
-from components.known_managers import KnownManagersProvider, renewed, worn_out
-from components.remote.swarm_api import also_ask
+from components.known_managers import KnownManagersProvider, is_outdated, renewed
+from components.remote.swarm_api import set_known_managers
 
 
 def host(name: str, **changes: Any) -> dict[str, Any]:
@@ -23,7 +23,7 @@ A, B, C, D, E = (host(name) for name in "abcde")
 def _alone() -> Iterator[None]:
     """What a run learns here is not for other tests."""
     yield
-    also_ask([])
+    set_known_managers([])
 
 
 @pytest.mark.parametrize(
@@ -40,7 +40,7 @@ def _alone() -> Iterator[None]:
 def test_the_record_stands_while_two_of_it_are_managers(
     recorded: list[Any], configured: list[Any], managers: str
 ) -> None:
-    assert not worn_out(recorded, configured, list(managers))
+    assert not is_outdated(recorded, configured, list(managers))
 
 
 @pytest.mark.parametrize(
@@ -56,11 +56,11 @@ def test_the_record_stands_while_two_of_it_are_managers(
 def test_the_record_is_renewed_when_fewer_of_it_are_managers(
     recorded: list[Any], configured: list[Any], managers: str
 ) -> None:
-    assert worn_out(recorded, configured, list(managers))
+    assert is_outdated(recorded, configured, list(managers))
 
 
 def test_a_preview_that_does_not_know_a_phone_yet_says_nothing() -> None:
-    assert not worn_out([A], [B, Unknown()], ["b", "c"])
+    assert not is_outdated([A], [B, Unknown()], ["b", "c"])
 
 
 def test_the_former_managers_stay_at_hand_after_the_new_ones() -> None:

@@ -75,7 +75,7 @@ def test_the_last_of_managers_that_were_all_replaced_goes_through_the_new_ones(
         KnownManagersProvider().update("managers", recorded, wanted)
         PROVIDER.delete("a", props("m1", "manager", managers=only))
     finally:
-        managers.also_ask([])
+        managers.set_known_managers([])
     assert "a" not in swarm.nodes
     assert swarm.log[-1] == "m2: DELETE /nodes/a"
 

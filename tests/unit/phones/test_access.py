@@ -103,7 +103,7 @@ def test_where_root_asks_nothing_a_configured_password_is_not_used() -> None:
     for root in ("sudo\nfree\n", "doas\nfree\n"):
         phone = Phone(root)
         using(access.check, phone)
-        using(access.open_up, phone)
+        using(access.install_root_rule, phone)
         assert phone.lines == []
 
 
@@ -144,7 +144,7 @@ def test_a_rule_without_effect_is_named() -> None:
     with pytest.raises(
         PhoneError, match=r"for a password, although the rule in /etc/doas.d/zz.conf"
     ):
-        using(access.open_up, phone)
+        using(access.install_root_rule, phone)
 
 
 def test_a_secret_that_the_terminal_shows_all_the_same_is_taken_out() -> None:

@@ -314,7 +314,7 @@ class Mending:
         self.reachable = True
         monkeypatch.setattr(condition, "survey", lambda _host: self.survey())
         monkeypatch.setattr(condition, "connect", lambda _host: self)
-        monkeypatch.setattr(condition.access, "open_up", self._open_up)
+        monkeypatch.setattr(condition.access, "install_root_rule", self._install_root_rule)
         for noun in condition._REPAIRS:
             monkeypatch.setitem(condition._REPAIRS, noun, self._repair(noun))
 
@@ -338,7 +338,7 @@ class Mending:
             survey = replace(survey, **changes[fault])
         return survey
 
-    def _open_up(self, _session: object, password: str) -> None:
+    def _install_root_rule(self, _session: object, password: str) -> None:
         assert password == "phone-pass"
         self._mended("root")
 

@@ -9,7 +9,15 @@ from pydantic import SecretStr
 
 from components.compose import Mount, Service, StackSpec
 from components.config import Backup
-from components.phones.copy_places import age, are_away, commands, copies, places, span, ssh_place
+from components.phones.copy_places import (
+    age,
+    are_external,
+    commands,
+    copies,
+    places,
+    span,
+    ssh_place,
+)
 from tests.unit.operations_samples import phone
 
 PHONES = [phone(f"phone-{number}") for number in (1, 2, 3)]
@@ -41,8 +49,8 @@ def test_addresses_all_get_a_copy_and_are_named_by_their_server() -> None:
         "nas sftp://me@nas/copies",
     ]
     assert copies(away, len(PHONES)) == 2
-    assert are_away(places(away, PHONES, "phone-1"))
-    assert not are_away(places(backup(), PHONES, "phone-1"))
+    assert are_external(places(away, PHONES, "phone-1"))
+    assert not are_external(places(backup(), PHONES, "phone-1"))
 
 
 @pytest.mark.parametrize(("phones", "count"), [(2, 1), (3, 2), (30, 2)])

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from components.compose import Content, Network, Service, StackSpec, load
-from components.services.stack_order import CircleError, arrange, likely_meant
+from components.services.stack_order import CircleError, arrange, closest_name
 
 
 def stack(name: str, *uses: str, makes: str = "", waits_for: str = "") -> StackSpec:
@@ -59,7 +59,7 @@ def test_what_no_other_stack_uses_or_makes_is_nobodys_to_order() -> None:
 def test_a_name_that_nobody_makes_may_be_a_slip_for_one_that_a_stack_makes(
     written: str, meant: str
 ) -> None:
-    assert likely_meant(written, ("edge_proxy", "traefik-public", "app1_default")) == meant
+    assert closest_name(written, ("edge_proxy", "traefik-public", "app1_default")) == meant
 
 
 def test_stacks_that_need_each_other_first_are_refused_by_name() -> None:
