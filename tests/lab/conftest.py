@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 import pytest
 from labkit import PHONES, Lab
+from monitorkit import owner, watched  # noqa: F401  (fixtures)
 from phonekit import docker_inventory, snapshot
 
 

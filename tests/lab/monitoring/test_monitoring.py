@@ -6,14 +6,13 @@ import json
 import os
 import re
 import subprocess
-from collections.abc import Iterator
 from pathlib import Path
 from urllib.parse import quote
 
 import pytest
 import yaml
 from labkit import PHONES, ROOT, Lab, http, python_on, wait_for
-from swarmkit import STACKS
+from monitorkit import BATTERY, FLASH, MESSAGE_SECONDS, holder
 
 pytestmark = pytest.mark.slow
 
@@ -24,8 +23,6 @@ SERVICES = {
 }
 PAGE_PORT = 9091
 CALM_SECONDS = int(os.environ.get("CLOUDLET_CALM_SECONDS", "240"))
-# A rule waits for up to five minutes before it believes what it sees.
-MESSAGE_SECONDS = 720
 # A phone looks for new volumes to copy only every five minutes.
 DATA_SECONDS = 480
 TASK = "$(docker ps -q -f name=monitoring_%s | xargs -r docker inspect -f '{{.State.Pid}}')"
@@ -34,8 +31,6 @@ for task in {TASK % "prometheus"}; do
     nsenter -t "$task" -n busybox wget -q -O - "http://127.0.0.1:9090/api/v1/query?query=$QUERY"
 done
 """
-BATTERY = "/sys/class/power_supply/battery"
-FLASH = "/sys/block/mmcblk0/device/life_time"
 FULL_DISK = """
 mknod /dev/loop-control c 10 237; for i in 0 1 2 3 4 5 6 7; do mknod "/dev/loop$i" b 7 "$i"; done
 cd /var/tmp && dd if=/dev/zero of=small bs=1M count=8 && loop=$(losetup -f) && losetup "$loop" small
@@ -58,38 +53,6 @@ WEAK_WIFI = """
 sed -i 's/"signal": 82/"signal": 21/' /usr/local/lib/phone/networks.json
 nmcli radio wifi off; nmcli radio wifi on
 """
-GOSSIP = """
-for way in INPUT OUTPUT; do
-    for kind in tcp udp; do iptables -w -%s $way -p $kind --dport 7946 -j DROP; done
-done
-"""
-
-
-@pytest.fixture(scope="module")
-def watched(lab: Lab, owner) -> Iterator[Lab]:
-    # The worst case for memory: all services on one manager.
-    placed = {"deploy": {"placement": {"constraints": ["node.labels.cloudlet.phone == phone-1"]}}}
-    together = lab.folder / "together.yml"
-    together.write_text(json.dumps({"services": {"prometheus": placed, "alertmanager": placed}}))
-    lab.configure(
-        stacks={**STACKS, "monitoring": {"files": ["stacks/monitoring.yml", str(together)]}},
-        backup={"every": "12h"},
-    )
-    for key, value in (
-        ("cloudlet:secrets.ALERTS_TO", owner.address),
-        ("cloudlet:secrets.LIFE_SIGNS_TO", owner.outside),
-        ("cloudlet:backupPassword", "a-second-drawer"),
-    ):
-        lab.pulumi("config", "set", "--secret", "--path", key, value).ok()
-    lab.lab_up()
-    lab.on("phone-1", f"mount -t tmpfs none /sys/block && mkdir -p {FLASH.rpartition('/')[0]}")
-    lab.on("phone-1", f"echo 0x02 0x01 >{FLASH}")
-    lab.up().ok()
-    yield lab
-    lab.lab("start", "phone-4").ok()
-    lab.on("phone-1", "umount /sys/block")
-    lab.destroy().ok()
-    lab.configure()
 
 
 def measured(lab: Lab, query: str, label: str) -> set[str]:
@@ -101,12 +64,6 @@ def measured(lab: Lab, query: str, label: str) -> set[str]:
         for each in answers
         for one in json.loads(each)["data"]["result"]
     }
-
-
-def holder(lab: Lab, service: str) -> str:
-    """The phone that runs the service."""
-    ask = f"docker ps -q -f name=monitoring_{service}"
-    return next(phone for phone in PHONES if lab.on(phone, ask).strip())
 
 
 def test_every_query_of_the_alerts_and_graphs_has_data(watched: Lab, tmp_path: Path) -> None:
@@ -169,7 +126,7 @@ def test_a_healthy_lab_sends_nothing_but_life_signs_and_needs_little_memory(
     assert max(used.values()) < 120
 
 
-def test_the_owner_is_told_of_everything_that_is_wrong_and_of_nothing_else(
+def test_the_owner_hears_of_everything_that_is_wrong_and_of_nothing_else(
     watched: Lab, owner
 ) -> None:
     owner.refuses.set()
@@ -209,47 +166,3 @@ def test_the_owner_is_told_of_everything_that_is_wrong_and_of_nothing_else(
     watched.on("phone-1", f"kill -CONT {TASK % 'page'}")
     watched.on("phone-2", "cat /var/tmp/date >/usr/bin/date")
     watched.on("phone-3", "umount /srv/memory /srv/small; losetup -d $(cat /var/tmp/loop)")
-
-
-def test_the_owner_is_told_if_phones_do_not_find_the_services_of_one(watched: Lab, owner) -> None:
-    """That phone sends its heartbeats, so Swarm calls it ready and its tasks running.
-
-    It finds nobody, and each of the others may find it again for moments. So the first message may
-    come from any phone.
-    """
-    before = set(owner.told)
-    busy = {holder(watched, "prometheus"), holder(watched, "alertmanager")}
-    lost = next(phone for phone in reversed(PHONES) if phone not in busy)
-    watched.on(lost, GOSSIP % "I")
-    expected = {("NamesMissing", phone) for phone in PHONES}
-    assert wait_for(lambda: owner.told - before, MESSAGE_SECONDS), owner.told
-    watched.on(lost, GOSSIP % "D")
-    assert owner.told - before <= expected
-
-
-def availability(lab: Lab) -> str:
-    (phone,) = lab.on("phone-1", "docker node ls -q -f node.label=cloudlet.phone=phone-3").split()
-    return lab.on("phone-1", f"docker node inspect -f '{{{{.Spec.Availability}}}}' {phone}").strip()
-
-
-def test_a_hot_phone_is_drained_and_comes_back_without_a_computer(watched: Lab, owner) -> None:
-    watched.on("phone-3", f"echo 600 >{BATTERY}/temp")
-    assert wait_for(lambda: availability(watched) == "drain", 200)
-    assert wait_for(lambda: ("PhoneDrained", "phone-3") in owner.told, 200)
-    assert not watched.on("phone-3", "docker ps -q")
-    assert "phone-3 runs no services for now" in watched.operations("status").ok().output
-    watched.pulumi("preview", "--refresh", "--expect-no-changes").ok()
-    # Cooler than the limit, but not by enough.
-    watched.on("phone-3", f"echo 500 >{BATTERY}/temp")
-    assert not wait_for(lambda: availability(watched) == "active", 150)
-    watched.on("phone-3", f"echo 300 >{BATTERY}/temp")
-    assert wait_for(lambda: availability(watched) == "active", 200)
-
-
-def test_the_owner_is_told_of_a_dead_phone_and_its_service(watched: Lab, owner) -> None:
-    before = set(owner.told)
-    # The service `keeper` may run on this phone only.
-    watched.lab("stop", "phone-4").ok()
-    wanted = {("PhoneSilent", "phone-4"), ("ServiceDown", "still_keeper")}
-    assert wait_for(lambda: owner.told - before >= wanted, MESSAGE_SECONDS), owner.told
-    assert owner.told - before == wanted

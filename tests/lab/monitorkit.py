@@ -1,4 +1,4 @@
-"""The owner of a lab, who gets its alerts."""
+"""A lab with monitoring, and its owner, who gets its alerts."""
 
 from __future__ import annotations
 
@@ -9,8 +9,13 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from threading import Event, Thread
 
 import pytest
-from labkit import NAME, Lab, LabNames
+from labkit import NAME, PHONES, Lab, LabNames
+from swarmkit import STACKS
 
+# A rule waits for up to five minutes before it believes what it sees.
+MESSAGE_SECONDS = 720
+FLASH = "/sys/block/mmcblk0/device/life_time"
+BATTERY = "/sys/class/power_supply/battery"
 # This computer's own address in the lab's network.
 COMPUTER = LabNames(name=NAME).registry_address.rpartition(".")[0] + ".1"
 
@@ -56,3 +61,32 @@ def owner(lab: Lab) -> Iterator[Owner]:
         Thread(target=server.serve_forever, daemon=True).start()
         yield owner
         server.shutdown()
+
+
+@pytest.fixture(scope="module")
+def watched(lab: Lab, owner) -> Lab:
+    # The worst case for memory: all services on one manager.
+    placed = {"deploy": {"placement": {"constraints": ["node.labels.cloudlet.phone == phone-1"]}}}
+    together = lab.folder / "together.yml"
+    together.write_text(json.dumps({"services": {"prometheus": placed, "alertmanager": placed}}))
+    lab.configure(
+        stacks={**STACKS, "monitoring": {"files": ["stacks/monitoring.yml", str(together)]}},
+        backup={"every": "12h"},
+    )
+    for key, value in (
+        ("cloudlet:secrets.ALERTS_TO", owner.address),
+        ("cloudlet:secrets.LIFE_SIGNS_TO", owner.outside),
+        ("cloudlet:backupPassword", "a-second-drawer"),
+    ):
+        lab.pulumi("config", "set", "--secret", "--path", key, value).ok()
+    lab.lab_up()
+    lab.on("phone-1", f"mount -t tmpfs none /sys/block && mkdir -p {FLASH.rpartition('/')[0]}")
+    lab.on("phone-1", f"echo 0x02 0x01 >{FLASH}")
+    lab.up().ok()
+    return lab
+
+
+def holder(lab: Lab, service: str) -> str:
+    """The phone that runs the service."""
+    ask = f"docker ps -q -f name=monitoring_{service}"
+    return next(phone for phone in PHONES if lab.on(phone, ask).strip())
