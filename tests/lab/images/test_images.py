@@ -9,7 +9,7 @@ import imagekit
 import pytest
 from imagekit import HOLDER, PLACE, Page
 from labkit import PHONES, Lab, wait_for
-from stackkit import tasks_of, tiny_images
+from stackkit import tiny_images
 
 
 @pytest.fixture(scope="module")
@@ -192,12 +192,15 @@ def test_a_registry_whose_phone_is_off_is_told_and_moves_without_stopping_a_task
     page: Page,
 ) -> None:
     page.lab.lab("stop", HOLDER).ok()
-    before = tasks_of(page.lab, "page_web")
+    others = [phone for phone in PHONES if phone != HOLDER]
+    containers = "docker ps -q -f name=page_web"
+    before = [page.lab.on(phone, containers) for phone in others]
+    assert all(before)
     page.greet("Good evening")
     done = page.up()
     assert done.status != 0
     assert f"{HOLDER} does not answer" in done.output
-    assert set(tasks_of(page.lab, "page_web")) >= set(before) - _tasks_on(page, HOLDER)
+    assert [page.lab.on(phone, containers) for phone in others] == before
     page.lab.lab("start", HOLDER).ok()
     dockers = page.lab.on("phone-1", "pidof dockerd")
     page.up(registry={"phone": "phone-3"}).ok()
@@ -208,11 +211,6 @@ def test_a_registry_whose_phone_is_off_is_told_and_moves_without_stopping_a_task
     started = "docker ps -q -f name=page_web | wc -l"
     assert all(page.lab.on(phone, started).strip() == "1" for phone in PHONES)
     page.up().ok()
-
-
-def _tasks_on(page: Page, phone: str) -> set[str]:
-    listed = page.lab.on("phone-1", f"docker node ps -q $(docker node ls -q -f name={phone})")
-    return set(listed.split())
 
 
 @pytest.mark.slow
