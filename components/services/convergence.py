@@ -196,6 +196,11 @@ def explain(name: str, progress: Progress, log: Sequence[str], check: Sequence[s
                 f"`{hint('refresh up')}` "
                 "removes it"
             )
+        elif "but it is not a shared" in parts[-1]:
+            parts.append(
+                "phones with OpenRC do not share their mounts, so remove the propagation, such as "
+                "`rslave`, from the service's volumes"
+            )
         elif "No such image" in parts[-1] and "@sha256:" in parts[-1]:
             parts.append(
                 f"if the registry no longer has this version, `{hint('lock')}` records the tag's "

@@ -217,3 +217,9 @@ def test_a_service_that_ends_by_itself_and_is_started_again_is_told_what_to_writ
     progress = judge(service(replicas=1), tasks)
     assert progress.failed.keys() == {"a"}
     assert "write deploy.restart_policy.condition: on-failure" in explain("web", progress, [])
+
+
+def test_a_mount_that_a_phone_does_not_share_is_explained() -> None:
+    error = "path / is mounted on / but it is not a shared or slave mount"
+    progress = judge(service(replicas=1), [task("a", "failed", desired="shutdown", error=error)])
+    assert "remove the propagation, such as `rslave`" in explain("web", progress, [])
