@@ -8,9 +8,15 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from labkit import NAME, ROOT, Lab
-from parity import Objects
-from stackkit import inspected, left_behind, removed_by_docker
+from labkit import NAME, PHONES, ROOT, Lab
+from parity import NAMESPACE, Objects
+from stackkit import (
+    inspected,
+    left_behind,
+    make_what_is_external,
+    removed_by_docker,
+    say_that_ip_vs_is_there,
+)
 from tiny_images import TinyImages
 
 from components.compose import ComposeFile, StackSpec, load_files
@@ -69,6 +75,9 @@ class Corpus:
             lab.on("phone-1", self.command(name))
         found = inspected(lab)
         assert removed_by_docker(lab, *names), left_behind(lab)
+        # Docker has put one volume on several phones, and cloudlet would ask which one is right.
+        for phone in PHONES:
+            lab.on(phone, f"docker volume prune --all --force --filter label={NAMESPACE}")
         return found
 
     def send(self, lab: Lab) -> None:
@@ -88,3 +97,16 @@ PARITY = Corpus(
     folder=ROOT / "tests" / "parity",
     variables={"SET": "set value", "SET_EMPTY": "", "FROM_SHELL": "shell", "WORKER_TAG": "3"},
 )
+
+
+def empty_swarm(lab: Lab, tiny: TinyImages) -> Lab:
+    """A swarm without stacks, whose ports go through Swarm's mesh as docker stack deploy has it."""
+    PARITY.push_images(tiny, PARITY.files())
+    say_that_ip_vs_is_there(lab)
+    lab.configure(stacks={}, routing="mesh")
+    lab.up().ok()
+    make_what_is_external(lab)
+    # With OpenRC, Docker otherwise refuses the corpus's mounts with `rslave`.
+    for phone in PHONES:
+        lab.on(phone, "mount --make-rshared /")
+    return lab
