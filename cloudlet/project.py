@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import shutil
 from pathlib import Path
 from typing import Final
@@ -66,10 +65,8 @@ def update_own_files(folder: Path) -> None:
 
 
 def _files() -> list[str]:
-    # In a checkout, the template links to whole folders, and Path.rglob would not enter them.
     return [
-        Path(folder, name).relative_to(TEMPLATE).as_posix()
-        for folder, _, names in os.walk(TEMPLATE, followlinks=True)
-        for name in names
-        if Path(folder).name != "__pycache__"
+        path.relative_to(TEMPLATE).as_posix()
+        for path in TEMPLATE.rglob("*")
+        if path.is_file() and path.parent.name != "__pycache__"
     ]

@@ -1,0 +1,1 @@
+../../../stacks/database/backup.py

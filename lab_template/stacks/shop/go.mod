@@ -1,0 +1,1 @@
+../../../stacks/shop/go.mod

@@ -1,0 +1,1 @@
+../../../../../stacks/shop/internal/broker/broker.go

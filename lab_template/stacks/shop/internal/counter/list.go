@@ -1,0 +1,1 @@
+../../../../../stacks/shop/internal/counter/list.go

@@ -1,0 +1,1 @@
+../../../../../stacks/shop/internal/counter/order_test.go

@@ -1,0 +1,1 @@
+../../../../../stacks/shop/internal/proxy/proxy_test.go

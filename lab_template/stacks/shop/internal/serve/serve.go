@@ -1,0 +1,1 @@
+../../../../../stacks/shop/internal/serve/serve.go

@@ -1,0 +1,1 @@
+../../../../../../stacks/shop/internal/web/static/page.js
