@@ -27,10 +27,8 @@ from components.project.hints import simulator_hint
 
 T = TypeVar("T")
 
-_BOOT_SECONDS = 90
-# On a busy computer, a boot takes minutes. We wait while the phone's log grows, but a phone that
-# restarts again and again also writes to its log.
-_SLOWEST_BOOT_SECONDS = 300
+# On a busy computer, a healthy phone needs over 90 s. With systemd, its log shows no progress.
+_BOOT_SECONDS = 300
 _REGISTRY = "cache/registry"
 
 
@@ -284,17 +282,12 @@ class Lifecycle:
 
     def _wait(self, docker: Docker, phone: Phone) -> None:
         began = time.monotonic()
-        while not ssh.answers(self.lab.loopback, phone.ssh_port, _BOOT_SECONDS):
-            waited = time.monotonic() - began
-            news = docker.try_run("logs", f"--since={_BOOT_SECONDS // 2}s", phone.container).out
-            if news and waited < _SLOWEST_BOOT_SECONDS:
-                self.log(f"{phone.name} is still booting after {waited:.0f} s")
-                continue
+        if not ssh.answers(self.lab.loopback, phone.ssh_port, _BOOT_SECONDS):
             # A test removes the phone, with its log, before anybody can look.
             log = docker.try_run("logs", "--timestamps", "--tail=15", phone.container)
             raise LabError(
                 f"{phone.name} did not answer on SSH ({self.lab.loopback}:{phone.ssh_port}) within "
-                f"{waited:.0f} s; its log ends with:\n{log.out}{log.error}"
+                f"{_BOOT_SECONDS} s; its log ends with:\n{log.out}{log.error}"
             )
         self.log(f"{phone.name} answers after {time.monotonic() - began:.1f} s")
 

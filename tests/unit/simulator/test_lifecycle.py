@@ -29,7 +29,6 @@ class Host(Machine):
         self.networks = networks
         self.refused = ""
         self.boots = 1
-        self.new_in_log = ""
         self.engine_runs = True
         # As the label holds it, by container.
         self.kinds: dict[str, str] = {}
@@ -62,7 +61,7 @@ class Host(Machine):
         if words[0] == "exec" and words[-1] == "reboot":
             self.boots += 1
         if words[0] == "logs":
-            return Completed(code=0, out=self.new_in_log, error="init: no space left")
+            return Completed(code=0, error="init: no space left")
         if words[0] == "rm":
             del self.containers[words[-1]]
         if words[0] == "run" and self.refused and self.refused in words:
@@ -347,12 +346,3 @@ def test_a_phone_that_does_not_boot_shows_the_end_of_its_log(tmp_path, monkeypat
     host = Host({LAB.phone(1).container: (True, "image")}, {})
     with pytest.raises(LabError, match="its log ends with:\ninit: no space left"):
         lab(host, tmp_path).start("phone-1")
-
-
-def test_a_phone_that_still_boots_on_a_busy_computer_is_waited_for(tmp_path, monkeypatch) -> None:
-    answers, said = iter([False, True]), []
-    monkeypatch.setattr(ssh, "answers", lambda *_: next(answers))
-    host = Host({LAB.phone(1).container: (True, "image")}, {})
-    host.new_in_log = " * Starting docker ... [ ok ]"
-    lab(host, tmp_path, said).start("phone-1")
-    assert "phone-1 answers after" in said[-1]
