@@ -68,8 +68,8 @@ def removed_by_docker(lab: Lab, *stacks: str) -> bool:
     return wait_for(gone, 120)
 
 
-def left_behind(lab: Lab, *, but: str = "") -> dict[str, set[str]]:
-    """The stacks other than ``but`` of which something is still on a phone, by phone.
+def left_behind(lab: Lab) -> dict[str, set[str]]:
+    """The stacks of which something is still on a phone, by phone.
 
     Docker removes a phone's copy of a network with the last task there, and forgets the copy for
     good if that task lets go of it a moment too late, as on a busy machine. No command removes it
@@ -85,7 +85,7 @@ def left_behind(lab: Lab, *, but: str = "") -> dict[str, set[str]]:
     in_swarm = set[tuple[str, str]].intersection(*(networks[phone] for phone in MANAGERS))
     for phone, listed in networks.items():
         found[phone] |= {stack for stack, _ in listed & in_swarm}
-    return {phone: stacks - {but} for phone, stacks in found.items() if stacks - {but}}
+    return {phone: stacks for phone, stacks in found.items() if stacks}
 
 
 def tasks_of(lab: Lab, service: str) -> list[str]:
