@@ -77,12 +77,7 @@ def test_a_lab_ends_though_phones_are_dead_and_they_find_back_into_the_next(
     assert not any(words in ended.output for words in BARE)
     for phone in dead:
         cluster.lab("start", phone).ok()
-    if len(dead) == 2:
-        # Together they are the old swarm again, with all that ran in it.
-        assert "run `docker stack rm portainer` on" in cluster.up().output
-        cluster.on("phone-2", "docker stack rm portainer")
-        networks = "docker network ls -q -f name=portainer_agents"
-        assert wait_for(lambda: cluster.on("phone-2", networks) == "", 60)
+    # Two managers are the old swarm again, with all that ran in it, so `up` must take it over.
     cluster.up().ok()
     whole(cluster)
 
