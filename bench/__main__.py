@@ -37,24 +37,24 @@ def parser() -> argparse.ArgumentParser:
     commands = made.add_subparsers(required=True, metavar="COMMAND")
     one = commands.add_parser("run", help="measure each step of a lab's life, from bare phones on")
     one.set_defaults(do=_run)
-    _sizes(one, [4, 8, 16])
-    _speeds(one)
+    _size_options(one, [4, 8, 16])
+    _speed_options(one)
     one.add_argument("--registry", action="store_true", help="with cloudlet:registry on phone-1")
     one = commands.add_parser(
         "compare", help="measure cloudlet and Ansible in turns, and print the ratio of their times"
     )
     one.set_defaults(do=_compare)
-    _sizes(one, [4])
-    _speeds(one)
+    _size_options(one, [4])
+    _speed_options(one)
     one = commands.add_parser("preview", help="measure a preview that can reach no phone")
     one.set_defaults(do=_preview)
-    _sizes(one, [4, 16, 100])
+    _size_options(one, [4, 16, 100])
     one = commands.add_parser(
         "ansible", help="measure Ansible, from bare phones to the same cluster"
     )
     one.set_defaults(do=_ansible)
-    _sizes(one, [4])
-    _speeds(one)
+    _size_options(one, [4])
+    _speed_options(one)
     one = commands.add_parser("stack", help="measure one stack of many services on four phones")
     one.set_defaults(do=_stack)
     one.add_argument("--services", type=int, default=50)
@@ -83,12 +83,12 @@ def parser() -> argparse.ArgumentParser:
     return made
 
 
-def _sizes(command: argparse.ArgumentParser, phones: list[int]) -> None:
+def _size_options(command: argparse.ArgumentParser, phones: list[int]) -> None:
     command.add_argument("--phones", type=_numbers, default=phones, help="such as 4,8,16")
     command.add_argument("--runs", type=int, default=3)
 
 
-def _speeds(command: argparse.ArgumentParser) -> None:
+def _speed_options(command: argparse.ArgumentParser) -> None:
     """Options with which the first `up` brings 300 MB of images over a slow network."""
     for name, what in (
         ("--uplink", "how fast all phones together download from Docker Hub"),
