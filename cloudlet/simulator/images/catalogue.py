@@ -8,7 +8,8 @@ from pathlib import Path
 from cloudlet.project import TEMPLATE
 
 HERE = Path(__file__).parent
-SHOP = (TEMPLATE / "stacks" / "shop").resolve()
+# In a checkout, the template has only links, and Go embeds no link.
+SHOP = (TEMPLATE / "stacks" / "shop" / "go.mod").resolve().parent
 PORTAINER_TAG = "2.45.3"
 
 
