@@ -20,6 +20,7 @@ from . import commands
 
 # A shell sets this variable when the user presses TAB.
 COMPLETE: Final = "_CLOUDLET_COMPLETE"
+HELP: Final = ["-h", "--help"]
 echo: Callable[[str], None] = partial(print, flush=True)
 
 
@@ -91,7 +92,7 @@ def run(group: click.Command, words: Sequence[str]) -> int:
 
         return shell_complete(group, {}, "cloudlet", COMPLETE, asked)
     try:
-        with group.make_context(group.name, [*words], help_option_names=["-h", "--help"]) as made:
+        with group.make_context(group.name, [*words], help_option_names=HELP) as made:
             return group.invoke(made) or 0
     except click.exceptions.Exit as end:
         return end.exit_code

@@ -6,11 +6,12 @@ from pathlib import Path
 
 import click
 
-from cloudlet.cli.root import _SECTIONS, Section, cloudlet
+from cloudlet.cli.root import _SECTIONS, HELP, Section, cloudlet
 
 ROOT = Path(__file__).parents[2]
 PAGE = ROOT / "docs" / "commands.md"
-TOP = click.Context(cloudlet, info_name="cloudlet")
+# Click keeps the help option that a command gets from its first context.
+TOP = click.Context(cloudlet, info_name="cloudlet", help_option_names=HELP)
 WORDS = cloudlet.list_commands(TOP)
 HEAD = """\
 # Commands

@@ -110,7 +110,9 @@ def test_a_phone_that_cannot_stop_charging_is_named(monkeypatch: pytest.MonkeyPa
     monkeypatch.setattr(pulumi, "warn", warnings.append)
     monkeypatch.setitem(ANSWERS, "Command", {"stdout": f"started\n{battery.CHARGES_IN_FULL}\n"})
     made, _ = run(lambda: Phone("one", replace(phone_args("one"), ceiling=80)))
-    assert "off 80" in made.one("one-programs").inputs["create"]
+    programs = made.one("one-programs").inputs
+    assert programs["create"].endswith(" -- 80 0 100")
+    assert programs["stdin"].startswith("LIMIT_CHARGING=")
     assert warnings == [battery.warning("one")]
 
 
