@@ -1,6 +1,19 @@
 """Phones, the swarm and the stacks of a lab, as Pulumi components.
 
-A file here makes resources that a plan names; helpers are in folders by subject.
+A file here makes resources that a plan names; helpers are in folders by subject. A run has
+this order. Each line names a component's file, and then the files of its parts:
+
+roll_call
+phone: contact, docker_config, wifi, facts, condition
+sent_images, copies, registry, volume_homes
+swarm: swarm_init, membership, known_managers, swarm_end
+floating_address, volume_labels, docker_host (its ssh runs dial)
+stack, with stack_links between stacks:
+    stack_images: image, locked_images, built_image, cached_image, delivered_image, compatibility
+    stack_objects: fixed_names, external, kept_network, shared_object, templated_content
+    rollout
+
+Only old states name lost_volumes and scale. pulumi_compat has the patches of Pulumi's SDK.
 """
 
 from pathlib import Path
