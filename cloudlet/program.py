@@ -8,7 +8,9 @@ from typing import TYPE_CHECKING
 
 import pulumi
 
-from . import interruption, light_sdk
+from components import pulumi_compat
+
+from . import interruption
 
 if TYPE_CHECKING:
     from pulumi_docker import Provider
@@ -32,8 +34,9 @@ def deploy() -> Deployed:
     """Makes the lab that the Pulumi stack's configuration describes, and exports its outputs."""
     pulumi.require_pulumi_version(">=3.230.0 <4.0.0")
     interruption.end_quietly()
-    light_sdk.lighten()
-    with light_sdk.starting_provider():
+    pulumi_compat.speed_up_program()
+    with pulumi_compat.starting_provider():
         from . import resources
-    phones, swarm, stacks, docker = resources.make()
+    with pulumi_compat.without_source_positions():
+        phones, swarm, stacks, docker = resources.make()
     return Deployed(phones=phones, swarm=swarm, stacks=stacks, docker=docker)

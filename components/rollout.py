@@ -15,8 +15,9 @@ from pulumi.dynamic import CheckResult, CreateResult, ReadResult, Resource, Upda
 
 from .compose import Service
 from .compose.units import SECOND, whole_numbers
-from .dynamic import Provider, echo_once, plan_words, recorded_inputs
+from .dynamic import Provider, echo_once, plan_words
 from .images import arrivals
+from .pulumi_compat import recorded_inputs
 from .remote.engine_api import Engine, EngineError, NoLeaderError
 from .remote.ssh import PhoneError
 from .remote.swarm_api import Access, manager_of

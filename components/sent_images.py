@@ -12,11 +12,12 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, Resource, UpdateResult
 
-from .dynamic import Provider, echo_once, recorded_inputs
+from .dynamic import Provider, echo_once
 from .images import arrivals
 from .images.receiver import Receiver
 from .images.sending import send
 from .images.wanted import Wanted
+from .pulumi_compat import recorded_inputs
 from .remote.logins import connect
 from .remote.ssh import Host, PhoneError
 from .services.activity import at_work

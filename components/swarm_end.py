@@ -12,8 +12,9 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import CreateResult, Resource
 
-from .dynamic import Provider, echo_once, recorded_inputs
+from .dynamic import Provider, echo_once
 from .members import joining, leaving
+from .pulumi_compat import recorded_inputs
 from .remote.ssh import Host, PhoneError
 from .remote.swarm_api import Access, leader_of, manager_of
 from .services.stopping import stop_all

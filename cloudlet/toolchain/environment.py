@@ -42,10 +42,8 @@ def pulumi_environment(
 
 def for_speed(layout: Layout, given: Mapping[str, str]) -> dict[str, str]:
     """More variables for one command of Pulumi. A shell must not get them, because they change
-    every program in Python or Go."""
-    quick_start = str(layout.source / "cloudlet/toolchain/quick_start")
+    what other programs do."""
     return {
-        "PYTHONPATH": os.pathsep.join(filter(None, [quick_start, given.get("PYTHONPATH")])),
         # The docker provider starts python3 for each connection; that of pyenv is a slow script.
         "PATH": os.pathsep.join([str(layout.python.parent), given.get("PATH", os.defpath)]),
         # Pulumi makes a copy of the whole state before and after each step.

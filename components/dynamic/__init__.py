@@ -7,21 +7,14 @@ resource whose module it cannot import.
 from __future__ import annotations
 
 import functools
-import inspect
 import os
-import re
 import sys
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from concurrent import futures
-from types import ModuleType
 from typing import Any, ClassVar
 
-import grpc
 from pulumi.dynamic import DiffResult, ResourceProvider
-from pulumi.runtime import rpc
-from pulumi.runtime.proto.engine_pb2 import INFO, LogRequest
-from pulumi.runtime.proto.engine_pb2_grpc import EngineStub
 
+from components import pulumi_compat
 from components.project.hints import hint
 from components.remote import shell
 from components.remote.ssh import COMMAND_SECONDS, PhoneError, Result, Session
@@ -31,11 +24,10 @@ from .memo import once
 
 # Longer than any run.
 RUN_SECONDS = 24 * 3600.0
-# More than the engine asks for at once, which is its `--parallel`.
-THREADS = 128
-_SHOW_SECONDS = 5.0
 # The environment variable with the command that the user runs, such as `up`.
 COMMAND = "CLOUDLET_COMMAND"
+
+pulumi_compat.serve_more_calls_at_once()
 
 
 class Provider(ResourceProvider):
@@ -79,52 +71,12 @@ def _in_its_own_words(method: Callable[..., Any]) -> Callable[..., Any]:
         try:
             return method(*arguments, **named)
         except Exception as error:
-            served = _served()
+            served = pulumi_compat.current_call()[0]
             if served is not None:
                 served.set_details(str(error))
             raise
 
     return call
-
-
-def _served() -> grpc.ServicerContext | None:
-    """The gRPC call that this thread serves. The SDK does not pass it on."""
-    return _call()[0]
-
-
-def recorded_inputs() -> dict[str, Any]:
-    """For ``read`` and ``delete``: the inputs from the state. The SDK passes on only outputs."""
-    request = _call()[1]
-    inputs = getattr(request, "inputs", None) or getattr(request, "old_inputs", None)
-    return rpc.deserialize_properties(inputs) if inputs else {}
-
-
-def _call() -> tuple[grpc.ServicerContext | None, Any]:
-    """The gRPC call that this thread serves, and its request."""
-    frame = inspect.currentframe()
-    while frame is not None:
-        context = frame.f_locals.get("context")
-        if isinstance(context, grpc.ServicerContext):
-            return context, frame.f_locals.get("request")
-        frame = frame.f_back
-    return None, None
-
-
-def serve_as_many_as_are_asked_for(host: ModuleType) -> None:
-    """Lets the SDK's provider process ``host`` serve more than four calls at a time.
-
-    A call mostly waits for a phone, so with four threads thirty phones would wait for each other.
-    In other processes, ``host`` is another module, and this does nothing.
-    """
-    servicer = getattr(host, "DynamicResourceProviderServicer", None)
-    threads = futures.ThreadPoolExecutor(THREADS)
-    for name in ("Create", "Read", "Update", "Delete"):
-        if hasattr(servicer, name):
-            # With this attribute, gRPC serves the method with these threads instead of its own.
-            getattr(servicer, name).experimental_thread_pool = threads
-
-
-serve_as_many_as_are_asked_for(sys.modules["__main__"])
 
 
 def changed_keys(
@@ -174,26 +126,8 @@ def echo(message: str) -> None:
 
 def show(message: str) -> None:
     """Prints a progress line. Pulumi does not repeat it under *Diagnostics*."""
-    engine = _engine()
-    if engine is not None:
-        line = LogRequest(severity=INFO, message=message, urn="", streamId=0, ephemeral=True)
-        try:
-            engine.Log(line, timeout=_SHOW_SECONDS)
-        except grpc.RpcError:
-            pass
-        else:
-            return
-    echo(message)
-
-
-@functools.cache
-def _engine() -> Any:
-    """A connection to Pulumi's engine; its address is the first argument of every plugin."""
-    address = sys.argv[1] if len(sys.argv) > 1 else ""
-    if not re.fullmatch(r"[0-9.]+:[0-9]+", address):
-        return None
-    stub: Any = EngineStub(grpc.insecure_channel(address))
-    return stub
+    if not pulumi_compat.log_progress(message):
+        echo(message)
 
 
 def echo_once(message: str) -> None:

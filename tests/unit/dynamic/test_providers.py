@@ -18,10 +18,17 @@ from google.protobuf.empty_pb2 import Empty
 from google.protobuf.struct_pb2 import Struct
 from pulumi.dynamic import CreateResult
 from pulumi.runtime.proto.engine_pb2_grpc import EngineServicer, add_EngineServicer_to_server
-from pulumi.runtime.proto.provider_pb2 import ConfigureRequest, CreateRequest, DiffRequest
+from pulumi.runtime.proto.provider_pb2 import (
+    ConfigureRequest,
+    CreateRequest,
+    DeleteRequest,
+    DiffRequest,
+    ReadRequest,
+)
 from pulumi.runtime.proto.provider_pb2_grpc import ResourceProviderStub
 
 from components.dynamic import Provider
+from components.pulumi_compat import recorded_inputs
 from components.remote.ssh import PhoneError
 
 ROOT = Path(__file__).parents[3]
@@ -71,8 +78,9 @@ class Gathering(Provider):
         return CreateResult("here", {})
 
 
-def test_phones_are_not_waited_for_four_at_a_time() -> None:
-    """As many as the engine asks at once are served at once, by the SDK's own process."""
+@pytest.fixture
+def stub():
+    """The SDK's own provider process."""
     process = subprocess.Popen(
         [sys.executable, "-m", "pulumi.dynamic"],
         env={**os.environ, "PYTHONPATH": os.pathsep.join([str(ROOT), str(Path(__file__).parent)])},
@@ -84,15 +92,36 @@ def test_phones_are_not_waited_for_four_at_a_time() -> None:
         with grpc.insecure_channel(f"127.0.0.1:{int(process.stdout.readline())}") as channel:
             stub: Any = ResourceProviderStub(channel)
             stub.Configure(ConfigureRequest(args=Struct()))
-            properties = Struct()
-            properties["__provider"] = serialized(Gathering())
-            # What finds the process with four threads only, as in a run, where plans come first.
-            stub.Diff(DiffRequest(olds=properties, news=properties))
-            asked = [stub.Create.future(CreateRequest(properties=properties)) for _ in range(CALLS)]
-            assert {each.result(timeout=20).id for each in asked} == {"here"}
+            yield stub
     finally:
         process.kill()
         process.wait()
+
+
+def test_phones_are_not_waited_for_four_at_a_time(stub) -> None:
+    properties = Struct()
+    properties["__provider"] = serialized(Gathering())
+    # What finds the process with four threads only, as in a run, where plans come first.
+    stub.Diff(DiffRequest(olds=properties, news=properties))
+    asked = [stub.Create.future(CreateRequest(properties=properties)) for _ in range(CALLS)]
+    assert {each.result(timeout=20).id for each in asked} == {"here"}
+
+
+class Reporting(Provider):
+    def read(self, *_):
+        raise PhoneError(recorded_inputs()["asked"])
+
+    delete = read
+
+
+def test_read_and_delete_get_the_recorded_inputs_and_fail_in_their_own_words(stub):
+    outputs, inputs = Struct(), Struct()
+    outputs["__provider"], inputs["asked"] = serialized(Reporting()), "two replicas"
+    for call, request in (
+        (stub.Read, ReadRequest(properties=outputs, inputs=inputs)),
+        (stub.Delete, DeleteRequest(properties=outputs, old_inputs=inputs)),
+    ):
+        assert call.future(request).exception().details() == "two replicas"
 
 
 class Engine(EngineServicer):

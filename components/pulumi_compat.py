@@ -1,0 +1,126 @@
+"""All patches of Pulumi's SDK. None may change what a user's own resources do.
+
+tests/unit/dynamic runs each patch against the real SDK, so a test fails when the SDK changes.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+import re
+import sys
+from collections.abc import Generator
+from concurrent import futures
+from contextlib import contextmanager
+from typing import Any
+
+import grpc
+import pulumi
+from pulumi.runtime import resource, rpc, settings
+from pulumi.runtime.proto import engine_pb2, engine_pb2_grpc, resource_pb2, source_pb2
+
+# More than the engine asks for at once, which is its `--parallel`.
+THREADS = 128
+_debug = pulumi.log.debug
+# pyright cannot check the SDK's private names.
+_resource: Any = resource
+_settings: Any = settings
+
+
+def speed_up_program() -> None:
+    """Halves the time of a program for 100 phones. Call this before its first resource."""
+    pulumi.log.debug = _debug_unless_from_sdk
+    _settings._get_rpc_manager().rpcs.append(asyncio.ensure_future(_await_outputs()))
+
+
+def _debug_unless_from_sdk(*line: Any, **more: Any) -> None:
+    """The SDK waits for the engine after each of its five debug lines for every resource."""
+    caller: Any = inspect.currentframe()
+    if not caller.f_back.f_globals.get("__name__", "").startswith("pulumi."):
+        _debug(*line, **more)
+
+
+async def _await_outputs() -> None:
+    """Waits for all outputs together, until one fails. The SDK then raises the error.
+
+    The SDK alone starts a new wait for all outputs after each one that is ready.
+    """
+    while not any(it.done() and (it.cancelled() or it.exception()) for it in _outputs()):
+        pending = [output for output in _outputs() if not output.done()]
+        if not pending:
+            return
+        await asyncio.wait(pending, return_when=asyncio.FIRST_EXCEPTION)
+
+
+def _outputs() -> set[asyncio.Future[Any]]:
+    """An output that is ready without an error leaves this set."""
+    return _settings.SETTINGS.outputs
+
+
+@contextmanager
+def without_source_positions() -> Generator[None]:
+    """For cloudlet's own resources: the SDK would read and store a stack trace for each one."""
+    original, _resource._get_stack_trace = _resource._get_stack_trace, source_pb2.StackTrace
+    try:
+        yield
+    finally:
+        _resource._get_stack_trace = original
+
+
+@contextmanager
+def starting_provider() -> Generator[None]:
+    """During the block, the engine starts the process of dynamic providers.
+
+    The engine starts a provider at the first request, so this calls a function that does not exist.
+    """
+    # Pulumi's mocks have no such method, and no process.
+    send = getattr(getattr(settings.get_monitor(), "Invoke", None), "future", None)
+    sent = send and send(resource_pb2.ResourceInvokeRequest(tok="pulumi-python:index:nothing"))
+    yield
+    if sent:
+        sent.exception()
+
+
+def _provider_process() -> Any:
+    """The SDK's module that serves dynamic providers; None in any other process."""
+    main = sys.modules["__main__"]
+    return main if getattr(main, "__package__", None) == "pulumi.dynamic" else None
+
+
+def serve_more_calls_at_once() -> None:
+    """A call mostly waits for a phone, so the SDK's four threads are too few for thirty phones."""
+    if host := _provider_process():
+        threads = futures.ThreadPoolExecutor(THREADS)
+        for name in ("Create", "Read", "Update", "Delete"):
+            getattr(host.DynamicResourceProviderServicer, name).experimental_thread_pool = threads
+
+
+def current_call() -> tuple[grpc.ServicerContext | None, Any]:
+    """The gRPC call that this thread serves, and its request. The SDK passes on neither."""
+    frame = inspect.currentframe()
+    while frame is not None:
+        if isinstance(context := frame.f_locals.get("context"), grpc.ServicerContext):
+            return context, frame.f_locals.get("request")
+        frame = frame.f_back
+    return None, None
+
+
+def recorded_inputs() -> dict[str, Any]:
+    """For ``read`` and ``delete``: the inputs from the state. The SDK passes on only outputs."""
+    if not _provider_process():
+        return {}
+    if (request := current_call()[1]) is None:
+        raise RuntimeError("cloudlet cannot use this version of the package pulumi; reinstall both")
+    inputs = request.inputs if hasattr(request, "inputs") else request.old_inputs
+    return rpc.deserialize_properties(inputs)
+
+
+def log_progress(message: str) -> bool:
+    """Whether the engine shows the line. The SDK gives a provider no way to log, but the engine's
+    address is the first argument of every plugin."""
+    if len(sys.argv) < 2 or not re.fullmatch(r"[0-9.]+:[0-9]+", sys.argv[1]):
+        return False
+    line = engine_pb2.LogRequest(severity=engine_pb2.INFO, message=message, ephemeral=True)
+    with grpc.insecure_channel(sys.argv[1]) as channel:
+        engine: Any = engine_pb2_grpc.EngineStub(channel)
+        return engine.Log.future(line, timeout=5).exception() is None

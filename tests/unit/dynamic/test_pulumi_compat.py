@@ -1,0 +1,120 @@
+"""The patches still fit Pulumi's SDK, and leave a user's own resources alone."""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+from collections.abc import Coroutine
+from contextlib import closing
+from types import SimpleNamespace
+from typing import Any
+
+import pulumi
+import pytest
+from pulumi.runtime import resource, settings, stack
+
+from components import pulumi_compat
+
+
+def test_this_sdk_keeps_its_open_work_where_the_patch_waits_for_it():
+    assert isinstance(settings._get_rpc_manager().rpcs, list)
+    assert isinstance(pulumi_compat._outputs(), set)
+    assert "FIRST_COMPLETED" in inspect.getsource(stack.wait_for_rpcs), "is the patch still needed?"
+
+
+def test_a_users_debug_line_reaches_the_engine_and_the_sdks_line_does_not(monkeypatch):
+    sent = []
+    engine = SimpleNamespace(Log=lambda line: sent.append(line.message))
+    monkeypatch.setattr(pulumi.log, "get_engine", lambda: engine)
+    monkeypatch.setattr(pulumi.log, "debug", pulumi.log.debug)
+    monkeypatch.setattr(settings.SETTINGS, "rpc_manager", type(settings._get_rpc_manager())())
+
+    async def program(patched):
+        if patched:
+            pulumi_compat.speed_up_program()
+        pulumi.log.debug("mine")
+        await stack.wait_for_rpcs()
+
+    run(program(patched=False))
+    assert len(sent) > 1
+    sent.clear()
+    run(program(patched=True))
+    assert sent == ["mine"]
+
+
+def test_a_users_resource_keeps_its_source_position():
+    class Made:
+        """The SDK looks for the caller of three constructors."""
+
+        def __init__(self, depth=3):
+            self.frames = Made(depth - 1).frames if depth else resource._get_stack_trace().frames
+
+    with pulumi_compat.without_source_positions():
+        assert not Made().frames
+    assert Made().frames
+    assert "_get_stack_trace()" in inspect.getsource(resource.register_resource)
+
+
+def test_a_provider_fails_if_the_sdk_hides_the_recorded_inputs(monkeypatch):
+    monkeypatch.setattr(pulumi_compat, "_provider_process", object)
+    with pytest.raises(RuntimeError, match="this version of the package pulumi"):
+        pulumi_compat.recorded_inputs()
+
+
+def test_the_provider_is_asked_for_before_the_block_and_awaited_after_it(monkeypatch):
+    seen = []
+    call = SimpleNamespace(exception=lambda: seen.append("awaited"))
+    invoke = SimpleNamespace(future=lambda request: seen.append(request.tok) or call)
+    monkeypatch.setattr(settings, "get_monitor", lambda: SimpleNamespace(Invoke=invoke))
+    with pulumi_compat.starting_provider():
+        seen.append("block")
+    assert seen == ["pulumi-python:index:nothing", "block", "awaited"]
+    assert '"pulumi-python:' in inspect.getsource(pulumi.dynamic.Resource)
+
+
+def run(program: Coroutine[Any, Any, None]) -> None:
+    """As ``asyncio.run``, which would leave the other tests without an event loop."""
+    with closing(asyncio.new_event_loop()) as loop:
+        loop.run_until_complete(program)
+
+
+@pytest.fixture
+def outputs(monkeypatch: pytest.MonkeyPatch) -> set[Any]:
+    known: set[Any] = set()
+    monkeypatch.setattr(pulumi_compat, "_outputs", lambda: known)
+    return known
+
+
+def test_it_waits_until_every_output_is_ready(outputs: set[Any]) -> None:
+    ready: list[str] = []
+
+    async def later(name: str, steps: int) -> None:
+        for _ in range(steps):
+            await asyncio.sleep(0)
+        if name == "first":
+            outputs.add(made("made by first", 3))
+        ready.append(name)
+
+    def made(name: str, steps: int) -> asyncio.Future[None]:
+        output = asyncio.ensure_future(later(name, steps))
+        output.add_done_callback(outputs.discard)
+        return output
+
+    async def program() -> None:
+        outputs.update({made("first", 1), made("last", 9)})
+        await pulumi_compat._await_outputs()
+
+    run(program())
+    assert ready == ["first", "made by first", "last"]
+
+
+def test_one_that_fails_ends_the_wait_though_others_are_never_ready(outputs: set[Any]) -> None:
+    async def fails() -> None:
+        raise ValueError
+
+    async def program() -> None:
+        outputs.update({asyncio.ensure_future(fails()), asyncio.get_running_loop().create_future()})
+        await asyncio.wait_for(pulumi_compat._await_outputs(), 10)
+
+    run(program())
+    assert len(outputs) == 2
