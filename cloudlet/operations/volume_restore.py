@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
@@ -10,6 +11,7 @@ from typing import Any
 
 from components.compose import Placement, storage
 from components.project.hints import hint
+from components.remote.engine_api import Engine
 from components.remote.ssh import Host, PhoneError, connect
 from components.remote.swarm_api import any_manager, update_spec, wait_until
 from components.services import placement
@@ -189,41 +191,29 @@ def _unpacked(
 
 def restart_with(lab: Lab, found: Found, names: set[str], echo: Callable[[str], None]) -> None:
     """Restarts the services that use these volumes, so that they see the restored files."""
-    used = [found.used[name] for name in sorted(names & found.used.keys())]
-    containers = {
-        container
-        for held in found.held
-        if held.volume.name in names
-        for _, container in held.containers
-    }
-    _restart(lab, used, containers, echo)
-
-
-def _restart(
-    lab: Lab, used: Sequence[volumes.Used], before: Collection[str], echo: Callable[[str], None]
-) -> None:
-    """Replaces all tasks that use the volumes; ``before`` are their containers until now."""
-    services = sorted({service for volume in used for service in volume.services})
+    services = sorted(
+        {it for name in names & found.used.keys() for it in found.used[name].services}
+    )
 
     def force(spec: dict[str, Any]) -> None:
         spec["TaskTemplate"]["ForceUpdate"] = spec["TaskTemplate"].get("ForceUpdate", 0) + 1
 
     with any_manager(lab.managers, lab.swarm_id) as manager:
+        # Listed after the swap, because a task may have started since the restore began.
+        old = _live_tasks(manager, services).keys()
         for service in services:
             echo(f"restarting {service}")
             update_spec(manager, f"/services/{service}", force)
 
         def started() -> bool:
-            listed = manager.get("/services", status=True, filters={"name": services})
-            tasks = manager.get("/tasks", filters={"service": services})
-            running = {
-                task["Status"].get("ContainerStatus", {}).get("ContainerID", "")
-                for task in tasks
-                if task["Status"]["State"] == "running"
-            }
-            return not running.intersection(before) and all(
-                service["ServiceStatus"]["RunningTasks"] >= service["ServiceStatus"]["DesiredTasks"]
-                for service in listed
+            tasks = _live_tasks(manager, services)
+            running = Counter(
+                task["ServiceID"] for task in tasks.values() if task["Status"]["State"] == "running"
+            )
+            return old.isdisjoint(tasks) and all(
+                running[service["ID"]] >= service["ServiceStatus"]["DesiredTasks"]
+                for service in manager.get("/services", status=True, filters={"name": services})
+                if service["Spec"]["Name"] in services
             )
 
         if services and not wait_until(started, START_SECONDS, every=1):
@@ -231,3 +221,13 @@ def _restart(
                 f"the volumes are restored, but {', '.join(services)} did not start within "
                 f"{START_SECONDS:.0f} s; `{hint('logs', service=services[0])}` says why"
             )
+
+
+def _live_tasks(manager: Engine, services: Sequence[str]) -> dict[str, Any]:
+    """Tasks that may have a volume open, by id. Swarm lists those of a dead phone for a day."""
+    ready = {node["ID"] for node in manager.get("/nodes") if node["Status"]["State"] == "ready"}
+    return {
+        task["ID"]: task
+        for task in manager.get("/tasks", filters={"service": services})
+        if task["Status"]["State"] in ("ready", "starting", "running") and task["NodeID"] in ready
+    }
