@@ -4,7 +4,7 @@ A file here makes resources that a plan names; helpers are in folders by subject
 this order. Each line names a component's file, and then the files of its parts:
 
 roll_call
-phone: contact, docker_config, wifi, facts, condition
+phone: contact, step, docker_config, wifi, facts, condition
 sent_images, copies, registry, volume_homes
 swarm: swarm_init, membership, known_managers, swarm_end
 floating_address, volume_labels, docker_host (its ssh runs dial)

@@ -14,14 +14,12 @@ from .condition import Condition, ConditionArgs
 from .contact import Contact
 from .docker_config import DockerConfig
 from .dynamic.hooks import in_thread
-from .dynamic.memo import once
 from .facts import Facts
 from .phones import battery
 from .remote import shell
 from .remote.ssh import Host, read_banner
+from .step import Script, Step
 from .wifi import Wifi, WifiJoined
-
-ANSWER_SECONDS = 3.0
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -75,9 +73,6 @@ class Phone(pulumi.ComponentResource):
         super().__init__("cloudlet:index:Phone", name, None, opts)
         self.name = name
         self._args = args
-        # The official command plugin waits forever for a phone that accepts a connection and then
-        # says nothing. So this hook checks first that the phone answers.
-        self._answers = pulumi.ResourceHook(f"{name}-answers", self._check_answers)
         self._steps: dict[str, str] = {}
 
         contact = Contact(
@@ -94,9 +89,7 @@ class Phone(pulumi.ComponentResource):
 
         # Before Docker starts, because Docker's own errors about a missing kernel feature are hard
         # to read.
-        preflight = self._command(
-            "preflight", "preflight.sh", [args.routing], root=True, depends_on=[contact]
-        )
+        preflight = self._preflight(after=contact)
         config = DockerConfig(
             f"{name}-docker-config",
             phone=self.host,
@@ -107,13 +100,15 @@ class Phone(pulumi.ComponentResource):
         # Docker starts meanwhile. The other steps wait for the wifi, because the switch may cut
         # their connection.
         online = config if args.wifi is None else self._wifi(args.wifi, config)
-        ready: list[pulumi.Resource] = [online]
-        engine = self._command("engine", "engine.sh", [args.host.user], root=True, depends_on=ready)
+        engine = self._step("engine", [args.host.user], after=online)
         place = [args.host.name, args.address, str(args.data_path_port)]
-        network = self._command("network", "network.sh", place, root=True, depends_on=ready)
-        limits = [str(args.ceiling), str(args.drain_below), str(args.drain_above)]
-        programs = self._command(
-            "programs", "programs.sh", limits, given=_programs(args), root=True, depends_on=[engine]
+        network = self._step("network", place, after=online)
+        programs = self._step(
+            "programs",
+            [str(args.ceiling), str(args.drain_below), str(args.drain_above)],
+            after=engine,
+            programs=_programs(args),
+            variables={"UNTRIED_SWITCHES": "yes" if args.untried_switches else ""},
         )
         facts = Facts(
             f"{name}-facts",
@@ -133,17 +128,12 @@ class Phone(pulumi.ComponentResource):
             pulumi.warn(battery.untried_warning(self.name, used=self._args.untried_switches))
 
     def _wifi(self, wanted: Wifi, after: pulumi.Resource) -> WifiJoined:
-        text = pulumi.Output.secret(wanted.password).apply(wifi.order_text)
-        self._steps["wifi"] = shell.digest(wifi.order_text(""))
-        ordered = self._command(
-            "wifi", text, wifi.order(wanted.to_inputs()), root=True, depends_on=[after]
-        )
+        self._steps["wifi"] = wifi.script_digest()
         return WifiJoined(
             f"{self.name}-wifi-joined",
             phone=self.host,
             wifi=wanted,
-            ordered=ordered.stdout,
-            opts=pulumi.ResourceOptions(parent=self, depends_on=[ordered]),
+            opts=pulumi.ResourceOptions(parent=self, depends_on=[after]),
         )
 
     def _condition(self, steps: list[pulumi.Resource]) -> Condition:
@@ -171,24 +161,23 @@ class Phone(pulumi.ComponentResource):
             pulumi.ResourceOptions(parent=self, depends_on=steps),
         )
 
-    def _command(
-        self,
-        noun: str,
-        script: str | pulumi.Output[str],
-        arguments: list[str],
-        *,
-        root: bool,
-        depends_on: list[pulumi.Resource],
-        given: Mapping[str, str] | None = None,
-    ) -> remote.Command:
-        """A command that runs a script on the phone; ``script`` is a file's name, or the whole text
-        if secret. ``given`` are variables for it."""
-        args = self._args
-        if isinstance(script, str):
-            script = shell.script(script, given)
-            self._steps[noun] = shell.digest(script)
+    def _step(
+        self, noun: str, arguments: list[str], *, after: pulumi.Resource, **more: Any
+    ) -> Step:
+        script = Script(name=f"{noun}.sh", arguments=arguments, **more)
+        self._steps[noun] = script.digest()
+        opts = pulumi.ResourceOptions(parent=self, depends_on=[after])
+        return Step(f"{self.name}-{noun}", phone=self.host, script=script, opts=opts)
+
+    def _preflight(self, *, after: pulumi.Resource) -> remote.Command:
+        """A command, whose script is in the state twice. Only this one is short enough for that."""
+        args, script = self._args, shell.script("preflight.sh")
+        self._steps["preflight"] = shell.digest(script)
+        # The official command plugin waits forever for a phone that accepts a connection and then
+        # says nothing. So this hook checks first that the phone answers.
+        answers = pulumi.ResourceHook(f"{self.name}-answers", self._check_answers)
         return remote.Command(
-            f"{self.name}-{noun}",
+            f"{self.name}-preflight",
             connection=remote.ConnectionArgs(
                 host=args.host.host,
                 port=args.host.port,
@@ -200,37 +189,27 @@ class Phone(pulumi.ComponentResource):
                 dial_error_limit=4,
                 per_dial_timeout=10,
             ),
-            create=shell.command(*arguments, root=root),
+            create=shell.command(args.routing, root=True),
             stdin=script,
             add_previous_output_in_env=False,
             opts=pulumi.ResourceOptions(
                 parent=self,
-                depends_on=depends_on,
-                hooks=pulumi.ResourceHookBinding(
-                    before_create=[self._answers], before_update=[self._answers]
-                ),
+                depends_on=[after],
+                hooks=pulumi.ResourceHookBinding(before_create=[answers], before_update=[answers]),
                 # A preview without the key must not plan to remove the key.
                 ignore_changes=None if args.private_key else ["connection.privateKey"],
             ),
         )
 
     async def _check_answers(self, _args: pulumi.ResourceHookArgs) -> None:
-        await in_thread(check_answers, self._args.host)
+        await in_thread(read_banner, self._args.host)
 
 
-def _programs(args: PhoneArgs) -> dict[str, str]:
-    """The variables for programs.sh."""
+def _programs(args: PhoneArgs) -> list[str]:
     switches = {
         "exchange_names": args.exchange_names,
         "watchdog": args.exchange_names if args.watchdog is None else args.watchdog,
         "limit_charging": args.ceiling < battery.FULL,
         "drain_phones": battery.drains(args.drain_below, args.drain_above),
     }
-    texts = {name.upper(): shell.program(f"{name}.sh") for name, on in switches.items() if on}
-    return texts | {"UNTRIED_SWITCHES": "yes" if args.untried_switches else ""}
-
-
-def check_answers(host: Host) -> None:
-    """Raises UnreachableError if the phone does not answer now. An answer counts for
-    :data:`ANSWER_SECONDS`, because several commands often start at almost the same time."""
-    once(("answers", host), lambda: read_banner(host), ANSWER_SECONDS)
+    return [name for name, on in switches.items() if on]

@@ -1,8 +1,8 @@
 """Puts a phone on the lab's wifi, so that no mistake can cut it off.
 
-A remote command orders the switch (:mod:`.phone`), but the switch may cut that connection. So the
-phone switches by itself, and keeps the new network only if this resource reaches it there, over a
-new connection. Otherwise it goes back to its old profile.
+The switch may cut the connection that orders it. So the phone switches by itself, and keeps the new
+network only if this resource reaches it there, over a new connection. Otherwise it goes back to its
+old profile.
 """
 
 from __future__ import annotations
@@ -75,24 +75,21 @@ class Wifi:
 
 class WifiProvider(Provider):
     """Inputs ``phone``, ``ssid``, ``forget``, ``static`` (text, may be empty), ``password``, and
-    ``ordered``: what the phone answered to the order of the switch."""
+    ``script``, a digest."""
 
-    updates = ("ssid", "forget", "static", "password")
+    updates = ("ssid", "forget", "static", "password", "script")
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        host = Host.from_inputs(props["phone"])
-        _give_head_start(props["ordered"])
-        join(host, props)
-        return CreateResult(host.name, dict(props))
+        _switch(props)
+        return CreateResult(props["phone"]["name"], dict(props))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        _give_head_start(_news["ordered"])
-        join(Host.from_inputs(_news["phone"]), _news)
+        _switch(_news)
         return UpdateResult(dict(_news))
 
 
 class WifiJoined(Resource, module="cloudlet", name="WifiJoined"):
-    """Waits until the phone has joined the wifi. Orders the switch again if it failed.
+    """Orders the switch, and waits until the phone has joined the wifi.
 
     Destroying the resource leaves the phone on the wifi, so that it stays reachable.
     """
@@ -103,7 +100,6 @@ class WifiJoined(Resource, module="cloudlet", name="WifiJoined"):
         *,
         phone: pulumi.Input[dict[str, Any]],
         wifi: Wifi,
-        ordered: pulumi.Input[str],
         opts: pulumi.ResourceOptions | None = None,
     ) -> None:
         super().__init__(
@@ -111,7 +107,7 @@ class WifiJoined(Resource, module="cloudlet", name="WifiJoined"):
             name,
             {
                 "phone": phone,
-                "ordered": ordered,
+                "script": script_digest(),
                 "password": pulumi.Output.secret(wifi.password),
                 **wifi.to_inputs(),
             },
@@ -131,6 +127,24 @@ def order_text(password: str) -> str:
     return shell.script(
         SCRIPT, {"WIFI_PASSWORD": password, "SWITCH": shell.script("wifi_switch.sh")}
     )
+
+
+def script_digest() -> str:
+    """Changes with the scripts, so that each phone runs those of a new release once."""
+    return shell.digest(order_text(""))
+
+
+def _switch(props: Mapping[str, Any]) -> None:
+    host = Host.from_inputs(props["phone"])
+    with connect(host) as session:
+        result = _order(session, props)
+    # If the switch cut the connection, `join` finds out how far the phone is.
+    if result.status != LOST:
+        answer = checked(session, result)
+        if answer.startswith(ALREADY_ON):
+            return
+        _give_head_start(answer)
+    join(host, props)
 
 
 def join(host: Host, settings: Mapping[str, Any]) -> None:

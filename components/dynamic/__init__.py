@@ -17,7 +17,7 @@ from pulumi.dynamic import DiffResult, ResourceProvider
 from components import pulumi_compat
 from components.project.hints import hint
 from components.remote import shell
-from components.remote.ssh import COMMAND_SECONDS, PhoneError, Result, Session
+from components.remote.ssh import COMMAND_SECONDS, LOST, PhoneError, Result, Session
 
 from . import plan_words
 from .memo import once
@@ -108,6 +108,8 @@ def checked(session: Session, result: Result) -> str:
     """The output of a command; raises PhoneError with its message if it failed."""
     if result.status != 0:
         words = result.stderr.strip() or result.stdout.strip() or "it failed without a message"
+        if result.status == LOST and not result.stderr.strip():
+            words = "the connection broke; check that the phone is on, and try again"
         raise PhoneError(f"{session.host.name}: {words}")
     return result.stdout
 

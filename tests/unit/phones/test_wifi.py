@@ -27,8 +27,14 @@ class Phone:
         self.given = ""
         self.now = 0.0
         self.made = 0.0
-        monkeypatch.setattr(wifi, "connect", lambda _host, *, anew: self if anew else None)
+        monkeypatch.setattr(wifi, "connect", self.connect)
+        self.shared = 0
         monkeypatch.setattr(wifi, "time", self)
+
+    def connect(self, _host, *, anew=False):
+        assert anew or not self.connections, "only the first order may share a login"
+        self.shared += not anew
+        return self
 
     def __enter__(self) -> Phone:
         first = self._answers[0]
@@ -68,7 +74,7 @@ def test_a_network_that_the_phone_joined_before_it_was_asked_is_confirmed_at_onc
 ) -> None:
     phone = Phone(monkeypatch, "joined 0.6", "done")
     join(HOST, SETTINGS)
-    assert phone.connections == [["watch", "confirm"]]
+    assert (phone.connections, phone.shared) == ([["watch", "confirm"]], 0)
 
 
 def test_a_network_is_not_confirmed_over_a_connection_from_before(
@@ -148,13 +154,18 @@ def test_a_phone_that_does_not_come_back_is_given_up_within_a_bound(
     assert phone.now == pytest.approx(190, abs=2)
 
 
-@pytest.mark.parametrize(("ordered", "asked_after"), [(SWITCHING, 0.9), (ALREADY, 0)])
-def test_a_phone_is_left_alone_while_it_changes_networks(
-    monkeypatch: pytest.MonkeyPatch, ordered: str, asked_after: float
-) -> None:
-    phone = Phone(monkeypatch, "joined 1", "done")
-    WifiProvider().create({**SETTINGS, "phone": HOST.to_inputs(), "ordered": ordered})
-    assert phone.made == asked_after
+@pytest.mark.parametrize(
+    ("answers", "connections", "seconds"),
+    [
+        ((ALREADY,), [[ORDER]], 0.5),
+        ((SWITCHING, "joined 0.6", "done"), [[ORDER], ["watch", "confirm"]], 2.4),
+        (("", "joined 0.6", "done"), [[ORDER], ["watch", "confirm"]], 1.5),
+    ],
+)
+def test_only_a_switch_costs_a_new_login(monkeypatch, answers, connections, seconds):
+    phone = Phone(monkeypatch, *answers)
+    WifiProvider().create({**SETTINGS, "phone": HOST.to_inputs()})
+    assert (phone.connections, phone.now) == (connections, pytest.approx(seconds))
 
 
 def test_only_what_the_phone_is_told_makes_a_change() -> None:
@@ -162,6 +173,7 @@ def test_only_what_the_phone_is_told_makes_a_change() -> None:
     props = {**SETTINGS, "phone": HOST.to_inputs()}
     moved = {**props, "phone": HOST.to_inputs() | {"port": 23}}
     assert not provider.diff("", props, moved).changes
-    assert not provider.diff("", props, {**props, "ordered": ALREADY}).changes
+    assert not provider.diff("", {**props, "ordered": ALREADY}, props).changes
+    assert provider.diff("", props, {**props, "script": "of a newer release"}).changes
     for key in ("ssid", "forget", "static", "password"):
         assert provider.diff("", props, {**props, key: "another"}).changes

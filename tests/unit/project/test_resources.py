@@ -85,7 +85,6 @@ def test_a_phone_is_contacted_then_put_on_wifi_then_given_docker(made: Recorder)
         "one",
         "one-contact",
         "one-docker-config",
-        "one-wifi",
         "one-wifi-joined",
         "one-engine",
         "one-network",
@@ -101,37 +100,44 @@ def test_docker_starts_when_the_kernel_is_known_to_do_and_before_the_wifi_is_joi
 ) -> None:
     names = [item.name for item in made.made]
     steps = ["one-contact", "one-preflight", "one-docker-config"]
-    steps += ["one-wifi", "one-wifi-joined", "one-engine"]
+    steps += ["one-wifi-joined", "one-engine"]
     assert [name for name in names if name in steps] == steps
 
 
 def test_a_phone_that_cannot_stop_charging_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
     warnings: list[str] = []
     monkeypatch.setattr(pulumi, "warn", warnings.append)
-    monkeypatch.setitem(ANSWERS, "Command", {"stdout": f"started\n{battery.CHARGES_IN_FULL}\n"})
+    monkeypatch.setitem(ANSWERS, "Step", {"stdout": f"started\n{battery.CHARGES_IN_FULL}\n"})
     made, _ = run(lambda: Phone("one", replace(phone_args("one"), ceiling=80)))
-    programs = made.one("one-programs").inputs
-    assert programs["create"].endswith(" -- 80 0 100")
-    assert programs["stdin"].startswith("LIMIT_CHARGING=")
+    script = made.one("one-programs").inputs["script"]
+    assert (script["programs"], script["arguments"][0]) == (["limit_charging"], "80")
     assert warnings == [battery.warning("one")]
 
 
 def test_without_wifi_in_the_configuration_wifi_is_left_alone() -> None:
     recorder, _ = run(lambda: Phone("one", phone_args(wifi=None)))
-    assert "one-wifi" not in {item.name for item in recorder.made}
+    assert "one-wifi-joined" not in {item.name for item in recorder.made}
     assert "wifi" not in recorder.one("one-condition").inputs
 
 
 def test_every_command_pins_the_host_key_and_replays_no_output(made: Recorder) -> None:
     commands = made.of("Command")
-    assert len(commands) == 15
+    assert len(commands) == 3
     for command in commands:
         assert command.inputs["connection"]["hostKey"] == HOST_KEY
         assert command.inputs["addPreviousOutputInEnv"] is False
 
 
+def test_every_step_pins_the_host_key_and_keeps_its_script_out_of_the_state(made):
+    steps = made.of("Step")
+    assert len(steps) == 9
+    assert {step.inputs["phone"]["host_key"] for step in steps} == {HOST_KEY}
+    assert [step.name for step in steps if "main" in json.dumps(step.inputs)] == []
+
+
 def test_no_secret_stands_in_a_command_line(made: Recorder) -> None:
     lines = [command.inputs["create"] for command in made.of("Command")]
+    lines += [str(step.inputs["script"]) for step in made.of("Step")]
     for secret in (PASSWORD, WIFI_PASSWORD, DATABASE_PASSWORD, "PRIVATE KEY"):
         assert not any(secret in line for line in lines)
 
@@ -142,14 +148,12 @@ def test_whatever_holds_a_secret_is_marked_secret(made: Recorder) -> None:
             if any(secret in str(value) for secret in (PASSWORD, WIFI_PASSWORD, DATABASE_PASSWORD)):
                 assert key in item.secret, f"{item.name} has a secret in its {key}"
     assert made.one("shop-web").secret == frozenset()
-    assert "stdin" in made.one("one-wifi").secret
     assert "password" in made.one("one-wifi-joined").secret
     assert {"password", "wifi_password"} <= made.one("one-condition").secret
 
 
 def test_a_command_line_says_what_the_script_is_given(made: Recorder) -> None:
-    line = made.one("one-network").inputs["create"]
-    assert line.endswith("sh -s -- one 10.0.0.1 4789")
+    assert made.one("one-network").inputs["script"]["arguments"] == ["one", "10.0.0.1", "4789"]
 
 
 def test_a_phones_condition_is_said_in_words_that_a_plan_can_show(made: Recorder) -> None:

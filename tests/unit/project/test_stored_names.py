@@ -41,6 +41,7 @@ PROVIDERS = {
     ("scale", "ScaleProvider"): "Scale",
     ("sent_images", "SentImagesProvider"): "SentImages",
     ("shared_object", "SharedObjectProvider"): "SharedObject",
+    ("step", "StepProvider"): "Step",
     ("swarm_end", "SwarmEndProvider"): "SwarmEnd",
     ("swarm_init", "SwarmInitProvider"): "SwarmInit",
     ("templated_content", "TemplatedContentProvider"): "TemplatedContent",

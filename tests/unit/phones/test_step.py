@@ -1,0 +1,66 @@
+"""A step runs its script when the script or its values change, and only then."""
+
+import subprocess
+from contextlib import nullcontext
+from dataclasses import asdict
+from types import SimpleNamespace
+
+import pytest
+from phone_samples import phone_args
+
+from components import step
+from components.remote import shell
+from components.remote.ssh import LOST, PhoneError, Result
+from components.step import Script, StepProvider
+
+HOST = phone_args("one").host
+
+
+def inputs(**changes):
+    script = Script(**{"name": "programs.sh", "arguments": ["80"], "programs": []} | changes)
+    return {"phone": HOST.to_inputs(), "script": asdict(script), "digest": script.digest()}
+
+
+def answer(monkeypatch, run):
+    session = SimpleNamespace(host=HOST, run=run)
+    monkeypatch.setattr(step, "connect", lambda _: nullcontext(session))
+
+
+def test_the_phone_gets_the_script_with_its_programs_and_variables(monkeypatch):
+    def run(line, text, _seconds):
+        assert line == shell.command("80", root=True)
+        shown = text.replace('\nmain "$@"\n', '\nprintf "%s|%s" "$WORD" "$WATCHDOG"\n')
+        printed = subprocess.check_output(["sh"], input=shown, text=True)
+        return Result(status=0, stdout=printed, stderr="")
+
+    answer(monkeypatch, run)
+    made = StepProvider().create(inputs(programs=["watchdog"], variables={"WORD": "it's $0"}))
+    assert made.outs["stdout"] == f"it's $0|{shell.program('watchdog.sh')}"
+
+
+@pytest.mark.parametrize(
+    ("news", "runs"),
+    [
+        (inputs(), False),
+        (inputs(arguments=["70"]), True),
+        (inputs(programs=["watchdog"]), True),
+        (inputs() | {"digest": "of a newer release"}, True),
+        (inputs() | {"phone": HOST.with_host_key("ssh-ed25519 AAAA").to_inputs()}, True),
+    ],
+)
+def test_a_step_runs_again_only_after_a_change(news, runs):
+    diff = StepProvider().diff("one", inputs() | {"stdout": "started Docker"}, news)
+    assert (diff.changes, diff.replaces) == (runs, [])
+
+
+@pytest.mark.parametrize(
+    ("result", "message"),
+    [
+        (Result(status=1, stdout="installing Docker", stderr="no space\n"), "one: no space$"),
+        (Result(status=LOST, stdout="installing Docker", stderr=""), "one: the connection broke"),
+    ],
+)
+def test_a_failed_step_names_the_phone_and_the_reason(monkeypatch, result, message):
+    answer(monkeypatch, lambda *_: result)
+    with pytest.raises(PhoneError, match=message):
+        StepProvider().create(inputs())
