@@ -12,7 +12,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from bench import ansible, idle, plain, results, services, timeline
-from bench.cluster import PREVIEW, ROOT, UP, Cluster, life, many
+from bench.cluster import PREVIEW, ROOT, UP, Cluster, lifecycle, many
 from bench.measure import Measured
 from bench.network import Speeds
 from bench.results import Result
@@ -104,7 +104,7 @@ def _run(arguments: argparse.Namespace) -> None:
         for _ in range(arguments.runs):
             load = os.getloadavg()[0]
             try:
-                done = life(cluster, phones, _echo)
+                done = lifecycle(cluster, phones, _echo)
             finally:
                 cluster.gone()
             for step, measured in done.items():

@@ -18,6 +18,8 @@ from bench.measure import Measured, measure
 from bench.network import UNLIMITED, Speeds
 from cloudlet.simulator.engine import Engine
 from cloudlet.simulator.names import Lab
+from cloudlet.toolchain.environment import pulumi_environment
+from cloudlet.toolchain.layout import here
 
 ROOT = Path(__file__).resolve().parent.parent
 STACK_FILE = "bench/stack.yml"
@@ -116,8 +118,8 @@ class Cluster:
         self._lab("down", "--keep-images")
 
     def pulumi(self, step: Step) -> Measured:
-        """Runs one step. If it fails, raises RuntimeError with the output."""
-        command = [sys.executable, "-m", "toolchain", "pulumi", "--", *step.arguments]
+        """Runs one step with plain `pulumi`. If it fails, raises RuntimeError with the output."""
+        command = ["pulumi", *step.arguments]
         options = ["--stack", "dev", "--non-interactive", "--config-file", str(self.config)]
         done = measure([*command, *options], ROOT, self.environment())
         if done.status != 0:
@@ -125,12 +127,16 @@ class Cluster:
         return done
 
     def environment(self) -> Mapping[str, str]:
-        """The environment for Pulumi, with its state in the folder. The secrets are those of the
-        dev lab's file."""
-        return os.environ | {
+        """As after `eval "$(make -s env)"`, but with the state in the folder. The secrets are those
+        of the dev lab's file."""
+        own = {
             "PULUMI_BACKEND_URL": f"file://{self.folder}/state",
             "PULUMI_CONFIG_PASSPHRASE_FILE": str(ROOT / "lab" / "passphrase"),
         }
+        return pulumi_environment(here(), os.environ | own)
+
+    def state_kb(self) -> float:
+        return next(self.folder.glob("state/.pulumi/stacks/*/dev.json")).stat().st_size / 1000
 
     def _stacks(self, stacks: Mapping[str, Any]) -> None:
         values = yaml.safe_load(self.config.read_text())
@@ -141,6 +147,8 @@ class Cluster:
         state = self.folder / "state"
         shutil.rmtree(state, ignore_errors=True)
         state.mkdir(parents=True)
+        made = ["pulumi", "stack", "init", "dev", "--no-select"]
+        subprocess.run(made, cwd=ROOT, env=self.environment(), check=True, capture_output=True)
         values = yaml.safe_load((ROOT / "Pulumi.dev.yaml").read_text())
         values["config"] |= own
         values["config"]["cloudlet:stacks"] = {"bench": {"file": self.stack_file}}
@@ -159,7 +167,7 @@ class Cluster:
         return done.stdout
 
 
-def life(cluster: Cluster, phones: int, echo: Callable[[str], None]) -> dict[str, Measured]:
+def lifecycle(cluster: Cluster, phones: int, echo: Callable[[str], None]) -> dict[str, Measured]:
     """Measures each step from blank phones to none, by name; with limited speeds only the first
     ``up``, because the others send little."""
     cluster.bare(phones)
@@ -167,6 +175,9 @@ def life(cluster: Cluster, phones: int, echo: Callable[[str], None]) -> dict[str
     for step in (UP,) if cluster.speeds else STEPS:
         found[step.name] = done = cluster.pulumi(step)
         echo(f"{phones} phones, {step.name}: {done.seconds:.1f} s, {done.peak_mb:.0f} MB")
+        if step is UP:
+            cpu, state = done.cpu_seconds / phones, cluster.state_kb() / phones
+            echo(f"for each phone: {cpu:.2f} s of processor time, {state:.0f} kB of state")
     return found
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import subprocess
 import threading
 import time
@@ -33,6 +34,7 @@ class Measured:
     seconds: float
     peak_mb: float
     lines: Sequence[Line]
+    cpu_seconds: float = 0.0
 
     @property
     def output(self) -> str:
@@ -41,7 +43,7 @@ class Measured:
 
 def measure(command: Sequence[str], cwd: Path, environment: Mapping[str, str]) -> Measured:
     """Runs the command. Kills it after a quarter of an hour."""
-    started = time.monotonic()
+    started, cpu = time.monotonic(), _cpu_of_children()
     process = subprocess.Popen(
         command,
         cwd=cwd,
@@ -62,7 +64,19 @@ def measure(command: Sequence[str], cwd: Path, environment: Mapping[str, str]) -
     stop.cancel()
     peak.ended.set()
     peak.join()
-    return Measured(status=status, seconds=seconds, peak_mb=peak.megabytes, lines=lines)
+    return Measured(
+        status=status,
+        seconds=seconds,
+        peak_mb=peak.megabytes,
+        lines=lines,
+        cpu_seconds=_cpu_of_children() - cpu,
+    )
+
+
+def _cpu_of_children() -> float:
+    """Simulated phones are children of Docker, so they do not count."""
+    used = os.times()
+    return used.children_user + used.children_system
 
 
 class _Peak(threading.Thread):
