@@ -21,12 +21,18 @@ volumes: {www: {}}
 """
 
 
-def test_a_lab_runs_from_the_wheel_in_a_folder_of_its_own(lab, tmp_path):
+def with_our_packages(tmp_path):
+    """A new environment that has the packages of this one, but no cloudlet."""
     made = Installed(environment=tmp_path / "env", folder=tmp_path / "labs", home=tmp_path)
     subprocess.run([sys.executable, "-m", "venv", "--without-pip", made.environment], check=True)
     (packages,) = made.environment.glob("lib/*/site-packages")
     (packages / "dependencies.pth").write_text(sysconfig.get_path("purelib"))
     released.lend_pulumi(made.folder)
+    return made
+
+
+def test_a_lab_runs_from_the_wheel_in_a_folder_of_its_own(lab, tmp_path):
+    made = with_our_packages(tmp_path)
     made.run("python", "-m", "pip", "install", "--no-deps", "--no-index", wheel(tmp_path)).ok()
     made.cloudlet("init").ok()
     (made.folder / "page.yml").write_text(PAGE)
