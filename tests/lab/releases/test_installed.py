@@ -18,6 +18,7 @@ import pytest
 import released
 import yaml
 from labkit import NAME, PHONES, ROOT, SECONDS, Lab, Run, coffee, http, wait_for
+from stackkit import tasks_of
 
 pytestmark = pytest.mark.slow
 
@@ -195,7 +196,9 @@ def test_a_lab_of_the_first_release_moves_in_unchanged(
         with released.at_work(code):
             old.up().ok()
             old.pulumi("preview", "--expect-no-changes").ok()
-        tasks = old.tasks()
+        # Portainer's server restarts once, because its volume gets a home.
+        tasks = tasks_of(old, "portainer_agent")
+        assert len(tasks) == 2
 
         folder = tmp_path_factory.mktemp("moved")
         new = install(folder, wheel(folder))
@@ -219,7 +222,7 @@ def test_a_lab_of_the_first_release_moves_in_unchanged(
         assert [urn for urn in moved if "docker:" in urn] == []
         new.cloudlet("pulumi", "up", "--yes", "--skip-preview", "--stack", "dev").ok()
         new.cloudlet("pulumi", "preview", "--expect-no-changes", "--stack", "dev").ok()
-        assert old.tasks() == tasks
+        assert tasks_of(old, "portainer_agent") == tasks
         # From a checkout of the same release nothing changes at all.
         shutil.copytree(
             new.folder / ".cloudlet" / "state", old.folder / "state", dirs_exist_ok=True
