@@ -60,6 +60,7 @@ def test_after_a_wifi_drop_the_services_have_their_data_and_one_writer(app):
     assert_whole(app, phone)
 
 
+@pytest.mark.slow
 def test_a_constraint_away_from_the_data_is_refused_until_the_data_has_moved(app):
     old = home(app)
     new = other_than(old)

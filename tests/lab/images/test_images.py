@@ -52,6 +52,7 @@ def test_what_has_not_changed_is_neither_built_nor_pushed(page: Page) -> None:
     assert "refreshing (" not in told, "what is as it was has lines"
 
 
+@pytest.mark.slow
 def test_one_changed_line_reaches_every_phone(page: Page) -> None:
     page.greet("Good morning")
     assert "page: would build web for linux/amd64" in page.lab.pulumi("preview").ok().output
@@ -79,6 +80,7 @@ def test_a_failing_build_ends_with_the_builders_last_lines_and_touches_nothing(
     page.up().ok()
 
 
+@pytest.mark.slow
 def test_a_secret_of_a_build_is_seen_by_its_step_and_by_nobody_else(page: Page) -> None:
     lines = ("first-line-of-the-key", "second-line-of-it")
     sound, dockerfile = page.text, page.folder / "page" / "Dockerfile"
@@ -107,6 +109,7 @@ def test_a_secret_of_a_build_is_seen_by_its_step_and_by_nobody_else(page: Page) 
         assert line not in told + failed.output
 
 
+@pytest.mark.slow
 def test_what_cannot_be_built_is_told_by_a_preview_with_what_to_write(page: Page) -> None:
     sound = page.text
     page.text = sound.replace("{context: page}", "{context: page, platforms: [linux/arm/v7]}")

@@ -169,6 +169,7 @@ def test_nothing_of_ours_keeps_running_on_a_phone(cluster: Lab) -> None:
     assert wait_for(lambda: stray() == "", 20), stray()
 
 
+@pytest.mark.slow
 def test_a_renamed_phone_stays_a_member_and_keeps_its_tasks(cluster: Lab) -> None:
     before = cluster.tasks()
     phones = cluster.value("phones")

@@ -82,7 +82,9 @@ SCRIPTS = {
 }
 
 
-@pytest.mark.parametrize("phone", PHONES)
+@pytest.mark.parametrize(
+    "phone", [pytest.param(it, marks=() if it == "phone-3" else pytest.mark.slow) for it in PHONES]
+)
 def test_a_second_run_of_every_script_changes_nothing(phones: Lab, phone: str) -> None:
     """With the phone's own shell, and under BusyBox with all its own programs in front of those."""
     before = whole(phones, phone)
@@ -281,6 +283,7 @@ def test_a_phone_that_cannot_be_reached_on_its_new_wifi_goes_back_by_itself(phon
     assert whole(phones, "phone-2") == before
 
 
+@pytest.mark.slow
 def test_an_up_with_a_wrong_wifi_password_leaves_every_phone_on_its_wifi(phones: Lab) -> None:
     wrong = "coffee-for-everyone"
     phones.configure()
@@ -299,6 +302,7 @@ def test_an_up_with_a_wrong_wifi_password_leaves_every_phone_on_its_wifi(phones:
     phones.pulumi("preview", "--refresh", "--expect-no-changes").ok()
 
 
+@pytest.mark.slow
 def test_phones_of_every_kind_are_back_in_the_swarm_within_60_s_of_a_reboot(phones: Lab) -> None:
     rebooted = PHONES[1:]
     assert all(wait_for(lambda p=p: ready(phones, p), 30) for p in rebooted)
@@ -332,6 +336,7 @@ def test_a_fifth_phone_touches_none_of_the_four_nor_do_host_keys_that_are_writte
     assert not {name for name in touched if any(phone in name for phone in PHONES)}
 
 
+@pytest.mark.slow
 def test_a_replaced_phone_is_refused_until_its_owner_says_that_it_is_another(phones: Lab) -> None:
     phones.lab("replace", "phone-4").ok()
     done = phones.pulumi("preview", "--refresh").ok()

@@ -103,6 +103,7 @@ def check_edits(
     assert found == []
 
 
+@pytest.mark.slow
 def test_a_line_that_is_removed_is_gone_from_the_running_service_as_with_docker(
     swarm: Lab, tmp_path: Path
 ) -> None:
@@ -122,6 +123,7 @@ def test_each_key_that_is_added_changed_or_removed_does_what_docker_stack_deploy
     check_edits(swarm, tmp_path, edits.EDITS)
 
 
+@pytest.mark.slow
 def test_stacks_that_are_taken_out_leave_only_what_is_external(swarm: Lab) -> None:
     swarm.configure(stacks=PARITY.configured(["external"]), routing="mesh")
     swarm.up().ok()
