@@ -21,6 +21,7 @@ from components.project.hints import hint, set_secret
 
 from .channels import open_session
 from .reasons import reason
+from .sockets import dial
 
 # Without a handler, Python prints the library's tracebacks beside our own message.
 logging.getLogger("paramiko").addHandler(logging.NullHandler())
@@ -115,7 +116,7 @@ def read_banner(host: Host, seconds: float = CONNECT_SECONDS) -> str:
         UnreachableError: where none came within ``seconds`` for each of dialling and reading.
     """
     try:
-        with socket.create_connection((host.host, host.port), timeout=seconds) as connection:
+        with dial(host.host, host.port, seconds) as connection:
             connection.settimeout(seconds)
             banner = connection.recv(255)
     except (OSError, UnicodeError) as error:
@@ -124,6 +125,13 @@ def read_banner(host: Host, seconds: float = CONNECT_SECONDS) -> str:
     if not banner.startswith(b"SSH-"):
         raise _unreachable(host, "the program that answers there is not an SSH server")
     return banner.decode("ascii", "replace").strip()
+
+
+def read_host_key(host: Host) -> str:
+    """The key that the phone shows before any login. Raises UnreachableError."""
+    transport, session = _handshake(host)
+    transport.close()
+    return session.host_key
 
 
 class Session:
@@ -282,7 +290,7 @@ def load_key(path: str) -> paramiko.PKey:
 def _handshake(host: Host) -> tuple[paramiko.Transport, Session]:
     """A connection that still needs a login, and the session that it will then be."""
     try:
-        raw = socket.create_connection((host.host, host.port), timeout=CONNECT_SECONDS)
+        raw = dial(host.host, host.port, CONNECT_SECONDS)
     except (OSError, UnicodeError) as error:
         raise _unreachable(host, _reason(error, CONNECT_SECONDS)) from None
     made = time.monotonic()
