@@ -86,6 +86,11 @@ class Lab:
         return f"10.213.{self.index}.2"
 
     @property
+    def computer_address(self) -> str:
+        """The wifi address of the simulated computer that has the USB cables."""
+        return f"10.213.{self.index}.9"
+
+    @property
     def mirror(self) -> str:
         """The registry's address for phones."""
         return f"http://{self.registry_address}:{REGISTRY_PORT}"

@@ -1,3 +1,4 @@
+import os
 from pathlib import Path
 
 import click
@@ -8,6 +9,7 @@ from cloudlet.simulator import commands, configuration, field, images, kinds, st
 from cloudlet.simulator.commands import locked, log
 from cloudlet.simulator.engine import Engine
 from cloudlet.simulator.names import PHONES, Lab
+from cloudlet.simulator.usb import Hub
 from cloudlet.simulator.virtual import place
 from cloudlet.simulator.virtual.phone import VirtualPhone
 from components.project.hints import DEFAULT_STACK
@@ -128,6 +130,31 @@ def air(
         else:
             network = field.Network(ssid=ssid, password=password, route=not no_route, signal=signal)
             field.add_network(docker, found.container, network)
+
+
+@run.group()
+def usb() -> None:
+    """Connect phones to a simulated computer by USB."""
+
+
+def _cable(phones: tuple[str, ...]) -> None:
+    with locked(_lab()) as lifecycle:
+        for phone in phones:
+            getattr(Hub(lifecycle=lifecycle), str(click.get_current_context().info_name))(phone)
+
+
+_phones = click.argument("phones", nargs=-1, required=True, shell_complete=names.phones)
+usb.command("plug", help="Connect the cables of these phones.")(_phones(_cable))
+usb.command("pull", help="Pull the cables of these phones.")(_phones(_cable))
+
+
+@usb.command("run", context_settings=options.PASS_ON)
+@click.argument("words", nargs=-1, required=True, metavar="COMMAND")
+def usb_run(words: tuple[str, ...]) -> None:
+    """Run a command on the simulated computer."""
+    with locked(_lab()) as lifecycle:
+        entry = Hub(lifecycle=lifecycle).entry()
+    os.execvp(entry[0], [*entry, *words])  # noqa: S606  no shell is wanted
 
 
 @run.group()

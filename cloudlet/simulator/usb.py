@@ -1,0 +1,141 @@
+"""Connects simulated phones to a simulated computer by USB, where each phone has the same address.
+
+The computer is a container that only holds a network namespace, so this computer's own network
+does not change. It reaches the cables and the lab's wifi, and has no route to anything else.
+"""
+
+from __future__ import annotations
+
+import os
+import shutil
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from cloudlet.simulator import machine_images
+from cloudlet.simulator.docker import Docker
+from cloudlet.simulator.errors import LabError
+from cloudlet.simulator.lifecycle import Lifecycle
+from cloudlet.simulator.names import LABEL, Phone
+
+MODEL = "Simulated phone"
+# Docker switches IPv6 off, but postmarketOS has it on its cable.
+_ON_PHONE = (
+    "echo 0 >/proc/sys/net/ipv6/conf/usb0/disable_ipv6; "
+    "ip address add 172.16.42.1/24 dev usb0 && ip link set usb0 up"
+)
+_ON_COMPUTER = (
+    'ip address add 172.16.42.2/24 dev "$0" && ip link set "$0" up && '
+    'cat "/sys/class/net/$0/ifindex"'
+)
+# As Debian and Ubuntu set them.
+_SETTINGS = ("net.ipv4.conf.all.rp_filter=2", "net.ipv6.conf.default.disable_ipv6=0")
+
+
+@dataclass(frozen=True, kw_only=True)
+class Hub:
+    """The USB hub of one lab. phone-N is at port ``1-1.N``, and its interface is ``cableN``."""
+
+    lifecycle: Lifecycle
+
+    @property
+    def computer(self) -> str:
+        """The container's name."""
+        return f"{self.lifecycle.lab.network}-computer"
+
+    def plug(self, name: str) -> None:
+        """Connects a phone; one that is connected gets a new connection."""
+        docker, phone = self.lifecycle.existing(name, running=True)
+        computer = self._start(docker)
+        self.pull(name)
+        interface = _interface(phone)
+        pair = ("type", "veth", "peer", "name", "usb0", "netns", _process(docker, phone.container))
+        command = ["nsenter", f"--target={computer}", "--net", "ip", "link", "add", interface]
+        done = docker.system.run([*_sudo(docker), *command, *pair])
+        if not done.ok:
+            raise LabError(f"cannot make the cable of {name}: {done.last_line}")
+        docker.run("exec", phone.container, "sh", "-c", _ON_PHONE)
+        index = docker.run("exec", self.computer, "sh", "-c", _ON_COMPUTER, interface)
+        self._describe(phone, index)
+
+    def pull(self, name: str) -> None:
+        """Disconnects a phone, if it is connected."""
+        docker, phone = self.lifecycle.existing(name)
+        shutil.rmtree(self._interfaces / _interface(phone), ignore_errors=True)
+        docker.try_run("exec", self.computer, "ip", "link", "delete", _interface(phone))
+
+    def entry(self) -> list[str]:
+        """The words before a command that runs on the simulated computer.
+
+        The command has this computer's files and user, but no privileges, even if the user is root.
+        """
+        docker = self.lifecycle.engine.ensure()
+        sudo = _sudo(docker)
+        return [
+            *([*sudo, "--preserve-env"] if sudo else []),
+            *("nsenter", f"--target={self._start(docker)}", "--net", "unshare", "--mount"),
+            *("sh", "-c", 'mount --bind "$0" /sys/class/net && exec "$@"', str(self._interfaces)),
+            *("setpriv", f"--reuid={os.getuid()}", f"--regid={os.getgid()}", "--init-groups"),
+            *("--bounding-set=-all", "--inh-caps=-all"),
+            # sudo replaces these two.
+            *("env", f"PATH={os.environ.get('PATH', os.defpath)}", f"HOME={Path.home()}"),
+        ]
+
+    @property
+    def _interfaces(self) -> Path:
+        """Stands in for /sys/class/net, where the kernel would not call a veth a USB device."""
+        return self.lifecycle.folder / "usb" / "net"
+
+    def _start(self, docker: Docker) -> str:
+        """Starts the computer if needed, and returns its process."""
+        lab = self.lifecycle.lab
+        there = docker.of_lab(lab.name).get(self.computer)
+        if there is None or not there.running:
+            self.lifecycle.existing("phone-1")
+            docker.try_run("rm", "--force", "--volumes", self.computer)
+            shutil.rmtree(self._interfaces.parent, ignore_errors=True)
+            docker.run(
+                *("run", "--detach", f"--name={self.computer}", f"--label={LABEL}={lab.name}"),
+                *(f"--network={lab.network}", f"--ip={lab.computer_address}"),
+                *("--cap-add=NET_ADMIN", *(f"--sysctl={setting}" for setting in _SETTINGS)),
+                *(machine_images.ensure_phone(docker, self.lifecycle.log), "sleep", "infinity"),
+            )
+        # Without a cable, 172.16.42.1 would be some machine in this computer's real network.
+        docker.run("exec", self.computer, "ip", "route", "flush", "exact", "0.0.0.0/0")
+        self._interfaces.mkdir(parents=True, exist_ok=True)
+        return _process(docker, self.computer)
+
+    def _describe(self, phone: Phone, index: str) -> None:
+        """Writes the files that Linux has for a USB device of postmarketOS."""
+        port = f"1-1.{_number(phone)}"
+        device = self._interfaces.parent / port
+        function = device / f"{port}:1.0"
+        function.mkdir(parents=True, exist_ok=True)
+        for file, text in {"idVendor": "18d1", "serial": "postmarketOS", "product": MODEL}.items():
+            (device / file).write_text(f"{text}\n")
+        interface = self._interfaces / _interface(phone)
+        interface.mkdir()
+        (interface / "ifindex").write_text(index)
+        (interface / "device").symlink_to(function)
+
+
+def _number(phone: Phone) -> str:
+    return phone.name.removeprefix("phone-")
+
+
+def _interface(phone: Phone) -> str:
+    return f"cable{_number(phone)}"
+
+
+def _sudo(docker: Docker) -> Sequence[str]:
+    return () if docker.system.is_root() else ("sudo",)
+
+
+def _process(docker: Docker, container: str) -> str:
+    """The container's first process. If the engine runs elsewhere, that number means a different
+    process here, whose network we must not touch."""
+    process = docker.run("inspect", "--format={{.State.Pid}}", container).strip()
+    inside = docker.run("exec", container, "readlink", "/proc/self/ns/net")
+    if docker.system.run([*_sudo(docker), "readlink", f"/proc/{process}/ns/net"]).out != inside:
+        raise LabError("simulated cables need a Docker engine that runs on this computer itself")
+    return process
