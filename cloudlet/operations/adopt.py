@@ -16,29 +16,28 @@ from components.dynamic import run_script
 from components.project.hints import hint, option_hint
 from components.remote.ssh import Host, PhoneError, connect
 
-from . import contact_settings, state_edits
+from . import cables, contact_settings, state_edits
 from .contact_settings import FirstLines
 from .errors import OperationError
 from .labs import own_values
 from .prompts import confirm
 from .pulumi_cli import ROOT, PulumiStack
 
-# postmarketOS uses this address on USB.
-CABLE = "172.16.42.1"
+CABLE = cables.PHONE
 _NAME = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
 
 
 def adopt(
     stack: PulumiStack, phone: str, cable: str, echo: Callable[[str], None], *, yes: bool
 ) -> None:
-    """Makes the phone at ``cable`` (``HOST`` or ``HOST:PORT``) the lab's phone ``phone``.
+    """Makes the phone at ``cable`` (``HOST[%INTERFACE][:PORT]``) the lab's phone ``phone``.
 
     The phone may be new in the lab's file. If another machine had this name before, cloudlet asks
     first, and removes the old one from Pulumi's state. After an interruption, you can run it again.
 
     Raises:
         OperationError: something is missing in the lab's file, it is another phone that hangs on
-            the cable, or the answer was no.
+            the cable, several phones could answer, or the answer was no.
         PhoneError: the phone cannot be made ready.
     """
     if not _NAME.fullmatch(phone):
@@ -46,10 +45,11 @@ def adopt(
             f"{phone!r} cannot be a phone's name; use lower-case letters, digits and "
             "hyphens, with no hyphen at the start or end"
         )
+    _require_one_phone(phone, cable)
     lines = contact_settings.read(own_values(stack))
-    place = _static(lines, phone)
-    host = _host(lines, phone, cable)
-    password = lines.password.get_secret_value() if lines.password else ""
+    fixed = _fixed_address(lines, phone)
+    host = host_on_cable(lines, phone, cable)
+    password = lines.phone_password
     echo(f"reading the phone at {cable}")
     with connect(host, password or None) as session:
         shown = session.host_key
@@ -59,23 +59,36 @@ def adopt(
     host = host.with_host_key(shown)
     echo(f"{phone}: installing your SSH key")
     first_contact(host, password)
-    if lines.wifi is not None and lines.wifi_password is not None:
+    if lines.wifi is not None:
         echo(f"{phone}: joining wifi {lines.wifi.ssid!r}")
-        password = lines.wifi_password.get_secret_value()
-        wanted = wifi.Wifi(
-            ssid=lines.wifi.ssid, password=password, forget=tuple(lines.wifi.forget), static=place
-        )
-        wifi.join(host, {**wanted.to_inputs(), "password": password})
+        join_wifi(lines, host, fixed)
     address = _address(lines, host)
     if state_edits.host_keys(state).get(phone, shown) != shown:
         stack.replace_state(state_edits.take_over(state, phone, shown))
         echo(f"{phone}: removed the old phone of this name from Pulumi's state")
     _write(stack, lines, phone, address=address, host_key=shown, echo=echo)
-    _try_wifi(lines, replace(host, name=phone), address, echo)
+    there = host_on_wifi(lines, host, address)
+    echo(wifi_problem(there) or f"{phone} answers over wifi, at {there.host}:{there.port}")
     echo(f"{phone} is adopted. You can remove the cable. Now run `{hint('up', stack=stack.name)}`")
 
 
-def _host(lines: FirstLines, phone: str, cable: str) -> Host:
+def _require_one_phone(phone: str, cable: str) -> None:
+    """Linux would choose one of the cables, and the user could not know which."""
+    if cable.partition(":")[0] != CABLE or len(found := cables.find()) < 2:
+        return
+    choices = (
+        f"\n  {hint('adopt', phone=phone, usb=f'{CABLE}%{it.interface}')}"
+        f"    # {it.model} at USB port {it.port}"
+        for it in found
+    )
+    raise OperationError(
+        f"{len(found)} phones are on USB, and each has the address {CABLE}. Run "
+        f"`{hint('adopt', all=True)}`, or unplug the other phones, or choose one:{''.join(choices)}"
+    )
+
+
+def host_on_cable(lines: FirstLines, phone: str, cable: str) -> Host:
+    """The lab's login at ``cable``. Raises OperationError if that is not an address."""
     address, _, port = cable.partition(":")
     if not address or not (port or "22").isdecimal():
         raise OperationError(
@@ -91,30 +104,37 @@ def _host(lines: FirstLines, phone: str, cable: str) -> Host:
     )
 
 
-def _static(lines: FirstLines, phone: str) -> wifi.Static | None:
-    fixed = lines.wifi.static if lines.wifi else None
-    if fixed is None:
+def _fixed_address(lines: FirstLines, phone: str) -> str | None:
+    if lines.wifi is None or lines.wifi.static is None:
         return None
-    known = lines.phones.get(phone)
-    if known is None or known.address is None:
+    if (address := lines.address_of(phone)) is None:
         raise OperationError(
             f"phones.{phone}.address: is missing, but wifi.static needs it; write the phone's "
             "address into the lab's file"
         )
-    return wifi.Static(
-        address=known.address,
-        prefix=fixed.prefix,
-        gateway=fixed.gateway,
-        dns=tuple(fixed.dns) or (fixed.gateway,),
+    return address
+
+
+def join_wifi(lines: FirstLines, host: Host, fixed: str | None) -> None:
+    """Puts the phone on the wifi of ``lines``. With ``wifi.static``, ``fixed`` is its address."""
+    assert lines.wifi is not None
+    assert lines.wifi_password is not None
+    place = None
+    if fixed and (static := lines.wifi.static):
+        dns = tuple(static.dns) or (static.gateway,)
+        place = wifi.Static(address=fixed, prefix=static.prefix, gateway=static.gateway, dns=dns)
+    password = lines.wifi_password.get_secret_value()
+    wanted = wifi.Wifi(
+        ssid=lines.wifi.ssid, password=password, forget=tuple(lines.wifi.forget), static=place
     )
+    wifi.join(host, {**wanted.to_inputs(), "password": password})
 
 
 def _address(lines: FirstLines, host: Host) -> str:
     """The address at which the other phones reach the phone. Without a wifi in the lab's file, the
     address must be in the file."""
-    known = lines.phones.get(host.name)
-    if lines.wifi is None and known is not None and known.address is not None:
-        return known.address
+    if lines.wifi is None and (address := lines.address_of(host.name)):
+        return address
     with connect(host) as session:
         return run_script(session, "wifi_address.sh", root=False).strip()
 
@@ -123,8 +143,7 @@ def _accept(
     lines: FirstLines, phone: str, shown: str, recorded: Mapping[str, str], *, yes: bool
 ) -> None:
     """Whether the phone with this host key may be ``phone``; raises OperationError if not."""
-    pinned = {name: known.host_key for name, known in lines.phones.items() if known.host_key}
-    known = {**recorded, **pinned}
+    known = {**recorded, **lines.host_keys}
     for name, key in known.items():
         if key == shown and name != phone:
             raise OperationError(f"the phone on the cable is {name}, not {phone}")
@@ -147,26 +166,40 @@ def _write(
     host_key: str,
     echo: Callable[[str], None],
 ) -> None:
-    known = lines.phones.get(phone)
-    for key, before, now in (
-        ("address", known and known.address, address),
-        ("hostKey", known and known.host_key, host_key),
-    ):
-        if before == now:
-            continue
-        stack.set(f'cloudlet:phones["{phone}"].{key}', now)
-        was = f" (before: {before})" if before else ""
+    written = _written(lines, phone)
+    for key, now in changes(lines, phone, address, host_key).items():
+        stack.set(path(phone, key), now)
+        was = f" (before: {written[key]})" if written[key] else ""
         echo(f"{stack.file.name}: phones.{phone}.{key} is {now}{was}")
 
 
-def _try_wifi(lines: FirstLines, host: Host, address: str, echo: Callable[[str], None]) -> None:
-    """Prints whether `up` will reach the phone without the cable."""
+def changes(lines: FirstLines, phone: str, address: str, host_key: str) -> dict[str, str]:
+    """The keys of the phone's entry that the lab's file does not yet have with these values."""
+    wanted = {"address": address, "hostKey": host_key}
+    return {key: value for key, value in wanted.items() if _written(lines, phone)[key] != value}
+
+
+def _written(lines: FirstLines, phone: str) -> dict[str, str | None]:
+    return {"address": lines.address_of(phone), "hostKey": lines.host_keys.get(phone)}
+
+
+def path(phone: str, key: str) -> str:
+    """A key of the phone's entry, as ``pulumi config set --path`` takes it."""
+    return f'cloudlet:phones["{phone}"].{key}'
+
+
+def host_on_wifi(lines: FirstLines, host: Host, address: str) -> Host:
+    """The phone as `up` will reach it, without the cable."""
     known = lines.phones.get(host.name)
-    there = replace(host, host=address, port=22)
     if known is not None and known.ssh is not None:
-        there = replace(host, host=known.ssh.host, port=known.ssh.port)
+        return replace(host, host=known.ssh.host, port=known.ssh.port)
+    return replace(host, host=address, port=22)
+
+
+def wifi_problem(host: Host) -> str | None:
+    """Why our key cannot log in at ``host``; None if it can."""
     try:
-        with connect(there):
-            echo(f"{host.name} answers over wifi, at {there.host}:{there.port}")
+        with connect(host):
+            return None
     except PhoneError as error:
-        echo(f"{error} `{hint('up')}` needs this connection")
+        return f"{error} `{hint('up')}` needs this connection"

@@ -44,6 +44,19 @@ class FirstLines(_Part):
     wifi: WrittenWifi | None = None
     wifi_password: fields.WifiPassword | None = None
     phones: dict[fields.PhoneName, KnownPhone] = Field(default_factory=dict[str, KnownPhone])
+    floating_address: addresses.Address | None = None
+
+    @property
+    def phone_password(self) -> str:
+        """As plain text; empty if the file has none."""
+        return self.password.get_secret_value() if self.password else ""
+
+    @property
+    def host_keys(self) -> dict[str, str]:
+        return {name: known.host_key for name, known in self.phones.items() if known.host_key}
+
+    def address_of(self, phone: str) -> str | None:
+        return self.phones.get(phone, KnownPhone()).address
 
 
 def read(values: Mapping[str, Mapping[str, Any]]) -> FirstLines:

@@ -25,7 +25,13 @@ SOURCES = [
     file for top in ("cloudlet", "components", "load_test") for file in (ROOT / top).rglob("*.py")
 ]
 # Variables of make whose parameter has a different name.
-PARAMETERS = {"usb": "cable", "list": "show", "phone_user": "user", "time": "seconds"}
+PARAMETERS = {
+    "all": "every",
+    "usb": "cable",
+    "list": "show",
+    "phone_user": "user",
+    "time": "seconds",
+}
 
 
 def parse(program, *words):
@@ -184,6 +190,7 @@ def test_each_command_in_the_manual_is_understood():
         ("shell PHONE=p CMD='id -u'", "shell p -- sh -c 'id -u'"),
         ("add APP=a NAME=n", "add a --name n"),
         ("adopt PHONE=p USB=u YES=1", "adopt p --cable u --yes"),
+        ("identify PHONE=p", "identify p"),
         ("upgrade PHONE=p TIME=9 YES=1", "upgrade p --seconds 9 --yes"),
         ("drill-reboot PHONE=p TIME=9", "drill-reboot p --seconds 9"),
         ("recover PHONE=p YES=1", "recover p --yes"),

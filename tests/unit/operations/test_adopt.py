@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from cloudlet.operations import adopt, contact_settings, prompts
+from cloudlet.operations import adopt, cables, contact_settings, prompts
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
 from components.remote.ssh import Host, UnreachableError
@@ -42,6 +42,8 @@ class Cable:
         self.dialled: list[tuple[str, int]] = []
         self.joined: dict[str, Any] = {}
         self.stack = PulumiStack(name="lab", config_file=folder / "Pulumi.lab.yaml")
+        self.on_usb: list[cables.Cable] = []
+        monkeypatch.setattr(cables, "find", lambda: self.on_usb)
         monkeypatch.setattr(adopt, "connect", self.connect)
         monkeypatch.setattr(adopt, "first_contact", self.first_contact)
         monkeypatch.setattr(adopt, "run_script", lambda *_, **__: "192.168.8.13\n")
@@ -189,6 +191,21 @@ def test_a_slip_of_the_fingers_is_told(cable: Cable, phone: str, place: str, mes
     with pytest.raises(OperationError) as caught:
         cable.adopt(phone, place)
     assert message in str(caught.value)
+
+
+@pytest.mark.parametrize("place", [adopt.CABLE, f"{adopt.CABLE}:22"])
+def test_with_several_phones_on_usb_none_is_contacted_until_the_user_chooses(
+    cable: Cable, place: str
+) -> None:
+    cable.on_usb = [
+        cables.Cable(port=f"1-{n}", index=n, interface=f"usb{n}", model="Nexus 5") for n in (1, 2)
+    ]
+    with pytest.raises(OperationError, match=r"2 phones are on USB.*make adopt ALL=1") as caught:
+        cable.adopt(cable=place)
+    assert "PHONE=phone-3 USB=172.16.42.1%usb2    # Nexus 5 at USB port 1-2" in str(caught.value)
+    assert cable.dialled == []
+    cable.adopt(cable="172.16.42.1%usb2")
+    assert cable.dialled[0] == ("172.16.42.1%usb2", 22)
 
 
 def test_only_what_adoption_needs_must_be_right_in_the_file() -> None:

@@ -1,0 +1,12 @@
+from cloudlet.cli import options, prepare
+from cloudlet.cli.root import Section, command, echo
+
+
+@command(Section.PHONES)
+@options.phone
+@options.stack
+def run(phone: str, stack: str) -> None:
+    """Let a phone show its name on its screen, blink and vibrate."""
+    from cloudlet.operations.identify import identify
+
+    identify(prepare.lab(stack).host(phone), echo)

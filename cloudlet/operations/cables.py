@@ -1,0 +1,138 @@
+"""Finds the phones on this computer's USB ports, and an address that leads to just one of them."""
+
+from __future__ import annotations
+
+import fcntl
+import re
+import socket
+import struct
+import time
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+
+from components.remote.ssh import Host, UnreachableError, read_host_key
+
+# postmarketOS has this address on USB, and gives the other one to the computer.
+PHONE = "172.16.42.1"
+COMPUTER = "172.16.42.2"
+INTERFACES = Path("/sys/class/net")
+SETTINGS = Path("/proc/sys/net/ipv4")
+# The computer needs a moment to get its address on a new cable.
+ANSWER_SECONDS = 10.0
+# A phone on a cable answers in milliseconds.
+_PING_SECONDS = 1.0
+# Every phone has this USB serial number, unless its port of postmarketOS sets a different one.
+_SERIAL = "postmarketOS"
+_SIOCGIFADDR = 0x8915
+_ECHO_REQUEST = struct.pack("!BBHHH", 128, 0, 0, 0, 1)
+
+
+@dataclass(frozen=True, kw_only=True)
+class Cable:
+    """One connection of a phone. ``port`` is Linux's name of the USB port, such as ``1-2.3``.
+
+    Linux gives each new connection a new ``index``, but may use the name of an ``interface`` again.
+    """
+
+    port: str
+    index: int
+    interface: str = field(compare=False)
+    model: str = field(compare=False)
+
+
+def find() -> list[Cable]:
+    """The connected phones, in the order of their ports. Sends nothing."""
+    found: list[Cable] = []
+    for interface in INTERFACES.glob("*"):
+        # Somebody may pull the cable while we read.
+        with suppress(OSError):
+            usb = (interface / "device").resolve().parent
+            if (usb / "idVendor").exists() and (
+                _text(usb / "serial") == _SERIAL or _own_address(interface.name) == COMPUTER
+            ):
+                cable = Cable(
+                    port=usb.name,
+                    index=int((interface / "ifindex").read_text()),
+                    interface=interface.name,
+                    model=_text(usb / "product") or "unknown model",
+                )
+                found.append(cable)
+    return sorted(found, key=lambda cable: [int(part) for part in re.findall(r"\d+", cable.port)])
+
+
+def reach(cable: Cable, login: Host) -> Host:
+    """``login`` with an address and the host key of the phone on this cable. Does not log in.
+
+    The address has the cable's index, so it never leads to the next phone on the same port.
+
+    Raises:
+        UnreachableError: with what to check.
+    """
+    deadline = time.monotonic() + ANSWER_SECONDS
+    while True:
+        silence = None
+        for address in _addresses(cable):
+            host = replace(login, host=f"{address}%{cable.index}")
+            try:
+                return host.with_host_key(read_host_key(host))
+            except UnreachableError as error:
+                silence = silence or error
+        if cable not in find():
+            raise UnreachableError(f"{login.name}: its cable was pulled")
+        if time.monotonic() > deadline:
+            if silence and not _wrong_setting(cable):
+                raise silence
+            raise UnreachableError(f"{login.name} does not answer: {_wrong_setting(cable)}")
+        time.sleep(1)
+
+
+def _addresses(cable: Cable) -> Iterator[str]:
+    """IPv6 works whatever the computer's settings are, but not every phone has it on its cable."""
+    if _own_address(cable.interface):
+        yield PHONE
+    with suppress(OSError), _ping_socket() as ping:
+        # Otherwise, this computer would answer first.
+        ping.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_MULTICAST_LOOP, 0)
+        ping.settimeout(_PING_SECONDS)
+        ping.sendto(_ECHO_REQUEST, ("ff02::1", 0, 0, cable.index))
+        yield ping.recvfrom(64)[1][0].partition("%")[0]
+
+
+def _ping_socket() -> socket.socket:
+    """Needs no root if ``net.ipv4.ping_group_range`` has the user's group, as with systemd."""
+    return socket.socket(socket.AF_INET6, socket.SOCK_DGRAM, socket.IPPROTO_ICMPV6)
+
+
+def _wrong_setting(cable: Cable) -> str:
+    """What keeps this computer from using IPv4 on the cable, and what to do; empty if nothing."""
+    if not _own_address(cable.interface):
+        return (
+            f"your computer has no address on {cable.interface}; switch on DHCP for this interface "
+            "in your computer's network settings"
+        )
+    # Linux uses the higher of the two values.
+    filters = [_text(SETTINGS / "conf" / name / "rp_filter") for name in ("all", cable.interface)]
+    if max(filters) == "1":
+        return (
+            "with rp_filter 1, your computer accepts answers from one cable only; run "
+            "`sudo sysctl net.ipv4.conf.all.rp_filter=2`"
+        )
+    return ""
+
+
+def _own_address(interface: str) -> str:
+    """This computer's IPv4 address on the interface; empty if it has none."""
+    with suppress(OSError), socket.socket(type=socket.SOCK_DGRAM) as any_socket:
+        answer = fcntl.ioctl(any_socket, _SIOCGIFADDR, struct.pack("40s", interface.encode()))
+        return socket.inet_ntoa(answer[20:24])
+    return ""
+
+
+def _text(file: Path) -> str:
+    """A device chooses its own texts, so they lose characters that would control a terminal."""
+    try:
+        return "".join(filter(str.isprintable, file.read_text("utf-8", "replace"))).strip()
+    except OSError:
+        return ""

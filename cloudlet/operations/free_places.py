@@ -1,0 +1,45 @@
+"""Chooses names and fixed addresses for new phones. Pure."""
+
+from __future__ import annotations
+
+import itertools
+import re
+from collections.abc import Collection, Iterator
+from ipaddress import IPv4Address, IPv4Network
+
+from .contact_settings import FirstLines
+
+# In a lab without any address, the first phone gets the eleventh, as `new-lab` proposes.
+_BEFORE_FIRST = 10
+
+
+def names(lines: FirstLines, taken: Collection[str]) -> Iterator[str]:
+    """First the file's phones that are not ``taken``, then numbers after the highest one."""
+    # Pulumi returns the phones sorted as text, with phone-10 before phone-2.
+    yield from sorted(lines.phones.keys() - set(taken), key=_by_number)
+    numbered = (re.fullmatch(r"phone-([0-9]+)", name) for name in (*lines.phones, *taken))
+    highest = max((int(found[1]) for found in numbered if found), default=0)
+    for number in itertools.count(highest + 1):
+        yield f"phone-{number}"
+
+
+def addresses(lines: FirstLines) -> Iterator[str]:
+    """The addresses after the phones' highest one; none without ``wifi.static``.
+
+    Lower addresses are left out, because they may belong to the router's DHCP or to other machines.
+    """
+    if lines.wifi is None or (static := lines.wifi.static) is None:
+        return
+    network = IPv4Network(f"{static.gateway}/{static.prefix}", strict=False)
+    used = [IPv4Address(phone.address) for phone in lines.phones.values() if phone.address]
+    highest = max(
+        (address for address in used if address in network),
+        default=network.network_address + _BEFORE_FIRST,
+    )
+    for number in range(int(highest) + 1, int(network.broadcast_address)):
+        if (address := str(IPv4Address(number))) not in (static.gateway, lines.floating_address):
+            yield address
+
+
+def _by_number(name: str) -> str:
+    return re.sub(r"[0-9]+", lambda digits: digits[0].zfill(9), name)
