@@ -1,0 +1,72 @@
+"""Measures ``adopt --all`` with one simulated phone and with many, each on its own cable."""
+
+from __future__ import annotations
+
+import argparse
+import sys
+from collections.abc import Callable
+from statistics import median
+
+import yaml
+
+from bench.cluster import ROOT, Cluster
+from bench.measure import measure
+from cloudlet.simulator.commands import locked
+from cloudlet.simulator.errors import LabError
+from cloudlet.simulator.usb import Hub
+
+
+def compare(cluster: Cluster, phones: int, runs: int, echo: Callable[[str], None]) -> None:
+    """Adopts one blank phone and ``phones`` of them, in turns. Prints the ratio of the medians."""
+    times: dict[int, list[float]] = {1: [], phones: []}
+    try:
+        for _ in range(runs):
+            for count, seconds in times.items():
+                seconds.append(_adopt(cluster, count))
+                echo(f"adopt --all, {count} on USB: {seconds[-1]:.1f} s")
+    finally:
+        cluster.gone()
+    one, many = median(times[1]), median(times[phones])
+    echo(f"{phones} phones take {many / one:.2f} times as long as one ({many:.1f} s, {one:.1f} s)")
+
+
+def _adopt(cluster: Cluster, count: int) -> float:
+    with locked(cluster.names) as lifecycle:
+        lifecycle.up(count, blank=True, images=())
+        hub = Hub(lifecycle=lifecycle)
+        for phone in cluster.names.phones(count):
+            hub.plug(phone.name)
+        entry = hub.entry()
+    # This writes the lab's file and an empty state.
+    cluster.nowhere(0)
+    values = yaml.safe_load(cluster.config.read_text())
+    del values["config"]["cloudlet:phones"]
+    cluster.config.write_text(yaml.safe_dump(values, sort_keys=False))
+    environment = {**cluster.environment(), "PULUMI_OPTION_CONFIG_FILE": str(cluster.config)}
+    cloudlet = [*entry, sys.executable, "-m", "cloudlet"]
+    # A user's `new-lab` has made the Pulumi stack before.
+    for words in (["pulumi", "--", "stack", "export"], ["adopt", "--all", "--yes"]):
+        done = measure([*cloudlet, *words, "--stack", "dev"], ROOT, environment)
+        if done.status != 0:
+            raise RuntimeError(f"{words[0]} failed:\n{done.output}")
+    return done.seconds
+
+
+def main() -> int:
+    """The exit code is 1 if an adoption failed."""
+    parser = argparse.ArgumentParser(prog="python -m bench.adoption", description=__doc__)
+    parser.add_argument("--lab", default="bench", help="the simulated lab to use (default: bench)")
+    parser.add_argument("--phones", type=int, default=10)
+    parser.add_argument("--runs", type=int, default=3)
+    given = parser.parse_args()
+    cluster = Cluster(name=given.lab, folder=ROOT / ".cloudlet" / "bench" / "adoption")
+    try:
+        compare(cluster, given.phones, given.runs, lambda line: print(line, flush=True))
+    except (RuntimeError, LabError) as error:
+        print(error, file=sys.stderr)
+        return 1
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
