@@ -69,8 +69,11 @@ env: #@ shell lines for using pulumi by hand: eval "$(make -s env)"
 
 ##@ Phones and repairs
 
-adopt: ready ## first contact with PHONE=... over its USB cable
-	$(FORWARD) "$$PHONE" $(call option,USB,--cable) $(call flag,YES,--yes)
+adopt: ready ## first contact over USB with PHONE=..., or with all: ALL=1
+	$(FORWARD) "$$PHONE" $(call flag,ALL,--all) $(call option,USB,--cable) $(call flag,YES,--yes)
+
+identify: ready ## let PHONE=... show its name on its screen, blink and vibrate
+	$(FORWARD) "$$PHONE"
 
 upgrade: ready ## install newer packages on one phone after the other
 	$(if $(filter command,$(origin PHONES)),$(error `make upgrade` has no PHONES; write PHONE=phone-2 for one phone, or nothing for all))

@@ -46,6 +46,11 @@ class PulumiStack:
         """Writes one plain value into the lab's file, and keeps the comments there."""
         self._call("config", "set", "--plaintext", "--path", path, value, *self._from_file())
 
+    def set_all(self, values: dict[str, str]) -> None:
+        """As :meth:`set` for each path, but in one write."""
+        pairs = [f"--plaintext={path}={value}" for path, value in values.items()]
+        self._call("config", "set-all", "--path", *pairs, *self._from_file())
+
     def set_secret(self, path: str, value: str) -> None:
         """Writes one encrypted value into the lab's file. The value travels on standard input."""
         self._call("config", "set", "--secret", "--path", path, *self._from_file(), given=value)
