@@ -80,11 +80,11 @@ class WifiProvider(Provider):
     updates = ("ssid", "forget", "static", "password", "script")
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        _switch(props)
+        switch(Host.from_inputs(props["phone"]), props)
         return CreateResult(props["phone"]["name"], dict(props))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        _switch(_news)
+        switch(Host.from_inputs(_news["phone"]), _news)
         return UpdateResult(dict(_news))
 
 
@@ -134,17 +134,17 @@ def script_digest() -> str:
     return shell.digest(order_text(""))
 
 
-def _switch(props: Mapping[str, Any]) -> None:
-    host = Host.from_inputs(props["phone"])
+def switch(host: Host, settings: Mapping[str, Any]) -> None:
+    """As :func:`join`, but orders the switch at once, on a login that is already open."""
     with connect(host) as session:
-        result = _order(session, props)
+        result = _order(session, settings)
     # If the switch cut the connection, `join` finds out how far the phone is.
     if result.status != LOST:
         answer = checked(session, result)
         if answer.startswith(ALREADY_ON):
             return
         _give_head_start(answer)
-    join(host, props)
+    join(host, settings)
 
 
 def join(host: Host, settings: Mapping[str, Any]) -> None:

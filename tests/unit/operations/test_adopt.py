@@ -47,7 +47,7 @@ class Cable:
         monkeypatch.setattr(adopt, "connect", self.connect)
         monkeypatch.setattr(adopt, "first_contact", self.first_contact)
         monkeypatch.setattr(adopt, "run_script", lambda *_, **__: "192.168.8.13\n")
-        monkeypatch.setattr(adopt.wifi, "join", self.join)
+        monkeypatch.setattr(adopt.wifi, "switch", self.join)
         monkeypatch.setattr(PulumiStack, "configuration", self.configuration)
         monkeypatch.setattr(PulumiStack, "export", self.export)
         monkeypatch.setattr(PulumiStack, "replace_state", lambda _, state: self.state.update(state))
