@@ -23,6 +23,7 @@ class FixedNamesProvider(Provider):
     ``fingerprint`` and its ``key`` in the file."""
 
     updates = ("contents",)
+    changes_lab = False
 
     def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
         before: dict[str, dict[str, str]] = _olds.get("contents", {})

@@ -94,7 +94,7 @@ def restore(
     if backup.volumes and not found.alive:
         plan = volume_restore.plan(lab, backup, wanted, found.shown.keys())
     confirm("\n".join([question(backup, found), *plan.lines()]), yes=yes)
-    state = state_edits.with_images_to_check(backup.state)
+    state = state_edits.as_restored(state_edits.with_images_to_check(backup.state))
     # The phones may have changed since the backup, so `up` must look at each as at a new one.
     for name, key in found.shown.items():
         state = state_edits.take_over(state, name, key)

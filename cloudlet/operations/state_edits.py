@@ -11,6 +11,7 @@ import json
 from collections.abc import Collection, Mapping
 from typing import Any
 
+from components.dynamic import revisions
 from components.image import RESTORED
 from components.volumes.locating import MOVING, UNSETTLED
 
@@ -72,6 +73,36 @@ def with_images_to_check(state: Mapping[str, Any]) -> dict[str, Any]:
     return {**state, "deployment": {**deployment, "resources": changed}}
 
 
+def as_restored(state: Mapping[str, Any]) -> dict[str, Any]:
+    """The exported state with which the next `up` or `down` accepts the lab's later changes."""
+    changed = copy.deepcopy(dict(state))
+    for resource in of(changed, "RollCall"):
+        resource["inputs"][revisions.REVISION] = revisions.RESTORED
+    for resource in of(changed, "SwarmEnd"):
+        for part in ("inputs", "outputs"):
+            resource.get(part, {}).pop(revisions.LINEAGE, None)
+    return changed
+
+
+def emptied(state: Mapping[str, Any]) -> dict[str, Any]:
+    """The exported state without resources, after which `up` takes over the running lab."""
+    return {
+        **state,
+        "deployment": {**state["deployment"], "resources": [], "pending_operations": []},
+    }
+
+
+def names(state: Mapping[str, Any], noun: str) -> list[str]:
+    """The names of our components of one type: ``Phone`` or ``Stack``."""
+    resources: list[dict[str, Any]] = state["deployment"].get("resources") or []
+    return sorted(name_of(each) for each in resources if each["type"] == f"cloudlet:index:{noun}")
+
+
+def name_of(resource: Mapping[str, Any]) -> str:
+    """The name that the program gave the resource."""
+    return resource["urn"].rsplit("::", 1)[-1]
+
+
 def renew_key(state: Mapping[str, Any], old: str, new: str) -> dict[str, Any]:
     """The exported state with the new host key instead of the old one, wherever it is plain text.
 
@@ -126,7 +157,7 @@ def _of_volumes(state: Mapping[str, Any]) -> list[dict[str, Any]]:
 
 def _is_of(resource: Mapping[str, Any], phone: str) -> bool:
     if resource["type"] == _PHONE:
-        return resource["urn"].rsplit("::", 1)[-1] == phone
+        return name_of(resource) == phone
     if resource["type"].endswith(_REGISTRY):
         return resource["inputs"]["name"] == phone
     if resource["type"].endswith(_COPIES):

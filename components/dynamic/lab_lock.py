@@ -1,0 +1,201 @@
+"""Lets one run at a time change a lab, and only with a state that knows the lab's last change.
+
+Pulumi locks a state, but two admins may each have their own. So the managers keep a lock and a
+stamp (:mod:`.revisions`), as files: Docker may be down. The lock lasts as long as this process.
+"""
+
+from __future__ import annotations
+
+import getpass
+import hashlib
+import os
+import re
+import secrets
+import socket
+import sys
+import time
+from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+from queue import Empty, SimpleQueue
+from threading import Lock, Thread
+
+import paramiko
+
+from components.members.quorum import majority
+from components.project.folder import lab_folder
+from components.project.hints import hint
+from components.remote import logins, shell
+from components.remote.ssh import Host, PhoneError
+
+from .revisions import Revision, Stamp, newest
+
+# So many phones keep the lock and the stamp.
+KEEPERS = 5
+RENEW_SECONDS = 5.0
+EXPIRY_SECONDS = 30
+ANSWER_SECONDS = 15.0
+_BOOT_ID = Path("/proc/sys/kernel/random/boot_id")
+
+
+@dataclass(frozen=True, kw_only=True)
+class _Answer:
+    """``holder``: who has the lock instead of this run."""
+
+    stamp: Stamp | None = None
+    holder: str = ""
+
+
+@dataclass(kw_only=True)
+class _Run:
+    """``stamp`` goes to the phones at the first change; ``channels`` have not got it yet."""
+
+    stamp: Stamp | None = None
+    channels: list[paramiko.Channel] = field(default_factory=list[paramiko.Channel])
+    book: Lock = field(default_factory=Lock)
+
+
+_run = _Run()
+
+
+def new_id() -> str:
+    """For a run or a lineage."""
+    return secrets.token_hex(6)
+
+
+def hold(hosts: Sequence[Host], backend: str = "") -> list[Stamp]:
+    """Locks the lab, and returns the stamps of the phones.
+
+    It waits for a majority of ``hosts`` only, because two majorities have a phone in common. Phones
+    that do not answer are no error: this run may be the one that repairs them. ``backend`` is
+    the address of the state, if Pulumi has not started this process.
+
+    Raises:
+        PhoneError: a different run has the lock.
+    """
+    hosts = hosts[:KEEPERS]
+    coming: SimpleQueue[_Answer | None] = SimpleQueue()
+    place = _place(backend or os.environ.get("PULUMI_BACKEND_URL", ""))
+    for host in hosts:
+        Thread(target=_keep, args=(host, place, coming), daemon=True).start()
+    answers: list[_Answer] = []
+    deadline = time.monotonic() + ANSWER_SECONDS
+    with suppress(Empty):
+        for _ in hosts:
+            if answer := coming.get(timeout=max(0.0, deadline - time.monotonic())):
+                answers.append(answer)
+            if len(answers) >= majority(len(hosts)):
+                break
+    if holder := next((answer.holder for answer in answers if answer.holder), ""):
+        raise PhoneError(
+            f"{holder} is changing this lab right now, so this run stops. Wait until that command "
+            f"ends, then run yours again. If that computer is off, its lock ends within "
+            f"{EXPIRY_SECONDS} s"
+        )
+    return [answer.stamp for answer in answers if answer.stamp]
+
+
+def refuse_old_state(last: Stamp | None) -> None:
+    """Raises PhoneError if there is a ``last`` change, which the state does not know."""
+    if last is not None:
+        raise PhoneError(
+            f"{last.who} changed this lab at {last.when}, and your state does not know that "
+            "change. This run stops, because it could undo that work. Get the newest files of the "
+            f"lab, as with `git pull`. Then run `{hint('take-over')}`, which makes a new state "
+            "from the running lab"
+        )
+
+
+def begin(revision: Revision, stamps: Sequence[Stamp]) -> None:
+    """Prepares the stamp of the last run in ``revision``."""
+    last = newest(stamps)
+    # The clocks of two computers may differ.
+    later = max(int(time.time()), revision.time + 1, last.time + 1 if last else 0)
+    _run.stamp = Stamp(time=later, id=revision.runs[-1], lineage=revision.lineage, who=_who())
+
+
+def lineage() -> str:
+    """That of this run's state; empty in a preview."""
+    return _run.stamp.lineage if _run.stamp else ""
+
+
+def stamp() -> None:
+    """Call this before each change of the lab. Each phone gets the stamp once."""
+    with _run.book:
+        if _run.stamp is None:
+            return
+        channels, _run.channels = _run.channels, []
+        for channel in channels:
+            with suppress(OSError, EOFError):
+                channel.sendall(f"{_run.stamp.line()}\n".encode())
+        for channel in channels:
+            with suppress(OSError, EOFError):
+                _line(channel)
+
+
+def _keep(host: Host, place: str, answers: SimpleQueue[_Answer | None]) -> None:
+    """Holds the lock of one phone. The answer is ``None`` if the phone gives none."""
+    script = shell.script("lab_lock.sh")
+    command = shell.command_for_data(script, place, _who(), str(EXPIRY_SECONDS))
+    word = ""
+    with suppress(PhoneError, OSError, EOFError), logins.connect(host) as session:
+        channel = session.open_channel(command)
+        channel.settimeout(ANSWER_SECONDS)
+        channel.sendall(script.encode())
+        word, _, rest = _line(channel).partition(" ")
+        if word == "busy":
+            answers.put(_Answer(holder=_printable(rest)))
+        elif word == "held":
+            channel.settimeout(logins.PING_SECONDS)
+            with _run.book:
+                _run.channels.append(channel)
+            last = Stamp.parse(rest)
+            answers.put(_Answer(stamp=last and replace(last, who=_printable(last.who))))
+            _renew(channel)
+        channel.close()
+    if word not in ("busy", "held"):
+        answers.put(None)
+
+
+def _renew(channel: paramiko.Channel) -> None:
+    while True:
+        time.sleep(RENEW_SECONDS)
+        if _has_engine_ended():
+            return
+        channel.sendall(b"\n")
+
+
+def _has_engine_ended() -> bool:
+    """A plugin outlives an engine that was killed. Its first argument is the engine's address."""
+    engine = re.fullmatch(r"([0-9.]+):([0-9]+)", sys.argv[1] if len(sys.argv) > 1 else "")
+    if engine is None:
+        return False
+    try:
+        socket.create_connection((engine[1], int(engine[2])), RENEW_SECONDS).close()
+    except OSError as error:
+        return isinstance(error, ConnectionRefusedError)
+    return False
+
+
+def _line(channel: paramiko.Channel) -> str:
+    return str(channel.makefile("rb").readline(1000), "utf-8", "replace").strip()
+
+
+def _who() -> str:
+    try:
+        user = getpass.getuser()
+    except (KeyError, OSError):
+        user = "somebody"
+    return _printable(f"{user}@{socket.gethostname()}")
+
+
+def _printable(who: str) -> str:
+    return re.sub(r"[^\w@.-]", "_", who)
+
+
+def _place(backend: str) -> str:
+    """The same for all runs with one state on this computer. Laptops may have the same name."""
+    boot = _BOOT_ID.read_text("ascii") if _BOOT_ID.exists() else ""
+    parts = [socket.gethostname(), boot, str(lab_folder()), backend]
+    return hashlib.sha256(repr(parts).encode()).hexdigest()[:12]

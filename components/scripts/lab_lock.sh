@@ -1,0 +1,65 @@
+# lab_lock.sh PLACE WHO SECONDS, as root; orders follow this text on standard input.
+# Locks the lab for one run of WHO, until the input ends. Prints `busy WHO` if a different run has the lock.
+# Otherwise prints `held`, with the stamp of the lab's last change if the phone has one.
+# Each line of input renews the lock. A line with text is a new stamp, and the answer is `stamped`.
+# A lock ends SECONDS after its last line, because a laptop that loses its network closes no connection.
+# A lock from the same PLACE has ended, too: Pulumi lets only one run use a state.
+# shellcheck shell=sh
+
+LOCK=/run/cloudlet-lock
+STAMP=$HELD/last-change
+
+now() { cut -d . -f 1 /proc/uptime; }
+
+read_lock() { read -r renewed process from holder 2>/dev/null <"$LOCK"; }
+
+is_mine() { read_lock && [ "$process" = $$ ]; }
+
+write_lock() { printf '%s\n' "$(now) $$ $place $who" >"$LOCK.$$"; }
+
+has_ended() {
+	read_lock || return 0
+	age=$(($(now) - renewed))
+	[ ! -d "/proc/$process" ] || [ "$from" = "$place" ] || [ "$age" -gt "$1" ] || [ "$age" -lt 0 ]
+}
+
+# Of two links with one name, only one succeeds.
+take() {
+	write_lock
+	if [ -e "$LOCK" ] && has_ended "$1"; then rm -f "$LOCK"; fi
+	ln "$LOCK.$$" "$LOCK" 2>/dev/null && rm "$LOCK.$$"
+}
+
+release() {
+	rm -f "$LOCK.$$"
+	if is_mine; then rm -f "$LOCK"; fi
+}
+
+# A phone that is in no lab gets no stamp, because nothing would remove it.
+stamp() {
+	if [ -d "$HELD" ]; then
+		printf '%s\n' "$1" >"$STAMP.new"
+		mv "$STAMP.new" "$STAMP"
+	fi
+	echo stamped
+}
+
+main() {
+	place=$1 who=$2 holder=somebody
+	trap release EXIT
+	# A short run may end before this phone has answered.
+	trap 'exit 1' HUP PIPE TERM
+	if ! take "$3"; then
+		read_lock || true
+		echo "busy $holder"
+		return
+	fi
+	echo "held $(head -n 1 "$STAMP" 2>/dev/null)"
+	while read -r line && is_mine; do
+		write_lock
+		mv "$LOCK.$$" "$LOCK"
+		[ -z "$line" ] || stamp "$line"
+	done
+}
+
+main "$@"
