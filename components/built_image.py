@@ -70,7 +70,7 @@ class BuiltImageProvider(Provider):
         return DiffResult(changes=changes)
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        return CreateResult(props["repository"], _built(props, []))
+        return CreateResult(props["repository"], _found(props) or _built(props, []))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
         before = [_olds["tag"], *_olds["earlier"]]
@@ -170,6 +170,21 @@ def _plan(news: Mapping[str, Any]) -> None:
     echo_once(f"{news['stack']}: would build {news['service']} for {what}")
 
 
+def _found(props: dict[str, Any]) -> dict[str, Any] | None:
+    """The resource's outputs, if the registry has a build of the same files, as after a lost
+    state. A new build would have a different digest, and would restart the service."""
+    with _registry(props) as (_, api):
+        digest = api.digest(props["repository"], _tag(props))
+    return _outputs(props, digest, []) if digest else None
+
+
+def _outputs(props: dict[str, Any], digest: str | None, earlier: list[str]) -> dict[str, Any]:
+    kept = {key: value for key, value in props.items() if key not in (*_SECRET, _PREVIEW)}
+    tag = _tag(props)
+    reference = f"{_repository(props)}:{tag}@{digest}"
+    return {**kept, "reference": reference, "tag": tag, "earlier": earlier}
+
+
 def _built(props: dict[str, Any], earlier: list[str]) -> dict[str, Any]:
     """The resource's outputs, once the image is in the registry.
 
@@ -177,7 +192,6 @@ def _built(props: dict[str, Any], earlier: list[str]) -> dict[str, Any]:
     """
     what = f"{props['stack']}: {props['service']}"
     tag = _tag(props)
-    kept = {key: value for key, value in props.items() if key not in (*_SECRET, _PREVIEW)}
     place = place_of(props["place"])
 
     def step(line: str) -> None:
@@ -215,8 +229,7 @@ def _built(props: dict[str, Any], earlier: list[str]) -> dict[str, Any]:
         _sweep(session, api, props["repository"], [tag, *earlier])
     seconds = time.monotonic() - started
     echo(f"{what}: built for {platforms} and in the registry after {seconds:.1f} s")
-    reference = f"{_repository(props)}:{tag}@{digest}"
-    return {**kept, "reference": reference, "tag": tag, "earlier": earlier}
+    return _outputs(props, digest, earlier)
 
 
 def _repository(props: Mapping[str, Any]) -> str:

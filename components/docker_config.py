@@ -14,9 +14,11 @@ from components.project.hints import hint
 from .dynamic import Provider, changed_keys, echo, echo_once, run_script
 from .images.registry_container import uninstall
 from .phones import daemon_json
+from .remote import shell
 from .remote.engine_api import Engine
 from .remote.logins import connect
 from .remote.ssh import Host, PhoneError, Session, UnreachableError
+from .services.stopping import TASK_LABEL
 
 SCRIPT = "daemon_json.sh"
 # A change restarts Docker. If all managers restarted at once, the swarm would lose its majority.
@@ -37,12 +39,19 @@ class DockerConfigProvider(Provider):
         with connect(host) as session:
             current = _read(session)
             there, found = parse_file(session, current), _found(props)
-            if there != found:
+            registries = daemon_json.registries(there)
+            wanted = daemon_json.merge(daemon_json.unmerge(there, registries, found), props["keys"])
+            if there != found and registries != daemon_json.registries(wanted):
                 # The phone may have been off when a lab removed it, and may still have that lab's
                 # registry.
                 _forget_registry(session)
-                there = daemon_json.unmerge(there, daemon_json.registries(there), found)
-            _write(session, current, daemon_json.merge(there, props["keys"]))
+            waits = not daemon_json.is_reloaded(there, wanted) and _runs_tasks(session)
+            _write(session, current, wanted, "reload" if waits else "")
+            if waits:
+                echo(
+                    f"{host.name} runs tasks, so Docker does not restart now. The new settings for "
+                    "logs apply after the phone's next boot"
+                )
             run_script(session, "start_docker_early.sh")
         return CreateResult(host.name, dict(props))
 
@@ -115,6 +124,12 @@ def defer_change(error: UnreachableError, olds: dict[str, Any], news: dict[str, 
         f"there. When the phone is back, run `{hint('refresh up')}`. If it will not come back, "
         "remove the phone from cloudlet:phones"
     )
+
+
+def _runs_tasks(session: Session) -> bool:
+    """Whether the phone works in a swarm, such as one that somebody made by hand."""
+    asked = f"pidof dockerd >/dev/null && {shell.AS_ROOT}docker ps -q --filter label={TASK_LABEL}"
+    return bool(session.run(asked).stdout.strip())
 
 
 def _forget_registry(session: Session) -> None:

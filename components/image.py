@@ -50,7 +50,7 @@ class ImageProvider(Provider):
     updates = ("image", RESTORED)
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        return CreateResult(props["image"], _resolved(props))
+        return CreateResult(props["image"], _as_it_runs(props) or _resolved(props))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
         if _olds["image"] != _news["image"]:
@@ -71,7 +71,8 @@ class Image(Resource, module="cloudlet", name="Image"):
     """``reference``: ``name:tag@sha256:…``, or only the name if somebody loaded the image by hand.
     ``platforms``: its builds, such as ``linux/arm/v7``; empty if they are unknown.
 
-    ``auth`` is the text of a :func:`registry_login.header`, or empty.
+    ``auth`` is the text of a :func:`registry_login.header`, or empty. ``running`` names a service
+    that may already run this tag; its version then stays.
     """
 
     reference: pulumi.Output[str]
@@ -85,6 +86,7 @@ class Image(Resource, module="cloudlet", name="Image"):
         key: str,
         access: Access,
         auth: pulumi.Input[str] = "",
+        running: pulumi.Input[str | None] = None,
         opts: pulumi.ResourceOptions | None = None,
     ) -> None:
         super().__init__(
@@ -94,6 +96,7 @@ class Image(Resource, module="cloudlet", name="Image"):
                 "image": image,
                 "key": key,
                 "auth": auth,
+                "running": running,
                 **access.to_inputs(),
                 "reference": None,
                 "platforms": None,
@@ -129,6 +132,20 @@ def is_lost(props: Mapping[str, Any], reference: str, auth: str) -> bool:
 def _described(manager: Engine, image: str, auth: str) -> dict[str, Any]:
     path = f"/distribution/{image}/json"
     return json.loads(manager.request("GET", path, {}, headers=sent_with(auth)))
+
+
+def _as_it_runs(props: dict[str, Any]) -> dict[str, Any] | None:
+    """The outputs for the version that a service runs. The tag may mean a newer one by now."""
+    if not props.get("running"):
+        return None
+    with manager_of(props) as manager:
+        services = manager.get("/services", filters={"name": [props["running"]]})
+    for spec in (each["Spec"] for each in services if each["Spec"]["Name"] == props["running"]):
+        reference: str = spec["TaskTemplate"]["ContainerSpec"]["Image"]
+        if familiar(reference.partition("@")[0]) == familiar(props["image"]):
+            found = _resolved({**props, "image": reference})
+            return {**found, "image": props["image"], "reference": reference}
+    return None
 
 
 def _resolved(props: dict[str, Any]) -> dict[str, Any]:

@@ -18,6 +18,7 @@ from .dynamic import Provider, echo, echo_once
 from .remote.engine_api import Engine, EngineError
 from .remote.ssh import PhoneError
 from .remote.swarm_api import Access, manager_of
+from .services.adoption import network_spec
 from .services.leftovers import users_of
 from .services.service_args import Conceal
 
@@ -94,15 +95,9 @@ class KeptNetwork(Resource, module="cloudlet", name="KeptNetwork"):
 
 def _definition(network: Network, conceal: Conceal) -> dict[str, Any]:
     """The parts of a network that Swarm can never change, in Docker's words."""
-    return {
-        "Name": network.name,
-        "Driver": network.driver,
-        "Attachable": network.attachable,
-        "Internal": network.internal,
-        "Labels": {key: conceal(value) for key, value in network.labels.items()},
-        "Options": {key: conceal(value) for key, value in network.options.items()},
-        "Subnets": list(network.subnets),
-    }
+    spec = network_spec(network, conceal)
+    del spec["IPAM"]
+    return spec | {"Subnets": list(network.subnets)}
 
 
 def _only_others_use(network: str, stack: str, manager: Engine) -> bool:

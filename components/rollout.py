@@ -22,8 +22,10 @@ from .remote.engine_api import Engine, EngineError, NoLeaderError
 from .remote.ssh import PhoneError
 from .remote.swarm_api import Access, manager_of
 from .services import image_volumes
+from .services.adoption import sparing_tasks
 from .services.convergence import explain
 from .services.drift import changed_keys, changed_since_first_release, touches
+from .services.early_start import EARLY_LABEL
 from .services.fingerprints import is_digest
 from .services.sending import make, replicas_of, send
 from .services.stopping import drain
@@ -89,12 +91,21 @@ class RolloutProvider(Provider):
             if not props["service_id"]:
                 outs["docker_id"] = _job(manager, spec, props.get("login", ""))
             running = manager.get(f"/services/{props['service']}")
-            if changed_keys(spec, running["Spec"]):
+            changed = changed_keys(spec, running["Spec"])
+            if changed and not changed_since_first_release(spec, running["Spec"]):
+                del outs["spec"]
+                changed = []
+            served = bool(changed) and _serves(manager, running)
+            if served:
+                words = ", ".join(key.replace("_", " ") for key in changed)
+                echo_once(f"{props['service']}: differs from its file in {words}; updating it")
+            if changed:
+                spec = sparing_tasks(spec, running["Spec"])
                 send(manager, props["service"], spec, props.get("login", ""))
             else:
-                # An earlier `up` was interrupted, or failed.
+                # The service was taken over, or an earlier `up` was interrupted, or failed.
                 _go_on(manager, running, takes_back=False)
-            _wait(manager, props, takes_back=False)
+            _wait(manager, props, takes_back=served and props["takes_back"])
         return CreateResult(props["service"], outs)
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
@@ -132,7 +143,7 @@ class RolloutProvider(Provider):
                 spec = _with_what_stays(spec, running["Spec"], _olds, _news)
             login = _news.get("login", "")
             if asked and (changed_keys(spec, running["Spec"]) or login != _olds.get("login", "")):
-                send(manager, _news["service"], spec, login)
+                send(manager, _news["service"], sparing_tasks(spec, running["Spec"]), login)
             else:
                 _go_on(manager, running, takes_back=takes_back)
             if asked and spec["TaskTemplate"] is not running["Spec"]["TaskTemplate"]:
@@ -255,6 +266,14 @@ def _wait(manager: Engine, props: dict[str, Any], *, takes_back: bool) -> None:
         raise
     if line := image_volumes.warning(props["spec"], image_volumes.declared_by(manager, name)):
         echo_once(line)
+
+
+def _serves(manager: Engine, running: dict[str, Any]) -> bool:
+    """Whether the service ran well before this `up`, so that a failed update can go back."""
+    if not replicas_of(running) or EARLY_LABEL in (running["Spec"].get("Labels") or ()):
+        return False
+    progress = progress_of(manager, running["Spec"]["Name"])
+    return progress.converged and progress.running > 0
 
 
 def _go_on(manager: Engine, running: dict[str, Any], *, takes_back: bool) -> None:

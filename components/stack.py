@@ -19,6 +19,7 @@ from .images.image_lock import Lock
 from .images.registry_login import header_for
 from .registry import Registry
 from .rollout import Rollout, RolloutArgs
+from .services.adoption import idle_service
 from .services.docker_spec import Surroundings, scheduled, service_spec
 from .services.early_start import EarlyStart, may_start_early
 from .services.fingerprints import first_spec_digest, spec_digest, spec_parts
@@ -29,6 +30,7 @@ from .stack_images import Images
 from .stack_links import StackLinks
 from .stack_objects import StackObjects
 from .swarm import Swarm
+from .taken_over import either
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -74,6 +76,7 @@ class Stack(pulumi.ComponentResource):
         spec = guarded({name: args.spec})[name]
         args = replace(args, spec=spec, secret_values=args.secret_values | spec.secret_values)
         self._args = args
+        self._is_taken_over = args.swarm.end.has_taken_over(spec.name)
         images = Images(
             parent=self,
             stack=spec.name,
@@ -84,11 +87,12 @@ class Stack(pulumi.ComponentResource):
             conceal=self._conceal,
             secret_values=args.secret_values,
             registry_auth=args.registry_auth,
+            is_taken_over=self._is_taken_over,
         )
         found = {key: images.of(f"{name}-{key}", each) for key, each in spec.services.items()}
         externals = args.links.externals(name, spec, parent=self, swarm=args.swarm)
         checks = pulumi.ResourceOptions(parent=self)
-        self._before: list[pulumi.Resource] = [
+        self._before: list[pulumi.Input[pulumi.Resource]] = [
             *(each.resource for each in externals.values()),
             *([FixedNames(f"{name}-fixed-names", spec=spec, opts=checks)] if fixed(spec) else []),
             *images.locked(name, spec.services.values()),
@@ -112,7 +116,12 @@ class Stack(pulumi.ComponentResource):
         # By name: set when no leftover of a killed `up` has the network's name.
         self._cleared = {each.name: Event() for each in spec.networks.values()}
         own = StackObjects(
-            name, spec, access=args.swarm.access, conceal=self._conceal, options=self._options_of
+            name,
+            spec,
+            access=args.swarm.access,
+            conceal=self._conceal,
+            options=self._options_of,
+            is_taken_over=self._is_taken_over,
         )
         self._networks = own.networks
         self._before += [
@@ -189,7 +198,7 @@ class Stack(pulumi.ComponentResource):
         service: Service,
         reference: pulumi.Input[str],
         platforms: pulumi.Input[list[str]],
-        after: Sequence[pulumi.Resource],
+        after: Sequence[pulumi.Input[pulumi.Resource]],
     ) -> Rollout:
         args = self._args
         full = f"{args.spec.name}_{service.name}"
@@ -207,22 +216,27 @@ class Stack(pulumi.ComponentResource):
         after = [*after, *self._networks]
         service_id: pulumi.Input[str] = ""
         if not service.mode.endswith("job"):
-            made = docker.Service(
-                name,
-                **service_args(args.spec.name, service, reference),
-                opts=self._options(
-                    "services",
-                    full,
-                    early.begin if early else None,
-                    ignore_changes=[*IGNORED],
-                    # A refresh reads what the rollout wrote, which may contain secrets.
-                    additional_secret_outputs=["taskSpec", "labels"],
-                    # Swarm cannot change a service's mode in place.
-                    replace_on_changes=["mode.global"],
-                    delete_before_replace=True,
-                ),
+            opts = self._options(
+                "services",
+                full,
+                early.begin if early else None,
+                ignore_changes=[*IGNORED],
+                # A refresh reads what the rollout wrote, which may contain secrets.
+                additional_secret_outputs=["taskSpec", "labels"],
+                # Swarm cannot change a service's mode in place.
+                replace_on_changes=["mode.global"],
+                delete_before_replace=True,
             )
-            service_id = made.id.apply(early.end) if early else made.id
+            given = service_args(args.spec.name, service, reference)
+            made, made_id = either(
+                self._is_taken_over,
+                lambda: docker.Service(name, **given, opts=opts),
+                kind="services",
+                spec=idle_service(args.spec.name, service),
+                access=args.swarm.access,
+                like=opts,
+            )
+            service_id = made_id.apply(early.end) if early else made_id
             after.append(made)
         return Rollout(
             f"{name}-rollout",

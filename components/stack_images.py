@@ -36,7 +36,8 @@ class Images:
     ``lock`` has the digests from the lock file. ``contexts`` has the build contexts; built images
     go into ``registry``. ``conceal`` marks a text as secret if it contains a secret.
     ``secret_values`` are the lab's secrets, which a builder must not print. ``registry_auth`` has
-    the logins of private registries (:func:`registry_login.headers`).
+    the logins of private registries (:func:`registry_login.headers`). If the stack
+    ``is_taken_over``, each service keeps the version of its image.
     """
 
     parent: pulumi.Resource
@@ -47,6 +48,7 @@ class Images:
     contexts: Mapping[str, Context]
     conceal: Conceal
     secret_values: frozenset[str]
+    is_taken_over: pulumi.Input[bool] = False
     registry_auth: Mapping[str, pulumi.Input[str]] = field(
         default_factory=dict[str, pulumi.Input[str]]
     )
@@ -66,6 +68,9 @@ class Images:
             key=f"stacks.{self.stack}: services.{service.name}.image",
             access=self.swarm.access,
             auth=header_for(service.image, self.registry_auth),
+            running=pulumi.Output.from_input(self.is_taken_over).apply(
+                lambda yes: f"{self.stack}_{service.name}" if yes else None
+            ),
             opts=pulumi.ResourceOptions(parent=self.parent, depends_on=[self.swarm]),
         )
         return image.reference, image.platforms
@@ -97,7 +102,7 @@ class Images:
         name: str,
         service: Service,
         reference: pulumi.Input[str],
-        after: Sequence[pulumi.Resource],
+        after: Sequence[pulumi.Input[pulumi.Resource]],
     ) -> list[pulumi.Resource]:
         """Resources that download the image once for all phones. The service waits for them."""
         registry = self.registry

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import base64
 from collections.abc import Callable, Sequence
-from typing import Literal, cast
+from typing import Any, Literal, cast
 
 import pulumi
 import pulumi_docker as docker
@@ -12,10 +12,13 @@ import pulumi_docker as docker
 from .compose import Content, Network, StackSpec
 from .kept_network import KeptNetwork
 from .remote.swarm_api import Access
+from .services.adoption import network_spec
 from .services.fingerprints import content_name, fingerprint, network_mark
 from .services.service_args import Conceal
+from .taken_over import either
 from .templated_content import TemplatedContent, TemplatedContentArgs
 
+Kind = Literal["secrets", "configs"]
 Made = dict[tuple[str, str], tuple[pulumi.Input[str], pulumi.Input[str]]]
 
 
@@ -33,11 +36,13 @@ class StackObjects:
         access: Access,
         conceal: Conceal,
         options: Callable[..., pulumi.ResourceOptions],
+        is_taken_over: pulumi.Output[bool],
     ) -> None:
         self._access, self._conceal, self._options = access, conceal, options
         self._stack = spec.name
-        self.networks: list[pulumi.Resource] = []
-        self.contents: list[pulumi.Resource] = []
+        self._is_taken_over = is_taken_over
+        self.networks: list[pulumi.Input[pulumi.Resource]] = []
+        self.contents: list[pulumi.Input[pulumi.Resource]] = []
         self.made: Made = {}
         for key, network in spec.networks.items():
             if not network.external:
@@ -54,14 +59,36 @@ class StackObjects:
                 )
 
     def _network(self, name: str, network: Network) -> tuple[pulumi.Input[str], pulumi.Input[str]]:
-        full = f"{name}{network_mark(network)}"
         # Swarm adds an option and a gateway. The provider would plan to remove them.
         opts = self._options(
             "networks", network.name, network.name, ignore_changes=["options", "ipamConfigs"]
         )
+        made, docker_id = self._either(
+            lambda: self._new_network(f"{name}{network_mark(network)}", network, opts),
+            "networks",
+            network_spec(network, self._conceal),
+            opts,
+        )
+        self.networks.append(made)
+        return docker_id, network.name
+
+    def _either(
+        self,
+        provided: Callable[[], pulumi.CustomResource],
+        kind: str,
+        spec: dict[str, Any],
+        like: pulumi.ResourceOptions,
+    ) -> tuple[pulumi.Output[Any], pulumi.Output[str]]:
+        return either(
+            self._is_taken_over, provided, kind=kind, spec=spec, access=self._access, like=like
+        )
+
+    def _new_network(
+        self, full: str, network: Network, opts: pulumi.ResourceOptions
+    ) -> docker.Network:
         if opts.retain_on_delete:
-            self._take_over(full, network, opts)
-        made = docker.Network(
+            self._use_kept(full, network, opts)
+        return docker.Network(
             full,
             name=network.name,
             driver=network.driver,
@@ -77,10 +104,8 @@ class StackObjects:
             ipam_driver=network.ipam_driver,
             opts=opts,
         )
-        self.networks.append(made)
-        return made.id, made.name
 
-    def _take_over(self, name: str, network: Network, opts: pulumi.ResourceOptions) -> None:
+    def _use_kept(self, name: str, network: Network, opts: pulumi.ResourceOptions) -> None:
         """Uses the old network again if other stacks kept it while this stack was out of the
         lab."""
         before = [*cast("Sequence[pulumi.Resource]", opts.depends_on or [])]
@@ -97,26 +122,36 @@ class StackObjects:
         opts.depends_on = [*before, kept]
         opts.transforms = [kept.take_over()]
 
-    def _content(
-        self, name: str, kind: Literal["secrets", "configs"], content: Content
-    ) -> tuple[pulumi.Input[str], str]:
-        if content.template_driver:
-            return self._templated(name, kind, content)
-        made = (docker.Secret if kind == "secrets" else docker.ServiceConfig)(
+    def _content(self, name: str, kind: Kind, content: Content) -> tuple[pulumi.Input[str], str]:
+        driver = content.template_driver
+        opts = self._options_of(kind, content, f"{name}-templated" if driver else name)
+        make = self._templated if driver else self._plain
+        spec: dict[str, Any] = {
+            "Name": content_name(content),
+            "Labels": self._labels(content),
+            "Data": _encoded(content),
+            **({"Templating": {"Name": driver}} if driver else {}),
+        }
+        made, docker_id = self._either(lambda: make(name, kind, content, opts), kind, spec, opts)
+        self.contents.append(made)
+        return docker_id, content_name(content)
+
+    def _plain(
+        self, name: str, kind: Kind, content: Content, opts: pulumi.ResourceOptions
+    ) -> pulumi.CustomResource:
+        return (docker.Secret if kind == "secrets" else docker.ServiceConfig)(
             f"{name}-{fingerprint(content)}",
             name=content_name(content),
             data=_encoded(content),
             labels=[
                 {"label": label, "value": value} for label, value in self._labels(content).items()
             ],
-            opts=self._options_of(kind, content, name),
+            opts=opts,
         )
-        self.contents.append(made)
-        return made.id, content_name(content)
 
     def _templated(
-        self, name: str, kind: Literal["secrets", "configs"], content: Content
-    ) -> tuple[pulumi.Input[str], str]:
+        self, name: str, kind: Kind, content: Content, opts: pulumi.ResourceOptions
+    ) -> pulumi.CustomResource:
         args = TemplatedContentArgs(
             kind=kind,
             name=content_name(content),
@@ -125,12 +160,9 @@ class StackObjects:
             driver=content.template_driver,
             access=self._access,
         )
-        opts = self._options_of(kind, content, f"{name}-templated")
         # The docker provider is only for its own resources.
         opts.provider = None
-        made = TemplatedContent(f"{name}-templated-{fingerprint(content)}", args, opts)
-        self.contents.append(made)
-        return made.id, args.name
+        return TemplatedContent(f"{name}-templated-{fingerprint(content)}", args, opts)
 
     def _labels(self, content: Content) -> dict[str, pulumi.Input[str]]:
         return {label: self._conceal(value) for label, value in sorted(content.labels.items())}

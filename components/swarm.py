@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -38,12 +38,14 @@ class Member:
 class SwarmArgs:
     """``members`` by phone name; the swarm starts on the first manager.
 
-    No phone becomes a member, or gets another role or label, before ``after``.
+    No phone becomes a member, or gets another role or label, before ``after``. ``services`` are the
+    names of the lab's services; if the swarm runs already, `up` names its other ones.
     """
 
     members: Mapping[str, Member]
     settings: SwarmSettings
     after: tuple[pulumi.Resource, ...] = ()
+    services: Sequence[str] | None = None
 
 
 class Swarm(pulumi.ComponentResource):
@@ -93,6 +95,11 @@ class Swarm(pulumi.ComponentResource):
             reachable_through=known.hosts,
             managers=self._managers,
             settings=args.settings,
+            members={
+                key: {"address": member.phone.address, "labels": dict(member.labels)}
+                for key, member in args.members.items()
+            },
+            services=args.services,
             opts=pulumi.ResourceOptions(parent=self, depends_on=managing),
         )
         self.access = Access(swarm_id=self.init.id, reachable_through=known.hosts)
@@ -116,6 +123,7 @@ class Swarm(pulumi.ComponentResource):
             f"{name}-end",
             phones=[member.phone.host for member in args.members.values()],
             access=self.access,
+            taken_over=self.init.taken_over,
             opts=pulumi.ResourceOptions(parent=self),
         )
 

@@ -10,30 +10,39 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import pulumi
-from pulumi.dynamic import CreateResult, Resource
+from pulumi.dynamic import CheckResult, CreateResult, Resource
 
-from .dynamic import Provider, echo_once
+from .dynamic import Provider, echo_once, lab_lock
+from .dynamic.revisions import LINEAGE, newest
 from .members import joining, leaving
 from .pulumi_compat import recorded_inputs
 from .remote.ssh import Host, PhoneError
-from .remote.swarm_api import Access, leader_of, manager_of
+from .remote.swarm_api import Access, hosts_of, leader_of, manager_of
 from .services.stopping import stop_all
 
 PARALLEL = 32
 
 
 class SwarmEndProvider(Provider):
-    """Inputs ``phones`` (the properties of every member's host), ``managers`` and ``swarm_id``.
+    """Inputs ``phones`` (the properties of every member's host), ``managers``, ``swarm_id`` and
+    ``taken_over``.
 
     A change of them is in no plan, because it changes nothing in the lab. Pulumi records new inputs
     all the same.
     """
+
+    def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
+        """Adds the state's lineage, because a destroy does not ask the roll call."""
+        return CheckResult({**news, LINEAGE: lab_lock.lineage() or _olds.get(LINEAGE, "")}, [])
 
     def create(self, props: dict[str, Any]) -> CreateResult:
         return CreateResult("end", dict(props))
 
     def delete(self, _id: str, _props: dict[str, Any]) -> None:
         props = {**_props, **recorded_inputs()}
+        last = newest(lab_lock.hold(hosts_of(props)))
+        if last and props.get(LINEAGE) not in (None, "", last.lineage):
+            lab_lock.refuse_old_state(last)
         hosts = [Host.from_inputs(phone) for phone in props["phones"]]
         leader = _stop_tasks(props, hosts)
 
@@ -47,7 +56,13 @@ class SwarmEndProvider(Provider):
 
 
 class SwarmEnd(Resource, module="cloudlet", name="SwarmEnd"):
-    """Changes nothing until it is deleted."""
+    """Changes nothing until it is deleted.
+
+    It also keeps ``taken_over``, the stacks that ran before the state knew them. It is never
+    updated, so every preview knows this output.
+    """
+
+    taken_over: pulumi.Output[list[str] | None]
 
     def __init__(
         self,
@@ -55,11 +70,23 @@ class SwarmEnd(Resource, module="cloudlet", name="SwarmEnd"):
         *,
         phones: Sequence[pulumi.Input[Mapping[str, Any]]],
         access: Access,
+        taken_over: pulumi.Input[list[str] | None] = None,
         opts: pulumi.ResourceOptions | None = None,
     ) -> None:
-        super().__init__(
-            SwarmEndProvider(), name, {"phones": list(phones), **access.to_inputs()}, opts
-        )
+        inputs = {"phones": list(phones), "taken_over": taken_over, **access.to_inputs()}
+        super().__init__(SwarmEndProvider(), name, inputs, opts)
+
+    def has_taken_over(self, stack: str) -> pulumi.Output[bool]:
+        """Always known: false in a preview without a state, and for states of older releases."""
+
+        async def decide() -> bool:
+            if not await self.taken_over.is_known() and not pulumi.runtime.is_dry_run():
+                # As after a failure with --continue-on-error. With a wrong guess, Pulumi would
+                # delete the stack's services.
+                raise pulumi.RunError("the swarm is not ready, so no stack is changed")
+            return stack in (await self.taken_over.future() or ())
+
+        return pulumi.Output.from_input(decide())
 
 
 def _stop_tasks(props: Mapping[str, Any], hosts: Sequence[Host]) -> str:

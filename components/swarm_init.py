@@ -14,7 +14,7 @@ from components.project.hints import hint
 
 from .dial import ELECTION_SECONDS, WAYS_OUT
 from .dynamic import Provider, echo, echo_once, plan_words
-from .members import quorum
+from .members import quorum, taking_over
 from .remote.engine_api import Engine, engine
 from .remote.ssh import Host, PhoneError
 from .remote.swarm_api import (
@@ -24,12 +24,13 @@ from .remote.swarm_api import (
     hosts_of,
     managers_seen,
     swarm_state,
+    update_spec,
     wait_until,
 )
 
 RENEWAL_SECONDS = 60.0
 MANAGERS_THAT_BEAR_A_LOSS = 3
-# This label marks swarms that cloudlet made. It neither uses nor deletes any other swarm.
+# This label marks swarms that cloudlet made or took over. It deletes no other swarm.
 OURS = "cloudlet.swarm"
 # Settings that a swarm cannot change later, each with its key in the lab's file.
 FOR_LIFE = {
@@ -66,8 +67,10 @@ class SwarmSettings:
 
 class SwarmInitProvider(Provider):
     """Inputs ``managers`` (phones through which to reach the swarm, each with its ``address``),
-    ``leaders`` (the names of the managers in the lab's file), ``settings``, ``token_epoch``. Output
-    ``reachability``: how a manager saw each manager at the last refresh."""
+    ``leaders`` (the names of the managers in the lab's file), ``settings``, ``token_epoch``,
+    and ``members`` and ``services`` for :mod:`taking_over`. Outputs ``reachability``: how a manager
+    saw each manager at the last refresh; ``taken_over``: the stacks that ran before this
+    resource."""
 
     updates = ("managers", "settings", "token_epoch")
 
@@ -76,13 +79,12 @@ class SwarmInitProvider(Provider):
         hosts = [Host.from_inputs(manager) for manager in managers]
         addresses = [manager["address"] for manager in managers]
         found = _existing(dict(zip(addresses, hosts, strict=True)))
-        if found:
-            echo(f"{hosts[0].name}: using its existing swarm {found}")
         swarm_id = found or _initialise(hosts[0], addresses[0], props["settings"])
         with any_manager(hosts, swarm_id) as client:
             if not found and len(hosts) < MANAGERS_THAT_BEAR_A_LOSS:
                 _renew_certificate(client)
-            return CreateResult(swarm_id, {**props, **_tokens(client)})
+            stacks = _take_over(client, props) if found else []
+            return CreateResult(swarm_id, {**props, **_tokens(client), "taken_over": stacks})
 
     def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
         _refuse_what_is_for_life(_olds["settings"], _news["settings"])
@@ -115,7 +117,7 @@ class SwarmInitProvider(Provider):
                 rotateWorkerToken=rotate,
                 rotateManagerToken=rotate,
             )
-            kept = {"reachability": _olds.get("reachability")}
+            kept = {key: _olds.get(key) for key in ("reachability", "taken_over")}
             return UpdateResult({**_news, **kept, **_tokens(client)})
 
     def delete(self, _id: str, _props: dict[str, Any]) -> None:
@@ -147,6 +149,7 @@ class SwarmInit(Resource, module="cloudlet", name="SwarmInit"):
 
     worker_token: pulumi.Output[str]
     manager_token: pulumi.Output[str]
+    taken_over: pulumi.Output[list[str] | None]
 
     def __init__(
         self,
@@ -155,6 +158,8 @@ class SwarmInit(Resource, module="cloudlet", name="SwarmInit"):
         reachable_through: pulumi.Input[Sequence[Mapping[str, Any]]],
         managers: Sequence[str],
         settings: SwarmSettings,
+        members: taking_over.Members | None = None,
+        services: Sequence[str] | None = None,
         opts: pulumi.ResourceOptions | None = None,
     ) -> None:
         super().__init__(
@@ -165,6 +170,9 @@ class SwarmInit(Resource, module="cloudlet", name="SwarmInit"):
                 "leaders": list(managers),
                 "settings": settings.to_inputs(),
                 "token_epoch": settings.token_epoch,
+                "members": dict(members or {}),
+                "services": services,
+                "taken_over": None,
                 "reachability": None,
                 "worker_token": None,
                 "manager_token": None,
@@ -229,11 +237,6 @@ def _existing(hosts: Mapping[str, Host]) -> str:
             echo(f"{host.name}: leaving an old swarm that has no other managers")
             with engine(host) as client:
                 client.post("/swarm/leave", force=True)
-        elif OURS not in (state["Cluster"]["Spec"].get("Labels") or ()):
-            raise PhoneError(
-                f"{host.name} manages a swarm that cloudlet did not make ({cluster_id(state)}); to "
-                f"delete that swarm, run `docker swarm leave --force` on {host.name}"
-            )
         else:
             found[host.name] = cluster_id(state)
     if len(set(found.values())) > 1:
@@ -243,6 +246,23 @@ def _existing(hosts: Mapping[str, Host]) -> str:
             "the phones whose swarm you do not need"
         )
     return next(iter(found.values()), "")
+
+
+def _take_over(manager: Engine, props: Mapping[str, Any]) -> list[str]:
+    """Gives a running swarm the lab's settings, and returns the names of its stacks."""
+    swarm, settings = manager.get("/swarm"), props["settings"]
+    if OURS not in (swarm["Spec"].get("Labels") or ()):
+        taking_over.check_made_by_hand(manager, props["members"])
+    # The phones' firewalls open this port only. A different address pool does no harm.
+    _refuse_what_is_for_life({"data_path_port": swarm["DataPathPort"]}, settings)
+    echo(f"{manager.phone}: taking over the running swarm {swarm['ID']}")
+
+    def change(spec: dict[str, Any]) -> None:
+        labels: dict[str, str] = spec.get("Labels") or {}
+        spec.update(_spec(settings, spec), Labels=labels | {OURS: "true"})
+
+    update_spec(manager, "/swarm", change)
+    return taking_over.survey(manager, props["members"], props.get("services"))
 
 
 def _managing(hosts: Mapping[str, Host]) -> dict[str, dict[str, Any]]:
@@ -273,6 +293,7 @@ def _may_elect(
 
 def _initialise(host: Host, address: str, settings: dict[str, Any]) -> str:
     with engine(host) as client:
+        taking_over.refuse_worker(client)
         client.post(
             "/swarm/init",
             {

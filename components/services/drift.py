@@ -68,6 +68,7 @@ _POLICIES: Mapping[str, Spec] = {
     "deploy.rollback_config": _POLICY,
 }
 _DEFAULTS = {"deploy.endpoint_mode": "vip", "isolation": "default"}
+_GRACE = 10 * SECOND
 # The order of these lists matters.
 _IN_ORDER = ("entrypoint", "command", "healthcheck", "dns")
 # For these keys, an empty value is not the same as a missing one.
@@ -138,6 +139,8 @@ def _at(spec: Spec, key: str) -> Any:
 
 def _shape(key: str, value: Any, *, sort: bool) -> Any:
     """Makes values equal that mean the same to Docker."""
+    if key == "stop_grace_period":
+        return _GRACE if value is None else value
     if key in _EXACT:
         return value if isinstance(value, bool) else value or None
     value = _plain(value, sort=sort and key not in _IN_ORDER)

@@ -26,7 +26,7 @@ from .early_start import EARLY_LABEL
 from .stopping import GRACE_SECONDS, drain
 
 # A phone keeps a deleted network, and its name, until the containers in it have stopped.
-_FREE_SECONDS = 60.0
+FREE_SECONDS = 60.0
 
 
 def remove_leftover(
@@ -49,12 +49,17 @@ def remove_leftover(
 def _remove(kind: str, name: str, stack: str, access: dict[str, Any]) -> None:
     with manager_of(access) as manager:
         _recommend(manager, access)
-        for item in manager.get(f"/{kind}", filters={"name": [name]}):
-            if _name(item) != name or _labels(item).get(NAMESPACE_LABEL) != stack:
-                continue
-            free = kind == "networks" and _free(item["Id"], manager)
-            if not wait_until(partial(_deleted, manager, kind, item), _FREE_SECONDS if free else 0):
-                raise PhoneError(_in_use(kind, name, item, stack, manager))
+        clear(manager, kind, name, stack)
+
+
+def clear(manager: Engine, kind: str, name: str, stack: str) -> None:
+    """Deletes the stack's object with this name. Raises PhoneError if a service uses it."""
+    for item in manager.get(f"/{kind}", filters={"name": [name]}):
+        if _name(item) != name or _labels(item).get(NAMESPACE_LABEL) != stack:
+            continue
+        free = kind == "networks" and _free(item["Id"], manager)
+        if not wait_until(partial(deleted, manager, kind, item), FREE_SECONDS if free else 0):
+            raise PhoneError(_in_use(kind, name, item, stack, manager))
 
 
 def _recommend(manager: Engine, access: dict[str, Any]) -> None:
@@ -77,7 +82,7 @@ def _free(network: str, manager: Engine) -> bool:
     return True
 
 
-def _deleted(manager: Engine, kind: str, item: dict[str, Any]) -> bool:
+def deleted(manager: Engine, kind: str, item: dict[str, Any]) -> bool:
     """Deletes an object; false while it is in use."""
     try:
         manager.delete(f"/{kind}/{item.get('ID') or item['Id']}")
@@ -102,7 +107,8 @@ def _in_use(kind: str, name: str, item: dict[str, Any], stack: str, manager: Eng
         f"the network {name} exists already, and {users} use{'' if ', ' in users else 's'} it. "
         "Swarm cannot change a network. To change it, remove the stacks that use the network from "
         f"cloudlet:stacks, run `{hint('up')}`, and add these stacks again. To use the network "
-        f"without changes, write `external: true` for it in the stack {stack}"
+        f"without changes, write `external: true` for it in the stack {stack}. If somebody "
+        f"deployed this stack by hand, run `{hint('take-over')}`"
     )
 
 

@@ -83,7 +83,10 @@ class Swarm:
         self.queries: list[dict[str, Any]] = []
         self.dockers_run = True
         self.tasks: list[str] = []
+        self.spec: dict[str, Any] = {}
         self.unlisted: list[str] = []
+        # Services, networks, secrets and configs, by kind.
+        self.objects: dict[str, list[Any]] = {}
         # By phone, the containers of its tasks, with the seconds that each may take to stop.
         self.running: dict[str, dict[str, int]] = {}
 
@@ -116,6 +119,7 @@ class Swarm:
             monkeypatch.setattr(module, "any_manager", self.any_manager)
         for module in (membership, swarm_end):
             monkeypatch.setattr(module, "manager_of", self.manager_of)
+        monkeypatch.setattr(swarm_end.lab_lock, "hold", lambda _hosts: [])
         monkeypatch.setattr(membership, "recent", self.recent)
         monkeypatch.setattr(membership, "once", lambda _key, make, _seconds: make())
         monkeypatch.setattr(unlisted, "HEARD_SECONDS", 0.0)
@@ -155,8 +159,10 @@ class Engine:
             case ["nodes", key]:
                 return nodes[key].entry(key)
             case ["swarm"]:
-                spec = {"CAConfig": {"NodeCertExpiry": 1}}
-                return {"JoinTokens": TOKENS, "Spec": spec, "Version": {"Index": 1}}
+                cluster = self._state().get("Cluster", {"ID": SWARM, "Spec": {}})
+                spec = {"CAConfig": {"NodeCertExpiry": 1}, **cluster["Spec"], **self._swarm.spec}
+                fixed = {"JoinTokens": TOKENS, "DataPathPort": 4789, "Version": {"Index": 1}}
+                return {**cluster, **fixed, "Spec": spec}
             case ["tasks"]:
                 states = [{"Status": {"State": state}} for state in self._swarm.tasks]
                 return states + [
@@ -167,8 +173,8 @@ class Engine:
             case ["containers", "json"]:
                 tasks = self._swarm.running.get(self.phone, {})
                 return [{"Id": name, "Labels": {TASK_LABEL: name}} for name in tasks]
-            case ["services"]:
-                return []
+            case ["services" | "networks" | "secrets" | "configs" as kind]:
+                return self._swarm.objects.get(kind, [])
         raise AssertionError(path)
 
     def post(self, path: str, body: Any = None, **query: Any) -> None:

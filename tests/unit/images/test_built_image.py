@@ -111,6 +111,11 @@ def test_a_service_is_given_what_was_pushed_and_no_tag_that_may_move(made: Made)
     assert (order.secrets, order.hidden) == ({"npm": b"key-of-npm"}, PROPS["hidden"])
 
 
+def test_a_new_state_uses_the_build_that_the_registry_has_of_the_same_files(made: Made) -> None:
+    assert created() == created()
+    assert len(made.builder.orders) == 1
+
+
 def test_nothing_secret_is_in_the_state(made: Made) -> None:
     outs = str(created())
     for secret in ("secret-token", "key-of-npm", "a2V5LW9mLW5wbQ"):

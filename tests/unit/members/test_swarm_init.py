@@ -36,6 +36,7 @@ def props(*leaders: str, **changes: Any) -> dict[str, Any]:
         "leaders": list(leaders or ("m1", "m2", "m3")),
         "settings": SETTINGS,
         "token_epoch": 0,
+        "members": {each["name"]: {"address": each["address"], "labels": {}} for each in managers},
         **changes,
     }
 
@@ -50,6 +51,7 @@ def swarm(monkeypatch: pytest.MonkeyPatch) -> Swarm:
             for key, name in names.items()
         }
     )
+    made.spec = swarm_init._spec(SETTINGS, {})
     made.patch(monkeypatch)
     return made
 
@@ -88,10 +90,33 @@ def test_managers_of_two_swarms_are_named(swarm: Swarm) -> None:
         PROVIDER.create(props())
 
 
-def test_a_swarm_that_somebody_else_made_is_neither_used_nor_ended(swarm: Swarm) -> None:
-    swarm.nodes["a"].swarm = "theirs"
-    with pytest.raises(PhoneError, match=r"m1 manages a swarm that cloudlet did not make"):
+def test_a_swarm_with_a_strangers_node_is_neither_used_nor_ended(swarm: Swarm) -> None:
+    swarm.nodes = {
+        "a": Node(hostname="m1", role="manager", swarm="theirs", address="10.0.1.1"),
+        "x": Node(hostname="x", heard_at="10.9.9.9"),
+    }
+    with pytest.raises(PhoneError, match=r"did not make.*\n- write its node at 10.9.9.9 into"):
         PROVIDER.create(props())
+    assert swarm.log == []
+
+
+def test_a_swarm_that_somebody_made_of_the_labs_phones_becomes_the_labs(swarm: Swarm) -> None:
+    swarm.nodes = {"a": Node(hostname="m1", role="manager", swarm="theirs", address="10.0.1.1")}
+    swarm.objects["networks"] = [{"Labels": {"com.docker.stack.namespace": "coffe"}}, {}]
+    made = PROVIDER.create(props())
+    assert (made.id, (made.outs or {})["taken_over"]) == ("theirs", ["coffe"])
+    assert swarm.bodies[0]["Labels"] == {swarm_init.OURS: "true"}
+
+
+def test_a_running_swarm_with_a_different_port_names_its_port(swarm: Swarm) -> None:
+    with pytest.raises(PhoneError, match=r"swarm.dataPathPort cannot change .* write 4789"):
+        PROVIDER.create(props(settings=SETTINGS | {"data_path_port": 7789}))
+
+
+def test_a_worker_of_a_running_swarm_names_the_phone_that_must_be_a_manager(swarm: Swarm) -> None:
+    swarm.nodes = {"a": Node(hostname="m1", remote_managers=("10.0.1.2:2377",))}
+    with pytest.raises(PhoneError, match=r"m1 is a worker in the swarm of 10.0.1.2"):
+        PROVIDER.create(props("m1"))
     assert swarm.log == []
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from contextlib import nullcontext
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -91,10 +92,27 @@ def test_a_phone_that_comes_anew_keeps_no_registry_of_its_life_before(
     monkeypatch.setattr(docker_config, "_read", lambda _: json.dumps(there))
     monkeypatch.setattr(docker_config, "_write", lambda *args: written.append(args[2]))
     monkeypatch.setattr(docker_config, "run_script", lambda *_: "")
+    monkeypatch.setattr(docker_config, "_runs_tasks", lambda _: False)
     DockerConfigProvider().create(PROPS | {"found": json.dumps(before)})
     mirrors = ["http://mirror.example", "http://10.0.0.1:5082"]
     assert written[-1] == {"debug": True, "log-driver": "local", "registry-mirrors": mirrors}
     assert bool(docker.gone) == earlier
+
+
+@pytest.mark.parametrize(
+    ("there", "scripts"), [(KEYS, []), ({"registry-mirrors": KEYS["registry-mirrors"]}, ["reload"])]
+)
+def test_a_phone_that_is_taken_over_keeps_its_registry_and_its_tasks(
+    there: dict[str, Any], scripts: list[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    docker, ran = Docker(), list[str]()
+    monkeypatch.setattr(docker_config, "connect", lambda _: nullcontext(SimpleNamespace(host=HOST)))
+    monkeypatch.setattr(docker_config, "Engine", lambda _: docker)
+    monkeypatch.setattr(docker_config, "_read", lambda _: json.dumps(there))
+    monkeypatch.setattr(docker_config, "run_script", lambda *words, **_: ran.extend(words[3:]))
+    monkeypatch.setattr(docker_config, "_runs_tasks", lambda _: True)
+    DockerConfigProvider().create(PROPS)
+    assert (docker.gone, ran) == ([], scripts)
 
 
 @pytest.mark.parametrize(

@@ -90,7 +90,7 @@ def test_a_network_in_use_is_told_with_the_services_that_use_it(
         "change it, remove the stacks that use the network from cloudlet:stacks, run `make up`, "
         "and add these stacks again. To use the network without changes, write `external: true` "
         "for it "
-        "in the stack shop"
+        "in the stack shop. If somebody deployed this stack by hand, run `make take-over`"
     )
 
 

@@ -1,0 +1,91 @@
+"""Checks a swarm that runs before the state knows it, and lists what it has."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from components.compose.names import NAMESPACE_LABEL
+from components.dynamic import echo
+from components.remote.engine_api import Engine
+from components.remote.ssh import PhoneError
+from components.remote.swarm_api import name_of, nodes_by_id, swarm_state
+
+# By name in the lab's file: the phone's ``address`` and ``labels``.
+Members = Mapping[str, Mapping[str, Any]]
+_KINDS = ("services", "networks", "secrets", "configs")
+
+
+def check_made_by_hand(manager: Engine, members: Members) -> None:
+    """A swarm that cloudlet did not make is the lab's only if the lab's file describes its nodes.
+
+    Raises:
+        PhoneError: with a line for each node that the file lacks, or whose labels it lacks.
+    """
+    if lines := [*_undescribed(manager, members)]:
+        start = f"{manager.phone} manages a swarm that cloudlet did not make. To take it over:"
+        end = f"Or, to delete that swarm, run `docker swarm leave --force` on {manager.phone}"
+        raise PhoneError("\n".join([start, *lines, end]))
+
+
+def refuse_worker(phone: Engine) -> None:
+    """Raises PhoneError if the phone that would start a new swarm works in a running one."""
+    if others := swarm_state(phone).get("RemoteManagers"):
+        places = ", ".join(sorted(other["Addr"].rpartition(":")[0] for other in others))
+        raise PhoneError(
+            f"{phone.phone} is a worker in the swarm of {places}. To take that swarm over, give "
+            "that phone `role: manager` in the lab's file. Or, to start a new swarm, run "
+            f"`docker swarm leave --force` on {phone.phone}"
+        )
+
+
+def _undescribed(manager: Engine, members: Members) -> Iterator[str]:
+    names = {member["address"]: name for name, member in members.items()}
+    for node in nodes_by_id(manager).values():
+        name = names.get(_address(node))
+        labels: dict[str, str] = node["Spec"].get("Labels") or {}
+        if name is None and node["Status"]["State"] == "ready":
+            yield f"- write its node at {_address(node)} into cloudlet:phones"
+        elif name is not None:
+            # Swarm stops the tasks that need a label as soon as the label is gone.
+            for key in sorted(labels.keys() - members[name]["labels"].keys()):
+                yield f'- write its label {key}: "{labels[key]}" into phones.{name}.labels'
+
+
+def survey(manager: Engine, members: Members, services: list[str] | None) -> list[str]:
+    """Returns the names of the swarm's stacks, and prints what the lab's file does not have.
+
+    ``services`` are those of the file; ``None`` if they are not known.
+    """
+    found = {kind: [*map(_spec, manager.get(f"/{kind}"))] for kind in _KINDS}
+    addresses = {member["address"] for member in members.values()}
+    others = {
+        "nodes": [
+            f"{name_of(node)} ({_address(node)})"
+            for node in nodes_by_id(manager).values()
+            if name_of(node) not in members and _address(node) not in addresses
+        ],
+        "services": [
+            spec["Name"]
+            for spec in found["services"]
+            if services is not None and spec["Name"] not in services
+        ],
+    }
+    for kind, names in others.items():
+        if names:
+            echo(
+                f"The lab's file does not have these {kind} of the swarm, so they stay as they "
+                f"are: {', '.join(sorted(names))}"
+            )
+    labels: list[dict[str, str]] = [spec.get("Labels") or {} for k in _KINDS for spec in found[k]]
+    return sorted({each[NAMESPACE_LABEL] for each in labels if NAMESPACE_LABEL in each})
+
+
+def _spec(item: dict[str, Any]) -> dict[str, Any]:
+    return item.get("Spec") or item
+
+
+def _address(node: Mapping[str, Any]) -> str:
+    """The leader does not know the address from which it connects to itself."""
+    managing: dict[str, Any] = node.get("ManagerStatus") or {}
+    return managing.get("Addr", "").rpartition(":")[0] or node["Status"].get("Addr", "")

@@ -1,0 +1,85 @@
+"""Decides what of a running stack can stay as it is. Pure."""
+
+from __future__ import annotations
+
+from components.compose import Network, Service
+from components.compose.names import NAMESPACE_LABEL
+
+from .docker_spec import Spec
+from .drift import changed_keys, touches
+from .service_args import Conceal
+from .stopping import NOWHERE
+
+# Swarm adds this option to each overlay network.
+_VXLAN = "com.docker.network.driver.overlay.vxlanid_list"
+# A change in these parts of a spec restarts the tasks.
+_OF_TASKS = ("TaskTemplate", "EndpointSpec")
+
+
+def idle_service(stack: str, service: Service) -> Spec:
+    """The spec of a service that runs no tasks yet, and so needs no image."""
+    everywhere = service.mode == "global"
+    return {
+        "Name": f"{stack}_{service.name}",
+        "Labels": {NAMESPACE_LABEL: stack},
+        "Mode": {"Global": {}} if everywhere else {"Replicated": {"Replicas": 0}},
+        "TaskTemplate": {
+            "ContainerSpec": {"Image": "none"},
+            "Placement": {"Constraints": [NOWHERE] if everywhere else []},
+        },
+    }
+
+
+def network_spec(network: Network, conceal: Conceal) -> Spec:
+    """The request that makes the network."""
+    return {
+        "Name": network.name,
+        "Driver": network.driver,
+        "Attachable": network.attachable,
+        "Internal": network.internal,
+        "Labels": {key: conceal(value) for key, value in network.labels.items()},
+        "Options": {key: conceal(value) for key, value in network.options.items()},
+        "IPAM": {
+            "Driver": network.ipam_driver or "default",
+            "Config": [{"Subnet": subnet} for subnet in network.subnets],
+        },
+    }
+
+
+def fits(kind: str, item: Spec, wanted: Spec) -> bool:
+    """Whether the stack can use an object of the swarm in place of a new one."""
+    found: Spec = item.get("Spec") or item
+    labels: dict[str, str] = found.get("Labels") or {}
+    stack = wanted["Labels"][NAMESPACE_LABEL]
+    if found["Name"] != wanted["Name"] or labels.get(NAMESPACE_LABEL) != stack:
+        return False
+    if kind == "services":
+        return found["Mode"].keys() == wanted["Mode"].keys()
+    if kind == "networks":
+        return _is_same_network(found, wanted)
+    # Swarm never shows a secret. Its name has a fingerprint of it, unless the file sets the name.
+    return kind == "secrets" or found.get("Data", "") == wanted["Data"]
+
+
+def _is_same_network(found: Spec, wanted: Spec) -> bool:
+    options: dict[str, str] = found.get("Options") or {}
+    ipam: Spec = found.get("IPAM") or {}
+    pools: list[Spec] = ipam.get("Config") or []
+    subnets = {pool["Subnet"] for pool in wanted["IPAM"]["Config"]}
+    return (
+        all(found.get(key) == wanted[key] for key in ("Driver", "Attachable", "Internal"))
+        and options | {_VXLAN: ""} == wanted["Options"] | {_VXLAN: ""}
+        and subnets <= {pool["Subnet"] for pool in pools}
+    )
+
+
+def sparing_tasks(spec: Spec, running: Spec) -> Spec:
+    """``spec`` with the running form of each part that means the same.
+
+    ``docker stack deploy`` leaves out some defaults that cloudlet sends, and Swarm restarts the
+    tasks for any other form.
+    """
+    changed = changed_keys(spec, running)
+    return spec | {
+        part: running[part] for part in _OF_TASKS if part in running and not touches(changed, part)
+    }
