@@ -1,12 +1,16 @@
 from cloudlet import lifecycle
-from cloudlet.cli import options, prepare
+from cloudlet.cli import options, prepare, questions
 from cloudlet.cli.root import Section, command
 from cloudlet.toolchain.layout import here
 
 
 @command(Section.LAB)
+@options.yes
 @options.stack
-def run(stack: str) -> int:
+def run(yes: bool, stack: str) -> int:
     """Remove what `up` made, simulated phones too."""
-    prepare.stack(stack, install=lifecycle.has_state(here()))
+    has_state = lifecycle.has_state(here())
+    prepared = prepare.stack(stack, install=has_state)
+    if has_state:
+        questions.before_down(prepared, yes=yes)
     return lifecycle.down(here(), stack)

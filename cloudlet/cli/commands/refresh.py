@@ -1,19 +1,23 @@
 import click
 
 from cloudlet import lifecycle
-from cloudlet.cli import options, prepare
+from cloudlet.cli import options, prepare, questions
 from cloudlet.cli.root import Section, command
 
 
 @command(Section.LAB)
 @click.argument("then", type=click.Choice(["up"]), required=False, metavar="[up]")
 @click.option("--before-up", is_flag=True, hidden=True, help="For make, which runs `up` itself.")
+@options.yes
 @options.stack
-def run(then: str | None, before_up: bool, stack: str) -> int:
+def run(then: str | None, before_up: bool, yes: bool, stack: str) -> int:
     """Show what somebody changed on the phones by hand.
 
     `refresh up` then repairs it, even if something could not be read.
     """
-    prepare.stack(stack)
+    prepared = prepare.stack(stack)
     status = lifecycle.refresh(stack, before_up=before_up or bool(then))
-    return lifecycle.up(stack) if then and not status else status
+    if status or not then:
+        return status
+    questions.before_up(prepared, yes=yes)
+    return lifecycle.up(stack)

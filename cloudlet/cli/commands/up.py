@@ -1,12 +1,13 @@
 from cloudlet import lifecycle
-from cloudlet.cli import options, prepare
+from cloudlet.cli import options, prepare, questions
 from cloudlet.cli.root import Section, command
 from components.project.hints import DEFAULT_STACK
 
 
 @command(Section.LAB)
+@options.yes
 @options.stack
-def run(stack: str) -> int:
+def run(yes: bool, stack: str) -> int:
     """Start the lab, or change it, as its file says."""
-    prepare.stack(stack, create=stack == DEFAULT_STACK)
+    questions.before_up(prepare.stack(stack, create=stack == DEFAULT_STACK), yes=yes)
     return lifecycle.up(stack)

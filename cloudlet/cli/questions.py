@@ -1,0 +1,52 @@
+"""Asks before `up` or `down` removes something from real phones."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import sys
+from typing import Any
+
+from cloudlet.operations.prompts import confirm
+from cloudlet.operations.pulumi_cli import PulumiStack
+from components.project.hints import DEFAULT_STACK
+
+
+def before_up(stack: PulumiStack, *, yes: bool) -> None:
+    """Asks if `up` would remove a phone or a stack. Raises OperationError if the answer is no."""
+    if not _may_ask(stack, yes=yes):
+        return
+    from cloudlet.operations import labs, removals
+
+    state, values = stack.export(), labs.own_values(stack)
+    keys = {key: values.get(key, {}).get("objectValue") or () for key in ("phones", "stacks")}
+    if removals.may_remove(state, **keys) and (
+        question := removals.of_up(stack.name, state, _plan(stack))
+    ):
+        confirm(question, yes=False)
+
+
+def before_down(stack: PulumiStack, *, yes: bool) -> None:
+    """Refuses an old state, and asks. Raises OperationError if the answer is no."""
+    if stack.name == DEFAULT_STACK:
+        return
+    from cloudlet.operations import removals, take_over
+
+    state = stack.export()
+    take_over.refuse_old(state)
+    if _may_ask(stack, yes=yes) and (question := removals.of_down(stack.name, state)):
+        confirm(question, yes=False)
+
+
+def _may_ask(stack: PulumiStack, *, yes: bool) -> bool:
+    """A script has nobody to answer, and simulated phones have nothing to lose."""
+    return stack.name != DEFAULT_STACK and not yes and sys.stdin.isatty()
+
+
+def _plan(stack: PulumiStack) -> dict[str, Any]:
+    """Empty if the preview fails: `up` then prints the same error, and removes nothing."""
+    words = ("pulumi", "preview", "--stack", stack.name, "--json", "--non-interactive")
+    done = subprocess.run(
+        [sys.executable, "-m", "cloudlet", *words], capture_output=True, check=False
+    )
+    return {} if done.returncode else json.loads(done.stdout)
