@@ -27,7 +27,7 @@ help:
 ##@ A lab: make TARGET STACK=<lab>; without STACK it is dev, the simulated lab
 
 up: ready ## start the lab, or change it, as Pulumi.<lab>.yaml says
-	$(FORWARD)
+	$(FORWARD) $(call flag,YES,--yes)
 
 preview: ready ## show what `make up` would change; reaches no phone
 	$(FORWARD)
@@ -35,11 +35,14 @@ preview: ready ## show what `make up` would change; reaches no phone
 refresh: ready ## show what somebody changed on the phones by hand
 	$(FORWARD) $(if $(filter up,$(MAKECMDGOALS)),--before-up)
 
+take-over: ready ## replace an old state by one from the running lab, then `make up`
+	$(FORWARD) $(call flag,YES,--yes)
+
 # Where no lab was made, these two install nothing.
 MADE := $(PULUMI_BACKEND_URL)$(wildcard .cloudlet/state)
 
 down: $(if $(MADE),ready) ## remove what `make up` made, simulated phones too
-	@$(if $(MADE),$(CLOUDLET) down --stack $(STACK),echo 'There is no lab to remove')
+	@$(if $(MADE),$(CLOUDLET) down --stack $(STACK) $(call flag,YES,--yes),echo 'There is no lab to remove')
 
 clean: $(if $(MADE),ready) ## remove the dev lab and all that cloudlet installed here
 	@$(if $(MADE),$(CLOUDLET) clean)

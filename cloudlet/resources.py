@@ -46,7 +46,10 @@ def make() -> tuple[dict[str, Phone], Swarm, dict[str, Stack], docker.Provider]:
         pulumi.info(note)
 
     roll_call = RollCall(
-        "roll-call", hosts=[args.host for args in lab.phones.values()], password=lab.password
+        "roll-call",
+        hosts=[args.host for args in lab.phones.values()],
+        password=lab.password,
+        managers=[name for name, role in lab.roles.items() if role == "manager"],
     )
     phones = {
         name: Phone(name, replace(args, after=(roll_call,))) for name, args in lab.phones.items()
@@ -69,6 +72,9 @@ def make() -> tuple[dict[str, Phone], Swarm, dict[str, Stack], docker.Provider]:
             },
             settings=lab.swarm,
             after=(volumes,) if volumes else (),
+            services=[
+                f"{each.name}_{key}" for each in lab.stacks.values() for key in each.services
+            ],
         ),
     )
     _floating_address(lab, phones, swarm)

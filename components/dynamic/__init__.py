@@ -19,7 +19,7 @@ from components.project.hints import hint
 from components.remote import shell
 from components.remote.ssh import COMMAND_SECONDS, LOST, PhoneError, Result, Session
 
-from . import plan_words
+from . import lab_lock, plan_words
 from .memo import once
 
 # Longer than any run.
@@ -39,6 +39,8 @@ class Provider(ResourceProvider):
 
     updates: ClassVar[Sequence[str]] = ()
     replaces: ClassVar[Sequence[str]] = ()
+    # False for a resource that only checks.
+    changes_lab: ClassVar[bool] = True
 
     def __init_subclass__(cls) -> None:
         for name in ("check", "diff", "create", "read", "update", "delete"):
@@ -69,6 +71,8 @@ def _in_its_own_words(method: Callable[..., Any]) -> Callable[..., Any]:
     @functools.wraps(method)
     def call(*arguments: Any, **named: Any) -> Any:
         try:
+            if method.__name__ in ("create", "update", "delete") and arguments[0].changes_lab:
+                lab_lock.stamp()
             return method(*arguments, **named)
         except Exception as error:
             served = pulumi_compat.current_call()[0]

@@ -44,6 +44,7 @@ PROVIDERS = {
     ("step", "StepProvider"): "Step",
     ("swarm_end", "SwarmEndProvider"): "SwarmEnd",
     ("swarm_init", "SwarmInitProvider"): "SwarmInit",
+    ("taken_over", "TakenOverProvider"): "TakenOver",
     ("templated_content", "TemplatedContentProvider"): "TemplatedContent",
     ("volume_homes", "VolumesProvider"): "Volumes",
     ("volume_labels", "VolumeLabelsProvider"): "VolumeLabels",
