@@ -7,8 +7,11 @@ from typing import Any
 
 import yaml
 
-from cloudlet.simulator.images.catalogue import GOLANG, IMAGES, Image
+from cloudlet.simulator.images.catalogue import GOLANG, HERE, IMAGES, DebianImage, Image
 
+# Only for a lab with names. It is not in the catalogue, because each change of that file builds all
+# Go images again, and so restarts their services.
+CADDY = DebianImage(reference="docker.io/library/caddy:2.11.2-alpine", folder=HERE / "caddy")
 # Most labs have no monitoring. The other images are always there, because a Dockerfile, a variable
 # or a setting may name them.
 _OF_MONITORING = "prom/"
@@ -18,7 +21,8 @@ def needed_by(lab_file: Path, project: Path) -> tuple[Image, ...]:
     """The images for a lab's file, whose paths start at the folder `project`."""
     try:
         text = lab_file.read_text("utf-8")
-        stacks: dict[str, Any] = yaml.safe_load(text)["config"].get("cloudlet:stacks") or {}
+        config: dict[str, Any] = yaml.safe_load(text)["config"]
+        stacks: dict[str, Any] = config.get("cloudlet:stacks") or {}
         for stack in stacks.values():
             names = stack.get("compose") or stack.get("files") or stack["file"]
             for name in [names] if isinstance(names, str) else names:
@@ -31,7 +35,8 @@ def needed_by(lab_file: Path, project: Path) -> tuple[Image, ...]:
         # The program reads these files next, and names the mistake.
         return IMAGES
     compiler = (GOLANG,) if GOLANG.reference.rpartition("/")[2] in text else ()
+    proxy = (CADDY,) if config.get("cloudlet:names") else ()
     usual = tuple(
         each for each in IMAGES if _OF_MONITORING in text or _OF_MONITORING not in each.reference
     )
-    return usual + compiler
+    return usual + compiler + proxy

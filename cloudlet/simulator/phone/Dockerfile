@@ -11,7 +11,7 @@ RUN printf '#!/bin/sh\nexit 101\n' >/usr/sbin/policy-rc.d && chmod +x /usr/sbin/
  && apt-get install -y -q --no-install-recommends \
       openrc systemd systemd-oomd dbus openssh-server sudo sudo-rs opendoas docker.io docker-cli crun restic \
       network-manager python3-gi gir1.2-glib-2.0 \
-      keepalived iproute2 iptables nftables iputils-ping kmod procps busybox curl ca-certificates faketime \
+      avahi-daemon avahi-utils keepalived iproute2 iptables nftables iputils-ping kmod procps busybox curl ca-certificates faketime \
  && cd /tmp && apt-get download -q libpam-systemd && dpkg -x libpam-systemd_*.deb / && rm *.deb \
  && carry() { name=$1; shift; mkdir -p "/usr/local/lib/phone/packages/$name"; \
       dpkg -L "$@" | while read -r file; do \
@@ -25,7 +25,7 @@ RUN rm -f /etc/ssh/ssh_host_* /etc/machine-id /var/lib/dbus/machine-id /etc/runl
  && echo 'cloudlet:1234' | chpasswd \
  && dpkg-divert --quiet --rename --divert /usr/libexec/date --add /usr/bin/date
 COPY rootfs/ /
-RUN chmod 755 /etc/init.d/docker /etc/init.d/networkmanager \
+RUN chmod 755 /etc/init.d/avahi-daemon /etc/init.d/docker /etc/init.d/networkmanager \
       /usr/bin/date /usr/local/sbin/phone-init /usr/local/lib/phone/kind /usr/local/lib/phone/programs \
  && find /usr/local/lib/phone/kinds -type f \( -path '*/*bin/*' -o -path '*/libexec/*' -o -path '*/init.d/*' \) \
       -exec chmod 755 {} + \
