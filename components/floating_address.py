@@ -17,16 +17,21 @@ from .remote.ssh import Host, PhoneError, UnreachableError, connect
 SCRIPT = "floating_address.sh"
 # The output with a sentence about a problem that a refresh found.
 AMISS = "amiss"
+# This input is missing in a lab without names, as in older states.
+PROXY = "needs_proxy"
 
 
 class FloatingAddressProvider(Provider):
     """The inputs are those of :class:`FloatingAddressArgs`."""
 
-    updates = ("phone", "address", "own_address", "priority", "others", "swarm_id", AMISS)
+    updates = ("phone", "address", "own_address", "priority", "others", "swarm_id", PROXY, AMISS)
 
     def reasons(self, olds: dict[str, Any], news: dict[str, Any]) -> Iterable[str]:
         yield from super().reasons(olds, news)
         yield from plan_words.difference("floatingAddress", olds["address"], news["address"])
+        if olds.get(PROXY) != news.get(PROXY):
+            needs = "needs" if news.get(PROXY) else "no longer needs"
+            yield f"floatingAddress: a manager {needs} a running proxy to keep it"
         if AMISS in olds:
             yield f"{olds[AMISS]}; {repair_hint()}"
 
@@ -48,10 +53,10 @@ class FloatingAddressProvider(Provider):
         try:
             _hold(_news)
         except UnreachableError as error:
-            if changed_keys(_olds, _news, self.updates) != ["others"]:
+            if not {*changed_keys(_olds, _news, self.updates)} <= {"others", PROXY}:
                 raise
             # This phone's death must not stop a change of the others. The next plan shows it again.
-            echo_once(f"{error} It gets the new list of managers at the next `{hint('up')}`.")
+            echo_once(f"{error} It gets this change of the address at the next `{hint('up')}`.")
             return UpdateResult(dict(_olds))
         return UpdateResult(dict(_news))
 
@@ -69,7 +74,8 @@ class FloatingAddressArgs:
     """``phone`` is a host's properties, ``own_address`` the phone's own address.
 
     The manager with the highest ``priority`` has ``address``, if it is healthy. ``others`` are the
-    own addresses of the other managers that may have it.
+    own addresses of the other managers that may have it. With ``needs_proxy``, a manager is not
+    healthy if its proxy is dead while the proxy of another manager answers.
     """
 
     phone: pulumi.Input[dict[str, Any]]
@@ -78,6 +84,7 @@ class FloatingAddressArgs:
     priority: int
     others: Sequence[str]
     swarm_id: pulumi.Input[str]
+    needs_proxy: bool = False
 
 
 class FloatingAddress(Resource, module="cloudlet", name="FloatingAddress"):
@@ -86,7 +93,7 @@ class FloatingAddress(Resource, module="cloudlet", name="FloatingAddress"):
     def __init__(
         self, name: str, args: FloatingAddressArgs, opts: pulumi.ResourceOptions | None = None
     ) -> None:
-        props = {**vars(args), "others": list(args.others)}
+        props = {**vars(args), "others": list(args.others), PROXY: args.needs_proxy or None}
         super().__init__(FloatingAddressProvider(), name, props, opts)
 
 
@@ -98,4 +105,5 @@ def _hold(props: dict[str, Any]) -> None:
             "hold",
             *(props["address"], props["own_address"], str(int(props["priority"]))),
             *(props["swarm_id"], *props["others"]),
+            settings={"NEEDS_PROXY": "yes" if props.get(PROXY) else ""},
         )

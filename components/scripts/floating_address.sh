@@ -3,11 +3,11 @@
 # the highest PRIORITY has ADDRESS. It is a service of our own, so that the owner's keepalived stays as it is.
 # shellcheck shell=sh
 . include/services.sh
+. include/firewall.sh
 
 NAME=cloudlet-address
 PLACE=$HELD/floating-address
 ADDRESS_FIREWALL=/etc/nftables.d/61_$NAME.nft
-# Not like the marks of network.sh, which deletes its own rules.
 ADDRESS_MARK='floating address'
 
 install_keepalived() {
@@ -55,32 +55,25 @@ configuration() {
 	END
 }
 
-# Managers ask each other with a protocol of its own, VRRP.
-open_firewall() {
-	firewall_drops || return 0
-	written=''
-	if put_file "$ADDRESS_FIREWALL" 644 "table inet filter {
-	chain input {
-		iifname \"$interface\" ip protocol vrrp accept comment \"$ADDRESS_MARK\"
-	}
-}"; then written=yes; fi
-	if [ -n "$written" ] || [ -z "$(firewall_rules)" ]; then
-		{ firewall_rules && cat "$ADDRESS_FIREWALL"; } | nft -f -
-	fi
-}
-
-# Commands for nft that delete our rules.
-firewall_rules() {
-	nft -a list chain inet filter input 2>/dev/null |
-		sed -n "s/.*comment \"$ADDRESS_MARK\".*# handle \([0-9]*\).*/delete rule inet filter input handle \1/p"
+# proxy_check PEER...: lines for the check, in a lab with names. If no proxy answers at all, the address must stay, because
+# other services use it, too.
+proxy_check() {
+	[ -n "${NEEDS_PROXY-}" ] || return 0
+	fetch='wget -q -O'
+	if have curl; then fetch='curl -fs -o'; fi
+	cat <<-END
+		 || exit
+		answers() { timeout 3 $fetch /dev/null "http://\$1/" 2>/dev/null; }
+		answers $own && exit
+		for peer in $*; do ! answers "\$peer" || exit; done
+	END
 }
 
 # hold ADDRESS OWN_ADDRESS PRIORITY SWARM [PEER...]
 hold() {
 	address=$1 own=$2 priority=$3 swarm=$4
 	shift 4
-	interface=$(ip -o -4 address show | awk -v own="$own" '{ sub("/.*", "", $4) } $4 == own { print $2; exit }')
-	[ -n "$interface" ] || die "the phone does not have its address $own"
+	interface=$(interface_with "$own")
 	install_keepalived
 	changed=''
 	# A phone that left the lab while it was off does not manage our swarm. Until the swarm has a new leader, managers
@@ -91,11 +84,12 @@ case \$(timeout 5 docker info --format '{{.Swarm.ControlAvailable}} {{with .Swar
 'true $swarm' | 'true ') ;;
 '') timeout 10 docker version >/dev/null 2>&1 ;;
 *) exit 1 ;;
-esac"; then changed=yes; fi
+esac$(proxy_check "$@")"; then changed=yes; fi
 	if put_file "$PLACE/keepalived.conf" 644 "$(configuration "$@")"; then changed=yes; fi
 	started="$(command -v keepalived) --vrrp --dont-fork --log-console --use-file=$PLACE/keepalived.conf"
 	put_service address "The lab's floating address" "$started --pid=/run/$NAME.pid --vrrp_pid=/run/$NAME-vrrp.pid" || true
-	open_firewall
+	# Managers ask each other with a protocol of its own, VRRP.
+	open_firewall "$ADDRESS_FIREWALL" "$ADDRESS_MARK" "$interface" "ip protocol vrrp"
 	# A restart would drop the address.
 	if [ -n "$changed" ] && service_do status "$NAME"; then kill -HUP "$(cat "/run/$NAME.pid")"; fi
 	start_service address
@@ -105,15 +99,15 @@ esac"; then changed=yes; fi
 state() {
 	if ! [ -s "$PLACE/keepalived.conf" ] || ! service_do status "$NAME"; then
 		echo "keepalived does not run"
-	elif firewall_drops && [ -z "$(firewall_rules)" ]; then
+	elif firewall_lacks "$ADDRESS_MARK"; then
 		echo "the firewall drops what managers ask each other"
 	fi
 }
 
 remove() {
 	remove_service address
-	if firewall_drops; then firewall_rules | nft -f -; fi
-	rm -rf "$PLACE" "$ADDRESS_FIREWALL"
+	close_firewall "$ADDRESS_FIREWALL" "$ADDRESS_MARK"
+	rm -rf "$PLACE"
 }
 
 main() { "$@"; }

@@ -51,6 +51,21 @@ def test_a_phone_keeps_the_address_without_a_leader_but_not_in_another_swarm(
         assert manager.sh(check.read_text()).returncode == status, docker
 
 
+@pytest.mark.parametrize(
+    ("answering", "status"), [(ADDRESS, 0), ("192.168.8.14", 1), ("no phone", 0)]
+)
+def test_the_address_leaves_a_dead_proxy_only_for_one_that_answers(
+    manager: FakePhone, answering: str, status: int
+) -> None:
+    manager.program("curl", f'[ "$4" = "http://{answering}/" ]\n')
+    manager.succeeds(*HOLD, NEEDS_PROXY="yes")
+    check = manager.read("var/lib/cloudlet/floating-address/healthy")
+    manager.program("docker", "echo true swarm-id\n")
+    assert manager.sh(check).returncode == status
+    manager.program("docker", "exit 1\n")
+    assert manager.sh(check).returncode == 1
+
+
 def test_the_firewall_lets_managers_ask_each_other(manager: FakePhone) -> None:
     manager.with_firewall()
     manager.is_right_for_good(*HOLD)
