@@ -81,6 +81,12 @@ copy_ages() {
 	done <"$copies/in_use"
 }
 
+# Only managers of a lab with names have this file.
+certificate_days() {
+	read -r expires </host/var/lib/cloudlet/names/expires || return 0
+	echo "cloudlet_certificate_days_left $(((expires - $(date +%s)) / 86400))"
+}
+
 # Prints a line for each page: the phone that has it, its address, the port and the title.
 pages() {
 	prometheus 'up{job="tasks",state="running",address!=""}' | sed 's/{"metric":/\n/g' | awk '
@@ -120,6 +126,7 @@ measure() {
 	flash_worn
 	phones_found
 	copy_ages
+	certificate_days
 	pages_answer
 }
 

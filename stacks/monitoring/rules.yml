@@ -99,6 +99,12 @@ groups:
 
   - name: lab
     rules:
+      - alert: CertificateExpires
+        expr: min(cloudlet_certificate_days_left) < 30
+        for: 5m
+        annotations:
+          summary: "The certificate for HTTPS has {{ $value }} days left. `make up` renews it. If it is your own, first write a new one into cloudlet:certificate."
+
       # The page of the last day shows this alert, even if no message reaches you.
       - alert: MessagesFail
         expr: sum(increase(alertmanager_notifications_failed_total[15m])) > 0

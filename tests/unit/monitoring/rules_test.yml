@@ -183,6 +183,19 @@ tests:
           - exp_annotations:
               summary: The lab lives.
 
+  - name: a certificate that expires on one manager
+    interval: 30s
+    input_series:
+      - {series: 'cloudlet_certificate_days_left{phone="phone-1"}', values: 400x60}
+      - {series: 'cloudlet_certificate_days_left{phone="phone-2"}', values: 30x20 29x40}
+    alert_rule_test:
+      - {alertname: CertificateExpires, eval_time: 9m}
+      - alertname: CertificateExpires
+        eval_time: 20m
+        exp_alerts:
+          - exp_annotations:
+              summary: "The certificate for HTTPS has 29 days left. `make up` renews it. If it is your own, first write a new one into cloudlet:certificate."
+
   - name: a message that nobody accepts
     interval: 30s
     input_series:

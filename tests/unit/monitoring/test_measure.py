@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 import subprocess
+import time
 from pathlib import Path
 
 import pytest
@@ -85,6 +86,13 @@ def test_the_hottest_sensor_of_the_processor_counts(container: Container) -> Non
         if value:
             container.write(f"sys/class/thermal/thermal_zone{number}/temp", f"{value}\n")
     assert "cloudlet_processor_celsius 101" in measured(container)
+
+
+def test_a_manager_measures_the_days_until_its_certificate_expires(container: Container) -> None:
+    for program in ("wget", "nslookup", "nmcli"):
+        container.program(program, "exit 1")
+    container.write("var/lib/cloudlet/names/expires", f"{time.time() + 12.5 * 86400:.0f}\n")
+    assert "cloudlet_certificate_days_left 12" in measured(container)
 
 
 def test_a_battery_value_that_cannot_be_read_hides_no_other(container: Container) -> None:
