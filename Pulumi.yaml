@@ -27,6 +27,10 @@ config:
   # routing       where published ports are open: mesh (every phone, default) or host (entry phone)
   # entryAddress  the IPv4 address where a browser reaches published ports
   # floatingAddress  an address that no machine has; one healthy manager takes it
+  # names         names for applications, with HTTPS: {wiki: wiki_web:80}
+  # domain        a domain for these names; without it, they end with .local
+  # authority     the root certificate and key that sign the names (secret); `up` writes it
+  # certificate   your own certificate and key for the domain (secret)
   # engine        settings of Docker on every phone: {registryMirror, logMaxSize, logMaxFiles,
   #               exchangeNames, watchdog}
   # battery       how the phones charge: {ceiling: 80}

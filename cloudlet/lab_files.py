@@ -22,6 +22,14 @@ def is_lab_file(file: Path) -> bool:
     return _LABS_KEY.search(file.read_text("utf-8", "replace")) is not None
 
 
+def lacks_authority(file: Path) -> bool:
+    """Whether the file has names, but nothing that signs them. It reads only the keys, because
+    Pulumi would add a second to each `up`."""
+    text = file.read_text("utf-8", "replace") if file.is_file() else ""
+    keys = set(re.findall(r"^ +[\"']?cloudlet:(\w+)", text, re.MULTILINE))
+    return "names" in keys and not keys & {"authority", "certificate"}
+
+
 def check(stack: str) -> None:
     """Check that there is such a lab, and that its file is one.
 

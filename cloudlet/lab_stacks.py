@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 from components import compose, config
@@ -11,6 +11,7 @@ from components.compose import StackSpec
 from components.compose.compose_differences import unmade_folders, unread_files
 from components.config.paths import portable
 from components.images import build_secrets, lab_images
+from components.names import proxy
 from components.services import guard, placement
 from components.services.reserved import Reserved
 from components.services.routing import impossible, left_behind, routed, unopened
@@ -19,8 +20,24 @@ from components.volumes import groups
 from .app_folder import AppFolder
 
 
+@dataclass(frozen=True, kw_only=True)
+class LabStacks:
+    """``specs`` have the changes for the lab's routing and names. In a lab with names, two of them
+    are the proxy's, which the lab's file does not list."""
+
+    specs: dict[str, StackSpec]
+    routes: list[proxy.Route]
+    warnings: list[str]
+
+
 def stacks(lab: config.Lab, root: Path) -> tuple[dict[str, StackSpec], list[str]]:
-    """The lab's stacks with the changes for its routing, and warnings.
+    """The specs and warnings of :func:`read_stacks`."""
+    found = read_stacks(lab, root)
+    return found.specs, found.warnings
+
+
+def read_stacks(lab: config.Lab, root: Path) -> LabStacks:
+    """Reads all stacks of the lab.
 
     Raises:
         ComposeError: with one line for each mistake in the compose files.
@@ -49,6 +66,13 @@ def stacks(lab: config.Lab, root: Path) -> tuple[dict[str, StackSpec], list[str]
     unused += compose.misspelt_secrets(secrets, texts)
     entry = lab.managers[0].name
     moves = lab.floating_address is not None
+    routes: list[proxy.Route] = []
+    if lab.names:
+        routes, wrong = proxy.routes(lab.names.targets, specs, unread=lab.stacks.keys() - specs)
+        problems += wrong
+        specs = proxy.behind_proxy(specs, routes, entry if lab.routing == "host" else None)
+        if not wrong:
+            specs |= proxy.own_stacks(specs)
     problems += compose.conflicts(specs, on_one_phone=lab.routing == "host")
     reserved = Reserved(
         addresses={name: phone.address for name, phone in lab.phones.items()},
@@ -85,7 +109,7 @@ def stacks(lab: config.Lab, root: Path) -> tuple[dict[str, StackSpec], list[str]
     ]
     if apart := tuple(groups.problems(specs.values(), nodes)):
         raise compose.ComposeError(apart)
-    return specs, [
+    warnings = [
         *unused,
         *(tied if moves else ()),
         *(
@@ -101,6 +125,7 @@ def stacks(lab: config.Lab, root: Path) -> tuple[dict[str, StackSpec], list[str]
             )
         ),
     ]
+    return LabStacks(specs=specs, routes=routes, warnings=warnings)
 
 
 def load(lab: config.Lab, stack: config.Stack, root: Path, *, builds: bool) -> StackSpec:

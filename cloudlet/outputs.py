@@ -27,15 +27,21 @@ _NUMBERS = {
 }
 
 
-def pages(stacks: Iterable[StackSpec], entry_address: str) -> dict[str, str]:
-    """Addresses of pages, by title. A service's label ``cloudlet.page.PORT`` has the title."""
-    return {
+def pages(
+    stacks: Iterable[StackSpec], entry_address: str, named: Mapping[str, str] | None = None
+) -> dict[str, str]:
+    """Addresses of pages, by title. A service's label ``cloudlet.page.PORT`` has the title.
+    ``named`` are the pages behind the proxy."""
+    found = {
         title: f"http://{entry_address}:{label.removeprefix(PAGE_LABEL)}"
         for stack in stacks
         for service in stack.services.values()
         for label, title in service.labels.items()
         if label.startswith(PAGE_LABEL)
     }
+    for title, address in (named or {}).items():
+        found[f"{title} (by name)" if title in found else title] = address
+    return found
 
 
 def phone(made: Phone) -> dict[str, pulumi.Input[Any]]:

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pulumi
 
-from cloudlet import lab_inputs
+from cloudlet import lab_inputs, lab_stacks
 from components import compose
 from components.compose.image_names import familiar
 from components.config.lab import Lab
@@ -71,7 +71,7 @@ def _short(locked: Locked) -> str:
 
 def _images(lab: Lab) -> list[str]:
     try:
-        stacks, _ = lab_inputs.stacks(lab, ROOT)
+        stacks, _ = lab_stacks.stacks(lab, ROOT)
     except (compose.ComposeError, pulumi.RunError) as error:
         raise OperationError(str(error)) from None
     return sorted(lab_images.pulled(stacks))

@@ -9,6 +9,7 @@ from pathlib import Path
 from pydantic import SecretStr
 
 from .model import Availability, Battery, Cleanup, Engine, Role, Routing, Swarm
+from .names import Names
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -118,7 +119,7 @@ class Lab:
     ports. ``floating_address`` belongs to no phone, and moves from one manager to another.
     ``logins`` are by registry; ``docker.io`` is Docker Hub. ``lock`` is the path of the lock
     file, which may be missing, or ``None`` if the lab uses none. ``warnings`` are lines for the
-    user; the lab works anyway.
+    user; the lab works anyway. ``names`` is ``None`` if no application has a name.
     """
 
     phones: Mapping[str, Phone]
@@ -140,6 +141,7 @@ class Lab:
     token_epoch: int
     cleanup: frozenset[Cleanup]
     warnings: tuple[str, ...]
+    names: Names | None = None
 
     @property
     def managers(self) -> tuple[Phone, ...]:
@@ -152,6 +154,14 @@ class Lab:
         if self.floating_address is None:
             return ()
         return tuple(phone for phone in self.managers if phone.availability != "drain")
+
+    @property
+    def proxy_address(self) -> str:
+        """Where names lead. The entry address may be a worker's, or one that only your computer
+        knows."""
+        own = [phone.address for phone in self.managers if phone.availability != "drain"]
+        usual = next(iter(own), self.managers[0].address)
+        return self.floating_address or (self.entry_address if self.entry_address in own else usual)
 
     @property
     def registry_phone(self) -> str:

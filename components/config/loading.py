@@ -28,6 +28,7 @@ from .model import (
     WrittenStack,
     WrittenStatic,
 )
+from .names import Names, Target
 from .problems import ConfigError, Problem, describe, once
 
 # A time as Go writes it. A date without a time is midnight.
@@ -194,6 +195,18 @@ def _lab(written: Configuration, root: Path, *, plain_stacks: bool) -> Lab:
         token_epoch=written.token_epoch,
         cleanup=frozenset(written.cleanup),
         warnings=_warnings(written, len(managers)),
+        names=_names(written),
+    )
+
+
+def _names(written: Configuration) -> Names | None:
+    if not written.names:
+        return None
+    return Names(
+        targets={name: Target.of(target) for name, target in sorted(written.names.items())},
+        domain=written.domain or "",
+        authority=written.authority,
+        certificate=written.certificate,
     )
 
 
@@ -285,6 +298,8 @@ def _warnings(written: Configuration, managers: int) -> tuple[str, ...]:
         )
     if written.backup is None and written.backup_password is not None:
         warnings.append("backupPassword: is not used, because backup is missing")
+    if written.domain and not written.names:
+        warnings.append("domain: is not used, because names is missing")
     return tuple(warnings)
 
 

@@ -52,10 +52,10 @@ def contexts(
     found: dict[str, dict[str, Context]] = {}
     problems: list[str] = []
     for name, spec in stacks.items():
-        first = lab.stacks[name].files[0]
         for key, service in spec.services.items():
             if service.build is None:
                 continue
+            first = lab.stacks[name].files[0]
             try:
                 context = build_context.find(service.build, first.parent)
             except build_context.ContextError as error:

@@ -15,9 +15,9 @@ NAME_OF_VARIABLE = (
     "start with a digit"
 )
 KEYS = (
-    "backup, backupPassword, battery, cleanup, engine, entryAddress, floatingAddress, lock, "
-    "logins, password, phones, registry, routing, secrets, ssh, stacks, swarm, tokenEpoch, "
-    "wifi, wifiPassword"
+    "authority, backup, backupPassword, battery, certificate, cleanup, domain, engine, "
+    "entryAddress, floatingAddress, lock, logins, names, password, phones, registry, routing, "
+    "secrets, ssh, stacks, swarm, tokenEpoch, wifi, wifiPassword"
 )
 BLANKS = (
     "begins or ends with a space, which the phones' NetworkManager removes; correct it, or set "

@@ -19,9 +19,10 @@ from cloudlet.simulator.images.archive import archive
 from cloudlet.simulator.images.catalogue import GOLANG, IMAGES, GoImage, Health
 from cloudlet.simulator.images.compiling import environment, go_command
 from cloudlet.simulator.images.naming import content_hash, local_name, pulled_tag, stand_in_tag
-from cloudlet.simulator.images.needed import needed_by
+from cloudlet.simulator.images.needed import CADDY, needed_by
 from cloudlet.simulator.system import Completed, System
 from cloudlet.toolchain.errors import ToolchainError
+from components.names import proxy
 
 ROOT = Path(__file__).parents[3]
 COFFEE = GoImage(
@@ -78,6 +79,16 @@ def test_only_a_lab_that_builds_the_shop_gets_the_compiler(tmp_path: Path, stack
     file = tmp_path / "Pulumi.dev.yaml"
     file.write_text(f"config:\n  cloudlet:stacks:\n    one: {{file: stacks/{stack}}}\n")
     assert (GOLANG in needed_by(file, ROOT)) == stack.startswith("shop")
+
+
+@pytest.mark.parametrize("names", ["{}", "{wiki: wiki_web}"])
+def test_only_a_lab_with_names_gets_the_image_that_its_proxy_runs(
+    tmp_path: Path, names: str
+) -> None:
+    file = tmp_path / "Pulumi.dev.yaml"
+    file.write_text(f"config:\n  cloudlet:names: {names}\n")
+    assert (CADDY in needed_by(file, ROOT)) == (names != "{}")
+    assert CADDY.reference == proxy.own_stacks({})[proxy.STACK].services["proxy"].image
 
 
 def test_an_image_of_the_lab_is_named_so_that_lab_down_finds_it() -> None:

@@ -1,0 +1,153 @@
+"""Plans and makes what a lab with `cloudlet:names` needs beside its stacks."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, replace
+from datetime import UTC, datetime
+
+import pulumi
+
+from components import config
+from components.config.names import Names
+from components.names import certificates, site
+from components.names.certificates import CertificateError, Served
+from components.names.proxy import Route
+from components.phone import Phone
+from components.project.hints import hint, set_secret
+from components.proxy_site import ProxySite, ProxySiteArgs
+
+from .lab_stacks import LabStacks
+
+FRONT_PAGE_TITLE = "All applications"
+# For a preview before the first `up` has made the authority.
+_NOT_SIGNED = Served(chain="", key="", expires=datetime.fromtimestamp(0, UTC))
+
+
+@dataclass(frozen=True, kw_only=True)
+class LabNames:
+    """``managers`` has their own addresses. ``pages`` has addresses by title. ``output`` is the
+    lab's output ``names``. ``notes`` and ``warnings`` are lines for the user."""
+
+    site: ProxySiteArgs
+    managers: Mapping[str, str]
+    pages: Mapping[str, str]
+    output: Mapping[str, str]
+    notes: Sequence[str]
+    warnings: Sequence[str]
+
+
+def read(lab: config.Lab, stacks: LabStacks) -> LabNames | None:
+    """``None`` for a lab without names.
+
+    Raises:
+        ConfigError: the authority or the owner's certificate does not fit the names.
+    """
+    names, name, now = lab.names, pulumi.get_stack(), datetime.now(UTC)
+    if names is None:
+        return None
+    front_page, address = names.front_page(name), lab.proxy_address
+    secrets = {secret.get_secret_value() for secret in lab.secrets.values()}.union(
+        *(spec.secret_values for spec in stacks.specs.values())
+    )
+    by_host = {names.host(route.name, name): _public(route, secrets) for route in stacks.routes}
+    hosts = [front_page, *by_host]
+    served = _certificate(names, hosts, now)
+    notes: list[str] = []
+    if served is _NOT_SIGNED:
+        notes.append(f"names: `{hint('up')}` makes the lab's authority, and saves it in its file")
+    if names.domain:
+        notes.append(f"names: your name server needs this entry: *.{names.domain}. A {address}")
+    ends = certificates.expiry(served.expires, now) if names.certificate else ""
+    return LabNames(
+        site=ProxySiteArgs(
+            address=address,
+            announced=[] if names.domain else hosts,
+            routes={host: f"{route.service}:{route.port}" for host, route in by_host.items()},
+            caddyfile=site.caddyfile(front_page, by_host),
+            page=site.page(name, by_host, root_for=None if names.certificate else names.suffix),
+            chain=served.chain,
+            key=served.key,
+            root=served.root,
+            expires=int(served.expires.timestamp()),
+        ),
+        managers={phone.name: phone.address for phone in lab.managers},
+        # Over HTTP, because a visitor gets the root there.
+        pages={FRONT_PAGE_TITLE: f"http://{front_page}", **_pages(by_host)},
+        output={
+            "address": address,
+            "certificateExpires": served.expires.isoformat(),
+            "rootFingerprint": served.fingerprint,
+        },
+        notes=notes,
+        warnings=[f"certificate: {ends}; {_give_certificate(names)}"] if ends else [],
+    )
+
+
+def make(names: LabNames | None, phones: Mapping[str, Phone]) -> list[pulumi.Resource]:
+    """Makes the resources that the proxy's stack needs first, and exports the output ``names``."""
+    if names is None:
+        return []
+    for note in names.notes:
+        pulumi.info(note)
+    for warning in names.warnings:
+        pulumi.warn(warning)
+    pulumi.export("names", names.output)
+    return [
+        ProxySite(
+            f"{name}-names",
+            replace(names.site, phone=phones[name].host, own_address=own_address),
+            pulumi.ResourceOptions(depends_on=[phones[name]]),
+        )
+        for name, own_address in names.managers.items()
+    ]
+
+
+def _public(route: Route, secrets: Collection[str]) -> Route:
+    """Everybody on the wifi reads the front page, and a title may come from a variable."""
+    is_secret = any(secret in route.title for secret in secrets if secret)
+    return replace(route, title=route.name) if is_secret else route
+
+
+def _pages(routes: Mapping[str, Route]) -> dict[str, str]:
+    titles = Counter([FRONT_PAGE_TITLE, *(route.title for route in routes.values())])
+    return {
+        route.title + (f" ({route.name})" if titles[route.title] > 1 else ""): f"https://{host}"
+        for host, route in routes.items()
+    }
+
+
+def _certificate(names: Names, hosts: Sequence[str], now: datetime) -> Served:
+    if names.certificate is not None:
+        if not names.domain:
+            raise config.ConfigError(
+                ["certificate: needs a domain; write cloudlet:domain, or remove the certificate"]
+            )
+        try:
+            return certificates.given(names.certificate.get_secret_value(), hosts)
+        except CertificateError as error:
+            raise config.ConfigError(
+                [f"certificate: {error}; {_give_certificate(names)}"]
+            ) from None
+    if names.authority is None:
+        if pulumi.runtime.is_dry_run():
+            return _NOT_SIGNED
+        raise config.ConfigError(
+            [f"authority: is missing, but names needs it; run `{hint('up')}` once, which makes it"]
+        )
+    try:
+        return certificates.signed(names.authority.get_secret_value(), hosts, now)
+    except CertificateError as error:
+        remedy = (
+            f"remove cloudlet:authority from the lab's file. `{hint('up')}` then makes a new one, "
+            "and every visitor must install its root certificate"
+        )
+        raise config.ConfigError([f"authority: {error}; {remedy}"]) from None
+
+
+def _give_certificate(names: Names) -> str:
+    return (
+        f"with a certificate for *.{names.domain}, run cat fullchain.pem privkey.pem | "
+        f"{set_secret('cloudlet:certificate')}"
+    )

@@ -1,0 +1,109 @@
+"""Checks the settings that give names to applications, and builds the host names. Pure."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Annotated
+
+from pydantic import AfterValidator, SecretStr
+
+from .fields import quoted, text_like
+
+# Clients ask for names that end like this by mDNS, and not at a name server.
+LOCAL = "local"
+# The name of the lab's front page in a domain.
+FRONT_PAGE = "lab"
+# A name, a hyphen and the lab's name must fit into the 63 characters of one DNS label.
+_LONGEST_LAB = 32
+_NAME = r"^[a-z0-9]([a-z0-9-]{0,28}[a-z0-9])?$"
+_TARGET = r"^([A-Za-z0-9][A-Za-z0-9_-]*)(?::([0-9]{1,5}))?$"
+_DOMAIN = r"^(?=.{1,220}$)([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)+[a-z]([a-z0-9-]{0,61}[a-z0-9])?$"
+
+
+@dataclass(frozen=True, kw_only=True)
+class Target:
+    """``service`` is Swarm's name. ``port`` is the container's, or ``None`` for the only port that
+    the service publishes."""
+
+    service: str
+    port: int | None
+
+    @classmethod
+    def of(cls, written: str) -> Target:
+        service, _, port = written.partition(":")
+        return cls(service=service, port=int(port) if port else None)
+
+
+@dataclass(frozen=True, kw_only=True)
+class Names:
+    """``targets`` is sorted by name, and never empty. ``domain`` is empty for mDNS.
+
+    ``authority`` and ``certificate`` are PEM texts with a key. ``authority`` is missing until the
+    first `up`, and is not used if the owner gives a ``certificate``.
+    """
+
+    targets: Mapping[str, Target]
+    domain: str
+    authority: SecretStr | None
+    certificate: SecretStr | None
+
+    @property
+    def suffix(self) -> str:
+        """How all host names end."""
+        return self.domain or LOCAL
+
+    def host(self, name: str, lab: str) -> str:
+        """Linux and Windows do not ask mDNS for ``wiki.school.local``, so it has a hyphen."""
+        return f"{name}.{self.domain}" if self.domain else f"{name}-{_label(lab)}.{LOCAL}"
+
+    def front_page(self, lab: str) -> str:
+        return f"{FRONT_PAGE}.{self.domain}" if self.domain else f"{_label(lab)}.{LOCAL}"
+
+
+def _label(lab: str) -> str:
+    """A Pulumi stack's name may have capitals, dots and underscores."""
+    return re.sub(r"[^a-z0-9]+", "-", lab.lower())[:_LONGEST_LAB].strip("-") or FRONT_PAGE
+
+
+def _name(name: str) -> str:
+    if not re.fullmatch(_NAME, name):
+        raise ValueError(
+            "cannot be an application's name; use at most 30 lower-case letters, digits and "
+            "hyphens, with no hyphen at the start or end. cloudlet adds the rest of the host name"
+        )
+    if name == FRONT_PAGE:
+        raise ValueError("is the name of the lab's front page; write a different name")
+    return name
+
+
+def _target(value: str) -> str:
+    found = re.fullmatch(_TARGET, value)
+    if not found:
+        raise ValueError(
+            f"{quoted(value)} is not a service with a port; write STACK_SERVICE:PORT, such as "
+            "wiki_web:80"
+        )
+    if found[2] and not 1 <= int(found[2]) <= 65535:
+        raise ValueError(f"{found[2]} is not a port; write a number from 1 to 65535")
+    return value
+
+
+def _domain(value: str) -> str:
+    if value.rpartition(".")[2] == LOCAL:
+        raise ValueError(
+            "clients ask no name server for names that end with .local; remove this setting to "
+            "use mDNS, or write a domain such as school.internal"
+        )
+    if not re.fullmatch(_DOMAIN, value):
+        raise ValueError(
+            f"{quoted(value)} is not a domain; write one like school.internal or "
+            "apps.example.org, in lower case"
+        )
+    return value
+
+
+Name = Annotated[str, AfterValidator(_name), text_like(_NAME)]
+WrittenTarget = Annotated[str, AfterValidator(_target), text_like(_TARGET)]
+Domain = Annotated[str, AfterValidator(_domain), text_like(_DOMAIN)]

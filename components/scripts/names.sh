@@ -1,0 +1,140 @@
+# names.sh serve|state OWN_ADDRESS ADDRESS [HOST...]; names.sh remove; as root. Writes the files of the proxy, and lets
+# Avahi answer with ADDRESS for each HOST. The files' texts are in variables in front of this text.
+# shellcheck shell=sh disable=SC2153
+. include/services.sh
+. include/firewall.sh
+
+FOLDER=$HELD/names
+# This file is there while the proxy may still run with older files.
+RELOAD_DUE=$FOLDER/reload-due
+# This file is there if Avahi did not start at boot before.
+STARTED_AVAHI=$FOLDER/started-avahi
+NAMES_FIREWALL=/etc/nftables.d/62_cloudlet-names.nft
+NAMES_MARK='names by mDNS'
+
+# each_file COMMAND: calls COMMAND FILE MODE TEXT. The Caddyfile comes last, because it names the others.
+each_file() {
+	"$1" "$FOLDER/proxy.pem" 600 "$CERTIFICATE"
+	"$1" "$FOLDER/expires" 644 "$EXPIRES"
+	"$1" "$FOLDER/www/root.crt" 644 "$ROOT"
+	"$1" "$FOLDER/www/index.html" 644 "$PAGE"
+	"$1" "$FOLDER/Caddyfile" 644 "$CADDYFILE"
+}
+
+differs() { [ "$(cat "$1" 2>/dev/null)" != "$3" ]; }
+
+write_file() {
+	differs "$@" || return 0
+	touch "$RELOAD_DUE"
+	if [ -n "$3" ]; then put_file "$@"; else rm "$1"; fi
+}
+
+name_changed_file() { if differs "$@"; then echo "somebody changed $1"; fi; }
+
+# A proxy that does not run reads the files when it starts. One that has just started does not answer yet.
+try_reload() {
+	for container in $(docker ps -q --filter label=com.docker.swarm.service.name=cloudlet-names_proxy); do
+		docker exec "$container" caddy reload --force --config /names/Caddyfile --adapter caddyfile || return
+	done
+}
+
+reload() {
+	[ -e "$RELOAD_DUE" ] || return 0
+	wait_for 5 try_reload || words=$(try_reload 2>&1) ||
+		die "the proxy did not load its new files: $(printf '%s\n' "$words" | tail -n 1)"
+	rm "$RELOAD_DUE"
+}
+
+start_avahi() {
+	if ! have avahi-daemon; then
+		if have apk; then install_package avahi; else install_package avahi-daemon; fi
+	fi
+	if ! have avahi-publish; then
+		if have apk; then install_package avahi-tools; else install_package avahi-utils; fi
+	fi
+	have avahi-publish || die "names that end with .local need Avahi, and the phone's packages have none;" \
+		"write cloudlet:domain"
+	if ! service_is_enabled avahi-daemon; then
+		touch "$STARTED_AVAHI"
+		service_enable avahi-daemon
+	fi
+	service_do status avahi-daemon || service_do start avahi-daemon || die "the service avahi-daemon did not start"
+}
+
+stop_avahi() {
+	close_firewall "$NAMES_FIREWALL" "$NAMES_MARK"
+	[ -e "$STARTED_AVAHI" ] || return 0
+	service_do stop avahi-daemon || true
+	if service_is_enabled avahi-daemon; then service_disable avahi-daemon; fi
+	rm "$STARTED_AVAHI"
+}
+
+service_of() { echo "name-${1%.local}"; }
+
+# One service for each name, so that a new name withdraws no other. All managers give the same answer, which mDNS
+# allows. Avahi's own file of hosts refuses a second name for one address.
+announce() {
+	address=$1 due=''
+	shift
+	for host in "$@"; do
+		how=''
+		command="$(command -v avahi-publish) --address --no-reverse --no-fail $host $address"
+		if put_service "$(service_of "$host")" "Announces $host" "$command"; then how=restart; fi
+		due="$due $(service_of "$host"):$how"
+	done
+	for each in $due; do start_service "${each%:*}" "${each#*:}"; done
+}
+
+# withdraw_all_but [HOST...]
+withdraw_all_but() {
+	for file in "$SERVICES"/cloudlet-name-* "$UNITS"/cloudlet-name-*.service; do
+		[ -e "$file" ] || continue
+		name=${file##*/cloudlet-name-}
+		case " $* " in *" ${name%.service}.local "*) ;; *) remove_service "name-${name%.service}" ;; esac
+	done
+}
+
+serve() {
+	interface=$(interface_with "$1")
+	address=$2
+	shift 2
+	# put_file sets a file's mode only after it has written the text.
+	mkdir -p "$FOLDER"
+	chmod 700 "$FOLDER"
+	each_file write_file
+	reload
+	withdraw_all_but "$@"
+	if [ $# -eq 0 ]; then
+		stop_avahi
+		return
+	fi
+	start_avahi
+	open_firewall "$NAMES_FIREWALL" "$NAMES_MARK" "$interface" "udp dport 5353"
+	announce "$address" "$@"
+}
+
+faults() {
+	each_file name_changed_file
+	[ $# -gt 0 ] || return 0
+	service_do status avahi-daemon || echo "Avahi does not run"
+	if firewall_lacks "$NAMES_MARK"; then echo "the firewall drops mDNS"; fi
+	for host in "$@"; do
+		service_do status "cloudlet-$(service_of "$host")" || echo "$host is not announced"
+	done
+}
+
+# Prints what is wrong, or nothing.
+state() {
+	shift 2
+	faults "$@" | sed -n 1p
+}
+
+remove() {
+	withdraw_all_but
+	stop_avahi
+	rm -rf "$FOLDER"
+}
+
+main() { "$@"; }
+
+main "$@"
