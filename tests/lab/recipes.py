@@ -22,7 +22,7 @@ README = ROOT / "README.md"
 # The pages that each part of `make test-long` follows.
 PAGES = {
     "manual": ("troubleshooting", "phones", "lab"),
-    "manual_apps": ("data", "applications", "shop"),
+    "manual_apps": ("data", "applications", "shop", "names"),
 }
 FIRST_CONTACT = "First contact"
 # Before any title: what brings a lab and takes it away.
@@ -137,6 +137,9 @@ class Runner:
                 else:
                     written["config"] = _simulated(changed(written["config"], step))
                 self.file.write_text(yaml.safe_dump(written, sort_keys=False))
+                if "cloudlet:names" in step.after:
+                    # `make up` does this only for the lab dev.
+                    self.lab.lab("up", str(len(PHONES)), f"--images-for={self.file}").ok()
             case "sh":
                 self._shell(step.text)
 

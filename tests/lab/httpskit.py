@@ -1,0 +1,139 @@
+"""Applications by name in a simulated lab, and a visitor on its wifi."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import threading
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from itertools import pairwise
+from pathlib import Path
+from typing import Any
+
+import yaml
+from labkit import NAME, Lab, LabNames
+
+from cloudlet.simulator import registry
+from cloudlet.simulator.engine import Engine
+from cloudlet.simulator.images import build
+from cloudlet.simulator.images.catalogue import DebianImage
+
+HERE = Path(__file__).with_name("https")
+NAMES = LabNames(name=NAME)
+ADDRESS = NAMES.phone(1).address.rpartition(".")[0] + ".200"
+APP = DebianImage(reference="docker.io/library/named-app:1", folder=HERE / "app")
+LAPTOP = DebianImage(reference="docker.io/library/visitor:1", folder=HERE / "visitor")
+STACK = """
+services:
+  web:
+    image: named-app:1
+    environment: {TITLE: "${TITLE}"}
+    ports: ["80:80"]
+    stop_grace_period: 1s
+    deploy:
+      labels: {cloudlet.page.80: "${TITLE} <b>& more</b>"}
+      placement: {constraints: ["node.role == ${ROLE}"]}
+"""
+_ASK = """
+import socket, sys
+name = b"".join(bytes([len(part)]) + part.encode() for part in sys.argv[2].split("."))
+with socket.socket(type=socket.SOCK_DGRAM) as mdns:
+    mdns.settimeout(2)
+    mdns.sendto(bytes.fromhex(f"000100000001000000000000{name.hex()}0000010001"), (sys.argv[1], 5353))
+    print(socket.inet_ntoa(mdns.recv(512)[-4:]))
+"""  # noqa: E501
+
+
+def configure(lab: Lab, stacks: list[str], **changes: Any) -> None:
+    """One application for each of ``stacks``. The file keeps what `up` has written into it."""
+    before = yaml.safe_load(lab.config.read_text())["config"]
+    file = lab.folder / "app.yml"
+    file.write_text(STACK)
+    # Behind the proxy, they outlive a manager. Without it, only managers publish ports.
+    role = "worker" if "names" in changes else "manager"
+    lab.configure(
+        stacks={
+            name: {"file": str(file), "variables": {"TITLE": name, "ROLE": role}} for name in stacks
+        },
+        floatingAddress=ADDRESS,
+        entryAddress=None,
+        **{"authority": before.get("cloudlet:authority"), **changes},
+    )
+
+
+class Visitor:
+    """A container in the phones' network, which knows nothing of the lab."""
+
+    container = f"cloudlet-{NAME}-visitor"
+
+    def arrive(self) -> None:
+        """Also gives the lab's registry the application's image."""
+        docker = Engine(log=print).ensure()
+        tags = build(print, docker, [APP, LAPTOP])
+        registry.put(docker, NAMES, {APP.reference: tags[APP.reference]}, print)
+        self.leave()
+        place = [f"--network={NAMES.network}", f"--ip={ADDRESS.removesuffix('200')}201"]
+        options = ["--detach", "--init", "--shm-size=512m", f"--name={self.container}", *place]
+        docker.run("run", *options, tags[LAPTOP.reference])
+
+    def leave(self) -> None:
+        subprocess.run(["docker", "rm", "-f", self.container], capture_output=True, check=False)
+
+    def run(self, command: str, given: str = "") -> str:
+        """What the command prints, even if it fails."""
+        return subprocess.run(
+            ["docker", "exec", "-i", self.container, "sh", "-c", command],
+            input=given,
+            stdout=subprocess.PIPE,
+            text=True,
+            timeout=240,
+            check=False,
+        ).stdout
+
+    def finds(self, host: str) -> str:
+        """The address, as every program of the laptop gets it; empty if there is none."""
+        return self.run(f"getent -s mdns4_minimal ahostsv4 {host}").partition(" ")[0]
+
+    def asks(self, phone: str, host: str) -> str:
+        """The answer of the one phone with this address; empty if it gives none."""
+        return self.run(f"python3 - {phone} {host} 2>/dev/null", _ASK).strip()
+
+    def get(self, url: str, options: str = "") -> str:
+        return self.run(f"curl -s --noproxy '*' --max-time 5 --cacert /root.crt {options} {url}")
+
+    def trust(self, root: str) -> None:
+        """As a person does in the browser's settings."""
+        store = "-d sql:$HOME/.pki/nssdb"
+        self.run(
+            f"cat >/root.crt; rm -rf ~/.pki; mkdir -p ~/.pki/nssdb; certutil {store} -N "
+            f"--empty-password; certutil {store} -A -t C,, -n lab -i /root.crt",
+            root,
+        )
+
+    def browse(self, *urls: str) -> list[dict[str, Any]]:
+        printed = self.run(f"python3 - {' '.join(urls)}", (HERE / "browse.py").read_text())
+        return [json.loads(line) for line in printed.splitlines()]
+
+    @contextmanager
+    def watching(self, url: str, what: str) -> Iterator[list[bool]]:
+        """Whether each of a series of requests was answered. Prints the longest gap."""
+        answered: list[bool] = []
+        times, stop = [time.monotonic()], threading.Event()
+
+        def watch() -> None:
+            while not stop.wait(0.1):
+                answered.append("<form" in self.get(url, "--connect-timeout 1"))
+                times.extend([time.monotonic()] if answered[-1] else [])
+
+        watcher = threading.Thread(target=watch)
+        watcher.start()
+        try:
+            yield answered
+        finally:
+            stop.set()
+            watcher.join()
+        gap = max(after - before for before, after in pairwise([*times, time.monotonic()]))
+        failed = f"{answered.count(False)} of {len(answered)} requests failed"
+        print(f"\n{what}: longest gap {gap:.1f} s, {failed}")
