@@ -30,7 +30,8 @@ from components.remote.ssh import Host, PhoneError, load_key
 from components.swarm_init import SwarmSettings
 from components.wifi import Static
 
-from .lab_stacks import stacks, text_of
+from . import lab_names
+from .lab_stacks import read_stacks, text_of
 
 # Secrets with such a name are for a bucket that keeps copies of volumes.
 _FOR_BUCKETS = "AWS_"
@@ -70,6 +71,7 @@ class LabArgs:
     registry_auth: Mapping[str, pulumi.Output[str]]
     secret_values: frozenset[str]
     warnings: tuple[str, ...]
+    names: lab_names.LabNames | None = None
 
 
 def read(
@@ -88,7 +90,9 @@ def read(
     """
     try:
         lab = _lab(values, encrypted=encrypted, project=project, root=root)
-        specs, warnings = stacks(lab, root)
+        found = read_stacks(lab, root)
+        specs, warnings = found.specs, found.warnings
+        names = lab_names.read(lab, found)
         contexts = lab_images.contexts(lab, specs, root)
         lock, unlocked = _lock(lab, specs, root)
     except (config.ConfigError, compose.ComposeError, image_lock.LockError) as error:
@@ -124,6 +128,7 @@ def read(
             for secret in (*lab.secrets.values(), *(each.password for each in lab.logins.values()))
         ),
         warnings=(*lab.warnings, *warnings, *unlocked),
+        names=names,
     )
 
 

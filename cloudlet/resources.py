@@ -16,6 +16,7 @@ from components.docker_host import provider
 from components.floating_address import FloatingAddress, FloatingAddressArgs
 from components.images.registry_login import header_for, header_for_cache, host_of
 from components.images.wanted import wanted
+from components.names import proxy
 from components.phone import Phone
 from components.phones.copy_places import are_external
 from components.registry import Registry, RegistryArgs
@@ -30,7 +31,7 @@ from components.volume_homes import Volumes
 from components.volume_labels import VolumeLabels
 from components.volumes.groups import Group, groups
 
-from . import interruption, lab_inputs, outputs
+from . import interruption, lab_inputs, lab_names, outputs
 
 # The highest one that keepalived gives to a phone that does not own the address.
 HIGHEST_PRIORITY = 254
@@ -77,12 +78,15 @@ def make() -> tuple[dict[str, Phone], Swarm, dict[str, Stack], docker.Provider]:
             ],
         ),
     )
-    _floating_address(lab, phones, swarm)
     docker_provider = provider("entry", access=swarm.access, after=swarm)
     labels = _volume_labels(lab, swarm, linked, volumes) if volumes else None
-    stacks = _stacks(lab, plan, swarm, docker_provider, _registry(lab, phones), images, labels)
+    before = {proxy.STACK: lab_names.make(lab.names, phones)}
+    registry = _registry(lab, phones)
+    stacks = _stacks(lab, plan, swarm, docker_provider, registry, images, labels, before=before)
+    _floating_address(lab, phones, swarm, [stacks[proxy.STACK]] if lab.names else [])
 
-    pulumi.export("pages", outputs.pages(lab.stacks.values(), lab.entry_address))
+    named = lab.names.pages if lab.names else None
+    pulumi.export("pages", outputs.pages(lab.stacks.values(), lab.entry_address, named))
     pulumi.export("phones", {name: outputs.phone(phone) for name, phone in phones.items()})
     pulumi.export("swarmId", swarm.access.swarm_id)
     pulumi.export("workerJoinToken", swarm.worker_token)
@@ -206,7 +210,9 @@ def _volume_labels(
     )
 
 
-def _floating_address(lab: lab_inputs.LabArgs, phones: Mapping[str, Phone], swarm: Swarm) -> None:
+def _floating_address(
+    lab: lab_inputs.LabArgs, phones: Mapping[str, Phone], swarm: Swarm, proxies: Sequence[Stack]
+) -> None:
     if lab.floating_address is None:
         return
     first: list[pulumi.Resource] = []
@@ -220,8 +226,9 @@ def _floating_address(lab: lab_inputs.LabArgs, phones: Mapping[str, Phone], swar
                 priority=max(HIGHEST_PRIORITY - number, 1),
                 others=[other for other in lab.address_holders.values() if other != own_address],
                 swarm_id=swarm.access.swarm_id,
+                needs_proxy=bool(proxies),
             ),
-            pulumi.ResourceOptions(depends_on=[swarm, *first]),
+            pulumi.ResourceOptions(depends_on=[swarm, *proxies, *first]),
         )
         # Otherwise another manager may take the address first and keep it for three minutes.
         first = first or [made]
@@ -252,6 +259,8 @@ def _stacks(
     registry: Registry | None,
     images: SentImages | None,
     volume_labels: VolumeLabels | None,
+    *,
+    before: Mapping[str, Sequence[pulumi.Resource]],
 ) -> dict[str, Stack]:
     links = StackLinks(plan)
     return {
@@ -270,7 +279,7 @@ def _stacks(
                 sent_images=images,
                 volume_labels=volume_labels,
             ),
-            pulumi.ResourceOptions(depends_on=[swarm]),
+            pulumi.ResourceOptions(depends_on=[swarm, *before.get(name, ())]),
         )
         for name in plan.order
     }

@@ -55,6 +55,14 @@ def stack(
     return PulumiStack(name=name, config_file=Path(file) if file else None)
 
 
+def authority(stack: PulumiStack) -> None:
+    """Gives a lab with names its authority, if it has none yet."""
+    if lab_files.lacks_authority(stack.file):
+        from cloudlet.operations.authority import ensure
+
+        ensure(stack)
+
+
 def lab(name: str) -> Lab:
     """The lab with a way to each of its phones."""
     from cloudlet.operations.labs import open_lab

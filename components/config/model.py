@@ -11,6 +11,7 @@ from pydantic import BaseModel, ConfigDict, Field
 from pydantic.alias_generators import to_camel
 
 from . import addresses, fields
+from .names import Domain, Name, WrittenTarget
 
 Role = Literal["manager", "worker"]
 Availability = Literal["active", "pause", "drain"]
@@ -332,6 +333,28 @@ class Configuration(_Written):
             "services, if entryAddress is missing"
         ),
     )
+    names: dict[Name, WrittenTarget] = Field(
+        default_factory=dict[str, str],
+        description=(
+            "names for applications, each with a service and its container's port. With "
+            "{wiki: wiki_web:80}, the lab school serves this port at https://wiki-school.local"
+        ),
+    )
+    domain: Domain | None = Field(
+        default=None,
+        description=(
+            "a domain for the names, for example school.internal, which gives "
+            "wiki.school.internal. If this setting is missing, the names end with .local"
+        ),
+    )
+    authority: fields.Secret | None = Field(
+        default=None,
+        description="the root certificate and key that sign the names (secret); `up` writes it",
+    )
+    certificate: fields.Secret | None = Field(
+        default=None,
+        description="your own certificate for the domain, with its chain and key as PEM (secret)",
+    )
     engine: Engine = Field(default_factory=Engine, description="settings of Docker on every phone")
     battery: Battery = Field(
         default_factory=Battery,
@@ -387,6 +410,12 @@ TEXT_KEYS = frozenset(
         "routing",
         "entryAddress",
         "floatingAddress",
+        "domain",
+        "authority",
+        "certificate",
     }
 )
-SECRET_KEYS = ("password", "wifiPassword", "backupPassword", "secrets", "logins")
+SECRET_KEYS = (
+    *("password", "wifiPassword", "backupPassword", "secrets", "logins"),
+    *("authority", "certificate"),
+)

@@ -19,5 +19,6 @@ def run(then: str | None, before_up: bool, yes: bool, stack: str) -> int:
     status = lifecycle.refresh(stack, before_up=before_up or bool(then))
     if status or not then:
         return status
+    prepare.authority(prepared)
     questions.before_up(prepared, yes=yes)
     return lifecycle.up(stack)

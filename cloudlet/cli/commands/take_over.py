@@ -10,5 +10,7 @@ def run(yes: bool, stack: str) -> int:
     """Replace an old state by one from the running lab, then `up`."""
     from cloudlet.operations.take_over import forget_state
 
-    forget_state(prepare.lab(stack), echo, yes=yes)
+    lab = prepare.lab(stack)
+    forget_state(lab, echo, yes=yes)
+    prepare.authority(lab.stack)
     return lifecycle.up(stack)

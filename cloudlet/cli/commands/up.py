@@ -9,5 +9,7 @@ from components.project.hints import DEFAULT_STACK
 @options.stack
 def run(yes: bool, stack: str) -> int:
     """Start the lab, or change it, as its file says."""
-    questions.before_up(prepare.stack(stack, create=stack == DEFAULT_STACK), yes=yes)
+    prepared = prepare.stack(stack, create=stack == DEFAULT_STACK)
+    prepare.authority(prepared)
+    questions.before_up(prepared, yes=yes)
     return lifecycle.up(stack)

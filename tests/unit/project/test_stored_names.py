@@ -35,6 +35,7 @@ PROVIDERS = {
     ("locked_images", "LockedImagesProvider"): "LockedImages",
     ("lost_volumes", "LostVolumesProvider"): "LostVolumes",
     ("membership", "MembershipProvider"): "Membership",
+    ("proxy_site", "ProxySiteProvider"): "ProxySite",
     ("registry", "RegistryProvider"): "Registry",
     ("roll_call", "RollCallProvider"): "RollCall",
     ("rollout", "RolloutProvider"): "Rollout",
