@@ -17,9 +17,12 @@ def before_up(stack: PulumiStack, *, yes: bool) -> None:
     if not _may_ask(stack, yes=yes):
         return
     from cloudlet.operations import labs, removals
+    from components.names import proxy
 
     state, values = stack.export(), labs.own_values(stack)
     keys = {key: values.get(key, {}).get("objectValue") or () for key in ("phones", "stacks")}
+    if "names" in values:
+        keys["stacks"] = [*keys["stacks"], *proxy.STACKS]
     if removals.may_remove(state, **keys) and (
         question := removals.of_up(stack.name, state, _plan(stack))
     ):

@@ -19,6 +19,7 @@ STACK = "cloudlet-names"
 NETWORK = "cloudlet-names"
 # The network exists before the named services, and the proxy starts after them.
 _NETWORKS_STACK = "cloudlet-network"
+STACKS = (STACK, _NETWORKS_STACK)
 PORTS = (80, 443)
 # names.sh writes the folder, and finds the container by the service's name.
 _COMPOSE_FILE = f"""
@@ -146,7 +147,7 @@ def _mistake(target: Target, stack: StackSpec, service: Service) -> str:
 
 def _conflicts(stacks: Mapping[str, StackSpec], named: set[str]) -> Iterator[str]:
     for stack in stacks.values():
-        if stack.name in (STACK, _NETWORKS_STACK):
+        if stack.name in STACKS:
             yield f"stacks.{stack.name}: the proxy for names uses this name; rename the stack"
         for key, network in stack.networks.items():
             if NETWORK in (key, network.name):
