@@ -12,6 +12,7 @@ from typing import NoReturn
 
 from components import dial
 from components.project.hints import hint
+from components.remote import agent
 from components.remote.ssh import Host
 
 from .errors import OperationError
@@ -52,12 +53,18 @@ def _program() -> str:
 
 def ssh_command(host: Host, command: Sequence[str] = (), *, terminal: bool) -> list[str]:
     """The arguments of the command. Raises OperationError if the phone's host key is not known
-    yet."""
+    yet, or if the key has a passphrase and ssh-agent lacks it."""
     if not host.host_key:
         raise OperationError(
             f"cloudlet has never contacted {host.name}, so it does not know its host key; run "
             f"`{hint('up')}`, or write the key to phones.{host.name}.hostKey"
         )
+    if agent.has_passphrase(host.key_file):
+        # ssh would only print "Permission denied".
+        try:
+            agent.key_for(host.key_file)
+        except agent.AgentError as error:
+            raise OperationError(str(error)) from None
     options = dial.ssh_options(host.key_file, [host.host_key.split()[1]])
     return [
         "ssh",

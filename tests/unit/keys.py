@@ -2,8 +2,14 @@
 
 from __future__ import annotations
 
+import os
+import subprocess
+import tempfile
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
+import paramiko
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
@@ -20,3 +26,30 @@ def private_key(path: Path, password: bytes | None = None) -> Path:
         )
     )
     return path
+
+
+def public_key(path: Path) -> str:
+    key = paramiko.PKey.from_path(path)
+    return f"{key.get_name()} {key.get_base64()}"
+
+
+@contextmanager
+def agent(*keys: Path) -> Iterator[str]:
+    """The socket of a new ssh-agent with these keys, which have no passphrase."""
+    # A socket's path must be short.
+    with tempfile.TemporaryDirectory() as folder:
+        socket = f"{folder}/agent"
+        with subprocess.Popen(["ssh-agent", "-D", "-a", socket], stdout=subprocess.PIPE) as process:
+            try:
+                assert process.stdout is not None
+                process.stdout.readline()
+                for key in keys:
+                    subprocess.run(
+                        ["ssh-add", "-q", "-"],
+                        input=key.read_bytes(),
+                        env=os.environ | {"SSH_AUTH_SOCK": socket},
+                        check=True,
+                    )
+                yield socket
+            finally:
+                process.terminate()

@@ -189,12 +189,6 @@ def test_a_missing_key_names_the_configuration(tmp_path: Path) -> None:
         ssh.load_key(str(tmp_path / "none"))
 
 
-def test_a_key_with_a_passphrase_is_refused(tmp_path: Path) -> None:
-    path = private_key(tmp_path / "locked", b"secret")
-    with pytest.raises(PhoneError, match="has a passphrase"):
-        ssh.load_key(str(path))
-
-
 def test_a_file_that_is_no_key_is_refused(tmp_path: Path) -> None:
     (tmp_path / "text").write_text("hello")
     with pytest.raises(PhoneError, match="is not a readable private key"):
