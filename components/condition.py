@@ -7,6 +7,7 @@ scripts.
 
 from __future__ import annotations
 
+import contextlib
 import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
@@ -33,7 +34,8 @@ from .dynamic import (
     repair_hint,
     run_script,
 )
-from .phones import access, aspects, daemon_json
+from .phones import access, admission, aspects, daemon_json
+from .phones.admission import Admission
 from .phones.survey import Survey, outdated, recent, survey
 from .remote.logins import connect
 from .remote.ssh import Host, PhoneError, UnreachableError
@@ -42,11 +44,14 @@ from .wifi import Wifi
 # Secret inputs that a repair needs. They are in no output, so that no read writes them to the
 # state.
 SECRETS = ("password", "wifi_password")
+# The output in which a refresh records how the phone's logins differ from the wanted ones.
+LOGINS_DIFFER = "logins_differ"
 
 
 class ConditionProvider(Provider):
     """Inputs: those of :data:`aspects.ASPECTS` that are wanted, ``phone``, ``address``,
-    ``data_path_port``, ``daemon_keys``, ``wifi_settings``, ``steps`` and the :data:`SECRETS`."""
+    ``data_path_port``, ``daemon_keys``, ``wifi_settings``, ``steps``, those of an
+    :class:`Admission`, and the :data:`SECRETS`."""
 
     # A refresh needs these to reach the phone and to check its firewall.
     updates = ("phone", "address", "data_path_port")
@@ -69,12 +74,17 @@ class ConditionProvider(Provider):
         return CheckResult(news, [])
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        # The steps before this one have just made all of it true.
-        return CreateResult(Host.from_inputs(props["phone"]).name, _kept(props))
+        # The steps before this one have just made all of it true. But first contact may be from an
+        # earlier `up`, with different admins.
+        host = Host.from_inputs(props["phone"])
+        if "admission" in props:
+            admission.apply(host, Admission.from_inputs(props))
+        return CreateResult(host.name, _kept(props))
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
         now = recent(Host.from_inputs(props["phone"]))
-        return ReadResult(id_, {**_kept(props), **(_seen(now, props) if now else {})})
+        found = {**_seen(now, props), **_logins_seen(props)} if now else {}
+        return ReadResult(id_, {**_kept(props), **found})
 
     def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
         changed = aspects.differing(_olds, _news)
@@ -91,9 +101,19 @@ class ConditionProvider(Provider):
                 continue
             words = aspects.describe(aspect, is_, should_be)
             echo_once(f"{_id}: {words}; {aspects.advise(aspect, is_) or repair_hint()}")
-        return DiffResult(changes=bool(changed or changed_keys(_olds, _news, self.updates)))
+        for words in admission.changes(Admission.from_inputs(_olds), Admission.from_inputs(_news)):
+            echo_once(words)
+        if differ := _olds.get(LOGINS_DIFFER):
+            echo_once(f"{_id}: {differ}; {repair_hint()}")
+        keys = changed_keys(_olds, _news, self.updates)
+        return DiffResult(changes=bool(changed or keys) or _logins_change(_olds, _news))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+        # First, so that a repair that fails does not keep a removed key on the phone.
+        outputs = _admit(_olds, _news)
+        repairs = aspects.differing(_olds, _news) or changed_keys(_olds, _news, self.updates)
+        if _logins_change(_olds, _news) and not repairs:
+            return UpdateResult(outputs)
         try:
             _repair(Host.from_inputs(_news["phone"]), _news)
         except UnreachableError as error:
@@ -105,8 +125,8 @@ class ConditionProvider(Provider):
                 raise
             keys = _olds["daemon_keys"]
             docker_config.defer_change(error, keys, _news["daemon_keys"])
-            return UpdateResult(_kept({**_news, "daemon_json": keys, "daemon_keys": keys}))
-        return UpdateResult(_kept(_news))
+            return UpdateResult({**outputs, "daemon_json": keys, "daemon_keys": keys})
+        return UpdateResult(outputs)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -126,6 +146,7 @@ class ConditionArgs:
     wifi: Wifi | None
     steps: Mapping[str, str]
     programs: Mapping[str, int | None] = field(default_factory=dict[str, int | None])
+    admission: Admission = field(default_factory=Admission)
 
 
 class Condition(Resource, module="cloudlet", name="Condition"):
@@ -146,6 +167,7 @@ class Condition(Resource, module="cloudlet", name="Condition"):
                 "wifi_settings": args.wifi.to_inputs() if args.wifi else {},
                 "steps": dict(args.steps),
                 "programs": dict(args.programs),
+                **args.admission.to_inputs(),
                 "password": pulumi.Output.secret(args.password),
                 "wifi_password": pulumi.Output.secret(args.wifi.password if args.wifi else ""),
             },
@@ -160,6 +182,41 @@ def _is_as_wanted(props: Mapping[str, Any]) -> bool:
 
 def _kept(props: Mapping[str, Any]) -> dict[str, Any]:
     return {key: value for key, value in props.items() if key not in SECRETS}
+
+
+def _logins_change(olds: Mapping[str, Any], news: Mapping[str, Any]) -> bool:
+    return olds.get("admission") != news.get("admission") or bool(olds.get(LOGINS_DIFFER))
+
+
+def _admit(olds: Mapping[str, Any], news: Mapping[str, Any]) -> dict[str, Any]:
+    """Changes who may log in, and returns the outputs. For a phone that is off, they keep the old
+    logins, so that the next plan shows the change again."""
+    outputs = _kept(news)
+    if "admission" not in olds and "admission" not in news:
+        return outputs
+    host, wanted = Host.from_inputs(news["phone"]), Admission.from_inputs(news)
+    try:
+        with connect(host) as session:
+            access.install_root_rule(session, news["password"])
+        admission.apply(host, wanted)
+    except UnreachableError:
+        if _logins_change(olds, news):
+            echo_once(admission.left_as_it_was(host.name, Admission.from_inputs(olds), wanted))
+        outputs.pop("admission", None)
+        outputs |= {key: olds[key] for key in ("admission", LOGINS_DIFFER) if key in olds}
+    return outputs
+
+
+def _logins_seen(props: Mapping[str, Any]) -> dict[str, str]:
+    """The output :data:`LOGINS_DIFFER`, if it has or had a text."""
+    if "admission" in props:
+        # Without root, the phone cannot be asked; the aspect `root` shows that.
+        with contextlib.suppress(PhoneError):
+            host = Host.from_inputs(props["phone"])
+            found = admission.differences(host, Admission.from_inputs(props))
+            if found or LOGINS_DIFFER in props:
+                return {LOGINS_DIFFER: " and ".join(found)}
+    return {}
 
 
 def _seen(now: Survey, props: Mapping[str, Any]) -> dict[str, Any]:

@@ -19,15 +19,17 @@ from components.project.hints import hint
 
 from .dynamic import Provider, echo, echo_once, plan_words, run_script
 from .phones import access
+from .phones.admission import Admission, apply, public_key
 from .remote import shell
 from .remote.logins import connect
-from .remote.ssh import Host, PhoneError, load_key
+from .remote.ssh import Host, PhoneError
 
 FOUND = ("docker_enabled", "docker_running", "in_docker_group")
 
 
 class ContactProvider(Provider):
-    """Inputs ``phone`` (a host's properties), ``password`` (secret, may be empty), ``cleanup``."""
+    """Inputs ``phone`` (a host's properties), ``password`` (secret, may be empty), ``cleanup``,
+    and those of an :class:`Admission`, whose later changes belong to the phone's condition."""
 
     updates = ("phone", "cleanup")
 
@@ -50,6 +52,9 @@ class ContactProvider(Provider):
             # In the form of `ssh-keygen -l` on the phone, so that the user can compare.
             blob = base64.b64decode(contacted["host_key"].split()[1])
             echo(f"{host.name}: host key recorded, {paramiko.Ed25519Key(data=blob).fingerprint}")
+        # Now, because sshd refuses connections for a moment, and no other step runs yet.
+        if "admission" in props:
+            apply(host.with_host_key(contacted["host_key"]), Admission.from_inputs(props))
         return CreateResult(host.name, {**props, **contacted})
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
@@ -97,6 +102,7 @@ class Contact(Resource, module="cloudlet", name="Contact"):
         host: Host,
         password: pulumi.Input[str],
         cleanup: Sequence[str] = (),
+        admission: Admission | None = None,
         opts: pulumi.ResourceOptions | None = None,
     ) -> None:
         super().__init__(
@@ -106,6 +112,7 @@ class Contact(Resource, module="cloudlet", name="Contact"):
                 "phone": host.to_inputs(),
                 "password": password,
                 "cleanup": list(cleanup),
+                **(admission.to_inputs() if admission else {}),
                 "host_key": None,
                 "found": None,
             },
@@ -133,13 +140,12 @@ def first_contact(host: Host, password: str) -> dict[str, Any]:
     can call it again. Raises PhoneError if the phone cannot be prepared.
     """
     with connect(host, password or None) as session:
-        key = load_key(host.key_file)
         access.install_root_rule(session, password)
         told = run_script(
             session,
             "contact.sh",
             *(host.name, host.user, str(int(time.time()))),
-            settings={"PUBLIC_KEY": f"{key.get_name()} {key.get_base64()} cloudlet"},
+            settings={"PUBLIC_KEY": f"{public_key(host.key_file)} cloudlet"},
         )
         facts = shell.parse_facts(told)
         found = {key: facts[key] for key in FOUND}

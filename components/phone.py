@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 import pulumi
@@ -16,6 +16,7 @@ from .docker_config import DockerConfig
 from .dynamic.hooks import in_thread
 from .facts import Facts
 from .phones import battery
+from .phones.admission import Admission
 from .remote import shell
 from .remote.ssh import Host, read_banner
 from .step import Script, Step
@@ -25,7 +26,9 @@ from .wifi import Wifi, WifiJoined
 @dataclass(frozen=True, kw_only=True)
 class PhoneArgs:
     """``private_key`` is the text of the key at ``host.key_file`` (secret), or ``None`` in a
-    preview on a computer without the key. Nothing changes on the phone before ``after`` is done.
+    preview on a computer without the key. With ``key_in_agent``, it is ``None``, too, because
+    ssh-agent has the key. ``admission`` says who else may log in. Nothing changes on the phone
+    before ``after`` is done.
 
     ``password`` (secret, may be empty) is for first contact. ``docker_config`` has keys for
     ``daemon.json``; ``data_path_port`` is the swarm's port for overlay networks; ``cleanup`` names
@@ -53,6 +56,8 @@ class PhoneArgs:
     untried_switches: bool = False
     drain_below: int = 0
     drain_above: int = battery.HOTTEST
+    key_in_agent: bool = False
+    admission: Admission = field(default_factory=Admission)
     after: tuple[pulumi.Resource, ...] = ()
 
 
@@ -80,6 +85,7 @@ class Phone(pulumi.ComponentResource):
             host=args.host,
             password=args.password,
             cleanup=args.cleanup,
+            admission=args.admission,
             opts=pulumi.ResourceOptions(
                 parent=self, depends_on=[*args.after], additional_secret_outputs=["password"]
             ),
@@ -148,6 +154,7 @@ class Phone(pulumi.ComponentResource):
                 password=args.password,
                 wifi=args.wifi,
                 steps=self._steps,
+                admission=args.admission,
                 programs={
                     "engine.exchangeNames": args.exchange_names,
                     "engine.watchdog": args.watchdog,
@@ -176,13 +183,15 @@ class Phone(pulumi.ComponentResource):
         # The official command plugin waits forever for a phone that accepts a connection and then
         # says nothing. So this hook checks first that the phone answers.
         answers = pulumi.ResourceHook(f"{self.name}-answers", self._check_answers)
+        has_key = args.key_in_agent or args.private_key
         return remote.Command(
             f"{self.name}-preflight",
             connection=remote.ConnectionArgs(
                 host=args.host.host,
                 port=args.host.port,
                 user=args.host.user,
-                private_key=args.private_key or "",
+                # Without a key, the plugin asks ssh-agent.
+                private_key=None if args.key_in_agent else args.private_key or "",
                 host_key=self._host_key,
                 # If many connections start at once, sshd drops some; fewer than three tries are not
                 # enough.
@@ -197,7 +206,7 @@ class Phone(pulumi.ComponentResource):
                 depends_on=[after],
                 hooks=pulumi.ResourceHookBinding(before_create=[answers], before_update=[answers]),
                 # A preview without the key must not plan to remove the key.
-                ignore_changes=None if args.private_key else ["connection.privateKey"],
+                ignore_changes=None if has_key else ["connection.privateKey"],
             ),
         )
 

@@ -18,7 +18,8 @@ install_key() {
 	[ -n "$home" ] || home=$(awk -F: -v user="$1" '$1 == user { print $6 }' /etc/passwd)
 	[ -d "$home" ] || die "the user $1 has no home directory; make one, because sshd reads the key there"
 	keys=$home/.ssh/authorized_keys
-	grep -qxF "$PUBLIC_KEY" "$keys" 2>/dev/null && return
+	# admission.sh adds the admin's name to the line.
+	sed 's/ cloudlet:[^ ]*$/ cloudlet/' "$keys" 2>/dev/null | grep -qxF "$PUBLIC_KEY" && return
 	group=$(id -gn "$1")
 	if [ ! -d "$home/.ssh" ]; then
 		(umask 077 && mkdir "$home/.ssh")

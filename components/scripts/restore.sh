@@ -3,6 +3,7 @@
 # Removes images and volumes only if the owner asked for it.
 # shellcheck shell=sh
 . include/services.sh
+. include/sshd.sh
 
 # Removes what Swarm leaves behind: stopped tasks, as on a phone that was off, and a network that the
 # next join makes again.
@@ -58,6 +59,12 @@ remove_settings() {
 	if booted_with_systemd; then systemctl daemon-reload; else rc-update -u >/dev/null 2>&1 || true; fi
 }
 
+allow_passwords() {
+	[ -e "$SSHD_FILE" ] || return 0
+	rm "$SSHD_FILE"
+	sshd_reload || echo "sshd refuses passwords over the wifi until the phone reboots"
+}
+
 # Prints the file that lets USER become root without a password. The file and our key stay, because the
 # next `make up` may not know the password.
 root_rule() {
@@ -100,6 +107,7 @@ main() {
 	if [ "$4" = no ] && user_in_group "$1" docker; then
 		if have gpasswd; then gpasswd -d "$1" docker >/dev/null; else delgroup "$1" docker >/dev/null; fi
 	fi
+	allow_passwords
 	rm -rf "$HELD"
 	root_rule "$1"
 }

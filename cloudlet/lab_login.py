@@ -1,0 +1,74 @@
+"""Checks that the user's key can log in and stays admitted, before anything changes."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import pulumi
+
+from components import config
+from components.phones.admission import Admission, public_key
+from components.remote import agent
+from components.remote.ssh import PhoneError
+
+# Pulumi's command plugin offers every key of the agent, and sshd hangs up after so many wrong ones.
+MOST_TRIES = 6
+OPEN_TO_PASSWORDS = (
+    "ssh.allowPasswords: is missing, so everybody on the wifi who knows the phones' password can "
+    "become root. Write `allowPasswords: cable` under cloudlet:ssh to allow passwords over the USB "
+    "cable only, or `allowPasswords: anywhere` to end this warning"
+)
+
+
+@dataclass(frozen=True, kw_only=True)
+class Login:
+    """The arguments of these names for every phone."""
+
+    private_key: pulumi.Output[str] | None
+    key_in_agent: bool
+    admission: Admission
+
+
+def read(ssh: config.Ssh) -> Login:
+    """Raises pulumi.RunError if the key cannot be used, or if `up` would remove it from the
+    phones."""
+    file, preview = ssh.private_key_file, pulumi.runtime.is_dry_run()
+    in_agent = agent.has_passphrase(str(file))
+    text = None
+    # A preview may run on a computer without the key or its agent. Other mistakes in the key count
+    # everywhere.
+    if not preview or (file.exists() and not in_agent):
+        try:
+            _check_listed(ssh, public_key(str(file)), preview=preview)
+            if in_agent:
+                _check_place_in_agent(str(file))
+            else:
+                text = pulumi.Output.secret(file.read_text(encoding="ascii"))
+        except PhoneError as error:
+            raise pulumi.RunError(str(error)) from None
+    if ssh.allow_passwords is None:
+        pulumi.warn(OPEN_TO_PASSWORDS)
+    admission = Admission(cable_only=ssh.allow_passwords == "cable", admins=ssh.admins)
+    return Login(private_key=text, key_in_agent=in_agent, admission=admission)
+
+
+def _check_listed(ssh: config.Ssh, own: str, *, preview: bool) -> None:
+    if not ssh.admins or own in ssh.admins.values():
+        return
+    problem = (
+        f"ssh.admins: does not have your key {ssh.private_key_file}, so you would lock yourself "
+        f"out; add the line `YOUR-NAME: {own}`"
+    )
+    # Somebody who is no admin may review a change.
+    if not preview:
+        raise pulumi.RunError(problem)
+    pulumi.warn(problem)
+
+
+def _check_place_in_agent(path: str) -> None:
+    if (others := agent.keys_before(path)) >= MOST_TRIES:
+        raise pulumi.RunError(
+            f"ssh.privateKeyFile: ssh-agent offers {others} other keys before {path}, and a phone "
+            f"allows only {MOST_TRIES} tries. Start an agent for this key alone: "
+            f'`eval "$(ssh-agent)" && ssh-add {path}`'
+        )

@@ -1,0 +1,158 @@
+"""Decides who may log in to a phone: which keys, and from where a password.
+
+A change must lock nobody out. So cloudlet logs in by key before and after it, and the phone rolls
+the change back by itself if the second login does not come.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import time
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from components.dynamic import echo, plan_words, run_script
+from components.project.hints import hint
+from components.remote import shell
+from components.remote.logins import connect
+from components.remote.ssh import Host, PhoneError, Session, UnreachableError, load_key
+
+SCRIPT = "admission.sh"
+# While sshd reads its settings, it accepts no connection.
+RELOAD_SECONDS = 30.0
+_PAUSE_SECONDS = 0.05
+_MARK = "cloudlet"
+
+
+@dataclass(frozen=True, kw_only=True)
+class Admission:
+    """``admins`` has public keys without a comment, by name. If there are any, they replace the
+    keys of first contacts. ``cable_only``: a password logs in over the USB cable only."""
+
+    cable_only: bool = False
+    admins: Mapping[str, str] = field(default_factory=dict[str, str])
+
+    @property
+    def passwords(self) -> str:
+        return "cable" if self.cable_only else "anywhere"
+
+    def to_inputs(self) -> dict[str, Any]:
+        """Properties of a dynamic resource. There are none for the defaults, as in older states."""
+        if not self.cable_only and not self.admins:
+            return {}
+        return {"admission": {"passwords": self.passwords, "admins": dict(self.admins)}}
+
+    @classmethod
+    def from_inputs(cls, props: Mapping[str, Any]) -> Admission:
+        given: Mapping[str, Any] = props.get("admission") or {}
+        return cls(cable_only=given.get("passwords") == "cable", admins=given.get("admins") or {})
+
+
+def changes(old: Admission, new: Admission) -> Iterator[str]:
+    """What changes, in words for a plan."""
+    yield from plan_words.difference("ssh.allowPasswords", old.passwords, new.passwords)
+    for name in sorted({*old.admins, *new.admins}):
+        if name not in new.admins:
+            yield f"ssh.admins: {name} is removed"
+        elif name not in old.admins:
+            yield f"ssh.admins: {name} is added"
+        elif old.admins[name] != new.admins[name]:
+            yield f"ssh.admins: {name} has a different key"
+
+
+def left_as_it_was(phone: str, old: Admission, new: Admission) -> str:
+    """Says who can still log in to a phone that missed a change."""
+    still = [
+        f"the key of {name}"
+        for name, key in sorted(old.admins.items())
+        if key not in new.admins.values()
+    ]
+    if new.cable_only and not old.cable_only:
+        still.append("its password over the wifi")
+    result = f"still accepts {' and '.join(still)}" if still else "keeps its old list of logins"
+    return f"{phone} does not answer, so it {result}. Run `{hint('up')}` when the phone is back"
+
+
+def differences(host: Host, wanted: Admission) -> list[str]:
+    """What on the phone is not as ``wanted``, in words; changes nothing."""
+    words = {
+        "passwords": "sshd's rule for passwords differs from ssh.allowPasswords",
+        "keys": "~/.ssh/authorized_keys differs from ssh.admins",
+    }
+    with connect(host) as session:
+        found = _values(_run(session, "look", wanted), "differs")
+    return [words[each] for each in found if each in words]
+
+
+def apply(host: Host, wanted: Admission) -> None:
+    """Makes the phone admit just whom ``wanted`` names. You can call it again.
+
+    Raises:
+        PhoneError: the phone is as before, or will be within two minutes.
+    """
+    with connect(host) as session:
+        found = _run(session, "look", wanted)
+    if _values(found, "differs"):
+        _change(host, wanted)
+    for mark in _values(found, "removed"):
+        if mark == _MARK:
+            echo(f"{host.name}: removed the key of a first contact, because ssh.admins lacks it")
+    if wanted.admins and (unlisted := _values(found, "unlisted")):
+        # The comments come from the phone, so they must not reach a terminal as they are.
+        names = ", ".join(repr(each) if each else "one without a name" for each in unlisted)
+        echo(
+            f"{host.name} also accepts keys that cloudlet did not install: {names}. Add them to "
+            "ssh.admins, or remove them from ~/.ssh/authorized_keys on the phone"
+        )
+
+
+def public_key(key_file: str) -> str:
+    """``ssh-ed25519 AAAA…`` for our private key; raises the errors of :func:`load_key`."""
+    key = load_key(key_file)
+    return f"{key.get_name()} {key.get_base64()}"
+
+
+def _change(host: Host, wanted: Admission) -> None:
+    # A shared login may have used the password, and would prove nothing about the key.
+    with connect(host, anew=True) as before:
+        folder = _run(before, "change", wanted).strip()
+        try:
+            _confirm(host, folder)
+        except PhoneError as error:
+            with contextlib.suppress(PhoneError):
+                run_script(before, SCRIPT, "roll_back", folder)
+            raise PhoneError(
+                f"{host.name}: your key did not log in after the change of ssh.allowPasswords "
+                f"or ssh.admins, so the phone rolls the change back. The login failed: {error}"
+            ) from None
+
+
+def _confirm(host: Host, folder: str) -> None:
+    deadline = time.monotonic() + RELOAD_SECONDS
+    with contextlib.ExitStack() as opened:
+        while True:
+            try:
+                after = opened.enter_context(connect(host, anew=True))
+                break
+            except UnreachableError:
+                if time.monotonic() > deadline:
+                    raise
+                time.sleep(_PAUSE_SECONDS)
+        run_script(after, SCRIPT, "confirm", folder)
+
+
+def _run(session: Session, task: str, wanted: Admission) -> str:
+    host = session.host
+    lines = [f"{key} {_MARK}:{name}" for name, key in sorted(wanted.admins.items())]
+    settings = {
+        "KEYS": "\n".join(lines) or f"{public_key(host.key_file)} {_MARK}",
+        "ONLY": "yes" if lines else "no",
+        "ROLL_BACK": shell.script(SCRIPT) if task == "change" else "",
+    }
+    return run_script(session, SCRIPT, task, host.user, wanted.passwords, settings=settings)
+
+
+def _values(printed: str, name: str) -> list[str]:
+    prefix = f"{name}="
+    return [line.removeprefix(prefix) for line in printed.splitlines() if line.startswith(prefix)]

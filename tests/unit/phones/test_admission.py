@@ -1,0 +1,106 @@
+"""A change of who may log in: its plan, a phone that is off, and a key that stops working."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from components import condition
+from components.condition import ConditionProvider
+from components.phones import admission, aspects
+from components.phones.admission import Admission
+from components.remote.ssh import AuthenticationError, Host, PhoneError, UnreachableError
+
+HOST = Host(name="phone-9", host="h", port=22, user="cloudlet", key_file="k")
+BEFORE = Admission(admins={"ada": "key a", "bob": "key b", "cy": "key c"})
+AFTER = Admission(cable_only=True, admins={"ada": "key a", "cy": "key d", "di": "key e"})
+
+
+def props(wanted: Admission) -> dict[str, Any]:
+    return {
+        **aspects.wanted(ssid=None, daemon={}),
+        **wanted.to_inputs(),
+        "phone": HOST.to_inputs(),
+        "daemon_keys": {},
+        "wifi_settings": {},
+        "password": "",
+    }
+
+
+def test_the_plan_names_each_change(capsys: pytest.CaptureFixture[str]) -> None:
+    assert not ConditionProvider().diff(HOST.name, props(BEFORE), props(BEFORE)).changes
+    assert ConditionProvider().diff(HOST.name, props(BEFORE), props(AFTER)).changes
+    assert capsys.readouterr().out.splitlines() == [
+        "ssh.allowPasswords anywhere → cable",
+        "ssh.admins: bob is removed",
+        "ssh.admins: cy has a different key",
+        "ssh.admins: di is added",
+    ]
+
+
+@pytest.mark.parametrize(
+    ("old", "still"),
+    [
+        (BEFORE, "the key of bob and the key of cy and its password over the wifi"),
+        (Admission(), "its password over the wifi"),
+    ],
+)
+def test_a_phone_that_is_off_is_named_and_stays_in_the_next_plan(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], old: Admission, still: str
+) -> None:
+    def off(_host: Host) -> None:
+        raise UnreachableError("off")
+
+    monkeypatch.setattr(condition, "connect", off)
+    outputs = ConditionProvider().update(HOST.name, props(old), props(AFTER)).outs
+    assert f"phone-9 does not answer, so it still accepts {still}. Run" in capsys.readouterr().out
+    assert outputs is not None
+    assert Admission.from_inputs(outputs) == old
+
+
+def steps(monkeypatch: pytest.MonkeyPatch, *logins: PhoneError | None) -> list[str]:
+    """Records what `apply` does with a phone whose new logins end in this way."""
+    done: list[str] = []
+    answers = iter(logins)
+
+    @contextmanager
+    def connect(host: Host, *, anew: bool = False) -> Iterator[Any]:
+        if anew:
+            if error := next(answers):
+                raise error
+            done.append("login")
+        yield SimpleNamespace(host=host)
+
+    def run_script(_session: Any, _script: str, task: str, *_: str, **_named: Any) -> str:
+        done.append(task)
+        return "differs=passwords\n"
+
+    monkeypatch.setattr(admission, "connect", connect)
+    monkeypatch.setattr(admission, "run_script", run_script)
+    return done
+
+
+def test_a_new_login_comes_before_the_change_and_before_its_confirmation(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    done = steps(monkeypatch, None, UnreachableError("sshd reads its settings"), None)
+    admission.apply(HOST, AFTER)
+    assert done == ["look", "login", "change", "login", "confirm"]
+
+
+def test_nothing_changes_if_the_key_does_not_log_in(monkeypatch: pytest.MonkeyPatch) -> None:
+    done = steps(monkeypatch, AuthenticationError("refused"))
+    with pytest.raises(AuthenticationError):
+        admission.apply(HOST, AFTER)
+    assert done == ["look"]
+
+
+def test_a_change_after_which_the_key_fails_is_rolled_back(monkeypatch: pytest.MonkeyPatch) -> None:
+    done = steps(monkeypatch, None, AuthenticationError("refused"))
+    with pytest.raises(PhoneError, match="so the phone rolls the change back"):
+        admission.apply(HOST, AFTER)
+    assert done == ["look", "login", "change", "roll_back"]
