@@ -12,7 +12,7 @@ config:
       role: worker
       ssh: {host: 127.0.0.1, port: 2204}
       labels: {storage: "true"} # the database's volume stays on this phone
-  cloudlet:ssh: {user: cloudlet, privateKeyFile: .cloudlet/labs/dev/id_ed25519}
+  cloudlet:ssh: {user: cloudlet, privateKeyFile: .cloudlet/labs/dev/id_ed25519, allowPasswords: cable}
   cloudlet:wifi: {ssid: cloudlet, forget: [ut-public]}
   cloudlet:stacks:
     portainer: {file: stacks/portainer.yml}

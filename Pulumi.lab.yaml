@@ -8,7 +8,8 @@ config:
     phone-3: {address: 192.168.8.13, role: manager}
     # The database's volume stays on the phone with this label.
     phone-4: {address: 192.168.8.14, role: worker, labels: {storage: "true"}}
-  cloudlet:ssh: {user: cloudlet, privateKeyFile: ~/.ssh/id_ed25519}
+  # allowPasswords: the phones' password logs in over the USB cable only, not by wifi.
+  cloudlet:ssh: {user: cloudlet, privateKeyFile: ~/.ssh/id_ed25519, allowPasswords: cable}
   # static: each phone keeps its address; gateway is the router's address.
   cloudlet:wifi: {ssid: cloudlet, forget: [ut-public], static: {gateway: 192.168.8.1}}
   cloudlet:stacks:

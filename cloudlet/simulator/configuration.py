@@ -25,8 +25,9 @@ def block(lab: Lab, count: int) -> str:
             f"    {phone.name}: {{address: {phone.address}, role: {role}, "
             f"ssh: {{host: {lab.loopback}, port: {phone.ssh_port}}}{labels}}}"
         )
+    key = f".cloudlet/labs/{lab.name}/id_ed25519"
     lines += [
-        f"  cloudlet:ssh: {{user: {USER}, privateKeyFile: .cloudlet/labs/{lab.name}/id_ed25519}}",
+        f"  cloudlet:ssh: {{user: {USER}, privateKeyFile: {key}, allowPasswords: cable}}",
         "  cloudlet:wifi: {ssid: cloudlet, forget: [ut-public]}",
         f"  cloudlet:entryAddress: {lab.loopback}",
         f"  cloudlet:engine: {{registryMirror: {json.dumps(lab.mirror)}}}",

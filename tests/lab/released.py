@@ -20,6 +20,7 @@ from unittest.mock import patch
 
 import imagekit
 import labkit
+import yaml
 from labkit import ROOT, Lab
 from stackkit import tiny_images
 
@@ -69,8 +70,17 @@ def lend_pulumi(folder: Path) -> None:
 
 @contextmanager
 def at_work(folder: Path) -> Iterator[None]:
-    """Whatever a lab runs meanwhile, it runs with the code in ``folder``."""
-    with patch.object(labkit, "ROOT", folder):
+    """Whatever a lab runs meanwhile, it runs with the code in ``folder``. The lab's file loses the
+    setting that a release would refuse."""
+    run = Lab._run
+
+    def run_as_released(lab: Lab, *arguments: Any) -> labkit.Run:
+        written = yaml.safe_load(lab.config.read_text()) if lab.config.exists() else None
+        if written and written["config"]["cloudlet:ssh"].pop("allowPasswords", None):
+            lab.config.write_text(yaml.safe_dump(written, sort_keys=False))
+        return run(lab, *arguments)
+
+    with patch.object(labkit, "ROOT", folder), patch.object(Lab, "_run", run_as_released):
         yield
 
 

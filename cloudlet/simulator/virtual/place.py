@@ -44,11 +44,12 @@ class Place:
 def configuration(place: Place) -> str:
     """The ``config:`` block of a Pulumi stack file for this phone, after it is adopted."""
     lab = place.lab
+    key = f".cloudlet/labs/{lab.name}/id_ed25519"
     return f"""\
 config:
   cloudlet:phones:
     phone-1: {{address: {ADDRESS}, role: manager, ssh: {{host: {lab.loopback}, port: {WIFI_PORT}}}}}
-  cloudlet:ssh: {{user: {USER}, privateKeyFile: .cloudlet/labs/{lab.name}/id_ed25519}}
+  cloudlet:ssh: {{user: {USER}, privateKeyFile: {key}, allowPasswords: cable}}
   cloudlet:wifi: {{ssid: cloudlet, forget: [ut-public]}}
   cloudlet:routing: mesh
   cloudlet:engine: {{registryMirror: "http://{ROUTER}:5000"}}
