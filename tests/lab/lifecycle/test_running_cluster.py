@@ -10,6 +10,7 @@ import pytest
 import recipes
 from labkit import LOOPBACK, PHONES, Lab, Run, coffee, command_lines, http, wait_for
 from phonekit import docker_inventory, snapshot, started_at_boot
+from securitykit import cable, documented, listening, logs_in, wifi
 
 from components.services.early_start import EARLY_LABEL
 
@@ -78,6 +79,25 @@ def test_every_service_of_both_stacks_runs(cluster: Lab) -> None:
     coffee = ("postgres", "rabbitmq", "product", "counter", "barista", "kitchen", "proxy", "web")
     assert running == {"portainer_portainer": "1/1"} | {
         f"go_coffee_{name}": "1/1" for name in coffee
+    }
+
+
+@pytest.mark.parametrize("phone", ["phone-2", "phone-3"], ids=["OpenRC", "systemd"])
+def test_the_password_logs_in_over_the_cable_and_not_over_the_wifi(
+    cluster: Lab, phone: str
+) -> None:
+    assert not logs_in(wifi(cluster, phone))
+    with cable(cluster, phone) as port:
+        assert logs_in(port)
+
+
+def test_the_phones_listen_on_just_the_ports_that_the_security_page_names(cluster: Lab) -> None:
+    manager = ("every phone", "managers")
+    assert {phone: listening(cluster, phone) for phone in PHONES} == {
+        "phone-1": documented(*manager, "phones with Portainer", "phones with the shop"),
+        "phone-2": documented(*manager),
+        "phone-3": documented(*manager, "phones with systemd"),
+        "phone-4": documented("every phone", "phones with a guard"),
     }
 
 

@@ -12,9 +12,10 @@ import labkit
 import pytest
 import yaml
 from labkit import LOOPBACK, NAME, ROOT, Lab, wait_for
+from securitykit import logs_in
 
 from cloudlet.simulator.names import USER
-from cloudlet.simulator.virtual.place import ADDRESS, CABLE_PORT, WEB_PORT
+from cloudlet.simulator.virtual.place import ADDRESS, CABLE_PORT, WEB_PORT, WIFI_PORT
 from components import wifi
 from components.remote.ssh import Host, PhoneError
 
@@ -74,6 +75,10 @@ def test_the_mesh_answers_for_both_tasks(phone: Lab) -> None:
     phone.pulumi("preview", "--refresh", "--expect-no-changes").ok()
 
 
+def test_the_password_logs_in_over_the_cable_and_not_over_the_wifi(phone: Lab) -> None:
+    assert [logs_in(CABLE_PORT), logs_in(WIFI_PORT)] == [True, False]
+
+
 def test_a_wifi_that_gives_no_address_is_told_and_left(phone: Lab) -> None:
     phone.lab("virtual", "air", "no-dhcp", "on").ok()
     settings = wifi.Wifi(ssid="no-dhcp", password="").to_inputs()
@@ -92,3 +97,4 @@ def test_after_a_reboot_it_is_a_member_again_and_the_mesh_answers(phone: Lab) ->
 def test_destroy_leaves_it_on_its_wifi_without_a_swarm(phone: Lab) -> None:
     phone.destroy().ok()
     assert who_answers() == ""
+    assert logs_in(WIFI_PORT)
