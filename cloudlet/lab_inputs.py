@@ -26,11 +26,11 @@ from components.phone import PhoneArgs, Wifi
 from components.phones import battery, copy_places, daemon_json
 from components.phones.copy_places import ssh_place
 from components.project.hints import hint
-from components.remote.ssh import Host, PhoneError, load_key
+from components.remote.ssh import Host
 from components.swarm_init import SwarmSettings
 from components.wifi import Static
 
-from . import lab_names
+from . import lab_login, lab_names
 from .lab_stacks import read_stacks, text_of
 
 # Secrets with such a name are for a bucket that keeps copies of volumes.
@@ -153,14 +153,7 @@ def _lab(
 
 def _phones(lab: config.Lab, root: Path) -> dict[str, PhoneArgs]:
     key_file = lab.ssh.private_key_file
-    private_key = None
-    # A preview may run on a computer without the key. Other mistakes in the key count everywhere.
-    if key_file.exists() or not pulumi.runtime.is_dry_run():
-        try:
-            load_key(str(key_file))
-            private_key = pulumi.Output.secret(key_file.read_text(encoding="ascii"))
-        except PhoneError as error:
-            raise pulumi.RunError(str(error)) from None
+    login = lab_login.read(lab.ssh)
     drains = battery.drains(lab.battery.drain_below, lab.battery.drain_above)
     daemon = daemon_json.wanted(
         registry_mirror=lab.engine.registry_mirror,
@@ -181,7 +174,9 @@ def _phones(lab: config.Lab, root: Path) -> dict[str, PhoneArgs]:
             ),
             address=phone.address,
             password=_password(lab),
-            private_key=private_key,
+            private_key=login.private_key,
+            key_in_agent=login.key_in_agent,
+            admission=login.admission,
             docker_config=daemon,
             routing=lab.routing,
             exchange_names=lab.engine.exchange_names,

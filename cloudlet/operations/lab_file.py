@@ -109,7 +109,8 @@ def text(answers: Answers, name: str = "") -> str:
     else:
         lines_of_wifi = ["  # The router must reserve each phone's address."]
     lines += [
-        f"  cloudlet:ssh: {{{login}}}",
+        "  # allowPasswords: the phones' password logs in over the USB cable only, not by wifi.",
+        f"  cloudlet:ssh: {{{login}, allowPasswords: cable}}",
         *lines_of_wifi,
         f"  cloudlet:wifi: {{{wifi}}}",
         "  cloudlet:stacks:",

@@ -161,6 +161,8 @@ def _lab(written: Configuration, root: Path, *, plain_stacks: bool) -> Lab:
         ssh=Ssh(
             user=written.ssh.user,
             private_key_file=from_root(root, written.ssh.private_key_file),
+            allow_passwords=written.ssh.allow_passwords,
+            admins=MappingProxyType(written.ssh.admins),
         ),
         password=written.password,
         wifi=wifi,

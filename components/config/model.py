@@ -11,6 +11,7 @@ from pydantic import BaseModel, ConfigDict, Field
 from pydantic.alias_generators import to_camel
 
 from . import addresses, fields
+from .admins import AdminName, PublicKey
 from .names import Domain, Name, WrittenTarget
 
 Role = Literal["manager", "worker"]
@@ -85,6 +86,16 @@ class WrittenSsh(_Written):
     user: fields.User = Field(description="the user on every phone, for example cloudlet")
     private_key_file: fields.KeyFile = Field(
         description="the path of the private key, for example ~/.ssh/id_ed25519"
+    )
+    allow_passwords: Literal["cable", "anywhere"] | None = Field(
+        default=None,
+        description="where the phones' password logs in: cable (over the USB cable only) or "
+        "anywhere. If this setting is missing, it logs in anywhere, and cloudlet warns",
+    )
+    admins: dict[AdminName, PublicKey] = Field(
+        default_factory=dict[str, str],
+        description="the public keys that log in, by name, as in {ada: ssh-ed25519 AAAA…}; yours "
+        "must be among them. If this setting is missing, cloudlet installs your key only",
     )
 
 

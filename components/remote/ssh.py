@@ -19,7 +19,9 @@ import paramiko
 
 from components.project.hints import hint, set_secret
 
+from . import agent
 from .channels import open_session
+from .only_keys import only_keys, takes_only_keys
 from .reasons import reason
 from .sockets import dial
 
@@ -270,7 +272,8 @@ def load_key(path: str) -> paramiko.PKey:
     """Our private key.
 
     Raises:
-        PhoneError: the file is missing, needs a passphrase, or is no private key.
+        PhoneError: the file is missing, is no private key, or has a passphrase and ssh-agent
+            lacks it.
     """
     try:
         return paramiko.PKey.from_path(Path(path).expanduser())
@@ -279,10 +282,10 @@ def load_key(path: str) -> paramiko.PKey:
             f"ssh.privateKeyFile: {path} does not exist; make one with ssh-keygen -t ed25519"
         ) from None
     except (paramiko.PasswordRequiredException, TypeError):
-        raise PhoneError(
-            f"ssh.privateKeyFile: {path} has a passphrase, which cloudlet cannot type; use a key "
-            "without one"
-        ) from None
+        try:
+            return agent.key_for(path)
+        except agent.AgentError as error:
+            raise PhoneError(str(error)) from None
     except (paramiko.SSHException, ValueError, OSError):
         raise PhoneError(f"ssh.privateKeyFile: {path} is not a readable private key") from None
 
@@ -357,6 +360,8 @@ def _log_in(transport: paramiko.Transport, host: Host, password: str) -> None:
         transport, host, lambda: transport.auth_interactive(host.user, answer)
     ):
         return
+    if takes_only_keys(transport, host.user):
+        raise AuthenticationError(only_keys(host.name, host.key_file))
     raise AuthenticationError(
         f"{host.name}: {host.user}@{host.host} accepts neither the key {host.key_file} nor the "
         "password; check ssh.user, and set the phone's password with "
