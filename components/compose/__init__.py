@@ -1,30 +1,34 @@
 """Reads compose files into typed values. Pure: no Pulumi, no Docker, no input or output of its
 own."""
 
-from .loader import ComposeFile, load, load_compose, load_files, required_variables
-from .model import (
-    Attachment,
-    Build,
-    Content,
-    FileReference,
-    Healthcheck,
-    Logging,
-    Mount,
-    Network,
-    Placement,
-    Port,
-    Replacement,
-    Resources,
-    RestartPolicy,
-    Service,
-    StackSpec,
-    UpdatePolicy,
-)
-from .origin import Origin
-from .report import ComposeError
-from .stack_conflicts import conflicts
-from .unused import misspelt_secrets, unused_variables
-from .yaml_text import decoded
+from importlib import import_module
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from .loader import ComposeFile, load, load_compose, load_files, required_variables
+    from .model import (
+        Attachment,
+        Build,
+        Content,
+        FileReference,
+        Healthcheck,
+        Logging,
+        Mount,
+        Network,
+        Placement,
+        Port,
+        Replacement,
+        Resources,
+        RestartPolicy,
+        Service,
+        StackSpec,
+        UpdatePolicy,
+    )
+    from .origin import Origin
+    from .report import ComposeError
+    from .stack_conflicts import conflicts
+    from .unused import misspelt_secrets, unused_variables
+    from .yaml_text import decoded
 
 __all__ = [
     "Attachment",
@@ -55,3 +59,17 @@ __all__ = [
     "required_variables",
     "unused_variables",
 ]
+_MODULES = ("model", "origin", "report", "yaml_text", "stack_conflicts", "unused", "loader")
+
+
+def _load(name: str) -> object:
+    """Loads the parser only when somebody uses it: `ps` needs just the names of some labels."""
+    if name in __all__:
+        for module in (import_module(f"{__name__}.{each}") for each in _MODULES):
+            if name in vars(module):
+                return globals().setdefault(name, vars(module)[name])
+    raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+
+
+if not TYPE_CHECKING:
+    __getattr__ = _load

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from typing import TYPE_CHECKING
 
-from .node import Node
+if TYPE_CHECKING:
+    from .node import Node
 
 # `docker stack deploy` sets these labels on everything that it makes for a stack. So does cloudlet.
 NAMESPACE_LABEL = "com.docker.stack.namespace"
@@ -22,6 +24,8 @@ LEAVES_VOLUME_LABEL = "cloudlet.leaves-volume"
 ONE_WRITER_LABEL = "cloudlet.one-writer"
 ON = ("true", "yes", "on", "1")
 OFF = ("false", "no", "off", "0")
+# The ports of guards, above those that Linux chooses for outgoing connections.
+GUARD_PORTS = range(61000, 65536)
 # cloudlet sets these labels on every node, besides those in the lab's file.
 PHONE_LABEL = "cloudlet.phone"
 ARCHITECTURE_LABEL = "cloudlet.arch"

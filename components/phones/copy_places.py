@@ -5,11 +5,16 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import datetime
+from typing import TYPE_CHECKING
 
-from components.compose import Service, StackSpec
 from components.compose.names import BACKUP_LABEL
 from components.config import Backup, Phone
+from components.project.spans import span
 
+if TYPE_CHECKING:
+    from components.compose import Service, StackSpec
+
+READ_SCRIPT = "read_copies.sh"
 # The user on each phone as whom other phones leave their copies.
 GUEST = "cloudlet-copies"
 # One more than the phone that has the volume may die.
@@ -88,14 +93,6 @@ def moment(made: str) -> datetime:
 def age(made: str, now: datetime) -> str:
     """How old a copy is; ``made`` is restic's time in UTC."""
     return span(int((now - moment(made)).total_seconds()))
-
-
-def span(seconds: int) -> str:
-    """A time for a person, in its largest unit, such as ``3 h``."""
-    for length, unit in ((86400, "days"), (3600, "h"), (60, "min")):
-        if seconds >= (2 * length if unit == "days" else length):
-            return f"{seconds // length} {unit}"
-    return f"{max(0, seconds)} s"
 
 
 def _command(service: Service, volume: str, stack: str) -> str:

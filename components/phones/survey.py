@@ -11,10 +11,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Literal
 
-from components.dynamic import checked, echo
-from components.dynamic.memo import forget, once
 from components.remote import shell
 from components.remote.logins import connect
+from components.remote.scripts import checked
 from components.remote.ssh import Host, PhoneError
 
 # A refresh reads all resources of a phone at almost the same time.
@@ -173,6 +172,9 @@ def recent(host: Host) -> Survey | None:
 
     ``None`` if the phone cannot be reached; that is printed once.
     """
+    # Not at the top: these load Pulumi's SDK, which `status` does not need.
+    from components.dynamic import echo  # noqa: PLC0415
+    from components.dynamic.memo import once  # noqa: PLC0415
 
     def ask() -> Survey | None:
         try:
@@ -186,6 +188,8 @@ def recent(host: Host) -> Survey | None:
 
 def outdated(host: Host) -> None:
     """Call this after a change of the phone: the next :func:`recent` reads it again."""
+    from components.dynamic.memo import forget  # noqa: PLC0415
+
     forget(_key(host))
 
 

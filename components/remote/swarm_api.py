@@ -6,14 +6,15 @@ import time
 from collections.abc import Callable, Generator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass
-from typing import Any
-
-import pulumi
+from typing import TYPE_CHECKING, Any
 
 from components.compose.names import PHONE_LABEL
 from components.dial import ELECTION_SECONDS, LEADERLESS, no_answer
 from components.remote.engine_api import Engine, EngineError, NoLeaderError, engine
 from components.remote.ssh import Host, PhoneError, UnreachableError
+
+if TYPE_CHECKING:
+    import pulumi
 
 # The address where a manager listens for the others.
 LISTEN = "0.0.0.0:2377"

@@ -12,10 +12,9 @@ from collections.abc import Container, Iterable, Iterator, Mapping
 from dataclasses import replace
 
 from components.compose import Service, StackSpec, storage
-from components.compose.names import OFF, ONE_WRITER_LABEL
+from components.compose.names import GUARD_PORTS, OFF, ONE_WRITER_LABEL
 
-# Above the ports that Linux chooses for outgoing connections.
-PORTS = range(61000, 65536)
+PORTS = GUARD_PORTS
 
 
 def guarded(stacks: Mapping[str, StackSpec], reserved: Iterable[int] = ()) -> dict[str, StackSpec]:

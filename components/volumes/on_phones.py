@@ -8,8 +8,8 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from typing import Any
 
-from components.dynamic import run_script
 from components.remote.engine_api import engine
+from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, connect
 from components.services.constraints import Node
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import cached_property
 
-from components.phones.copy_places import age, kept
+from components.phones.copy_places import READ_SCRIPT, age, kept
 from components.project.hints import hint
 from components.remote.ssh import Host, PhoneError
 
@@ -16,7 +16,7 @@ from . import on_phones
 from .choosing import Choice
 from .locating import Census, HomeError, choose_hint
 
-COPIES = "read_copies.sh"
+COPIES = READ_SCRIPT
 
 
 @dataclass(frozen=True, kw_only=True)
