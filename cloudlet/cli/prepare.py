@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import atexit
+import gc
 import os
+import sys
 from importlib import import_module
 from pathlib import Path
 from types import ModuleType
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 from cloudlet import lab_files, project
 from cloudlet.operations.pulumi_cli import PulumiStack
@@ -18,6 +21,7 @@ from components.project.hints import hint
 
 if TYPE_CHECKING:
     from cloudlet.operations.labs import Lab
+    from cloudlet.operations.reach import Reach
 
 
 def folder(*, create: bool = False) -> None:
@@ -68,6 +72,23 @@ def lab(name: str) -> Lab:
     from cloudlet.operations.labs import open_lab
 
     return open_lab(stack(name))
+
+
+def reach(name: str) -> Reach:
+    """As :func:`lab`, but quicker, and with only what a daily command needs."""
+    from cloudlet.operations.reach import open_reach
+
+    return open_reach(stack(name))
+
+
+def load_less() -> None:
+    """For commands that spend most of their time on imports; call it before they load SSH."""
+    # Nearly all objects are modules, which never become garbage.
+    gc.set_threshold(100_000)
+    atexit.register(gc.freeze)
+    # paramiko imports it for `Match exec` in SSH's settings, which cloudlet never reads. It takes
+    # as long as paramiko itself, and paramiko works without it.
+    cast("dict[str, object]", sys.modules).setdefault("invoke", None)
 
 
 def load_test() -> ModuleType:

@@ -2,23 +2,23 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from functools import partial
 
 from cloudlet.toolchain.tables import table
-from components.dynamic import run_script
-from components.phones.copy_places import age, moment, span
+from components.phones.copy_places import READ_SCRIPT, age, moment
 from components.project.hints import hint
-from components.remote.ssh import Host, PhoneError, connect
-from components.volumes.recovery import COPIES
+from components.project.spans import span
+from components.remote.logins import connect
+from components.remote.scripts import run_script
+from components.remote.ssh import Host, PhoneError
 
 from .errors import OperationError
 from .labs import Lab
 from .parallel import gather
-from .volumes import size
+from .problems import Problem
 
 SECONDS = 30.0
 # Unpacking a large volume on a slow phone.
@@ -72,7 +72,7 @@ def _ask(host: Host) -> Report:
 def run(host: Host, *arguments: str, seconds: float = SECONDS) -> str:
     """What ``read_copies.sh`` prints on a phone."""
     with connect(host) as session:
-        return run_script(session, COPIES, *arguments, seconds=seconds)
+        return run_script(session, READ_SCRIPT, *arguments, seconds=seconds)
 
 
 def parse(phone: str, text: str) -> Report:
@@ -122,25 +122,44 @@ def newest(reports: Mapping[str, Report]) -> list[Copied]:
     return sorted(found.values(), key=lambda one: one.volume)
 
 
-def report(every: int, copied: Sequence[Copied], now: float | None = None) -> str:
-    """A table for `make status`, and a line for each copy that is overdue or failed."""
-    if not copied:
-        return NOTHING_YET
-    now = time.time() if now is None else now
+def report(copied: Sequence[Copied], now: float) -> str:
+    """A table for `make status`."""
     rows = [
         (one.volume, one.phone or "-", ago(one.made, now), ", ".join(one.places) or "-")
         for one in copied
     ]
-    return "\n".join([*table([COLUMNS, *rows]), *warnings(every, copied, now)])
+    return "\n".join(table([COLUMNS, *rows])) if rows else NOTHING_YET
 
 
-def warnings(every: int, copied: Iterable[Copied], now: float | None = None) -> Iterator[str]:
-    """What is wrong with the copies, a line each."""
-    now = time.time() if now is None else now
+def problems(every: int, copied: Iterable[Copied], now: float) -> Iterator[Problem]:
+    """The copies that are late or have failed."""
     for one in copied:
         if one.failed:
             what = "is missing on" if one.places else "failed:"
-            yield f"{one.volume}: the copy from {ago(one.tried, now)} {what} {one.failed}"
+            yield Problem(
+                kind="copy-failed",
+                subject=one.volume,
+                message=f"{one.volume}: the copy from {ago(one.tried, now)} {what} {one.failed}; "
+                "remove the cause, and the phone retries by itself",
+            )
+        if one.used and now - one.made > 2 * every:
+            advice = (
+                f"unless {one.phone} is still copying, `{hint('drill-reboot', phone=one.phone)}` "
+                "restarts it with its program for copies"
+                if one.phone
+                else "the phone that uses the volume does not answer, so start it"
+            )
+            yield Problem(
+                kind="copy-late",
+                subject=one.volume,
+                message=f"{one.volume}: a new copy is late (cloudlet makes one every "
+                f"{span(every)})" + ("" if one.failed else f"; {advice}"),
+            )
+
+
+def losses(copied: Iterable[Copied], now: float) -> Iterator[str]:
+    """A line for each volume that has shrunk. The user may have deleted the data on purpose."""
+    for one in copied:
         if one.shrank and now - moment(one.shrank[1]).timestamp() < SHRANK_SECONDS:
             advice = hint(
                 "restore", volumes=one.volume.partition("@")[0], at=written(one.shrank[0])
@@ -148,11 +167,6 @@ def warnings(every: int, copied: Iterable[Copied], now: float | None = None) -> 
             yield (
                 f"{one.volume}: lost more than half of its data. If you did not want this, "
                 f"`{advice}` restores the last copy before the loss"
-            )
-        if one.used and now - one.made > 2 * every:
-            yield (
-                f"{one.volume}: a new copy is late (cloudlet makes one every {span(every)})"
-                + ("" if one.phone else "; the phone that uses the volume does not answer")
             )
 
 
@@ -188,6 +202,8 @@ def check(lab: Lab, echo: Callable[[str], None]) -> None:
 
 
 def _test(lab: Lab, one: Copied) -> str:
+    from .volumes import size  # noqa: PLC0415  `status` does not need this slow module
+
     if not one.phone:
         raise PhoneError("not tested, because the phone that has this volume does not answer")
     told = run(lab.hosts[one.phone], "check", one.volume, seconds=CHECK_SECONDS)

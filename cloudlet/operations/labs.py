@@ -2,21 +2,21 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from cloudlet.toolchain.layout import here
-from cloudlet.toolchain.project import DEFAULT_STACK
 from components import config
 from components.config.lab import Lab as Configured
-from components.project.hints import hint
 from components.remote.ssh import Host
 
+from . import plain_file, recorded
 from .errors import OperationError
+from .plain_file import NAMESPACE
 from .pulumi_cli import ROOT, PulumiStack
-
-NAMESPACE = "cloudlet:"
+from .reach import check_simulator_runs
+from .recorded import Recorded
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -55,11 +55,36 @@ def open_lab(stack: PulumiStack) -> Lab:
             simulated phones do not run.
     """
     lab = configured(stack)
-    # This key exists as long as the simulated phones.
-    key = lab.ssh.private_key_file
-    if stack.name == DEFAULT_STACK and here().generated in key.parents and not key.exists():
-        raise OperationError(f"the simulated lab is not running; `{hint('up')}` starts it")
-    known = stack.outputs()
+    check_simulator_runs(stack, lab.ssh.private_key_file)
+    return _lab(stack, lab, stack.outputs())
+
+
+def open_without_secrets(stack: PulumiStack) -> tuple[Lab, Recorded]:
+    """As :func:`open_lab`, for commands that only look: a secret may be :data:`plain_file.HIDDEN`.
+
+    It starts Pulumi only if the files are unusual or have a mistake, so it needs no passphrase.
+    """
+    lab = _configured_without_secrets(stack) or configured(stack)
+    check_simulator_runs(stack, lab.ssh.private_key_file)
+    known = recorded.read(stack)
+    return _lab(stack, lab, known.outputs), known
+
+
+def _configured_without_secrets(stack: PulumiStack) -> Configured | None:
+    written = plain_file.settings(stack.file)
+    if written is None:
+        return None
+    values = {key: it if isinstance(it, str) else json.dumps(it) for key, it in written.items()}
+    encrypted = {key for key, text in values.items() if plain_file.HIDDEN in text}
+    if encrypted & {"phones", "ssh"}:
+        return None
+    try:
+        return config.load(values, root=ROOT, encrypted=encrypted)
+    except config.ConfigError:
+        return None
+
+
+def _lab(stack: PulumiStack, lab: Configured, known: Mapping[str, Any]) -> Lab:
     return Lab(
         stack=stack,
         configured=lab,
@@ -77,8 +102,8 @@ def own_values(stack: PulumiStack) -> dict[str, dict[str, Any]]:
     }
 
 
-def hosts(configured: Configured, recorded: Mapping[str, Any]) -> dict[str, Host]:
-    """How to reach each phone. ``recorded`` is the output ``phones`` of the last `up`."""
+def hosts(configured: Configured, known: Mapping[str, Any]) -> dict[str, Host]:
+    """How to reach each phone. ``known`` is the output ``phones`` of the last `up`."""
     return {
         name: Host(
             name=name,
@@ -86,7 +111,7 @@ def hosts(configured: Configured, recorded: Mapping[str, Any]) -> dict[str, Host
             port=phone.ssh_port,
             user=configured.ssh.user,
             key_file=str(configured.ssh.private_key_file),
-            host_key=phone.host_key or recorded.get(name, {}).get("hostKey") or "",
+            host_key=phone.host_key or known.get(name, {}).get("hostKey") or "",
         )
         for name, phone in configured.phones.items()
     }

@@ -1,37 +1,48 @@
-"""Follows a service's log, from all its tasks, through any manager that answers."""
+"""Prints the log of a service or a stack, from all tasks, through any manager that answers."""
 
 from __future__ import annotations
 
-from components.remote.engine_api import engine
-from components.remote.ssh import Host
+import os
+from dataclasses import dataclass
 
-from . import ssh_command
-from .errors import OperationError
-from .labs import Lab
-from .parallel import first_answer
+from components.remote import shell
 
-SECONDS = 10.0
+from . import running, service_names, ssh_command
+from .reach import Reach
+
 # So many old lines of each task are shown first.
 LINES = 100
 
 
-def follow(lab: Lab, service: str) -> int:
-    """Prints the log of ``service`` (Swarm's name: ``STACK_SERVICE``) until Ctrl-C.
+@dataclass(frozen=True, kw_only=True)
+class Wanted:
+    """``since`` and ``tail`` are as Docker takes them, or empty."""
 
-    Returns the exit code of ``docker service logs``, or 0 after Ctrl-C.
+    since: str = ""
+    tail: str = ""
+    follow: bool = True
+    timestamps: bool = False
+
+    def options(self) -> list[str]:
+        """For ``docker service logs``. Who asks for a time wants all lines since then."""
+        return [
+            f"--tail={self.tail or ('all' if self.since else LINES)}",
+            *([f"--since={self.since}"] if self.since else []),
+            *(["--follow"] if self.follow else []),
+            *(["--timestamps"] if self.timestamps else []),
+        ]
+
+
+def show(reach: Reach, name: str, wanted: Wanted) -> int:
+    """Returns the exit code of ``docker service logs``, or 0 after Ctrl-C.
 
     Raises:
         OperationError: no manager answers, or the swarm has no such service.
     """
-    manager, services = first_answer(lab.managers, _services, SECONDS, "which services there are")
-    if service not in services:
-        raise OperationError(
-            f"the swarm has no service {service!r}; it has {', '.join(services) or 'none'}"
-        )
-    command = ["docker", "service", "logs", "--follow", "--tail", str(LINES), service]
+    manager, found = running.ask(reach.managers)
+    names = [service.name for service in service_names.services(name, found, reach.recorded)]
+    command = ["sh", "-c", shell.text("logs.sh"), "sh", " ".join(wanted.options()), *names]
+    # The script runs until its input ends, so ssh gets a pipe that ends with this process.
+    reader, _writer = os.pipe()
+    os.dup2(reader, 0)
     return ssh_command.watch(manager, command)
-
-
-def _services(host: Host, seconds: float) -> list[str]:
-    with engine(host, seconds) as client:
-        return sorted(service["Spec"]["Name"] for service in client.get("/services"))

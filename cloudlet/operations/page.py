@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from html import escape
@@ -14,13 +14,9 @@ from components.remote.ssh import PhoneError
 
 from .nodes import Node
 from .running import NOTHING, Running, Service
-from .status import Sight, node_of
+from .status import EMPTY_PERCENT, HOT_CELSIUS, Sight, node_of
 
 _STYLE = Path(__file__).with_name("page.css")
-# Above this temperature, a battery ages fast and may swell; below this charge, the phone may soon
-# be off.
-_HOT_CELSIUS = 45.0
-_EMPTY_PERCENT = 20
 _FULL_MEMORY = 0.9
 
 
@@ -28,8 +24,8 @@ _FULL_MEMORY = 0.9
 class Lab:
     """The data of the page. ``pages`` are addresses by title, from the program's outputs.
 
-    ``running`` is ``None`` if no manager answers. ``notes`` are sentences. ``graphs`` is a table in
-    HTML, or empty.
+    ``running`` is ``None`` if no manager answers. ``headline``, ``problems`` and ``notes`` are
+    sentences. ``graphs`` is a table in HTML, or empty.
     """
 
     name: str
@@ -40,6 +36,8 @@ class Lab:
     notes: Iterable[str]
     at: datetime
     graphs: str = ""
+    headline: str = ""
+    problems: Sequence[str] = ()
 
 
 def html(lab: Lab, reload_seconds: int = 30) -> str:
@@ -53,12 +51,13 @@ def html(lab: Lab, reload_seconds: int = 30) -> str:
             f"<title>cloudlet: {escape(lab.name)}</title>",
             f"<style>\n{_STYLE.read_text(encoding='utf-8')}</style></head><body>",
             *_head(lab),
+            *_verdict(lab),
             '<main class="phones">',
             *(line for name in lab.phones for line in _phone(lab, name)),
             "</main>",
             *_services(lab),
             lab.graphs,
-            *_notes(lab.notes),
+            *_list("notes", lab.notes),
             "</body></html>\n",
         )
     )
@@ -73,6 +72,13 @@ def _head(lab: Lab) -> Iterator[str]:
     for title, address in lab.pages.items():
         yield f'<a href="{escape(address)}">{escape(title)}</a>'
     yield f"<time>{lab.at:%Y-%m-%d %H:%M:%S}</time></header>"
+
+
+def _verdict(lab: Lab) -> Iterator[str]:
+    mark = "bad" if lab.problems else "good"
+    yield f'<section class="verdict {mark}"><p class="sum {mark}">{escape(lab.headline)}</p>'
+    yield from _list("problems", lab.problems)
+    yield "</section>"
 
 
 def _managers(sight: Sight) -> tuple[int, int]:
@@ -112,9 +118,9 @@ def _mark(lab: Lab, name: str) -> tuple[str, str]:
         return "bad", node.state
     if node is not None and node.availability != "active":
         return "warn", node.availability
-    if seen.battery_celsius is not None and seen.battery_celsius >= _HOT_CELSIUS:
+    if seen.battery_celsius is not None and seen.battery_celsius >= HOT_CELSIUS:
         return "warn", "hot"
-    if seen.battery_percent is not None and seen.battery_percent < _EMPTY_PERCENT:
+    if seen.battery_percent is not None and seen.battery_percent < EMPTY_PERCENT:
         return "warn", "battery low"
     return "good", "well" if node is None else node.state
 
@@ -157,7 +163,7 @@ def _condition(seen: Survey) -> Iterator[str]:
 
 
 def _bar(name: str, share: float, words: str) -> str:
-    low = share * 100 < _EMPTY_PERCENT if name == "battery" else share > _FULL_MEMORY
+    low = share * 100 < EMPTY_PERCENT if name == "battery" else share > _FULL_MEMORY
     width = round(100 * min(max(share, 0), 1))
     return (
         f'<dt>{name}</dt><dd><span class="bar{" low" if low else ""}">'
@@ -207,7 +213,7 @@ def _service_mark(service: Service) -> str:
     return "warn" if service.running else "bad"
 
 
-def _notes(notes: Iterable[str]) -> Iterator[str]:
-    lines = [f"<li>{escape(note)}</li>" for note in notes]
+def _list(kind: str, sentences: Iterable[str]) -> Iterator[str]:
+    lines = [f"<li>{escape(sentence)}</li>" for sentence in sentences]
     if lines:
-        yield from ('<ul class="notes">', *lines, "</ul>")
+        yield from (f'<ul class="{kind}">', *lines, "</ul>")

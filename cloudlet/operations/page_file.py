@@ -8,20 +8,18 @@ from pathlib import Path
 
 from components.remote.ssh import PhoneError
 
-from . import last_day, page, running, status
+from . import health, health_report, last_day, page
 from .errors import OperationError
-from .labs import Lab
-from .status import Sight
+from .problems import Problem
 
 
-def write(file: Path, lab: Lab, sight: Sight, notes: Sequence[str] = ()) -> None:
+def write(file: Path, seen: health.Seen, problems: Sequence[Problem]) -> None:
     """Writes the page in one step, because a browser may read the file at this moment.
-
-    ``notes`` are lines about the lab, besides those about its phones.
 
     Raises:
         OperationError: there is no such folder, or it may not be written to.
     """
+    lab, sight = seen.lab, seen.sight
     answering = [
         host for host in lab.managers if not isinstance(sight.phones[host.name], PhoneError)
     ]
@@ -30,12 +28,11 @@ def write(file: Path, lab: Lab, sight: Sight, notes: Sequence[str] = ()) -> None
             name=lab.stack.name,
             phones=lab.configured.phones,
             sight=sight,
-            running=running.running(answering),
+            running=seen.running,
             pages=lab.pages,
-            notes=[
-                *status.notes(lab.configured.phones, sight, lab.configured.registry_phone),
-                *notes,
-            ],
+            headline=health_report.headline(seen, problems),
+            problems=[problem.message for problem in problems],
+            notes=health.notes(seen),
             at=datetime.now().astimezone(),
             graphs=last_day.graphs(lab, answering),
         )

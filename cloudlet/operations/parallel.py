@@ -57,6 +57,29 @@ def gather(
     return answers
 
 
+def in_background(job: Callable[[], T]) -> Callable[[], T]:
+    """Starts ``job``. The returned function waits for its result, or raises its error.
+
+    Unlike the threads of a pool, this one does not keep the process alive after Ctrl-C.
+    """
+    done: queue.SimpleQueue[tuple[T] | BaseException] = queue.SimpleQueue()
+
+    def run() -> None:
+        try:
+            done.put((job(),))
+        except BaseException as error:  # noqa: BLE001  raised again in the thread that asks
+            done.put(error)
+
+    def result() -> T:
+        answer = done.get()
+        if isinstance(answer, BaseException):
+            raise answer
+        return answer[0]
+
+    threading.Thread(target=run, daemon=True).start()
+    return result
+
+
 def first_answer(
     managers: Sequence[Host], ask: Callable[[Host, float], T], seconds: float, what: str
 ) -> tuple[Host, T]:

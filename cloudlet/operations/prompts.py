@@ -54,6 +54,11 @@ def secret(variable: str, what: str, *, twice: bool = False) -> str:
         return given
     if not sys.stdin.isatty():
         raise OperationError(f"cloudlet needs {what}: set {variable}, or run this on a terminal")
+    return typed_secret(what, twice=twice)
+
+
+def typed_secret(what: str, *, twice: bool = False) -> str:
+    """What the user types without seeing it. Raises OperationError for an empty line."""
     while True:
         given = _read(getpass.getpass, f"{what[0].upper()}{what[1:]}: ")
         if not given:

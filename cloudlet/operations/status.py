@@ -1,4 +1,4 @@
-"""Prints a table of the whole lab as it is now, with the phones that do not answer."""
+"""Looks at all phones as they are now, for the table and the problems of `status`."""
 
 from __future__ import annotations
 
@@ -6,20 +6,18 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 
-from cloudlet.toolchain.project import DEFAULT_STACK
-from cloudlet.toolchain.tables import table
 from components.config.lab import Phone
 from components.dial import MAJORITY_LOST, WAYS_OUT
 from components.images.registry_place import lost
 from components.members import quorum
 from components.phones import battery
 from components.phones.survey import Survey, survey
-from components.project.hints import hint, simulator_hint
+from components.project.hints import hint
 from components.remote.ssh import Host, PhoneError
 
-from .labs import Lab
 from .nodes import WHAT, Node, first_list, listed_by
 from .parallel import Answers, gather, no_answer
+from .problems import Problem
 
 # Longer than we wait for a phone that is off or whose Docker does not answer, so that the table has
 # the real reason.
@@ -28,6 +26,12 @@ SECONDS = 6.0
 SLOW_SECONDS = 30.0
 DOCKER_SECONDS = 4.0
 NOTHING = "-"
+# Above this temperature, a battery ages fast and may swell; below this charge, the phone may soon
+# be off.
+HOT_CELSIUS = 45.0
+EMPTY_PERCENT = 20
+# With less, Docker cannot pull a usual image, and a database soon cannot write.
+FULL_DISK_MB = 200
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -42,19 +46,6 @@ class Sight:
     nodes: Sequence[Node] | None
     no_nodes: str
     listing: frozenset[str] = frozenset()
-
-
-def report(lab: Lab, sight: Sight) -> str:
-    """The table, and below it the reason for every missing value."""
-    lines = table([COLUMNS, *rows(lab.configured.phones, sight)])
-    below = list(notes(lab.configured.phones, sight, lab.configured.registry_phone))
-    limits = lab.configured.battery
-    below += batteries(limits.ceiling, sight, untried=limits.untried_switches)
-    if lab.stack.name == DEFAULT_STACK:
-        below.append(
-            f"These phones are simulated: `{simulator_hint('status')}` shows their containers."
-        )
-    return "\n".join([*lines, "", *below] if below else lines)
 
 
 def look(
@@ -117,46 +108,67 @@ def node_of(phone: str, seen: Survey | PhoneError, nodes: Sequence[Node]) -> Nod
     )
 
 
-def notes(phones: Mapping[str, Phone], sight: Sight, registry: str = "") -> Iterator[str]:
-    """One sentence for each problem that does not fit into the table. ``registry`` is the phone
-    with the lab's registry."""
+def problems(phones: Mapping[str, Phone], sight: Sight, registry: str = "") -> Iterator[Problem]:
+    """What is wrong with phones and members. ``registry`` is the phone with the lab's registry."""
     # A problem on this computer, such as a missing key, is the same for each phone.
-    yield from dict.fromkeys(_of_phones(sight))
+    yield from {it.message: it for it in _of_phones(sight)}.values()
     if registry and isinstance(sight.phones[registry], PhoneError):
         there = (name for name, seen in sight.phones.items() if not isinstance(seen, PhoneError))
-        yield lost(registry, next(there, "…"))
+        yield Problem(kind="registry", subject=registry, message=lost(registry, next(there, "…")))
     if sight.no_nodes:
-        yield sight.no_nodes
+        yield Problem(kind="no-manager", subject="", message=sight.no_nodes)
         return
     nodes = sight.nodes or ()
     if few := _too_few(sight):
-        yield few
+        yield Problem(kind="majority-lost", subject="", message=few)
     members = [(name, node_of(name, seen, nodes)) for name, seen in sight.phones.items()]
     for name, node in members:
-        if node is not None and node.role != phones[name].role:
-            yield f"{name} must be a {phones[name].role}; `{hint('refresh up')}` changes its role"
-        elif node is not None and node.drained:
-            yield (
-                f"{name} runs no services for now, because its battery is {node.drained}; the "
-                "phones bring it back by themselves"
-            )
-        elif node is not None and _has_left(sight.phones[name], node):
-            yield f"{name} has left the swarm; with `{hint('refresh up')}` it joins again"
+        if fault := _of_member(phones[name], sight.phones[name], node):
+            yield Problem(kind="member", subject=name, message=f"{name} {fault}")
     known = {node.id for _, node in members if node}
     for node in nodes:
         if node.id in known:
             continue
+        name = node.phone or node.hostname
         if node.phone in phones:
-            what = f"an old entry of {node.phone} ({node.id}, {node.state})"
+            what = f"an old entry of {name} ({node.id}, {node.state})"
         else:
-            what = (
-                f"{node.phone or node.hostname} ({node.id}, {node.state}), which is not in the "
-                "lab's file"
-            )
-        yield (
-            f"The swarm also lists {what}; run `docker node rm --force {node.id}` on a manager to "
-            "remove it"
+            what = f"{name} ({node.id}, {node.state}), which is not in the lab's file"
+        yield Problem(
+            kind="unknown-node",
+            subject=name,
+            message=f"The swarm also lists {what}; run `docker node rm --force {node.id}` on a "
+            "manager to remove it",
         )
+
+
+def _of_member(phone: Phone, seen: Survey | PhoneError, node: Node | None) -> str:
+    """How the phone's place in the swarm differs from the lab's file, after the phone's name."""
+    repair = f"`{hint('refresh up')}`"
+    # Otherwise, a different problem already has the cause.
+    works = isinstance(seen, Survey) and seen.docker.state == "running"
+    if node is None:
+        return f"is no member of the swarm; with {repair} it joins" if works else ""
+    if node.role != phone.role:
+        return f"must be a {phone.role}; {repair} changes its role"
+    if node.drained:
+        return (
+            f"runs no services for now, because its battery is {node.drained}; the phones bring "
+            "it back by themselves"
+        )
+    if _has_left(seen, node):
+        return f"has left the swarm; with {repair} it joins again"
+    if works and (node.state != "ready" or (node.role == "manager" and not node.reachable)):
+        return (
+            "answers you, but the managers do not reach it; if this does not change, check its "
+            f"wifi, and run {repair}"
+        )
+    if node.availability != phone.availability:
+        return (
+            f"has the availability {node.availability}, but the lab's file says "
+            f"{phone.availability}; {repair} changes it"
+        )
+    return ""
 
 
 def batteries(ceiling: int, sight: Sight, *, untried: bool = False) -> list[str]:
@@ -172,12 +184,25 @@ def batteries(ceiling: int, sight: Sight, *, untried: bool = False) -> list[str]
     ]
 
 
-def _of_phones(sight: Sight) -> Iterator[str]:
+def _of_phones(sight: Sight) -> Iterator[Problem]:
     for name, seen in sight.phones.items():
         if isinstance(seen, PhoneError):
-            yield str(seen)
-        elif why := _without_docker(name, seen.docker.state):
-            yield f"{name}: {why}"
+            yield Problem(kind="phone-silent", subject=name, message=str(seen))
+            continue
+        for kind, fault in _conditions(name, seen):
+            yield Problem(kind=kind, subject=name, message=f"{name}: {fault}")
+
+
+def _conditions(phone: str, seen: Survey) -> Iterator[tuple[str, str]]:
+    if why := _without_docker(phone, seen.docker.state):
+        yield "docker", why
+    if seen.battery_celsius is not None and seen.battery_celsius >= HOT_CELSIUS:
+        yield "battery-hot", f"its battery has {seen.battery_celsius:.0f} °C; cool the phone"
+    if seen.battery_percent is not None and seen.battery_percent < EMPTY_PERCENT:
+        yield "battery-low", f"its battery has {seen.battery_percent} %; check its charger"
+    if seen.free_disk_mb is not None and seen.free_disk_mb < FULL_DISK_MB:
+        prune = hint("shell", phone=phone, cmd="docker image prune -a")
+        yield "disk-full", f"its disk has {seen.free_disk_mb} MB free; `{prune}` removes old images"
 
 
 def _without_docker(phone: str, state: str) -> str:

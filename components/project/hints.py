@@ -22,6 +22,7 @@ _ARGUMENTS: Final = {
     "file": ("backup",),
     "name": ("add",),
     "phone": ("restore", "drill"),
+    "port": (),
     "service": (),
     "volume": (),
 }
@@ -61,6 +62,13 @@ def set_secret(key: str) -> str:
     """The command that asks for a value, and writes it encrypted into the lab's file."""
     path = f"--path {_quoted(key)}" if "." in key else key
     return f"pulumi config set --stack {os.environ.get(LAB, '<lab>')} --secret {path}"
+
+
+def secret_hint(verb: str, name: str, *, stack: str | None = None) -> str:
+    """``cloudlet secret get NAME`` or ``make secret GET=NAME``; ``verb`` is get or set."""
+    if is_checkout(lab_folder()):
+        return hint(f"secret {option_hint(verb, name)}", stack=stack)
+    return hint(f"secret {verb} {_quoted(name)}", stack=stack)
 
 
 def _quoted(value: str) -> str:

@@ -12,6 +12,8 @@ from typing import Any
 from .ssh import Host, PhoneError, Session, connect
 
 _BLOCK = 65536
+# After a command, this keeps its channel open until our side ends; `Session.open_port` says why.
+ENDS_LAST = "; exec >/dev/null 2>&1; exec cat"
 
 
 @contextmanager
@@ -69,7 +71,7 @@ class Tunnel:
                 continue
             self._held.callback(_close, there)
             for source, target in ((here, there), (there, here)):
-                threading.Thread(target=_copy, args=(source, target), daemon=True).start()
+                threading.Thread(target=copy, args=(source, target), daemon=True).start()
 
     def _open(self) -> Any:
         for session in self._sessions:
@@ -80,7 +82,7 @@ class Tunnel:
         return session.open_port(self._there)
 
 
-def _copy(source: Any, target: Any) -> None:
+def copy(source: Any, target: Any) -> None:
     """Copies everything from one side to the other, and then tells the other side that it ended."""
     with contextlib.suppress(OSError, EOFError):
         while data := source.recv(_BLOCK):

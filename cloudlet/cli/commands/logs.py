@@ -1,16 +1,34 @@
 import click
 
-from cloudlet.cli import names, options, prepare
+from cloudlet.cli import daily_options, options, prepare
 from cloudlet.cli.root import Section, command
-
-_SERVICE = options.not_empty("a service", service="go_coffee_web")
 
 
 @command(Section.APPLICATIONS)
-@click.argument("service", callback=_SERVICE, shell_complete=names.services)
+@daily_options.service(daily_options.services_and_stacks)
+@click.option(
+    "--since",
+    type=daily_options.since,
+    default="",
+    metavar="TIME",
+    help="Only newer lines: 10m, 2h, 1d or 2026-12-24T18:00.",
+)
+@click.option(
+    "-n",
+    "--tail",
+    type=daily_options.tail,
+    default="",
+    metavar="N",
+    help="So many old lines of each task, or `all`. Default: 100; all with --since.",
+)
+@click.option("--no-follow", is_flag=True, help="End after the old lines.")
+@click.option("-t", "--timestamps", is_flag=True, help="Begin each line with its time.")
+@click.option("-f", "--follow", is_flag=True, hidden=True, expose_value=False)
 @options.stack
-def run(service: str, stack: str) -> int:
-    """Print and follow the log of a service."""
+def run(service: str, since: str, tail: str, no_follow: bool, timestamps: bool, stack: str) -> int:
+    """Print and follow the log of a service, or of a whole stack."""
+    prepare.load_less()
     from cloudlet.operations import logs
 
-    return logs.follow(prepare.lab(stack), service)
+    wanted = logs.Wanted(since=since, tail=tail, follow=not no_follow, timestamps=timestamps)
+    return logs.show(prepare.reach(stack), service, wanted)

@@ -1,27 +1,29 @@
+import sys
 from pathlib import Path
 
 import click
 
-from cloudlet.cli import options, prepare
+from cloudlet.cli import daily_options, options, prepare
 from cloudlet.cli.root import Section, command
 
 
 @command(Section.LAB)
+@click.option("--check", is_flag=True, help="Exit with 1 if the lab has a problem.")
+@daily_options.as_json
 @click.option("--html", type=options.FILE, help="Write it as a web page, too.")
 @options.stack
-def run(html: Path | None, stack: str) -> None:
-    """Print a table of all phones."""
-    from cloudlet.operations import copies, page_file, status
+def run(check: bool, as_json: bool, html: Path | None, stack: str) -> int:
+    """Say whether the lab is well, and print a table of all phones."""
+    prepare.load_less()
+    from cloudlet.operations import health, health_report
+    from cloudlet.operations.labs import open_without_secrets
 
-    lab = prepare.lab(stack)
-    sight = status.look(list(lab.hosts.values()), lab.managers)
-    print(status.report(lab, sight))
-    notes: list[str] = []
-    if lab.configured.backup is not None:
-        every, copied = lab.configured.backup.every, copies.newest(copies.look(lab))
-        print()
-        print(copies.report(every, copied))
-        notes = list(copies.warnings(every, copied))
+    seen = health.look(*open_without_secrets(prepare.stack(stack)))
+    problems = health.problems(seen)
+    print((health_report.as_json if as_json else health_report.text)(seen, problems))
     if html is not None:
-        page_file.write(html, lab, sight, notes)
-        print(f"wrote {html}")
+        from cloudlet.operations import page_file
+
+        page_file.write(html, seen, problems)
+        print(f"wrote {html}", file=sys.stderr if as_json else sys.stdout)
+    return 1 if check and problems else 0

@@ -39,7 +39,7 @@ def status(lab: Lab) -> str:
 def named(lab: Lab, fault: str) -> bool:
     """Whether `make status` names the fault of the database's copy."""
     return any(
-        line.startswith(f"{DATABASE}: ") and fault in line for line in status(lab).split("\n")
+        line.startswith(f"- {DATABASE}: ") and fault in line for line in status(lab).split("\n")
     )
 
 

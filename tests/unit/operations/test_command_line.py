@@ -31,6 +31,11 @@ from cloudlet.operations.pulumi_cli import PulumiStack
         (["restore", ""], "name the file of a backup, as in `make restore FILE=backups/"),
         (["shell", ""], "name a phone, as in `make shell PHONE=phone-2`"),
         (["logs", ""], "name a service, as in `make logs SERVICE=go_coffee_web`"),
+        (["exec", ""], "name a service, as in `make exec SERVICE=go_coffee_web`"),
+        (["restart", ""], "name a service, as in `make restart SERVICE=go_coffee_web`"),
+        (["forward", "", ""], "as in `make forward SERVICE=go_coffee_web PORT=8888`"),
+        (["secret", "set", "TOKEN", "hush"], "stays in your shell's history"),
+        (["secret", "get", "a b"], "a secret's name has letters, digits and _"),
         (["new-lab", ""], "name the lab, as in `make new-lab NAME=school`"),
         (["new-lab", "My lab"], "with lower-case letters, digits and hyphens"),
         (["status", "--stack", ""], "--stack is empty"),
@@ -77,9 +82,17 @@ def test_what_pulumi_says_last_is_the_message(pulumi: Pulumi, said: str, sentenc
     assert str(caught.value) == sentence
 
 
+@pytest.fixture
+def lab_file(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Path:
+    file = tmp_path / "Pulumi.lab.yaml"
+    monkeypatch.setenv("PULUMI_OPTION_CONFIG_FILE", str(file))
+    return file
+
+
 def test_a_mistake_in_the_file_is_told_by_its_key(
-    pulumi: Pulumi, capsys: pytest.CaptureFixture[str]
+    pulumi: Pulumi, capsys: pytest.CaptureFixture[str], lab_file: Path
 ) -> None:
+    lab_file.write_text("config: {cloudlet:phonez: {}}")
     pulumi.stdout = '{"cloudlet:phonez": {"value": "{}", "secret": false}}'
     assert cli.main(["status", "--stack", "lab"]) == 1
     assert "phonez: unknown key; did you mean phones?" in capsys.readouterr().err
@@ -87,12 +100,13 @@ def test_a_mistake_in_the_file_is_told_by_its_key(
 
 @pytest.mark.parametrize("command", [("status",), ("shell", "phone-1"), ("logs", "shop_web")])
 def test_a_simulated_lab_that_does_not_run_is_told_with_the_command_that_starts_it(
-    pulumi: Pulumi, capsys: pytest.CaptureFixture[str], command: tuple[str, ...]
+    pulumi: Pulumi, capsys: pytest.CaptureFixture[str], command: tuple[str, ...], lab_file: Path
 ) -> None:
     values = {
         "phones": {"phone-1": {"address": "10.213.1.11", "role": "manager"}},
         "ssh": {"user": "cloudlet", "privateKeyFile": ".cloudlet/labs/none/id_ed25519"},
     }
+    lab_file.write_text(json.dumps({"config": {f"cloudlet:{k}": it for k, it in values.items()}}))
     pulumi.stdout = json.dumps(
         {
             f"cloudlet:{key}": {"value": json.dumps(value), "secret": False}

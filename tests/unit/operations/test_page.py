@@ -16,9 +16,11 @@ from typing import Any
 
 import pytest
 
-from cloudlet.operations import page, page_file, running
+from cloudlet.operations import health, page, page_file
 from cloudlet.operations.errors import OperationError
+from cloudlet.operations.health import Seen
 from cloudlet.operations.nodes import Node
+from cloudlet.operations.recorded import Recorded
 from cloudlet.operations.running import Running, Service, Task
 from cloudlet.operations.status import Sight
 from components.phones.survey import Survey
@@ -149,6 +151,8 @@ def test_names_from_elsewhere_are_text_and_never_part_of_the_page() -> None:
         {"phone-2": seen("phone-2", wifi=wifi, facts={"model": evil})},
         name=evil,
         notes=[evil],
+        headline=evil,
+        problems=[evil],
         running=Running(services=[replace(SERVICE, name=evil, image=evil)], tasks=[]),
         pages={evil: f"http://{evil}"},
     )
@@ -158,36 +162,27 @@ def test_names_from_elsewhere_are_text_and_never_part_of_the_page() -> None:
     assert "main" in tags.names
 
 
-def test_dockers_answers_become_services_and_tasks() -> None:
-    service = {
-        "ID": "s1",
-        "Spec": {
-            "Name": "shop_web",
-            "Labels": {"com.docker.stack.namespace": "shop"},
-            "TaskTemplate": {"ContainerSpec": {"Image": "shop/web:1@sha256:00"}},
-        },
-        "ServiceStatus": {"RunningTasks": 2, "DesiredTasks": 2},
-    }
-    tasks = [
-        {"ServiceID": "s1", "NodeID": f"id-phone-{number}", "Status": {"State": "running"}}
-        for number in (1, 2)
-    ]
-    # A network's attachment is a task without a service.
-    stray = {"NodeID": "id-phone-1", "Status": {"State": "running"}}
-    assert running.parse([service], [*tasks, stray]) == RUNNING
-
-
-def test_the_file_is_written_in_one_step_and_a_wrong_place_is_a_sentence(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+def test_the_file_has_the_problems_of_status_and_a_wrong_place_is_a_sentence(
+    tmp_path: Path,
 ) -> None:
-    monkeypatch.setattr(page_file.running, "running", lambda hosts: RUNNING)
-    sight = lab().sight
-    made = lab_of(tmp_path, {"phone-1": "manager", "phone-2": "worker"})
-    page_file.write(tmp_path / "lab.html", made, sight)
-    assert "2 of 2 phones are well" in (tmp_path / "lab.html").read_text()
+    looked = Seen(
+        lab=lab_of(tmp_path, {"phone-1": "manager", "phone-2": "worker"}),
+        recorded=Recorded(stacks={"shop_web": "shop", "shop_db": "shop"}),
+        sight=lab().sight,
+        running=RUNNING,
+        reports={},
+        pages={},
+        copied=[],
+    )
+    (problem,) = health.problems(looked)
+    page_file.write(tmp_path / "lab.html", looked, [problem])
+    written = (tmp_path / "lab.html").read_text()
+    assert "The lab lab has 1 problem:" in written
+    assert f"<li>{problem.message}</li>" in written
+    assert "2 of 2 phones are well" in written
     assert [file.name for file in tmp_path.iterdir()] == ["lab.html"]
     with pytest.raises(OperationError, match="cannot be written: No such file or directory"):
-        page_file.write(tmp_path / "nowhere" / "lab.html", made, sight)
+        page_file.write(tmp_path / "nowhere" / "lab.html", looked, [])
 
 
 MEASURE = """<script>document.body.dataset.seen = JSON.stringify({

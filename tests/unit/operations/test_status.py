@@ -13,7 +13,7 @@ import pytest
 from cloudlet.operations import status
 from cloudlet.operations.nodes import Node, parse
 from cloudlet.operations.parallel import gather
-from cloudlet.operations.status import COLUMNS, Sight, batteries, look, notes, rows
+from cloudlet.operations.status import COLUMNS, Sight, batteries, look, problems, rows
 from components.phones.survey import Survey
 from components.remote.ssh import Host, PhoneError, UnreachableError
 from tests.unit.operations_samples import manager, node, phone, seen
@@ -23,6 +23,10 @@ PHONES = {"phone-1": phone("phone-1", "manager"), "phone-2": phone("phone-2")}
 
 def table(sight: Sight) -> dict[str, dict[str, str]]:
     return {row[0]: dict(zip(COLUMNS, row, strict=True)) for row in rows(PHONES, sight)}
+
+
+def notes(phones: Any, sight: Sight, registry: str = "") -> list[str]:
+    return [problem.message for problem in problems(phones, sight, registry)]
 
 
 def sight(*nodes: Node, **changes: Survey | PhoneError) -> Sight:
@@ -54,13 +58,13 @@ def test_a_phone_that_is_off_stands_in_the_table_with_the_reason_below() -> None
     what = sight(manager("phone-1"), node("phone-2", state="down"), phone_2=off)
     assert table(what)["phone-2"]["state"] == "no answer, down"
     assert table(what)["phone-2"]["battery"] == "-"
-    assert list(notes(PHONES, what)) == [str(off)]
+    assert notes(PHONES, what) == [str(off)]
 
 
 def test_a_registry_whose_phone_is_off_is_told_with_what_is_lost_and_what_to_write() -> None:
     off = UnreachableError("phone-2 does not answer at 192.168.8.12:22: no route to host")
     what = sight(manager("phone-1"), node("phone-2", state="down"), phone_2=off)
-    assert list(notes(PHONES, what, "phone-2")) == [
+    assert notes(PHONES, what, "phone-2") == [
         str(off),
         "phone-2 has the lab's registry. Running services continue. But until the phone is back, "
         "cloudlet cannot build images, and other phones cannot pull them. Start the phone. If the "
@@ -106,7 +110,7 @@ def test_a_phone_that_left_is_no_member_whatever_the_list_still_says() -> None:
         manager("phone-1"), node("phone-2", state="down"), phone_2=seen("phone-2", swarm=gone)
     )
     assert table(what)["phone-2"]["state"] == "down, left"
-    assert list(notes(PHONES, what)) == [
+    assert notes(PHONES, what) == [
         "phone-2 has left the swarm; with `make refresh up` it joins again"
     ]
 
@@ -130,14 +134,14 @@ def test_a_member_whose_docker_is_off_has_not_left_and_it_is_told_what_to_run(
     off = seen("phone-2", docker=stopped, swarm=replace(seen("phone-2").swarm, node_id=""))
     what = sight(manager("phone-1"), node("phone-2"), phone_2=off)
     assert table(what)["phone-2"]["state"] == f"Docker {state}, ready"
-    assert list(notes(PHONES, what)) == [f"phone-2: {words}"]
+    assert notes(PHONES, what) == [f"phone-2: {words}"]
 
 
 def test_a_majority_that_is_lost_is_told_while_a_leader_still_gives_its_list() -> None:
     off = UnreachableError("phone-2 does not answer")
     what = sight(manager("phone-1", leader=True), manager("phone-2"), phone_2=off)
     phones = {**PHONES, "phone-2": phone("phone-2", "manager")}
-    assert list(notes(phones, what)) == [
+    assert notes(phones, what) == [
         "phone-2 does not answer",
         "the swarm has lost the majority of its managers: 2 of 2 managers must answer, and 1 "
         "does. Start the managers that are off. If that is impossible, `make recover PHONE=…` "
@@ -148,23 +152,49 @@ def test_a_majority_that_is_lost_is_told_while_a_leader_still_gives_its_list() -
 def test_without_a_list_no_state_is_claimed_and_the_reason_is_told() -> None:
     what = Sight(phones={name: seen(name) for name in PHONES}, nodes=None, no_nodes="none told")
     assert table(what)["phone-1"]["state"] == "unknown"
-    assert list(notes(PHONES, what)) == ["none told"]
+    assert notes(PHONES, what) == ["none told"]
 
 
 def test_what_keeps_us_from_all_phones_alike_is_told_once() -> None:
     missing = "ssh.privateKeyFile: key does not exist; make one with ssh-keygen -t ed25519"
     phones = {name: PhoneError(missing) for name in PHONES}
     what = Sight(phones=phones, nodes=None, no_nodes="none told")
-    assert list(notes(PHONES, what)) == [missing, "none told"]
+    assert notes(PHONES, what) == [missing, "none told"]
 
 
 def test_a_role_other_than_configured_and_a_stranger_are_told() -> None:
     what = sight(manager("phone-1"), manager("phone-2"), node("phone-9", state="down"))
-    assert list(notes(PHONES, what)) == [
+    assert notes(PHONES, what) == [
         "phone-2 must be a worker; `make refresh up` changes its role",
         "The swarm also lists phone-9 (id-phone-9, down), which is not in the lab's file; run "
         "`docker node rm --force id-phone-9` on a manager to remove it",
     ]
+
+
+@pytest.mark.parametrize(
+    ("entry", "changes", "kind", "words"),
+    [
+        (None, {}, "member", "phone-2 is no member of the swarm; with `make refresh up`"),
+        ({"state": "down"}, {}, "member", "phone-2 answers you, but the managers do not reach it"),
+        ({"availability": "drain"}, {}, "member", "availability drain, but the lab's file says"),
+        ({}, {"battery_celsius": 51.0}, "battery-hot", "phone-2: its battery has 51 °C; cool"),
+        ({}, {"battery_percent": 9}, "battery-low", "phone-2: its battery has 9 %; check"),
+        ({}, {"facts": {"free_disk_mb": "12"}}, "disk-full", "phone-2: its disk has 12 MB free"),
+    ],
+)
+def test_a_phone_that_answers_but_is_not_well_is_a_problem(
+    entry: Any, changes: Any, kind: str, words: str
+) -> None:
+    nodes = [] if entry is None else [node("phone-2", **entry)]
+    what = sight(manager("phone-1"), *nodes, phone_2=seen("phone-2", **changes))
+    (found,) = problems(PHONES, what)
+    assert (found.kind, found.subject) == (kind, "phone-2")
+    assert words in found.message
+
+
+def test_a_phone_that_the_labs_file_drains_is_no_problem() -> None:
+    phones = PHONES | {"phone-2": replace(PHONES["phone-2"], availability="drain")}
+    assert notes(phones, sight(manager("phone-1"), node("phone-2", availability="drain"))) == []
 
 
 def test_what_docker_lists_becomes_nodes_known_by_their_label() -> None:
@@ -239,7 +269,7 @@ def test_a_manager_that_gives_its_list_answers_however_slow_the_rest_is(
     monkeypatch.setattr(status, "listed_by", lambda *_: [manager("phone-1", leader=True)])
     what = look([host("phone-1")], [host("phone-1")])
     phones = {"phone-1": phone("phone-1", "manager")}
-    assert list(notes(phones, what)) == ["phone-1: a command did not end within 45 s"]
+    assert notes(phones, what) == ["phone-1: a command did not end within 45 s"]
 
 
 def test_one_managers_list_is_enough(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -36,7 +36,7 @@ def test_pages_and_phones_are_listed_in_columns() -> None:
 
 def test_the_password_of_a_page_that_is_there_is_asked_of_the_stack_that_ran() -> None:
     lines = summary({"pages": {"Portainer": "x", "The shop": "y"}, "phones": {}}, "lab")
-    assert any("--stack lab --path secrets.PORTAINER_ADMIN_PASSWORD" in line for line in lines)
+    assert "  make secret GET=PORTAINER_ADMIN_PASSWORD STACK=lab" in lines
     assert not any("RABBITMQ_PASSWORD" in line for line in lines)
 
 

@@ -1,0 +1,50 @@
+import sys
+
+import click
+
+from cloudlet.cli import daily_options, options, prepare
+from cloudlet.cli.root import Section, command
+
+
+class _EndsAtCommand(click.Command):
+    """Our options may come before or after SERVICE. From COMMAND on, all words are the task's."""
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        valued = {
+            name
+            for option in self.params
+            if isinstance(option, click.Option) and not option.is_flag
+            for name in option.opts
+        }
+        ours = args[: args.index("--")] if "--" in args else args
+        plain = [
+            place
+            for place, word in enumerate(ours)
+            if not word.startswith("-") and not (place and ours[place - 1] in valued)
+        ]
+        if len(plain) > 1:
+            args = [*args[: plain[1]], "--", *args[plain[1] :]]
+        return super().parse_args(ctx, args)
+
+
+@command(Section.APPLICATIONS, cls=_EndsAtCommand)
+@daily_options.service()
+@click.argument("cmd", nargs=-1, metavar="[COMMAND]...")
+@daily_options.phone
+@click.option("-u", "--user", default="", help="Run it as this user of the container.")
+@click.option("-T", "--no-tty", is_flag=True, help="Give the command no terminal.")
+# Docker's users type -it. cloudlet sees by itself whether there is a terminal.
+@click.option("-i", "interactive", is_flag=True, hidden=True, expose_value=False)
+@click.option("-t", "tty", is_flag=True, hidden=True, expose_value=False)
+@options.stack
+def run(
+    service: str, cmd: tuple[str, ...], phone: str, user: str, no_tty: bool, stack: str
+) -> None:
+    """Run a command in a task of a service; without one, `sh`."""
+    prepare.load_less()
+    from cloudlet.operations import task_exec
+
+    # A terminal would change the line ends of a dump that goes into a file.
+    terminal = sys.stdin.isatty() and sys.stdout.isatty() and not no_tty
+    host, task = task_exec.find(prepare.reach(stack), service, phone)
+    task_exec.become(host, task, cmd, terminal=terminal, user=user)

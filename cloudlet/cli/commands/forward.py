@@ -1,0 +1,23 @@
+from contextlib import suppress
+
+import click
+
+from cloudlet.cli import daily_options, options, prepare
+from cloudlet.cli.root import Section, command, echo
+
+
+@command(Section.APPLICATIONS)
+@daily_options.service(port="8888")
+@click.argument("port", type=daily_options.ports, metavar="[LOCAL:]PORT")
+@daily_options.phone
+@options.stack
+def run(service: str, port: tuple[int | None, int], phone: str, stack: str) -> None:
+    """Open a TCP port of a service at 127.0.0.1, until Ctrl-C.
+
+    The service need not publish PORT. Your computer uses the same number if it is free, or LOCAL.
+    """
+    prepare.load_less()
+    from cloudlet.operations import forward
+
+    with suppress(KeyboardInterrupt):
+        forward.serve(prepare.reach(stack), service, port, phone, echo)

@@ -1,0 +1,28 @@
+import json
+import time
+
+import click
+
+from cloudlet.cli import daily_options, options, prepare
+from cloudlet.cli.root import Section, command
+
+
+@command(Section.APPLICATIONS)
+@click.argument("service", required=False, shell_complete=daily_options.services_and_stacks)
+@daily_options.as_json
+@options.stack
+def run(service: str | None, as_json: bool, stack: str) -> None:
+    """List the services, or the tasks of one service or stack."""
+    prepare.load_less()
+    from cloudlet.operations import ps, running, service_names
+
+    reach = prepare.reach(stack)
+    _, found = running.ask(reach.managers)
+    records = ps.records(found, reach.recorded)
+    if service:
+        chosen = {it.name for it in service_names.services(service, found, reach.recorded)}
+        records = [it for it in records if it["name"] in chosen or it["stack"] == service]
+    if as_json:
+        print(json.dumps(records, indent=2))
+    else:
+        print(ps.tasks_table(records, time.time()) if service else ps.services_table(records))

@@ -1,0 +1,12 @@
+from cloudlet.cli import daily_options, options, prepare
+from cloudlet.cli.root import Section, command, echo
+
+
+@command(Section.APPLICATIONS)
+@daily_options.service(daily_options.services_and_stacks)
+@options.stack
+def run(service: str, stack: str) -> None:
+    """Replace the tasks of a service or stack, and wait for them."""
+    from cloudlet.operations.restart import restart
+
+    restart(prepare.reach(stack), service, echo)

@@ -1,0 +1,76 @@
+"""Arguments and options of the commands for one service, such as `exec` and `logs`."""
+
+import re
+from collections.abc import Callable
+from datetime import datetime
+from typing import Any, Final
+
+import click
+
+from cloudlet.operations import plain_file
+from components.project.folder import lab_folder
+from components.project.hints import DEFAULT_STACK
+
+from . import names, options
+
+_DURATION: Final = re.compile(r"([0-9]{1,6}(ms|[hms]))+")
+
+
+def written(context: click.Context) -> dict[str, Any]:
+    """The keys of the lab's file, for completion."""
+    lab = context.params.get("stack") or DEFAULT_STACK
+    return plain_file.settings(lab_folder() / f"Pulumi.{lab}.yaml") or {}
+
+
+def services_and_stacks(
+    context: click.Context, parameter: click.Parameter, start: str
+) -> list[str]:
+    """Completes the name of a service or of a stack."""
+    stacks = written(context).get("stacks")
+    known: list[str] = list(stacks) if isinstance(stacks, dict) else []  # pyright: ignore[reportUnknownArgumentType]
+    own = [name for name in known if name.startswith(start)]
+    return sorted([*own, *names.services(context, parameter, start)])
+
+
+def service(complete: Callable[..., list[str]] = names.services, **example: str) -> Any:
+    """The argument SERVICE. ``example`` has the command's other variables, for the message."""
+    check = options.not_empty("a service", service="go_coffee_web", **example)
+    return click.argument("service", callback=check, shell_complete=complete)
+
+
+def since(text: str) -> str:
+    """The type of --since. A date becomes seconds, because the phone has its own time zone."""
+    if days := re.fullmatch(r"([0-9]{1,4})d", text):
+        return f"{int(days[1]) * 24}h"
+    if not text or _DURATION.fullmatch(text) or re.fullmatch(r"[0-9]{10}", text):
+        return text
+    try:
+        return str(max(1, int(datetime.fromisoformat(text).timestamp())))
+    except (ValueError, OverflowError):
+        raise click.BadParameter(
+            f"{text!r} is not a time; write one like 10m, 2h, 1d or 2026-12-24T18:00"
+        ) from None
+
+
+def tail(text: str) -> str:
+    """The type of --tail."""
+    if not re.fullmatch(r"[0-9]{0,9}|all", text):
+        raise click.BadParameter(f"{text!r} is not a number of lines; write one like 20, or all")
+    return text
+
+
+def ports(text: str) -> tuple[int | None, int]:
+    """The type of ``[LOCAL:]PORT``."""
+    found = re.fullmatch(r"(?:([0-9]{1,5}):)?([0-9]{1,5})", text)
+    if not found or not all(1 <= int(it) <= 65535 for it in found.groups() if it):
+        raise click.BadParameter(
+            f"{text!r} is not a port; write the task's port, as in 5432, or first a port of your "
+            "computer, as in 15432:5432"
+        )
+    return int(found[1]) if found[1] else None, int(found[2])
+
+
+as_json = click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
+phone = click.option(
+    "--phone", default="", shell_complete=names.phones, help="Take the task on this phone."
+)

@@ -1,0 +1,42 @@
+"""The end of `up`: its summary, and a quick look at the services.
+
+Pulumi compares only files and state, so it misses a service that has failed or was removed since
+the last `up`.
+"""
+
+from __future__ import annotations
+
+from components.project.hints import hint
+
+from . import recorded, running, service_problems, summary
+from .errors import OperationError
+from .pulumi_cli import PulumiStack
+from .reach import open_reach
+
+SECONDS = 5.0
+
+
+def show(stack: PulumiStack) -> None:
+    """Prints where to look, and then the warnings, so that these stay on the screen."""
+    summary.show(recorded.read(stack).outputs, stack.name)
+    for line in warnings(stack):
+        print(line)
+
+
+def warnings(stack: PulumiStack) -> list[str]:
+    """Lines about services that do not run, from one manager. It never fails the `up`."""
+    try:
+        reach = open_reach(stack)
+        if not reach.recorded.stacks:
+            return []
+        _, found = running.ask(reach.managers, SECONDS)
+        lines = [it.message for it in service_problems.of_services(found, reach.recorded)]
+    except OperationError as error:
+        lines = [f"cloudlet cannot check the services: {error}"]
+    if not lines:
+        return []
+    return [
+        "",
+        *(f"warning: {line}" for line in lines),
+        f"`{hint('status')}` checks the whole lab.",
+    ]

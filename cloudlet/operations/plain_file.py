@@ -1,0 +1,45 @@
+"""Reads the lab's file without Pulumi, which needs about a second to start and to decrypt."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any, Final, cast
+
+import yaml
+
+NAMESPACE: Final = "cloudlet:"
+# Takes the place of each secret. It is long enough for the checks of passwords.
+HIDDEN: Final = "hidden-by-cloudlet"
+_LOADER: Final[Any] = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
+# With another key, such as `environment`, Pulumi takes values from other places, too.
+_USUAL_KEYS: Final = {"config", "encryptionsalt", "secretsprovider", "encryptedkey"}
+
+
+def settings(file: Path) -> dict[str, Any] | None:
+    """cloudlet's keys without their namespace; ``None`` if only Pulumi can read the file."""
+    try:
+        loaded: object = yaml.load(file.read_bytes(), _LOADER)  # noqa: S506  both loaders are safe
+        found = cast("dict[str, Any]", loaded) if isinstance(loaded, dict) else {}
+        written: dict[Any, Any] = found.get("config") or {}
+        if not found.keys() <= _USUAL_KEYS or not isinstance(found.get("config"), dict):
+            return None
+        return {
+            key.removeprefix(NAMESPACE): _without_secrets(value)
+            for key, value in written.items()
+            if str(key).startswith(NAMESPACE)
+        }
+    except (OSError, ValueError, RecursionError, yaml.YAMLError):
+        return None
+
+
+def _without_secrets(value: object) -> Any:
+    if isinstance(value, dict):
+        inner = cast("dict[object, object]", value)
+        if inner.keys() == {"secure"}:
+            return HIDDEN
+        return {str(key): _without_secrets(item) for key, item in inner.items()}
+    if isinstance(value, list):
+        return [_without_secrets(item) for item in cast("list[object]", value)]
+    if value is None or isinstance(value, str | int | float):
+        return value
+    raise ValueError("Pulumi has its own spelling for values such as dates")

@@ -1,0 +1,72 @@
+"""Reads from Pulumi's state what the last `up` made. It decrypts nothing."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+from cloudlet.toolchain.environment import pulumi_environment
+from cloudlet.toolchain.layout import here
+from cloudlet.toolchain.project import file_backend, plain_state_file, target
+
+from .pulumi_cli import ROOT, PulumiStack
+
+_DYNAMIC = "pulumi-python:dynamic/cloudlet:"
+
+
+@dataclass(frozen=True, kw_only=True)
+class Recorded:
+    """``outputs`` are the program's; the secret ones stay encrypted.
+
+    ``stacks`` has the stack of each service that should exist, by the service's name in Swarm.
+    ``replicas`` has the number of tasks of those services that have such a number.
+    """
+
+    outputs: Mapping[str, Any] = field(default_factory=dict[str, Any])
+    stacks: Mapping[str, str] = field(default_factory=dict[str, str])
+    replicas: Mapping[str, int] = field(default_factory=dict[str, int])
+
+
+def read(stack: PulumiStack) -> Recorded:
+    """Starts Pulumi only if the state is not a plain file on this computer."""
+    state = _from_file(stack.name) or stack.export().get("deployment") or {}
+    return parse(state.get("resources") or ())
+
+
+def _from_file(lab: str) -> dict[str, Any] | None:
+    backend = file_backend(pulumi_environment(here(), stack=lab))
+    if backend is None:
+        return None
+    about = target(("stack", "export", "--stack", lab), ROOT)
+    try:
+        # A relative address begins in the lab's folder, where Pulumi runs.
+        text = plain_state_file(ROOT / backend, about.project, lab).read_bytes()
+        return json.loads(text)["checkpoint"].get("latest") or {"resources": []}
+    except (OSError, ValueError, KeyError):
+        return None
+
+
+def parse(resources: Sequence[Mapping[str, Any]]) -> Recorded:
+    """A refresh deletes the resources of a service that somebody removed. So the names come from
+    the stack's ``Compatibility``, which also has the services that a failed `up` never reached."""
+
+    def of(kind: str, part: str) -> list[Mapping[str, Any]]:
+        return [it[part] for it in resources if it["type"] == kind and part in it]
+
+    return Recorded(
+        outputs=next(iter(of("pulumi:pulumi:Stack", "outputs")), dict[str, Any]()),
+        stacks={
+            f"{inputs['stack']}_{service}": inputs["stack"]
+            for inputs in of(f"{_DYNAMIC}Compatibility", "inputs")
+            for service, known in inputs["services"].items()
+            # If the whole map is a secret, its values are texts.
+            if isinstance(known, dict)
+        },
+        replicas={
+            inputs["service"]: int(count)
+            for inputs in of(f"{_DYNAMIC}Rollout", "inputs")
+            if isinstance(count := inputs.get("replicas"), int | float) and count >= 0
+        },
+    )

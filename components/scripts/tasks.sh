@@ -1,0 +1,56 @@
+# As root. Looks at Swarm's tasks on this phone, and changes nothing. It brings the phone's own programs into a task's
+# network, because many images have no shell.
+#   report [PID,CONTAINER,NAME]...   prints `now SECONDS`, Docker's log lines about failed tasks, and
+#                                    `name NAME ADDRESS...` with what each name means to the task with that process
+#   connect PID CONTAINER PORT       connects standard input and output to this port of the task
+# shellcheck shell=sh
+
+# is_there PID CONTAINER: the task may have ended, and a different process may have its number now.
+is_there() { grep -qsF "$2" "/proc/$1/cgroup"; }
+
+failures() {
+	if booted_with_systemd; then
+		journalctl --quiet --unit=docker --output=cat --since=-1h
+	else
+		tail -n 3000 /var/log/docker.log
+	fi 2>/dev/null | grep -F 'fatal task error' | tail -n 200
+}
+
+# look_up PID CONTAINER NAME. Docker answers at once for its own names, and asks the router for all others.
+look_up() {
+	is_there "$1" "$2" || return 0
+	answer=$(busybox nsenter -t "$1" -n busybox nslookup -type=a -timeout=3 "$3." 127.0.0.11 2>&1) || true
+	is_there "$1" "$2" || return 0
+	case $answer in
+	*'nsenter:'* | *'applet not found'* | *'Usage:'*) die "$answer" ;;
+	esac
+	addresses=''
+	for word in $answer; do
+		case $word in *[!0-9.]* | 127.0.0.11) ;; *) addresses="$addresses $word" ;; esac
+	done
+	printf 'name %s%s\n' "$3" "$addresses"
+}
+
+report() {
+	printf 'now %s\n' "$(date -u +%s)"
+	failures
+	asking=''
+	for question; do
+		rest=${question#*,}
+		look_up "${question%%,*}" "${rest%%,*}" "${rest#*,}" &
+		asking="$asking $!"
+	done
+	for process in $asking; do wait "$process"; done
+}
+
+connect() {
+	is_there "$1" "$2" || die "the task has ended; connect again"
+	exec busybox nsenter -t "$1" -n busybox nc 127.0.0.1 "$3"
+}
+
+main() {
+	set -f
+	"$@"
+}
+
+main "$@"

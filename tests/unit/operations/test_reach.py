@@ -1,0 +1,107 @@
+"""Daily commands read the lab's file and the state by themselves, as Pulumi would."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import sys
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from cloudlet.operations import labs, plain_file, reach, recorded
+from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
+
+HOST_KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI" + 43 * "A"
+FILE = f"""
+config:
+  cloudlet:phones:
+    phone-1: {{address: 192.168.8.11, role: manager, hostKey: "{HOST_KEY} root@phone"}}
+    phone-2: {{address: 192.168.8.12, role: worker, ssh: {{host: lab.example, port: 2202}}}}
+  cloudlet:ssh: {{user: cloudlet, privateKeyFile: ~/.ssh/lab}}
+  cloudlet:wifi: {{ssid: school}}
+  cloudlet:wifiPassword: {{secure: "v1:a:b"}}
+  cloudlet:secrets: {{PORTAINER_ADMIN_PASSWORD: {{secure: "v1:a:b"}}}}
+"""
+RESOURCES = [
+    {"type": "pulumi:pulumi:Stack", "outputs": {"phones": {"phone-2": {"hostKey": "a b"}}}},
+    {
+        "type": "pulumi-python:dynamic/cloudlet:Compatibility",
+        "inputs": {"stack": "shop", "services": {"web": {}, "agent": {}, "db": {}}},
+    },
+    *(
+        {"type": "pulumi-python:dynamic/cloudlet:Rollout", "inputs": inputs}
+        for inputs in (
+            {"service": "shop_web", "replicas": 2.0},
+            {"service": "shop_agent", "replicas": -1.0},
+        )
+    ),
+]
+
+
+@pytest.fixture
+def stack(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> PulumiStack:
+    """A lab for which Pulumi must not start."""
+    state = tmp_path / ".pulumi/stacks/cloudlet/school.json"
+    state.parent.mkdir(parents=True)
+    state.write_text(json.dumps({"checkpoint": {"latest": {"resources": RESOURCES}}}))
+    (tmp_path / "lab.yaml").write_text(FILE)
+    monkeypatch.setenv("PULUMI_BACKEND_URL", tmp_path.as_uri())
+    monkeypatch.setattr(PulumiStack, "_call", lambda *words: pytest.fail(f"started {words}"))
+    return PulumiStack(name="school", config_file=tmp_path / "lab.yaml")
+
+
+def test_the_quick_way_finds_the_same_phones_as_the_checked_one(stack: PulumiStack) -> None:
+    quick, (lab, _) = reach.open_reach(stack), labs.open_without_secrets(stack)
+    assert (quick.hosts, quick.managers) == (lab.hosts, lab.managers)
+    assert quick.hosts["phone-2"].host_key == "a b"
+
+
+def test_the_shipped_dev_lab_takes_the_quick_way() -> None:
+    assert len(reach.usual_hosts(plain_file.settings(ROOT / "Pulumi.dev.yaml") or {}, {})) == 4
+
+
+def test_a_service_is_expected_even_after_a_refresh_has_forgotten_it(stack: PulumiStack) -> None:
+    known = recorded.read(stack)
+    assert known.stacks == {"shop_web": "shop", "shop_agent": "shop", "shop_db": "shop"}
+    assert known.replicas == {"shop_web": 2}
+
+
+@pytest.mark.parametrize("backend", ["s3://bucket", "file:///no/such/folder"])
+def test_pulumi_reads_a_state_that_is_no_plain_file(stack, monkeypatch, backend: str) -> None:
+    monkeypatch.setenv("PULUMI_BACKEND_URL", backend)
+    monkeypatch.setattr(PulumiStack, "export", lambda _: {"deployment": {"resources": RESOURCES}})
+    assert recorded.read(stack).replicas == {"shop_web": 2}
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        ("config:", "environment: [school]\nconfig:"),
+        ("user: cloudlet", "user: {secure: 'v1:a:b'}"),
+        ("role: manager", "role: boss"),
+        ("role: manager", "role: worker"),
+        ("port: 2202", "port: ssh"),
+        ("ssid: school", "ssid: 2026-12-24"),
+        ("cloudlet:", "school:"),
+        ("config:", "config: ["),
+    ],
+)
+def test_pulumi_reads_a_file_that_is_unusual_or_wrong(stack: PulumiStack, change: Any) -> None:
+    stack.file.write_text(FILE.replace(*change))
+    with pytest.raises(pytest.fail.Exception, match="'config'"):
+        reach.open_reach(stack)
+
+
+@pytest.mark.parametrize(
+    ("modules", "slow"),
+    [
+        ("ps, reach, service_names, task_exec, logs, after_up", {"pulumi", "pydantic"}),
+        ("health_report", {"pulumi", "jsonschema"}),
+    ],
+)
+def test_daily_commands_load_no_slow_library(modules: str, slow: set[str]) -> None:
+    code = f"import sys; from cloudlet.operations import {modules}; print(*sys.modules)"
+    printed = subprocess.check_output([sys.executable, "-c", code], cwd=ROOT, text=True)
+    assert not slow & set(printed.split())
