@@ -11,8 +11,8 @@ from collections.abc import Sequence
 from datetime import UTC, datetime
 from pathlib import Path
 
-from bench import ansible, idle, plain, results, services, timeline
 from bench.cluster import PREVIEW, ROOT, UP, Cluster, lifecycle, many
+from bench import ansible, daily, idle, plain, results, services, timeline
 from bench.measure import Measured
 from bench.network import Speeds
 from bench.results import Result
@@ -46,6 +46,11 @@ def parser() -> argparse.ArgumentParser:
     one.set_defaults(do=_compare)
     _size_options(one, [4])
     _speed_options(one)
+    one = commands.add_parser(
+        "daily", help="measure one changed variable beside `docker stack deploy`, `ps` and `status`"
+    )
+    one.set_defaults(do=_daily)
+    one.add_argument("--runs", type=int, default=5)
     one = commands.add_parser("preview", help="measure a preview that can reach no phone")
     one.set_defaults(do=_preview)
     _size_options(one, [4, 16, 100])
@@ -164,6 +169,18 @@ def _compare(arguments: argparse.Namespace) -> None:
         _run(once)
         _ansible(once)
     print(*results.ratios(results.read(file)[older:]), sep="\n")
+
+
+def _daily(arguments: argparse.Namespace) -> None:
+    cluster, file = _cluster(arguments), arguments.folder / "results.jsonl"
+    older, load = len(results.read(file)), os.getloadavg()[0]
+    try:
+        for tool, step, done in daily.loop(cluster, max(arguments.runs, 1)):
+            _echo(f"{tool}, {step}: {done.seconds:.2f} s")
+            _keep(arguments, tool, step, daily.PHONES, done, load)
+    finally:
+        cluster.gone()
+    print(*daily.ratios(results.read(file)[older:]), sep="\n")
 
 
 def _stack(arguments: argparse.Namespace) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import shutil
 import subprocess
@@ -107,11 +108,11 @@ class Cluster:
         names = [f"service-{number}" for number in range(1, services + 1)]
         stack = self.folder / "many.yml"
         stack.write_text(yaml.safe_dump({"services": dict.fromkeys(names, service)}))
-        self._stacks({"many": {"file": str(stack)}})
+        self.set_stacks({"many": {"file": str(stack)}})
 
     def without_stacks(self) -> None:
         """Removes all stacks from the configuration."""
-        self._stacks({})
+        self.set_stacks({})
 
     def gone(self) -> None:
         """Removes all phones. Their images stay."""
@@ -138,7 +139,13 @@ class Cluster:
     def state_kb(self) -> float:
         return next(self.folder.glob("state/.pulumi/stacks/*/dev.json")).stat().st_size / 1000
 
-    def _stacks(self, stacks: Mapping[str, Any]) -> None:
+    def outputs(self) -> dict[str, Any]:
+        """The outputs of the last `up`."""
+        command = [sys.executable, "-m", "cloudlet", "pulumi", "stack", "output", "--json"]
+        return json.loads(subprocess.check_output(command, cwd=ROOT, env=self.environment()))
+
+    def set_stacks(self, stacks: Mapping[str, Any]) -> None:
+        """Replaces the stacks of the configuration."""
         values = yaml.safe_load(self.config.read_text())
         values["config"]["cloudlet:stacks"] = stacks
         self.config.write_text(yaml.safe_dump(values, sort_keys=False))

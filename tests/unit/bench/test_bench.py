@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from bench import ansible, network, plain, results, timeline
+from bench import ansible, daily, network, plain, results, timeline
 from bench.cluster import ROOT, STEPS, Cluster
 from bench.measure import Line, Measured, measure
 from bench.network import Speeds
@@ -166,3 +166,22 @@ def test_without_limits_the_small_stack_is_deployed() -> None:
     assert Cluster(name="a", folder=ROOT).stack_file == "bench/stack.yml"
     slow = Cluster(name="a", folder=ROOT, speeds=Speeds(uplink=20))
     assert slow.stack_file == "bench/large.yml"
+
+
+def test_the_daily_loop_is_compared_with_docker_and_with_an_up_without_changes() -> None:
+    ours = {
+        daily.ANSWERS: 6,
+        daily.RETURNS: 9,
+        daily.UNCHANGED: 2,
+        "ps": 0.5,
+        "status": 1,
+        "exec": 3,
+    }
+    times = {("cloudlet", step): seconds for step, seconds in ours.items()}
+    times |= {("Docker", daily.ANSWERS): 4, ("Docker", daily.RETURNS): 10}
+    known = {"at": "", "commit": "", "phones": 4, "peak_mb": 0, "load": 0}
+    lines = daily.ratios(
+        results.Result(tool=tool, step=step, seconds=seconds, **known)
+        for (tool, step), seconds in times.items()
+    )
+    assert [line.split(" s, ")[1][:4] for line in lines] == ["1.50", "0.90", "0.25", "0.50", "1.50"]
