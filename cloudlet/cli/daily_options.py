@@ -59,7 +59,7 @@ def tail(text: str) -> str:
     return text
 
 
-def ports(text: str) -> tuple[int | None, int]:
+def ports(text: str) -> str:
     """The type of ``[LOCAL:]PORT``."""
     found = re.fullmatch(r"(?:([0-9]{1,5}):)?([0-9]{1,5})", text)
     if not found or not all(1 <= int(it) <= 65535 for it in found.groups() if it):
@@ -67,7 +67,7 @@ def ports(text: str) -> tuple[int | None, int]:
             f"{text!r} is not a port; write the task's port, as in 5432, or first a port of your "
             "computer, as in 15432:5432"
         )
-    return int(found[1]) if found[1] else None, int(found[2])
+    return text
 
 
 as_json = click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from components.project.hints import hint
 
-from . import recorded, running, service_problems, summary
+from . import recorded, running, service_problems, summary, task_reports
 from .errors import OperationError
 from .pulumi_cli import PulumiStack
 from .reach import open_reach
@@ -30,13 +30,12 @@ def warnings(stack: PulumiStack) -> list[str]:
         if not reach.recorded.stacks:
             return []
         _, found = running.ask(reach.managers, SECONDS)
-        lines = [it.message for it in service_problems.of_services(found, reach.recorded)]
+        if not any(service_problems.of_services(found, reach.recorded)):
+            return []
+        # Only the phones know the errors, and a lab that is well need not wait for them.
+        failures = task_reports.failures(task_reports.look(reach.hosts, found))
+        lines = [it.message for it in service_problems.of_services(found, reach.recorded, failures)]
     except OperationError as error:
         lines = [f"cloudlet cannot check the services: {error}"]
-    if not lines:
-        return []
-    return [
-        "",
-        *(f"warning: {line}" for line in lines),
-        f"`{hint('status')}` checks the whole lab.",
-    ]
+    more = f"`{hint('status')}` checks the whole lab."
+    return ["", *(f"warning: {line}" for line in lines), more]

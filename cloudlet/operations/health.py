@@ -74,7 +74,7 @@ def _phones(seen: Seen) -> Iterable[Problem]:
 
 def _services(seen: Seen) -> Iterator[Problem]:
     if seen.running is not None:
-        failures = [it for report in seen.answered.values() for it in report.failures]
+        failures = task_reports.failures(seen.reports)
         yield from service_problems.of_stacks(
             seen.lab.configured.stacks, seen.running, seen.recorded
         )

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from components.compose.spelling import misspelt, nearest
-from components.project.hints import secret_hint
+from components.project.hints import hint
 
 from . import plain_file, prompts
 from .errors import OperationError
@@ -56,7 +56,7 @@ def get(stack: PulumiStack, name: str) -> str:
     known = names(written or {})
     if written and name not in known and name.removeprefix("secrets.") not in known:
         near = nearest(name, known)
-        advice = f"did you mean {near}?" if near else f"`{secret_hint('set', name)}` adds it"
+        advice = f"did you mean {near}?" if near else f"`{hint('secret', set=name)}` adds it"
         raise OperationError(f"{stack.file.name} has no secret {name}; {advice}")
     return stack.get(path)
 

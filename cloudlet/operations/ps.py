@@ -36,7 +36,7 @@ def record(service: Service, running: Running) -> dict[str, Any]:
     return {
         "name": service.name,
         "stack": service.stack,
-        "state": _state(service),
+        "state": _state(service, running),
         "running": service.running,
         "wanted": service.wanted,
         "image": service.image,
@@ -91,7 +91,7 @@ def tasks_table(services: Sequence[dict[str, Any]], now: float) -> str:
     return "\n".join(table(rows))
 
 
-def _state(service: Service) -> str:
+def _state(service: Service, running: Running) -> str:
     if not service.wanted:
         return "stopped"
     if service.ended >= service.wanted:
@@ -100,7 +100,11 @@ def _state(service: Service) -> str:
         return "running"
     if service.waiting:
         return "waiting"
-    return "failing" if service.error else "starting"
+    if service.given_up:
+        return "failed"
+    # A task is "ready" while Swarm waits to replace the one before it.
+    replaces = service.error or any(task.state == "ready" for task in running.of(service.name))
+    return "restarting" if replaces else "starting"
 
 
 def _phones(tasks: Sequence[dict[str, Any]]) -> str:

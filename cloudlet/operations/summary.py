@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from cloudlet.toolchain.tables import table
-from components.project.hints import secret_hint
+from components.project.hints import hint
 
 COLUMNS = ("phone", "address", "model", "architecture", "Docker", "memory", "battery")
 # The secret of the lab with the password of a page, for the stacks of this checkout.
@@ -28,7 +28,7 @@ def summary(outputs: Mapping[str, Any], stack: str) -> list[str]:
     secrets = [PASSWORDS[title] for title in outputs.get("pages") or () if title in PASSWORDS]
     if secrets:
         lines += ["", "Passwords are in the configuration. To see them:"]
-        lines += [f"  {secret_hint('get', secret, stack=stack)}" for secret in secrets]
+        lines += [f"  {hint('secret', get=secret, stack=stack)}" for secret in secrets]
     if outputs.get("phones"):
         rows = [COLUMNS, *(_row(name, phone) for name, phone in outputs["phones"].items())]
         lines += ["", *table(rows)]

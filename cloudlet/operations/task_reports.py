@@ -52,6 +52,12 @@ def look(hosts: Mapping[str, Host], running: Running) -> dict[str, TaskReport | 
     return {name: answers.get(name) or PhoneError(f"{name} {late}") for name in jobs}
 
 
+def failures(reports: Mapping[str, TaskReport | PhoneError]) -> list[Failure]:
+    """The failed tasks of all phones that gave a report."""
+    answered = (report for report in reports.values() if isinstance(report, TaskReport))
+    return [failure for report in answered for failure in report.failures]
+
+
 def questions(running: Running, node: str) -> list[str]:
     """For the script: ``PID,CONTAINER,NAME`` for each service that a task on the node must find.
 
@@ -76,7 +82,7 @@ def _ask(host: Host, asked: Sequence[str]) -> TaskReport:
 def parse(phone: str, text: str) -> TaskReport:
     """The output of ``tasks.sh report``."""
     now = 0.0
-    failures: list[Failure] = []
+    failed: list[Failure] = []
     found: dict[str, set[str]] = {}
     for line in text.splitlines():
         match line.split():
@@ -87,8 +93,8 @@ def parse(phone: str, text: str) -> TaskReport:
             case _:
                 # The owner may have given Docker's log a different format.
                 with suppress(KeyError, ValueError):
-                    failures.append(_failure(phone, line, now))
-    recent = [failure for failure in failures if failure.ago < FAILURE_SECONDS]
+                    failed.append(_failure(phone, line, now))
+    recent = [failure for failure in failed if failure.ago < FAILURE_SECONDS]
     return TaskReport(now=now, failures=recent, found=found)
 
 

@@ -54,6 +54,8 @@ def option_hint(name: str, value: str | bool = True, command: str = "") -> str:
         return f"{name.upper()}={text}"
     if name in _ARGUMENTS and command not in _ARGUMENTS[name]:
         return text
+    if name in ("get", "set"):
+        return f"{name} {text}"
     option = "--cable" if name == "usb" else f"--{name.replace('_', '-')}"
     return option if value is True else f"{option} {text}"
 
@@ -62,13 +64,6 @@ def set_secret(key: str) -> str:
     """The command that asks for a value, and writes it encrypted into the lab's file."""
     path = f"--path {_quoted(key)}" if "." in key else key
     return f"pulumi config set --stack {os.environ.get(LAB, '<lab>')} --secret {path}"
-
-
-def secret_hint(verb: str, name: str, *, stack: str | None = None) -> str:
-    """``cloudlet secret get NAME`` or ``make secret GET=NAME``; ``verb`` is get or set."""
-    if is_checkout(lab_folder()):
-        return hint(f"secret {option_hint(verb, name)}", stack=stack)
-    return hint(f"secret {verb} {_quoted(name)}", stack=stack)
 
 
 def _quoted(value: str) -> str:

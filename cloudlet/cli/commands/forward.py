@@ -11,7 +11,7 @@ from cloudlet.cli.root import Section, command, echo
 @click.argument("port", type=daily_options.ports, metavar="[LOCAL:]PORT")
 @daily_options.phone
 @options.stack
-def run(service: str, port: tuple[int | None, int], phone: str, stack: str) -> None:
+def run(service: str, port: str, phone: str, stack: str) -> None:
     """Open a TCP port of a service at 127.0.0.1, until Ctrl-C.
 
     The service need not publish PORT. Your computer uses the same number if it is free, or LOCAL.
@@ -19,5 +19,7 @@ def run(service: str, port: tuple[int | None, int], phone: str, stack: str) -> N
     prepare.load_less()
     from cloudlet.operations import forward
 
+    local, _, inside = port.rpartition(":")
+    ports = int(local) if local else None, int(inside)
     with suppress(KeyboardInterrupt):
-        forward.serve(prepare.reach(stack), service, port, phone, echo)
+        forward.serve(prepare.reach(stack), service, ports, phone, echo)

@@ -4,7 +4,7 @@ from cloudlet.cli import daily_options, options, prepare
 from cloudlet.cli.root import Section, command
 from cloudlet.operations import lab_secrets
 from cloudlet.operations.errors import OperationError
-from components.project.hints import hint, secret_hint
+from components.project.hints import hint
 
 
 def _complete(context: click.Context, _parameter: click.Parameter, start: str) -> list[str]:
@@ -19,8 +19,7 @@ def run() -> None:
     """Read or write a secret of the lab's file.
 
     NAME is a name under `secrets`, such as POSTGRES_PASSWORD, or `password`, `wifiPassword`,
-    `backupPassword` or `logins.REGISTRY.password`. With make, write `make secret GET=NAME` or
-    `make secret SET=NAME`.
+    `backupPassword` or `logins.REGISTRY.password`.
     """
 
 
@@ -40,6 +39,6 @@ def store(name: str, stack: str) -> None:
     if click.get_current_context().args:
         raise OperationError(
             "a value in the command line stays in your shell's history; run "
-            f"`{secret_hint('set', name)}` and type the value, or send it through a pipe"
+            f"`{hint('secret', set=name)}` and type the value, or send it through a pipe"
         )
     print(f"{lab_secrets.store(prepare.stack(stack), name)}; `{hint('up')}` brings it to the lab")

@@ -75,7 +75,7 @@ def test_a_removed_service_is_named_in_the_text_on_the_page_and_by_up(notes: Lab
 def test_a_service_that_cannot_start_is_named_with_its_error(notes: Lab) -> None:
     change(notes, "pad", "--entrypoint nope")
     named(notes, "service-restarts", "notes_pad", '"nope": executable file not found')
-    assert "warning: notes_pad runs 0 of 1 tasks" in end_of_up(notes)
+    assert "warning: notes_pad keeps restarting" in end_of_up(notes)
     undo(notes, "pad")
 
 

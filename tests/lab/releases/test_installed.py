@@ -127,7 +127,7 @@ def test_a_lab_runs_from_an_installed_cloudlet(installed: Installed) -> None:
     before = installed.packages()
     done = installed.cloudlet("up", "--stack", NAME).ok()
     assert "Where to look" in done.output
-    assert f"pulumi config get --stack {NAME}" in done.output
+    assert f"cloudlet secret get PORTAINER_ADMIN_PASSWORD --stack {NAME}" in done.output
 
     assert http(5000, "/v1/api/orders", coffee(CUSTOMER, kitchenItems=[{"itemType": 7}])) == (
         200,

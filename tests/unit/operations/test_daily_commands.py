@@ -13,13 +13,21 @@ import pytest
 
 from cloudlet import cli
 from cloudlet.cli import prepare
-from cloudlet.operations import after_up, forward, lab_secrets, logs, running, ssh_command
+from cloudlet.operations import (
+    after_up,
+    forward,
+    lab_secrets,
+    logs,
+    running,
+    ssh_command,
+    task_reports,
+)
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.operations.reach import Reach
 from cloudlet.operations.recorded import Recorded
 from tests.unit.operations_samples import lab
-from tests.unit.swarm_answers import service, swarm, task
+from tests.unit.swarm_answers import NOW, service, swarm, task, time
 
 ROOT = Path(__file__).parents[3]
 WEB, DB, WIKI = service("shop_web", 2), service("shop_db"), service("wiki_web")
@@ -149,10 +157,14 @@ def test_forward_takes_a_free_port_unless_the_user_chose_the_taken_one() -> None
             forward.listen(taken, 80)
 
 
-def test_up_warns_of_each_service_that_does_not_run() -> None:
+def test_up_warns_of_each_service_that_does_not_run_with_its_error(monkeypatch) -> None:
+    log = f'now {NOW:.0f}\ntime="{time(3)}" error="exit (7)" service.id=id-shop_web'
+    reports = {"phone-1": task_reports.parse("phone-1", log)}
+    monkeypatch.setattr(task_reports, "look", lambda *_: reports)
     lines = after_up.warnings(PulumiStack(name="lab"))
     warned = [line.split()[1] for line in lines if line.startswith("warning: ")]
     assert warned == ["shop_cache", "shop_web", "wiki_web"]
+    assert "its last task failed with: exit (7)" in lines[2]
 
 
 @pytest.mark.parametrize(

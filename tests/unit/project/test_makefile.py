@@ -86,6 +86,25 @@ def test_a_command_for_a_phone_reaches_it_as_it_was_typed(checkout: Checkout) ->
     assert checkout.asked[1] == "shell --stack dev phone-2 -- sh -c echo 'a  b' $HOME"
 
 
+@pytest.mark.parametrize(
+    ("typed", "asked"),
+    [
+        ("secret GET=TOKEN", "secret get TOKEN --stack dev"),
+        ("secret SET=TOKEN", "secret set TOKEN --stack dev"),
+        ("secret", "ready"),
+        ("secret GET=A SET=B", "ready"),
+        ("status CHECK=1", "status --stack dev --check"),
+        ("ps", "ps --stack dev"),
+        ("logs SERVICE=web TAIL=5 NO_FOLLOW=1", "logs --stack dev web --tail 5 --no-follow"),
+        ("exec SERVICE=web CMD=id", "exec --stack dev web -- sh -c id"),
+        ("forward SERVICE=db PORT=1:2", "forward --stack dev db 1:2"),
+    ],
+)
+def test_a_daily_target_only_forwards(checkout: Checkout, typed: str, asked: str) -> None:
+    checkout.make(*typed.split())
+    assert checkout.asked[-1] == asked
+
+
 def test_a_misspelt_phone_does_not_upgrade_all_phones(checkout: Checkout) -> None:
     assert "write PHONE=phone-2" in checkout.make("upgrade", "PHONES=phone-2").stderr
     assert checkout.asked == ["ready"]
