@@ -62,8 +62,10 @@ def option_hint(name: str, value: str | bool = True, command: str = "") -> str:
 
 def set_secret(key: str) -> str:
     """The command that asks for a value, and writes it encrypted into the lab's file."""
-    path = f"--path {_quoted(key)}" if "." in key else key
-    return f"pulumi config set --stack {os.environ.get(LAB, '<lab>')} --secret {path}"
+    name = key.removeprefix("cloudlet:").replace('["', ".").replace('"]', "")
+    # Without its prefix, a secret called `password` would mean the phones' password.
+    name = name if name.endswith(("password", "Password")) else name.removeprefix("secrets.")
+    return hint("secret", set=name, stack=os.environ.get(LAB, "<lab>"))
 
 
 def _quoted(value: str) -> str:

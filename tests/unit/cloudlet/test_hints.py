@@ -57,16 +57,13 @@ def test_what_a_person_fills_in_is_not_quoted_and_a_file_with_a_space_is() -> No
 def test_a_message_names_the_lab_of_the_command_that_the_reader_used(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    assert set_secret("cloudlet:password") == (
-        "pulumi config set --stack <lab> --secret cloudlet:password"
-    )
+    assert set_secret("cloudlet:password") == "make secret SET=password STACK=<lab>"
+    assert "SET=secrets.password " in set_secret("cloudlet:secrets.password")
     monkeypatch.setenv(LAB, "school")
     assert hint("refresh up") == "make refresh up STACK=school"
     assert hint("up", stack="dev") == "make up"
     assert hint("new-lab", name="club") == "make new-lab NAME=club"
-    assert set_secret("cloudlet:password") == (
-        "pulumi config set --stack school --secret cloudlet:password"
-    )
+    assert set_secret("cloudlet:password") == "make secret SET=password STACK=school"
     monkeypatch.setenv(LAB, "dev")
     assert hint("refresh up") == "make refresh up"
 

@@ -255,7 +255,7 @@ def test_a_secret_file_may_hold_any_bytes() -> None:
     assert stack(text, files={"store.p12": b"\x00\xff"}).secrets["key"].data == b"\x00\xff"
 
 
-SET = "pulumi config set --stack <lab> --secret --path cloudlet:secrets"
+SET = "make secret SET"
 
 
 def test_a_missing_variable_is_told_with_the_command_that_sets_a_secret() -> None:
@@ -263,10 +263,10 @@ def test_a_missing_variable_is_told_with_the_command_that_sets_a_secret() -> Non
     with pytest.raises(ComposeError) as caught:
         stack(text)
     who, key = caught.value.problems
-    assert who.endswith(f", or run `{SET}.WHO` for a secret")
-    assert key.endswith(f", or run `{SET}.TLS` for a secret")
+    assert who.endswith(f", or run `{SET}=WHO STACK=<lab>` for a secret")
+    assert key.endswith(f", or run `{SET}=TLS STACK=<lab>` for a secret")
     (warning,) = stack("services: {web: {image: shop, user: 'a${WHO}'}}").warnings
-    assert warning.endswith(f", or run `{SET}.WHO` for a secret")
+    assert warning.endswith(f", or run `{SET}=WHO STACK=<lab>` for a secret")
 
 
 def test_a_secret_keeps_what_a_reader_of_text_returns() -> None:

@@ -8,7 +8,7 @@ from components.compose import ComposeError, ComposeFile, Origin, StackSpec, loa
 from tests.unit.compose_goldens import STACKS
 
 KEY = "stacks.shop.variables.TO"
-SET = "pulumi config set --stack <lab> --secret --path cloudlet:secrets.TO"
+SET = "make secret SET=TO STACK=<lab>"
 SECRET = """
 services: {web: {image: shop}}
 secrets:

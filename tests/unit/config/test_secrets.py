@@ -82,13 +82,9 @@ def test_secrets_in_plain_text_are_refused_where_pulumis_own_list_is_known(root:
     with pytest.raises(ConfigError) as caught:
         load(handed(changed({"logins": login})), root=root, encrypted=("password",))
     assert caught.value.problems == (
-        "wifiPassword: is in plain text; to encrypt it, run pulumi config set --stack <lab> "
-        "--secret "
-        "cloudlet:wifiPassword",
-        "secrets: is in plain text; to encrypt it, run pulumi config set --stack <lab> --secret "
-        "--path "
-        "cloudlet:secrets.NAME",
-        "logins: is in plain text; to encrypt it, run pulumi config set --stack <lab> --secret "
-        "--path "
-        "'cloudlet:logins[\"REGISTRY\"].password'",
+        "wifiPassword: is in plain text; to encrypt it, run make secret SET=wifiPassword "
+        "STACK=<lab>",
+        "secrets: is in plain text; to encrypt it, run make secret SET=NAME STACK=<lab>",
+        "logins: is in plain text; to encrypt it, run make secret "
+        "SET=logins.REGISTRY.password STACK=<lab>",
     )

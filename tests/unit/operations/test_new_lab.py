@@ -54,7 +54,7 @@ def test_the_lab_to_copy_is_whole_but_for_its_secrets(monkeypatch: pytest.Monkey
     assert set(read(**SECRETS).stacks) == {"portainer", "go_coffee"}
     with pytest.raises(pulumi.RunError) as caught:
         read()
-    assert "pulumi config set --stack <lab> --secret cloudlet:wifiPassword" in str(caught.value)
+    assert "make secret SET=wifiPassword STACK=<lab>" in str(caught.value)
     with pytest.raises(pulumi.RunError) as caught:
         read(wifiPassword=SECRETS["wifiPassword"])
     for name in new_lab.MADE_UP:

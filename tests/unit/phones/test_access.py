@@ -135,7 +135,7 @@ def test_what_keeps_from_root_is_said(root: str, words: tuple[bytes, ...], messa
 
 
 def test_without_a_password_it_is_said_how_to_give_one() -> None:
-    with pytest.raises(PhoneError, match="to become root; set it with `pulumi config set"):
+    with pytest.raises(PhoneError, match="to become root; set it with `make secret SET=password"):
         using(access.check, Phone("doas asks"), "")
 
 
