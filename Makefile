@@ -58,11 +58,31 @@ new-lab: ready ## ask a few questions and write Pulumi.NAME.yaml for real phones
 add: ready ## check the application in the folder APP=..., and add it
 	$(FORWARD) "$$APP" $(if $(filter command line,$(origin NAME)),--name "$$NAME")
 
-status: ready ## print a table of all phones; HTML=FILE also writes a web page
-	$(FORWARD) $(call option,HTML,--html)
+status: ready ## say whether the lab is well; HTML=FILE also writes a web page
+	$(FORWARD) $(call flag,CHECK,--check) $(call flag,JSON,--json) $(call option,HTML,--html)
+
+ps: ready ## list the services, or the tasks of SERVICE=...
+	$(FORWARD) $(if $(SERVICE),"$$SERVICE") $(call flag,JSON,--json)
 
 logs: ready ## print and follow the log of SERVICE=..., such as go_coffee_web
+	$(FORWARD) "$$SERVICE" $(call option,SINCE,--since) $(call option,TAIL,--tail) \
+		$(call flag,NO_FOLLOW,--no-follow) $(call flag,TIMESTAMPS,--timestamps)
+
+exec: ready ## open a shell in SERVICE=..., or run the command CMD=... there
+	$(FORWARD) "$$SERVICE" $(call option,PHONE,--phone) $(call option,TASK_USER,--user) $(call flag,NO_TTY,--no-tty) $(COMMAND_LINE)
+
+restart: ready ## replace the tasks of SERVICE=..., and wait until they run
 	$(FORWARD) "$$SERVICE"
+
+forward: ready ## open PORT=... of SERVICE=... on your computer, until Ctrl-C
+	$(FORWARD) "$$SERVICE" "$$PORT" $(call option,PHONE,--phone)
+
+# make has a built-in variable with this name.
+GET :=
+
+secret: ready ## print the secret GET=NAME, or ask for a value for SET=NAME
+	$(if $(filter-out 1,$(words $(if $(GET),get) $(if $(SET),set))),$(error write `make secret GET=NAME` or `make secret SET=NAME`))
+	@exec $(CLOUDLET) $@ $(call option,GET,get) $(call option,SET,set) --stack $(STACK)
 
 shell: ready ## open a shell on PHONE=..., or run the command CMD=... there
 	$(FORWARD) "$$PHONE" $(COMMAND_LINE)
@@ -151,6 +171,7 @@ bench: ready-load #@ measure a lab's life beside Ansible, with more phones, and 
 	@$(PYTHON) -m bench compare $(if $(PHONES),--phones "$(PHONES)") $(BENCH_RUNS)
 	@$(if $(PHONES),,$(PYTHON) -m bench run --phones "8 16" $(BENCH_RUNS))
 	@$(if $(PHONES),,$(PYTHON) -m bench.adoption $(BENCH_RUNS))
+	@$(PYTHON) -m bench daily $(BENCH_RUNS)
 	@$(PYTHON) -m bench preview $(BENCH_RUNS)
 	@$(if $(PHONES),,$(PYTHON) -m bench compare --uplink 20 --wifi 30 $(BENCH_RUNS))
 	@$(PYTHON) -m bench report

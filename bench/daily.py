@@ -62,6 +62,7 @@ def ratios(results: Iterable[Result]) -> list[str]:
     again = ("cloudlet", UNCHANGED)
     return [
         *(line(step, ("Docker", step), "docker stack deploy") for step in (ANSWERS, RETURNS)),
+        line(ANSWERS, ("Docker", RETURNS), "all of docker stack deploy"),
         *(line(step, again, "an up without changes") for step in LOOKS),
     ]
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import shutil
 import signal
@@ -11,7 +10,7 @@ import sys
 from pathlib import Path
 from types import FrameType
 
-from cloudlet.operations import summary
+from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.simulator import commands as simulator
 from cloudlet.simulator import configuration
 from cloudlet.simulator.names import Lab
@@ -35,15 +34,10 @@ def up(stack: str) -> int:
     status = pulumi("up", "--stack", stack, *_AT_ONCE, *_QUIETLY)
     if status:
         return status
-    asked = subprocess.run(
-        _command("stack", "output", "--stack", stack, "--json"),
-        stdout=subprocess.PIPE,
-        text=True,
-        check=False,
-    )
-    if asked.returncode == 0:
-        summary.show(json.loads(asked.stdout), stack)
-    return asked.returncode
+    from cloudlet.operations import after_up  # noqa: PLC0415  SSH loads slowly
+
+    after_up.show(PulumiStack(name=stack, config_file=_lab_file(stack)))
+    return 0
 
 
 def refresh(stack: str, *, before_up: bool) -> int:

@@ -16,8 +16,7 @@ from pulumi.dynamic import DiffResult, ResourceProvider
 
 from components import pulumi_compat
 from components.project.hints import hint
-from components.remote import shell
-from components.remote.ssh import COMMAND_SECONDS, LOST, PhoneError, Result, Session
+from components.remote import scripts
 
 from . import lab_lock, plan_words
 from .memo import once
@@ -90,34 +89,6 @@ def changed_keys(
     return [key for key in keys if olds.get(key) != news.get(key)]
 
 
-def run_script(
-    session: Session,
-    name: str,
-    *arguments: str,
-    settings: Mapping[str, str] | None = None,
-    root: bool = True,
-    seconds: float = COMMAND_SECONDS,
-) -> str:
-    """Runs ``scripts/<name>`` on a phone. ``settings`` may contain secrets: they travel on standard
-    input.
-
-    Raises:
-        PhoneError: the script failed; the text is its own message.
-    """
-    line = shell.command(*arguments, root=root)
-    return checked(session, session.run(line, shell.script(name, settings), seconds))
-
-
-def checked(session: Session, result: Result) -> str:
-    """The output of a command; raises PhoneError with its message if it failed."""
-    if result.status != 0:
-        words = result.stderr.strip() or result.stdout.strip() or "it failed without a message"
-        if result.status == LOST and not result.stderr.strip():
-            words = "the connection broke; check that the phone is on, and try again"
-        raise PhoneError(f"{session.host.name}: {words}")
-    return result.stdout
-
-
 def repair_hint() -> str:
     """Says who repairs a difference: the running `make up`, or the next one."""
     return "repairing it now" if os.environ.get(COMMAND) == "up" else f"`{hint('up')}` repairs it"
@@ -143,3 +114,4 @@ def echo_once(message: str) -> None:
 
 # Released names.
 tell, tell_once = echo, echo_once
+run_script, checked = scripts.run_script, scripts.checked

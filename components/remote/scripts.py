@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from . import shell
-from .ssh import COMMAND_SECONDS, PhoneError, Result, Session
+from .ssh import COMMAND_SECONDS, LOST, PhoneError, Result, Session
 
 
 def run_script(
@@ -30,5 +30,7 @@ def checked(session: Session, result: Result) -> str:
     """The output of a command; raises PhoneError with its message if it failed."""
     if result.status != 0:
         words = result.stderr.strip() or result.stdout.strip() or "it failed without a message"
+        if result.status == LOST and not result.stderr.strip():
+            words = "the connection broke; check that the phone is on, and try again"
         raise PhoneError(f"{session.host.name}: {words}")
     return result.stdout

@@ -21,7 +21,7 @@ DOCS = ROOT / "docs"
 README = ROOT / "README.md"
 # The pages that each part of `make test-long` follows.
 PAGES = {
-    "manual": ("troubleshooting", "phones", "lab"),
+    "manual": ("daily", "troubleshooting", "phones", "lab"),
     "manual_apps": ("data", "applications", "shop", "names"),
 }
 FIRST_CONTACT = "First contact"
@@ -180,9 +180,8 @@ class Runner:
         script = text.replace("127.0.0.1", LOOPBACK).replace("school", self.stack)
         script = re.sub(r"(make adopt PHONE=phone-(\d))", rf"USB={LOOPBACK}:220\2 \1", script)
         # A person ends it by Ctrl-C.
-        script = re.sub(
-            r"(make (?:logs \S+|load-ui))", r"{ timeout -s INT 10 \1 || [ $? = 124 ]; }", script
-        )
+        endless = r"(make (?:logs .+|forward .+|load-ui))"
+        script = re.sub(endless, r"{ timeout -s INT 10 \1 || [ $? = 124 ]; }", script)
         done = subprocess.run(
             ["bash", "-euo", "pipefail", "-c", f'eval "$(make -s env)"\n{script}'],
             cwd=ROOT,

@@ -38,9 +38,8 @@ LAB: dict[str, tuple[dict[str, Any], str]] = {
     ),
     "copies without a password": (
         {"backup": {}},
-        "backupPassword: is missing, but backup needs it; run pulumi config set --stack <lab> "
-        "--secret "
-        "cloudlet:backupPassword, and keep the password in a second place",
+        "backupPassword: is missing, but backup needs it; run make secret SET=backupPassword "
+        "STACK=<lab>, and keep the password in a second place",
     ),
     "copies switched on": (
         {"backup": "true"},
@@ -559,8 +558,7 @@ LAB: dict[str, tuple[dict[str, Any], str]] = {
     ),
     "wifi without a password": (
         {"wifiPassword": GONE},
-        "wifiPassword: is missing, but wifi needs it; run pulumi config set --stack <lab> --secret "
-        "cloudlet:wifiPassword",
+        "wifiPassword: is missing, but wifi needs it; run make secret SET=wifiPassword STACK=<lab>",
     ),
     "wifi without a name": (
         {"wifi/ssid": ""},

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import signal
-import subprocess
 import sys
 from collections.abc import Callable
 from pathlib import Path
@@ -12,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from cloudlet import lifecycle
+from cloudlet.operations import after_up
 from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.layout import Layout
 
@@ -36,12 +36,7 @@ def commands(monkeypatch: pytest.MonkeyPatch) -> Commands:
     monkeypatch.setattr(lifecycle, "pulumi", made.pulumi)
     monkeypatch.setattr(lifecycle.simulator, "up", lambda *_: made.run.append("lab up"))
     monkeypatch.setattr(lifecycle.simulator, "down", lambda *_, **__: made.run.append("lab down"))
-    monkeypatch.setattr(
-        lifecycle.subprocess,
-        "run",
-        lambda command, **_: subprocess.CompletedProcess(command, 0, OUTPUTS),
-    )
-    monkeypatch.setattr(lifecycle.summary, "show", print)
+    monkeypatch.setattr(after_up, "show", lambda _: print(OUTPUTS))
     monkeypatch.delenv("PULUMI_BACKEND_URL", raising=False)
     return made
 

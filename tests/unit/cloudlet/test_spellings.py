@@ -25,13 +25,8 @@ SOURCES = [
     file for top in ("cloudlet", "components", "load_test") for file in (ROOT / top).rglob("*.py")
 ]
 # Variables of make whose parameter has a different name.
-PARAMETERS = {
-    "all": "every",
-    "usb": "cable",
-    "list": "show",
-    "phone_user": "user",
-    "time": "seconds",
-}
+PARAMETERS = {"usb": "cable", "list": "show", "phone_user": "user", "time": "seconds"}
+PARAMETERS |= {"all": "every", "json": "as_json", "get": "name", "set": "name", "task_user": "user"}
 
 
 def parse(program, *words):
