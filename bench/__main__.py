@@ -11,8 +11,8 @@ from collections.abc import Sequence
 from datetime import UTC, datetime
 from pathlib import Path
 
-from bench.cluster import PREVIEW, ROOT, UP, Cluster, lifecycle, many
 from bench import ansible, daily, idle, plain, results, services, timeline
+from bench.cluster import PREVIEW, ROOT, UP, Cluster, lifecycle, many
 from bench.measure import Measured
 from bench.network import Speeds
 from bench.results import Result

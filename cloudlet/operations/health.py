@@ -10,7 +10,7 @@ from functools import partial
 from components.project.hints import hint
 from components.remote.ssh import PhoneError
 
-from . import copies, page_problems, running, service_problems, status, task_reports
+from . import copies, https_status, page_problems, running, service_problems, status, task_reports
 from .errors import OperationError
 from .labs import Lab
 from .parallel import in_background
@@ -94,6 +94,11 @@ def _copies(seen: Seen) -> Iterable[Problem]:
     return copies.problems(backup.every, seen.copied, time.time()) if backup else ()
 
 
+def _certificate(seen: Seen) -> Iterator[Problem]:
+    for text in https_status.expiring(seen.lab.configured, seen.recorded.outputs):
+        yield Problem(kind="certificate-expires", subject="", message=text)
+
+
 def _unchecked(seen: Seen) -> Iterator[Problem]:
     """A lab is not well only because a question got no answer."""
     if seen.running is None and seen.sight.nodes is not None:
@@ -115,6 +120,7 @@ CHECKS: Sequence[Callable[[Seen], Iterable[Problem]]] = (
     _names,
     _pages,
     _copies,
+    _certificate,
     _unchecked,
 )
 

@@ -25,7 +25,9 @@ def expiring(lab: Lab, outputs: Mapping[str, Any]) -> list[str]:
 
 
 def address_to_ask(lab: Lab, page: str) -> str:
-    """The proxy's own address for a page with a name, because this computer may not find names."""
+    """Where a page's host leads. This computer may not resolve a name."""
     host = urlsplit(page).hostname or ""
+    if host.replace(".", "").isdecimal():
+        return host
     is_named = lab.names is not None and host.endswith(f".{lab.names.suffix}")
-    return f"http://{lab.proxy_address}" if is_named else page
+    return lab.proxy_address if is_named else lab.entry_address

@@ -18,6 +18,7 @@ from components.remote.ssh import Host
 from components.remote.tunnel import ENDS_LAST, copy
 
 from .errors import OperationError
+from .https_status import address_to_ask
 from .labs import Lab
 from .parallel import first_answer, gather
 from .problems import Problem
@@ -50,10 +51,7 @@ def of_pages(
 
 
 def _fault(lab: Lab, address: str) -> str:
-    entry = urlsplit(address).hostname or ""
-    if not entry.replace(".", "").isdecimal():
-        # A page's name means the entry address, and this computer may not resolve the name.
-        entry = lab.configured.entry_address
+    entry = address_to_ask(lab.configured, address)
     phones = lab.configured.phones.values()
     inside = {lab.configured.floating_address, *(phone.address for phone in phones)}
     if entry in inside and all(phone.ssh_host != phone.address for phone in phones):
