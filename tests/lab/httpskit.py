@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import subprocess
+import sys
 import threading
 import time
 from collections.abc import Iterator
@@ -13,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 import yaml
-from labkit import NAME, Lab, LabNames
+from labkit import NAME, ROOT, Lab, LabNames
 
 from cloudlet.simulator import registry
 from cloudlet.simulator.engine import Engine
@@ -44,6 +45,16 @@ with socket.socket(type=socket.SOCK_DGRAM) as mdns:
     mdns.sendto(bytes.fromhex(f"000100000001000000000000{name.hex()}0000010001"), (sys.argv[1], 5353))
     print(socket.inet_ntoa(mdns.recv(512)[-4:]))
 """  # noqa: E501
+# `cloudlet up` without its start of the simulated lab dev.
+FIRST_UP = """
+from cloudlet.cli import prepare
+prepare.authority(prepare.stack("dev"))
+"""
+
+
+def make_authority(lab: Lab) -> None:
+    environment = lab.environment | {"PULUMI_OPTION_CONFIG_FILE": str(lab.config)}
+    subprocess.run([sys.executable, "-c", FIRST_UP], cwd=ROOT, env=environment, check=True)
 
 
 def configure(lab: Lab, stacks: list[str], **changes: Any) -> None:

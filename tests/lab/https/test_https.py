@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-import subprocess
-import sys
 from collections.abc import Iterator
 
 import pytest
-from httpskit import ADDRESS, Visitor, configure
-from labkit import PHONES, ROOT, Lab, Run, wait_for
+from httpskit import ADDRESS, Visitor, configure, make_authority
+from labkit import PHONES, Lab, Run, wait_for
 
 pytestmark = pytest.mark.slow
 
@@ -17,16 +15,6 @@ STACKS = ["wiki", "notes"]
 NAMES = {"wiki": "wiki_web:80", "notes": "notes_web"}
 WIKI, NOTES = "https://wiki-dev.local/", "https://notes-dev.local/"
 PROXY = "$(docker ps -q -f name=cloudlet-names_proxy)"
-# `cloudlet up` without its start of the simulated lab dev.
-FIRST_UP = """
-from cloudlet.cli import prepare
-prepare.authority(prepare.stack("dev"))
-"""
-
-
-def make_authority(lab: Lab) -> None:
-    environment = lab.environment | {"PULUMI_OPTION_CONFIG_FILE": str(lab.config)}
-    subprocess.run([sys.executable, "-c", FIRST_UP], cwd=ROOT, env=environment, check=True)
 
 
 def holders(lab: Lab, phones: tuple[str, ...] = MANAGERS) -> list[str]:

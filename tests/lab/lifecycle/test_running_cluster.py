@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import shutil
 import uuid
 from pathlib import Path
 
@@ -140,6 +141,10 @@ def test_twenty_users_lose_nothing_and_leave_a_report(cluster: Lab, tmp_path: Pa
     assert "phone-4" in (tmp_path / "report.html").read_text()
 
 
+def test_status_finds_the_lab_well(cluster: Lab) -> None:
+    assert "is well" in cluster.operations("status", "--check").ok().output.splitlines()[0]
+
+
 def test_a_second_preview_plans_nothing(cluster: Lab) -> None:
     cluster.pulumi("preview", "--expect-no-changes").ok()
 
@@ -226,4 +231,13 @@ def test_an_up_that_was_killed_goes_on_where_it_was(cluster: Lab) -> None:
     cluster.kill_up_when("Service go_coffee-postgres creating")
     cluster.up().ok()
     cluster.pulumi("preview", "--expect-no-changes").ok()
-    cluster.destroy().ok()
+
+
+def test_up_without_a_state_restarts_no_task_and_down_still_restores_the_phones(cluster, as_found):
+    cluster.up().ok()
+    before = cluster.tasks()
+    shutil.rmtree(cluster.folder / "state")
+    cluster.up().ok()
+    assert cluster.tasks() == before
+    cluster.pulumi("preview", "--expect-no-changes").ok()
+    test_destroy_leaves_every_phone_as_it_was_found(cluster, as_found)

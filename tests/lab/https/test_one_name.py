@@ -1,0 +1,24 @@
+"""The shortest way from a line in the lab's file to a page with HTTPS."""
+
+import swarmkit
+from httpskit import make_authority
+from releases.test_wheel import PAGE
+
+ASK = """curl -fsS -o /tmp/root.crt http://127.0.0.1/root.crt &&
+curl -fsS --cacert /tmp/root.crt --resolve page-dev.local:443:127.0.0.1 https://page-dev.local/"""
+
+
+def test_a_visitor_who_trusts_the_labs_root_opens_an_application_by_name(lab):
+    (lab.folder / "page.yml").write_text(PAGE)
+    stacks = {"site": {"file": str(lab.folder / "page.yml")}}
+    swarmkit.configure(lab, {"phone-1": "manager"}, stacks=stacks, names={"page": "site_page"})
+    lab.lab_up()
+    make_authority(lab)
+    lab.up().ok()
+    assert lab.on("phone-1", ASK) == "hello\n"
+    lab.operations("status", "--check").ok()
+    lab.on("phone-1", "docker service rm site_page")
+    closed = lab.operations("status", "--check")
+    assert closed.status == 1
+    assert "site_page is missing" in closed.output
+    assert "does not answer at https://page-dev.local" in closed.output
