@@ -7,11 +7,11 @@ roll_call
 phone: contact, step, docker_config, wifi, facts, condition
 sent_images, copies, registry, volume_homes
 swarm: swarm_init, membership, known_managers, swarm_end
-floating_address, volume_labels, docker_host (its ssh runs dial)
+proxy_site, floating_address, volume_labels, docker_host (its ssh runs dial)
 stack, with stack_links between stacks:
     stack_images: image, locked_images, built_image, cached_image, delivered_image, compatibility
     stack_objects: fixed_names, external, kept_network, shared_object, templated_content
-    rollout
+    taken_over, rollout
 
 Only old states name lost_volumes and scale. pulumi_compat has the patches of Pulumi's SDK.
 """
