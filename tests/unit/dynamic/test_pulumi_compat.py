@@ -22,7 +22,7 @@ def test_this_sdk_keeps_its_open_work_where_the_patch_waits_for_it():
     assert "FIRST_COMPLETED" in inspect.getsource(stack.wait_for_rpcs), "is the patch still needed?"
 
 
-def test_a_users_debug_line_reaches_the_engine_and_the_sdks_line_does_not(monkeypatch):
+def test_a_users_debug_line_reaches_the_engine_and_the_sdks_line_does_not(monkeypatch, outputs):
     sent = []
     engine = SimpleNamespace(Log=lambda line: sent.append(line.message))
     monkeypatch.setattr(pulumi.log, "get_engine", lambda: engine)
@@ -33,7 +33,8 @@ def test_a_users_debug_line_reaches_the_engine_and_the_sdks_line_does_not(monkey
         if patched:
             pulumi_compat.speed_up_program()
         pulumi.log.debug("mine")
-        await stack.wait_for_rpcs()
+        # Other tests leave outputs that never end.
+        await stack.wait_for_rpcs(await_all_outstanding_tasks=False)
 
     run(program(patched=False))
     assert len(sent) > 1
