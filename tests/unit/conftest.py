@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 from fake_phone import SHELLS, FakePhone
 
+from components.images import arrivals
 from components.project.hints import LAB
 
 
@@ -17,6 +18,12 @@ def no_lab(monkeypatch: pytest.MonkeyPatch) -> None:
     """A command that a test runs in this process leaves its lab in the environment."""
     monkeypatch.setenv(LAB, "")
     monkeypatch.delenv(LAB)
+
+
+@pytest.fixture(autouse=True)
+def no_images_on_their_way(monkeypatch: pytest.MonkeyPatch) -> None:
+    """In Pulumi, this record ends with the run's process."""
+    monkeypatch.setattr(arrivals, "_arrivals", {})
 
 
 @pytest.fixture(autouse=True)

@@ -184,4 +184,5 @@ def test_the_daily_loop_is_compared_with_docker_and_with_an_up_without_changes()
         results.Result(tool=tool, step=step, seconds=seconds, **known)
         for (tool, step), seconds in times.items()
     )
-    assert [line.split(" s, ")[1][:4] for line in lines] == ["1.50", "0.90", "0.25", "0.50", "1.50"]
+    ratios = [line.split(" s, ")[1][:4] for line in lines]
+    assert ratios == ["1.50", "0.90", "0.60", "0.25", "0.50", "1.50"]
