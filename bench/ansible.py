@@ -89,6 +89,7 @@ def _inventory(cluster: Cluster) -> dict[str, object]:
                 "ansible_user": config["cloudlet:ssh"]["user"],
                 # The password of the simulated phones, which is also in the lab's documentation.
                 "ansible_password": "1234",
+                "ansible_private_key_file": str(ROOT / config["cloudlet:ssh"]["privateKeyFile"]),
                 "ansible_become_password": "1234",
                 "mirror": config["cloudlet:engine"]["registryMirror"],
                 "key": (ROOT / f"{config['cloudlet:ssh']['privateKeyFile']}.pub").read_text(),

@@ -19,6 +19,22 @@
         content: "{{ ansible_user }} ALL=(ALL) NOPASSWD: ALL\n"
         mode: "0440"
 
+    - name: Passwords log in over the cable only
+      ansible.builtin.copy:
+        dest: /etc/ssh/sshd_config.d/10-bench.conf
+        content: |
+          AuthenticationMethods publickey
+          Match LocalAddress 172.16.42.1 Address 172.16.42.0/24,!172.16.42.1
+          AuthenticationMethods any
+        mode: "0644"
+      register: logins
+
+    - name: sshd reads that
+      ansible.builtin.service:
+        name: ssh
+        state: reloaded
+      when: logins is changed
+
     - name: Which wifi there is
       ansible.builtin.command: nmcli -t -f NAME connection show
       register: known
