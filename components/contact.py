@@ -71,8 +71,8 @@ class ContactProvider(Provider):
         try:
             with connect(host) as session:
                 arguments = [host.name, host.user, *found, *_props["cleanup"]]
-                told = run_script(session, "restore.sh", *arguments)
-            _print_leftovers(host, told)
+                printed = run_script(session, "restore.sh", *arguments)
+            _print_leftovers(host, printed)
         except PhoneError as error:
             # A dead phone must not stop a destroy; we print what stays on it.
             echo_once(str(error))
@@ -120,12 +120,12 @@ class Contact(Resource, module="cloudlet", name="Contact"):
         )
 
 
-def _print_leftovers(host: Host, told: str) -> None:
-    """Prints what stays on the phone; ``told`` is the output of restore.sh."""
-    for line in told.splitlines():
+def _print_leftovers(host: Host, printed: str) -> None:
+    """Prints what stays on the phone; ``printed`` is the output of restore.sh."""
+    for line in printed.splitlines():
         if not line.startswith("root_rule="):
             echo(f"{host.name}: {line}")
-    if rule := shell.parse_facts(told).get("root_rule"):
+    if rule := shell.parse_facts(printed).get("root_rule"):
         echo_once(
             f"Your key (~/.ssh/authorized_keys) and the rule for root ({rule}) stay on the phones, "
             f"so that the next `{hint('up')}` needs no password. Remove both before you give a "
@@ -141,13 +141,13 @@ def first_contact(host: Host, password: str) -> dict[str, Any]:
     """
     with connect(host, password or None) as session:
         access.install_root_rule(session, password)
-        told = run_script(
+        printed = run_script(
             session,
             "contact.sh",
             *(host.name, host.user, str(int(time.time()))),
             settings={"PUBLIC_KEY": f"{public_key(host.key_file)} cloudlet"},
         )
-        facts = shell.parse_facts(told)
+        facts = shell.parse_facts(printed)
         found = {key: facts[key] for key in FOUND}
         found["daemon_json"] = base64.b64decode(facts["daemon_json"]).decode(errors="replace")
         return {"host_key": session.host_key, "found": found}

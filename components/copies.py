@@ -175,12 +175,12 @@ def _install(props: Mapping[str, Any]) -> None:
         "KEEP": str(int(props["keep"])),
         "COPIES": str(int(props["copies"])),
         "LOOK": str(max(5, min(every // 10, LONGEST_LOOK))),
-        # Nobody told us the key of a server that is not a phone of this lab.
+        # We do not know the key of a server that is not a phone of this lab.
         "HOST_KEYS": "accept-new" if by_ssh_away else "yes",
     }
     environment: Mapping[str, str] = props["environment"]
     with connect(host) as session:
-        told = run_script(
+        printed = run_script(
             session,
             SETUP,
             "install",
@@ -198,7 +198,7 @@ def _install(props: Mapping[str, Any]) -> None:
                 **_scripts(),
             },
         )
-    for line in told.splitlines():
+    for line in printed.splitlines():
         echo(f"{host.name}: {line}")
     if by_ssh_away:
         echo_once(

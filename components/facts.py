@@ -29,9 +29,9 @@ class FactsProvider(Provider):
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
         seen = recent(Host.from_inputs(props["phone"]))
         was: dict[str, str] = props["facts"]
-        told = dict(seen.facts) if seen else dict[str, str]()
+        reported = dict(seen.facts) if seen else dict[str, str]()
         # Keep the last known value of facts that the phone did not report, as when Docker is off.
-        facts = {**was, **told, **{key: was[key] for key in VARYING if key in was}}
+        facts = {**was, **reported, **{key: was[key] for key in VARYING if key in was}}
         return ReadResult(id_, {**props, "facts": facts})
 
     def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:

@@ -286,9 +286,9 @@ def _address(host: Host, node: dict[str, Any], recorded: str) -> str:
     """
     now = recent(host)
     managing: dict[str, Any] = node.get("ManagerStatus") or {}
-    for told in (now.swarm.address if now else "", managing.get("Addr", "").rpartition(":")[0]):
-        if _is_usable(told):
-            return told
+    for reported in (now.swarm.address if now else "", managing.get("Addr", "").rpartition(":")[0]):
+        if _is_usable(reported):
+            return reported
     heard = node["Status"].get("Addr", "")
     moved = _is_usable(heard) and heard != recorded and node["Status"]["State"] == "ready"
     if now is None and moved:

@@ -207,7 +207,7 @@ class Stack(pulumi.ComponentResource):
             *(self._around.configs[item.source][1] for item in service.configs),
         ]
         # The image and the names of secrets may be known only later.
-        told = pulumi.Output.all(reference, *contents)
+        resolved = pulumi.Output.all(reference, *contents)
         for_scheduler = pulumi.Output.from_input(platforms).apply(scheduled)
         is_first = not after and may_start_early(service)
         early = self._early_start(service, reference, for_scheduler) if is_first else None
@@ -245,13 +245,13 @@ class Stack(pulumi.ComponentResource):
                 service=full,
                 service_id=service_id,
                 spec=service_spec(service, reference, for_scheduler, self._around),
-                file_digest=told.apply(
+                file_digest=resolved.apply(
                     lambda it: spec_digest(replace(service, image=it[0]), it[1:])
                 ),
-                first_digest=told.apply(
+                first_digest=resolved.apply(
                     lambda it: first_spec_digest(replace(service, image=it[0]), it[1:])
                 ),
-                parts=told.apply(lambda it: spec_parts(service, it[1:], args.secret_values)),
+                parts=resolved.apply(lambda it: spec_parts(service, it[1:], args.secret_values)),
                 until_done=any(
                     service.name in each.depends_on_done for each in args.spec.services.values()
                 ),

@@ -82,13 +82,13 @@ def html(run: Run, marks: Sequence[Event], picture: bytes) -> str:
 
 def lines(run: Run) -> list[str]:
     """The report for a terminal."""
-    told = [
+    written = [
         f"{name:9} {one.requests:6} requests, {one.failures} failed, {one.rate:.1f}/s, "
         f"p50 {one.p50:.0f} ms, p95 {one.p95:.0f} ms, slowest {one.slowest:.0f} ms, "
         f"{one.bytes_each:.0f} bytes per answer"
         for name, one in {"all": summary(run.requests), **by_kind(run.requests)}.items()
     ]
-    return [*told, str(run.account)]
+    return [*written, str(run.account)]
 
 
 def machine() -> str:

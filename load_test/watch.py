@@ -97,11 +97,11 @@ class Watch:
                     before: tuple[float, float] | None = None
                     while not self._ended.is_set():
                         result = session.run(command(), _SAMPLE, ANSWER_SECONDS)
-                        told, now = parse_facts(result.stdout), time.time()
-                        spent = float(told["cpu_seconds"])
+                        reported, now = parse_facts(result.stdout), time.time()
+                        spent = float(reported["cpu_seconds"])
                         if before is not None:
                             cores = (spent - before[1]) / (now - before[0])
-                            self.samples.append(_sample(host.name, now, cores, told))
+                            self.samples.append(_sample(host.name, now, cores, reported))
                         before = now, spent
                         self._ended.wait(EVERY_SECONDS)
             except (PhoneError, KeyError, ValueError):
@@ -164,12 +164,12 @@ def sight(
 
 def changes(before: Sight, after: Sight) -> list[str]:
     """The events between two looks, in words for the picture."""
-    told: list[str] = []
+    reported: list[str] = []
     for phone in sorted({*before.nodes, *after.nodes}):
         was, now = before.nodes.get(phone, "no member"), after.nodes.get(phone, "no member")
         if was != now:
-            told.append(f"{phone}: {now}")
-    told += [
+            reported.append(f"{phone}: {now}")
+    reported += [
         f"{short(name)} updated"
         for name in sorted(set(before.images) & set(after.images))
         if before.images[name] != after.images[name]
@@ -179,8 +179,8 @@ def changes(before: Sight, after: Sight) -> list[str]:
         for phone in before.places[name]:
             if phone in new:
                 new.remove(phone)
-        told += [f"{short(name)} on {phone}" for phone in new]
-    return told
+        reported += [f"{short(name)} on {phone}" for phone in new]
+    return reported
 
 
 def short(service: str) -> str:
@@ -188,15 +188,15 @@ def short(service: str) -> str:
     return service.removeprefix("go_coffee_").removeprefix("portainer_")
 
 
-def _sample(phone: str, at: float, cores: float, told: Mapping[str, str]) -> Sample:
+def _sample(phone: str, at: float, cores: float, reported: Mapping[str, str]) -> Sample:
     def number(name: str) -> float | None:
-        return float(told[name]) if name in told else None
+        return float(reported[name]) if name in reported else None
 
     return Sample(
         phone=phone,
         at=at,
         cores=cores,
-        memory_mb=int(told["memory_mb"]),
+        memory_mb=int(reported["memory_mb"]),
         celsius=number("celsius"),
         battery_celsius=number("battery_celsius"),
     )

@@ -206,8 +206,8 @@ def _test(lab: Lab, one: Copied) -> str:
 
     if not one.phone:
         raise PhoneError("not tested, because the phone that has this volume does not answer")
-    told = run(lab.hosts[one.phone], "check", one.volume, seconds=CHECK_SECONDS)
-    files, kilobytes, made, _ = told.split()
+    printed = run(lab.hosts[one.phone], "check", one.volume, seconds=CHECK_SECONDS)
+    files, kilobytes, made, _ = printed.split()
     return (
         f"{one.volume}: the copy from {age(made, datetime.now(UTC))} ago is complete: {files} "
         f"files, {size(int(kilobytes) * 1024)}, unpacked on {one.phone} and deleted again"

@@ -86,10 +86,10 @@ def first_answer(
     """The first manager that answers, and its answer. It asks all at the same time.
 
     Raises:
-        OperationError: none does, with each one's reason; ``what`` is what nobody tells.
+        OperationError: none does, with each one's reason; ``what`` is what the phones were asked.
     """
 
-    def told(answers: Answers[str, T]) -> tuple[Host, T] | None:
+    def first_of(answers: Answers[str, T]) -> tuple[Host, T] | None:
         for host in managers:
             answer = answers.get(host.name)
             if host.name in answers and not isinstance(answer, PhoneError):
@@ -99,9 +99,9 @@ def first_answer(
     answers = gather(
         {host.name: partial(ask, host, seconds) for host in managers},
         seconds,
-        lambda answers: told(answers) is not None,
+        lambda answers: first_of(answers) is not None,
     )
-    found = told(answers)
+    found = first_of(answers)
     if found is None:
         raise OperationError(no_answer(what, managers, answers, seconds))
     return found

@@ -167,7 +167,7 @@ def _is_of(resource: Mapping[str, Any], phone: str) -> bool:
 
 def _with_lost_volumes(state: Mapping[str, Any], phone: str) -> dict[str, Any]:
     """The exported state after which the next `up` looks for volumes that were on the old phone,
-    and tells the other phones its new host key."""
+    and gives the other phones its new host key."""
 
     def changed(resource: dict[str, Any]) -> dict[str, Any]:
         if resource["type"].endswith(_COPIES):

@@ -130,13 +130,13 @@ def _members(lab: Lab) -> dict[str, Node]:
     """
     found: dict[str, Node] = {}
 
-    def told() -> bool:
+    def is_known() -> bool:
         with suppress(OperationError):
             found.update({node.phone: node for node in listed(lab.managers)})
         return bool(found) and all(node.state != "unknown" for node in found.values())
 
     # A new leader calls each node unknown until it has heard from it.
-    wait_until(told, HEARD_SECONDS, every=1.0)
+    wait_until(is_known, HEARD_SECONDS, every=1.0)
     if not found:
         listed(lab.managers)
     missing = [

@@ -44,8 +44,8 @@ class Completed:
     def last_line(self) -> str:
         """The last line of the output, where most programs print their error."""
         lines = (self.error.strip() or self.out.strip()).splitlines()
-        told = [line.strip() for line in lines if line.strip() and not line.startswith(_HINTS)]
-        return told[-1].removeprefix(_DAEMON) if told else f"exit code {self.code}"
+        reported = [line.strip() for line in lines if line.strip() and not line.startswith(_HINTS)]
+        return reported[-1].removeprefix(_DAEMON) if reported else f"exit code {self.code}"
 
 
 class System:
@@ -79,10 +79,10 @@ class System:
             code, out, error = TOO_LATE, late.stdout or b"", b""
         else:
             code, out, error = done.returncode, done.stdout, done.stderr
-        told = error.decode(errors="replace")
+        reported = error.decode(errors="replace")
         if timeout is not None and code == TOO_LATE:
-            told += f"{command[0]}: no answer in {timeout:g} s"
-        return Completed(code=code, out=out.decode(errors="replace"), error=told)
+            reported += f"{command[0]}: no answer in {timeout:g} s"
+        return Completed(code=code, out=out.decode(errors="replace"), error=reported)
 
     def stream(self, command: Sequence[str], each_line: Log) -> Completed:
         """Runs a command, and passes on each line of its output at once."""

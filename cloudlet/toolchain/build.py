@@ -132,8 +132,8 @@ def _run(
         lines = process.stdout.read().splitlines()
         counter.join()
     if process.returncode != 0:
-        told = "\n  ".join(errors[-_KEPT_OF_OUTPUT:])
-        raise ToolchainError(f"`go {command[1]}` failed; its last lines:\n  {told}")
+        last_lines = "\n  ".join(errors[-_KEPT_OF_OUTPUT:])
+        raise ToolchainError(f"`go {command[1]}` failed; its last lines:\n  {last_lines}")
     return lines
 
 

@@ -37,7 +37,7 @@ from .project import (
 
 _CREATING: Final = ("creating",)
 _CHANGING: Final = ("updating", "deleting")
-_TELLING: Final = ("up", "update", "preview", "refresh", "destroy")
+_WITH_ROWS: Final = ("up", "update", "preview", "refresh", "destroy")
 _SHOWING_PROGRESS: Final = ("up", "update", "destroy")
 _READING_FILE: Final = ("up", "update", "preview", "watch")
 
@@ -48,10 +48,10 @@ def pulumi(layout: Layout, arguments: Sequence[str]) -> NoReturn:
     Before that, for a `file://` backend, it makes a missing stack, removes the lock of a killed
     run, and forgets creations that the killed run did not finish. This process is replaced by
     pulumi, so Ctrl-C reaches it once, and its exit code is ours. Without a terminal,
-    :mod:`.differences` shortens its output.
+    :mod:`.output_filter` shortens its output.
     """
     about = target(arguments, Path.cwd())
-    if about.command in _TELLING and not sys.stdout.isatty():
+    if about.command in _WITH_ROWS and not sys.stdout.isatty():
         # This must come before we hold anything that only one process may hold.
         output_filter.alone(at_once=about.command in _SHOWING_PROGRESS)
     environment = pulumi_environment(layout, stack=about.stack or DEFAULT_STACK)
@@ -96,7 +96,7 @@ def pulumi(layout: Layout, arguments: Sequence[str]) -> NoReturn:
 def make_stack(layout: Layout, stack: str) -> None:
     """Make the Pulumi stack of a lab that has only its file yet, so that `pulumi` works by hand.
 
-    Where this fails, `pulumi` itself tells the reason: the passphrase may not be set yet.
+    Where this fails, `pulumi` itself prints the reason: the passphrase may not be set yet.
     """
     environment = pulumi_environment(layout, stack=stack)
     program = shutil.which("pulumi", path=environment["PATH"])

@@ -21,11 +21,11 @@ def namespace(keys: Iterable[str], project: str) -> str:
 def stray_keys(keys: Iterable[str], project: str) -> list[str]:
     """A line for each key that nobody reads, but that begins with a name like ``project`` or has
     the name of a setting of ours."""
-    told: list[str] = []
+    problems: list[str] = []
     for key in sorted(keys):
         namespace, _, name = key.partition(":")
         if namespace == project or namespace in _READ:
             continue
         if name in KEYS or nearest(namespace, [project], alike=TYPING_MISTAKE):
-            told.append(f"{key}: cloudlet does not read this key; write {project}:{name}")
-    return told
+            problems.append(f"{key}: cloudlet does not read this key; write {project}:{name}")
+    return problems

@@ -109,7 +109,7 @@ def show(message: str) -> None:
 
 def echo_once(message: str) -> None:
     """As :func:`echo`, but prints the same line only once in a run."""
-    once(("told", message), lambda: echo(message), RUN_SECONDS)
+    once(("echoed", message), lambda: echo(message), RUN_SECONDS)
 
 
 # Released names.

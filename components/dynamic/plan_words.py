@@ -81,14 +81,14 @@ def service(olds: Mapping[str, str], news: Mapping[str, str] | Unknown) -> list[
     # Pulumi hands over the keys in any order.
     keys = dict.fromkeys([*_ADDED, *sorted({*news, *olds})])
     changed = [key for key in keys if olds.get(key) != news.get(key)]
-    told = [
+    changes = [
         _ADDED[key] if key in _ADDED and key not in olds else key.replace("_", " ")
         for key in changed
         if key != "image"
     ]
     if "image" in changed:
-        told.insert(0, f"image {familiar(olds['image'])} → {familiar(news['image'])}")
-    return told
+        changes.insert(0, f"image {familiar(olds['image'])} → {familiar(news['image'])}")
+    return changes
 
 
 def _shown(value: Any) -> str:

@@ -110,10 +110,10 @@ def _as_asked(made: str, platforms: Sequence[str]) -> bool:
         ["buildah", "manifest", "inspect", made], capture_output=True, text=True, check=False
     )
     try:
-        told = [each["platform"] for each in json.loads(shown.stdout)["manifests"]]
+        listed = [each["platform"] for each in json.loads(shown.stdout)["manifests"]]
     except (ValueError, KeyError):
         return True
-    found = ["/".join(filter(None, map(each.get, _PLATFORM))) for each in told]
+    found = ["/".join(filter(None, map(each.get, _PLATFORM))) for each in listed]
     # Every arm64 is v8, said or not.
     return sorted(each.replace("arm64/v8", "arm64") for each in found) == sorted(platforms)
 

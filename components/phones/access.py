@@ -82,12 +82,12 @@ def install_root_rule(session: Session, password: str) -> None:
         return
     host = session.host
     line = shlex.join(["sh", "-c", shell.text("root_rule.sh"), "sh", root.tool, host.user])
-    told = _as_root(session, root, password, line).stdout
+    file = _as_root(session, root, password, line).stdout
     del _seen[session]
     if "free" not in session.run(_ASKS).stdout.split():
         raise PhoneError(
             f"{host.name}: {root.tool} still asks {host.user} for a password, although the rule "
-            f"in {told} forbids that. A later rule overrides {told}; remove that later rule"
+            f"in {file} forbids that. A later rule overrides {file}; remove that later rule"
         )
 
 

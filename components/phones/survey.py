@@ -195,29 +195,29 @@ def outdated(host: Host) -> None:
 
 def parse(text: str, *, asked_at: float, answered_at: float) -> Survey:
     """Reads the output of ``survey.sh``; the two times are ours, at its start and its end."""
-    told = shell.parse_facts(text)
+    reported = shell.parse_facts(text)
     return Survey(
-        facts=_facts(told),
-        root=told.get("root") == "yes",
-        clock_off=_off(float(told["clock"]), asked_at, answered_at),
-        docker=_docker(told),
+        facts=_facts(reported),
+        root=reported.get("root") == "yes",
+        clock_off=_off(float(reported["clock"]), asked_at, answered_at),
+        docker=_docker(reported),
         swarm=SwarmBelief(
-            state=told.get("swarm_state", ""),
-            node_id=told.get("swarm_node_id", ""),
-            address=told.get("swarm_address", ""),
+            state=reported.get("swarm_state", ""),
+            node_id=reported.get("swarm_node_id", ""),
+            address=reported.get("swarm_address", ""),
         ),
-        wifi=_wifi(told),
-        firewall=_firewall(told),
-        free_memory_mb=_integer(told.get("free_memory_mb", "")),
-        battery_percent=_integer(told.get("battery_percent", "")),
-        battery_celsius=_tenths(told.get("battery_decidegrees", "")),
-        battery_can_stop=told.get("battery_can_stop") != "no",
-        battery_untried_switch=told.get("battery_untried_switch") == "yes",
+        wifi=_wifi(reported),
+        firewall=_firewall(reported),
+        free_memory_mb=_integer(reported.get("free_memory_mb", "")),
+        battery_percent=_integer(reported.get("battery_percent", "")),
+        battery_celsius=_tenths(reported.get("battery_decidegrees", "")),
+        battery_can_stop=reported.get("battery_can_stop") != "no",
+        battery_untried_switch=reported.get("battery_untried_switch") == "yes",
     )
 
 
-def _facts(told: Mapping[str, str]) -> dict[str, str]:
-    return {name: told[name] for name in FACTS if told.get(name)}
+def _facts(reported: Mapping[str, str]) -> dict[str, str]:
+    return {name: reported[name] for name in FACTS if reported.get(name)}
 
 
 def _off(clock: float, earliest: float, latest: float) -> float:
@@ -225,40 +225,40 @@ def _off(clock: float, earliest: float, latest: float) -> float:
     return min(clock - earliest, 0.0) or max(clock - latest, 0.0)
 
 
-def _docker(told: Mapping[str, str]) -> Docker:
-    state = told.get("docker", "missing")
-    awaits = told.get("docker_awaits_wifi")
+def _docker(reported: Mapping[str, str]) -> Docker:
+    state = reported.get("docker", "missing")
+    awaits = reported.get("docker_awaits_wifi")
     return Docker(
         state=state if state in ("running", "stopped", "silent") else "missing",
-        at_boot=told.get("docker_at_boot") == "yes",
+        at_boot=reported.get("docker_at_boot") == "yes",
         awaits_wifi=None if awaits is None else awaits == "yes",
-        user_may_use=told.get("user_may_use_docker") == "yes",
-        containers=_integer(told.get("containers_running", "")),
-        lost_rules=told.get("docker_rules") == "gone",
-        version=told.get("docker_version", ""),
-        daemon_json=base64.b64decode(told.get("daemon_json", "")).decode(errors="replace"),
-        links_left=told.get("docker_links_left", ""),
+        user_may_use=reported.get("user_may_use_docker") == "yes",
+        containers=_integer(reported.get("containers_running", "")),
+        lost_rules=reported.get("docker_rules") == "gone",
+        version=reported.get("docker_version", ""),
+        daemon_json=base64.b64decode(reported.get("daemon_json", "")).decode(errors="replace"),
+        links_left=reported.get("docker_links_left", ""),
     )
 
 
-def _wifi(told: Mapping[str, str]) -> WifiSeen | None:
-    if "wifi_device" not in told:
+def _wifi(reported: Mapping[str, str]) -> WifiSeen | None:
+    if "wifi_device" not in reported:
         return None
     return WifiSeen(
-        ssid=told.get("wifi_ssid", ""),
-        autoconnect=told.get("wifi_autoconnect") == "yes",
-        priority=_integer(told.get("wifi_priority", "")) or 0,
-        signal=_integer(told.get("wifi_signal", "")),
+        ssid=reported.get("wifi_ssid", ""),
+        autoconnect=reported.get("wifi_autoconnect") == "yes",
+        priority=_integer(reported.get("wifi_priority", "")) or 0,
+        signal=_integer(reported.get("wifi_signal", "")),
     )
 
 
-def _firewall(told: Mapping[str, str]) -> Firewall | None:
-    if told.get("firewall") != "drops":
+def _firewall(reported: Mapping[str, str]) -> Firewall | None:
+    if reported.get("firewall") != "drops":
         return None
     return Firewall(
-        now=told.get("firewall_lets_in", ""),
-        at_boot=told.get("firewall_at_boot", ""),
-        passes_containers=told.get("containers_get_out") != "no",
+        now=reported.get("firewall_lets_in", ""),
+        at_boot=reported.get("firewall_at_boot", ""),
+        passes_containers=reported.get("containers_get_out") != "no",
     )
 
 

@@ -217,8 +217,8 @@ class _Failures:
         check = self._check
         if progress.starting:
             check = last_failed_check(self.manager, self.name) or check
-        told = replace(progress, failed=self.errors)
-        return explain(self.name, told, self._log, check.lines() if check else ())
+        with_errors = replace(progress, failed=self.errors)
+        return explain(self.name, with_errors, self._log, check.lines() if check else ())
 
     def _read_log(self) -> bool:
         self._log = _last_log(self.manager, self.name) or self._log

@@ -170,10 +170,12 @@ class Machine:
 
     def _wait_moved(self) -> None:
         def moved() -> bool:
-            told = self.control("query-migrate")
-            if told.get("status") == "failed":
-                raise LabError(f"{self.name}: cannot save its state: {told.get('error-desc', '')}")
-            return told.get("status") == "completed"
+            migration = self.control("query-migrate")
+            if migration.get("status") == "failed":
+                raise LabError(
+                    f"{self.name}: cannot save its state: {migration.get('error-desc', '')}"
+                )
+            return migration.get("status") == "completed"
 
         if not _within(120, moved):
             raise LabError(f"{self.name}: its state was not saved within 120 s")
