@@ -12,7 +12,7 @@ FORWARD = @exec $(CLOUDLET) $@ --stack $(STACK)
 option = $(if $($(1)),$(2) "$$$(1)")
 # YES=no must not answer yes.
 flag = $(if $(filter-out 0 n N no No NO false False FALSE off Off OFF,$($(1))),$(2))
-COMMAND_LINE = $(if $(value CMD),-- sh -c '$(subst ','\'',$(value CMD))')
+COMMAND_LINE = $(if $(filter command,$(origin COMMAND)),$(error `make $@` has no COMMAND; write CMD))$(if $(value CMD),-- sh -c '$(subst ','\'',$(value CMD))')
 # Without VOLUMES, the command would take all volumes.
 NO_VOLUME = $(if $(filter command,$(origin VOLUME)),$(error `make $@` has no VOLUME; write VOLUMES=$(VOLUME)))
 

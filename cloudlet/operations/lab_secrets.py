@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from components.compose.spelling import misspelt, nearest
+from components.project.hints import SECRET_SETTINGS as SETTINGS
 from components.project.hints import hint
 
 from . import plain_file, prompts
@@ -15,8 +16,6 @@ from .errors import OperationError
 from .plain_file import NAMESPACE
 from .pulumi_cli import PulumiStack
 
-# Every other plain name is one under `secrets`.
-SETTINGS = ("password", "wifiPassword", "backupPassword")
 _VARIABLE = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
 _LOGIN = re.compile(r"logins\.([\w.:-]+)\.password")
 
@@ -65,6 +64,15 @@ def store(stack: PulumiStack, name: str) -> str:
     """Asks for the value, or reads it from a pipe, and encrypts it. Returns a line for the user."""
     path = path_of(name)
     known = names(plain_file.settings(stack.file) or {})
+    if (
+        name not in (*known, *SETTINGS)
+        and not name.isupper()
+        and (near := misspelt(name, SETTINGS))
+    ):
+        raise OperationError(
+            f"there is no setting {name}; did you mean {near}? For a secret of a stack, write "
+            f"secrets.{name}"
+        )
     # Pulumi itself removes one line end, as `echo` writes it.
     value = (
         prompts.typed_secret(f"the value of {name}", twice=True)

@@ -104,6 +104,11 @@ class PulumiStack:
             text=True,
             check=False,
         )
+        if done.returncode != 0 and "incorrect passphrase" in done.stderr:
+            raise OperationError(
+                f"incorrect passphrase for the lab {self.name}; set the right one in "
+                "PULUMI_CONFIG_PASSPHRASE, which wins over PULUMI_CONFIG_PASSPHRASE_FILE"
+            )
         if done.returncode != 0:
             raise OperationError(_sentence(done.stderr) or f"pulumi {arguments[0]} failed")
         return done.stdout

@@ -26,6 +26,8 @@ _ARGUMENTS: Final = {
     "service": (),
     "volume": (),
 }
+# For the command `secret`, every other plain name is one under `secrets`.
+SECRET_SETTINGS = ("password", "wifiPassword", "backupPassword", "certificate", "authority")
 
 
 def hint(words: str, *, stack: str | None = None, cmd: str = "", **variables: str | bool) -> str:
@@ -64,7 +66,8 @@ def set_secret(key: str) -> str:
     """The command that asks for a value, and writes it encrypted into the lab's file."""
     name = key.removeprefix("cloudlet:").replace('["', ".").replace('"]', "")
     # Without its prefix, a secret called `password` would mean the phones' password.
-    name = name if name.endswith(("password", "Password")) else name.removeprefix("secrets.")
+    if name.removeprefix("secrets.") not in SECRET_SETTINGS:
+        name = name.removeprefix("secrets.")
     return hint("secret", set=name, stack=os.environ.get(LAB, "<lab>"))
 
 

@@ -19,7 +19,7 @@ def run() -> None:
     """Read or write a secret of the lab's file.
 
     NAME is a name under `secrets`, such as POSTGRES_PASSWORD, or `password`, `wifiPassword`,
-    `backupPassword` or `logins.REGISTRY.password`.
+    `backupPassword`, `certificate` or `logins.REGISTRY.password`.
     """
 
 

@@ -70,7 +70,12 @@ def pulumi(monkeypatch: pytest.MonkeyPatch) -> Pulumi:
     ("said", "sentence"),
     [
         ("there is no stack lab\n", "there is no stack lab"),
-        ("warning: x\nerror: incorrect passphrase\n\n", "incorrect passphrase"),
+        ("warning: x\nerror: no such stack\n\n", "no such stack"),
+        (
+            "error: incorrect passphrase\n",
+            "incorrect passphrase for the lab lab; set the right one in "
+            "PULUMI_CONFIG_PASSPHRASE, which wins over PULUMI_CONFIG_PASSPHRASE_FILE",
+        ),
         ("panic\n", "panic"),
         ("", "pulumi config failed"),
     ],

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import socket
 import subprocess
 import sys
@@ -26,6 +27,8 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.operations.reach import Reach
 from cloudlet.operations.recorded import Recorded
+from components.config.model import SECRET_KEYS
+from components.project import hints
 from tests.unit.operations_samples import lab
 from tests.unit.swarm_answers import NOW, service, swarm, task, time
 
@@ -178,6 +181,17 @@ def test_up_warns_of_each_service_that_does_not_run_with_its_error(monkeypatch) 
 )
 def test_a_secret_has_a_plain_name(name: str, path: str) -> None:
     assert lab_secrets.path_of(name) == path
+
+
+@pytest.mark.parametrize("key", [*SECRET_KEYS[:3], "certificate", "secrets.certificate"])
+def test_the_advised_command_writes_the_key_that_the_message_names(key: str) -> None:
+    name = re.search(r"SET=(\S+)", hints.set_secret(f"cloudlet:{key}"))[1]
+    assert lab_secrets.path_of(name) == f"cloudlet:{key}"
+
+
+def test_a_misspelt_setting_does_not_become_a_secret_of_the_stacks() -> None:
+    with pytest.raises(OperationError, match=r"did you mean wifiPassword\?"):
+        lab_secrets.store(PulumiStack(name="dev"), "wifipassword")
 
 
 def test_a_misspelt_secret_gets_a_suggestion() -> None:
