@@ -8,8 +8,9 @@ from typing import Any, Final
 import click
 
 from cloudlet.operations import plain_file
+from cloudlet.operations.errors import OperationError
 from components.project.folder import lab_folder
-from components.project.hints import DEFAULT_STACK
+from components.project.hints import DEFAULT_STACK, hint
 
 from . import names, options
 
@@ -61,6 +62,9 @@ def tail(text: str) -> str:
 
 def ports(text: str) -> str:
     """The type of ``[LOCAL:]PORT``."""
+    if not text:
+        example = hint("forward", service="postgres", port="5432")
+        raise OperationError(f"name a port, as in `{example}`")
     found = re.fullmatch(r"(?:([0-9]{1,5}):)?([0-9]{1,5})", text)
     if not found or not all(1 <= int(it) <= 65535 for it in found.groups() if it):
         raise click.BadParameter(

@@ -22,7 +22,6 @@ from components.project.hints import hint
 if TYPE_CHECKING:
     from cloudlet.operations.labs import Lab
     from cloudlet.operations.reach import Reach
-    from cloudlet.operations.recorded import Recorded
 
 
 def folder(*, create: bool = False) -> None:
@@ -78,20 +77,13 @@ def lab(name: str) -> Lab:
 def reach(name: str) -> Reach:
     """As :func:`lab`, but quicker, and with only what a daily command needs."""
     from cloudlet.operations.reach import open_reach
+    from cloudlet.operations.recorded import not_up
 
     opened = open_reach(stack(name))
-    warn_if_not_up(name, opened.recorded)
+    # The command goes on, because an admin without a state may look at a running lab.
+    if not opened.recorded.outputs:
+        print(f"warning: {not_up(name)}", file=sys.stderr)
     return opened
-
-
-def warn_if_not_up(name: str, recorded: Recorded) -> None:
-    """The command still goes on, because an admin without a state may look at a running lab."""
-    if not recorded.outputs:
-        print(
-            f"warning: the lab {name} is not up, or this computer lacks its state; "
-            f"`{hint('up')}` starts the lab, or takes it over",
-            file=sys.stderr,
-        )
 
 
 def load_less() -> None:

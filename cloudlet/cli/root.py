@@ -2,6 +2,7 @@
 
 import os
 import pkgutil
+import select
 import sys
 from collections.abc import Callable, Sequence
 from enum import Enum
@@ -99,6 +100,11 @@ def run(group: click.Command, words: Sequence[str]) -> int:
     except click.ClickException as error:
         error.show()
         return error.exit_code
+    except BrokenPipeError:
+        if not _reader_has_ended():
+            raise
+        # Without this, Python would fail again when it closes the output.
+        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
     except LabError as error:
         print(indent(str(error), "lab: "), file=sys.stderr)
     except (OperationError, ToolchainError) as error:
@@ -111,3 +117,10 @@ def run(group: click.Command, words: Sequence[str]) -> int:
             raise
         print(error, file=sys.stderr)
     return 1
+
+
+def _reader_has_ended() -> bool:
+    """As `head` does in a pipe. A different pipe that breaks is a fault."""
+    output = select.poll()
+    output.register(sys.stdout, select.POLLERR)
+    return bool(output.poll(0))

@@ -15,7 +15,7 @@ from .errors import OperationError
 from .labs import Lab
 from .parallel import in_background
 from .problems import Problem
-from .recorded import Recorded
+from .recorded import Recorded, not_up
 from .running import Running
 from .task_reports import TaskReport
 
@@ -82,7 +82,12 @@ def _services(seen: Seen) -> Iterator[Problem]:
 
 
 def _names(seen: Seen) -> Iterable[Problem]:
-    return task_reports.lost_names(seen.running or running.NOTHING, seen.answered)
+    """A service whose phones are silent has no name either, but a restart would not help."""
+    found = seen.running or running.NOTHING
+    silent = {name for name, it in seen.sight.phones.items() if isinstance(it, PhoneError)}
+    for problem in task_reports.lost_names(found, seen.answered):
+        if {*map(found.phone_of, found.of(problem.subject))} - silent:
+            yield problem
 
 
 def _pages(seen: Seen) -> Iterable[Problem]:
@@ -101,6 +106,8 @@ def _certificate(seen: Seen) -> Iterator[Problem]:
 
 def _unchecked(seen: Seen) -> Iterator[Problem]:
     """A lab is not well only because a question got no answer."""
+    if not seen.recorded.outputs:
+        yield Problem(kind="not-up", subject="", message=not_up(seen.lab.stack.name))
     if seen.running is None and seen.sight.nodes is not None:
         text = "no manager says which services run; try again in a minute"
         yield Problem(kind="not-checked", subject="", message=text)

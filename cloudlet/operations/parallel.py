@@ -111,6 +111,8 @@ def no_answer(
     what: str, managers: Sequence[Host], answers: Mapping[str, object], seconds: float
 ) -> str:
     """A sentence with the reasons why no manager says ``what``."""
-    silent = f"gave no answer within {seconds:.0f} s; is the majority of the managers lost?"
+    silent = f"gave no answer within {seconds:.0f} s"
+    advice = ". Try again; if this stays, the majority of the managers may be lost"
     reasons = [str(answers.get(host.name, f"{host.name}: {silent}")) for host in managers]
-    return f"no manager says {what}" + (f": {'; '.join(reasons)}" if reasons else "")
+    text = f"no manager says {what}" + (f": {'; '.join(reasons)}" if reasons else "")
+    return text + (advice if any(host.name not in answers for host in managers) else "")

@@ -10,6 +10,7 @@ from typing import Any
 from cloudlet.toolchain.environment import pulumi_environment
 from cloudlet.toolchain.layout import here
 from cloudlet.toolchain.project import file_backend, plain_state_file, target
+from components.project.hints import hint
 
 from .pulumi_cli import ROOT, PulumiStack
 
@@ -27,6 +28,14 @@ class Recorded:
     outputs: Mapping[str, Any] = field(default_factory=dict[str, Any])
     stacks: Mapping[str, str] = field(default_factory=dict[str, str])
     replicas: Mapping[str, int] = field(default_factory=dict[str, int])
+
+
+def not_up(lab: str) -> str:
+    """The message for a state without outputs."""
+    return (
+        f"the lab {lab} is not up, or this computer lacks its state; `{hint('up')}` starts the "
+        "lab, or takes it over"
+    )
 
 
 def read(stack: PulumiStack) -> Recorded:

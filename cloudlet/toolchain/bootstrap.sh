@@ -113,7 +113,7 @@ make_venv() {
 # Two at once would write the same files.
 if command -v flock >/dev/null; then
 	exec 9>.cloudlet/bootstrap.lock
-	flock -n 9 || {
+	flock -w 5 9 || {
 		say 'Waiting for another bootstrap of this checkout'
 		flock 9
 	}

@@ -18,9 +18,7 @@ def run(check: bool, as_json: bool, html: Path | None, stack: str) -> int:
     from cloudlet.operations import health, health_report
     from cloudlet.operations.labs import open_without_secrets
 
-    lab, recorded = open_without_secrets(prepare.stack(stack))
-    prepare.warn_if_not_up(stack, recorded)
-    seen = health.look(lab, recorded)
+    seen = health.look(*open_without_secrets(prepare.stack(stack)))
     problems = health.problems(seen)
     print((health_report.as_json if as_json else health_report.text)(seen, problems))
     if html is not None:

@@ -2,6 +2,7 @@
 
 import swarmkit
 from httpskit import make_authority
+from labkit import wait_for
 from releases.test_wheel import PAGE
 
 ASK = """curl -fsS -o /tmp/root.crt http://127.0.0.1/root.crt &&
@@ -18,6 +19,7 @@ def test_a_visitor_who_trusts_the_labs_root_opens_an_application_by_name(lab):
     assert lab.on("phone-1", ASK) == "hello\n"
     lab.operations("status", "--check").ok()
     lab.on("phone-1", "docker service rm site_page")
+    assert wait_for(lambda: not lab.on("phone-1", "docker ps -q -f name=site_page"), 30)
     closed = lab.operations("status", "--check")
     assert closed.status == 1
     assert "site_page is missing" in closed.output

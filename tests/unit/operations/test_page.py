@@ -167,7 +167,7 @@ def test_the_file_has_the_problems_of_status_and_a_wrong_place_is_a_sentence(
 ) -> None:
     looked = Seen(
         lab=lab_of(tmp_path, {"phone-1": "manager", "phone-2": "worker"}),
-        recorded=Recorded(stacks={"shop_web": "shop", "shop_db": "shop"}),
+        recorded=Recorded(outputs={"swarmId": "s"}, stacks={"shop_web": "shop", "shop_db": "shop"}),
         sight=lab().sight,
         running=RUNNING,
         reports={},
@@ -175,6 +175,7 @@ def test_the_file_has_the_problems_of_status_and_a_wrong_place_is_a_sentence(
         copied=[],
     )
     (problem,) = health.problems(looked)
+    assert "not-up" in [it.kind for it in health.problems(replace(looked, recorded=Recorded()))]
     page_file.write(tmp_path / "lab.html", looked, [problem])
     written = (tmp_path / "lab.html").read_text()
     assert "The lab lab has 1 problem:" in written
