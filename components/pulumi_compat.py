@@ -115,12 +115,16 @@ def recorded_inputs() -> dict[str, Any]:
     return rpc.deserialize_properties(inputs)
 
 
+def engine_address() -> str:
+    """Empty outside of a plugin. The SDK does not pass it on, but it is the first argument."""
+    return sys.argv[1] if len(sys.argv) > 1 and re.fullmatch(r"[0-9.]+:[0-9]+", sys.argv[1]) else ""
+
+
 def log_progress(message: str) -> bool:
-    """Whether the engine shows the line. The SDK gives a provider no way to log, but the engine's
-    address is the first argument of every plugin."""
-    if len(sys.argv) < 2 or not re.fullmatch(r"[0-9.]+:[0-9]+", sys.argv[1]):
+    """Whether the engine shows the line. The SDK gives a provider no way to log."""
+    if not (address := engine_address()):
         return False
     line = engine_pb2.LogRequest(severity=engine_pb2.INFO, message=message, ephemeral=True)
-    with grpc.insecure_channel(sys.argv[1]) as channel:
+    with grpc.insecure_channel(address) as channel:
         engine: Any = engine_pb2_grpc.EngineStub(channel)
         return engine.Log.future(line, timeout=5).exception() is None

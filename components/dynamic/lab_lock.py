@@ -12,7 +12,6 @@ import os
 import re
 import secrets
 import socket
-import sys
 import time
 from collections.abc import Sequence
 from contextlib import suppress
@@ -26,6 +25,7 @@ import paramiko
 from components.members.quorum import majority
 from components.project.folder import lab_folder
 from components.project.hints import hint
+from components.pulumi_compat import engine_address
 from components.remote import logins, shell
 from components.remote.ssh import Host, PhoneError
 
@@ -167,12 +167,12 @@ def _renew(channel: paramiko.Channel) -> None:
 
 
 def _has_engine_ended() -> bool:
-    """A plugin outlives an engine that was killed. Its first argument is the engine's address."""
-    engine = re.fullmatch(r"([0-9.]+):([0-9]+)", sys.argv[1] if len(sys.argv) > 1 else "")
-    if engine is None:
+    """A plugin outlives an engine that was killed."""
+    host, _, port = engine_address().partition(":")
+    if not host:
         return False
     try:
-        socket.create_connection((engine[1], int(engine[2])), RENEW_SECONDS).close()
+        socket.create_connection((host, int(port)), RENEW_SECONDS).close()
     except OSError as error:
         return isinstance(error, ConnectionRefusedError)
     return False
