@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any
 
 from components.remote.engine_api import engine
-from components.remote.swarm_api import update_spec
+from components.remote.swarm_api import force_update, update_spec
 from components.services.waiting import wait_converged
 
 from . import running, service_names
@@ -32,10 +31,6 @@ def restart(reach: Reach, name: str, echo: Callable[[str], None]) -> None:
     for service in chosen:
         echo(f"restarting {service.name}")
         with engine(manager) as client:
-            update_spec(client, f"/services/{service.id}", _once_more)
+            update_spec(client, f"/services/{service.id}", force_update)
             wait_converged(client, service.name)
         echo(f"{service.name} {'has ended well' if service.job else 'runs again'}")
-
-
-def _once_more(spec: dict[str, Any]) -> None:
-    spec["TaskTemplate"]["ForceUpdate"] = spec["TaskTemplate"].get("ForceUpdate", 0) + 1

@@ -13,7 +13,7 @@ from components.compose import Placement, storage
 from components.project.hints import hint
 from components.remote.engine_api import Engine
 from components.remote.ssh import Host, PhoneError, connect
-from components.remote.swarm_api import any_manager, update_spec, wait_until
+from components.remote.swarm_api import any_manager, force_update, update_spec, wait_until
 from components.services import placement
 from components.volumes import on_phones
 
@@ -195,15 +195,12 @@ def restart_with(lab: Lab, found: Found, names: set[str], echo: Callable[[str], 
         {it for name in names & found.used.keys() for it in found.used[name].services}
     )
 
-    def force(spec: dict[str, Any]) -> None:
-        spec["TaskTemplate"]["ForceUpdate"] = spec["TaskTemplate"].get("ForceUpdate", 0) + 1
-
     with any_manager(lab.managers, lab.swarm_id) as manager:
         # Listed after the swap, because a task may have started since the restore began.
         old = _live_tasks(manager, services).keys()
         for service in services:
             echo(f"restarting {service}")
-            update_spec(manager, f"/services/{service}", force)
+            update_spec(manager, f"/services/{service}", force_update)
 
         def started() -> bool:
             tasks = _live_tasks(manager, services)

@@ -215,6 +215,11 @@ def update_spec(
                 raise
 
 
+def force_update(spec: dict[str, Any]) -> None:
+    """A change for :func:`update_spec` after which Swarm replaces all tasks of a service."""
+    spec["TaskTemplate"]["ForceUpdate"] = spec["TaskTemplate"].get("ForceUpdate", 0) + 1
+
+
 def update_node(client: Engine, node_id: str, change: Callable[[dict[str, Any]], None]) -> None:
     """:func:`update_spec` of a node."""
     update_spec(client, f"/nodes/{node_id}", change)

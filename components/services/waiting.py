@@ -15,7 +15,7 @@ from typing import Any
 
 from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError
-from components.remote.swarm_api import nodes_by_id, update_spec, wait_until
+from components.remote.swarm_api import force_update, nodes_by_id, update_spec, wait_until
 
 from .activity import Work, at_work, quiet_seconds
 from .convergence import Progress, explain, judge, log_lines, retry_hint
@@ -249,12 +249,7 @@ def resume(manager: Engine, name: str, *, as_seen: bool, takes_back: bool) -> No
     elif state in _UNDONE:
         raise PhoneError(explain(name, progress_of(manager, name), []))
     elif progress_of(manager, name).given_up and _age(manager, service) > FRESH_SECONDS:
-        update_spec(manager, f"/services/{name}", _once_more)
-
-
-def _once_more(spec: dict[str, Any]) -> None:
-    """As ``docker service update --force`` does."""
-    spec["TaskTemplate"]["ForceUpdate"] = spec["TaskTemplate"].get("ForceUpdate", 0) + 1
+        update_spec(manager, f"/services/{name}", force_update)
 
 
 def _age(manager: Engine, service: dict[str, Any]) -> float:
