@@ -12,6 +12,8 @@ from cloudlet.simulator.system import STATE
 CABLE_PORT = 2300
 WIFI_PORT = 2301
 WEB_PORT = 2380
+HTTP_PORT = 2381
+HTTPS_PORT = 2382
 # The phone's address in its own network, the same in every lab: no packet leaves this computer.
 ADDRESS = "192.168.8.11"
 ROUTER = "192.168.8.1"
@@ -38,7 +40,10 @@ class Place:
     @property
     def ports(self) -> dict[int, str]:
         """Ports of the lab's loopback address, and where they lead, for QEMU's two networks."""
-        return {CABLE_PORT: "172.16.42.1:22", WIFI_PORT: "10.0.3.15:22", WEB_PORT: "10.0.3.15:8080"}
+        over_wifi = {WIFI_PORT: 22, WEB_PORT: 8080, HTTP_PORT: 80, HTTPS_PORT: 443}
+        return {CABLE_PORT: "172.16.42.1:22"} | {
+            port: f"10.0.3.15:{inside}" for port, inside in over_wifi.items()
+        }
 
 
 def configuration(place: Place) -> str:

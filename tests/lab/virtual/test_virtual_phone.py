@@ -5,17 +5,26 @@ In QEMU without hardware help it is some twenty times slower than this machine.
 
 from __future__ import annotations
 
+import subprocess
 import urllib.request
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 import labkit
 import pytest
 import yaml
+from httpskit import make_authority
 from labkit import LOOPBACK, NAME, ROOT, Lab, wait_for
 from securitykit import logs_in
 
 from cloudlet.simulator.names import USER
-from cloudlet.simulator.virtual.place import ADDRESS, CABLE_PORT, WEB_PORT, WIFI_PORT
+from cloudlet.simulator.virtual.place import (
+    ADDRESS,
+    CABLE_PORT,
+    HTTP_PORT,
+    HTTPS_PORT,
+    WEB_PORT,
+    WIFI_PORT,
+)
 from components import wifi
 from components.remote.ssh import Host, PhoneError
 
@@ -59,8 +68,13 @@ def who_answers() -> str:
         return ""
 
 
-def both_answer() -> bool:
-    return len({who_answers() for _ in range(6)} - {""}) == 2
+def both_answer(ask: Callable[[], str] = who_answers) -> bool:
+    return len({ask() for _ in range(6)} - {""}) == 2
+
+
+def curl(*arguments: str) -> str:
+    command = ["curl", "--silent", "--fail", "--noproxy", "*", "--max-time", "30", *arguments]
+    return subprocess.run(command, capture_output=True, text=True, check=False).stdout.strip()
 
 
 def test_first_contact_over_the_cable_brings_it_to_the_labs_wifi(phone: Lab) -> None:
@@ -91,6 +105,21 @@ def test_a_wifi_that_gives_no_address_is_told_and_left(phone: Lab) -> None:
 def test_after_a_reboot_it_is_a_member_again_and_the_mesh_answers(phone: Lab) -> None:
     phone.operations("drill-reboot", "phone-1", "--seconds", str(PATIENCE // 2)).ok()
     assert wait_for(both_answer, PATIENCE / 2)
+    phone.pulumi("preview", "--refresh", "--expect-no-changes").ok()
+
+
+def test_a_name_leads_to_both_tasks_with_https_and_the_mesh_closes_their_port(phone: Lab) -> None:
+    file = yaml.safe_load(phone.config.read_text())
+    # With a domain, the phone needs no Avahi, which it could not download.
+    file["config"] |= {"cloudlet:names": {"page": "page_web"}, "cloudlet:domain": "school.internal"}
+    phone.config.write_text(yaml.safe_dump(file))
+    make_authority(phone)
+    phone.up().ok()
+    root = phone.folder / "root.crt"
+    root.write_text(curl(f"http://{LOOPBACK}:{HTTP_PORT}/root.crt"))
+    visit = ["--cacert", str(root), "--connect-to", f"::{LOOPBACK}:{HTTPS_PORT}"]
+    assert wait_for(lambda: both_answer(lambda: curl(*visit, "https://page.school.internal")), 300)
+    assert who_answers() == ""
     phone.pulumi("preview", "--refresh", "--expect-no-changes").ok()
 
 

@@ -9,7 +9,7 @@ root=$out/root
 phone=systemd-sysv,libpam-systemd,dbus,polkitd,kmod,procps,linux-image-amd64,initramfs-tools,zstd
 phone=$phone,openssh-server,sudo,network-manager,wpasupplicant,wireless-regdb,nftables,iptables
 phone=$phone,iproute2,iputils-ping,ca-certificates,busybox-static,docker.io,docker-cli
-air=iw,hostapd,dnsmasq-base,docker-registry
+air=iw,hostapd,dnsmasq-base,docker-registry,caddy
 
 rm -rf --one-file-system "$root"
 trap 'rm -rf --one-file-system "$root"' EXIT
@@ -18,7 +18,7 @@ trap 'rm -rf --one-file-system "$root"' EXIT
 mmdebstrap --variant=minbase --mode=root --components=main --quiet --include="$phone,$air" \
 	--aptopt='APT::Install-Recommends "false"' --dpkgopt=force-confold --dpkgopt=force-unsafe-io \
 	--essential-hook='tar -C "$here/rootfs" --owner=0 --group=0 --mode=u=rwX,go=rX -c . | tar -C "$1" -x' \
-	--customize-hook='cp "$here/setup.sh" "$here/busybox_image.sh" "$1/tmp/"' \
+	--customize-hook='cp "$here/setup.sh" "$here/images.sh" "$1/tmp/"' \
 	--customize-hook='chroot "$1" sh /tmp/setup.sh' \
 	trixie "$root" ${mirror:+"deb $mirror trixie main"}
 

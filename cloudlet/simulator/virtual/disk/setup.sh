@@ -23,12 +23,12 @@ chmod 755 /usr/local/sbin/*
 
 # Docker is installed and off, as everything that the phone does not need or the air starts itself.
 systemctl --quiet disable docker.service docker.socket containerd.service docker-registry.service \
-	hostapd.service wpa_supplicant.service apt-daily.timer apt-daily-upgrade.timer \
+	caddy.service hostapd.service wpa_supplicant.service apt-daily.timer apt-daily-upgrade.timer \
 	dpkg-db-backup.timer e2scrub_all.timer e2scrub_reap.service fstrim.timer
 systemctl --quiet enable cable.service air.service door.service nftables.service ssh.service \
 	NetworkManager.service
 # What systemd else makes at the first boot, for minutes, is in the packages.
 /usr/lib/systemd/systemd-update-done
 
-sh /tmp/busybox_image.sh /var/lib/air/registry
-rm -f /tmp/setup.sh /tmp/busybox_image.sh
+sh /tmp/images.sh /var/lib/air/registry
+rm -f /tmp/setup.sh /tmp/images.sh
