@@ -13,9 +13,8 @@ from typing import Any, Literal
 import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, ReadResult, Resource
 
-from .dynamic import Provider, echo_once
+from .dynamic import Provider
 from .remote.engine_api import EngineError
-from .remote.ssh import PhoneError
 from .remote.swarm_api import Access, manager_of
 
 
@@ -37,13 +36,14 @@ class TemplatedContentProvider(Provider):
         return CreateResult(json.loads(answer)["ID"], dict(props))
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        try:
-            with manager_of(props) as manager:
+        """Fails without a manager, as the docker provider does."""
+        with manager_of(props) as manager:
+            try:
                 manager.get(f"/{props['kind']}/{id_}")
-        except PhoneError as error:
-            if isinstance(error, EngineError) and error.status == 404:
-                return ReadResult(None, {})
-            echo_once(str(error))
+            except EngineError as error:
+                if error.status == 404:
+                    return ReadResult(None, {})
+                raise
         return ReadResult(id_, props)
 
     def delete(self, _id: str, _props: dict[str, Any]) -> None:

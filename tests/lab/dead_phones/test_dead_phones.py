@@ -113,7 +113,7 @@ def test_a_lost_majority_is_told_in_words_with_the_ways_out_and_ends_when_manage
     phones["phone-4"]["labels"] = {"shelf": "top"}
     cluster.configure(stacks=STACKS, phones=phones)
     for done in (cluster.pulumi("refresh", "--yes"), cluster.up()):
-        assert done.status != 0
+        assert done.status != 0, done.output
         assert "the swarm has lost the majority of its managers: " in done.output
         assert WAYS_OUT in done.output
         assert not any(words in done.output for words in BARE), done.output

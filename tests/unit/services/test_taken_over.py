@@ -8,10 +8,11 @@ from typing import Any
 import pytest
 from fake_manager import ACCESS, Manager
 
-from components import image, taken_over
+from components import image, taken_over, templated_content
 from components.compose import Network
 from components.compose.names import NAMESPACE_LABEL
 from components.dynamic import memo
+from components.remote.swarm_api import NoManagerError
 from components.services.adoption import fits, network_spec, sparing_tasks
 from components.taken_over import TakenOverProvider
 
@@ -83,3 +84,12 @@ def test_a_service_keeps_its_version_of_the_same_tag(
     props = {"image": "docker.io/library/web", "key": "k", "running": "shop_web", **ACCESS}
     outs = image.ImageProvider().create(props).outs or {}
     assert (outs["image"], outs["reference"]) == (props["image"], reference)
+
+
+def test_a_refresh_fails_if_no_manager_answers(monkeypatch):
+    def lost(_props):
+        raise NoManagerError("the swarm has lost the majority of its managers")
+
+    monkeypatch.setattr(templated_content, "manager_of", lost)
+    with pytest.raises(Exception, match="lost the majority"):
+        TakenOverProvider().read("n1", {"kind": "networks", "name": "shop_default", **ACCESS})
