@@ -105,7 +105,10 @@ def running(lab: Lab) -> dict[str, list[str]]:
         lab,
         f"docker service ps -f desired-state=running --format '{shown}' $(docker service ls -q)",
     )
-    up = {name for name, place in members(lab).items() if " ready " in place}
+    places = members(lab)
+    up = {name for name, place in places.items() if " ready " in place}
+    if up != places.keys():
+        print(f"members: {places}")
     found: dict[str, list[str]] = {}
     for task, phone, state, *_ in (line.split() for line in listed.splitlines()):
         if state == "Running" and phone in up:
@@ -116,6 +119,7 @@ def running(lab: Lab) -> dict[str, list[str]]:
 def all_run(lab: Lab) -> bool:
     """Whether each service has all of its tasks, the keeper where its data is."""
     found = running(lab)
+    print(f"tasks: {found}")
     return len(found.get("still_web", ())) == REPLICAS and found.get("still_keeper") == [KEEPER]
 
 
@@ -153,9 +157,9 @@ def settle(lab: Lab, *, off: Collection[str] = ()) -> str:
     """
     _whole.pop(NAME, None)
     output = lab.pulumi("up", "--refresh", "--yes", "--skip-preview").ok().output
-    assert all_run(lab), f"{running(lab)}\n{members(lab)}\n{output}"
+    assert all_run(lab), output
     lab.pulumi("preview", "--refresh", "--expect-no-changes").ok()
-    assert all_run(lab), f"{running(lab)}\n{output}"
+    assert all_run(lab), output
     listed = members(lab)
     assert listed.keys() == lab.value("phones").keys(), f"{listed}\n{output}"
     for name, phone in lab.value("phones").items():
