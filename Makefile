@@ -184,8 +184,8 @@ lint: ready-tests #@ formatting, lint, types and the shell scripts
 	@PATH="$$PWD/.venv/bin:$$PATH" shellcheck -P components/scripts components/scripts/*.sh components/scripts/*/*.sh bench/*.sh load_test/*.sh cloudlet/toolchain/*.sh \
 		$$(grep -rlE '^#!/(bin/sh|sbin/openrc-run)' cloudlet/simulator/phone/rootfs cloudlet/simulator/virtual/disk)
 
-# A lab test mostly waits for phones, so two cores are enough for four labs. Files with most tests start first.
-SIDE_BY_SIDE = -n 4 --dist loadfile
+# A lab test mostly waits for phones, so two cores are enough for four labs.
+SIDE_BY_SIDE = -n 4 --dist loadfile --no-loadscope-reorder
 
 test: lint test-unit test-lab #@ everything that CI runs; under 25 minutes on a fresh machine
 

@@ -9,6 +9,18 @@ from labkit import PHONES, Lab
 from monitorkit import owner, watched  # noqa: F401  (fixtures)
 from phonekit import docker_inventory, snapshot
 
+# If one of these started last, the other processes of `make test` would end long before it.
+LONGEST_FILES = (
+    "test_running_cluster.py",
+    "test_lab_survives.py",
+    "test_one_alert.py",
+    "test_one_application.py",
+)
+
+
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    items.sort(key=lambda test: test.path.name not in LONGEST_FILES)
+
 
 @pytest.fixture(scope="session")
 def removed_at_the_end(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
@@ -18,9 +30,14 @@ def removed_at_the_end(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Non
 
 
 @pytest.fixture(scope="module")
-def lab(tmp_path_factory: pytest.TempPathFactory, removed_at_the_end: None) -> Lab:
-    """Four bare phones, of the kinds in KINDS; nothing has been done to them."""
-    made = Lab(tmp_path_factory.mktemp("lab"))
+def lab(
+    request: pytest.FixtureRequest,
+    tmp_path_factory: pytest.TempPathFactory,
+    removed_at_the_end: None,
+) -> Lab:
+    """Bare phones, of the kinds in KINDS: four, unless the file has the mark `phones`."""
+    fewer = request.node.get_closest_marker("phones")
+    made = Lab(tmp_path_factory.mktemp("lab"), *(fewer.args if fewer else ()))
     made.lab_up("--blank")
     made.configure()
     return made

@@ -66,10 +66,12 @@ class Run:
 class Lab:
     """The lab called ``NAME``, on its own loopback address, with a Pulumi backend of its own."""
 
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, folder: Path, phones: int = len(PHONES)) -> None:
         self.folder = folder
+        self.phones = PHONES[:phones]
         self.config = folder / "Pulumi.dev.yaml"
         self.output = ""
+        self.seconds: float = SECONDS
         self.environment = os.environ | {
             "PULUMI_BACKEND_URL": f"file://{folder}/state",
             "PULUMI_CONFIG_PASSPHRASE_FILE": str(ROOT / "lab" / "passphrase"),
@@ -83,7 +85,7 @@ class Lab:
         Keys of ``changes`` are configuration keys without their namespace; ``None`` removes one.
         """
         config = yaml.safe_load((ROOT / "Pulumi.dev.yaml").read_text())
-        config["config"] |= own_configuration(len(PHONES))
+        config["config"] |= own_configuration(len(self.phones))
         for key, value in changes.items():
             if value is None:
                 config["config"].pop(f"cloudlet:{key}", None)
@@ -99,10 +101,10 @@ class Lab:
         return self._run(cloudlet("lab", "--name", NAME, *arguments), BUILD_SECONDS)
 
     def lab_up(self, *options: str) -> None:
-        """The phones of :data:`KINDS`, all running, and the images for the configuration."""
-        wanted = (f"--kind={one}={kind}" for one, kind in KINDS.items())
+        """The lab's phones, all running, and the images for the configuration."""
+        wanted = (f"--kind={one}={KINDS[one]}" for one in self.phones)
         file = self.config if self.config.exists() else ROOT / "Pulumi.dev.yaml"
-        self.lab("up", str(len(KINDS)), *wanted, f"--images-for={file}", *options).ok()
+        self.lab("up", str(len(self.phones)), *wanted, f"--images-for={file}", *options).ok()
 
     def pulumi(self, *arguments: str) -> Run:
         """``pulumi`` as ``make`` runs it; everything it prints is kept in :attr:`output`."""
@@ -116,7 +118,7 @@ class Lab:
     def destroy(self) -> Run:
         return self.pulumi("destroy", "--yes", "--skip-preview")
 
-    def operations(self, *arguments: str, seconds: float = SECONDS) -> Run:
+    def operations(self, *arguments: str, seconds: float = 0) -> Run:
         """``cloudlet status``, ``cloudlet backup`` and their like."""
         return self._run(self.command(*arguments), seconds)
 
@@ -126,7 +128,7 @@ class Lab:
         file = f"PULUMI_OPTION_CONFIG_FILE={self.config}"
         return ["env", "STACK=dev", file, *cloudlet(*arguments)]
 
-    def tool(self, module: str, *arguments: str, seconds: float = SECONDS) -> Run:
+    def tool(self, module: str, *arguments: str, seconds: float = 0) -> Run:
         """A released entry, such as ``python -m load_test``."""
         file = ["--config-file", str(self.config)]
         return self._run([sys.executable, "-m", module, *file, *arguments], seconds)
@@ -164,7 +166,7 @@ class Lab:
         else:
             raise AssertionError(seen)
         yield process
-        process.communicate(timeout=SECONDS)
+        process.communicate(timeout=self.seconds)
 
     def kill_up_when(self, text: str, *, later: float = 0, command: str = "up") -> None:
         """Runs ``up`` and kills it with -9, and all it started, once it has printed ``text``.
@@ -202,7 +204,7 @@ class Lab:
             own += ["--config-file", str(self.config)]
         return cloudlet("pulumi", *arguments, *own)
 
-    def _run(self, command: list[str], seconds: float = SECONDS) -> Run:
+    def _run(self, command: list[str], seconds: float = 0) -> Run:
         started = time.monotonic()
         done = subprocess.run(
             command,
@@ -212,7 +214,7 @@ class Lab:
             stderr=subprocess.STDOUT,
             stdin=subprocess.DEVNULL,
             text=True,
-            timeout=seconds,
+            timeout=seconds or self.seconds,
             check=False,
         )
         took = time.monotonic() - started

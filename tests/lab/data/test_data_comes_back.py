@@ -4,6 +4,8 @@ import pytest
 from copykit import HELD, HOLDER, KEEPER, KEPT, VOLUME, deploy, listed, note, restore, write
 from labkit import wait_for
 
+pytestmark = pytest.mark.phones(3)
+
 MOVED = f"{VOLUME}.moved-20261201"
 
 

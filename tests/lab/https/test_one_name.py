@@ -1,9 +1,12 @@
 """The shortest way from a line in the lab's file to a page with HTTPS."""
 
+import pytest
 import swarmkit
 from httpskit import make_authority
 from labkit import wait_for
 from releases.test_wheel import PAGE
+
+pytestmark = pytest.mark.phones(1)
 
 ASK = """curl -fsS -o /tmp/root.crt http://127.0.0.1/root.crt &&
 curl -fsS --cacert /tmp/root.crt --resolve page-dev.local:443:127.0.0.1 https://page-dev.local/"""

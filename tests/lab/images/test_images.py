@@ -11,6 +11,8 @@ from imagekit import HOLDER, PLACE, Page
 from labkit import PHONES, Lab, wait_for
 from stackkit import tiny_images
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def page(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Page]:
@@ -52,7 +54,6 @@ def test_what_has_not_changed_is_neither_built_nor_pushed(page: Page) -> None:
     assert "refreshing (" not in told, "what is as it was has lines"
 
 
-@pytest.mark.slow
 def test_one_changed_line_reaches_every_phone(page: Page) -> None:
     page.greet("Good morning")
     assert "page: would build web for linux/amd64" in page.lab.pulumi("preview").ok().output
@@ -80,7 +81,6 @@ def test_a_failing_build_ends_with_the_builders_last_lines_and_touches_nothing(
     page.up().ok()
 
 
-@pytest.mark.slow
 def test_a_secret_of_a_build_is_seen_by_its_step_and_by_nobody_else(page: Page) -> None:
     lines = ("first-line-of-the-key", "second-line-of-it")
     sound, dockerfile = page.text, page.folder / "page" / "Dockerfile"
@@ -109,7 +109,6 @@ def test_a_secret_of_a_build_is_seen_by_its_step_and_by_nobody_else(page: Page) 
         assert line not in told + failed.output
 
 
-@pytest.mark.slow
 def test_what_cannot_be_built_is_told_by_a_preview_with_what_to_write(page: Page) -> None:
     sound = page.text
     page.text = sound.replace("{context: page}", "{context: page, platforms: [linux/arm/v7]}")
@@ -140,7 +139,6 @@ def test_nobody_on_the_phones_network_can_put_an_image_into_the_registry(page: P
 # Minutes
 
 
-@pytest.mark.slow
 def test_a_registry_starts_with_its_phone_and_keeps_what_it_has(page: Page) -> None:
     page.lab.lab("reboot", HOLDER).ok()
     answers = f"curl -sf http://{PLACE}/v2/page/web/tags/list || true"
@@ -158,7 +156,6 @@ def _swarm_lists_new_task(page: Page) -> bool:
     return bool(task) and page.lab.on("phone-3", state) == "running\n"
 
 
-@pytest.mark.slow
 def test_a_registry_that_somebody_took_away_is_seen_and_made_anew_with_all_its_images(
     page: Page,
 ) -> None:
@@ -170,7 +167,6 @@ def test_a_registry_that_somebody_took_away_is_seen_and_made_anew_with_all_its_i
     page.lab.pulumi("preview", "--refresh", "--expect-no-changes").ok()
 
 
-@pytest.mark.slow
 def test_a_full_phone_says_so(page: Page) -> None:
     volume = "/var/lib/docker/volumes/cloudlet-registry/_data"
     page.lab.on(HOLDER, f"mount -t tmpfs -o size=100k tmpfs {volume}")
@@ -190,7 +186,6 @@ def test_a_full_phone_says_so(page: Page) -> None:
     page.up().ok()
 
 
-@pytest.mark.slow
 def test_a_registry_whose_phone_is_off_is_told_and_moves_without_stopping_a_task(
     page: Page,
 ) -> None:
@@ -216,7 +211,6 @@ def test_a_registry_whose_phone_is_off_is_told_and_moves_without_stopping_a_task
     page.up().ok()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("stays", [True, False], ids=["in the file", "taken out of it"])
 def test_a_registry_moves_off_a_dead_phone(page: Page, stays: bool) -> None:
     page.greet("Good afternoon")
@@ -266,7 +260,6 @@ def test_a_registry_moves_off_a_dead_phone(page: Page, stays: bool) -> None:
 LARGE = 100 * 1024 * 1024
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("deploy", "by_cache"), [("mode: global", 0), ("replicas: 1", 1)])
 def test_an_image_comes_from_outside_once_for_all_phones(
     page: Page, deploy: str, by_cache: int
@@ -290,7 +283,6 @@ def test_an_image_comes_from_outside_once_for_all_phones(
     page.up().ok()
 
 
-@pytest.mark.slow
 def test_an_image_of_another_registry_comes_from_there_once_for_all_phones(page: Page) -> None:
     lab = page.lab
     # Docker asks no cache for what is named like this, wherever the registry is.
@@ -328,7 +320,6 @@ CALLER = """
 """
 
 
-@pytest.mark.slow
 def test_one_image_for_several_processors_rolls_without_a_failed_request(page: Page) -> None:
     imagekit.with_emulation()
     imagekit.push_busybox_for_arm_too()

@@ -1,7 +1,10 @@
 """The way from a phone's sensor to the owner, with the one rule that has no waiting time."""
 
+import pytest
 import swarmkit
 from labkit import wait_for
+
+pytestmark = pytest.mark.phones(1)
 
 FLASH = "/sys/block/mmcblk0/device"
 

@@ -4,10 +4,13 @@ import subprocess
 import sys
 import sysconfig
 
+import pytest
 import released
 import swarmkit
 from labkit import NAME, ROOT, http
 from releases.test_installed import Installed, wheel
+
+pytestmark = pytest.mark.phones(1)
 
 PAGE = """
 services:

@@ -14,8 +14,14 @@ def page(lab):
     roles = dict.fromkeys(MANAGERS, "manager")
     swarmkit.configure(lab, roles, stacks=stacks, floatingAddress=ADDRESS)
     lab.operations("adopt", "phone-4", "--cable", f"{LOOPBACK}:2204").ok()
+    lab.kill_up_when("Membership swarm-phone-2 creating")
     lab.up().ok()
     return lab
+
+
+def test_the_up_after_a_killed_one_goes_on(page):
+    assert "was killed: removing its lock" in page.output
+    assert len(swarmkit.members(page)) == 4
 
 
 def test_an_adopted_phone_is_in_the_labs_file_and_in_the_swarm(page):

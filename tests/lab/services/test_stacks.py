@@ -11,6 +11,8 @@ from labkit import Lab, Run, wait_for
 from stackkit import tasks_of
 from tiny_images import TinyImages
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def tiny() -> TinyImages:
@@ -88,9 +90,7 @@ def changing(swarm: Lab, tmp_path_factory: pytest.TempPathFactory) -> Changing:
     return made
 
 
-@pytest.mark.parametrize(
-    "service", ["ten", *(pytest.param(name, marks=pytest.mark.slow) for name in ("none", "one"))]
-)
+@pytest.mark.parametrize("service", ["ten", "none", "one"])
 def test_scaling_restarts_no_task_and_is_one_change(changing: Changing, service: str) -> None:
     before = changing.tasks()
     changing.edit(service, "replicas: 2", "replicas: 3")
@@ -108,7 +108,6 @@ def test_a_new_value_rolls_only_its_service_and_keeps_it_scaled(changing: Changi
     assert not set(after) & set(before["ten"])
 
 
-@pytest.mark.slow
 def test_a_new_secret_rolls_its_user_alone_and_the_old_one_is_gone(changing: Changing) -> None:
     before = changing.tasks()
     changing.write("token", "second")
@@ -118,7 +117,6 @@ def test_a_new_secret_rolls_its_user_alone_and_the_old_one_is_gone(changing: Cha
     assert listed.count("changing_token-") == 1
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("service", "old", "new"),
     [
@@ -141,7 +139,6 @@ def test_a_small_change_touches_only_the_named_service(
     ) in str(inspected)
 
 
-@pytest.mark.slow
 def test_a_new_config_rolls_its_user_alone(changing: Changing) -> None:
     before = changing.tasks()
     changing.write("page", "second")
@@ -149,7 +146,6 @@ def test_a_new_config_rolls_its_user_alone(changing: Changing) -> None:
     assert not set(changing.only("one", before)) & set(before["one"])
 
 
-@pytest.mark.slow
 def test_after_all_changes_a_refresh_finds_nothing(changing: Changing) -> None:
     changing.lab.pulumi("preview", "--refresh", "--expect-no-changes").ok()
 
@@ -176,7 +172,6 @@ def test_an_update_that_fails_is_told_with_its_log_and_taken_back(changing: Chan
     assert "VERSION=2" in changing.lab.on("phone-1", "docker service inspect changing_ten")
 
 
-@pytest.mark.slow
 def test_the_old_config_and_secret_can_come_back_after_a_failed_update(changing: Changing) -> None:
     def write(content: str) -> None:
         changing.write("page", content)
@@ -194,7 +189,6 @@ def test_the_old_config_and_secret_can_come_back_after_a_failed_update(changing:
     assert (listed.count("changing_token-"), listed.count("changing_page-")) == (1, 1)
 
 
-@pytest.mark.slow
 def test_what_was_rolled_back_is_tried_again_by_each_up(changing: Changing) -> None:
     changing.edit("ten", "H: 8", "H: 8, FAIL: gone tomorrow")
     for options in ((), (), ("--refresh",)):
@@ -207,7 +201,6 @@ def test_what_was_rolled_back_is_tried_again_by_each_up(changing: Changing) -> N
     changing.lab.pulumi("preview", "--refresh", "--expect-no-changes").ok()
 
 
-@pytest.mark.slow
 def test_what_somebody_changes_by_hand_is_named_by_a_refresh_and_set_back(
     changing: Changing,
 ) -> None:
@@ -262,7 +255,6 @@ services:
 """
 
 
-@pytest.mark.slow
 def test_a_health_check_that_fails_is_told_with_what_it_printed_on_its_phone(
     swarm: Lab, tmp_path: Path
 ) -> None:
@@ -283,7 +275,6 @@ services:
 """
 
 
-@pytest.mark.slow
 def test_the_routing_of_a_running_lab_can_be_changed_and_changed_back(
     swarm: Lab, tmp_path: Path
 ) -> None:
@@ -314,7 +305,6 @@ services:
 """
 
 
-@pytest.mark.slow
 def test_a_service_becomes_global_and_back_and_a_job_becomes_a_service(
     swarm: Lab, tmp_path: Path
 ) -> None:
@@ -365,7 +355,6 @@ def counts(lab: Lab) -> tuple[int, int]:
     return (int(told[-1][1]), int(told[-1][3])) if told else (0, 0)
 
 
-@pytest.mark.slow
 def test_an_image_update_of_two_replicas_is_hardly_noticed_by_who_asks_them(
     swarm: Lab, tiny: TinyImages, tmp_path: Path
 ) -> None:
@@ -386,7 +375,6 @@ def test_an_image_update_of_two_replicas_is_hardly_noticed_by_who_asks_them(
     assert failed <= asked * 0.05
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("order", ["start-first", "stop-first"])
 def test_no_request_fails_while_an_update_that_cannot_start_is_taken_back(
     swarm: Lab, tiny: TinyImages, tmp_path: Path, order: str

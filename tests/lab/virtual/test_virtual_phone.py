@@ -9,7 +9,6 @@ import subprocess
 import urllib.request
 from collections.abc import Callable, Iterator
 
-import labkit
 import pytest
 import yaml
 from httpskit import make_authority
@@ -44,19 +43,18 @@ CABLE = Host(
 def phone(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Lab]:
     """A lab whose only phone is the virtual one, as its owner has flashed it."""
     made = Lab(tmp_path_factory.mktemp("virtual"))
-    with pytest.MonkeyPatch.context() as patched:
-        patched.setattr(labkit, "SECONDS", PATIENCE)
-        made.lab("virtual", "down").ok()
-        made.lab("virtual", "up").ok()
-        own = yaml.safe_load(made.lab("virtual", "config").ok().output)["config"]
-        made.configure(
-            **{key.removeprefix("cloudlet:"): value for key, value in own.items()},
-            entryAddress=None,
-            secrets=None,
-            stacks={"page": {"file": "tests/lab/virtual.yml"}},
-        )
-        yield made
-        made.lab("virtual", "down").ok()
+    made.seconds = PATIENCE
+    made.lab("virtual", "down").ok()
+    made.lab("virtual", "up").ok()
+    own = yaml.safe_load(made.lab("virtual", "config").ok().output)["config"]
+    made.configure(
+        **{key.removeprefix("cloudlet:"): value for key, value in own.items()},
+        entryAddress=None,
+        secrets=None,
+        stacks={"page": {"file": "tests/lab/virtual.yml"}},
+    )
+    yield made
+    made.lab("virtual", "down").ok()
 
 
 def who_answers() -> str:
