@@ -5,12 +5,10 @@
 
 from __future__ import annotations
 
-import io
 import os
 import shutil
 import subprocess
 import sys
-import tarfile
 import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -50,8 +48,8 @@ def missing() -> str:
 def unpack(folder: Path, release: str = FIRST) -> Path:
     """The release's checkout in ``folder``, ready to run with this one's packages and keys."""
     packed = subprocess.run(["git", "archive", release], cwd=ROOT, capture_output=True, check=True)
-    with tarfile.open(fileobj=io.BytesIO(packed.stdout)) as tar:
-        tar.extractall(folder, filter="data")
+    folder.mkdir(parents=True, exist_ok=True)
+    subprocess.run(["tar", "-x"], input=packed.stdout, cwd=folder, check=True)
     (folder / ".venv").symlink_to(ROOT / ".venv")
     lend_pulumi(folder)
     (folder / ".cloudlet" / "labs").symlink_to(ROOT / ".cloudlet" / "labs")

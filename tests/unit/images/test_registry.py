@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-import io
 import json
 import os
 import signal
 import subprocess
-import tarfile
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
@@ -218,8 +216,7 @@ def test_a_login_lies_in_a_file_of_the_container_and_nowhere_else(
     asked = json.dumps(docker.container["asked"])
     assert login not in asked
     assert "me" not in asked.split('"')
-    with tarfile.open(fileobj=io.BytesIO(docker.copied.encode())) as tar:
-        tar.extractall(tmp_path, filter="data")
+    subprocess.run(["tar", "-x"], input=docker.copied.encode(), cwd=tmp_path, check=True)
     command = docker.container["asked"]["Cmd"][0]
     prelude = command[: command.index("set -eu")].replace("/tmp/", f"{tmp_path}/")
     template = """printf '%s' "proxy: {remoteurl: \\"$UPSTREAM\\"}"; env | grep UPSTREAM"""
