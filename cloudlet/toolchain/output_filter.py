@@ -25,7 +25,10 @@ _AS_IT_WAS: Final = re.compile(
     % {b"type": _TYPE}
 )
 # Pulumi writes some words about a resource before the first line of a message.
-_ROW: Final = rb"(?P<row>[ +~=<>-]{4}%(type)s \S+(?: +(?:%(status)s|\([0-9.]+s\)|\[[^]]*\]))*+);? +"
+# An atomic group, because Debian 12's Python 3.11.2 matches `(...)*+` wrongly.
+_ROW: Final = (
+    rb"(?P<row>[ +~=<>-]{4}%(type)s \S+(?>(?: +(?:%(status)s|\([0-9.]+s\)|\[[^]]*\]))*));? +"
+)
 _STATUS: Final = (
     rb"\*\*[^*]+\*\*|running|(?:creat|updat|delet|replac|refresh|read|import|discard)[a-z]*"
     rb"|(?:for )?replacement|original"
