@@ -15,6 +15,10 @@ LONGEST_FILES = (
     "test_lab_survives.py",
     "test_one_alert.py",
     "test_one_application.py",
+    "test_phones.py",
+    "test_members.py",
+    "test_as_stack_deploy.py",
+    "test_volume_homes.py",
 )
 
 

@@ -2,11 +2,8 @@
 
 from __future__ import annotations
 
-import pytest
 from labkit import LOOPBACK, Lab
 from phonekit import snapshot
-
-pytestmark = pytest.mark.slow
 
 
 def test_a_wrong_password_is_named_as_that(lab: Lab) -> None:

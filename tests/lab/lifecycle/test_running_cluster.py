@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 import recipes
-from labkit import KINDS, LOOPBACK, PHONES, Lab, Run, coffee, command_lines, http, wait_for
+from labkit import LOOPBACK, PHONES, Lab, Run, coffee, command_lines, http, wait_for
 from phonekit import docker_inventory, snapshot, started_at_boot
 from securitykit import cable, documented, listening, logs_in, wifi
 
@@ -54,43 +54,6 @@ def test_a_phone_is_on_the_labs_wifi_and_forgot_the_other(cluster: Lab, phone: s
 def test_docker_runs_and_will_run_after_a_reboot(cluster: Lab, phone: str) -> None:
     assert "docker" in started_at_boot(cluster, phone)
     assert cluster.on(phone, "docker info --format '{{.Swarm.LocalNodeState}}'").strip() == "active"
-
-
-def test_phones_are_made_ready_side_by_side(first_up: tuple[Run, set[str]]) -> None:
-    lines = first_up[0].ok().output.splitlines()
-
-    def at(phone: str, word: str) -> int:
-        return next(i for i, line in enumerate(lines) if f"{phone}-contact {word}" in line)
-
-    assert max(at(phone, "creating") for phone in PHONES) < min(
-        at(phone, "created") for phone in PHONES
-    )
-
-
-@pytest.mark.parametrize("phone", PHONES)
-def test_root_asks_for_no_password_and_the_password_is_on_no_phone(
-    cluster: Lab, phone: str
-) -> None:
-    tool = "doas" if "doas" in KINDS[phone] else "sudo"
-    assert cluster.on(phone, f"su cloudlet -c '{tool} -n id -u'").strip() == "0"
-    # Another test watches this computer for command lines with the password.
-    assert cluster.on(phone, "grep -rl 'my-secure-passwor[d]' /run /tmp /etc; true") == ""
-
-
-@pytest.mark.parametrize("phone", [one for one in PHONES if "firewall" in KINDS[one]])
-def test_containers_speak_with_the_network_where_a_firewall_drops_the_rest(
-    cluster: Lab, phone: str
-) -> None:
-    """Also before the first reboot, after which the rule of Docker's package is loaded."""
-    mirror = cluster.value("engine")["registryMirror"]
-    told = cluster.on(phone, f"docker run --rm busybox:1 wget -qO- -T 5 {mirror}/v2/ 2>&1")
-    assert told.strip().endswith("{}")
-
-
-@pytest.mark.parametrize("phone", [one for one in PHONES if "systemd" in KINDS[one]])
-def test_a_phone_does_not_sleep_when_it_is_told_to(cluster: Lab, phone: str) -> None:
-    manager = "org.freedesktop.login1 /org/freedesktop/login1 org.freedesktop.login1.Manager"
-    assert cluster.on(phone, f"busctl call {manager} CanSuspend").split() == ["s", '"no"']
 
 
 def test_every_phone_is_in_one_swarm_with_its_role(cluster: Lab) -> None:

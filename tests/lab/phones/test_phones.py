@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from asking import WIFI_PASSWORD, changed, container, host_of, join, ready, rules_by_chain, whole
-from labkit import KINDS, PHONES, Lab, wait_for
+from labkit import KINDS, PHONES, Lab, Run, wait_for
 from phonekit import switch
 
 from components.docker_config import put_keys
@@ -17,15 +17,53 @@ from components.phones.survey import survey
 from components.remote import shell
 from components.remote.ssh import PhoneError
 
-pytestmark = pytest.mark.slow
+
+@pytest.fixture(scope="module")
+def first_up(lab: Lab) -> Run:
+    """The phones and their swarm, and no stack on them."""
+    lab.configure(stacks=None, secrets=None)
+    return lab.up()
 
 
 @pytest.fixture(scope="module")
-def phones(lab: Lab) -> Lab:
-    """The phones and their swarm, and no stack on them."""
-    lab.configure(stacks=None, secrets=None)
-    lab.up().ok()
+def phones(lab: Lab, first_up: Run) -> Lab:
+    first_up.ok()
     return lab
+
+
+def test_phones_are_made_ready_side_by_side(first_up: Run) -> None:
+    lines = first_up.ok().output.splitlines()
+
+    def at(phone: str, word: str) -> int:
+        return next(i for i, line in enumerate(lines) if f"{phone}-contact {word}" in line)
+
+    assert max(at(phone, "creating") for phone in PHONES) < min(
+        at(phone, "created") for phone in PHONES
+    )
+
+
+@pytest.mark.parametrize("phone", PHONES)
+def test_root_asks_for_no_password_and_the_password_is_on_no_phone(phones: Lab, phone: str) -> None:
+    tool = "doas" if "doas" in KINDS[phone] else "sudo"
+    assert phones.on(phone, f"su cloudlet -c '{tool} -n id -u'").strip() == "0"
+    # Another test watches this computer for command lines with the password.
+    assert phones.on(phone, "grep -rl 'my-secure-passwor[d]' /run /tmp /etc; true") == ""
+
+
+@pytest.mark.parametrize("phone", [one for one in PHONES if "firewall" in KINDS[one]])
+def test_containers_speak_with_the_network_where_a_firewall_drops_the_rest(
+    phones: Lab, phone: str
+) -> None:
+    """Also before the first reboot, after which the rule of Docker's package is loaded."""
+    mirror = phones.value("engine")["registryMirror"]
+    told = phones.on(phone, f"docker run --rm busybox:1 wget -qO- -T 5 {mirror}/v2/ 2>&1")
+    assert told.strip().endswith("{}")
+
+
+@pytest.mark.parametrize("phone", [one for one in PHONES if "systemd" in KINDS[one]])
+def test_a_phone_does_not_sleep_when_it_is_told_to(phones: Lab, phone: str) -> None:
+    manager = "org.freedesktop.login1 /org/freedesktop/login1 org.freedesktop.login1.Manager"
+    assert phones.on(phone, f"busctl call {manager} CanSuspend").split() == ["s", '"no"']
 
 
 SCRIPTS = {
@@ -44,7 +82,9 @@ SCRIPTS = {
 }
 
 
-@pytest.mark.parametrize("phone", PHONES)
+@pytest.mark.parametrize(
+    "phone", [pytest.param(it, marks=() if it == "phone-3" else pytest.mark.slow) for it in PHONES]
+)
 def test_a_second_run_of_every_script_changes_nothing(phones: Lab, phone: str) -> None:
     """With the phone's own shell, and under BusyBox with all its own programs in front of those."""
     before = whole(phones, phone)
@@ -172,6 +212,7 @@ def test_what_docker_refuses_never_gets_into_its_file(phones: Lab, phone: str) -
     assert whole(phones, phone) == before, "and Docker ran on"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("phone", PHONES[1:3])
 def test_a_file_with_which_docker_does_not_run_goes_again(phones: Lab, phone: str) -> None:
     """It takes a minute: so long a Docker on a slow phone may need."""
@@ -202,6 +243,7 @@ def test_a_wifi_that_fails_costs_no_connection_and_the_error_says_which_way(phon
     assert whole(phones, "phone-2") == before
 
 
+@pytest.mark.slow
 def test_a_wifi_that_leads_nowhere_is_left_again(phones: Lab) -> None:
     before = whole(phones, "phone-2")
     phones.lab("air", "phone-2", "add", "dead-end", "--password", WIFI_PASSWORD, "--no-route").ok()
@@ -213,6 +255,7 @@ def test_a_wifi_that_leads_nowhere_is_left_again(phones: Lab) -> None:
     assert whole(phones, "phone-2") == before
 
 
+@pytest.mark.slow
 def test_a_phone_that_cannot_be_reached_on_its_new_wifi_goes_back_by_itself(phones: Lab) -> None:
     """SSH is closed for as long as the new profile is the active one."""
     phones.lab("air", "phone-2", "add", "island", "--password", WIFI_PASSWORD).ok()
@@ -240,6 +283,7 @@ def test_a_phone_that_cannot_be_reached_on_its_new_wifi_goes_back_by_itself(phon
     assert whole(phones, "phone-2") == before
 
 
+@pytest.mark.slow
 def test_an_up_with_a_wrong_wifi_password_leaves_every_phone_on_its_wifi(phones: Lab) -> None:
     wrong = "coffee-for-everyone"
     phones.configure()
@@ -258,6 +302,7 @@ def test_an_up_with_a_wrong_wifi_password_leaves_every_phone_on_its_wifi(phones:
     phones.pulumi("preview", "--refresh", "--expect-no-changes").ok()
 
 
+@pytest.mark.slow
 def test_phones_of_every_kind_are_back_in_the_swarm_within_60_s_of_a_reboot(phones: Lab) -> None:
     rebooted = PHONES[1:]
     assert all(wait_for(lambda p=p: ready(phones, p), 30) for p in rebooted)
@@ -291,6 +336,7 @@ def test_a_fifth_phone_touches_none_of_the_four_nor_do_host_keys_that_are_writte
     assert not {name for name in touched if any(phone in name for phone in PHONES)}
 
 
+@pytest.mark.slow
 def test_a_replaced_phone_is_refused_until_its_owner_says_that_it_is_another(phones: Lab) -> None:
     phones.lab("replace", "phone-4").ok()
     done = phones.pulumi("preview", "--refresh").ok()
