@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Annotated
 
-from pydantic import AfterValidator, SecretStr
+from pydantic import AfterValidator, BeforeValidator, SecretStr
 
 from .fields import quoted, text_like
 
@@ -78,6 +78,12 @@ def _name(name: str) -> str:
     return name
 
 
+def _not_only_port(value: object) -> object:
+    if str(value).isdecimal():
+        raise ValueError(f"{value} is only a port; write its service, too, as in wiki_web:{value}")
+    return value
+
+
 def _target(value: str) -> str:
     found = re.fullmatch(_TARGET, value)
     if not found:
@@ -105,5 +111,7 @@ def _domain(value: str) -> str:
 
 
 Name = Annotated[str, AfterValidator(_name), text_like(_NAME)]
-WrittenTarget = Annotated[str, AfterValidator(_target), text_like(_TARGET)]
+WrittenTarget = Annotated[
+    str, BeforeValidator(_not_only_port), AfterValidator(_target), text_like(_TARGET)
+]
 Domain = Annotated[str, AfterValidator(_domain), text_like(_DOMAIN)]

@@ -116,6 +116,8 @@ def test_a_title_stays_text_and_a_secret_stays_off_the_page(tmp_path: Path) -> N
         ({"names": {"lab": "wiki_web:80"}}, "names.lab: is the name of the lab's front page"),
         ({"names": '{"a": "wiki_web:80", "a": "notes_web"}'}, "names: 'a' is given twice"),
         ({"names": {"a": "wiki_web:80\n}"}}, "is not a service with a port"),
+        ({"names": {"a": 8080}}, "names.a: 8080 is only a port; write its service, too, as in"),
+        ({"names": {"a": "8080"}}, "names.a: 8080 is only a port"),
         ({"names": {"a": "wiki_web:0"}}, "names.a: 0 is not a port"),
         ({"names": {"a": "wiki_wep:80"}}, "no service wiki_wep; did you mean wiki_web?"),
         ({"names": {"a": "wiki_web"}}, "names.a: wiki_web publishes several ports"),
