@@ -180,7 +180,7 @@ def recent(host: Host) -> Survey | None:
         try:
             return survey(host)
         except PhoneError as error:
-            echo(f"{error} Its facts stay as they are in the state")
+            echo(f"{str(error).rstrip('.')}. Its facts stay as they are in the state")
             return None
 
     return once(_key(host), ask, RECENT_SECONDS)
