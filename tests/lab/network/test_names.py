@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
-from labkit import PHONES, Lab
+from labkit import PHONES, Lab, wait_for
 from stackkit import tiny_images
 
 pytestmark = pytest.mark.slow
@@ -76,6 +76,14 @@ def seconds_without(lab: Lab, phone: str, away: int) -> float:
     return last - back
 
 
+def is_whole(lab: Lab) -> bool:
+    """Names come back before the managers have elected a leader and given a phone its tasks."""
+    ask = "docker node ls --format {{.Status}}; docker service ls --format {{.Replicas}}; true"
+    count = len(PHONES)
+    whole = ["Ready"] * count + [f"{count}/{count}"] + ["1/1"] * len(NAMES)
+    return lab.on("phone-1", ask).split() == whole
+
+
 def programs(lab: Lab, name: str = "exchange-names") -> list[str]:
     running = f"ps ax -o args | grep -c '^/bin/sh /var/lib/cloudlet/{name}' || true"
     return [phone for phone in PHONES if lab.on(phone, running).strip() != "0"]
@@ -87,11 +95,13 @@ def test_names_are_found_again_and_the_programs_come_and_go_without_a_restarted_
     assert programs(cluster) == programs(cluster, "watchdog") == []
     assert programs(cluster, "drain-phones") == list(PHONES)
     for on in (False, True):
+        assert wait_for(lambda: is_whole(cluster), PATIENCE_SECONDS)
         before = cluster.tasks()
         switch(cluster, on=on)
         assert cluster.tasks() == before
         assert programs(cluster) == (list(PHONES) if on else [])
         took = [f"{seconds_without(cluster, *drop):.1f} s" for drop in DROPS]
         print(f"{'with' if on else 'without'} the exchange, names were missing for {took}")
+    assert wait_for(lambda: is_whole(cluster), PATIENCE_SECONDS)
     switch(cluster, on=False)
     assert programs(cluster) == []
