@@ -91,5 +91,5 @@ def test_a_refresh_fails_if_no_manager_answers(monkeypatch):
         raise NoManagerError("the swarm has lost the majority of its managers")
 
     monkeypatch.setattr(templated_content, "manager_of", lost)
-    with pytest.raises(Exception, match="lost the majority"):
+    with pytest.raises(NoManagerError, match="lost the majority"):
         TakenOverProvider().read("n1", {"kind": "networks", "name": "shop_default", **ACCESS})
