@@ -38,7 +38,8 @@ class PhoneArgs:
     ``untried_switches`` also allows chargers' switches that nobody has tried on a real phone.
     The phones drain one whose charge is below ``drain_below`` percent, or whose battery is hotter
     than ``drain_above`` °C. The ``watchdog``, by default on with ``exchange_names``, restarts a
-    Docker that cannot return to the swarm. Draining and the watchdog need the port, too.
+    Docker that cannot return to the swarm, and retries a wifi whose handshake broke. Draining and
+    the watchdog need the port, too.
     """
 
     host: Host

@@ -187,8 +187,8 @@ class Engine(_Written):
     watchdog: bool | None = Field(
         default=None,
         description="whether a phone restarts its Docker if Swarm keeps the phone down although it "
-        "is connected, or if Docker started before the clock was right; by default, the value of "
-        "exchangeNames",
+        "is connected, or if Docker started before the clock was right, and whether it retries a "
+        "wifi whose handshake broke; by default, the value of exchangeNames",
     )
 
 

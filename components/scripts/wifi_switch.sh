@@ -54,9 +54,17 @@ why() {
 	esac
 }
 
+# After a broken handshake, NetworkManager takes the password for wrong, and never retries by itself.
+join_old_wifi() {
+	for _ in 1 2 3; do
+		said=$(nmcli --wait "$JOIN_SECONDS" connection up "$before" 2>&1) && return
+		case $said in *ecrets\ were\ required*) ;; *) return ;; esac
+	done
+}
+
 # The old profile was not changed, so it is enough to delete the candidate.
 roll_back() {
-	[ -z "$before" ] || nmcli --wait "$JOIN_SECONDS" connection up "$before" >/dev/null 2>&1 || true
+	[ -z "$before" ] || join_old_wifi || true
 	nmcli connection delete "$candidate" >/dev/null 2>&1 || true
 	now=$(wifi_device) || now=''
 	if [ -n "${now#* }" ]; then

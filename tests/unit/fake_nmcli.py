@@ -33,6 +33,7 @@ class Nmcli:
 
     ``no_route`` are networks that lead nowhere, ``no_lease`` those that give no address, of which
     ``no_dhcp`` do not even answer: then nmcli gives up before NetworkManager does.
+    ``broken_handshakes`` has a network's name once for each try that fails with the right password.
     """
 
     def __init__(self, folder: Path, air: dict[str, str], profiles: dict[str, Any]) -> None:
@@ -42,6 +43,7 @@ class Nmcli:
         self.no_route: list[str] = []
         self.no_lease: list[str] = []
         self.no_dhcp: list[str] = []
+        self.broken_handshakes: list[str] = []
         self._state = "100 (connected)"
         self._made = 0
         self._questions, self._answers = folder / "questions", folder / "answers"
@@ -144,7 +146,9 @@ class Nmcli:
         profile = self.profiles[key]
         if profile[SSID] not in self.air:
             raise NmcliError("Connection activation failed: The Wi-Fi network could not be found")
-        if self.air[profile[SSID]] != profile.get(PSK, ""):
+        if breaks := profile[SSID] in self.broken_handshakes:
+            self.broken_handshakes.remove(profile[SSID])
+        if breaks or self.air[profile[SSID]] != profile.get(PSK, ""):
             self.active = None
             raise NmcliError(
                 "Connection activation failed: Secrets were required, but not provided"

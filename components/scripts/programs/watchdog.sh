@@ -7,6 +7,9 @@
 #
 # If a phone boots with its clock in the past, Docker refuses its own certificate and never retries. So the phone
 # restarts its Docker when the clock is right. No task runs until then.
+#
+# If one handshake with the router breaks, NetworkManager takes the wifi's password for wrong, and never retries. So
+# a phone that is on no wifi makes NetworkManager try again.
 set +e
 . include/dockerd.sh
 
@@ -74,10 +77,19 @@ keep_checking() {
 	done
 }
 
+# NetworkManager retries when a new agent for passwords registers. nmcli answers with the saved password, and prints
+# it, so its output must reach no log.
+keep_retrying_wifi() {
+	while sleep 30; do
+		case $(wifi_device) in *' ') timeout 10 nmcli agent secret </dev/null >/dev/null 2>&1 ;; esac
+	done
+}
+
 main() {
 	stop_children_at_end
 	touch "$marks.join" "$marks.registers"
 	restart_if_clock_was_behind &
+	keep_retrying_wifi &
 	keep_checking &
 	watch &
 	wait

@@ -244,6 +244,24 @@ def test_a_wifi_that_fails_costs_no_connection_and_the_error_says_which_way(phon
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("phone", ["phone-1", "phone-3"], ids=["OpenRC", "systemd"])
+def test_a_phone_returns_to_a_wifi_that_refused_its_password_once(phones: Lab, phone: str) -> None:
+    def is_on_wifi() -> bool:
+        return "wlan0:connected" in phones.on(phone, "nmcli -t -f DEVICE,STATE device").split()
+
+    phones.lab("air", phone, "remove", "cloudlet").ok()
+    assert wait_for(lambda: not is_on_wifi(), 10)
+    phones.lab("air", phone, "add", "cloudlet", "--password", "a-router-that-starts").ok()
+    refused = "nmcli -g GENERAL.REASON device show wlan0"
+    try:
+        assert wait_for(lambda: "Secrets were required" in phones.on(phone, refused), 10)
+    finally:
+        phones.lab("air", phone, "add", "cloudlet", "--password", WIFI_PASSWORD).ok()
+    assert wait_for(is_on_wifi, 45)
+    assert wait_for(lambda: ready(phones, phone), 60)
+
+
+@pytest.mark.slow
 def test_a_wifi_that_leads_nowhere_is_left_again(phones: Lab) -> None:
     before = whole(phones, "phone-2")
     phones.lab("air", "phone-2", "add", "dead-end", "--password", WIFI_PASSWORD, "--no-route").ok()

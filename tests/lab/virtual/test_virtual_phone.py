@@ -15,7 +15,8 @@ from httpskit import make_authority
 from labkit import LOOPBACK, NAME, ROOT, Lab, wait_for
 from securitykit import logs_in
 
-from cloudlet.simulator.names import USER
+from cloudlet.simulator import names
+from cloudlet.simulator.virtual.phone import VirtualPhone
 from cloudlet.simulator.virtual.place import (
     ADDRESS,
     CABLE_PORT,
@@ -34,7 +35,7 @@ CABLE = Host(
     name="phone-1",
     host=LOOPBACK,
     port=CABLE_PORT,
-    user=USER,
+    user=names.USER,
     key_file=str(ROOT / ".cloudlet" / "labs" / NAME / "id_ed25519"),
 )
 
@@ -97,6 +98,24 @@ def test_a_wifi_that_gives_no_address_is_told_and_left(phone: Lab) -> None:
     with pytest.raises(PhoneError, match=r"got no address; .* is on wifi 'cloudlet'"):
         wifi.join(CABLE, {**settings, "password": "no-dhcp-password"})
     phone.lab("virtual", "air", "no-dhcp", "off").ok()
+    assert wait_for(both_answer, 300)
+
+
+def test_it_returns_to_a_wifi_whose_handshake_broke(phone: Lab) -> None:
+    machine = VirtualPhone(lab=names.Lab(name=NAME), log=print)
+
+    def restart_router(edit: str) -> None:
+        machine.air("cloudlet", on=False)
+        machine.run(f"sed -i '{edit}' /etc/air/networks")
+        machine.air("cloudlet", on=True)
+
+    since = machine.run("date +%s").strip()
+    journal = f"journalctl --unit NetworkManager --since @{since}"
+    restart_router("s/my-secure-password/not-&/")
+    try:
+        assert wait_for(lambda: "failed (reason 'no-secrets'" in machine.run(journal), 300)
+    finally:
+        restart_router("s/not-my-secure-password/my-secure-password/")
     assert wait_for(both_answer, 300)
 
 

@@ -61,7 +61,9 @@ def orders(
 def watchdog_orders(phone: FakePhone, *log: str, wget: str = _WGET) -> list[str]:
     """Only the log makes it check, and its loops end after two rounds."""
     text = WATCHDOG.replace('\ttouch "$marks.join" "$marks.registers"\n', "checks=0\n")
-    text = text.replace("keep_checking &\n\twatch &", "watch; keep_checking")
+    text = text.replace(
+        "keep_retrying_wifi &\n\tkeep_checking &\n\twatch &", "watch; keep_checking"
+    )
     text = text.replace("while sleep 10", 'round=0; while [ "$((round += 1))" -le 2 ]')
     return orders(phone, *log, wget=wget, program=text)
 
@@ -191,6 +193,26 @@ def test_a_docker_that_started_in_the_past_restarts_once_when_the_clock_is_right
     phone.program("rc-service", f"echo $2 >>{phone.root}/asked\n")
     watchdog_orders(phone, STARTED)
     assert phone.read("asked").split() == wanted
+
+
+@pytest.mark.parametrize(
+    ("device", "retries"),
+    [
+        ("wlan0:wifi:disconnected:", True),
+        ("wlan0:wifi:connected:uuid-1", False),
+        ("wlan0:wifi:connecting (configuring):uuid-1", False),
+        ("wlan0:wifi:unmanaged:", False),
+        ("eth0:ethernet:disconnected:", False),
+    ],
+)
+def test_only_a_phone_on_no_wifi_makes_networkmanager_try_again(
+    phone: FakePhone, device: str, retries: bool
+) -> None:
+    phone.program("nmcli", f"echo '{device}'\n")
+    once = phone.text(WATCHDOG).replace("while sleep 30", "for once in 1")
+    done = phone.sh(once.replace('main "$@"', "keep_retrying_wifi"))
+    assert done.stdout + done.stderr == "", "the real nmcli prints the wifi's password"
+    assert (["nmcli", "agent", "secret"] in phone.calls()) == retries
 
 
 @pytest.mark.parametrize("text", [PROGRAM, WATCHDOG], ids=["names", "watchdog"])

@@ -172,6 +172,17 @@ def test_a_phone_keeps_the_profile_that_it_had_and_says_why(phone: WifiPhone, fa
     assert phone.wifi.active == "old"
 
 
+@pytest.mark.parametrize(("breaks", "place"), [(2, "wifi 'ut-public'"), (3, "no wifi")])
+def test_a_phone_tries_its_old_wifi_three_times_if_the_handshake_breaks(
+    phone: WifiPhone, breaks: int, place: str
+) -> None:
+    phone.wifi.no_lease = ["cloudlet"]
+    phone.wifi.broken_handshakes = breaks * ["ut-public"]
+    phone.order()
+    assert phone.verdict().endswith(f"The phone is on {place}")
+    assert phone.wifi.broken_handshakes == []
+
+
 def test_a_profile_of_the_same_name_outlives_a_new_password_that_is_wrong(
     phone: WifiPhone,
 ) -> None:

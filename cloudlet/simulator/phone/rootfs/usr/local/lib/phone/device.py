@@ -39,7 +39,8 @@ class Device:
         self._ask_agent = ask_agent
         self._networks: list[Network] = []
         self._points: dict[Network, str] = {}
-        self._blocked: set[str] = set()
+        # Profiles that it does not try by itself, each with the reason.
+        self._blocked: dict[str, int] = {}
         self._counter = 0
         self.current: tuple[str, str] | None = None
         mac = Path("/sys/class/net/wlan0/address").read_text().strip().upper()
@@ -97,7 +98,7 @@ class Device:
             self._move(UNAVAILABLE)
         elif self.current is None:
             self._move(DISCONNECTED)
-            best = automatic(self._saved.all(), self._networks, self._blocked)
+            best = automatic(self._saved.all(), self._networks, set(self._blocked))
             if best is not None:
                 self.activate(best.uuid, "")
         if self.current is None:
@@ -105,12 +106,17 @@ class Device:
 
     def changed(self, key: str) -> None:
         """A profile was added, changed or deleted."""
-        self._blocked.discard(key)
+        self._blocked.pop(key, None)
         if self.current is not None and self.current[1] == key:
             if self._saved.get(key) is None:
                 self.deactivate(REMOVED, A_REMOVED)
             else:
                 self._bus.update(self.current[0], t.I_ACTIVE, Id=self._saved.name(key))
+        self.refresh()
+
+    def retry_refused(self) -> None:
+        """A new agent may know the passwords that the networks refused."""
+        self._blocked = {key: why for key, why in self._blocked.items() if why != NO_SECRETS}
         self.refresh()
 
     def activate(self, key: str, sender: str) -> str:
@@ -149,7 +155,7 @@ class Device:
         self.current = None
         self._leave()
         if block:
-            self._blocked.add(key)
+            self._blocked[key] = reason
         self._end(path, active_reason)
         self._bus.update(t.DEVICE, t.I_DEVICE, ActiveConnection="/")
         self._move(DISCONNECTED, reason)
@@ -184,7 +190,7 @@ class Device:
         self._decide(path, key, sender, asked=True)
 
     def _connected(self, path: str, key: str) -> None:
-        self._blocked.discard(key)
+        self._blocked.pop(key, None)
         settings = self._saved.settings(key)
         name = profiles.ssid(settings)
         network, point = next(each for each in self._points.items() if each[0].ssid == name)
@@ -213,7 +219,7 @@ class Device:
     def _fail(self, path: str, reason: int) -> None:
         assert self.current is not None
         if reason == NO_SECRETS:
-            self._blocked.add(self.current[1])
+            self._blocked[self.current[1]] = reason
         self._move(FAILED, reason)
         self._bus.update(t.MANAGER, t.NAME, ActiveConnections=[])
         self._end(path, A_DEVICE)

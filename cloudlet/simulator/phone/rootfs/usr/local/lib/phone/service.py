@@ -57,13 +57,12 @@ class NetworkManager:
                 "DeactivateConnection": self._deactivate,
             },
         )
-        register: Callable[..., None] = lambda sender, *_: self._agents.add(sender)  # noqa: E731
         bus.add(
             t.AGENTS,
             {t.I_AGENTS: {}},
             {
-                "Register": register,
-                "RegisterWithCapabilities": register,
+                "Register": self._register,
+                "RegisterWithCapabilities": self._register,
                 "Unregister": self._agents.discard,
             },
         )
@@ -134,6 +133,11 @@ class NetworkManager:
         if device is None or device.current is None or device.current[0] != active.unpack():
             raise BusError(f"{t.NAME}.ConnectionNotActive", "The connection was not active.")
         device.deactivate(USER, A_USER, block=True)
+
+    def _register(self, sender: str, *_: GLib.Variant) -> None:
+        self._agents.add(sender)
+        if self._device is not None:
+            self._device.retry_refused()
 
     def _ask_agent(self, sender: str, key: str, answered: Callable[[str | None], None]) -> bool:
         if sender not in self._agents:
