@@ -21,7 +21,8 @@ DOCS = ROOT / "docs"
 README = ROOT / "README.md"
 # The pages that each part of `make test-long` follows.
 PAGES = {
-    "manual": ("daily", "troubleshooting", "phones", "lab"),
+    "manual": ("daily", "troubleshooting", "lab"),
+    "manual_phones": ("phones",),
     "manual_apps": ("data", "applications", "shop", "names"),
 }
 FIRST_CONTACT = "First contact"

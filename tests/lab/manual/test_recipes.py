@@ -1,4 +1,4 @@
-"""The manual's recipes for phones and the whole lab work as they are written."""
+"""The manual's recipes for daily work and the whole lab work as they are written."""
 
 import pytest
 import recipes
