@@ -22,6 +22,7 @@ SERVICES = {
     *(f"monitoring_{name}" for name in ("node-exporter", "prometheus", "alertmanager", "page")),
 }
 PAGE_PORT = 9091
+NAMES = "/var/lib/cloudlet/names"
 CALM_SECONDS = int(os.environ.get("CLOUDLET_CALM_SECONDS", "240"))
 # A phone looks for new volumes to copy only every five minutes.
 DATA_SECONDS = 480
@@ -77,8 +78,11 @@ def test_every_query_of_the_alerts_and_graphs_has_data(watched: Lab, tmp_path: P
     assert len(asked) > 12
     dashboard = json.loads((ROOT / "stacks/grafana/phones.json").read_text())
     asked |= {target["expr"] for panel in dashboard["panels"] for target in panel["targets"]}
+    # This lab has no names, so no phone has a certificate.
+    watched.on("phone-2", f"mkdir -p {NAMES} && date -d 2099-01-01 +%s >{NAMES}/expires")
     of_some = {
         "alertmanager_notifications_failed_total": {""},
+        "cloudlet_certificate_days_left": {"phone-2"},
         "cloudlet_flash_worn_percent": {"phone-1"},
         "cloudlet_copy_age_periods": {"phone-4", holder(watched, "prometheus")},
         "cloudlet_page_answers": set(PHONES) - {"phone-1"},
