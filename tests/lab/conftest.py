@@ -14,6 +14,7 @@ LONGEST_FILES = (
     "test_running_cluster.py",
     "test_lab_survives.py",
     "test_one_alert.py",
+    "test_without_a_computer.py",
     "test_one_application.py",
     "test_phones.py",
     "test_members.py",

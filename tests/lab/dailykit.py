@@ -3,9 +3,14 @@
 from __future__ import annotations
 
 import json
+import os
+import signal
+import subprocess
+from collections.abc import Iterator
+from contextlib import contextmanager
 
 import yaml
-from labkit import Lab, wait_for
+from labkit import ROOT, Lab, wait_for
 
 _STAY = "trap exit TERM; while :; do sleep 1; done"
 
@@ -79,3 +84,25 @@ def named(lab: Lab, kind: str, subject: str, words: str = "", seconds: float = 9
 
 def becomes_well(lab: Lab) -> None:
     assert wait_for(lambda: not problems(lab), 150), problems(lab)
+
+
+@contextmanager
+def until_ctrl_c(lab: Lab, *words: str) -> Iterator[Iterator[str]]:
+    """The lines of a command, which must end well after the block."""
+    with subprocess.Popen(
+        lab.command(*words),
+        cwd=ROOT,
+        env=lab.environment,
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        start_new_session=True,
+        # A test run in the background ignores Ctrl-C, and so would its children.
+        preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL),  # noqa: PLW1509
+    ) as process:
+        try:
+            yield process.stdout
+        finally:
+            os.killpg(process.pid, signal.SIGINT)
+        assert process.wait(30) == 0

@@ -1,9 +1,11 @@
 """A folder with compose.yaml becomes a running application, and its owner looks after it."""
 
 import shutil
+import urllib.request
 
 import imagekit
 import pytest
+from dailykit import until_ctrl_c
 from labkit import http
 
 pytestmark = pytest.mark.phones(1)
@@ -42,6 +44,13 @@ def test_ps_logs_and_exec_find_its_task(lab, folder):
     assert row.split()[:4] == ["page_web", "1/1", "running", "phone-1"]
     assert "| welcome" in lab.operations("logs", "web", "--no-follow").ok().output
     assert lab.operations("exec", "web", "sh", "-c", "echo $PHONE").ok().output == "attic\n"
+
+
+def test_forward_brings_its_port_to_this_computer(lab, folder):
+    with until_ctrl_c(lab, "forward", "web", "8080") as lines:
+        address = next(lines).split()[0]
+        with urllib.request.urlopen(f"http://{address}/", timeout=30) as answer:
+            assert b"Hello from attic" in answer.read()
 
 
 def test_a_change_by_hand_is_shown_and_repaired(lab, folder):

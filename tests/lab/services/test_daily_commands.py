@@ -9,15 +9,14 @@ import random
 import re
 import shlex
 import shutil
-import signal
 import subprocess
 import urllib.request
-from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 
 import dailykit
 import pytest
+from dailykit import until_ctrl_c
 from labkit import PHONES, ROOT, Lab, wait_for
 from stackkit import tasks_of
 
@@ -38,28 +37,6 @@ def notes(lab: Lab) -> Lab:
 def piped(lab: Lab, *words: str, given: bytes = b"") -> subprocess.CompletedProcess[bytes]:
     options = {"cwd": ROOT, "env": lab.environment, "capture_output": True, "timeout": 120}
     return subprocess.run(lab.command(*words), input=given, check=False, **options)
-
-
-@contextmanager
-def until_ctrl_c(lab: Lab, *words: str) -> Iterator[Iterator[str]]:
-    """The lines of a command, which must end well after the block."""
-    with subprocess.Popen(
-        lab.command(*words),
-        cwd=ROOT,
-        env=lab.environment,
-        stdin=subprocess.DEVNULL,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
-        text=True,
-        start_new_session=True,
-        # A test run in the background ignores Ctrl-C, and so would its children.
-        preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL),  # noqa: PLW1509
-    ) as process:
-        try:
-            yield process.stdout
-        finally:
-            os.killpg(process.pid, signal.SIGINT)
-        assert process.wait(30) == 0
 
 
 def left_on_phones(lab: Lab, words: str) -> list[str]:
