@@ -135,7 +135,8 @@ class MembershipProvider(Provider):
 
         def change(manager: Engine) -> None:
             _set_spec(manager, _id, host.name, _news)
-            if _olds.get("state") == DOWN:
+            demoted = (_olds["role"], _news["role"]) == ("manager", "worker")
+            if (demoted and leaving.drops_out(manager, _id)) or _olds.get("state") == DOWN:
                 joining.wait_until_back(manager, _id, host)
             await_tasks(manager)
 

@@ -30,6 +30,8 @@ DRAIN_SECONDS = 120.0
 ROLE_SECONDS = 40.0
 # Usually two seconds. If the node was a manager a moment ago, Swarm first waits twice for 16 s.
 VOTES_SECONDS = 90.0
+# Three heartbeats of 5 s, and a margin.
+DROP_OUT_SECONDS = 20.0
 # A task in one of these states has a running container, or will soon have one.
 AT_WORK = ("starting", "running")
 
@@ -85,6 +87,19 @@ def demote(
         _become_worker(manager, node_id)
         # Connections to the swarm through this phone must find another manager.
         dial.forget(swarm_id)
+
+
+def drops_out(manager: Engine, node_id: str) -> bool:
+    """Whether Swarm calls a phone down soon after its demotion. Returns at once if it is dead.
+
+    The phone talks to the leader through its own manager, which now stops. It may need more than
+    three heartbeats to find another manager, and Swarm calls it ready until then.
+    """
+
+    def is_down() -> bool:
+        return state_of(manager, node_id) == "down"
+
+    return not is_down() and wait_until(is_down, DROP_OUT_SECONDS, every=0.5)
 
 
 def remove(manager: Engine, node_id: str, host: Host, swarm_id: str, *, gone: bool = False) -> None:

@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 from fake_swarm import SWARM, Node, Swarm
 
+from components.members import leaving
 from components.membership import MembershipProvider
 from components.remote.ssh import Host
 
@@ -44,4 +45,5 @@ def three_managers(monkeypatch: pytest.MonkeyPatch) -> Swarm:
     for node in made.nodes.values():
         node.labels = {"cloudlet.phone": node.name}
     made.patch(monkeypatch)
+    monkeypatch.setattr(leaving, "DROP_OUT_SECONDS", 0.0)
     return made

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -9,6 +10,7 @@ from fake_swarm import Swarm
 from membership_samples import PROVIDER, props, three_managers
 
 from components.members import leaving
+from components.members.leaving import DROP_OUT_SECONDS
 from components.remote import swarm_api as managers
 from components.remote.ssh import PhoneError
 
@@ -83,3 +85,29 @@ def test_demotion_that_would_lose_the_majority_is_refused_with_the_sum(swarm: Sw
     with pytest.raises(PhoneError, match=r"m1 stays a manager: .*majority"):
         PROVIDER.update("a", props("m1", "manager"), props("m1"))
     assert swarm.nodes["a"].role == "manager"
+
+
+def test_a_demoted_phone_that_swarm_calls_down_a_little_later_is_waited_for(
+    swarm: Swarm, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """As measured: ready at first, down after three heartbeats, and back some seconds later."""
+    now = 0.0
+
+    def sleep(seconds: float) -> None:
+        nonlocal now
+        now += seconds
+        swarm.nodes["c"].listed_state = "down" if 15 < now < 25 else "ready"
+
+    monkeypatch.setattr(leaving, "DROP_OUT_SECONDS", DROP_OUT_SECONDS)
+    monkeypatch.setattr(managers, "time", SimpleNamespace(sleep=sleep, monotonic=lambda: now))
+    PROVIDER.update("c", props("m3", "manager"), props("m3", leaders=["m1", "m2"]))
+    assert 25 <= now < 30
+
+
+def test_a_dead_manager_is_demoted_without_a_wait_for_it(
+    swarm: Swarm, capsys: pytest.CaptureFixture[str]
+) -> None:
+    swarm.nodes["c"].on = False
+    PROVIDER.update("c", props("m3", "manager"), props("m3", leaders=["m1", "m2"]))
+    assert swarm.nodes["c"].role == "worker"
+    assert capsys.readouterr().out == ""
