@@ -9,12 +9,11 @@ from pathlib import Path
 from typing import Any
 
 from labkit import NAME, PHONES, ROOT, Lab
-from parity import NAMESPACE, Objects
+from parity import Objects
 from stackkit import (
     inspected,
-    left_behind,
     make_what_is_external,
-    removed_by_docker,
+    remove_with_docker,
     say_that_ip_vs_is_there,
 )
 from tiny_images import TinyImages
@@ -74,10 +73,7 @@ class Corpus:
         for name in names:
             lab.on("phone-1", self.command(name))
         found = inspected(lab)
-        assert removed_by_docker(lab, *names), left_behind(lab)
-        # Docker has put one volume on several phones, and cloudlet would ask which one is right.
-        for phone in PHONES:
-            lab.on(phone, f"docker volume prune --all --force --filter label={NAMESPACE}")
+        remove_with_docker(lab, *names)
         return found
 
     def send(self, lab: Lab) -> None:

@@ -8,7 +8,7 @@ from typing import Any
 import yaml
 from labkit import Lab, wait_for
 from parity import Objects
-from stackkit import inspected, left_behind, removed_by_docker
+from stackkit import inspected
 
 STACK = "edits"
 # By service: the line that an edit adds, and what another makes of it.
@@ -173,7 +173,3 @@ def deploy(lab: Lab, text: str) -> None:
 def unlike_docker(service: str, step: str) -> str | None:
     """The reason, if there is one; ``service`` is Swarm's name."""
     return REASONS.get((service.removeprefix(f"{STACK}_"), step))
-
-
-def remove(lab: Lab) -> None:
-    assert removed_by_docker(lab, STACK), left_behind(lab)

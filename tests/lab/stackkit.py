@@ -57,15 +57,18 @@ def inspected(lab: Lab) -> Objects:
     return objects(dict(zip(("service", "network", "secret", "config"), lists, strict=True)))
 
 
-def removed_by_docker(lab: Lab, *stacks: str) -> bool:
-    """Whether nothing of them is left. Docker's command fails if it comes to a network before the
+def remove_with_docker(lab: Lab, *stacks: str) -> None:
+    """Removes them with their volumes. Docker's command fails if it comes to a network before the
     last task in it has ended, so this repeats it."""
 
     def gone() -> bool:
         lab.on("phone-1", f"docker stack rm {' '.join(stacks)} 2>&1 || true")
         return not left_behind(lab)
 
-    return wait_for(gone, 120)
+    assert wait_for(gone, 120), left_behind(lab)
+    # Docker has put one volume on several phones, and cloudlet would ask which one is right.
+    for phone in PHONES:
+        lab.on(phone, f"docker volume prune --all --force --filter label={NAMESPACE}")
 
 
 def left_behind(lab: Lab) -> dict[str, set[str]]:

@@ -80,7 +80,7 @@ def check_edits(
         edits.deploy(lab, text)
         before, tasks = tasks, edits.tasks(lab)
         theirs.append((edits.services(lab), edits.restarted(before, tasks)))
-    edits.remove(lab)
+    stackkit.remove_with_docker(lab, edits.STACK)
     for name, content in edits.FILES.items():
         (folder / name).write_text(f"{content}\n")
     lab.configure(stacks={edits.STACK: {"file": str(folder / "s.yml")}}, routing="mesh")
