@@ -7,6 +7,7 @@ from pathlib import Path
 
 import imagekit
 import pytest
+import swarmkit
 from labkit import NAME, ROOT, Lab, LabNames, own_configuration
 
 pytestmark = pytest.mark.slow
@@ -40,8 +41,10 @@ def shop(lab: Lab) -> Iterator[Lab]:
 
 def test_each_phone_lost_and_images_updated_lose_no_order(shop: Lab, tmp_path: Path) -> None:
     drill = ["drill", f"--lab={NAME}", f"--folder={tmp_path}"]
-    printed = shop.operations(*drill, seconds=7200).ok().output
+    done = shop.operations(*drill, seconds=7200)
+    printed = done.output
     print(printed)
+    assert done.status == 0, swarmkit.ask(shop, "docker stack ps --no-trunc go_coffee")
     head, _, *rows = (
         [cell.strip() for cell in line.strip("| \n").split("|")]
         for line in (tmp_path / "drill.md").read_text().splitlines()
