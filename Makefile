@@ -198,7 +198,14 @@ test-lab: ready-tests #@ the real Pulumi engine against simulated phones
 PARTS = unit $(sort $(notdir $(patsubst %/,%,$(dir $(wildcard tests/lab/*/test_*.py)))))
 CHOSEN = $(or $(PART),$(PARTS))
 
+# Here and not in the recipe, so that a mistake fails before the installation, and before hours of tests.
+ifneq ($(filter test-long,$(MAKECMDGOALS)),)
+$(if $(filter command,$(origin part)),$(error `make test-long` has no variable `part`; write PART))
+$(foreach name,$(filter-out $(PARTS),$(PART)),$(error PART: there is no part $(name); write one, or several with spaces in quotes: $(PARTS)))
+else ifneq ($(filter test test-unit test-lab,$(MAKECMDGOALS)),)
+$(if $(filter command,$(origin PART)),$(error PART is only for test-long; write `make test-long PART=$(PART)`))
+endif
+
 test-long: ready-tests #@ all tests, slow ones included; PART=swarm runs one subject
-	$(if $(filter-out $(PARTS),$(PART)),$(error PART: there is no part $(PART); write one of: $(PARTS)))
 	@$(if $(filter unit,$(CHOSEN)),CLOUDLET_FUZZ=$${CLOUDLET_FUZZ:-1000} $(UNIT_TESTS))
 	@$(if $(filter-out unit,$(CHOSEN)),$(PYTHON) -m pytest -v $(addprefix tests/lab/,$(filter-out unit,$(CHOSEN))))

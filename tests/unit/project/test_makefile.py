@@ -120,3 +120,19 @@ def test_no_does_not_switch_a_flag_on(tmp_path: Path, value: str, is_yes: bool) 
 def test_a_restore_of_one_volume_never_becomes_that_of_the_whole_lab(tmp_path: Path) -> None:
     assert "write VOLUMES=v" in Checkout(tmp_path).make("restore", "FILE=f", "VOLUME=v").stderr
     assert "restore" not in (tmp_path / "asked").read_text()
+
+
+@pytest.mark.parametrize(
+    ("goals", "error"),
+    [
+        (["test-long", "PART=unit swram"], "PART: there is no part swram; write one, or several"),
+        (["test-long", "part=unit"], "has no variable `part`; write PART"),
+        (["test-lab", "PART=unit"], "write `make test-long PART=unit`"),
+    ],
+)
+def test_a_mistake_with_a_part_fails_before_anything_is_installed(
+    checkout: Checkout, goals: list[str], error: str
+) -> None:
+    done = checkout.make(*goals)
+    assert (done.returncode, checkout.asked) == (2, [])
+    assert error in done.stderr
