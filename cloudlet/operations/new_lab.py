@@ -116,7 +116,7 @@ def _answers(given: Mapping[str, str]) -> Answers:
 
 
 def _with(answers: Answers, field: str, said: str) -> Answers:
-    said = "" if said.strip().lower() == "none" else said.strip()
+    said = "" if said.strip().lower() == "none" and field != "shop" else said.strip()
     result = replace(answers, **{field: _value(field, said)})
     lab_file.addresses(result)
     return result

@@ -385,6 +385,9 @@ def _not_there(written: Written, place: tuple[str, ...], root: Path) -> Iterator
 
 def _similar_file(path: str, root: Path) -> str:
     """A compose file with a similar name, in the same folder or where most labs have theirs."""
+    inside = f"{path.rstrip('/').removesuffix('.yml').removesuffix('.yaml')}/stack.yml"
+    if _is(fields.from_root(root, inside), Path.is_file):
+        return inside
     there: dict[str, Path] = {}
     for folder in (Path("stacks"), Path(path).parent):
         try:

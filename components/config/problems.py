@@ -84,6 +84,8 @@ def describe(error: ValidationError, model: type[BaseModel]) -> list[Problem]:
         named = path[-1:] == (_OF_THE_NAME,)
         path = path[:-1] if named else path
         text = _text(found["type"], path, found.get("ctx", {}), found["input"], model)
+        if found["type"].endswith("_than_equal") or isinstance(found["input"], float):
+            text += _meaning(_field(path, model))
         meant = found["type"] == "extra_forbidden" and _meant(path, model)
         problems.append(
             Problem(
@@ -131,6 +133,13 @@ def _text(
     if fault == "string_type" and isinstance(value, int | float):
         return _as_text(value, _field(path, model)) or _wrong_type(fault, value)
     return _wrong_type(fault, value)
+
+
+def _meaning(field: FieldInfo | None) -> str:
+    """What a number with a unit means, because a user may have thought of another unit."""
+    if field is None or not re.match("the (percentage|temperature)", field.description or ""):
+        return ""
+    return f". It is {field.description}. The default is {field.default}"
 
 
 def _no_map(value: object, wanted: type[BaseModel]) -> str:

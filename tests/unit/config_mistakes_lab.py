@@ -295,6 +295,18 @@ LAB: dict[str, tuple[dict[str, Any], str]] = {
         {"phones/phone-1/ssh": {"host": "127.0.0.1", "port": "2201"}},
         "phones.phone-1.ssh.port: must be a whole number, not text; write it without quotes",
     ),
+    "temperature in Fahrenheit": (
+        {"battery": {"drainAbove": 131}},
+        "battery.drainAbove: 131 is too large; write 100 or less. It is the temperature in °C "
+        "above which a phone's services move to other phones, until the battery is 10 °C cooler; "
+        "100 switches this off. The default is 55",
+    ),
+    "ceiling as a fraction": (
+        {"battery": {"ceiling": 0.8}},
+        "battery.ceiling: must be a whole number. It is the percentage at which phones stop "
+        "charging, if their kernel can do that; with 80, batteries on the charger age more slowly. "
+        "The default is 100",
+    ),
     "fraction for whole number": (
         {"engine": {"logMaxFiles": 1.5}},
         "engine.logMaxFiles: must be a whole number",

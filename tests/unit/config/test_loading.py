@@ -302,3 +302,12 @@ def test_a_secret_that_was_set_without_path_is_explained(root: Path) -> None:
     given = handed(changed({}) | {"secrets.ALERTS_TO": "https://example.org"})
     with pytest.raises(ConfigError, match="again with --path"):
         load(given, root=root)
+
+
+@pytest.mark.parametrize("written", ["stacks/shop", "stacks/shop/", "stacks/shop.yml"])
+def test_a_stacks_folder_instead_of_its_file_gets_the_files_path(root: Path, written: str) -> None:
+    (root / "stacks" / "shop").mkdir(parents=True)
+    (root / "stacks" / "shop" / "stack.yml").touch()
+    assert problems({"stacks/web/file": written}, root) == [
+        f"stacks.web.file: there is no file {written!r}; did you mean stacks/shop/stack.yml?"
+    ]

@@ -262,7 +262,8 @@ def test_a_new_lab_with_cloudlets_shop_builds_it(stack: Stack) -> None:
     assert list(lab.stacks["go_coffee"].files) == [ROOT / "stacks" / "shop" / "stack.yml"]
 
 
-def test_an_unknown_shop_is_refused_with_the_choices(stack: Stack) -> None:
-    with pytest.raises(OperationError, match="'tea' is not a shop; write original or cloudlet"):
-        make(stack, {"shop": "tea"})
+@pytest.mark.parametrize("shop", ["tea", "none"])
+def test_an_unknown_shop_is_refused_with_the_choices(stack: Stack, shop: str) -> None:
+    with pytest.raises(OperationError, match=f"'{shop}' is not a shop; write original or cloudlet"):
+        make(stack, {"shop": shop})
     assert not stack.file.exists()
