@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import subprocess
 import time
+from collections.abc import Iterable, Sequence
 
 import yaml
 from asking import container
@@ -47,8 +48,8 @@ def deploy(lab: Lab) -> None:
     lab.up().ok()
 
 
-def cut_power() -> None:
-    subprocess.run(["docker", "kill", *map(container, PHONES)], check=True, capture_output=True)
+def cut_power(phones: Iterable[str] = PHONES) -> None:
+    subprocess.run(["docker", "kill", *map(container, phones)], check=True, capture_output=True)
 
 
 def switch_on(*phones: str) -> None:
@@ -56,10 +57,10 @@ def switch_on(*phones: str) -> None:
     subprocess.run(["docker", "start", *map(container, phones)], check=True, capture_output=True)
 
 
-def first_fault() -> str:
+def first_fault(phones: Iterable[str] = PHONES, asked: Sequence[str] = _ASKED) -> str:
     """Empty if a task on each phone finds every task by name, and gets its answer."""
-    for phone in PHONES:
-        command = python_on(phone, "ask_services.py", "power_everywhere", *_ASKED)
+    for phone in phones:
+        command = python_on(phone, "ask_services.py", "power_everywhere", *asked)
         done = subprocess.run(command, input="", capture_output=True, text=True, check=False)
         if done.returncode or done.stdout.strip():
             return f"{phone}: {done.stdout.strip()}{done.stderr}"

@@ -243,6 +243,13 @@ def fresh_lab(folder: Path) -> Iterator[Runner]:
         _remove_written_files()
 
 
+def follow_page(page: str, folder: Path) -> None:
+    with fresh_lab(folder) as runner:
+        for title, steps in of_page(page).items():
+            print(title, flush=True)
+            runner.follow(title, steps)
+
+
 def _remove_written_files() -> None:
     for pattern in (f"Pulumi.{NAME}.yaml", f"stacks/{NAME}[.-]*.yml", f".cloudlet/{NAME}.age"):
         for file in ROOT.glob(pattern):

@@ -8,7 +8,4 @@ pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("removed_at_the_end")]
 
 @pytest.mark.parametrize("page", recipes.PAGES["manual"])
 def test_a_page_works_from_a_fresh_lab(page, tmp_path):
-    with recipes.fresh_lab(tmp_path) as runner:
-        for title, steps in recipes.of_page(page).items():
-            print(title, flush=True)
-            runner.follow(title, steps)
+    recipes.follow_page(page, tmp_path)

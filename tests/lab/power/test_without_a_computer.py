@@ -1,14 +1,12 @@
 """Two phones recover from a wifi drop, a power cut and heat, and nobody runs a command."""
 
-import subprocess
 import time
 
 import pytest
 import swarmkit
-from asking import container
-from labkit import python_on, wait_for
+from labkit import wait_for
 from monitorkit import BATTERY
-from powerkit import PROMISED_SECONDS, switch_on
+from powerkit import PROMISED_SECONDS, cut_power, first_fault, switch_on
 
 pytestmark = pytest.mark.phones(2)
 
@@ -24,22 +22,14 @@ DRAIN_SECONDS = 150
 
 
 def all_answer():
-    """Whether a task on each phone finds every task by name, and gets its answer."""
-    for phone in ROLES:
-        ask = python_on(
-            phone, "ask_services.py", "web_everywhere", "everywhere:80:2", "anywhere:80:1"
-        )
-        done = subprocess.run(ask, input="", capture_output=True, text=True, check=False)
-        if done.returncode or done.stdout.strip():
-            return False
-    return True
+    return not first_fault(ROLES, ["everywhere:80:2", "anywhere:80:1"])
 
 
 @pytest.fixture(scope="module")
 def web(lab):
     file = lab.folder / "web.yml"
     file.write_text(STACK)
-    swarmkit.configure(lab, ROLES, stacks={"web": {"file": str(file)}})
+    swarmkit.configure(lab, ROLES, stacks={"power": {"file": str(file)}})
     lab.up().ok()
     assert wait_for(all_answer, 30)
     return lab
@@ -55,14 +45,14 @@ def test_all_services_answer_again_after_a_wifi_drop(web):
 
 
 def test_all_services_answer_again_after_a_power_cut(web):
-    subprocess.run(["docker", "kill", *map(container, ROLES)], check=True, capture_output=True)
+    cut_power(ROLES)
     switch_on("phone-2", "phone-1")
     assert wait_for(all_answer, PROMISED_SECONDS)
 
 
 def test_a_service_moves_off_a_hot_phone(web):
     def holders():
-        return [phone for phone in ROLES if web.on(phone, "docker ps -q -f name=web_anywhere")]
+        return [phone for phone in ROLES if web.on(phone, "docker ps -q -f name=power_anywhere")]
 
     (hot,) = holders()
     web.on(hot, f"echo 600 >{BATTERY}/temp")
