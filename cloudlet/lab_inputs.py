@@ -16,7 +16,7 @@ from components import compose, config
 from components.compose import StackSpec
 from components.compose.units import parse_duration
 from components.config.paths import portable
-from components.copies import CopiesArgs
+from components.volumes.copies import CopiesArgs
 from components.images import image_lock, lab_images, registry_login
 from components.images.build_context import Context
 from components.images.image_lock import Lock
@@ -27,8 +27,8 @@ from components.phones import battery, copy_places, daemon_json
 from components.phones.copy_places import ssh_place
 from components.project.hints import hint
 from components.remote.ssh import Host
-from components.swarm_init import SwarmSettings
-from components.wifi import Static
+from components.members.swarm_init import SwarmSettings
+from components.phones.wifi import Static
 
 from . import lab_login, lab_names
 from .lab_stacks import read_stacks, text_of

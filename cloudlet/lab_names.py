@@ -16,7 +16,7 @@ from components.names.certificates import CertificateError, Served
 from components.names.proxy import Route
 from components.phone import Phone
 from components.project.hints import hint, set_secret
-from components.proxy_site import ProxySite, ProxySiteArgs
+from components.names.proxy_site import ProxySite, ProxySiteArgs
 
 from .lab_stacks import LabStacks
 

@@ -1,23 +1,22 @@
-"""Phones, the swarm and the stacks of a lab, as Pulumi components.
+"""Phones, the swarm and the stacks of a lab, as Pulumi components: `phone`, `swarm` and `stack`.
 
-A file here makes resources that a plan names; helpers are in folders by subject. A run has
-this order. Each line names a component's file, and then the files of its parts:
+Each folder is one subject, and has its resources with their helpers. A run has this order:
 
-roll_call
-phone: contact, step, docker_config, wifi, facts, condition
-sent_images, copies, registry, volume_homes
-swarm: swarm_init, membership, known_managers, swarm_end
-proxy_site, floating_address, volume_labels, docker_host (its ssh runs dial)
-stack, with stack_links between stacks:
-    stack_images: image, locked_images, built_image, cached_image, delivered_image, compatibility
-    stack_objects: fixed_names, external, kept_network, shared_object, templated_content
-    taken_over, rollout
+phones/   roll_call; then for each phone: contact, docker_config, wifi, step, facts, condition
+images/   sent_images, registry
+volumes/  copies, volume_homes
+members/  swarm_init, membership, known_managers, swarm_end, docker_host (its ssh runs dial)
+names/    proxy_site, floating_address
+stacks/   for each stack: stack_images, compatibility, stack_objects, and each service's rollout
 
-Only old states name lost_volumes and scale. pulumi_compat has the patches of Pulumi's SDK.
+`registry`, `roll_call`, `docker_host` and `old_names/` only forward released names.
 """
 
+import sys
 from pathlib import Path
 
-# Users' programs import modules from here that have moved: `components.lab_edge` is found as
-# `components/old_names/lab_edge.py`.
+from . import moved
+
+# `components.lab_edge` is found as `components/old_names/lab_edge.py`.
 __path__.append(str(Path(__file__).parent / "old_names"))
+sys.meta_path.append(moved.Importer())

@@ -9,18 +9,18 @@ from typing import Any
 import pulumi
 from pulumi_command import remote
 
-from . import wifi
-from .condition import Condition, ConditionArgs
-from .contact import Contact
-from .docker_config import DockerConfig
+from .phones import wifi
+from .phones.condition import Condition, ConditionArgs
+from .phones.contact import Contact
+from .phones.docker_config import DockerConfig
 from .dynamic.hooks import in_thread
-from .facts import Facts
+from .phones.facts import Facts
 from .phones import battery
 from .phones.admission import Admission
 from .remote import shell
 from .remote.ssh import Host, read_banner
-from .step import Script, Step
-from .wifi import Wifi, WifiJoined
+from .phones.step import Script, Step
+from .phones.wifi import Wifi, WifiJoined
 
 
 @dataclass(frozen=True, kw_only=True)

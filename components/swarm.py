@@ -9,12 +9,12 @@ from typing import Any
 import pulumi
 
 from .compose.names import ARCHITECTURE_LABEL, PHONE_LABEL
-from .known_managers import KnownManagers
-from .membership import Membership, MembershipArgs
+from .members.known_managers import KnownManagers
+from .members.membership import Membership, MembershipArgs
 from .phone import Phone
 from .remote.swarm_api import Access
-from .swarm_end import SwarmEnd
-from .swarm_init import SwarmInit, SwarmSettings
+from .members.swarm_end import SwarmEnd
+from .members.swarm_init import SwarmInit, SwarmSettings
 
 # cloudlet remembers so many phones, managers first. A worker of today may manage the swarm when
 # today's managers are gone.

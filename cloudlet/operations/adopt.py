@@ -9,9 +9,9 @@ import re
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 
-from components import wifi
+from components.phones import wifi
 from components.config.fields import from_root
-from components.contact import first_contact
+from components.phones.contact import first_contact
 from components.dynamic import run_script
 from components.project.hints import hint, option_hint
 from components.remote.ssh import Host, PhoneError, connect

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 
-from components.contact import first_contact
+from components.phones.contact import first_contact
 from components.dynamic import run_script
 from components.remote import logins
 from components.remote.shell import parse_facts

@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 from functools import cache, partial
 from pathlib import Path
 
-from components.contact import first_contact
+from components.phones.contact import first_contact
 from components.dynamic import run_script
 from components.project.hints import hint
 from components.remote.engine_api import engine

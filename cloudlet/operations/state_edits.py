@@ -12,7 +12,7 @@ from collections.abc import Collection, Mapping
 from typing import Any
 
 from components.dynamic import revisions
-from components.image import RESTORED
+from components.images.image import RESTORED
 from components.volumes.locating import MOVING, UNSETTLED
 
 _IMAGES = ("cloudlet:Image", "cloudlet:LockedImages")

@@ -13,7 +13,7 @@ from cloudlet.toolchain.layout import here
 from components.dynamic import lab_lock
 from components.dynamic.revisions import REVISION, Revision
 from components.remote.ssh import AuthenticationError, Host, PhoneError, connect
-from components.roll_call import IF_A_PHONE_IS_OFF, keepers
+from components.phones.roll_call import IF_A_PHONE_IS_OFF, keepers
 
 from . import state_edits
 from .errors import OperationError

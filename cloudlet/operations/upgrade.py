@@ -9,7 +9,7 @@ from typing import Any
 from components.compose import Placement
 from components.dynamic import run_script
 from components.members.leaving import wait_drained
-from components.members.settling import await_tasks
+from components.services.settling import await_tasks
 from components.phones import aspects
 from components.phones.survey import survey
 from components.project.hints import hint

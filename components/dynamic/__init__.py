@@ -1,7 +1,7 @@
 """The base of our dynamic providers, which run in Pulumi's provider process, not in our program.
 
-Never rename the module of a subclass: the state of every lab names it, and Pulumi cannot delete a
-resource whose module it cannot import.
+The state of every lab names a subclass and its module. Never rename the class; if the module moves,
+add it to :mod:`components.moved`.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from typing import Any, ClassVar
 
 from pulumi.dynamic import DiffResult, ResourceProvider
 
-from components import pulumi_compat
+from components import moved, pulumi_compat
 from components.project.hints import hint
 from components.remote import scripts
 
@@ -42,6 +42,7 @@ class Provider(ResourceProvider):
     changes_lab: ClassVar[bool] = True
 
     def __init_subclass__(cls) -> None:
+        cls.__module__ = moved.stored_name(cls.__module__)
         for name in ("check", "diff", "create", "read", "update", "delete"):
             if name in vars(cls):
                 setattr(cls, name, _in_its_own_words(vars(cls)[name]))

@@ -9,7 +9,7 @@ from typing import Any
 from labkit import NAME, ROOT, Lab, Run
 from phonekit import snapshot
 
-from components import wifi
+from components.phones import wifi
 from components.remote.ssh import Host
 
 WIFI_PASSWORD = "my-secure-password"

@@ -16,7 +16,7 @@ from cloudlet.simulator.docker import Docker
 from cloudlet.simulator.images import IMAGES, build
 from cloudlet.simulator.images.building import pack
 from cloudlet.simulator.images.catalogue import PackedImage
-from components.registry import CONTAINER
+from components.images.registry import CONTAINER
 
 HELLO = ROOT / "stacks" / "hello"
 BUSYBOX = "docker.io/library/busybox:1"

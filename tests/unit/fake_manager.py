@@ -9,7 +9,8 @@ from typing import Any
 
 import pytest
 
-from components import external, image, rollout
+from components.stacks import external, rollout
+from components.images import image
 from components.dynamic import memo
 from components.remote.engine_api import EngineError
 

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from components import membership, swarm_end, swarm_init
+from components.members import membership, swarm_end, swarm_init
 from components.members import joining, leaving, unlisted
 from components.remote import swarm_api as managers
 from components.remote.engine_api import EngineError

@@ -8,7 +8,7 @@ import pytest
 from fake_swarm import SWARM, Node, Swarm
 
 from components.members import leaving
-from components.membership import MembershipProvider
+from components.members.membership import MembershipProvider
 from components.remote.ssh import Host
 
 PROVIDER = MembershipProvider()

@@ -9,7 +9,7 @@ import pulumi
 
 from components.phone import PhoneArgs, Wifi
 from components.remote.ssh import Host
-from components.swarm_init import SwarmSettings
+from components.members.swarm_init import SwarmSettings
 
 PASSWORD, WIFI_PASSWORD = "phone-pass", "wifi-pass-word"
 SETTINGS = SwarmSettings(

@@ -12,7 +12,7 @@ from asking import WIFI_PASSWORD, changed, container, host_of, join, ready, rule
 from labkit import KINDS, PHONES, Lab, Run, wait_for
 from phonekit import switch
 
-from components.docker_config import put_keys
+from components.phones.docker_config import put_keys
 from components.phones.survey import survey
 from components.remote import shell
 from components.remote.ssh import PhoneError

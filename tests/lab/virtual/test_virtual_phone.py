@@ -25,7 +25,7 @@ from cloudlet.simulator.virtual.place import (
     WEB_PORT,
     WIFI_PORT,
 )
-from components import wifi
+from components.phones import wifi
 from components.remote.ssh import Host, PhoneError
 
 pytestmark = pytest.mark.slow

@@ -11,7 +11,7 @@ from cloudlet.operations import state_edits
 from components.dynamic import lab_lock
 from components.dynamic.revisions import Stamp
 from components.remote.ssh import Host, PhoneError
-from components.roll_call import RollCallProvider
+from components.phones.roll_call import RollCallProvider
 
 NAMES = ("m1", "m2", "m3")
 NEWS = {
@@ -53,7 +53,7 @@ def lab(monkeypatch: pytest.MonkeyPatch) -> Managers:
     made = Managers()
     monkeypatch.setattr(lab_lock, "hold", made.hold)
     monkeypatch.setattr(lab_lock, "_run", lab_lock._Run())
-    monkeypatch.setattr("components.roll_call._problem", lambda *_: None)
+    monkeypatch.setattr("components.phones.roll_call._problem", lambda *_: None)
     return made
 
 

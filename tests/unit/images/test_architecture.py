@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from pulumi.output import Unknown
 
-from components.compatibility import CompatibilityProvider
+from components.stacks.compatibility import CompatibilityProvider
 from components.compose import Build, Placement
 from components.images.architecture import (
     choose,

@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 from fake_registry import BUILD, HOST, LIST, Registry
 
-from components import cached_image
-from components.cached_image import CachedImageProvider
+from components.images import cached_image
+from components.images.cached_image import CachedImageProvider
 from components.remote.ssh import Host, Result
 
 

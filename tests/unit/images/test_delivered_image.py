@@ -11,8 +11,8 @@ from typing import Any
 import pytest
 from fake_registry import BUILD, HOST, LIST, Registry, digest_of
 
-from components import delivered_image
-from components.delivered_image import DeliveredImageProvider
+from components.images import delivered_image
+from components.images.delivered_image import DeliveredImageProvider
 from components.remote.engine_api import EngineError
 from components.remote.ssh import Host, Result, UnreachableError
 

@@ -10,8 +10,8 @@ import pytest
 from fake_manager import ACCESS, Manager, talking
 
 from cloudlet.operations.state_edits import with_images_to_check
-from components import locked_images
-from components.image import ImageProvider
+from components.images import locked_images
+from components.images.image import ImageProvider
 from components.remote.engine_api import EngineError
 from components.remote.ssh import PhoneError
 

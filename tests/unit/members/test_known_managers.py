@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from pulumi.output import Unknown
 
-from components.known_managers import KnownManagersProvider, is_outdated, renewed
+from components.members.known_managers import KnownManagersProvider, is_outdated, renewed
 from components.remote.swarm_api import set_known_managers
 
 

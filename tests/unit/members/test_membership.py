@@ -10,7 +10,7 @@ from fake_swarm import Node, Swarm
 from membership_samples import PROVIDER, props, three_managers
 from pulumi.output import Unknown
 
-from components import membership
+from components.members import membership
 from components.dynamic import memo
 from components.members import joining, leaving
 from components.remote.engine_api import EngineError, NoLeaderError

@@ -8,7 +8,7 @@ import pytest
 from fake_swarm import SWARM, Node, Swarm
 from membership_samples import host, props, three_managers
 
-from components.swarm_end import SwarmEndProvider
+from components.members.swarm_end import SwarmEndProvider
 
 PHONES = ("m1", "m2", "m3", "w1")
 

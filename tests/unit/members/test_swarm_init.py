@@ -7,10 +7,10 @@ from typing import Any
 import pytest
 from fake_swarm import SWARM, Node, Swarm
 
-from components import swarm_init
+from components.members import swarm_init
 from components.remote import swarm_api as managers
 from components.remote.ssh import Host, PhoneError
-from components.swarm_init import SwarmInitProvider
+from components.members.swarm_init import SwarmInitProvider
 
 PROVIDER = SwarmInitProvider()
 SETTINGS = {

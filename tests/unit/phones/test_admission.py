@@ -9,8 +9,8 @@ from typing import Any
 
 import pytest
 
-from components import condition
-from components.condition import ConditionProvider
+from components.phones import condition
+from components.phones.condition import ConditionProvider
 from components.phones import admission, aspects
 from components.phones.admission import Admission
 from components.remote.ssh import AuthenticationError, Host, PhoneError, UnreachableError

@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from components import condition
-from components.condition import ConditionProvider
+from components.phones import condition
+from components.phones.condition import ConditionProvider
 from components.phones import aspects
 from components.phones.survey import Firewall, Survey, WifiSeen, parse
 from components.remote.ssh import Host, PhoneError, UnreachableError

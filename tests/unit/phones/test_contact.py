@@ -12,8 +12,8 @@ import pytest
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
-from components import contact
-from components.contact import ContactProvider
+from components.phones import contact
+from components.phones.contact import ContactProvider
 from components.remote.ssh import Host
 
 HOST = Host(name="phone-7", host="h", port=22, user="cloudlet", key_file="k")

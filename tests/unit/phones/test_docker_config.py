@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 from fake_registry import HOST
 
-from components import docker_config
-from components.docker_config import DockerConfigProvider
+from components.phones import docker_config
+from components.phones.docker_config import DockerConfigProvider
 from components.remote.ssh import Host, UnreachableError
 
 KEYS = {"log-driver": "local", "registry-mirrors": ["http://10.0.0.1:5082"]}

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from components import facts
-from components.facts import FactsProvider
+from components.phones import facts
+from components.phones.facts import FactsProvider
 
 PHONE = {"name": "phone-1", "host": "h", "port": 22.0, "user": "u", "key_file": "k", "host_key": ""}
 WAS = {"architecture": "armv7l", "docker_version": "26.1", "free_disk_mb": "9000"}

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from components.remote.ssh import Host
-from components.roll_call import RollCallProvider
+from components.phones.roll_call import RollCallProvider
 
 HOST = Host(name="phone-7", host="h", port=22, user="cloudlet", key_file="k")
 

@@ -8,10 +8,10 @@ from types import SimpleNamespace
 import pytest
 from phone_samples import phone_args
 
-from components import step
+from components.phones import step
 from components.remote import shell
 from components.remote.ssh import LOST, PhoneError, Result
-from components.step import Script, StepProvider
+from components.phones.step import Script, StepProvider
 
 HOST = phone_args("one").host
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from components import wifi
+from components.phones import wifi
 from components.remote.ssh import LOST, Host, PhoneError, Result, UnreachableError
-from components.wifi import NONE, Static, Wifi, WifiProvider, join
+from components.phones.wifi import NONE, Static, Wifi, WifiProvider, join
 
 HOST = Host(name="phone-7", host="h", port=22, user="cloudlet", key_file="k")
 STATIC = Static(

@@ -13,7 +13,7 @@ from phone_samples import PASSWORD, SETTINGS, WIFI_PASSWORD, phone_args
 from recorder import ANSWERS, HOST_KEY, Recorder, run
 
 from components import compose
-from components.docker_host import provider
+from components.members.docker_host import provider
 from components.images.image_lock import Locked
 from components.phone import Phone
 from components.phones import battery

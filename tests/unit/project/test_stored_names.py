@@ -5,14 +5,17 @@ from __future__ import annotations
 import base64
 import importlib
 import pickle
+import pickletools
 import re
 from pathlib import Path
 
 import dill
 import pytest
 from pulumi.dynamic import Resource, ResourceProvider
+from pulumi.dynamic.dynamic import serialize_provider
 
 import components
+from components import moved
 
 # By module and class in `components`, the resource's name in its type. Never rename one: Pulumi
 # cannot delete a resource whose module it cannot import.
@@ -62,11 +65,15 @@ def stored(module: str, name: str) -> str:
     return base64.b64encode(made).decode()
 
 
+def _module(file: Path) -> str:
+    return ".".join(["components", *file.with_suffix("").parts]).replace(".old_names", "")
+
+
 def test_all_providers_are_in_the_list() -> None:
-    files = Path(components.__file__).parent.glob("*.py")
+    folder = Path(components.__file__).parent
     found = {
-        (file.stem, name)
-        for file in files
+        (moved.stored_name(_module(file.relative_to(folder))).removeprefix("components."), name)
+        for file in folder.rglob("*.py")
         for name in re.findall(r"^class (\w+Provider)\(", file.read_text("utf-8"), re.MULTILINE)
     }
     assert found == PROVIDERS.keys()
@@ -77,6 +84,16 @@ def test_a_stored_provider_opens_and_needs_no_arguments(module: str, name: str) 
     opened = dill.loads(base64.b64decode(stored(module, name)))
     assert isinstance(opened, ResourceProvider)
     assert type(opened) is type(getattr(importlib.import_module(f"components.{module}"), name)())
+
+
+@pytest.mark.parametrize(("module", "name"), PROVIDERS)
+def test_a_provider_is_stored_under_the_name_that_older_releases_import(module, name) -> None:
+    provider = getattr(importlib.import_module(f"components.{module}"), name)()
+    written = pickletools.genops(base64.b64decode(serialize_provider(provider)))
+    assert [text for _, text, _ in written if isinstance(text, str)] == [
+        f"components.{module}",
+        name,
+    ]
 
 
 @pytest.mark.parametrize(

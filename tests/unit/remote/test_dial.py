@@ -16,7 +16,8 @@ from pathlib import Path
 
 import pytest
 
-from components import dial, docker_host
+from components import dial
+from components.members import docker_host
 from components.remote.ssh import Host
 
 SWARM = "ours"

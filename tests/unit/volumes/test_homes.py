@@ -8,7 +8,7 @@ import pytest
 from cloudlet.operations import move
 from cloudlet.operations.errors import OperationError
 from components.remote.ssh import Host, PhoneError
-from components.volume_homes import VolumesProvider
+from components.volumes.volume_homes import VolumesProvider
 from components.volumes import on_phones
 from components.volumes.groups import Group
 from components.volumes.locating import Holding, HomeError, Inventory
@@ -92,7 +92,7 @@ def phones(monkeypatch):
     made = Phones()
     for name in ("inventory", "claim", "run"):
         monkeypatch.setattr(on_phones, name, getattr(made, name))
-    monkeypatch.setattr("components.volume_homes.echo_once", print)
+    monkeypatch.setattr("components.volumes.volume_homes.echo_once", print)
     return made
 
 

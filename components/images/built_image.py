@@ -1,0 +1,300 @@
+"""Builds an image from a stack's ``build:`` on this computer, and puts it into the lab's registry.
+
+It builds only if the files or the phones' processors have changed.
+"""
+
+from __future__ import annotations
+
+import base64
+import hashlib
+import json
+import time
+from collections.abc import Generator, Mapping, Sequence
+from contextlib import ExitStack, contextmanager, suppress
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+import pulumi
+from pulumi.dynamic import (
+    CheckResult,
+    CreateResult,
+    DiffResult,
+    ReadResult,
+    Resource,
+    UpdateResult,
+)
+from pulumi.output import Unknown
+
+from components.project.hints import hint
+
+from components.dynamic import Provider, changed_keys, echo, echo_once, show
+from . import builder
+from .build_context import Context
+from .builder import BuildError, Order, Ways
+from .phone_images import free
+from .registry_api import RegistryApi
+from .registry_container import CONTAINER
+from .registry_place import lost
+from .registry import ONE_AT_A_TIME, Registry, place_of, sweep
+from components.remote.ssh import Host, PhoneError, Session, UnreachableError, connect
+from components.remote.tunnel import tunnel
+from components.services.activity import at_work
+
+# A hidden input: whether this is a preview.
+_PREVIEW = "__preview"
+# Inputs that may contain secrets. They must not be outputs, because outputs are not secret.
+_SECRET = ("args", "secrets", "logins", "hidden")
+_ROOM_MB = 64
+# A service that rolls back needs an earlier build, and a phone may have to pull it again.
+_EARLIER = 2
+
+
+class BuiltImageProvider(Provider):
+    """Inputs: those of :class:`BuiltImageArgs`, and of the registry ``place``, ``phone`` and
+    ``storage``. Outputs ``reference``, with the digest of what was pushed, ``tag``, and
+    ``earlier``: the tags of what it was before."""
+
+    updates = ("digest", "platforms", "repository", "storage", "place")
+
+    def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
+        if not _olds:
+            _plan(news)
+        return CheckResult(news, [])
+
+    def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
+        changed = changed_keys(_olds, _news, self.updates)
+        # An unknown value has most often not changed.
+        if changes := any(not isinstance(_news[key], Unknown) for key in changed):
+            _plan(_news)
+        return DiffResult(changes=changes)
+
+    def create(self, props: dict[str, Any]) -> CreateResult:
+        return CreateResult(props["repository"], _found(props) or _built(props, []))
+
+    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+        before = [_olds["tag"], *_olds["earlier"]]
+        made = _built(_news, before[:_EARLIER])
+        free(made["phones"], {_repository(_olds), _repository(made)})
+        return UpdateResult(made)
+
+    def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
+        wanted = props["reference"].rpartition("@")[2]
+        try:
+            with _registry(props) as (_, api):
+                there = api.digest(props["repository"], wanted) is not None
+        except PhoneError as error:
+            echo_once(str(error))
+            there = True
+        return ReadResult(id_, props if there else {**props, "digest": "missing in the registry"})
+
+    def delete(self, _id: str, _props: dict[str, Any]) -> None:
+        try:
+            with ONE_AT_A_TIME, _registry(_props) as (session, api):
+                _sweep(session, api, _props["repository"], [])
+            free(_props.get("phones", []), {_repository(_props)})
+        except PhoneError as error:
+            echo_once(str(error))
+
+
+@dataclass(frozen=True, kw_only=True)
+class BuiltImageArgs:
+    """Paths in ``context`` start at the folder of ``Pulumi.yaml``, where providers run.
+
+    ``phones`` are the properties of all hosts that may have pulled the image. ``logins`` are for
+    private registries with images that the Dockerfile uses.
+    """
+
+    stack: str
+    service: str
+    repository: str
+    context: Context
+    target: str
+    args: Mapping[str, pulumi.Input[str]]
+    secrets: Mapping[str, pulumi.Input[str]]
+    hidden: pulumi.Input[list[str]]
+    platforms: pulumi.Input[list[str]]
+    registry: Registry
+    phones: Sequence[pulumi.Input[dict[str, Any]]]
+    logins: Mapping[str, pulumi.Input[str]] = field(default_factory=dict[str, pulumi.Input[str]])
+
+
+class BuiltImage(Resource, module="cloudlet", name="BuiltImage"):
+    """``reference``: where the phones pull it, ``192.168.8.11:5080/hello/web:…@sha256:…``."""
+
+    reference: pulumi.Output[str]
+    platforms: pulumi.Output[list[str]]
+
+    def __init__(
+        self, name: str, args: BuiltImageArgs, opts: pulumi.ResourceOptions | None = None
+    ) -> None:
+        super().__init__(
+            BuiltImageProvider(),
+            name,
+            {
+                "stack": args.stack,
+                "service": args.service,
+                "repository": args.repository,
+                "folder": str(args.context.folder),
+                "dockerfile": str(args.context.dockerfile),
+                "ignore": str(args.context.ignore or ""),
+                "digest": args.context.digest,
+                "target": args.target,
+                "args": dict(args.args),
+                "secrets": dict(args.secrets),
+                "logins": dict(args.logins),
+                "hidden": args.hidden,
+                "platforms": args.platforms,
+                "place": args.registry.place.to_inputs(),
+                "phone": args.registry.phone,
+                "storage": args.registry.storage,
+                "phones": list(args.phones),
+                _PREVIEW: pulumi.runtime.is_dry_run(),
+                "reference": None,
+                "tag": None,
+                "earlier": None,
+            },
+            opts,
+        )
+
+
+def _plan(news: Mapping[str, Any]) -> None:
+    """Prints in a preview what `up` would build."""
+    if news[_PREVIEW] is not True:
+        return
+    platforms = news["platforms"]
+    if isinstance(platforms, Unknown):
+        what = "the processors that its phones report at first contact"
+    else:
+        what = ", ".join(platforms)
+    echo_once(f"{news['stack']}: would build {news['service']} for {what}")
+
+
+def _found(props: dict[str, Any]) -> dict[str, Any] | None:
+    """The resource's outputs, if the registry has a build of the same files, as after a lost
+    state. A new build would have a different digest, and would restart the service."""
+    with _registry(props) as (_, api):
+        digest = api.digest(props["repository"], _tag(props))
+    return _outputs(props, digest, []) if digest else None
+
+
+def _outputs(props: dict[str, Any], digest: str | None, earlier: list[str]) -> dict[str, Any]:
+    kept = {key: value for key, value in props.items() if key not in (*_SECRET, _PREVIEW)}
+    tag = _tag(props)
+    reference = f"{_repository(props)}:{tag}@{digest}"
+    return {**kept, "reference": reference, "tag": tag, "earlier": earlier}
+
+
+def _built(props: dict[str, Any], earlier: list[str]) -> dict[str, Any]:
+    """The resource's outputs, once the image is in the registry.
+
+    Of the earlier builds, only the tags ``earlier`` stay.
+    """
+    what = f"{props['stack']}: {props['service']}"
+    tag = _tag(props)
+    place = place_of(props["place"])
+
+    def step(line: str) -> None:
+        show(f"{what}: {line}")
+
+    with at_work(), ONE_AT_A_TIME, _registry(props) as (session, api):
+        started = time.monotonic()
+        order = Order(
+            folder=Path(props["folder"]).expanduser(),
+            dockerfile=Path(props["dockerfile"]).expanduser(),
+            ignore=Path(props["ignore"]).expanduser() if props["ignore"] else None,
+            target=props["target"],
+            args=props["args"],
+            secrets={key: base64.b64decode(data) for key, data in props["secrets"].items()},
+            logins=props.get("logins", {}),
+            hidden=props["hidden"],
+            platforms=props["platforms"],
+        )
+        platforms = ", ".join(order.platforms)
+        show(f"{what}: building for {platforms}")
+        host = session.host
+        with tunnel(host, place.push_port) as push, tunnel(host, place.cache_port) as cache:
+            try:
+                by = builder.find(
+                    lambda file, _: api.upload(file, props["repository"], tag),
+                    lambda line: echo(f"{what}: {line}"),
+                )
+                reference = f"{props['repository']}:{tag}"
+                by.push(order, reference, Ways(push=push.port, cache=cache.port), step)
+                digest = api.digest(props["repository"], tag)
+            except (BuildError, PhoneError) as error:
+                refused = push.refused or cache.refused
+                why = _failed(props, host, str(error), refused, runs=bool(earlier))
+                raise PhoneError(why) from None
+        _sweep(session, api, props["repository"], [tag, *earlier])
+    seconds = time.monotonic() - started
+    echo(f"{what}: built for {platforms} and in the registry after {seconds:.1f} s")
+    return _outputs(props, digest, earlier)
+
+
+def _repository(props: Mapping[str, Any]) -> str:
+    """The image's name as the phones pull it, with the registry."""
+    return f"{place_of(props['place']).images}/{props['repository']}"
+
+
+def _tag(props: Mapping[str, Any]) -> str:
+    text = json.dumps([props["digest"], sorted(props["platforms"])])
+    return hashlib.sha256(text.encode()).hexdigest()[:12]
+
+
+@contextmanager
+def _registry(props: Mapping[str, Any]) -> Generator[tuple[Session, RegistryApi]]:
+    """The registry behind its phone's loopback; raises PhoneError where it does not answer."""
+    with ExitStack() as held:
+        try:
+            session = held.enter_context(connect(Host.from_inputs(props["phone"])))
+            api = RegistryApi(session, place_of(props["place"]).push_port)
+            held.callback(api.close)
+            api.ping()
+        except UnreachableError as error:
+            raise UnreachableError(f"{error} {lost(props['place']['name'])}") from None
+        except PhoneError as error:
+            raise PhoneError(f"{error}. `{hint('refresh up')}` repairs the registry") from None
+        # A connection that is idle while something is built may not be there afterwards.
+        api.close()
+        yield session, api
+
+
+def _sweep(session: Session, api: RegistryApi, repository: str, tags: list[str]) -> None:
+    """Removes all tags of a repository except ``tags``, and frees their storage."""
+    if api.keep(repository, tags):
+        sweep(session)
+
+
+def _failed(props: Mapping[str, Any], host: Host, words: str, refused: str, *, runs: bool) -> str:
+    """Why the image could not be built or pushed. Also deletes what was pushed so far.
+
+    The builder's own message does not say that the phone is full or has died. ``refused`` is the
+    reason why the registry took no connection. ``runs``: services use an earlier build.
+    """
+    why = f"stacks.{props['stack']}: services.{props['service']}.build: {words}"
+    try:
+        with connect(host) as session:
+            asked = session.run(f"docker exec {CONTAINER} df -Pm /var/lib/registry")
+            with suppress(PhoneError):
+                sweep(session)
+    except UnreachableError as error:
+        return f"{why}\n{error} {lost(host.name)}"
+    except PhoneError as error:
+        return f"{why}\n{error}"
+    if refused:
+        why += f"\n{refused}"
+    if asked.status != 0:
+        return (
+            f"{why}\n{host.name}: the lab's registry does not run; `{hint('refresh up')}` "
+            "repairs it"
+        )
+    free = (asked.stdout.split() or [""])[-3:][0]
+    if free.isdigit() and int(free) < _ROOM_MB:
+        return (
+            f"{why}\n{host.name} has only {free} MB left for Docker, so its registry cannot store "
+            "the image; free some space on the phone (`docker system prune`), or write a "
+            "different phone into cloudlet:registry"
+        )
+    before = "The old version still runs. " if runs else ""
+    return f"{why}\n{before}Correct this, then `{hint('up')}` builds it."

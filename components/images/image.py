@@ -1,0 +1,219 @@
+"""Looks up which build an image's tag means, and records its digest, so that the next `up` uses the
+same build.
+
+Services get this digest. With a tag alone, the official docker provider would plan a change and
+restart every task.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Mapping
+from typing import Any
+
+import pulumi
+from pulumi.dynamic import CreateResult, Resource, UpdateResult
+
+from components.project.hints import hint
+
+from components.compose.image_names import familiar
+from components.dynamic import Provider, echo, echo_once
+from components.dynamic.memo import once
+from .architecture import is_described, named
+from .registry_login import host_of, sent_with
+from components.remote.engine_api import Engine, EngineError
+from components.remote.ssh import PhoneError
+from components.remote.swarm_api import Access, manager_of
+
+# Services of one run that have the same image get the same answer.
+SAME_SECONDS = 60.0
+# A restore writes this key into the state, so that the next `up` checks the recorded digests.
+RESTORED = "restored"
+# What registries answer if they do not have an image, and if they may have it but want a login.
+_UNKNOWN = re.compile(r"\b(manifest|name) unknown\b|\bmanifest .*not found")
+_PRIVATE = re.compile(r"unauthorized|denied|authentication required|no basic auth")
+_BUSY = re.compile(r"too ?many ?requests", re.IGNORECASE)
+
+
+class NowhereError(PhoneError):
+    """Neither a registry nor the phone has the image. The text follows after the key's path."""
+
+
+class ImageProvider(Provider):
+    """Inputs ``image``, ``key`` (where it is written), ``auth`` (its registry's login, secret),
+    ``managers``, ``swarm_id``. Outputs ``reference``: with its digest, and ``platforms``.
+
+    Fails if nobody has the image, before any service changes.
+    """
+
+    updates = ("image", RESTORED)
+
+    def create(self, props: dict[str, Any]) -> CreateResult:
+        return CreateResult(props["image"], _as_it_runs(props) or _resolved(props))
+
+    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+        if _olds["image"] != _news["image"]:
+            return UpdateResult(_resolved(_news))
+        recorded = _olds["reference"]
+        # A digest in the compose file is the user's decision.
+        if "@" in _news["image"] or not is_lost(_news, recorded, _news.get("auth", "")):
+            return UpdateResult({key: value for key, value in _olds.items() if key != RESTORED})
+        present = _resolved(_news)
+        echo_once(
+            f"warning: the registry no longer has {recorded}, which the backup recorded. cloudlet "
+            f"uses the tag's present version, {present['reference']}"
+        )
+        return UpdateResult(present)
+
+
+class Image(Resource, module="cloudlet", name="Image"):
+    """``reference``: ``name:tag@sha256:…``, or only the name if somebody loaded the image by hand.
+    ``platforms``: its builds, such as ``linux/arm/v7``; empty if they are unknown.
+
+    ``auth`` is the text of a :func:`registry_login.header`, or empty. ``running`` names a service
+    that may already run this tag; its version then stays.
+    """
+
+    reference: pulumi.Output[str]
+    platforms: pulumi.Output[list[str]]
+
+    def __init__(
+        self,
+        name: str,
+        *,
+        image: pulumi.Input[str],
+        key: str,
+        access: Access,
+        auth: pulumi.Input[str] = "",
+        running: pulumi.Input[str | None] = None,
+        opts: pulumi.ResourceOptions | None = None,
+    ) -> None:
+        super().__init__(
+            ImageProvider(),
+            name,
+            {
+                "image": image,
+                "key": key,
+                "auth": auth,
+                "running": running,
+                **access.to_inputs(),
+                "reference": None,
+                "platforms": None,
+            },
+            opts,
+        )
+
+
+def is_lost(props: Mapping[str, Any], reference: str, auth: str) -> bool:
+    """Whether the registry answers, but no longer has the digest in ``reference``."""
+    tagged, _, digest = reference.partition("@")
+
+    def ask() -> bool:
+        with manager_of(props) as manager:
+            try:
+                _described(manager, reference, auth)
+            except EngineError as error:
+                reason = error.reason
+            else:
+                return False
+            if _UNKNOWN.search(reason):
+                return True
+            # If a mirror lacks the digest, Docker prints only why Docker Hub did not answer.
+            try:
+                present = _described(manager, tagged, auth)["Descriptor"]["digest"]
+            except EngineError:
+                return False
+            return present != digest and not _BUSY.search(reason)
+
+    return bool(digest) and once(("lost", props["swarm_id"], reference), ask, SAME_SECONDS)
+
+
+def _described(manager: Engine, image: str, auth: str) -> dict[str, Any]:
+    path = f"/distribution/{image}/json"
+    return json.loads(manager.request("GET", path, {}, headers=sent_with(auth)))
+
+
+def _as_it_runs(props: dict[str, Any]) -> dict[str, Any] | None:
+    """The outputs for the version that a service runs. The tag may mean a newer one by now."""
+    if not props.get("running"):
+        return None
+    with manager_of(props) as manager:
+        services = manager.get("/services", filters={"name": [props["running"]]})
+    for spec in (each["Spec"] for each in services if each["Spec"]["Name"] == props["running"]):
+        reference: str = spec["TaskTemplate"]["ContainerSpec"]["Image"]
+        if familiar(reference.partition("@")[0]) == familiar(props["image"]):
+            found = _resolved({**props, "image": reference})
+            return {**found, "image": props["image"], "reference": reference}
+    return None
+
+
+def _resolved(props: dict[str, Any]) -> dict[str, Any]:
+    tagged = familiar(props["image"])
+    kept = {key: value for key, value in props.items() if key != "auth"}
+    try:
+        found = once(
+            ("image", props["swarm_id"], tagged), lambda: _ask(props, tagged), SAME_SECONDS
+        )
+    except NowhereError as error:
+        raise PhoneError(f"{props['key']}: {error}") from None
+    return {**kept, **found}
+
+
+def _ask(props: dict[str, Any], tagged: str) -> dict[str, Any]:
+    pinned = "@" in tagged
+    auth = props.get("auth", "")
+    with manager_of(props) as manager:
+        try:
+            answer = _described(manager, tagged, auth)
+        except EngineError as error:
+            loaded = _loaded(manager, tagged)
+            if not pinned and not loaded:
+                words = _nowhere(tagged, manager.phone, error.reason, has_login=bool(auth))
+                raise NowhereError(words) from None
+            if not pinned:
+                echo(
+                    f"{tagged}: {_once(error.reason)}; cloudlet uses the image that somebody "
+                    "loaded onto the phones"
+                )
+            return {"reference": tagged, "platforms": loaded}
+    digest = answer["Descriptor"]["digest"]
+    builds: list[dict[str, Any]] = answer.get("Platforms") or []
+    return {
+        "reference": tagged if pinned else f"{tagged}@{digest}",
+        "platforms": [named(build) for build in builds if is_described(build)],
+    }
+
+
+def _nowhere(tagged: str, phone: str, reason: str, *, has_login: bool) -> str:
+    """The error for an image that neither a registry nor the phone has, with what to do."""
+    what = f"there is no {tagged}" if _UNKNOWN.search(reason) else f"{phone} cannot pull {tagged}"
+    advice = (
+        f"if both are right, `{hint('shell', phone=phone, cmd=f'docker pull {tagged}')}` shows "
+        "the problem"
+    )
+    if _PRIVATE.search(reason):
+        host = host_of(tagged)
+        advice = (
+            f"if both are right, correct the login for {host} under cloudlet:logins"
+            if has_login
+            else "if both are right, the image is private: write a login under cloudlet:logins, "
+            f"as in {{{host}: {{username: me, password: …}}}}"
+        )
+    return f"{what} ({_once(reason)})\nCorrect the name or the tag; {advice}"
+
+
+def _once(reason: str) -> str:
+    """Docker's message on one line, without repetitions such as ``manifest unknown: manifest
+    unknown``."""
+    parts = " ".join(reason.split()).split(": ")
+    return ": ".join(dict.fromkeys(parts))
+
+
+def _loaded(manager: Engine, image: str) -> list[str]:
+    """The platform of an image that the phone has itself; empty if it has none."""
+    try:
+        found = manager.get(f"/images/{image}/json")
+    except EngineError:
+        return []
+    return [named({key.lower(): found.get(key) for key in ("Os", "Architecture", "Variant")})]

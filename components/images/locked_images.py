@@ -1,0 +1,83 @@
+"""Checks that the versions in the lock file still exist, before anything of a stack changes.
+
+Swarm would accept a lost digest, and its tasks would fail for minutes with "No such image".
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from typing import Any
+
+import pulumi
+from pulumi.dynamic import CreateResult, Resource, UpdateResult
+
+from components.project.hints import hint
+
+from components.dynamic import Provider, echo_once
+from .image import RESTORED, is_lost
+from components.remote.engine_api import engine
+from components.remote.ssh import Host, PhoneError
+from components.remote.swarm_api import Access
+
+# Registries allow a client only so many requests at a time.
+AT_ONCE = 8
+
+
+class LockedImagesProvider(Provider):
+    """Inputs: ``images``, with their digests; ``logins``, one for each image, secret; ``phones``,
+    hosts' properties; ``managers``, ``swarm_id``."""
+
+    updates = ("images", RESTORED)
+
+    def create(self, props: dict[str, Any]) -> CreateResult:
+        return CreateResult("locked-images", _checked(props))
+
+    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+        return UpdateResult(_checked(_news))
+
+
+class LockedImages(Resource, module="cloudlet", name="LockedImages"):
+    """Fails if neither a registry nor a phone has one of the images. A plan asks nobody."""
+
+    def __init__(
+        self,
+        name: str,
+        *,
+        images: Sequence[pulumi.Input[str]],
+        logins: Sequence[pulumi.Input[str]],
+        phones: Sequence[pulumi.Input[dict[str, Any]]],
+        access: Access,
+        opts: pulumi.ResourceOptions | None = None,
+    ) -> None:
+        inputs = {"images": list(images), "logins": list(logins), "phones": list(phones)}
+        super().__init__(LockedImagesProvider(), name, {**inputs, **access.to_inputs()}, opts)
+
+
+def _checked(props: Mapping[str, Any]) -> dict[str, Any]:
+    with ThreadPoolExecutor(AT_ONCE) as pool:
+        lines = list(pool.map(partial(_problem, props), props["images"], props["logins"]))
+    if any(lines):
+        raise PhoneError("\n".join(filter(None, lines)))
+    return {"images": props["images"]}
+
+
+def _problem(props: Mapping[str, Any], reference: str, login: str) -> str:
+    if not is_lost(props, reference, login):
+        return ""
+    lost = f"lock: the registry no longer has {reference}"
+    remedy = f"run `{hint('lock')}` to record the tag's present version, then `{hint('up')}`"
+    if not any(_has(Host.from_inputs(phone), reference) for phone in props["phones"]):
+        return f"{lost}; {remedy}"
+    echo_once(f"warning: {lost}, so it runs only on phones that have it already; {remedy}")
+    return ""
+
+
+def _has(host: Host, reference: str) -> bool:
+    try:
+        with engine(host) as client:
+            client.get(f"/images/{reference}/json")
+    except PhoneError:
+        return False
+    return True

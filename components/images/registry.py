@@ -1,0 +1,305 @@
+"""The lab's registry: a container on one of its phones, as a resource that `refresh` can read.
+
+It is a container of the phone's own Docker, not a service of the swarm: it must run before the
+swarm runs anything, and stay with its volume.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+from threading import Lock
+from typing import Any
+
+import pulumi
+from pulumi.dynamic import CreateResult, DiffResult, ReadResult, Resource, UpdateResult
+
+from components.project.hints import hint
+
+from components.dynamic import Provider, echo, echo_once, repair_hint, run_script
+from .registry_api import RegistryApi
+from .registry_container import CONTAINER, VOLUME, stop, uninstall
+from .registry_place import RegistryPlace, lost
+from .registry_spec import IMAGE, MARK, container, copy_login, place_of
+from .upstream import HUB
+from components.remote.engine_api import Engine, EngineError, engine, failure_in
+from components.remote.ssh import Host, PhoneError, Session, UnreachableError, connect
+from components.remote.swarm_api import wait_until
+from components.services.convergence import log_lines
+
+# The time to pull the registry's image over a phone's wifi.
+PULL_SECONDS = 900.0
+START_SECONDS = 30.0
+# Cleaning the registry could delete what somebody pushes at that moment. Also, one build is enough
+# for this computer's processors.
+ONE_AT_A_TIME = Lock()
+_SWEEP_SECONDS = 300.0
+# After an interrupted push, a registry keeps the received part for a week. That can fill a phone.
+_SWEEP = (
+    "find /var/lib/registry/images -path '*/_uploads/*' -type f -delete; "
+    "registry garbage-collect /tmp/push.yml"
+)
+_SERVES = "yes"
+_LAST_LINES = 5
+
+
+class RegistryProvider(Provider):
+    """Inputs ``name`` (the phone's), ``phone`` (a host's properties), ``address``, ``port``,
+    ``cache_mb``, ``upstream``, ``serves``, and ``login`` (secret) if the upstream wants one. Output
+    ``storage``: a new value means that the registry is empty."""
+
+    updates = ("phone", "port", "cache_mb", "upstream", "serves", "login")
+    replaces = ("name",)
+
+    def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
+        if _olds["serves"] != _news["serves"]:
+            what = f"{_news['name']}: the lab's registry {_olds['serves']}"
+            echo_once(f"{what}; {repair_hint()}")
+        return super().diff(_id, _olds, _news)
+
+    def reasons(self, olds: dict[str, Any], news: dict[str, Any]) -> Iterable[str]:
+        if olds["name"] != news["name"]:
+            return [f"the lab's registry: {olds['name']} → {news['name']}"]
+        return super().reasons(olds, news)
+
+    def create(self, props: dict[str, Any]) -> CreateResult:
+        return CreateResult(
+            props["name"], {**props, "storage": _ensure(props, anew="login" in props)}
+        )
+
+    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+        anew = _olds.get("login") != _news.get("login")
+        return UpdateResult({**_news, "storage": _ensure(_news, anew=anew)})
+
+    def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
+        try:
+            with connect(Host.from_inputs(props["phone"])) as session:
+                client = Engine(session)
+                seen = {
+                    "serves": _state(client, props, _name_servers(session)),
+                    "storage": _storage(client),
+                }
+                client.close()
+        except UnreachableError as error:
+            echo_once(f"{error} {lost(props['name'])}")
+            seen = {}
+        except PhoneError as error:
+            echo_once(str(error))
+            seen = {}
+        return ReadResult(id_, {**props, **seen})
+
+    def delete(self, _id: str, _props: dict[str, Any]) -> None:
+        try:
+            with engine(Host.from_inputs(_props["phone"])) as client:
+                uninstall(client)
+        except UnreachableError as error:
+            echo_once(str(error))
+            echo(
+                f"The lab's old registry is still on {_props['name']}, as the container and the "
+                f"volume {CONTAINER}. No running service needs this registry. When the phone is "
+                f"back and still in the lab, run `{hint('refresh up')}` to remove the registry. "
+                f"If the phone is no longer in the lab, run `docker rm -fv {CONTAINER}` and "
+                f"`docker volume rm {VOLUME}` on the phone"
+            )
+
+
+@dataclass(frozen=True, kw_only=True)
+class RegistryArgs:
+    """``phone`` is a host's properties; ``cache_mb`` limits the size of the cache.
+
+    ``upstream`` is the registry that it caches; ``None`` means Docker Hub. ``login`` (secret, may
+    be empty) is for the upstream, as the text of ``X-Registry-Auth``.
+    """
+
+    place: RegistryPlace
+    phone: pulumi.Input[dict[str, Any]]
+    cache_mb: int
+    upstream: str | None = None
+    login: pulumi.Input[str] = ""
+
+
+class Registry(Resource, module="cloudlet", name="Registry"):
+    """Accepts built images through SSH. Phones pull these and images of Docker Hub from it."""
+
+    phone: pulumi.Output[dict[str, Any]]
+    mirror: str
+    """The registry that the lab uses instead of Docker Hub; empty for Docker Hub itself."""
+    storage: pulumi.Output[str]
+    """The name of the registry's storage. With a new storage, all pushed images are gone."""
+
+    def __init__(
+        self, name: str, args: RegistryArgs, opts: pulumi.ResourceOptions | None = None
+    ) -> None:
+        self.place = args.place
+        self.mirror = args.upstream or ""
+        super().__init__(
+            RegistryProvider(),
+            name,
+            {
+                "name": args.place.phone,
+                "phone": args.phone,
+                "address": args.place.address,
+                "port": args.place.port,
+                "cache_mb": args.cache_mb,
+                "upstream": args.upstream or HUB,
+                "serves": _SERVES,
+                "storage": None,
+                # States of registries without a login do not have this property.
+                **({} if args.login == "" else {"login": pulumi.Output.secret(args.login)}),
+            },
+            pulumi.ResourceOptions.merge(
+                opts, pulumi.ResourceOptions(additional_secret_outputs=["login"])
+            ),
+        )
+
+
+def sweep(session: Session) -> None:
+    """Deletes data that belongs to no image, while nobody pushes (:data:`ONE_AT_A_TIME`)."""
+    done = session.run(f"docker exec -i {CONTAINER} sh -s", stdin=_SWEEP, seconds=_SWEEP_SECONDS)
+    if done.status != 0:
+        raise PhoneError(
+            f"{session.host.name}: cannot delete old images from the lab's registry: "
+            + (done.stderr.strip().splitlines() or ["it failed without a message"])[-1]
+        )
+
+
+def pull(client: Engine, image: str, tag: str, auth: str = "") -> str:
+    """Makes a phone pull an image by tag or digest. Returns the reason if it fails, or an empty
+    text.
+
+    ``auth`` is a login as the text of ``X-Registry-Auth``: secret.
+    """
+    asked = {"fromImage": image, "tag": tag}
+    headers = {"X-Registry-Auth": auth} if auth else None
+    try:
+        return failure_in(client.request("POST", "/images/create", asked, headers=headers))
+    except EngineError as error:
+        return error.reason
+
+
+def _ensure(props: Mapping[str, Any], *, anew: bool) -> str:
+    """Makes the registry run with these properties, and returns the name of its storage.
+
+    ``anew``: replace it even if it seems right, because nobody can see its login.
+
+    Raises:
+        PhoneError: the phone does not answer, has no such image, or the registry does not start.
+    """
+    with connect(Host.from_inputs(props["phone"])) as session:
+        client = Engine(session, PULL_SECONDS)
+        name_servers = _name_servers(session)
+        if anew or _state(client, props, name_servers) != _SERVES:
+            stop(client)
+            _pull(client, props.get("login", "") if props["upstream"] == HUB else "")
+            _start(session, client, props, name_servers)
+        _wait(session, client, place_of(props))
+        storage = _storage(client)
+        client.close()
+        return storage
+
+
+def _name_servers(session: Session) -> list[str]:
+    """The name servers for the container; otherwise Docker would choose public ones."""
+    return run_script(session, "name_servers.sh", root=False).split()
+
+
+def _state(client: Engine, props: Mapping[str, Any], name_servers: list[str]) -> str:
+    """Whether the registry works as wanted, or the reason why not."""
+    try:
+        found = client.get(f"/containers/{CONTAINER}/json")
+    except EngineError as error:
+        if error.status == 404:
+            return "is missing"
+        raise
+    if not found["State"]["Running"]:
+        return "is stopped"
+    labels: dict[str, str] = found["Config"]["Labels"] or {}
+    if labels.get(MARK) != container(props)["Labels"][MARK]:
+        return "was changed"
+    if sorted(found["HostConfig"].get("Dns") or []) != sorted(name_servers):
+        return "uses other name servers than its phone"
+    return _SERVES
+
+
+def _pull(client: Engine, auth: str) -> None:
+    name, _, tag = IMAGE.partition(":")
+    reason = pull(client, name, tag, auth)
+    if not reason:
+        return
+    try:
+        client.get(f"/images/{IMAGE}/json")
+    except EngineError:
+        how = _remedy(reason, "load the image on the phone (`docker load`)")
+        raise PhoneError(
+            f"{client.phone}: cannot pull the image {IMAGE} for the lab's registry: {reason}; {how}"
+        ) from None
+
+
+def _remedy(reason: str, else_: str) -> str:
+    """What to do if a phone cannot run the registry."""
+    what = (
+        "free some space on the phone (`docker system prune`)"
+        if "no space left" in reason
+        else else_
+    )
+    return f"{what}, or write a different phone into cloudlet:registry"
+
+
+def _start(
+    session: Session, client: Engine, props: Mapping[str, Any], name_servers: list[str]
+) -> None:
+    asked = container(props)
+    # The mark does not include them: they belong to the network, not to the lab's settings.
+    asked["HostConfig"]["Dns"] = name_servers
+    try:
+        client.post("/containers/create", asked, name=CONTAINER)
+        copy_login(session, props.get("login", ""))
+        client.post(f"/containers/{CONTAINER}/start")
+    except EngineError as error:
+        stop(client)
+        words = f"{client.phone}: the lab's registry does not start: {error.reason}"
+        if "already" in error.reason:
+            words += (
+                f"; port {int(props['port'])} (registry.port) and the next two ports must be free "
+                "on the phone"
+            )
+        else:
+            words += "; " + _remedy(error.reason, "read Docker's log on the phone")
+        raise PhoneError(words) from None
+
+
+def _wait(session: Session, client: Engine, place: RegistryPlace) -> None:
+    why: list[str] = []
+
+    def answers() -> bool:
+        api = RegistryApi(session, place.push_port)
+        try:
+            api.ping()
+        except PhoneError as error:
+            why[:] = [str(error)]
+            return False
+        finally:
+            api.close()
+        return True
+
+    if not wait_until(answers, START_SECONDS):
+        raise PhoneError(
+            f"{why[0]}. The lab's registry did not answer within {START_SECONDS:.0f} s of its "
+            f"start. Its last log lines: {_last_words(client)}"
+        )
+
+
+def _last_words(client: Engine) -> str:
+    query = {"stdout": True, "stderr": True, "tail": _LAST_LINES}
+    text = client.request("GET", f"/containers/{CONTAINER}/logs", query)
+    lines = [line.strip() for line in log_lines(text)]
+    return "; ".join(filter(None, lines)) or "none"
+
+
+def _storage(client: Engine) -> str:
+    try:
+        return client.get(f"/volumes/{VOLUME}")["CreatedAt"]
+    except EngineError as error:
+        if error.status == 404:
+            return ""
+        raise

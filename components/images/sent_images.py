@@ -1,0 +1,124 @@
+"""Sends the images of all stacks from this computer to the phones, while these join the swarm.
+
+Otherwise each phone would pull its images through the lab's uplink, and only when a service starts.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
+from typing import Any
+
+import pulumi
+from pulumi.dynamic import CreateResult, DiffResult, Resource, UpdateResult
+
+from components.dynamic import Provider, echo_once
+from . import arrivals
+from .receiver import Receiver
+from .sending import send
+from .wanted import Wanted
+from components.pulumi_compat import recorded_inputs
+from components.remote.logins import connect
+from components.remote.ssh import Host, PhoneError
+from components.services.activity import at_work
+
+# Prints the way from the phone to this computer.
+_WAY = 'ip route get "$(echo "${SSH_CONNECTION%% *}" | cut -d % -f 1)"'
+
+
+class SentImagesProvider(Provider):
+    """Inputs ``images`` (:class:`Wanted`, without its login), ``logins`` (secret, by image),
+    ``phones`` (hosts' properties) and ``mirror`` (the lab's, or empty)."""
+
+    def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
+        more = _more(_olds, _news)
+        if more:
+            names = ", ".join(each["image"] for each in more)
+            echo_once(f"images: your computer sends {names} to phones that lack it")
+        return DiffResult(changes=bool(more))
+
+    def create(self, props: dict[str, Any]) -> CreateResult:
+        _send(props, [each for each in props["images"] if each["phones"]])
+        return CreateResult("images", _kept(props))
+
+    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+        _send(_news, _more(_olds, _news))
+        return UpdateResult(_kept(_news))
+
+
+def _more(olds: Mapping[str, Any], news: Mapping[str, Any]) -> list[dict[str, Any]]:
+    """Images that are new in the lab. If only more tasks are to run an image, phones pull it."""
+    # The outputs lack images that came when there was nothing to send.
+    known = {each["image"] for each in (recorded_inputs() or olds)["images"]}
+    return [each for each in news["images"] if each["phones"] and each["image"] not in known]
+
+
+def _kept(props: dict[str, Any]) -> dict[str, Any]:
+    return {"images": props["images"]}
+
+
+class SentImages(Resource, module="cloudlet", name="SentImages"):
+    """A rollout does not wait for this resource, but for its own image only
+    (:func:`arrivals.wait_for`)."""
+
+    def __init__(
+        self,
+        name: str,
+        *,
+        images: Sequence[Wanted],
+        logins: Mapping[str, pulumi.Input[str]],
+        phones: Sequence[pulumi.Input[dict[str, Any]]],
+        mirror: str,
+        opts: pulumi.ResourceOptions | None = None,
+    ) -> None:
+        super().__init__(
+            SentImagesProvider(),
+            name,
+            {
+                "images": [
+                    {"image": each.image, "phones": list(each.phones), "tasks": each.tasks}
+                    for each in images
+                ],
+                "logins": dict(logins),
+                "phones": list(phones),
+                "mirror": mirror,
+            },
+            opts,
+        )
+
+
+def _send(props: Mapping[str, Any], images: Sequence[Mapping[str, Any]]) -> None:
+    names = [each["image"] for each in images]
+    arrivals.expect(names)
+    hosts = [Host.from_inputs(each) for each in props["phones"]]
+    receivers = {host.name: Receiver(host) for host in hosts}
+    try:
+        if not images or not _is_near(hosts):
+            return
+        logins = props["logins"]
+        wanted = [
+            Wanted(
+                image=each["image"],
+                phones=each["phones"],
+                tasks=int(each["tasks"]),
+                login=logins.get(each["image"], ""),
+            )
+            for each in images
+        ]
+        with at_work():
+            send(wanted, receivers, props["mirror"])
+    finally:
+        for name in names:
+            arrivals.decide(name, is_there=False)
+        for receiver in receivers.values():
+            receiver.close()
+
+
+def _is_near(phones: Iterable[Host]) -> bool:
+    """Whether this computer is on the phones' network. From elsewhere, the lab's uplink would carry
+    each image once for each phone."""
+    for phone in phones:
+        with suppress(PhoneError), connect(phone) as session:
+            way = session.run(_WAY)
+            return way.status == 0 and " via " not in way.stdout
+    return False

@@ -1,9 +1,0 @@
-"""States of older labs name this provider. ``volume_homes.py`` takes over its resource."""
-
-from __future__ import annotations
-
-from .dynamic import Provider
-
-
-class LostVolumesProvider(Provider):
-    """Reading or deleting its resource changes nothing on the phones."""

@@ -1,0 +1,87 @@
+"""Records the phones through which cloudlet reaches the swarm.
+
+All other resources take their managers from this record, not from the configuration. Otherwise a
+new manager would change every membership, service and image in a plan. The record also has some
+phones that are not managers yet, and is renewed only when few managers are left in it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from typing import Any
+
+import pulumi
+from pulumi.dynamic import CreateResult, DiffResult, Resource, UpdateResult
+from pulumi.output import Unknown
+
+from components.dynamic import Provider, echo_once
+from components.remote.swarm_api import set_known_managers
+
+# One must answer, and one may be off.
+ENOUGH = 2
+
+
+class KnownManagersProvider(Provider):
+    """Inputs ``hosts``: managers and some other phones; ``managers``: the names of the managers.
+    Output ``hosts``: the record."""
+
+    def create(self, props: dict[str, Any]) -> CreateResult:
+        return CreateResult("managers", dict(props))
+
+    def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
+        set_known_managers(_olds["hosts"])
+        worn = is_outdated(_olds["hosts"], _news["hosts"], _news["managers"])
+        if worn:
+            echo_once(
+                f"cloudlet now reaches the swarm through {', '.join(_news['managers'])}. Lines "
+                "with ~managers only record this"
+            )
+        return DiffResult(changes=worn)
+
+    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+        hosts = renewed(_olds["hosts"], _news["hosts"])
+        set_known_managers(hosts)
+        return UpdateResult({**_news, "hosts": hosts})
+
+
+class KnownManagers(Resource, module="cloudlet", name="KnownManagers"):
+    """``hosts``: the properties of each one's :class:`ssh.Host`, with its ``address``."""
+
+    hosts: pulumi.Output[list[dict[str, Any]]]
+
+    def __init__(
+        self,
+        name: str,
+        *,
+        hosts: Sequence[pulumi.Input[dict[str, Any]]],
+        managers: Sequence[str],
+        opts: pulumi.ResourceOptions | None = None,
+    ) -> None:
+        super().__init__(
+            KnownManagersProvider(),
+            name,
+            {"hosts": list(hosts), "managers": list(managers)},
+            opts,
+        )
+
+
+def is_outdated(
+    recorded: Sequence[Mapping[str, Any]], configured: Sequence[Any], managers: Collection[str]
+) -> bool:
+    """Whether too few of the recorded phones are still managers at their recorded address.
+
+    A preview does not know a phone before its first contact. In that case the record does not
+    change, so that the rest of the plan can use it.
+    """
+    if any(isinstance(host, Unknown) for host in configured):
+        return False
+    standing = sum(host["name"] in managers and host in configured for host in recorded)
+    return standing < min(ENOUGH, len(managers))
+
+
+def renewed(
+    recorded: Sequence[Mapping[str, Any]], configured: Sequence[Mapping[str, Any]]
+) -> list[Mapping[str, Any]]:
+    """The configured managers, then the old ones, which manage until the new ones do."""
+    names = {host["name"] for host in configured}
+    return [*configured, *(host for host in recorded if host["name"] not in names)]

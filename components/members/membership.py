@@ -1,0 +1,300 @@
+"""One phone's membership of the swarm, as a resource that `refresh` can read.
+
+A phone is a member if a manager lists its node id, and the phone itself reports the same id.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass
+from ipaddress import IPv4Address
+from typing import Any, TypeVar
+
+import pulumi
+from pulumi.dynamic import CreateResult, DiffResult, ReadResult, Resource, UpdateResult
+
+from components.compose.names import DRAINED_LABEL
+from components.dynamic import Provider, echo, echo_once, plan_words
+from components.dynamic.memo import once
+from . import joining, leaving, unlisted
+from components.services.settling import await_tasks
+from components.phones.survey import outdated, recent
+from components.remote.engine_api import Engine, NoLeaderError, NotManagerError
+from components.remote.host_cache import remember
+from components.remote.ssh import Host, PhoneError
+from components.remote.swarm_api import ELECTION_LOOK_SECONDS, Access, NoManagerError, any_manager, hosts_of, manager_of, nodes_by_id, update_node
+from components.volumes.in_swarm import volume_labels
+
+T = TypeVar("T")
+
+# DOWN: the managers get no heartbeat, although the phone answers. LEFT: the managers do not list
+# the phone, or it reports another node id.
+READY, DOWN, LEFT = "ready", "down", "left"
+# So many managers may leave in one run, and each may be the one that we talk to.
+TRIES = 7
+# While another manager is elected, the old leader still gives its list, but accepts no change for
+# this long.
+HANDOVER_SECONDS = 7.0
+# A refresh reads all memberships at almost the same time.
+LIST_SECONDS = 5.0
+
+
+class MembershipProvider(Provider):
+    """Inputs ``phone``, ``address``, ``managers``, ``swarm_id``, ``role``, ``availability``,
+    ``labels``, ``leaders`` and ``state``: what it is to be. The resource's id is the node's.
+
+    The keys are as the first release stored them: ``managers`` are the phones to ask for a manager,
+    ``leaders`` the names of the managers in the lab's file.
+    """
+
+    updates = ("phone", "managers", "role", "availability", "labels", "state")
+    replaces = ("swarm_id", "address")
+
+    def create(self, props: dict[str, Any]) -> CreateResult:
+        remember(props["phone"])
+        host = Host.from_inputs(props["phone"])
+
+        def join(manager: Engine) -> str:
+            node_id = joining.join(host, props, manager)
+            joining.remove_twins(manager, node_id, host.name)
+            _set_spec(manager, node_id, host.name, props)
+            unlisted.end_votes(manager, hosts_of(props), props["swarm_id"])
+            await_tasks(manager)
+            return node_id
+
+        node_id = _through_a_manager(props, join)
+        outdated(host)
+        return CreateResult(node_id, dict(props))
+
+    def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
+        remember(_news["phone"])
+        if _olds["address"] != _news["address"]:
+            echo_once(
+                f"{_news['phone']['name']}: its address changes from {_olds['address']} to "
+                f"{_news['address']}. Swarm cannot change a member's address, so the phone leaves "
+                "the swarm and joins again"
+            )
+        result = super().diff(_id, {"state": READY, **_olds}, _news)
+        if _olds.get("state") == LEFT:
+            result.replaces = [*(result.replaces or ()), "state"]
+        return result
+
+    def reasons(self, olds: dict[str, Any], news: dict[str, Any]) -> Iterable[str]:
+        yield from super().reasons(olds, news)
+        name = olds["phone"]["name"]
+        if words := ", ".join(plan_words.member(olds, news)):
+            yield f"{name}: {words}"
+        if olds.get("state") == DOWN:
+            yield f"{name}: down in the swarm → ready"
+
+    def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
+        host = Host.from_inputs(props["phone"])
+        listed = once(("nodes", props["swarm_id"]), lambda: _listed(props), LIST_SECONDS)
+        if listed is None:
+            return ReadResult(id_, props)
+        node = listed.get(id_)
+        elsewhere = _belongs_elsewhere(host, id_)
+        if node is None:
+            echo(f"{host.name}: the managers no longer list it")
+        elif elsewhere:
+            echo(f"{host.name}: the managers list it as node {id_}, but the phone {elsewhere}")
+        if node is None and elsewhere:
+            # Pulumi's dynamic host reads an id of None with empty properties as "deleted".
+            return ReadResult(None, {})
+        if node is None or elsewhere:
+            # The managers still list it, so it must be removed even if the phone does not join
+            # again.
+            return ReadResult(id_, {**props, "state": LEFT})
+        spec = node["Spec"]
+        labels: dict[str, str] = spec.get("Labels") or {}
+        # The phones themselves drained it for a while, and nobody needs to repair that.
+        drained = DRAINED_LABEL in labels
+        not_ours = {DRAINED_LABEL, *volume_labels(spec)}
+        seen: dict[str, Any] = {
+            # The real role: an interrupted run may have changed only the wanted one.
+            "role": "manager" if node.get("ManagerStatus") else "worker",
+            "availability": props["availability"] if drained else spec["Availability"],
+            "labels": {key: value for key, value in labels.items() if key not in not_ours},
+            "address": _address(host, node, props["address"]),
+            "state": _state(host, node),
+        }
+        return ReadResult(id_, {**props, **seen})
+
+    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+        host = Host.from_inputs(_news["phone"])
+
+        def change(manager: Engine) -> None:
+            _set_spec(manager, _id, host.name, _news)
+            demoted = (_olds["role"], _news["role"]) == ("manager", "worker")
+            if (demoted and leaving.drops_out(manager, _id)) or _olds.get("state") == DOWN:
+                joining.wait_until_back(manager, _id, host)
+            await_tasks(manager)
+
+        _through_a_manager(_news, change)
+        return UpdateResult(dict(_news))
+
+    def delete(self, _id: str, _props: dict[str, Any]) -> None:
+        host = Host.from_inputs(_props["phone"])
+        try:
+            # If this fails halfway, the next run continues.
+            _through_a_manager(_props, lambda manager: _remove(manager, _id, host, _props))
+        except NoManagerError as error:
+            echo_once(str(error))
+            if _props["role"] == "worker":
+                leaving.leave(host, _id)
+
+
+@dataclass(frozen=True, kw_only=True)
+class MembershipArgs:
+    """``phone`` is a host's properties, ``address`` where the other phones reach it.
+
+    ``role`` is manager or worker; ``availability`` active, pause or drain. ``managers`` are the
+    names of all phones with the role manager.
+    """
+
+    phone: pulumi.Input[dict[str, Any]]
+    address: pulumi.Input[str]
+    access: Access
+    role: str
+    labels: pulumi.Input[dict[str, str]]
+    availability: str
+    managers: Sequence[str]
+
+
+class Membership(Resource, module="cloudlet", name="Membership"):
+    """The phone's membership of the swarm; the resource's id is its node id."""
+
+    def __init__(
+        self, name: str, args: MembershipArgs, opts: pulumi.ResourceOptions | None = None
+    ) -> None:
+        super().__init__(
+            MembershipProvider(),
+            name,
+            {
+                "phone": args.phone,
+                "address": args.address,
+                "role": args.role,
+                "availability": args.availability,
+                "labels": args.labels,
+                "leaders": list(args.managers),
+                "state": READY,
+                **args.access.to_inputs(),
+            },
+            opts,
+        )
+
+
+def _through_a_manager(props: dict[str, Any], work: Callable[[Engine], T]) -> T:
+    """Runs ``work`` with a manager, and again with another one if the managers change meanwhile.
+
+    Other phones join and leave in the same run. So the manager that we talk to may become a worker,
+    and there may be no leader for a moment. The majority is lost only if no manager can continue.
+    """
+    name = props["phone"]["name"]
+    tries_left = TRIES
+    patience = HANDOVER_SECONDS
+    while True:
+        try:
+            with any_manager(hosts_of(props), props["swarm_id"], shun=name) as manager:
+                return work(manager)
+        except NotManagerError:
+            tries_left -= 1
+            if not tries_left:
+                raise
+        except NoLeaderError:
+            patience -= ELECTION_LOOK_SECONDS
+            if patience < 0:
+                raise
+            time.sleep(ELECTION_LOOK_SECONDS)
+
+
+def _remove(manager: Engine, node_id: str, host: Host, props: dict[str, Any]) -> None:
+    if not leaving.is_last_manager(manager, node_id):
+        gone = props.get("state") == LEFT
+        leaving.remove(manager, node_id, host, props["swarm_id"], gone=gone)
+        unlisted.end_votes(manager, hosts_of(props), props["swarm_id"])
+        await_tasks(manager)
+
+
+def _set_spec(manager: Engine, node_id: str, name: str, props: dict[str, Any]) -> None:
+    def change(spec: dict[str, Any]) -> None:
+        before: dict[str, str] = spec.get("Labels") or {}
+        labels = {**props["labels"], **volume_labels(spec)}
+        spec.update(Availability=props["availability"], Labels=labels)
+        if DRAINED_LABEL in before and props["availability"] == "active":
+            spec["Availability"] = "drain"
+            spec["Labels"][DRAINED_LABEL] = before[DRAINED_LABEL]
+
+    update_node(manager, node_id, change)
+    if props["role"] == "manager":
+        leaving.promote(manager, node_id, name)
+    else:
+        leaving.demote(manager, node_id, name, props["swarm_id"], staying=props["leaders"])
+
+
+def _listed(props: dict[str, Any]) -> dict[str, dict[str, Any]] | None:
+    """The managers' list, shared by all memberships that are read at this time; ``None`` without
+    one."""
+    try:
+        with manager_of(props) as manager:
+            return nodes_by_id(manager)
+    except PhoneError as error:
+        echo_once(str(error))
+        return None
+
+
+def _belongs_elsewhere(host: Host, node_id: str) -> str:
+    """What the phone reports about itself, if that is not this node; otherwise empty.
+
+    A phone that does not answer, or whose Docker is off, may be off for a while, so it counts as
+    this node.
+    """
+    now = recent(host)
+    if now is None or not now.swarm.state or now.swarm.node_id == node_id:
+        return ""
+    return f"itself is node {now.swarm.node_id}" if now.swarm.node_id else "itself is in no swarm"
+
+
+def _state(host: Host, node: dict[str, Any]) -> str:
+    """The state of a membership. A phone that does not answer is not ``down``: it may be off for a
+    while.
+
+    Until a rebooted phone reaches the leader, the managers list its old tasks as running, so no
+    rollout waits for them. The phone is then ``unknown`` to a new leader, or says ``pending``.
+    """
+    now = recent(host)
+    if now is None:
+        return READY
+    heard = node["Status"]["State"] == "ready" and now.swarm.state != "pending"
+    return READY if heard and now.docker.state == "running" else DOWN
+
+
+def _address(host: Host, node: dict[str, Any], recorded: str) -> str:
+    """The address at which the other nodes reach this one.
+
+    Managers know only the address from which a worker connects. A phone with several addresses may
+    use another one, so we ask the phone. If it does not answer, the recorded address counts.
+    """
+    now = recent(host)
+    managing: dict[str, Any] = node.get("ManagerStatus") or {}
+    for reported in (now.swarm.address if now else "", managing.get("Addr", "").rpartition(":")[0]):
+        if _is_usable(reported):
+            return reported
+    heard = node["Status"].get("Addr", "")
+    moved = _is_usable(heard) and heard != recorded and node["Status"]["State"] == "ready"
+    if now is None and moved:
+        echo(
+            f"{host.name} does not answer, but the managers reach it at {heard}. If this is its "
+            f"new address, write {heard} into phones.{host.name}.address"
+        )
+    return recorded
+
+
+def _is_usable(text: str) -> bool:
+    """Whether other nodes can reach a node at this address."""
+    try:
+        address = IPv4Address(text)
+    except ValueError:
+        return False
+    return not (address.is_unspecified or address.is_loopback)

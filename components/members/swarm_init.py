@@ -1,0 +1,339 @@
+"""The swarm itself as a resource: one that the managers have already, or a new one."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from typing import Any
+
+import pulumi
+from pulumi.dynamic import CreateResult, DiffResult, ReadResult, Resource, UpdateResult
+
+from components.project.hints import hint
+
+from components.dial import ELECTION_SECONDS, WAYS_OUT
+from components.dynamic import Provider, echo, echo_once, plan_words
+from . import quorum, taking_over
+from components.remote.engine_api import Engine, engine
+from components.remote.ssh import Host, PhoneError
+from components.remote.swarm_api import LISTEN, any_manager, cluster_id, hosts_of, managers_seen, swarm_state, update_spec, wait_until
+
+RENEWAL_SECONDS = 60.0
+MANAGERS_THAT_BEAR_A_LOSS = 3
+# This label marks swarms that cloudlet made or took over. It deletes no other swarm.
+OURS = "cloudlet.swarm"
+# Settings that a swarm cannot change later, each with its key in the lab's file.
+FOR_LIFE = {
+    "address_pool": "addressPool",
+    "address_pool_mask": "addressPoolMask",
+    "data_path_port": "dataPathPort",
+}
+
+
+@dataclass(frozen=True, kw_only=True)
+class SwarmSettings:
+    """``address_pool`` in CIDR form; times in nanoseconds, as in Docker's API.
+
+    ``data_path_port`` is a UDP port. A new number in ``token_epoch`` gives new join tokens.
+    """
+
+    address_pool: str
+    address_pool_mask: int
+    certificate_expiry: int
+    heartbeat: int
+    data_path_port: int
+    token_epoch: int
+
+    def to_inputs(self) -> dict[str, Any]:
+        return {
+            "address_pool": self.address_pool,
+            "address_pool_mask": self.address_pool_mask,
+            # As text, because some JSON readers lose digits of so large a number.
+            "certificate_expiry": str(self.certificate_expiry),
+            "heartbeat": str(self.heartbeat),
+            "data_path_port": self.data_path_port,
+        }
+
+
+class SwarmInitProvider(Provider):
+    """Inputs ``managers`` (phones through which to reach the swarm, each with its ``address``),
+    ``leaders`` (the names of the managers in the lab's file), ``settings``, ``token_epoch``,
+    and ``members`` and ``services`` for :mod:`taking_over`. Outputs ``reachability``: how a manager
+    saw each manager at the last refresh; ``taken_over``: the stacks that ran before this
+    resource."""
+
+    updates = ("managers", "settings", "token_epoch")
+
+    def create(self, props: dict[str, Any]) -> CreateResult:
+        managers = [host for host in props["managers"] if host["name"] in props["leaders"]]
+        hosts = [Host.from_inputs(manager) for manager in managers]
+        addresses = [manager["address"] for manager in managers]
+        found = _existing(dict(zip(addresses, hosts, strict=True)))
+        swarm_id = found or _initialise(hosts[0], addresses[0], props["settings"])
+        with any_manager(hosts, swarm_id) as client:
+            if not found and len(hosts) < MANAGERS_THAT_BEAR_A_LOSS:
+                _renew_certificate(client)
+            stacks = _take_over(client, props) if found else []
+            return CreateResult(swarm_id, {**props, **_tokens(client), "taken_over": stacks})
+
+    def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
+        _refuse_what_is_for_life(_olds["settings"], _news["settings"])
+        _refuse_loss_of_majority(_olds.get("reachability") or {}, _news["leaders"])
+        return super().diff(_id, _olds, _news)
+
+    def reasons(self, olds: dict[str, Any], news: dict[str, Any]) -> Iterable[str]:
+        for words in plan_words.settings(olds["settings"], news["settings"]):
+            yield f"swarm: {words}"
+        if olds.get("token_epoch", news["token_epoch"]) != news["token_epoch"]:
+            yield "swarm: tokenEpoch changed, so both join tokens are replaced"
+
+    def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
+        try:
+            with any_manager(hosts_of(props), id_) as client:
+                seen = {"reachability": managers_seen(client), **_tokens(client)}
+        except PhoneError as error:
+            echo_once(str(error))
+            return ReadResult(id_, props)
+        return ReadResult(id_, {**props, **seen})
+
+    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+        rotate = _news["token_epoch"] != _olds.get("token_epoch", _news["token_epoch"])
+        with any_manager(hosts_of(_news), _id) as client:
+            swarm = client.get("/swarm")
+            client.post(
+                "/swarm/update",
+                {**swarm["Spec"], **_spec(_news["settings"], swarm["Spec"])},
+                version=swarm["Version"]["Index"],
+                rotateWorkerToken=rotate,
+                rotateManagerToken=rotate,
+            )
+            kept = {key: _olds.get(key) for key in ("reachability", "taken_over")}
+            return UpdateResult({**_news, **kept, **_tokens(client)})
+
+    def delete(self, _id: str, _props: dict[str, Any]) -> None:
+        silent: list[str] = []
+        left = False
+        for host in hosts_of(_props):
+            try:
+                with engine(host) as client:
+                    state = swarm_state(client)
+                    # A manager without a majority does not report its swarm's id.
+                    if state["ControlAvailable"] and cluster_id(state) in (_id, ""):
+                        client.post("/swarm/leave", force=True)
+                        left = True
+                    # The resource SwarmEnd has let the phones leave.
+                    left = left or state["LocalNodeState"] == "inactive"
+            except PhoneError as error:
+                silent.append(
+                    f"{error}\nWhen {host.name} is back, run `docker swarm leave --force` on it"
+                )
+        if not left:
+            # Otherwise we reached the last manager, and each other member printed its own line when
+            # it left.
+            for words in silent:
+                echo(words)
+
+
+class SwarmInit(Resource, module="cloudlet", name="SwarmInit"):
+    """``worker_token`` and ``manager_token`` are secret; the resource's id is the swarm's."""
+
+    worker_token: pulumi.Output[str]
+    manager_token: pulumi.Output[str]
+    taken_over: pulumi.Output[list[str] | None]
+
+    def __init__(
+        self,
+        name: str,
+        *,
+        reachable_through: pulumi.Input[Sequence[Mapping[str, Any]]],
+        managers: Sequence[str],
+        settings: SwarmSettings,
+        members: taking_over.Members | None = None,
+        services: Sequence[str] | None = None,
+        opts: pulumi.ResourceOptions | None = None,
+    ) -> None:
+        super().__init__(
+            SwarmInitProvider(),
+            name,
+            {
+                "managers": reachable_through,
+                "leaders": list(managers),
+                "settings": settings.to_inputs(),
+                "token_epoch": settings.token_epoch,
+                "members": dict(members or {}),
+                "services": services,
+                "taken_over": None,
+                "reachability": None,
+                "worker_token": None,
+                "manager_token": None,
+            },
+            pulumi.ResourceOptions.merge(
+                opts,
+                pulumi.ResourceOptions(additional_secret_outputs=["worker_token", "manager_token"]),
+            ),
+        )
+
+
+def _refuse_what_is_for_life(olds: Mapping[str, Any], news: Mapping[str, Any]) -> None:
+    for name, key in FOR_LIFE.items():
+        if name in olds and news[name] != olds[name]:
+            old = olds[name] if isinstance(olds[name], str) else f"{olds[name]:.0f}"
+            raise PhoneError(
+                f"swarm.{key} cannot change in a swarm that exists; write {old} again, or remove "
+                f"the lab with `{hint('down')}` and start it again"
+            )
+
+
+def _refuse_loss_of_majority(seen: Mapping[str, str], managers: Sequence[str]) -> None:
+    """Lets a preview already refuse what the removal of a phone would refuse."""
+    verdict = quorum.change(
+        managers=seen.keys(),
+        reachable={name for name, state in seen.items() if state == "reachable"},
+        wanted=set(managers),
+    )
+    if not verdict.keeps_majority:
+        raise PhoneError(
+            f"phones: with this change the swarm would lose its majority: {verdict.sum} (at the "
+            "last refresh). Keep these managers until the others are back, or make other phones "
+            f"managers first. {WAYS_OUT}"
+        )
+
+
+def _existing(hosts: Mapping[str, Host]) -> str:
+    """The id of the swarm that one of our managers already manages; empty if there is none.
+
+    ``hosts`` by address. If we asked all managers of a swarm, and too few of them still manage it,
+    that swarm is dead and does not count: a phone that was off during a destroy comes back with
+    such a swarm.
+    """
+    states: dict[str, dict[str, Any]] = {}
+
+    def settled() -> bool:
+        states.clear()
+        states.update(_managing(hosts))
+        return not any(_may_elect(address, states, hosts) for address in states)
+
+    # After a start, managers elect a leader within seconds.
+    wait_until(settled, ELECTION_SECONDS, every=1.0)
+    found: dict[str, str] = {}
+    for address, state in states.items():
+        host = hosts[address]
+        if _may_elect(address, states, hosts):
+            raise PhoneError(
+                f"{host.name} manages a swarm that has lost its majority; start its other managers "
+                f"or, to delete that swarm, run `docker swarm leave --force` on {host.name}"
+            )
+        if not cluster_id(state):
+            echo(f"{host.name}: leaving an old swarm that has no other managers")
+            with engine(host) as client:
+                client.post("/swarm/leave", force=True)
+        else:
+            found[host.name] = cluster_id(state)
+    if len(set(found.values())) > 1:
+        listed = ", ".join(f"{name} in {swarm}" for name, swarm in found.items())
+        raise PhoneError(
+            f"the managers are in different swarms ({listed}); run `docker swarm leave --force` on "
+            "the phones whose swarm you do not need"
+        )
+    return next(iter(found.values()), "")
+
+
+def _take_over(manager: Engine, props: Mapping[str, Any]) -> list[str]:
+    """Gives a running swarm the lab's settings, and returns the names of its stacks."""
+    swarm, settings = manager.get("/swarm"), props["settings"]
+    if OURS not in (swarm["Spec"].get("Labels") or ()):
+        taking_over.check_made_by_hand(manager, props["members"])
+    # The phones' firewalls open this port only. A different address pool does no harm.
+    _refuse_what_is_for_life({"data_path_port": swarm["DataPathPort"]}, settings)
+    echo(f"{manager.phone}: taking over the running swarm {swarm['ID']}")
+
+    def change(spec: dict[str, Any]) -> None:
+        labels: dict[str, str] = spec.get("Labels") or {}
+        spec.update(_spec(settings, spec), Labels=labels | {OURS: "true"})
+
+    update_spec(manager, "/swarm", change)
+    return taking_over.survey(manager, props["members"], props.get("services"))
+
+
+def _managing(hosts: Mapping[str, Host]) -> dict[str, dict[str, Any]]:
+    """The swarm state of each phone that believes to be a manager, by address."""
+
+    def ask(host: Host) -> dict[str, Any]:
+        with engine(host) as client:
+            return swarm_state(client)
+
+    with ThreadPoolExecutor(len(hosts)) as pool:
+        states = dict(zip(hosts, pool.map(ask, hosts.values()), strict=True))
+    return {address: state for address, state in states.items() if state["ControlAvailable"]}
+
+
+def _may_elect(
+    address: str, states: Mapping[str, dict[str, Any]], asked: Mapping[str, Host]
+) -> bool:
+    """Whether the manager has no leader now, but may get one."""
+    if cluster_id(states[address]):
+        return False
+    others: list[dict[str, str]] = states[address].get("RemoteManagers") or []
+    return not quorum.is_over(
+        managers={address, *(other["Addr"].rpartition(":")[0] for other in others)},
+        asked=asked.keys(),
+        still_in={other for other, state in states.items() if not cluster_id(state)},
+    )
+
+
+def _initialise(host: Host, address: str, settings: dict[str, Any]) -> str:
+    with engine(host) as client:
+        taking_over.refuse_worker(client)
+        client.post(
+            "/swarm/init",
+            {
+                "ListenAddr": LISTEN,
+                "AdvertiseAddr": address,
+                "DefaultAddrPool": [settings["address_pool"]],
+                "SubnetSize": int(settings["address_pool_mask"]),
+                "DataPathPort": int(settings["data_path_port"]),
+                "Spec": {"Labels": {OURS: "true"}, **_spec(settings, {})},
+            },
+        )
+        return cluster_id(swarm_state(client))
+
+
+def _renew_certificate(client: Engine) -> None:
+    """Makes the first manager's certificate valid for ``certificateExpiry``.
+
+    Docker issues this certificate for 90 days, before it reads the setting. A phone that was off
+    for longer could not join its swarm again, and if that costs the majority, the swarm is lost.
+    Only a new root certificate makes Docker issue a new one. This also changes the join tokens, so
+    it must be done before anybody joins.
+    """
+    swarm = client.get("/swarm")
+    authority = {**swarm["Spec"]["CAConfig"], "ForceRotate": 1}
+    client.post(
+        "/swarm/update",
+        {**swarm["Spec"], "CAConfig": authority},
+        version=swarm["Version"]["Index"],
+    )
+    if not wait_until(
+        lambda: not client.get("/swarm").get("RootRotationInProgress"), RENEWAL_SECONDS
+    ):
+        echo(
+            f"{client.phone}: its certificate was not renewed within {RENEWAL_SECONDS:.0f} s; "
+            f"run `{hint('up')}` again"
+        )
+
+
+def _spec(settings: dict[str, Any], current: dict[str, Any]) -> dict[str, Any]:
+    return {
+        "Orchestration": {**current.get("Orchestration", {}), "TaskHistoryRetentionLimit": 1},
+        "Dispatcher": {"HeartbeatPeriod": int(settings["heartbeat"])},
+        "CAConfig": {
+            **current.get("CAConfig", {}),
+            "NodeCertExpiry": int(settings["certificate_expiry"]),
+        },
+    }
+
+
+def _tokens(client: Engine) -> dict[str, str]:
+    tokens = client.get("/swarm")["JoinTokens"]
+    return {"worker_token": tokens["Worker"], "manager_token": tokens["Manager"]}

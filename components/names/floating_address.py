@@ -1,0 +1,109 @@
+"""An address that belongs to no phone: one healthy manager has it, or another one."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+import pulumi
+from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
+
+from components.project.hints import hint
+
+from components.dynamic import Provider, changed_keys, echo_once, plan_words, repair_hint, run_script
+from components.remote.ssh import Host, PhoneError, UnreachableError, connect
+
+SCRIPT = "floating_address.sh"
+# The output with a sentence about a problem that a refresh found.
+AMISS = "amiss"
+# This input is missing in a lab without names, as in older states.
+PROXY = "needs_proxy"
+
+
+class FloatingAddressProvider(Provider):
+    """The inputs are those of :class:`FloatingAddressArgs`."""
+
+    updates = ("phone", "address", "own_address", "priority", "others", "swarm_id", PROXY, AMISS)
+
+    def reasons(self, olds: dict[str, Any], news: dict[str, Any]) -> Iterable[str]:
+        yield from super().reasons(olds, news)
+        yield from plan_words.difference("floatingAddress", olds["address"], news["address"])
+        if olds.get(PROXY) != news.get(PROXY):
+            needs = "needs" if news.get(PROXY) else "no longer needs"
+            yield f"floatingAddress: a manager {needs} a running proxy to keep it"
+        if AMISS in olds:
+            yield f"{olds[AMISS]}; {repair_hint()}"
+
+    def create(self, props: dict[str, Any]) -> CreateResult:
+        _hold(props)
+        return CreateResult(props["phone"]["name"], dict(props))
+
+    def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
+        known = {key: value for key, value in props.items() if key != AMISS}
+        try:
+            with connect(Host.from_inputs(props["phone"])) as session:
+                wrong = run_script(session, SCRIPT, "state").strip()
+        except PhoneError as error:
+            echo_once(str(error))
+            return ReadResult(id_, props)
+        return ReadResult(id_, {**known, **({AMISS: f"{id_}: {wrong}"} if wrong else {})})
+
+    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+        try:
+            _hold(_news)
+        except UnreachableError as error:
+            if not {*changed_keys(_olds, _news, self.updates)} <= {"others", PROXY}:
+                raise
+            # This phone's death must not stop a change of the others. The next plan shows it again.
+            echo_once(f"{error} It gets this change of the address at the next `{hint('up')}`.")
+            return UpdateResult(dict(_olds))
+        return UpdateResult(dict(_news))
+
+    def delete(self, _id: str, _props: dict[str, Any]) -> None:
+        try:
+            with connect(Host.from_inputs(_props["phone"])) as session:
+                run_script(session, SCRIPT, "remove")
+        except PhoneError as error:
+            # Without our swarm, the phone never takes the address.
+            echo_once(str(error))
+
+
+@dataclass(frozen=True, kw_only=True)
+class FloatingAddressArgs:
+    """``phone`` is a host's properties, ``own_address`` the phone's own address.
+
+    The manager with the highest ``priority`` has ``address``, if it is healthy. ``others`` are the
+    own addresses of the other managers that may have it. With ``needs_proxy``, a manager is not
+    healthy if its proxy is dead while the proxy of another manager answers.
+    """
+
+    phone: pulumi.Input[dict[str, Any]]
+    address: str
+    own_address: str
+    priority: int
+    others: Sequence[str]
+    swarm_id: pulumi.Input[str]
+    needs_proxy: bool = False
+
+
+class FloatingAddress(Resource, module="cloudlet", name="FloatingAddress"):
+    """One manager's part: it takes the address when no better manager is healthy."""
+
+    def __init__(
+        self, name: str, args: FloatingAddressArgs, opts: pulumi.ResourceOptions | None = None
+    ) -> None:
+        props = {**vars(args), "others": list(args.others), PROXY: args.needs_proxy or None}
+        super().__init__(FloatingAddressProvider(), name, props, opts)
+
+
+def _hold(props: dict[str, Any]) -> None:
+    with connect(Host.from_inputs(props["phone"])) as session:
+        run_script(
+            session,
+            SCRIPT,
+            "hold",
+            *(props["address"], props["own_address"], str(int(props["priority"]))),
+            *(props["swarm_id"], *props["others"]),
+            settings={"NEEDS_PROXY": "yes" if props.get(PROXY) else ""},
+        )

@@ -1,0 +1,128 @@
+"""What one manager needs to serve applications by name: the proxy's files, and names in mDNS."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+import pulumi
+from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
+
+from components.project.hints import hint
+
+from components.dynamic import Provider, echo_once, plan_words, repair_hint, run_script
+from components.remote import shell
+from components.remote.ssh import Host, PhoneError, UnreachableError, connect
+
+SCRIPT = "names.sh"
+# The output with a sentence about a problem that a refresh found.
+AMISS = "amiss"
+
+
+class ProxySiteProvider(Provider):
+    """Inputs: the fields of :class:`ProxySiteArgs`, and ``script``, which changes with a
+    release."""
+
+    updates = (
+        *("phone", "own_address", "address", "announced", "routes", "caddyfile", "page"),
+        *("chain", "key", "root", "expires", "script", AMISS),
+    )
+
+    def reasons(self, olds: dict[str, Any], news: dict[str, Any]) -> Iterable[str]:
+        yield from super().reasons(olds, news)
+        yield from plan_words.differences(olds["routes"], news["routes"], "names: ")
+        yield from plan_words.difference("names: address", olds["address"], news["address"])
+        if olds["root"] != news["root"] and news["root"]:
+            yield "names: the lab has a new root certificate, which every visitor must install"
+        elif olds["expires"] != news["expires"]:
+            yield "names: the proxy gets a new certificate"
+        if AMISS in olds:
+            yield f"{olds[AMISS]}; {repair_hint()}"
+
+    def create(self, props: dict[str, Any]) -> CreateResult:
+        outs = dict(props) if _serve(props) else {**props, "script": ""}
+        return CreateResult(props["phone"]["name"], outs)
+
+    def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
+        known = {key: value for key, value in props.items() if key != AMISS}
+        try:
+            wrong = _run("state", props).strip()
+        except PhoneError as error:
+            echo_once(str(error))
+            return ReadResult(id_, props)
+        return ReadResult(id_, {**known, **({AMISS: f"{id_}: {wrong}"} if wrong else {})})
+
+    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+        return UpdateResult(dict(_news if _serve(_news) else _olds))
+
+    def delete(self, _id: str, _props: dict[str, Any]) -> None:
+        try:
+            with connect(Host.from_inputs(_props["phone"])) as session:
+                run_script(session, SCRIPT, "remove")
+        except PhoneError as error:
+            echo_once(str(error))
+
+
+@dataclass(frozen=True, kw_only=True)
+class ProxySiteArgs:
+    """``phone`` is a host's properties, and ``own_address`` its address; both are per phone.
+
+    mDNS answers with ``address`` for the host names in ``announced``. ``routes`` has the service
+    and port of each host name, for the plan. ``chain``, ``key`` (secret) and ``root`` are PEM;
+    ``root`` may be empty. ``expires`` is the certificate's end, in seconds since 1970.
+    """
+
+    address: str
+    announced: Sequence[str]
+    routes: Mapping[str, str]
+    caddyfile: str
+    page: str
+    chain: str
+    key: str = field(repr=False)
+    root: str
+    expires: int
+    phone: pulumi.Input[dict[str, Any]] = field(default_factory=dict[str, Any])
+    own_address: str = ""
+
+
+class ProxySite(Resource, module="cloudlet", name="ProxySite"):
+    """A running proxy loads changed files without a restart."""
+
+    def __init__(
+        self, name: str, args: ProxySiteArgs, opts: pulumi.ResourceOptions | None = None
+    ) -> None:
+        props = {
+            **vars(args),
+            "key": pulumi.Output.secret(args.key),
+            "script": shell.digest(shell.script(SCRIPT)),
+        }
+        super().__init__(ProxySiteProvider(), name, props, opts)
+
+
+def _serve(props: dict[str, Any]) -> bool:
+    """False if the phone is off. It must not stop the others, and the next plan shows it again."""
+    try:
+        _run("serve", props)
+    except UnreachableError as error:
+        echo_once(f"{error} It gets the names and the certificate at the next `{hint('up')}`.")
+        return False
+    return True
+
+
+def _run(action: str, props: dict[str, Any]) -> str:
+    files = {
+        "CADDYFILE": props["caddyfile"],
+        "PAGE": props["page"],
+        "CERTIFICATE": props["chain"] + props["key"],
+        "ROOT": props["root"],
+        "EXPIRES": str(int(props["expires"])),
+    }
+    with connect(Host.from_inputs(props["phone"])) as session:
+        return run_script(
+            session,
+            SCRIPT,
+            *(action, props["own_address"], props["address"], *props["announced"]),
+            # The script compares with what `cat` prints, and a shell drops the last line end.
+            settings={name: text.rstrip("\n") for name, text in files.items()},
+        )

@@ -1,0 +1,292 @@
+"""Reads whether a phone still is as its steps left it, and repairs what somebody changed.
+
+The steps themselves (:mod:`.phone`) are commands, which a refresh cannot read. So each phone has
+this one resource. It shows changes in a plan, in words, and repairs only those, with the same
+scripts.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import time
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+import pulumi
+from pulumi.dynamic import (
+    CheckResult,
+    CreateResult,
+    DiffResult,
+    ReadResult,
+    Resource,
+    UpdateResult,
+)
+
+from components.project.hints import hint
+
+from . import docker_config, wifi
+from components.dynamic import Provider, changed_keys, echo_once, plan_words, repair_hint, run_script
+from . import access, admission, aspects, daemon_json
+from .admission import Admission
+from .survey import Survey, outdated, recent, survey
+from components.remote.logins import connect
+from components.remote.ssh import Host, PhoneError, UnreachableError
+from .wifi import Wifi
+
+# Secret inputs that a repair needs. They are in no output, so that no read writes them to the
+# state.
+SECRETS = ("password", "wifi_password")
+# The output in which a refresh records how the phone's logins differ from the wanted ones.
+LOGINS_DIFFER = "logins_differ"
+
+
+class ConditionProvider(Provider):
+    """Inputs: those of :data:`aspects.ASPECTS` that are wanted, ``phone``, ``address``,
+    ``data_path_port``, ``daemon_keys``, ``wifi_settings``, ``steps``, those of an
+    :class:`Admission`, and the :data:`SECRETS`."""
+
+    # A refresh needs these to reach the phone and to check its firewall.
+    updates = ("phone", "address", "data_path_port")
+
+    def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
+        """Explains a plan that runs steps again only because a newer release has other scripts, or
+        because the settings of the phone's programs changed."""
+        before: dict[str, str] = _olds.get("steps", {})
+        newer = sorted(step for step in news["steps"] if before.get(step) != news["steps"][step])
+        if changed := ", ".join(
+            plan_words.differences(_olds.get("programs"), news.get("programs"))
+        ):
+            echo_once(f"phones: {changed}")
+            newer = [step for step in newer if step != "programs"]
+        if _olds and newer:
+            echo_once(
+                f"phones: this release of cloudlet has newer steps ({', '.join(newer)}); "
+                f"`{hint('up')}` runs them once on each phone, and no task restarts"
+            )
+        return CheckResult(news, [])
+
+    def create(self, props: dict[str, Any]) -> CreateResult:
+        # The steps before this one have just made all of it true. But first contact may be from an
+        # earlier `up`, with different admins.
+        host = Host.from_inputs(props["phone"])
+        if "admission" in props:
+            admission.apply(host, Admission.from_inputs(props))
+        return CreateResult(host.name, _kept(props))
+
+    def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
+        now = recent(Host.from_inputs(props["phone"]))
+        found = {**_seen(now, props), **_logins_seen(props)} if now else {}
+        return ReadResult(id_, {**_kept(props), **found})
+
+    def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
+        changed = aspects.differing(_olds, _news)
+        asked_for = aspects.wanted(
+            ssid=_olds["wifi_settings"].get("ssid"), daemon=_olds["daemon_keys"]
+        )
+        for aspect in changed:
+            is_, should_be = _olds.get(aspect), _news.get(aspect)
+            if is_ == asked_for.get(aspect):
+                # Nobody changed the phone: the configuration has a new value.
+                words = "; ".join(plan_words.setting(aspect, is_, should_be))
+                same = daemon_json.reloaded(is_, should_be) if aspect == "daemon_json" else ""
+                echo_once(f"daemon.json of the phones: {same}" if same else f"{_id}: {words}")
+                continue
+            words = aspects.describe(aspect, is_, should_be)
+            echo_once(f"{_id}: {words}; {aspects.advise(aspect, is_) or repair_hint()}")
+        for words in admission.changes(Admission.from_inputs(_olds), Admission.from_inputs(_news)):
+            echo_once(words)
+        if differ := _olds.get(LOGINS_DIFFER):
+            echo_once(f"{_id}: {differ}; {repair_hint()}")
+        keys = changed_keys(_olds, _news, self.updates)
+        return DiffResult(changes=bool(changed or keys) or _logins_change(_olds, _news))
+
+    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+        # First, so that a repair that fails does not keep a removed key on the phone.
+        outputs = _admit(_olds, _news)
+        repairs = aspects.differing(_olds, _news) or changed_keys(_olds, _news, self.updates)
+        if _logins_change(_olds, _news) and not repairs:
+            return UpdateResult(outputs)
+        try:
+            _repair(Host.from_inputs(_news["phone"]), _news)
+        except UnreachableError as error:
+            if (
+                aspects.differing(_olds, _news) != ["daemon_json"]
+                or changed_keys(_olds, _news, self.updates)
+                or not _is_as_wanted(_olds)
+            ):
+                raise
+            keys = _olds["daemon_keys"]
+            docker_config.defer_change(error, keys, _news["daemon_keys"])
+            return UpdateResult({**outputs, "daemon_json": keys, "daemon_keys": keys})
+        return UpdateResult(outputs)
+
+
+@dataclass(frozen=True, kw_only=True)
+class ConditionArgs:
+    """``phone`` is a host's properties; ``daemon`` has our keys of ``daemon.json``.
+
+    ``password`` (secret, may be empty) is the phone's, in case root asks for it again. ``wifi`` is
+    ``None`` if the lab's file sets no wifi. ``steps`` has a digest of each step's script,
+    and ``programs`` the settings of that step, by their keys in the lab's file.
+    """
+
+    phone: pulumi.Input[dict[str, Any]]
+    address: str
+    data_path_port: int
+    daemon: Mapping[str, Any]
+    password: pulumi.Input[str]
+    wifi: Wifi | None
+    steps: Mapping[str, str]
+    programs: Mapping[str, int | None] = field(default_factory=dict[str, int | None])
+    admission: Admission = field(default_factory=Admission)
+
+
+class Condition(Resource, module="cloudlet", name="Condition"):
+    """A phone's wanted condition; a refresh replaces it by the real one."""
+
+    def __init__(
+        self, name: str, args: ConditionArgs, opts: pulumi.ResourceOptions | None = None
+    ) -> None:
+        super().__init__(
+            ConditionProvider(),
+            name,
+            {
+                **aspects.wanted(ssid=args.wifi.ssid if args.wifi else None, daemon=args.daemon),
+                "phone": args.phone,
+                "address": args.address,
+                "data_path_port": args.data_path_port,
+                "daemon_keys": dict(args.daemon),
+                "wifi_settings": args.wifi.to_inputs() if args.wifi else {},
+                "steps": dict(args.steps),
+                "programs": dict(args.programs),
+                **args.admission.to_inputs(),
+                "password": pulumi.Output.secret(args.password),
+                "wifi_password": pulumi.Output.secret(args.wifi.password if args.wifi else ""),
+            },
+            opts,
+        )
+
+
+def _is_as_wanted(props: Mapping[str, Any]) -> bool:
+    """Whether ``daemon.json`` last had the keys that cloudlet wrote."""
+    return props["daemon_json"] == props["daemon_keys"]
+
+
+def _kept(props: Mapping[str, Any]) -> dict[str, Any]:
+    return {key: value for key, value in props.items() if key not in SECRETS}
+
+
+def _logins_change(olds: Mapping[str, Any], news: Mapping[str, Any]) -> bool:
+    return olds.get("admission") != news.get("admission") or bool(olds.get(LOGINS_DIFFER))
+
+
+def _admit(olds: Mapping[str, Any], news: Mapping[str, Any]) -> dict[str, Any]:
+    """Changes who may log in, and returns the outputs. For a phone that is off, they keep the old
+    logins, so that the next plan shows the change again."""
+    outputs = _kept(news)
+    if "admission" not in olds and "admission" not in news:
+        return outputs
+    host, wanted = Host.from_inputs(news["phone"]), Admission.from_inputs(news)
+    try:
+        with connect(host) as session:
+            access.install_root_rule(session, news["password"])
+        admission.apply(host, wanted)
+    except UnreachableError:
+        if _logins_change(olds, news):
+            echo_once(admission.left_as_it_was(host.name, Admission.from_inputs(olds), wanted))
+        outputs.pop("admission", None)
+        outputs |= {key: olds[key] for key in ("admission", LOGINS_DIFFER) if key in olds}
+    return outputs
+
+
+def _logins_seen(props: Mapping[str, Any]) -> dict[str, str]:
+    """The output :data:`LOGINS_DIFFER`, if it has or had a text."""
+    if "admission" in props:
+        # Without root, the phone cannot be asked; the aspect `root` shows that.
+        with contextlib.suppress(PhoneError):
+            host = Host.from_inputs(props["phone"])
+            found = admission.differences(host, Admission.from_inputs(props))
+            if found or LOGINS_DIFFER in props:
+                return {LOGINS_DIFFER: " and ".join(found)}
+    return {}
+
+
+def _seen(now: Survey, props: Mapping[str, Any]) -> dict[str, Any]:
+    """The present values of those aspects that the resource has."""
+    found = aspects.seen(
+        now,
+        daemon=props["daemon_keys"],
+        address=props["address"],
+        data_path_port=int(props["data_path_port"]),
+    )
+    return {aspect: value for aspect, value in found.items() if aspect in props}
+
+
+def _repair(host: Host, props: Mapping[str, Any]) -> None:
+    """Repairs the phone with only those steps that are needed.
+
+    Raises:
+        PhoneError: it cannot be reached, a step failed, or did not help.
+    """
+    try:
+        with connect(host) as session:
+            access.install_root_rule(session, props["password"])
+        for aspect in _wrong(host, props):
+            _REPAIRS[aspect](host, props)
+        left = _wrong(host, props)
+    finally:
+        outdated(host)
+    if left:
+        raise PhoneError(f"{host.name} could not be repaired: " + "; ".join(left.values()))
+
+
+def _wrong(host: Host, props: Mapping[str, Any]) -> dict[str, str]:
+    """One line for each aspect that is wrong now."""
+    now = _seen(survey(host), props)
+    return {
+        aspect: aspects.describe(aspect, now[aspect], props[aspect])
+        for aspect in aspects.differing(now, {key: props[key] for key in now})
+    }
+
+
+def _mend_clock(host: Host, _props: Mapping[str, Any]) -> None:
+    with connect(host) as session:
+        run_script(session, "clock.sh", str(int(time.time())))
+
+
+def _mend_wifi(host: Host, props: Mapping[str, Any]) -> None:
+    wifi.join(host, {**props["wifi_settings"], "password": props["wifi_password"]})
+
+
+def _mend_daemon_json(host: Host, props: Mapping[str, Any]) -> None:
+    docker_config.put_keys(host, props["daemon_keys"])
+
+
+def _mend_docker(host: Host, _props: Mapping[str, Any]) -> None:
+    with docker_config.RESTARTS, connect(host) as session:
+        run_script(session, "engine.sh", host.user)
+
+
+def _mend_firewall(host: Host, props: Mapping[str, Any]) -> None:
+    with connect(host) as session:
+        run_script(
+            session,
+            "network.sh",
+            *(host.name, props["address"], str(int(props["data_path_port"]))),
+        )
+
+
+def _nothing(_host: Host, _props: Mapping[str, Any]) -> None:
+    """Root was repaired before the survey."""
+
+
+_REPAIRS: dict[str, Callable[[Host, Mapping[str, Any]], None]] = {
+    "root": _nothing,
+    "clock": _mend_clock,
+    "wifi": _mend_wifi,
+    "daemon_json": _mend_daemon_json,
+    "boot": _mend_docker,
+    "docker": _mend_docker,
+    "firewall": _mend_firewall,
+}

@@ -1,0 +1,153 @@
+"""First contact with a phone: installs our key, lets the user become root, records the host key.
+
+This is a dynamic resource, because it must read the phone's host key. At the end, it restores the
+phone's old settings, and it must not fail or wait forever if the phone is dead.
+"""
+
+from __future__ import annotations
+
+import base64
+import time
+from collections.abc import Iterable, Sequence
+from typing import Any
+
+import paramiko
+import pulumi
+from pulumi.dynamic import CreateResult, DiffResult, Resource, UpdateResult
+
+from components.project.hints import hint
+
+from components.dynamic import Provider, echo, echo_once, plan_words, run_script
+from . import access
+from .admission import Admission, apply, public_key
+from components.remote import shell
+from components.remote.logins import connect
+from components.remote.ssh import Host, PhoneError
+
+FOUND = ("docker_enabled", "docker_running", "in_docker_group")
+
+
+class ContactProvider(Provider):
+    """Inputs ``phone`` (a host's properties), ``password`` (secret, may be empty), ``cleanup``,
+    and those of an :class:`Admission`, whose later changes belong to the phone's condition."""
+
+    updates = ("phone", "cleanup")
+
+    def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
+        if _news["phone"]["host_key"] in ("", _olds["host_key"]):
+            # The lab's file now has the recorded key, or no longer has it: that changes nothing.
+            phone = {**_news["phone"], "host_key": _olds["phone"]["host_key"]}
+            _news = {**_news, "phone": phone}
+        return super().diff(_id, _olds, _news)
+
+    def reasons(self, olds: dict[str, Any], news: dict[str, Any]) -> Iterable[str]:
+        yield from super().reasons(olds, news)
+        for words in plan_words.difference("cleanup", olds["cleanup"], news["cleanup"]):
+            yield f"{olds['phone']['name']}: {words}"
+
+    def create(self, props: dict[str, Any]) -> CreateResult:
+        host = Host.from_inputs(props["phone"])
+        contacted = first_contact(host, props["password"])
+        if not host.host_key:
+            # In the form of `ssh-keygen -l` on the phone, so that the user can compare.
+            blob = base64.b64decode(contacted["host_key"].split()[1])
+            echo(f"{host.name}: host key recorded, {paramiko.Ed25519Key(data=blob).fingerprint}")
+        # Now, because sshd refuses connections for a moment, and no other step runs yet.
+        if "admission" in props:
+            apply(host.with_host_key(contacted["host_key"]), Admission.from_inputs(props))
+        return CreateResult(host.name, {**props, **contacted})
+
+    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+        host = Host.from_inputs(_news["phone"])
+        # A recorded host key is as good as a configured one.
+        known = host if host.host_key else host.with_host_key(_olds["host_key"])
+        # Only the first contact knows the phone's settings before cloudlet.
+        contacted = {**first_contact(known, _news["password"]), "found": _olds["found"]}
+        return UpdateResult({**_news, **contacted})
+
+    def delete(self, _id: str, _props: dict[str, Any]) -> None:
+        host = Host.from_inputs(_props["phone"]).with_host_key(_props["host_key"])
+        found = [_props["found"][key] for key in FOUND]
+        try:
+            with connect(host) as session:
+                arguments = [host.name, host.user, *found, *_props["cleanup"]]
+                printed = run_script(session, "restore.sh", *arguments)
+            _print_leftovers(host, printed)
+        except PhoneError as error:
+            # A dead phone must not stop a destroy; we print what stays on it.
+            echo_once(str(error))
+            echo(
+                f"{host.name} still has its place in the swarm and cloudlet's settings of Docker. "
+                f"When the phone answers again, add it to the lab's file and run `{hint('up')}`; "
+                "or, to remove it for good, run `docker swarm leave --force` on the phone and "
+                "disable Docker at boot"
+            )
+
+
+class Contact(Resource, module="cloudlet", name="Contact"):
+    """Outputs: ``host_key`` (``ssh-ed25519 AAAA…``) and ``found``, the phone's settings before
+    cloudlet.
+
+    ``cleanup`` names what a destroy removes beyond cloudlet's own settings: ``images`` that no
+    container uses, ``volumes`` of stacks.
+    """
+
+    host_key: pulumi.Output[str]
+    found: pulumi.Output[dict[str, str]]
+
+    def __init__(
+        self,
+        name: str,
+        *,
+        host: Host,
+        password: pulumi.Input[str],
+        cleanup: Sequence[str] = (),
+        admission: Admission | None = None,
+        opts: pulumi.ResourceOptions | None = None,
+    ) -> None:
+        super().__init__(
+            ContactProvider(),
+            name,
+            {
+                "phone": host.to_inputs(),
+                "password": password,
+                "cleanup": list(cleanup),
+                **(admission.to_inputs() if admission else {}),
+                "host_key": None,
+                "found": None,
+            },
+            opts,
+        )
+
+
+def _print_leftovers(host: Host, printed: str) -> None:
+    """Prints what stays on the phone; ``printed`` is the output of restore.sh."""
+    for line in printed.splitlines():
+        if not line.startswith("root_rule="):
+            echo(f"{host.name}: {line}")
+    if rule := shell.parse_facts(printed).get("root_rule"):
+        echo_once(
+            f"Your key (~/.ssh/authorized_keys) and the rule for root ({rule}) stay on the phones, "
+            f"so that the next `{hint('up')}` needs no password. Remove both before you give a "
+            "phone away"
+        )
+
+
+def first_contact(host: Host, password: str) -> dict[str, Any]:
+    """Installs the key, lets the user become root without a password, and sets the clock.
+
+    Returns ``host_key``, which the phone showed, and ``found``, its settings before cloudlet. You
+    can call it again. Raises PhoneError if the phone cannot be prepared.
+    """
+    with connect(host, password or None) as session:
+        access.install_root_rule(session, password)
+        printed = run_script(
+            session,
+            "contact.sh",
+            *(host.name, host.user, str(int(time.time()))),
+            settings={"PUBLIC_KEY": f"{public_key(host.key_file)} cloudlet"},
+        )
+        facts = shell.parse_facts(printed)
+        found = {key: facts[key] for key in FOUND}
+        found["daemon_json"] = base64.b64decode(facts["daemon_json"]).decode(errors="replace")
+        return {"host_key": session.host_key, "found": found}

@@ -1,0 +1,187 @@
+"""A phone's ``daemon.json`` as a resource: cloudlet merges its keys into the owner's file, and
+removes them at the end."""
+
+from __future__ import annotations
+
+from threading import Lock
+from typing import Any
+
+import pulumi
+from pulumi.dynamic import CreateResult, Resource, UpdateResult
+
+from components.project.hints import hint
+
+from components.dynamic import Provider, changed_keys, echo, echo_once, run_script
+from components.images.registry_container import uninstall
+from . import daemon_json
+from components.remote import shell
+from components.remote.engine_api import Engine
+from components.remote.logins import connect
+from components.remote.ssh import Host, PhoneError, Session, UnreachableError
+from components.services.stopping import TASK_LABEL
+
+SCRIPT = "daemon_json.sh"
+# A change restarts Docker. If all managers restarted at once, the swarm would lose its majority.
+# One provider process serves all phones, so a lock is enough.
+RESTARTS = Lock()
+
+
+class DockerConfigProvider(Provider):
+    """Inputs ``phone``, ``keys`` and ``found``: the file's text before cloudlet changed it.
+
+    ``late`` is in the state of a phone that was off when the lab's registry moved.
+    """
+
+    updates = ("phone", "keys")
+
+    def create(self, props: dict[str, Any]) -> CreateResult:
+        host = Host.from_inputs(props["phone"])
+        with connect(host) as session:
+            current = _read(session)
+            there, found = parse_file(session, current), _found(props)
+            registries = daemon_json.registries(there)
+            wanted = daemon_json.merge(daemon_json.unmerge(there, registries, found), props["keys"])
+            if there != found and registries != daemon_json.registries(wanted):
+                # The phone may have been off when a lab removed it, and may still have that lab's
+                # registry.
+                _forget_registry(session)
+            waits = not daemon_json.is_reloaded(there, wanted) and _runs_tasks(session)
+            _write(session, current, wanted, "reload" if waits else "")
+            if waits:
+                echo(
+                    f"{host.name} runs tasks, so Docker does not restart now. The new settings for "
+                    "logs apply after the phone's next boot"
+                )
+            run_script(session, "start_docker_early.sh")
+        return CreateResult(host.name, dict(props))
+
+    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+        try:
+            with RESTARTS, connect(Host.from_inputs(_news["phone"])) as session:
+                current = _read(session)
+                found = _found(_news)
+                if _olds.get("late"):
+                    _forget_registry(session)
+                without = daemon_json.unmerge(parse_file(session, current), _olds["keys"], found)
+                _write(session, current, daemon_json.merge(without, _news["keys"]))
+        except UnreachableError as error:
+            if changed_keys(_olds, _news, self.updates) != ["keys"]:
+                raise
+            defer_change(error, _olds["keys"], _news["keys"])
+            return UpdateResult({**_news, "keys": _olds["keys"], "late": True})
+        return UpdateResult(dict(_news))
+
+    def delete(self, _id: str, _props: dict[str, Any]) -> None:
+        host = Host.from_inputs(_props["phone"])
+        try:
+            with connect(host) as session:
+                current = _read(session)
+                found = _found(_props)
+                rest = daemon_json.unmerge(parse_file(session, current), _props["keys"], found)
+                # The phone's contact is deleted next. It restarts Docker, or stops it for good.
+                if rest and rest == found:
+                    _put(session, current, _props["found"], "leave")
+                else:
+                    _write(session, current, rest, "leave")
+        except UnreachableError as error:
+            # The phone's contact is deleted later and prints what stays on the phone.
+            echo_once(str(error))
+        except PhoneError as error:
+            echo(f"{error}\n{host.name}: Docker's configuration stays as it is")
+
+
+class DockerConfig(Resource, module="cloudlet", name="DockerConfig"):
+    """Keeps ``keys`` in the phone's ``daemon.json`` while the resource exists."""
+
+    def __init__(
+        self,
+        name: str,
+        *,
+        phone: pulumi.Input[dict[str, Any]],
+        keys: dict[str, Any],
+        found: pulumi.Input[str],
+        opts: pulumi.ResourceOptions | None = None,
+    ) -> None:
+        super().__init__(
+            DockerConfigProvider(), name, {"phone": phone, "keys": keys, "found": found}, opts
+        )
+
+
+def defer_change(error: UnreachableError, olds: dict[str, Any], news: dict[str, Any]) -> None:
+    """Prints that the phone keeps ``olds`` until it is back, if only the registry's address
+    changes.
+
+    A registry may move because its phone is dead: that phone must not stop the others. The state
+    keeps ``olds``, so that the next plan shows the change again.
+
+    Raises:
+        UnreachableError: something else than the registry is to change.
+    """
+    if not daemon_json.differ_in_registries(olds, news):
+        raise error
+    echo_once(
+        f"{error} So this phone does not know the lab's new registry, and cannot pull images from "
+        f"there. When the phone is back, run `{hint('refresh up')}`. If it will not come back, "
+        "remove the phone from cloudlet:phones"
+    )
+
+
+def _runs_tasks(session: Session) -> bool:
+    """Whether the phone works in a swarm, such as one that somebody made by hand."""
+    asked = f"pidof dockerd >/dev/null && {shell.AS_ROOT}docker ps -q --filter label={TASK_LABEL}"
+    return bool(session.run(asked).stdout.strip())
+
+
+def _forget_registry(session: Session) -> None:
+    """Removes the lab's old registry from this phone, if it is there. The registry has moved to
+    another phone meanwhile."""
+    client = Engine(session)
+    try:
+        uninstall(client)
+    except PhoneError as error:
+        echo(f"{error}; if {session.host.name} had the lab's registry, the registry is still on it")
+    finally:
+        client.close()
+
+
+def put_keys(host: Host, keys: dict[str, Any]) -> None:
+    """Merges ``keys`` into the phone's file, and restarts a running Docker if the file changed."""
+    with RESTARTS, connect(host) as session:
+        current = _read(session)
+        _write(session, current, daemon_json.merge(parse_file(session, current), keys))
+
+
+def _found(props: dict[str, Any]) -> dict[str, Any]:
+    """The text of the owner's file before cloudlet; empty if that file was broken and he corrected
+    it."""
+    try:
+        return daemon_json.parse(props["found"])
+    except daemon_json.DaemonJsonError:
+        return {}
+
+
+def _read(session: Session) -> str:
+    return run_script(session, SCRIPT, session.host.name, "read")
+
+
+def parse_file(session: Session, text: str) -> dict[str, Any]:
+    """The content of the phone's ``daemon.json``; raises PhoneError if Docker would refuse it."""
+    try:
+        return daemon_json.parse(text)
+    except daemon_json.DaemonJsonError as error:
+        raise PhoneError(
+            f"{session.host.name}: /etc/docker/daemon.json {error}; correct or remove the file on "
+            "the phone, because cloudlet does not change such a file"
+        ) from None
+
+
+def _write(session: Session, current: str, value: dict[str, Any], how: str = "") -> None:
+    found = parse_file(session, current)
+    if found != value:
+        how = how or ("reload" if daemon_json.is_reloaded(found, value) else "write")
+        _put(session, current, daemon_json.dump(value), how)
+
+
+def _put(session: Session, current: str, text: str, how: str = "write") -> None:
+    if current != text:
+        run_script(session, SCRIPT, session.host.name, how, settings={"CONTENT": text})

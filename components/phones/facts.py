@@ -1,0 +1,71 @@
+"""A phone's model, processor, memory and so on, as a resource that ``pulumi refresh`` updates."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pulumi
+from pulumi.dynamic import CreateResult, DiffResult, ReadResult, Resource, UpdateResult
+
+from components.dynamic import Provider, echo_once
+from . import docker_faults
+from .survey import read_facts, recent
+from components.remote.ssh import Host, PhoneError
+
+# These change all the time, so a refresh keeps the old values: otherwise every plan after it would
+# show changes. `make status` shows the present values.
+VARYING = ("free_disk_mb", "battery_percent", "battery_decidegrees")
+
+
+class FactsProvider(Provider):
+    """Input ``phone``. Output ``facts``: names and values as ``survey.sh`` prints them."""
+
+    updates = ("phone",)
+
+    def create(self, props: dict[str, Any]) -> CreateResult:
+        host = Host.from_inputs(props["phone"])
+        return CreateResult(host.name, {**props, "facts": _facts(host)})
+
+    def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
+        seen = recent(Host.from_inputs(props["phone"]))
+        was: dict[str, str] = props["facts"]
+        reported = dict(seen.facts) if seen else dict[str, str]()
+        # Keep the last known value of facts that the phone did not report, as when Docker is off.
+        facts = {**was, **reported, **{key: was[key] for key in VARYING if key in was}}
+        return ReadResult(id_, {**props, "facts": facts})
+
+    def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
+        # One line for all phones with this version.
+        if fault := docker_faults.known(_olds["facts"].get("docker_version", "")):
+            echo_once(fault)
+        return super().diff(_id, _olds, _news)
+
+    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+        return UpdateResult({**_news, "facts": _facts(Host.from_inputs(_news["phone"]))})
+
+
+class Facts(Resource, module="cloudlet", name="Facts"):
+    """``facts``: architecture, docker_version, model, kernel, os, memory_mb, free_disk_mb, and
+    battery_percent and battery_decidegrees if there is a battery. All values are text; those in
+    :data:`VARYING` are from the last `up` that read the phone."""
+
+    facts: pulumi.Output[dict[str, str]]
+
+    def __init__(
+        self,
+        name: str,
+        *,
+        phone: pulumi.Input[dict[str, Any]],
+        opts: pulumi.ResourceOptions | None = None,
+    ) -> None:
+        super().__init__(FactsProvider(), name, {"phone": phone, "facts": None}, opts)
+
+
+def _facts(host: Host) -> dict[str, str]:
+    facts = read_facts(host)
+    if "architecture" not in facts:
+        raise PhoneError(
+            f"{host.name}: Docker does not answer; read `/var/log/docker.log` or `journalctl "
+            "-u docker` on the phone"
+        )
+    return facts

@@ -1,0 +1,140 @@
+"""Checks that every phone answers, accepts the login and can be prepared, before any phone
+changes. As the first resource of each `up`, it also locks the lab and checks the state's age."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Container, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+import pulumi
+from pulumi.dynamic import CheckResult, CreateResult, DiffResult, Resource, UpdateResult
+
+from .docker_config import parse_file
+from components.dynamic import Provider, echo, lab_lock
+from components.dynamic.revisions import RESTORED, REVISION, Revision, newest
+from . import access
+from components.remote.logins import connect
+from components.remote.ssh import Host, PhoneError, UnreachableError
+
+PARALLEL = 16
+IF_A_PHONE_IS_OFF = (
+    "To take over a running lab while a phone is off, take this phone out of the lab's file until "
+    "it is back. The phone keeps its place in the swarm"
+)
+# A hidden input: whether this is a preview.
+_PREVIEW = "__preview"
+
+
+class RollCallProvider(Provider):
+    """Inputs ``phones`` (hosts' properties by name), ``password`` (secret, may be empty), and
+    ``keepers``: the names of the phones that keep the lab's lock."""
+
+    changes_lab = False
+
+    def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
+        """Adds this run to the state's revision. Pulumi records new inputs without a line in the
+        plan, and before it starts the resources that depend on this one."""
+        inputs = {key: value for key, value in news.items() if key != _PREVIEW}
+        stored = _olds.get(REVISION)
+        if news[_PREVIEW]:
+            return CheckResult({**inputs, REVISION: stored}, [])
+        if stored in (None, RESTORED):
+            # A new state takes the lab as it is now. That of an older release knows no change.
+            before = Revision(lineage=lab_lock.new_id(), time=0 if _olds else int(time.time()))
+        else:
+            before = Revision.from_inputs(stored)
+        # A new phone does not accept our key yet, and sshd counts failed logins.
+        stamps = lab_lock.hold(keepers(news, among=_olds["phones"])) if _olds else []
+        if stored != RESTORED:
+            lab_lock.refuse_old_state(before.unknown(stamps))
+        revision = before.after(stamps, lab_lock.new_id())
+        lab_lock.begin(revision, stamps)
+        return CheckResult({**inputs, REVISION: revision.to_inputs()}, [])
+
+    def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
+        # A phone that left the lab's file is not checked.
+        return DiffResult(changes=bool(_new(_olds["phones"], _news["phones"])))
+
+    def create(self, props: dict[str, Any]) -> CreateResult:
+        _call(props["phones"], props["password"], is_first=True)
+        stamps = lab_lock.hold(keepers(props, among=props["phones"]))
+        if last := newest(stamps):
+            echo(f"{last.who} changed this lab last, at {last.when}")
+        lab_lock.begin(Revision.from_inputs(props[REVISION]), stamps)
+        return CreateResult("roll-call", dict(props))
+
+    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+        # An old phone may be off; that must not stop a new one from joining.
+        _call(_new(_olds["phones"], _news["phones"]), _news["password"])
+        return UpdateResult(dict(_news))
+
+
+class RollCall(Resource, module="cloudlet", name="RollCall"):
+    """Fails with one line for each phone that cannot be prepared, for all of them at once.
+
+    The ``managers`` keep the lab's lock; by default, the first phones do.
+    """
+
+    def __init__(
+        self,
+        name: str,
+        *,
+        hosts: Sequence[Host],
+        password: pulumi.Input[str],
+        managers: Sequence[str] = (),
+        opts: pulumi.ResourceOptions | None = None,
+    ) -> None:
+        super().__init__(
+            RollCallProvider(),
+            name,
+            {
+                "phones": {host.name: host.to_inputs() for host in hosts},
+                "password": password,
+                "keepers": sorted(managers or (host.name for host in hosts))[: lab_lock.KEEPERS],
+                _PREVIEW: pulumi.runtime.is_dry_run(),
+            },
+            opts,
+        )
+
+
+def keepers(props: Mapping[str, Any], *, among: Container[str]) -> list[Host]:
+    """Those phones that keep the lab's lock and are ``among`` these names."""
+    return [Host.from_inputs(props["phones"][name]) for name in props["keepers"] if name in among]
+
+
+def _new(olds: Mapping[str, Any], news: Mapping[str, Any]) -> dict[str, Any]:
+    """The phones to check. A phone counts as the same if only its host key was added to the file;
+    if that key is wrong, its contact reports it."""
+    return {
+        name: phone for name, phone in news.items() if _unpinned(phone) != _unpinned(olds.get(name))
+    }
+
+
+def _unpinned(phone: Mapping[str, Any] | None) -> Mapping[str, Any] | None:
+    return phone and {**phone, "host_key": None}
+
+
+def _call(phones: Mapping[str, dict[str, Any]], password: str, *, is_first: bool = False) -> None:
+    hosts = [Host.from_inputs(phone) for phone in phones.values()]
+    with ThreadPoolExecutor(PARALLEL) as pool:
+        answers = pool.map(_problem, hosts, [password] * len(hosts))
+        problems = [problem for problem in answers if problem]
+    lines = [str(problem) for problem in problems]
+    silent = any(isinstance(problem, UnreachableError) for problem in problems)
+    if is_first and silent and len(problems) < len(hosts):
+        lines.append(IF_A_PHONE_IS_OFF)
+    if lines:
+        raise PhoneError("\n".join(lines))
+
+
+def _problem(host: Host, password: str) -> PhoneError | None:
+    """Why this phone cannot be prepared, or ``None``; changes nothing on the phone."""
+    try:
+        with connect(host, password or None) as session:
+            access.check(session, password)
+            parse_file(session, session.run("cat /etc/docker/daemon.json 2>/dev/null").stdout)
+    except PhoneError as error:
+        return error
+    return None

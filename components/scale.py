@@ -1,9 +1,0 @@
-"""Only for states of the first release, which have these resources; the next `up` removes them."""
-
-from __future__ import annotations
-
-from .dynamic import Provider
-
-
-class ScaleProvider(Provider):
-    """Reaches no phone, whatever it is asked."""

@@ -1,0 +1,1 @@
+"""The resources of a stack: its networks, secrets and configs, and the rollout of each service."""

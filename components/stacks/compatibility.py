@@ -1,0 +1,140 @@
+"""Checks that a stack's images have builds for the phones, before anything of the stack changes.
+
+It only checks, and never shows a change in a plan. Each preview and each `up` checks again, with
+the platforms and processors that are known by then.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+import pulumi
+from pulumi.dynamic import CheckResult, CreateResult, Resource
+from pulumi.output import Unknown
+
+from components.compose import Placement
+from components.compose.phones_needed import SAME_WORD_SIZE
+from components.dynamic import Provider, echo_once
+from components.images.architecture import doubts, misfits, mixed_word_sizes
+from components.remote.ssh import PhoneError
+from components.services.placement import Node
+
+
+class CompatibilityProvider(Provider):
+    """Inputs: ``stack``; ``services``, by name, each with ``image``, ``platforms``, ``constraints``
+    and ``built``, and perhaps ``same_word_size``; ``nodes``, the properties of each
+    :class:`placement.Node`."""
+
+    def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
+        if lines := problems(news):
+            # Pulumi would start a CheckFailure with the name of the resource that "has a problem".
+            raise PhoneError("\n".join(lines))
+        for line in warnings(news):
+            echo_once(f"warning: {line}")
+        return CheckResult(news, [])
+
+    def create(self, props: dict[str, Any]) -> CreateResult:
+        return CreateResult(props["stack"], dict(props))
+
+
+class Compatibility(Resource, module="cloudlet", name="Compatibility"):
+    """Resources that depend on this change only if every image can run on all phones that may get
+    its service."""
+
+    def __init__(
+        self,
+        name: str,
+        *,
+        stack: str,
+        services: Mapping[str, Mapping[str, pulumi.Input[Any]]],
+        nodes: Sequence[Mapping[str, pulumi.Input[Any]]],
+        opts: pulumi.ResourceOptions | None = None,
+    ) -> None:
+        super().__init__(
+            CompatibilityProvider(),
+            name,
+            {
+                "stack": stack,
+                "services": {key: dict(service) for key, service in services.items()},
+                "nodes": [dict(node) for node in nodes],
+            },
+            opts,
+        )
+
+
+def problems(props: Mapping[str, Any]) -> list[str]:
+    """A line for each service whose image has no build for one of its phones, or whose phones
+    cannot share its data. Unknown values are skipped."""
+    return [*_mixed(props)] + [
+        f"{service.place}: {reason}"
+        for service in _known(props)
+        if (
+            reason := misfits(
+                service.image,
+                service.platforms,
+                service.placement,
+                service.nodes,
+                built=service.built,
+            )
+        )
+    ]
+
+
+def warnings(props: Mapping[str, Any]) -> list[str]:
+    """A line for each service whose image may not run on some of its phones."""
+    return [
+        f"{service.place}: {reason}"
+        for service in _known(props)
+        if (reason := doubts(service.image, service.platforms, service.placement, service.nodes))
+    ]
+
+
+@dataclass(frozen=True, kw_only=True)
+class _Service:
+    """A service with the known builds of its image, and those phones whose processor is known."""
+
+    place: str
+    image: str
+    platforms: Sequence[str]
+    placement: Placement
+    built: bool
+    nodes: Sequence[Node]
+
+
+def _services(props: Mapping[str, Any]) -> Mapping[str, Any]:
+    services, nodes = props["services"], props["nodes"]
+    return {} if isinstance(services, Unknown) or isinstance(nodes, Unknown) else services
+
+
+def _nodes(props: Mapping[str, Any]) -> list[Node]:
+    return [
+        Node(**{key: value for key, value in node.items() if not isinstance(value, Unknown)})
+        for node in props["nodes"]
+        if not isinstance(node, Unknown)
+    ]
+
+
+def _mixed(props: Mapping[str, Any]) -> Iterator[str]:
+    """This needs no image, so it also works before an image is built."""
+    for name, service in _services(props).items():
+        if service.get("same_word_size"):
+            placement = Placement(constraints=tuple(service["constraints"]))
+            if reason := mixed_word_sizes(placement, _nodes(props)):
+                yield f"stacks.{props['stack']}: services.{name}: {SAME_WORD_SIZE}: {reason}"
+
+
+def _known(props: Mapping[str, Any]) -> Iterator[_Service]:
+    for name, service in _services(props).items():
+        platforms = service.get("platforms")
+        if isinstance(platforms, Unknown) or not platforms:
+            continue
+        yield _Service(
+            place=f"stacks.{props['stack']}: services.{name}",
+            image=service["image"],
+            platforms=platforms,
+            placement=Placement(constraints=tuple(service["constraints"])),
+            built=service.get("built", False),
+            nodes=_nodes(props),
+        )

@@ -1,0 +1,252 @@
+"""Finds a network, secret or config that a stack uses but does not make, by its name.
+
+If another stack of the lab makes the object, this does not look it up, and the object is deleted
+with the last stack that uses it. So is a network that no stack makes: this module makes it, because
+`docker network create` does not work before there is a swarm. It makes no network whose name looks
+like a typing mistake: services would run on different networks, and not find each other.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any
+
+import pulumi
+from pulumi.dynamic import CheckResult, CreateResult, DiffResult, ReadResult, Resource, UpdateResult
+from pulumi.output import Unknown
+
+from components.project.hints import hint
+
+from components.dynamic import RUN_SECONDS, Provider, echo, echo_once
+from components.dynamic.memo import once
+from components.remote.engine_api import Engine, EngineError
+from components.remote.ssh import PhoneError
+from components.remote.swarm_api import Access, manager_of
+from components.services.stack_order import closest_name
+from .shared_object import delete_unused
+
+# A hidden input: whether this is a preview.
+_PREVIEW = "__preview"
+# The label of a network that this module made.
+_MARK = "cloudlet.external"
+# Every Docker has these networks, and Swarm has one of the same name for services.
+DOCKERS_OWN = ("bridge", "host")
+
+
+class ExternalProvider(Provider):
+    """Inputs ``kind`` (networks, secrets or configs), ``object`` (its name in the file), ``key``
+    (its place there), ``lab`` (Pulumi's name for it), ``managers``, ``swarm_id``; ``meant``, the
+    similar name of an object that a stack of the lab makes. If a stack of the lab makes this
+    object: ``maker``, ``made`` (Docker's id) and ``made_name``. Output ``docker_id``. The
+    resource's own id is the object's name in the swarm.
+    """
+
+    replaces = ("kind", "object")
+
+    def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
+        name, kind = news["object"], news["kind"]
+        is_there = _olds or news.get("maker") or (kind == "networks" and name in DOCKERS_OWN)
+        if news.get(_PREVIEW) is True and not is_there:
+            once(("missing", kind, name), lambda: echo(_missing(news)), RUN_SECONDS)
+        return CheckResult(news, [])
+
+    def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
+        found = super().diff(_id, _olds, _news)
+        if found.changes or not _news.get("maker"):
+            # An object that left the lab's file still exists while a stack uses it.
+            return found
+        made, name = _news["made"], _news["made_name"]
+        if isinstance(made, Unknown) or made != _olds["docker_id"] or name != _id:
+            echo_once(f"{_news['key']}: the stack {_news['maker']} makes a new one")
+            return DiffResult(changes=True, replaces=["made_name"] if name != _id else [])
+        return found
+
+    def create(self, props: dict[str, Any]) -> CreateResult:
+        name = props["made_name"] if props.get("maker") else props["object"]
+        return CreateResult(name, _found(props))
+
+    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+        return UpdateResult(_found(_news))
+
+    def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
+        try:
+            with manager_of(props) as manager:
+                found = look_up(manager, props["kind"], id_)
+        except PhoneError as error:
+            echo(str(error))
+            return ReadResult(id_, props)
+        if found is None:
+            return ReadResult(None, {})
+        return ReadResult(id_, {**props, "docker_id": found})
+
+    def delete(self, _id: str, _props: dict[str, Any]) -> None:
+        if _props.get("maker"):
+            delete_unused(_props, _props["docker_id"])
+        elif _props["kind"] == "networks" and _props.get("docker_id"):
+            _remove_if_made_here(_props)
+
+
+@dataclass(frozen=True, kw_only=True)
+class Made:
+    """An object that another stack of the lab makes: Docker's id and its name in the swarm."""
+
+    stack: str
+    docker_id: pulumi.Input[str]
+    name: pulumi.Input[str]
+
+
+class External(Resource, module="cloudlet", name="External"):
+    """``docker_id``: Docker's id of the object. ``id``: its name in the swarm.
+
+    ``kind`` is networks, secrets or configs; ``object_name`` is its name in the file, and ``key``
+    its place there. With ``made``, nothing is looked up. ``meant`` is the similar name of an object
+    that a stack of the lab makes, or empty.
+    """
+
+    docker_id: pulumi.Output[str]
+
+    def __init__(
+        self,
+        name: str,
+        *,
+        kind: str,
+        object_name: str,
+        key: str,
+        access: Access,
+        made: Made | None = None,
+        meant: str = "",
+        opts: pulumi.ResourceOptions | None = None,
+    ) -> None:
+        super().__init__(
+            ExternalProvider(),
+            name,
+            {
+                "kind": kind,
+                "object": object_name,
+                "key": key,
+                "lab": pulumi.get_stack(),
+                "maker": made.stack if made else "",
+                "made": made.docker_id if made else "",
+                "made_name": made.name if made else "",
+                "meant": "" if made else meant,
+                _PREVIEW: pulumi.runtime.is_dry_run(),
+                **access.to_inputs(),
+                "docker_id": None,
+            },
+            opts,
+        )
+
+
+def _found(props: dict[str, Any]) -> dict[str, Any]:
+    kept = {key: value for key, value in props.items() if key != _PREVIEW}
+    if props.get("maker"):
+        return {**kept, "docker_id": props["made"]}
+    kind, name = props["kind"], props["object"]
+    with manager_of(props) as manager:
+        found = look_up(manager, kind, name)
+        meant = "" if found else props.get("meant") or closest_name(name, _names(manager, kind))
+        if found is None and kind == "networks" and name not in DOCKERS_OWN and not meant:
+            found = _make(manager, name)
+    if found is None:
+        one = kind.removesuffix("s")
+        raise PhoneError(
+            f"{props['key']} is external, and the swarm has no {one} called {name}; "
+            f"{_did_you_mean(meant)}correct the name, or make it: {_command(props)}"
+        )
+    return {**kept, "docker_id": found}
+
+
+def _did_you_mean(meant: str) -> str:
+    return f"did you mean {meant}? Then write `name: {meant}` there; otherwise " if meant else ""
+
+
+def _names(manager: Engine, kind: str) -> list[str]:
+    """What services may use, without what was made here: a slip may be among that."""
+    return [
+        item.get("Name") or item["Spec"]["Name"]
+        for item in manager.get(f"/{kind}")
+        if item.get("Scope", "swarm") == "swarm" and _MARK not in (item.get("Labels") or {})
+    ]
+
+
+def _missing(props: dict[str, Any]) -> str:
+    """A line for the plan about an object that no stack of the lab makes."""
+    place, kind, name = props["key"], props["kind"].removesuffix("s"), props["object"]
+    start = f"{place}: no stack of this lab makes the {kind} {name}; "
+    has_swarm = _knows_managers(props)
+    if kind == "network" and not props.get("meant"):
+        yourself = f". To make it yourself, run {_command(props)}" if has_swarm else ""
+        return f"{start}if the swarm has none, `{hint('up')}` makes it{yourself}"
+    there = "" if has_swarm else f", after `{hint('up')}` has made the swarm"
+    return (
+        f"{start}{_did_you_mean(props.get('meant', ''))}it must exist in the swarm. To make it"
+        f"{there}, run {_command(props)}"
+    )
+
+
+def _knows_managers(props: dict[str, Any]) -> bool:
+    return bool(props["managers"]) and not isinstance(props["managers"], Unknown)
+
+
+def _make(manager: Engine, name: str) -> str | None:
+    """Makes a network for services, and for containers that somebody starts by hand. Returns its
+    id."""
+    wanted = {"Name": name, "Driver": "overlay", "Attachable": True, "Labels": {_MARK: ""}}
+    try:
+        made: str = manager.post("/networks/create", wanted)["Id"]
+    except EngineError as error:
+        if error.status != 409:
+            raise
+        # Another stack that uses it has just made it.
+        return look_up(manager, "networks", name)
+    echo(f"Made the network {name}, which no stack of this lab makes")
+    return made
+
+
+def _remove_if_made_here(props: dict[str, Any]) -> None:
+    try:
+        with manager_of(props) as manager:
+            path = f"/networks/{props['docker_id']}"
+            if _MARK in (manager.get(path).get("Labels") or {}):
+                manager.delete(path)
+    except PhoneError:
+        # Somebody still uses the network, or it is already deleted. It contains no data.
+        return
+
+
+def _command(props: dict[str, Any]) -> str:
+    """The command that makes the object, for the user to type in the lab's folder."""
+    managers, name = props["managers"], props["object"]
+    phone = "phone-1" if isinstance(managers, Unknown) or not managers else managers[0]["name"]
+    if props["kind"] == "networks":
+        on_the_phone, content = f"docker network create -d overlay --attachable {name}", ""
+    else:
+        on_the_phone = f"docker {props['kind'].removesuffix('s')} create {name} -"
+        content = " < FILE"
+    lab = props.get("lab") or ""
+    return hint("shell", phone=phone, stack=lab, cmd=on_the_phone) + content
+
+
+def look_up(manager: Engine, kind: str, name: str) -> str | None:
+    """The id of the object with exactly this ``name``, if the swarm has it.
+
+    Docker's filter also finds names that contain this one.
+    """
+    if kind == "networks" and name in DOCKERS_OWN:
+        return _own(manager, name)
+    for item in manager.get(f"/{kind}", filters={"name": [name]}):
+        if (item.get("Name") or item.get("Spec", {}).get("Name")) == name:
+            if kind == "networks" and item.get("Scope") != "swarm":
+                continue
+            return item.get("ID") or item["Id"]
+    return None
+
+
+def _own(manager: Engine, name: str) -> str | None:
+    """Swarm's network for one of Docker's own, which is in no list."""
+    try:
+        return manager.get(f"/networks/{name}", scope="swarm")["Id"]
+    except EngineError as error:
+        if error.status == 404:
+            return None
+        raise

@@ -1,0 +1,66 @@
+"""Fails in the preview if a secret or config has new content under the same fixed name.
+
+Swarm cannot change a secret or config, so new content needs a new object with another name. This
+resource only checks.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+import pulumi
+from pulumi.dynamic import CheckResult, CreateResult, Resource, UpdateResult
+
+from components.compose import Content, StackSpec
+from components.dynamic import Provider
+from components.remote.ssh import PhoneError
+from components.services.fingerprints import fingerprint
+
+
+class FixedNamesProvider(Provider):
+    """Inputs ``stack`` and ``contents``: by kind and name in the swarm, the content's
+    ``fingerprint`` and its ``key`` in the file."""
+
+    updates = ("contents",)
+    changes_lab = False
+
+    def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
+        before: dict[str, dict[str, str]] = _olds.get("contents", {})
+        lines = [
+            f"stacks.{news['stack']}: {each['key']}: has new content, but Swarm cannot change what "
+            f"is named {name.partition('/')[2]}; write a different name:, or remove name:"
+            for name, each in news["contents"].items()
+            if name in before and before[name]["fingerprint"] != each["fingerprint"]
+        ]
+        if lines:
+            raise PhoneError("\n".join(lines))
+        return CheckResult(news, [])
+
+    def create(self, props: dict[str, Any]) -> CreateResult:
+        return CreateResult(props["stack"], dict(props))
+
+    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+        return UpdateResult(dict(_news))
+
+
+class FixedNames(Resource, module="cloudlet", name="FixedNames"):
+    """Resources that depend on this change only if no content changed under a fixed name."""
+
+    def __init__(
+        self, name: str, *, spec: StackSpec, opts: pulumi.ResourceOptions | None = None
+    ) -> None:
+        super().__init__(
+            FixedNamesProvider(), name, {"stack": spec.name, "contents": fixed(spec)}, opts
+        )
+
+
+def fixed(spec: StackSpec) -> dict[str, dict[str, str]]:
+    """The input ``contents``; empty if the stack sets no names."""
+    kinds: dict[str, Mapping[str, Content]] = {"secrets": spec.secrets, "configs": spec.configs}
+    return {
+        f"{kind}/{content.name}": {"key": f"{kind}.{key}", "fingerprint": fingerprint(content)}
+        for kind, contents in kinds.items()
+        for key, content in contents.items()
+        if content.pinned_name and not content.external
+    }

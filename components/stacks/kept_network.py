@@ -1,0 +1,121 @@
+"""Finds the network of a stack that left the lab and came back, if other stacks kept it.
+
+Docker refuses a second network with the same name. So a stack that comes back uses its old network
+again.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+from typing import Any
+
+import pulumi
+from pulumi.dynamic import CreateResult, ReadResult, Resource
+
+from components.compose import Network
+from components.compose.names import NAMESPACE_LABEL
+from components.dynamic import Provider, echo, echo_once
+from components.remote.engine_api import Engine, EngineError
+from components.remote.ssh import PhoneError
+from components.remote.swarm_api import Access, manager_of
+from components.services.adoption import network_spec
+from components.services.leftovers import users_of
+from components.services.service_args import Conceal
+
+
+class KeptNetworkProvider(Provider):
+    """Inputs ``stack``, ``definition`` (from :func:`_definition`), ``managers``, ``swarm_id``.
+    Output ``docker_id``: the old network's id, or empty if there is none."""
+
+    replaces = ("definition",)
+
+    def create(self, props: dict[str, Any]) -> CreateResult:
+        stack, wanted = props["stack"], props["definition"]
+        with manager_of(props) as manager:
+            kept = [
+                network["Id"]
+                for network in manager.get("/networks", filters={"name": [wanted["Name"]]})
+                if _is(network, wanted, stack) and _only_others_use(network["Id"], stack, manager)
+            ]
+        if kept:
+            echo(
+                f"{stack}: uses its old network {wanted['Name']} again, because other stacks "
+                "still use it"
+            )
+        return CreateResult(wanted["Name"], {**props, "docker_id": kept[0] if kept else ""})
+
+    def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
+        if not props["docker_id"]:
+            return ReadResult(id_, props)
+        try:
+            with manager_of(props) as manager:
+                manager.get(f"/networks/{props['docker_id']}")
+        except PhoneError as error:
+            if isinstance(error, EngineError) and error.status == 404:
+                return ReadResult(None, {})
+            echo_once(str(error))
+        return ReadResult(id_, props)
+
+
+class KeptNetwork(Resource, module="cloudlet", name="KeptNetwork"):
+    """Looks for the old network once, when the stack comes into the lab."""
+
+    docker_id: pulumi.Output[str]
+
+    def __init__(
+        self,
+        name: str,
+        *,
+        stack: str,
+        network: Network,
+        conceal: Conceal,
+        access: Access,
+        opts: pulumi.ResourceOptions | None = None,
+    ) -> None:
+        props = {"stack": stack, "definition": _definition(network, conceal), **access.to_inputs()}
+        super().__init__(KeptNetworkProvider(), name, {**props, "docker_id": None}, opts)
+
+    def take_over(
+        self,
+    ) -> Callable[[pulumi.ResourceTransformArgs], Awaitable[pulumi.ResourceTransformResult | None]]:
+        """A Pulumi transform. It makes the program's new network use the old one."""
+
+        async def transform(
+            args: pulumi.ResourceTransformArgs,
+        ) -> pulumi.ResourceTransformResult | None:
+            # A preview does not know it.
+            found = await self.docker_id.future()
+            if not found:
+                return None
+            args.opts.import_ = found
+            return pulumi.ResourceTransformResult(props=args.props, opts=args.opts)
+
+        return transform
+
+
+def _definition(network: Network, conceal: Conceal) -> dict[str, Any]:
+    """The parts of a network that Swarm can never change, in Docker's words."""
+    spec = network_spec(network, conceal)
+    del spec["IPAM"]
+    return spec | {"Subnets": list(network.subnets)}
+
+
+def _only_others_use(network: str, stack: str, manager: Engine) -> bool:
+    users = users_of(network, manager)
+    return bool(users) and not any(user.startswith(f"{stack}_") for user in users)
+
+
+def _is(network: dict[str, Any], wanted: dict[str, Any], stack: str) -> bool:
+    """Whether this stack made the network, with the same definition."""
+    labels: dict[str, str] = network.get("Labels") or {}
+    options: dict[str, str] = network.get("Options") or {}
+    ipam: dict[str, Any] = network.get("IPAM") or {}
+    pools: list[dict[str, Any]] = ipam.get("Config") or []
+    subnets = [pool["Subnet"] for pool in pools]
+    return (
+        all(network.get(key) == wanted[key] for key in ("Name", "Driver", "Attachable", "Internal"))
+        and labels == wanted["Labels"]
+        and labels.get(NAMESPACE_LABEL) == stack
+        and wanted["Options"].items() <= options.items()
+        and wanted["Subnets"] in ([], subnets)
+    )

@@ -1,0 +1,320 @@
+"""Sends a service's complete spec through Docker's API, and waits until the tasks run.
+
+The docker provider only owns that the service exists. It lacks some fields, deletes a service to
+change others, and restarts all tasks for a scale. Swarm itself replaces one task after the other.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, replace
+from typing import Any
+
+import pulumi
+from pulumi.dynamic import CheckResult, CreateResult, ReadResult, Resource, UpdateResult
+
+from components.compose import Service
+from components.compose.units import SECOND, whole_numbers
+from components.dynamic import Provider, echo_once, plan_words
+from components.images import arrivals
+from components.pulumi_compat import recorded_inputs
+from components.remote.engine_api import Engine, EngineError, NoLeaderError
+from components.remote.ssh import PhoneError
+from components.remote.swarm_api import Access, manager_of
+from components.services import image_volumes
+from components.services.adoption import sparing_tasks
+from components.services.convergence import explain
+from components.services.drift import changed_keys, changed_since_first_release, touches
+from components.services.early_start import EARLY_LABEL
+from components.services.fingerprints import is_digest
+from components.services.sending import make, replicas_of, send
+from components.services.stopping import drain
+from components.services.waiting import progress_of, resume, roll_back, wait_converged
+
+# The output with a sentence about a problem that a refresh found; a refresh without a problem
+# removes it.
+AMISS = "amiss"
+
+
+class RolloutProvider(Provider):
+    """The inputs are those of :class:`RolloutArgs`; ``replicas`` is -1 for a global service.
+
+    An output ``spec`` is missing if the first release made the service and nobody has changed it
+    since.
+    """
+
+    updates = ("replicas", "spec_digest", "managers", "login", AMISS)
+    replaces = ("service_id", "job")
+
+    def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
+        """Adds ``spec_digest``, which differs from the state's if the service changed in its file.
+
+        The first release read fewer keys of a file. A service that it made counts as unchanged
+        until somebody edits it, so that an upgrade restarts nothing.
+        """
+        if _olds.get("service_id") and "job" in news:
+            # Pulumi deletes the service last, and the job needs its name before that.
+            raise PhoneError(
+                f"{news['service']}: Swarm cannot turn a running service into a job; give the job "
+                "another name"
+            )
+        digest = news["file_digest"]
+        before = _olds.get("file_digest")
+        if _olds and not before:
+            echo_once(
+                "stacks: resources of the type Scale are no longer needed; deleting them changes "
+                "nothing in the swarm"
+            )
+        same = before == digest if before else _olds.get("spec_digest") == news["first_digest"]
+        return CheckResult({**news, "spec_digest": _olds["spec_digest"] if same else digest}, [])
+
+    def reasons(self, olds: dict[str, Any], news: dict[str, Any]) -> Iterable[str]:
+        name, old, new = news["service"], olds["replicas"], news["replicas"]
+        if old != new and min(old, new) >= 0:
+            yield f"{name}: {old:.0f} → {new:.0f} replicas"
+        if AMISS in olds:
+            yield olds[AMISS]
+        if olds["spec_digest"] == news["spec_digest"]:
+            return
+        if not is_digest(olds["spec_digest"]):
+            # What a refresh of the first release found.
+            yield f"{olds['spec_digest']}; `up` waits until all tasks run"
+        elif "parts" in olds:
+            changed = plan_words.service(olds["parts"], news["parts"])
+            yield f"{name}: {', '.join(changed) or 'its image is a different version'}"
+
+    def create(self, props: dict[str, Any]) -> CreateResult:
+        outs = dict(props)
+        _await_image(props)
+        with manager_of(props) as manager:
+            spec = whole_numbers(props["spec"])
+            if not props["service_id"]:
+                outs["docker_id"] = _job(manager, spec, props.get("login", ""))
+            running = manager.get(f"/services/{props['service']}")
+            changed = changed_keys(spec, running["Spec"])
+            if changed and not changed_since_first_release(spec, running["Spec"]):
+                del outs["spec"]
+                changed = []
+            served = bool(changed) and _serves(manager, running)
+            if served:
+                words = ", ".join(key.replace("_", " ") for key in changed)
+                echo_once(f"{props['service']}: differs from its file in {words}; updating it")
+            if changed:
+                spec = sparing_tasks(spec, running["Spec"])
+                send(manager, props["service"], spec, props.get("login", ""))
+            else:
+                # The service was taken over, or an earlier `up` was interrupted, or failed.
+                _go_on(manager, running, takes_back=False)
+            _wait(manager, props, takes_back=served and props["takes_back"])
+        return CreateResult(props["service"], outs)
+
+    def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
+        try:
+            with manager_of(props) as manager:
+                service = manager.get(f"/services/{id_}")
+                progress = progress_of(manager, id_)
+        except PhoneError as error:
+            if isinstance(error, EngineError) and error.status == 404:
+                return ReadResult(None, {})
+            echo_once(str(error))
+            return ReadResult(id_, props)
+        known = {key: value for key, value in props.items() if key not in (AMISS, "undone")}
+        replicas = replicas_of(service)
+        if changed := _changed_by_hand(props, service["Spec"]):
+            words = ", ".join(key.replace("_", " ") for key in changed)
+            known[AMISS] = f"{id_}: somebody changed its {words}; `up` changes it back"
+        elif replicas == props["replicas"] and not replace(progress, verdict="").converged:
+            known[AMISS] = f"{explain(id_, progress, [])}; `up` waits until all tasks run"
+        return ReadResult(id_, {**known, "replicas": replicas})
+
+    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+        changed = _olds["spec_digest"] != _news["spec_digest"]
+        takes_back = changed and _news["takes_back"]
+        asked = changed or any(
+            _olds.get(key) != _news.get(key) for key in ("replicas", "login", AMISS)
+        )
+        # The spec that was sent last; ``None`` if the first release made the service.
+        sent: dict[str, Any] | None = _olds.get("spec")
+        _await_image(_news)
+        with manager_of(_news) as manager:
+            running = manager.get(f"/services/{_news['service']}")
+            spec = whole_numbers(_news["spec"])
+            if sent is None:
+                spec = _with_what_stays(spec, running["Spec"], _olds, _news)
+            login = _news.get("login", "")
+            if asked and (changed_keys(spec, running["Spec"]) or login != _olds.get("login", "")):
+                send(manager, _news["service"], sparing_tasks(spec, running["Spec"]), login)
+            else:
+                _go_on(manager, running, takes_back=takes_back)
+            if asked and spec["TaskTemplate"] is not running["Spec"]["TaskTemplate"]:
+                sent = _news["spec"]
+            _wait(manager, _news, takes_back=takes_back)
+        outs = {key: value for key, value in _news.items() if key != "spec"}
+        if sent is not None:
+            outs["spec"] = sent
+        return UpdateResult({**outs, "docker_id": _olds.get("docker_id", "")})
+
+    def delete(self, _id: str, _props: dict[str, Any]) -> None:
+        try:
+            with manager_of(_props) as manager:
+                if _props["service_id"]:
+                    drain(manager, _props["service_id"], _props["grace_seconds"])
+                else:
+                    manager.delete(f"/services/{_props['docker_id']}")
+        except PhoneError as error:
+            if isinstance(error, EngineError) and not isinstance(error, NoLeaderError):
+                if error.status == 404:
+                    return
+                raise
+            echo_once(str(error))
+
+
+@dataclass(frozen=True, kw_only=True)
+class RolloutArgs:
+    """``service`` is its name in Swarm, ``spec`` is Docker's object for it.
+
+    ``file_digest`` and ``first_digest`` change with the service's lines in the compose file; the
+    latter as the first release computed it. ``parts`` are from :func:`fingerprints.spec_parts`.
+    ``job`` is the mode of a job, and ``service_id`` is then empty. ``replicas`` is ``None`` for a
+    global service.
+
+    ``grace_seconds`` is how long its tasks may take to stop, ``start_seconds`` how long until they
+    are healthy. ``takes_back``: roll back a failed update. ``until_done``: another service waits
+    until the tasks of this one have ended well. ``login`` is the header ``X-Registry-Auth`` for the
+    phones' pulls.
+    """
+
+    service: str
+    service_id: pulumi.Input[str]
+    spec: Mapping[str, Any]
+    file_digest: pulumi.Input[str]
+    first_digest: pulumi.Input[str]
+    parts: pulumi.Input[Mapping[str, str]]
+    replicas: int | None
+    grace_seconds: float
+    start_seconds: float
+    takes_back: bool
+    access: Access
+    login: pulumi.Input[str] = ""
+    until_done: bool = False
+    job: str = ""
+
+    @classmethod
+    def of(cls, service: Service, /, **known: Any) -> RolloutArgs:
+        """The arguments for a service of a compose file; ``known`` are the others."""
+        check = service.healthcheck
+        probes = (
+            (check.retries or 3) * ((check.interval or 0) + (check.timeout or 0)) if check else 0
+        )
+        return cls(
+            replicas=service.replicas if service.mode.startswith("replicated") else None,
+            grace_seconds=service.stop_grace_period / SECOND,
+            start_seconds=((check.start_period or 0) + probes) / SECOND if check else 0,
+            # If the file sets another action, the user has decided.
+            takes_back=service.update.failure_action in (None, "rollback"),
+            job=service.mode if service.mode.endswith("job") else "",
+            **known,
+        )
+
+
+class Rollout(Resource, module="cloudlet", name="Rollout"):
+    """Done when the service runs as its file says."""
+
+    def __init__(
+        self, name: str, args: RolloutArgs, opts: pulumi.ResourceOptions | None = None
+    ) -> None:
+        # Without a login, the input is missing, as in the states of the first release.
+        more = {} if args.login == "" else {"login": pulumi.Output.secret(args.login)}
+        if args.job:
+            more["job"] = pulumi.Output.from_input(args.job)
+        super().__init__(
+            RolloutProvider(),
+            name,
+            {
+                "service": args.service,
+                "service_id": args.service_id,
+                "spec": dict(args.spec),
+                "file_digest": args.file_digest,
+                "first_digest": args.first_digest,
+                "parts": args.parts,
+                "replicas": -1 if args.replicas is None else args.replicas,
+                "grace_seconds": args.grace_seconds,
+                "start_seconds": args.start_seconds,
+                "takes_back": args.takes_back,
+                "until_done": args.until_done,
+                **more,
+                **args.access.to_inputs(),
+            },
+            opts,
+        )
+
+
+def _await_image(props: dict[str, Any]) -> None:
+    """Waits until the phones have the image, if this run sends it. Otherwise they would pull it."""
+    arrivals.wait_for(props["spec"]["TaskTemplate"]["ContainerSpec"]["Image"])
+
+
+def _wait(manager: Engine, props: dict[str, Any], *, takes_back: bool) -> None:
+    name = props["service"]
+    try:
+        until_done = props.get("until_done", False)
+        wait_converged(manager, name, props["start_seconds"], until_done=until_done)
+    except PhoneError as error:
+        undone = roll_back(manager, name) if takes_back else ""
+        if undone:
+            raise PhoneError(f"{error}\n{undone}") from None
+        raise
+    if line := image_volumes.warning(props["spec"], image_volumes.declared_by(manager, name)):
+        echo_once(line)
+
+
+def _serves(manager: Engine, running: dict[str, Any]) -> bool:
+    """Whether the service ran well before this `up`, so that a failed update can go back."""
+    if not replicas_of(running) or EARLY_LABEL in (running["Spec"].get("Labels") or ()):
+        return False
+    progress = progress_of(manager, running["Spec"]["Name"])
+    return progress.converged and progress.running > 0
+
+
+def _go_on(manager: Engine, running: dict[str, Any], *, takes_back: bool) -> None:
+    """Continues a service that already has the right spec; the reason why its tasks stopped may be
+    gone."""
+    status: dict[str, str] = running.get("UpdateStatus") or {}
+    was_undone = status.get("State", "").startswith("rollback")
+    resume(manager, running["Spec"]["Name"], as_seen=was_undone, takes_back=takes_back)
+
+
+def _job(manager: Engine, spec: dict[str, Any], login: str) -> str:
+    """The id of a job; the docker provider cannot make jobs."""
+    found = manager.get("/services", filters={"name": [spec["Name"]]})
+    known = [each["ID"] for each in found if each["Spec"]["Name"] == spec["Name"]]
+    return known[0] if known else make(manager, spec, login)
+
+
+def _changed_by_hand(props: dict[str, Any], running: dict[str, Any]) -> list[str]:
+    """The keys that somebody changed by hand; replicas are compared separately."""
+    if "spec" in props:
+        found = changed_keys(whole_numbers(props["spec"]), running)
+    elif "spec" in (asked := recorded_inputs()):
+        found = changed_since_first_release(whole_numbers(asked["spec"]), running)
+    else:
+        found = []
+    return [key for key in found if key != "deploy.mode"]
+
+
+def _with_what_stays(
+    spec: dict[str, Any], running: dict[str, Any], olds: dict[str, Any], news: dict[str, Any]
+) -> dict[str, Any]:
+    """``spec`` for a service that the first release made.
+
+    That release wrote the same settings in another form, and the new form alone would restart all
+    tasks. So the parts that nobody has changed are sent in their old form.
+    """
+    before: dict[str, str] = olds.get("parts", {})
+    after: dict[str, str] = news["parts"]
+    edited = {key for key in {*before, *after} if before.get(key) != after.get(key)}
+    changed = {*edited, *changed_since_first_release(spec, running)} - {"depends_on"}
+    stay = ("TaskTemplate", "EndpointSpec")
+    return spec | {
+        part: running[part] for part in stay if part in running and not touches(changed, part)
+    }

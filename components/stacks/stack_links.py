@@ -1,0 +1,119 @@
+"""Lets stacks of one lab use each other's networks, and wait for each other's services."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any
+
+import pulumi
+
+from components.compose import Service, StackSpec
+from .external import External, Made
+from components.services.stack_order import Plan, Thing, closest_name, objects_by_kind
+from .shared_object import SharedObject
+from components.swarm import Swarm
+
+
+@dataclass(frozen=True, kw_only=True)
+class Found:
+    """An object that a stack uses but does not make: Docker's id, its name in the swarm, and its
+    resource."""
+
+    docker_id: pulumi.Output[str]
+    name: pulumi.Output[str]
+    resource: pulumi.Resource
+
+
+class StackLinks:
+    """One object for all stacks of a lab. The program makes the stacks in the order of ``plan``.
+
+    Without a plan, all external objects are looked up in the swarm.
+    """
+
+    def __init__(self, plan: Plan | None = None) -> None:
+        self._plan = plan or Plan()
+        self._made: dict[Thing, tuple[Made, pulumi.Resource]] = {}
+        self._running: dict[str, pulumi.Resource] = {}
+
+    def externals(
+        self, name: str, spec: StackSpec, *, parent: pulumi.Resource, swarm: Swarm
+    ) -> dict[tuple[str, str], Found]:
+        """The objects that the stack uses but does not make, by kind and key in the file."""
+        return {
+            (kind, key): self._external(
+                f"{name}-{key}-external-{kind.removesuffix('s')}",
+                (kind, item.name),
+                key=f"stacks.{spec.name}: {kind}.{key}",
+                parent=parent,
+                swarm=swarm,
+            )
+            for kind, items in objects_by_kind(spec).items()
+            for key, item in items.items()
+            if item.external
+        }
+
+    def _external(
+        self, name: str, thing: Thing, *, key: str, parent: pulumi.Resource, swarm: Swarm
+    ) -> Found:
+        made, shared = self._made.get(thing, (None, None))
+        found = External(
+            name,
+            kind=thing[0],
+            object_name=thing[1],
+            key=key,
+            access=swarm.access,
+            made=made,
+            meant=closest_name(thing[1], self._plan.offers.get(thing[0], ())),
+            opts=pulumi.ResourceOptions(
+                parent=parent,
+                depends_on=[swarm, *([shared] if shared else [])],
+                deleted_with=swarm.init,
+            ),
+        )
+        return Found(docker_id=found.docker_id, name=found.id, resource=found)
+
+    def options(self, kind: str, name: str) -> dict[str, Any]:
+        """Resource options for an object that a stack makes. ``name`` is its name in the file."""
+        return {"retain_on_delete": True} if (kind, name) in self._plan.makers else {}
+
+    def offer(
+        self,
+        name: str,
+        spec: StackSpec,
+        *,
+        parent: pulumi.Resource,
+        swarm: Swarm,
+        made: Mapping[tuple[str, str], tuple[pulumi.Input[str], pulumi.Input[str]]],
+    ) -> list[pulumi.Resource]:
+        """Lets later stacks use the objects that this stack has made. ``made`` has Docker's ids and
+        the names in the swarm, by kind and key in the file. The stack's own services must depend on
+        the returned resources."""
+        offered: list[pulumi.Resource] = []
+        for (kind, key), (docker_id, full) in made.items():
+            thing = (kind, objects_by_kind(spec)[kind][key].name)
+            if self._plan.makers.get(thing) != spec.name:
+                continue
+            shared = SharedObject(
+                f"{name}-{key}-shared-{kind.removesuffix('s')}",
+                kind=kind,
+                docker_id=docker_id,
+                object_name=thing[1],
+                maker=spec.name,
+                access=swarm.access,
+                opts=pulumi.ResourceOptions(
+                    parent=parent, depends_on=[swarm], deleted_with=swarm.init
+                ),
+            )
+            self._made[thing] = Made(stack=spec.name, docker_id=docker_id, name=full), shared
+            offered.append(shared)
+        return offered
+
+    def runs(self, service: str, rollout: pulumi.Resource) -> None:
+        """Lets services of later stacks wait for ``rollout``. ``service`` is Swarm's name."""
+        self._running[service] = rollout
+
+    def awaited(self, stack: str, service: Service) -> list[pulumi.Resource]:
+        """The rollouts in other stacks for which a service waits."""
+        wanted = self._plan.awaited.get((stack, service.name), ())
+        return [self._running[each] for each in wanted if each in self._running]

@@ -1,0 +1,116 @@
+"""A service, network, secret or config of a stack that ran before the state knew it.
+
+The docker provider cannot take these over; docs/decisions/14-taking-over.md says why. So in such a
+stack, this resource has the provider's job: it uses the object that exists, or makes it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from functools import partial
+from typing import Any
+
+import pulumi
+from pulumi.dynamic import CreateResult, DiffResult, Resource
+
+from components.compose.names import NAMESPACE_LABEL
+from components.compose.units import whole_numbers
+from components.dynamic import echo
+from components.pulumi_compat import without_source_positions
+from components.remote.engine_api import Engine
+from components.remote.ssh import PhoneError
+from components.remote.swarm_api import Access, manager_of, wait_until
+from components.services import leftovers
+from components.services.adoption import fits
+from .templated_content import TemplatedContentProvider
+
+
+class TakenOverProvider(TemplatedContentProvider):
+    """Inputs ``kind`` (services, networks, secrets or configs), ``name`` (in the swarm), ``spec``
+    (Docker's, a secret), ``managers``, ``swarm_id``. The resource's id is Docker's.
+
+    New content has a new name, and so a new resource. The rollout changes a service.
+    """
+
+    def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
+        old, new = _olds["spec"], _news["spec"]
+        if _news["kind"] == "networks" and old != new:
+            raise PhoneError(
+                f"the network {_news['name']} has new settings, but Swarm cannot change a network; "
+                "write a different `name:` for it in the compose file"
+            )
+        # Swarm cannot change a service's mode in place.
+        is_new = _news["kind"] == "services" and old["Mode"].keys() != new["Mode"].keys()
+        return DiffResult(
+            changes=is_new, replaces=["spec"] if is_new else [], delete_before_replace=True
+        )
+
+    def create(self, props: dict[str, Any]) -> CreateResult:
+        kind, spec = props["kind"], whole_numbers(props["spec"])
+        with manager_of(props) as manager:
+            for item in manager.get(f"/{kind}", filters={"name": [props["name"]]}):
+                if fits(kind, item, spec):
+                    return CreateResult(_id_of(item), dict(props))
+            leftovers.clear(manager, kind, props["name"], spec["Labels"][NAMESPACE_LABEL])
+            return CreateResult(_id_of(manager.post(f"/{kind}/create", spec)), dict(props))
+
+    def delete(self, _id: str, _props: dict[str, Any]) -> None:
+        with manager_of(_props) as manager:
+            _delete(manager, _props["kind"], _id, _props["name"])
+
+
+class TakenOver(Resource, module="cloudlet", name="TakenOver"):
+    """``id`` is Docker's. ``like`` are the options of the docker provider's resource."""
+
+    def __init__(
+        self,
+        *,
+        kind: str,
+        spec: Mapping[str, Any],
+        access: Access,
+        like: pulumi.ResourceOptions,
+    ) -> None:
+        name = spec["Name"]
+        super().__init__(
+            TakenOverProvider(),
+            # Not the key in the compose file: two resources must never have the same object.
+            f"{name}-{kind.removesuffix('s')}",
+            {"kind": kind, "name": name, "spec": pulumi.Output.secret(spec), **access.to_inputs()},
+            pulumi.ResourceOptions(
+                parent=like.parent,
+                depends_on=like.depends_on,
+                deleted_with=like.deleted_with,
+                retain_on_delete=like.retain_on_delete,
+            ),
+        )
+
+
+def either(
+    is_taken_over: pulumi.Output[bool],
+    provided: Callable[[], pulumi.CustomResource],
+    *,
+    kind: str,
+    spec: Mapping[str, Any],
+    access: Access,
+    like: pulumi.ResourceOptions,
+) -> tuple[pulumi.Output[Any], pulumi.Output[str]]:
+    """The resource of an object, and Docker's id. ``provided`` makes the usual resource."""
+
+    def make(yes: bool) -> pulumi.CustomResource:
+        with without_source_positions():
+            return TakenOver(kind=kind, spec=spec, access=access, like=like) if yes else provided()
+
+    made = is_taken_over.apply(make)
+    return made, made.apply(lambda resource: resource.id)
+
+
+def _id_of(item: Mapping[str, Any]) -> str:
+    return item.get("ID") or item["Id"]
+
+
+def _delete(manager: Engine, kind: str, docker_id: str, name: str) -> None:
+    # A service that the lab's file does not have may use the object for ever.
+    is_needed = kind != "networks" or leftovers.users_of(docker_id, manager)
+    gone = partial(leftovers.deleted, manager, kind, {"Id": docker_id})
+    if not wait_until(gone, 0 if is_needed else leftovers.FREE_SECONDS):
+        echo(f"The {kind.removesuffix('s')} {name} stays in the swarm, because a service uses it")

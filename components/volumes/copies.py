@@ -1,0 +1,207 @@
+"""What a phone needs to copy the volumes that it uses on schedule, without another computer."""
+
+from __future__ import annotations
+
+import functools
+import hashlib
+import hmac
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+import pulumi
+from cryptography.hazmat.primitives import serialization
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+from pulumi.dynamic import CreateResult, Resource, UpdateResult
+
+from components.project.hints import hint
+
+from components.dynamic import Provider, echo, echo_once, plan_words, run_script
+from components.phones.copy_places import are_external
+from components.remote import shell
+from components.remote.ssh import Host, PhoneError, UnreachableError, connect
+from .on_phones import FILES
+
+SETUP = "copies_setup.sh"
+# A copy that is due starts at most this many seconds later.
+LONGEST_LOOK = 300
+_SALT = b"cloudlet's key for copies of volumes"
+
+
+class CopiesProvider(Provider):
+    """Inputs: the fields of :class:`CopiesArgs`, and ``scripts``, which changes with a release."""
+
+    updates = (
+        "phone",
+        "phones",
+        "every",
+        "keep",
+        "places",
+        "copies",
+        "known_hosts",
+        "commands",
+        "password",
+        "environment",
+        "scripts",
+    )
+
+    def reasons(self, olds: dict[str, Any], news: dict[str, Any]) -> Iterable[str]:
+        yield from super().reasons(olds, news)
+        for key in ("every", "keep", "copies"):
+            yield from plan_words.difference(f"backup: {key}", olds.get(key), news.get(key))
+
+    def create(self, props: dict[str, Any]) -> CreateResult:
+        name = props["phone"]["name"]
+        try:
+            _install(props)
+        except UnreachableError as error:
+            _leave_for_later(error)
+            return CreateResult(name, {**props, "scripts": ""})
+        return CreateResult(name, dict(props))
+
+    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+        try:
+            _install(_news)
+        except UnreachableError as error:
+            _leave_for_later(error)
+            return UpdateResult(dict(_olds))
+        return UpdateResult(dict(_news))
+
+    def delete(self, _id: str, _props: dict[str, Any]) -> None:
+        host = Host.from_inputs(_props["phone"])
+        try:
+            with connect(host) as session:
+                for line in run_script(session, SETUP, "remove").splitlines():
+                    echo(f"{host.name}: {line}")
+        except PhoneError as error:
+            echo_once(str(error))
+
+
+def _leave_for_later(error: UnreachableError) -> None:
+    """A dead phone must not stop the others. The state then makes the next plan show the change."""
+    echo_once(f"{error} It gets the settings for copies of volumes at the next `{hint('up')}`")
+
+
+@dataclass(frozen=True, kw_only=True)
+class CopiesArgs:
+    """``phone`` is a host's properties, and ``known_hosts`` are lines for SSH; both are per phone.
+    ``phones`` are the names of all phones, which may leave their copies on each other. ``every`` is
+    in seconds; ``keep`` counts a volume's copies in one place.
+
+    ``places`` are lines with a name and a restic repository's address, the best first; ``copies``
+    is how many of them get each volume. ``commands`` are lines with a volume, a service and the
+    command that copies the volume there, between tabs; they may contain a secret. ``password`` and
+    ``environment``, variables for restic, are secret.
+    """
+
+    phones: Sequence[str]
+    every: int
+    keep: int
+    places: Sequence[str]
+    copies: int
+    commands: Sequence[str]
+    password: str
+    environment: Mapping[str, str]
+    phone: pulumi.Input[dict[str, Any]] = field(default_factory=dict[str, Any])
+    known_hosts: pulumi.Input[Sequence[str]] = ()
+
+
+class Copies(Resource, module="cloudlet", name="Copies"):
+    """The phone copies its volumes, and takes the copies of others, while the resource exists."""
+
+    def __init__(
+        self, name: str, args: CopiesArgs, opts: pulumi.ResourceOptions | None = None
+    ) -> None:
+        super().__init__(
+            CopiesProvider(),
+            name,
+            {
+                **vars(args),
+                "commands": pulumi.Output.secret(list(args.commands)),
+                "password": pulumi.Output.secret(args.password),
+                "environment": pulumi.Output.secret(dict(args.environment)),
+                "scripts": shell.digest(shell.script(SETUP, _scripts())),
+            },
+            opts,
+        )
+
+
+@functools.cache
+def phone_key(password: str, phone: str) -> Ed25519PrivateKey:
+    """The key with which a phone reaches the copies on other phones.
+
+    It comes from the password for backups, so that no other secret must be kept. Each phone has its
+    own, so that one that left the lab cannot add old data to the copies of the others.
+    """
+    seed = hmac.digest(_stretched(password), phone.encode(), "sha256")
+    return Ed25519PrivateKey.from_private_bytes(seed)
+
+
+@functools.cache
+def _stretched(password: str) -> bytes:
+    """Slow, so that nobody can guess the password from a public key."""
+    return hashlib.scrypt(password.encode(), salt=_SALT, n=1 << 15, r=8, p=1, maxmem=1 << 26)
+
+
+def public_keys(password: str, phones: Sequence[str]) -> str:
+    """A line for each phone, as ``authorized_keys`` has it."""
+    return "\n".join(
+        phone_key(password, phone)
+        .public_key()
+        .public_bytes(serialization.Encoding.OpenSSH, serialization.PublicFormat.OpenSSH)
+        .decode()
+        + f" {phone}"
+        for phone in phones
+    )
+
+
+def _scripts() -> dict[str, str]:
+    return {"COPIES_SCRIPT": shell.program("copies.sh"), "VOLUME_SCRIPT": shell.script(FILES)}
+
+
+def _install(props: Mapping[str, Any]) -> None:
+    host = Host.from_inputs(props["phone"])
+    every, password = int(props["every"]), props["password"]
+    private = phone_key(password, host.name).private_bytes(
+        serialization.Encoding.PEM,
+        serialization.PrivateFormat.OpenSSH,
+        serialization.NoEncryption(),
+    )
+    places: Sequence[str] = props["places"]
+    by_ssh_away = are_external(places) and any(" sftp://" in place for place in places)
+    settings = {
+        "PHONE": host.name,
+        "EVERY": str(every),
+        "KEEP": str(int(props["keep"])),
+        "COPIES": str(int(props["copies"])),
+        "LOOK": str(max(5, min(every // 10, LONGEST_LOOK))),
+        # We do not know the key of a server that is not a phone of this lab.
+        "HOST_KEYS": "accept-new" if by_ssh_away else "yes",
+    }
+    environment: Mapping[str, str] = props["environment"]
+    with connect(host) as session:
+        printed = run_script(
+            session,
+            SETUP,
+            "install",
+            settings={
+                "SETTINGS": shell.assignments(settings),
+                "PLACES": "\n".join(places),
+                "COMMANDS": "\n".join(props["commands"]),
+                "ENVIRONMENT": "".join(
+                    f"export {line}\n" for line in shell.assignments(environment).splitlines()
+                ),
+                "PASSWORD": password,
+                "KEY": private.decode().strip(),
+                "PUBLIC_KEYS": public_keys(password, props["phones"]),
+                "KNOWN_HOSTS": "\n".join(props["known_hosts"]),
+                **_scripts(),
+            },
+        )
+    for line in printed.splitlines():
+        echo(f"{host.name}: {line}")
+    if by_ssh_away:
+        echo_once(
+            "The phones need access to the server that keeps the copies. Add these lines to "
+            f"~/.ssh/authorized_keys on that server:\n{public_keys(password, props['phones'])}"
+        )

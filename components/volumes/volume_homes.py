@@ -1,0 +1,137 @@
+"""Finds or chooses the phone of each volume, before any member or service of the swarm changes."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import asdict, replace
+from typing import Any
+
+import pulumi
+from pulumi.dynamic import CreateResult, Resource, UpdateResult
+
+from components.project.hints import hint
+
+from components.dynamic import COMMAND, Provider, echo_once
+from components.remote.engine_api import engine
+from components.remote.ssh import Host, PhoneError
+from components.remote.swarm_api import name_of, nodes_by_id
+from . import choosing, on_phones
+from .groups import Group
+from .locating import MOVING, UNSETTLED, Census
+from .recovery import Recovery
+
+
+class VolumesProvider(Provider):
+    """The inputs are those of :class:`Volumes`; the outputs also have a ``locating.Record``."""
+
+    updates = ("phones", "groups", MOVING, UNSETTLED)
+
+    def reasons(self, olds: dict[str, Any], news: dict[str, Any]) -> Iterable[str]:
+        for volume in olds.get(MOVING) or ():
+            yield f"the move of {volume} did not end; its services start where the data is complete"
+        if os.environ.get(COMMAND) == "up":
+            return
+        nodes = {phone["name"]: on_phones.node_of(phone) for phone in news["phones"]}
+        homes: Mapping[str, Sequence[str]] = olds.get("homes", {})
+        for group in (Group(**each) for each in news["groups"]):
+            for phone in sorted({one for name in group.volumes for one in homes.get(name, ())}):
+                if line := choosing.drain_warning(group, phone, nodes):
+                    yield line
+                if line := choosing.separation(group, phone, nodes):
+                    yield f"warning: {line}"
+                if phone not in nodes and news["copies"]:
+                    yield f"If {phone} does not answer, `{hint('up')}` restores the newest copies"
+
+    def create(self, props: dict[str, Any]) -> CreateResult:
+        census, hosts = on_phones.take_census(props["phones"], {})
+        census = replace(census, silent=[*census.silent, *_leaving(census, hosts)])
+        return CreateResult("volumes", _settle(props, census, hosts))
+
+    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+        return UpdateResult(_settle(_news, *on_phones.take_census(_news["phones"], _olds)))
+
+
+class Volumes(Resource, module="cloudlet", name="Volumes"):
+    """Fails if a change would separate a service from its data.
+
+    Each of ``phones`` has ``name``, ``host``, ``address``, ``role``, ``labels`` and
+    ``availability``. ``copies``: the lab makes copies; ``away``: outside of the lab. The output
+    ``homes`` has the phones of each volume.
+    """
+
+    homes: pulumi.Output[dict[str, list[str]]]
+
+    def __init__(
+        self,
+        name: str,
+        *,
+        phones: Sequence[Mapping[str, pulumi.Input[Any]]],
+        groups: Sequence[Group],
+        copies: bool,
+        away: bool,
+        opts: pulumi.ResourceOptions | None = None,
+    ) -> None:
+        # That resource knows the phones of the last `up`, and so which ones were replaced.
+        older = pulumi.Alias(
+            name="lost-volumes", type_="pulumi-python:dynamic/cloudlet:LostVolumes"
+        )
+        super().__init__(
+            VolumesProvider(),
+            name,
+            {
+                "phones": [dict(phone) for phone in phones],
+                "groups": [asdict(group) for group in groups],
+                "copies": copies,
+                "away": away,
+                "homes": None,
+            },
+            pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(aliases=[older])),
+        )
+
+
+def _settle(props: Mapping[str, Any], census: Census, hosts: Mapping[str, Host]) -> dict[str, Any]:
+    """Gives each volume its home, and returns the outputs."""
+    choices = choosing.choose([Group(**each) for each in props["groups"]], census)
+    recovery = Recovery(census=census, hosts=hosts, has_copies=props["copies"], away=props["away"])
+    homes, generations = dict(census.record.homes), dict(census.record.generations)
+    for choice in choices:
+        for volume, found in choice.found.items():
+            for line in (recovery.doubts if found else recovery.fill)(volume, choice):
+                echo_once(line)
+            if not choice.home:
+                continue
+            generation = census.generation(volume)
+            if not generation or found != choice.home:
+                generation = on_phones.next_generation(generation)
+                for phone in choice.home:
+                    on_phones.claim(hosts[phone], volume, generation, choice.group.volumes[volume])
+            homes[volume], generations[volume] = list(choice.home), generation
+        for line in choosing.notes(choice, census):
+            echo_once(line)
+    seen = {
+        **census.record.seen,
+        **{phone: sorted(each.volumes) for phone, each in census.inventories.items()},
+    }
+    waits_for_a_phone = census.silent and not all(choice.home for choice in choices)
+    return {
+        **props,
+        "homes": homes,
+        "generations": generations,
+        "seen": {phone: seen[phone] for phone in census.nodes if phone in seen},
+        **({UNSETTLED: True} if waits_for_a_phone else {}),
+    }
+
+
+def _leaving(census: Census, hosts: Mapping[str, Host]) -> list[str]:
+    """Members that the lab's file does not have. In an older lab, only the swarm knows them."""
+    members = {each.facts.get("node.id"): phone for phone, each in census.inventories.items()}
+    for phone in (phone for node_id, phone in members.items() if node_id):
+        with suppress(PhoneError), engine(hosts[phone]) as manager:
+            return [
+                name_of(node)
+                for node_id, node in nodes_by_id(manager).items()
+                if node_id not in members and name_of(node) not in (node_id, *hosts)
+            ]
+    return []

@@ -1,0 +1,88 @@
+"""Labels the node of each volume's home, so that Swarm starts the volume's services only there."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any
+
+import pulumi
+from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
+
+from components.compose.units import SECOND
+from components.dynamic import Provider, echo, echo_once
+from components.services.settling import await_tasks
+from components.remote.engine_api import Engine
+from components.remote.ssh import PhoneError
+from components.remote.swarm_api import Access, manager_of
+from components.services.stopping import drain
+from . import in_swarm
+from .locating import MOVING
+
+# The output with the volumes whose label a refresh did not find at their home only.
+MISLABELLED = "mislabelled"
+
+
+class VolumeLabelsProvider(Provider):
+    """The inputs are those of :class:`VolumeLabels`."""
+
+    updates = ("homes", "nodes", "users", "managers", MOVING, MISLABELLED)
+
+    def reasons(self, olds: dict[str, Any], news: dict[str, Any]) -> Iterable[str]:  # noqa: ARG002
+        for volume in olds.get(MISLABELLED, ()):
+            yield f"{volume}: its node label returns to {', '.join(olds['homes'][volume])}"
+
+    def create(self, props: dict[str, Any]) -> CreateResult:
+        _apply(props, ())
+        return CreateResult("volume-labels", dict(props))
+
+    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+        _apply(_news, _olds["users"])
+        return UpdateResult(dict(_news))
+
+    def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
+        try:
+            with manager_of(props) as manager:
+                found = in_swarm.homes(manager)
+        except PhoneError as error:
+            echo_once(str(error))
+            return ReadResult(id_, props)
+        known = {key: value for key, value in props.items() if key != MISLABELLED}
+        wrong = sorted(name for name, home in props["homes"].items() if found.get(name) != home)
+        return ReadResult(id_, {**known, MISLABELLED: wrong} if wrong else known)
+
+
+class VolumeLabels(Resource, module="cloudlet", name="VolumeLabels"):
+    """``nodes`` are the members' ids: a phone that joins again needs its labels again. ``users``
+    are the services of the volumes, and ``services`` all services of the lab."""
+
+    def __init__(
+        self,
+        name: str,
+        *,
+        homes: pulumi.Input[Mapping[str, Sequence[str]]],
+        nodes: Sequence[pulumi.Input[str]],
+        users: Sequence[str],
+        services: Sequence[str],
+        access: Access,
+        opts: pulumi.ResourceOptions | None = None,
+    ) -> None:
+        inputs = {"homes": homes, "nodes": [*nodes], "users": [*users], "services": [*services]}
+        super().__init__(VolumeLabelsProvider(), name, inputs | access.to_inputs(), opts)
+
+
+def _apply(props: Mapping[str, Any], old_users: Iterable[str]) -> None:
+    with manager_of(props) as manager:
+        changed = in_swarm.label(manager, props["homes"])
+        if in_swarm.resume(manager, props["homes"]) or changed:
+            await_tasks(manager)
+        if {*props["users"]} - {*old_users}:
+            _stop_predecessors(manager, props, {*old_users} - {*props["services"]})
+
+
+def _stop_predecessors(manager: Engine, props: Mapping[str, Any], removed: set[str]) -> None:
+    """Pulumi deletes a service last. So a renamed service would start beside its old self."""
+    for name, spec in in_swarm.services_of(manager, props["homes"]).items():
+        if name in removed:
+            echo(f"{name} stops first, because a new service may use its volume")
+            grace = spec["TaskTemplate"]["ContainerSpec"].get("StopGracePeriod", 0) / SECOND
+            drain(manager, name, grace)

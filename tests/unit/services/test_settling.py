@@ -1,0 +1,146 @@
+"""A change of membership is over when the tasks that it moves run."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from components.services import settling
+from components.remote import swarm_api as managers
+from components.remote.engine_api import Engine, NoLeaderError
+from components.remote.ssh import PhoneError
+
+
+def service(name: str, replicas: int, **update: str) -> dict[str, Any]:
+    return {
+        "ID": f"id-{name}",
+        "Spec": {
+            "Name": name,
+            "TaskTemplate": {},
+            "Mode": {"Replicated": {"Replicas": replicas}},
+        },
+        "UpdateStatus": update,
+    }
+
+
+def task(name: str, state: str, *, desired: str = "running", error: str = "") -> dict[str, Any]:
+    return {
+        "ID": f"{name}-{state}",
+        "ServiceID": f"id-{name}",
+        "DesiredState": desired,
+        "Spec": {},
+        "Status": {"State": state, "Err": error},
+    }
+
+
+class Manager(Engine):
+    """Answers with one list of tasks after the other, the last one for ever."""
+
+    def __init__(self, services: list[dict[str, Any]], *looks: list[dict[str, Any]]) -> None:
+        self.services = services
+        self.looks = list(looks)
+        self.asked = 0
+        self.unheard_for = 0
+        self.leaderless_for = 0
+
+    def get(self, path: str, **_query: Any) -> Any:
+        if self.leaderless_for:
+            self.leaderless_for -= 1
+            raise NoLeaderError("phone-1", 503, "no leader")
+        if path == "/nodes":
+            state = "unknown" if self.asked < self.unheard_for else "ready"
+            spec = {"Labels": {"cloudlet.phone": "phone-2"}}
+            return [{"ID": "n", "Spec": spec, "Status": {"State": state}}]
+        if path == "/services":
+            return self.services
+        self.asked += 1
+        return self.looks.pop(0) if len(self.looks) > 1 else self.looks[0]
+
+
+@pytest.fixture(autouse=True)
+def _no_waiting(monkeypatch: pytest.MonkeyPatch) -> None:
+    clock = iter(range(10_000))
+    monkeypatch.setattr(managers.time, "sleep", lambda _seconds: None)
+    monkeypatch.setattr(managers.time, "monotonic", lambda: float(next(clock)))
+    monkeypatch.setattr(settling, "_given_up", set[str]())
+
+
+def test_a_task_that_swarm_will_start_after_a_delay_is_waited_for() -> None:
+    delayed = [task("web", "running"), task("web", "ready", desired="ready")]
+    manager = Manager([service("web", 2)], delayed, delayed, [task("web", "running")] * 2)
+    settling.await_tasks(manager)
+    assert manager.asked == 2 + settling.LOOKS
+
+
+@pytest.mark.parametrize(
+    ("found", "own"),
+    [
+        (service("web", 1), [task("web", "pending", error="no suitable node")]),
+        (service("web", 1, State="updating"), []),
+        (service("web", 1, State="rollback_completed"), []),
+        ({**service("web", 1), "Spec": {"Name": "web", "Mode": {"ReplicatedJob": {}}}}, []),
+    ],
+)
+def test_what_cannot_get_its_tasks_now_is_not_waited_for(
+    found: dict[str, Any], own: list[dict[str, Any]]
+) -> None:
+    assert settling.lacking([found], own) == set()
+
+
+def test_a_service_that_does_not_come_to_run_is_named_and_waited_for_once(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    manager = Manager([service("web", 1), service("db", 1)], [task("db", "running")])
+    settling.await_tasks(manager)
+    assert "web: still not ready 60 s after phones joined or left" in capsys.readouterr().out
+    asked = manager.asked
+    settling.await_tasks(manager)
+    assert manager.asked == asked + settling.LOOKS
+    assert capsys.readouterr().out == ""
+
+
+@pytest.mark.parametrize(
+    "meanwhile", [task("web", "running"), task("web", "pending", error="no suitable node")]
+)
+def test_the_tasks_count_only_when_a_new_leader_has_heard_from_the_phones(meanwhile) -> None:
+    looks = [[meanwhile]] * 5 + [[task("web", "starting")], [task("web", "running")]]
+    manager = Manager([service("web", 1)], *looks)
+    manager.unheard_for = 5
+    settling.await_tasks(manager)
+    assert manager.asked == 6 + settling.LOOKS
+
+
+def test_a_phone_that_stays_unheard_is_named_and_waited_for_once(capsys) -> None:
+    manager = Manager([service("web", 1)], [task("web", "running")])
+    manager.unheard_for = 10_000
+    settling.await_tasks(manager)
+    assert "phone-2: " in capsys.readouterr().out
+    asked = manager.asked
+    settling.await_tasks(manager)
+    assert manager.asked == asked + settling.LOOKS
+
+
+def test_an_election_does_not_end_the_wait_for_tasks() -> None:
+    manager = Manager([service("web", 1)], [], [task("web", "running")])
+    manager.leaderless_for = 3
+    settling.await_tasks(manager)
+    assert manager.asked == 1 + settling.LOOKS
+
+
+def test_without_services_no_task_is_asked_for() -> None:
+    manager = Manager([], [])
+    settling.await_tasks(manager)
+    assert manager.asked == 0
+
+
+def test_a_manager_that_ceases_to_answer_fails_no_membership(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    manager = Manager([service("web", 1)], [])
+
+    def silent(_path: str, **_query: Any) -> Any:
+        raise PhoneError("phone-1 is silent")
+
+    monkeypatch.setattr(manager, "get", silent)
+    settling.await_tasks(manager)

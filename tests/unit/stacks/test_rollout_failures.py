@@ -1,0 +1,215 @@
+"""An update of a service that fails: told with its reason, and taken back to what ran before."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+from fake_manager import ACCESS, Manager, talking
+
+from components.stacks import rollout
+from components.remote.ssh import PhoneError
+from components.services import waiting as converging
+
+
+@pytest.fixture
+def talk(monkeypatch: pytest.MonkeyPatch) -> Iterator[Any]:
+    yield from talking(monkeypatch)
+
+
+def spec(image: str) -> dict[str, Any]:
+    return {
+        "Name": "s",
+        "TaskTemplate": {"ContainerSpec": {"Image": image}},
+        "Mode": {"Replicated": {"Replicas": 1}},
+    }
+
+
+def service(state: str, **more: Any) -> dict[str, Any]:
+    return {
+        "ID": "id",
+        "Spec": spec("web:2"),
+        "Version": {"Index": 7},
+        "UpdateStatus": {"State": state, "Message": "task 1 failed"} if state else None,
+        **more,
+    }
+
+
+def failing(manager: Manager) -> Manager:
+    """Its update is paused until it is taken back."""
+
+    def now(manager: Manager) -> dict[str, Any]:
+        undone = any("rollback" in query for _, _, query in manager.sent)
+        state = "rollback_completed" if undone else "paused"
+        return service(state, PreviousSpec={"TaskTemplate": {}})
+
+    manager.answers |= {"/services/s": now, "/services": lambda it: [now(it)], "/tasks": []}
+    return manager
+
+
+def update(digest: str, *, takes_back: bool, **seen: Any) -> Any:
+    """The service runs what is asked for already: an `up` before this one had sent it."""
+    olds = {"service": "s", "replicas": 1, "spec_digest": "a", "start_seconds": 0, **ACCESS}
+    olds |= {"spec": spec("web:1"), "parts": {}}
+    news = olds | {"spec": spec("web:2"), "spec_digest": digest, "takes_back": takes_back}
+    return rollout.RolloutProvider().update("s", olds | seen, news)
+
+
+def rollbacks(manager: Manager) -> list[tuple[str, Any, dict[str, Any]]]:
+    return [sent for sent in manager.sent if "rollback" in sent[2]]
+
+
+@pytest.fixture(autouse=True)
+def no_waiting(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(converging.time, "sleep", lambda _seconds: None)
+    monkeypatch.setattr(converging, "REASON_SECONDS", 0.0)
+
+
+def test_an_update_that_fails_is_taken_back_and_says_so(talk: Any) -> None:
+    manager = talk(failing(Manager()))
+    with pytest.raises(PhoneError) as caught:
+        update("b", takes_back=True)
+    assert "the update was paused (task 1 failed)" in str(caught.value)
+    assert "the old version runs again" in str(caught.value)
+    assert [query["rollback"] for _, _, query in rollbacks(manager)] == ["previous"]
+
+
+def test_an_update_that_has_failed_before_it_is_looked_at_is_still_taken_back_to_what_ran(
+    talk: Any,
+) -> None:
+    """Swarm keeps one spec to go back to: to order the same again puts the failed one there."""
+    manager = talk(failing(Manager()))
+    with pytest.raises(PhoneError, match="the old version runs again"):
+        update("b", takes_back=True)
+    assert manager.sent == rollbacks(manager)
+
+
+TASK = {
+    "ID": "t",
+    "DesiredState": "running",
+    "Status": {"State": "running"},
+    "Spec": spec("web:2")["TaskTemplate"],
+}
+FAILURE = {
+    "ID": "t",
+    "DesiredState": "shutdown",
+    "Status": {"State": "failed", "Err": "task: non-zero exit (3)"},
+    "Spec": {"ContainerSpec": {"Image": "web:2"}},
+    "CreatedAt": "2026-01-01T00:00:00Z",
+}
+
+
+def test_the_log_of_a_task_that_swarm_has_put_away_is_told_all_the_same(talk: Any) -> None:
+    manager = talk(failing(Manager()))
+    looks = iter([([FAILURE], "updating", b"no database\n"), ([], "paused", b"")])
+
+    def look(manager: Manager) -> list[Any]:
+        tasks, state, manager.log = next(looks)
+        manager.answers["/tasks"] = tasks
+        return [service(state)]
+
+    manager.answers["/services"] = look
+    with pytest.raises(PhoneError, match=r"non-zero exit(.|\n)*no database"):
+        update("b", takes_back=False)
+
+
+def test_a_log_that_a_busy_phone_sends_late_is_printed(talk: Any) -> None:
+    class Busy(Manager):
+        logs = iter([b"", b"", b"", b"no database\n"])
+
+        def request(self, *arguments: Any, **more: Any) -> bytes:
+            self.log = next(self.logs, self.log)
+            return super().request(*arguments, **more)
+
+    manager = talk(failing(Busy()))
+    manager.answers["/tasks"] = [FAILURE]
+    with pytest.raises(PhoneError, match=r"non-zero exit(.|\n)*no database"):
+        update("b", takes_back=False)
+
+
+def test_the_reason_why_an_update_was_called_off_may_come_a_moment_later(
+    talk: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(converging, "REASON_SECONDS", 60.0)
+    manager = talk(failing(Manager()))
+    looks = iter([[], [], [FAILURE]])
+    manager.answers["/tasks"] = lambda _manager: next(looks)
+    with pytest.raises(PhoneError, match=r"its last task failed: task: non-zero exit \(3\)"):
+        update("b", takes_back=False)
+
+
+def test_a_failed_task_that_swarm_has_put_away_unseen_leaves_its_reason_to_the_next(
+    talk: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(converging, "REASON_SECONDS", 60.0)
+    manager = talk(failing(Manager()))
+    starting = TASK | {"ID": "first", "Status": {"State": "starting"}}
+    looks = iter([[starting], [], []])
+    manager.answers["/tasks"] = lambda _manager: next(looks, [FAILURE])
+    with pytest.raises(PhoneError, match=r"its last task failed: task: non-zero exit \(3\)"):
+        update("b", takes_back=False)
+
+
+@pytest.mark.parametrize(("digest", "takes_back"), [("b", False), ("a", True)])
+def test_what_the_file_wants_paused_or_nobody_changed_is_not_taken_back(
+    talk: Any, digest: str, takes_back: bool
+) -> None:
+    manager = talk(failing(Manager()))
+    with pytest.raises(PhoneError, match="the update was paused"):
+        update(digest, takes_back=takes_back)
+    assert rollbacks(manager) == []
+
+
+def test_what_was_rolled_back_is_sent_once_more_by_the_next_up(talk: Any) -> None:
+    """As `docker stack deploy` does; a failure is taken back again."""
+    before = service("rollback_completed") | {"Spec": spec("web:1")}
+
+    def now(manager: Manager) -> dict[str, Any]:
+        return service("completed") if manager.sent else before
+
+    manager = talk(Manager(tasks=[TASK]))
+    manager.answers |= {"/services/s": now, "/services": lambda it: [now(it)]}
+    update("b", takes_back=True)
+    ((path, sent, query),) = manager.sent
+    assert (path, query) == ("/services/id/update", {"version": 7})
+    assert sent["TaskTemplate"]["ContainerSpec"]["Image"] == "web:2"
+
+
+def read(manager: Manager, **state: Any) -> dict[str, Any]:
+    props = {"service": "s", "replicas": 1, "spec_digest": "a", "spec": spec("web:2"), **ACCESS}
+    outs = rollout.RolloutProvider().read("s", props | state).outs
+    assert outs is not None
+    return outs
+
+
+def test_a_refresh_says_what_is_amiss_only_for_as_long_as_it_is(talk: Any) -> None:
+    manager = talk(Manager(services__s=service(""), services=[service("")], tasks=[]))
+    seen = read(manager)
+    assert "s: 0 of 1 tasks run; `up` waits" in seen["amiss"]
+    assert seen["spec_digest"] == "a"
+    manager.answers["/tasks"] = [TASK]
+    assert "amiss" not in read(manager, **seen)
+
+
+def test_a_service_that_was_taken_back_to_what_the_state_knows_is_whole(talk: Any) -> None:
+    back = service("rollback_completed")
+    manager = talk(Manager(services__s=back, services=[back], tasks=[TASK]))
+    assert "amiss" not in read(manager)
+
+
+def test_a_refresh_names_what_somebody_changed_and_up_sets_it_back(talk: Any) -> None:
+    changed = service("") | {"Spec": spec("web:3")}
+
+    def now(manager: Manager) -> dict[str, Any]:
+        return service("") if manager.sent else changed
+
+    manager = talk(Manager(tasks=[TASK]))
+    manager.answers |= {"/services/s": now, "/services": lambda it: [now(it)]}
+    seen = read(manager)
+    assert seen["amiss"] == "s: somebody changed its image; `up` changes it back"
+    olds = seen | {"start_seconds": 0, "takes_back": True, "parts": {}}
+    news = {key: value for key, value in olds.items() if key != "amiss"}
+    assert rollout.RolloutProvider().diff("s", olds, news).changes
+    assert "amiss" not in (rollout.RolloutProvider().update("s", olds, news).outs or {})
+    assert manager.sent[0][1]["TaskTemplate"]["ContainerSpec"]["Image"] == "web:2"
