@@ -14,8 +14,9 @@ from statistics import median
 from bench.cluster import AGAIN, ROOT, UP, Cluster
 from bench.measure import Measured, measure
 from bench.results import Result
-from cloudlet.operations import plain_file, ssh_command
+from cloudlet.operations import plain_file
 from cloudlet.operations.parallel import in_background
+from cloudlet.operations.phones import ssh_command
 from cloudlet.operations.reach import usual_hosts
 
 FILE = "bench/daily.yml"

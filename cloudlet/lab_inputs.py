@@ -16,19 +16,19 @@ from components import compose, config
 from components.compose import StackSpec
 from components.compose.units import parse_duration
 from components.config.paths import portable
-from components.volumes.copies import CopiesArgs
 from components.images import image_lock, lab_images, registry_login
 from components.images.build_context import Context
 from components.images.image_lock import Lock
 from components.images.lab_images import registry_place
 from components.images.registry_place import RegistryPlace
+from components.members.swarm_init import SwarmSettings
 from components.phone import PhoneArgs, Wifi
 from components.phones import battery, copy_places, daemon_json
 from components.phones.copy_places import ssh_place
+from components.phones.wifi import Static
 from components.project.hints import hint
 from components.remote.ssh import Host
-from components.members.swarm_init import SwarmSettings
-from components.phones.wifi import Static
+from components.volumes.copies import CopiesArgs
 
 from . import lab_login, lab_names
 from .lab_stacks import read_stacks, text_of

@@ -14,9 +14,9 @@ from components.config.names import Names
 from components.names import certificates, site
 from components.names.certificates import CertificateError, Served
 from components.names.proxy import Route
+from components.names.proxy_site import ProxySite, ProxySiteArgs
 from components.phone import Phone
 from components.project.hints import hint, set_secret
-from components.names.proxy_site import ProxySite, ProxySiteArgs
 
 from .lab_stacks import LabStacks
 

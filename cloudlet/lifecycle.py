@@ -34,7 +34,7 @@ def up(stack: str) -> int:
     status = pulumi("up", "--stack", stack, *_AT_ONCE, *_QUIETLY)
     if status:
         return status
-    from cloudlet.operations import after_up  # noqa: PLC0415  SSH loads slowly
+    from cloudlet.operations.lifecycle import after_up  # noqa: PLC0415  SSH loads slowly
 
     after_up.show(PulumiStack(name=stack, config_file=_lab_file(stack)))
     return 0

@@ -11,25 +11,25 @@ import pulumi_docker as docker
 from pulumi.runtime import config as given
 
 from components import config
-from components.volumes.copies import Copies
-from components.members.docker_host import provider
-from components.names.floating_address import FloatingAddress, FloatingAddressArgs
+from components.images.registry import Registry, RegistryArgs
 from components.images.registry_login import header_for, header_for_cache, host_of
+from components.images.sent_images import SentImages
 from components.images.wanted import wanted
+from components.members.docker_host import provider
 from components.names import proxy
+from components.names.floating_address import FloatingAddress, FloatingAddressArgs
 from components.phone import Phone
 from components.phones.copy_places import are_external
-from components.images.registry import Registry, RegistryArgs
 from components.phones.roll_call import RollCall
-from components.images.sent_images import SentImages
 from components.services import stack_order
 from components.services.placement import Node
 from components.stack import Stack, StackArgs, in_order
 from components.stacks.stack_links import StackLinks
 from components.swarm import Member, Swarm, SwarmArgs
+from components.volumes.copies import Copies
+from components.volumes.groups import Group, groups
 from components.volumes.volume_homes import Volumes
 from components.volumes.volume_labels import VolumeLabels
-from components.volumes.groups import Group, groups
 
 from . import interruption, lab_inputs, lab_names, outputs
 

@@ -9,18 +9,17 @@ from typing import Any
 import pulumi
 from pulumi_command import remote
 
-from .phones import wifi
+from .dynamic.hooks import in_thread
+from .phones import battery, wifi
+from .phones.admission import Admission
 from .phones.condition import Condition, ConditionArgs
 from .phones.contact import Contact
 from .phones.docker_config import DockerConfig
-from .dynamic.hooks import in_thread
 from .phones.facts import Facts
-from .phones import battery
-from .phones.admission import Admission
-from .remote import shell
-from .remote.ssh import Host, read_banner
 from .phones.step import Script, Step
 from .phones.wifi import Wifi, WifiJoined
+from .remote import shell
+from .remote.ssh import Host, read_banner
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -10,15 +10,12 @@ from typing import Any
 import pulumi
 import pulumi_docker as docker
 
-from .stacks.compatibility import Compatibility
 from .compose import Service, StackSpec
-from .stacks.fixed_names import FixedNames, fixed
 from .images import image_lock
 from .images.build_context import Context
 from .images.image_lock import Lock
-from .images.registry_login import header_for
 from .images.registry import Registry
-from .stacks.rollout import Rollout, RolloutArgs
+from .images.registry_login import header_for
 from .services.adoption import idle_service
 from .services.docker_spec import Surroundings, scheduled, service_spec
 from .services.early_start import EarlyStart, may_start_early
@@ -26,11 +23,14 @@ from .services.fingerprints import first_spec_digest, spec_digest, spec_parts
 from .services.guard import guarded
 from .services.leftovers import remove_leftover
 from .services.service_args import IGNORED, service_args
+from .stacks.compatibility import Compatibility
+from .stacks.fixed_names import FixedNames, fixed
+from .stacks.rollout import Rollout, RolloutArgs
 from .stacks.stack_images import Images
 from .stacks.stack_links import StackLinks
 from .stacks.stack_objects import StackObjects
-from .swarm import Swarm
 from .stacks.taken_over import either
+from .swarm import Swarm
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -11,10 +11,10 @@ import pulumi
 from .compose.names import ARCHITECTURE_LABEL, PHONE_LABEL
 from .members.known_managers import KnownManagers
 from .members.membership import Membership, MembershipArgs
-from .phone import Phone
-from .remote.swarm_api import Access
 from .members.swarm_end import SwarmEnd
 from .members.swarm_init import SwarmInit, SwarmSettings
+from .phone import Phone
+from .remote.swarm_api import Access
 
 # cloudlet remembers so many phones, managers first. A worker of today may manage the swarm when
 # today's managers are gone.

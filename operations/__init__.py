@@ -2,4 +2,6 @@
 
 from cloudlet import operations
 
-__path__ = operations.__path__
+(_FOLDER,) = operations.__path__
+# The other two are for `python -m operations.summary` and `operations.lab_file`.
+__path__ = [_FOLDER, f"{_FOLDER}/lifecycle", f"{_FOLDER}/configuration"]

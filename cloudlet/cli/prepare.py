@@ -62,7 +62,7 @@ def stack(
 def authority(stack: PulumiStack) -> None:
     """Gives a lab with names its authority, if it has none yet."""
     if lab_files.lacks_authority(stack.file):
-        from cloudlet.operations.authority import ensure
+        from cloudlet.operations.configuration.authority import ensure
 
         ensure(stack)
 

@@ -16,7 +16,8 @@ def before_up(stack: PulumiStack, *, yes: bool) -> None:
     """Asks if `up` would remove a phone or a stack. Raises OperationError if the answer is no."""
     if not _may_ask(stack, yes=yes):
         return
-    from cloudlet.operations import labs, removals
+    from cloudlet.operations import labs
+    from cloudlet.operations.lifecycle import removals
     from components.names import proxy
 
     state, values = stack.export(), labs.own_values(stack)
@@ -33,7 +34,7 @@ def before_down(stack: PulumiStack, *, yes: bool) -> None:
     """Refuses an old state, and asks. Raises OperationError if the answer is no."""
     if stack.name == DEFAULT_STACK:
         return
-    from cloudlet.operations import removals, take_over
+    from cloudlet.operations.lifecycle import removals, take_over
 
     state = stack.export()
     take_over.refuse_old(state)

@@ -26,20 +26,20 @@ from pulumi.dynamic import (
 )
 from pulumi.output import Unknown
 
-from components.project.hints import hint
-
 from components.dynamic import Provider, changed_keys, echo, echo_once, show
+from components.project.hints import hint
+from components.remote.ssh import Host, PhoneError, Session, UnreachableError, connect
+from components.remote.tunnel import tunnel
+from components.services.activity import at_work
+
 from . import builder
 from .build_context import Context
 from .builder import BuildError, Order, Ways
 from .phone_images import free
+from .registry import ONE_AT_A_TIME, Registry, place_of, sweep
 from .registry_api import RegistryApi
 from .registry_container import CONTAINER
 from .registry_place import lost
-from .registry import ONE_AT_A_TIME, Registry, place_of, sweep
-from components.remote.ssh import Host, PhoneError, Session, UnreachableError, connect
-from components.remote.tunnel import tunnel
-from components.services.activity import at_work
 
 # A hidden input: whether this is a preview.
 _PREVIEW = "__preview"

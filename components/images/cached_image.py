@@ -15,13 +15,14 @@ from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
 from components.compose.image_names import hub_repository
 from components.dynamic import Provider, echo
-from . import arrivals
-from .architecture import builds, choose
-from .registry_api import RegistryApi
-from .registry_container import CONTAINER
-from .registry import Registry, place_of
 from components.remote.ssh import Host, PhoneError, Session, connect
 from components.services.activity import at_work
+
+from . import arrivals
+from .architecture import builds, choose
+from .registry import Registry, place_of
+from .registry_api import RegistryApi
+from .registry_container import CONTAINER
 
 # We wait for a slow uplink as long as data comes.
 STALL_SECONDS = 60.0

@@ -20,14 +20,15 @@ from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
 from components.compose.image_names import registry_of, untagged
 from components.dynamic import Provider, echo, echo_once
-from . import arrivals, manifests, registry_login
-from .manifests import Manifest, for_platforms
-from .registry_api import RegistryApi
-from .upstream import RefusedError, Upstream, places
-from .registry import ONE_AT_A_TIME, PULL_SECONDS, Registry, place_of, pull, sweep
 from components.remote.engine_api import EngineError, engine
 from components.remote.ssh import Host, PhoneError, connect
 from components.services.activity import at_work
+
+from . import arrivals, manifests, registry_login
+from .manifests import Manifest, for_platforms
+from .registry import ONE_AT_A_TIME, PULL_SECONDS, Registry, place_of, pull, sweep
+from .registry_api import RegistryApi
+from .upstream import RefusedError, Upstream, places
 
 PARALLEL = 16
 Phone = Mapping[str, Any]

@@ -15,16 +15,16 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
-from components.project.hints import hint
-
 from components.compose.image_names import familiar
 from components.dynamic import Provider, echo, echo_once
 from components.dynamic.memo import once
-from .architecture import is_described, named
-from .registry_login import host_of, sent_with
+from components.project.hints import hint
 from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
+
+from .architecture import is_described, named
+from .registry_login import host_of, sent_with
 
 # Services of one run that have the same image get the same answer.
 SAME_SECONDS = 60.0

@@ -13,13 +13,13 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
-from components.project.hints import hint
-
 from components.dynamic import Provider, echo_once
-from .image import RESTORED, is_lost
+from components.project.hints import hint
 from components.remote.engine_api import engine
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import Access
+
+from .image import RESTORED, is_lost
 
 # Registries allow a client only so many requests at a time.
 AT_ONCE = 8

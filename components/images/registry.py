@@ -14,18 +14,18 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, ReadResult, Resource, UpdateResult
 
-from components.project.hints import hint
-
 from components.dynamic import Provider, echo, echo_once, repair_hint, run_script
+from components.project.hints import hint
+from components.remote.engine_api import Engine, EngineError, engine, failure_in
+from components.remote.ssh import Host, PhoneError, Session, UnreachableError, connect
+from components.remote.swarm_api import wait_until
+from components.services.convergence import log_lines
+
 from .registry_api import RegistryApi
 from .registry_container import CONTAINER, VOLUME, stop, uninstall
 from .registry_place import RegistryPlace, lost
 from .registry_spec import IMAGE, MARK, container, copy_login, place_of
 from .upstream import HUB
-from components.remote.engine_api import Engine, EngineError, engine, failure_in
-from components.remote.ssh import Host, PhoneError, Session, UnreachableError, connect
-from components.remote.swarm_api import wait_until
-from components.services.convergence import log_lines
 
 # The time to pull the registry's image over a phone's wifi.
 PULL_SECONDS = 900.0

@@ -13,14 +13,15 @@ import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, Resource, UpdateResult
 
 from components.dynamic import Provider, echo_once
-from . import arrivals
-from .receiver import Receiver
-from .sending import send
-from .wanted import Wanted
 from components.pulumi_compat import recorded_inputs
 from components.remote.logins import connect
 from components.remote.ssh import Host, PhoneError
 from components.services.activity import at_work
+
+from . import arrivals
+from .receiver import Receiver
+from .sending import send
+from .wanted import Wanted
 
 # Prints the way from the phone to this computer.
 _WAY = 'ip route get "$(echo "${SSH_CONNECTION%% *}" | cut -d % -f 1)"'

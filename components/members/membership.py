@@ -17,14 +17,24 @@ from pulumi.dynamic import CreateResult, DiffResult, ReadResult, Resource, Updat
 from components.compose.names import DRAINED_LABEL
 from components.dynamic import Provider, echo, echo_once, plan_words
 from components.dynamic.memo import once
-from . import joining, leaving, unlisted
-from components.services.settling import await_tasks
 from components.phones.survey import outdated, recent
 from components.remote.engine_api import Engine, NoLeaderError, NotManagerError
 from components.remote.host_cache import remember
 from components.remote.ssh import Host, PhoneError
-from components.remote.swarm_api import ELECTION_LOOK_SECONDS, Access, NoManagerError, any_manager, hosts_of, manager_of, nodes_by_id, update_node
+from components.remote.swarm_api import (
+    ELECTION_LOOK_SECONDS,
+    Access,
+    NoManagerError,
+    any_manager,
+    hosts_of,
+    manager_of,
+    nodes_by_id,
+    update_node,
+)
+from components.services.settling import await_tasks
 from components.volumes.in_swarm import volume_labels
+
+from . import joining, leaving, unlisted
 
 T = TypeVar("T")
 

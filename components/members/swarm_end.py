@@ -14,11 +14,12 @@ from pulumi.dynamic import CheckResult, CreateResult, Resource
 
 from components.dynamic import Provider, echo_once, lab_lock
 from components.dynamic.revisions import LINEAGE, newest
-from . import joining, leaving
 from components.pulumi_compat import recorded_inputs
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import Access, hosts_of, leader_of, manager_of
 from components.services.stopping import stop_all
+
+from . import joining, leaving
 
 PARALLEL = 32
 

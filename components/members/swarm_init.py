@@ -10,14 +10,23 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, ReadResult, Resource, UpdateResult
 
-from components.project.hints import hint
-
 from components.dial import ELECTION_SECONDS, WAYS_OUT
 from components.dynamic import Provider, echo, echo_once, plan_words
-from . import quorum, taking_over
+from components.project.hints import hint
 from components.remote.engine_api import Engine, engine
 from components.remote.ssh import Host, PhoneError
-from components.remote.swarm_api import LISTEN, any_manager, cluster_id, hosts_of, managers_seen, swarm_state, update_spec, wait_until
+from components.remote.swarm_api import (
+    LISTEN,
+    any_manager,
+    cluster_id,
+    hosts_of,
+    managers_seen,
+    swarm_state,
+    update_spec,
+    wait_until,
+)
+
+from . import quorum, taking_over
 
 RENEWAL_SECONDS = 60.0
 MANAGERS_THAT_BEAR_A_LOSS = 3

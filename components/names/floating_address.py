@@ -9,9 +9,15 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
 
+from components.dynamic import (
+    Provider,
+    changed_keys,
+    echo_once,
+    plan_words,
+    repair_hint,
+    run_script,
+)
 from components.project.hints import hint
-
-from components.dynamic import Provider, changed_keys, echo_once, plan_words, repair_hint, run_script
 from components.remote.ssh import Host, PhoneError, UnreachableError, connect
 
 SCRIPT = "floating_address.sh"

@@ -9,9 +9,8 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
 
-from components.project.hints import hint
-
 from components.dynamic import Provider, echo_once, plan_words, repair_hint, run_script
+from components.project.hints import hint
 from components.remote import shell
 from components.remote.ssh import Host, PhoneError, UnreachableError, connect
 

@@ -23,15 +23,21 @@ from pulumi.dynamic import (
     UpdateResult,
 )
 
+from components.dynamic import (
+    Provider,
+    changed_keys,
+    echo_once,
+    plan_words,
+    repair_hint,
+    run_script,
+)
 from components.project.hints import hint
-
-from . import docker_config, wifi
-from components.dynamic import Provider, changed_keys, echo_once, plan_words, repair_hint, run_script
-from . import access, admission, aspects, daemon_json
-from .admission import Admission
-from .survey import Survey, outdated, recent, survey
 from components.remote.logins import connect
 from components.remote.ssh import Host, PhoneError, UnreachableError
+
+from . import access, admission, aspects, daemon_json, docker_config, wifi
+from .admission import Admission
+from .survey import Survey, outdated, recent, survey
 from .wifi import Wifi
 
 # Secret inputs that a repair needs. They are in no output, so that no read writes them to the

@@ -15,14 +15,14 @@ import paramiko
 import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, Resource, UpdateResult
 
-from components.project.hints import hint
-
 from components.dynamic import Provider, echo, echo_once, plan_words, run_script
-from . import access
-from .admission import Admission, apply, public_key
+from components.project.hints import hint
 from components.remote import shell
 from components.remote.logins import connect
 from components.remote.ssh import Host, PhoneError
+
+from . import access
+from .admission import Admission, apply, public_key
 
 FOUND = ("docker_enabled", "docker_running", "in_docker_group")
 

@@ -9,16 +9,16 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
-from components.project.hints import hint
-
 from components.dynamic import Provider, changed_keys, echo, echo_once, run_script
 from components.images.registry_container import uninstall
-from . import daemon_json
+from components.project.hints import hint
 from components.remote import shell
 from components.remote.engine_api import Engine
 from components.remote.logins import connect
 from components.remote.ssh import Host, PhoneError, Session, UnreachableError
 from components.services.stopping import TASK_LABEL
+
+from . import daemon_json
 
 SCRIPT = "daemon_json.sh"
 # A change restarts Docker. If all managers restarted at once, the swarm would lose its majority.

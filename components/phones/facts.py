@@ -8,9 +8,10 @@ import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, ReadResult, Resource, UpdateResult
 
 from components.dynamic import Provider, echo_once
+from components.remote.ssh import Host, PhoneError
+
 from . import docker_faults
 from .survey import read_facts, recent
-from components.remote.ssh import Host, PhoneError
 
 # These change all the time, so a refresh keeps the old values: otherwise every plan after it would
 # show changes. `make status` shows the present values.

@@ -11,12 +11,13 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import CheckResult, CreateResult, DiffResult, Resource, UpdateResult
 
-from .docker_config import parse_file
 from components.dynamic import Provider, echo, lab_lock
 from components.dynamic.revisions import RESTORED, REVISION, Revision, newest
-from . import access
 from components.remote.logins import connect
 from components.remote.ssh import Host, PhoneError, UnreachableError
+
+from . import access
+from .docker_config import parse_file
 
 PARALLEL = 16
 IF_A_PHONE_IS_OFF = (

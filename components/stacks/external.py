@@ -15,14 +15,14 @@ import pulumi
 from pulumi.dynamic import CheckResult, CreateResult, DiffResult, ReadResult, Resource, UpdateResult
 from pulumi.output import Unknown
 
-from components.project.hints import hint
-
 from components.dynamic import RUN_SECONDS, Provider, echo, echo_once
 from components.dynamic.memo import once
+from components.project.hints import hint
 from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
 from components.services.stack_order import closest_name
+
 from .shared_object import delete_unused
 
 # A hidden input: whether this is a preview.

@@ -9,21 +9,21 @@ from typing import Any
 
 import pulumi
 
-from components.images.built_image import BuiltImage, BuiltImageArgs
-from components.images.cached_image import CachedImage
 from components.compose import Build, Service
 from components.compose.image_names import familiar, registry_of
-from components.images.delivered_image import DeliveredImage
-from components.images.image import Image
 from components.images import image_lock
 from components.images.architecture import platform_of, to_build
 from components.images.build_context import Context
 from components.images.build_secrets import held
+from components.images.built_image import BuiltImage, BuiltImageArgs
+from components.images.cached_image import CachedImage
+from components.images.delivered_image import DeliveredImage
+from components.images.image import Image
 from components.images.image_lock import Lock
-from components.images.registry_login import header_for
-from components.images.registry_place import repository
 from components.images.locked_images import LockedImages
 from components.images.registry import Registry
+from components.images.registry_login import header_for
+from components.images.registry_place import repository
 from components.services.placement import Node, candidates
 from components.services.service_args import Conceal
 from components.swarm import Swarm

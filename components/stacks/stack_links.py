@@ -9,10 +9,11 @@ from typing import Any
 import pulumi
 
 from components.compose import Service, StackSpec
-from .external import External, Made
 from components.services.stack_order import Plan, Thing, closest_name, objects_by_kind
-from .shared_object import SharedObject
 from components.swarm import Swarm
+
+from .external import External, Made
+from .shared_object import SharedObject
 
 
 @dataclass(frozen=True, kw_only=True)

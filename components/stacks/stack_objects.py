@@ -10,11 +10,12 @@ import pulumi
 import pulumi_docker as docker
 
 from components.compose import Content, Network, StackSpec
-from .kept_network import KeptNetwork
 from components.remote.swarm_api import Access
 from components.services.adoption import network_spec
 from components.services.fingerprints import content_name, fingerprint, network_mark
 from components.services.service_args import Conceal
+
+from .kept_network import KeptNetwork
 from .taken_over import either
 from .templated_content import TemplatedContent, TemplatedContentArgs
 

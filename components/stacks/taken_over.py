@@ -22,6 +22,7 @@ from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of, wait_until
 from components.services import leftovers
 from components.services.adoption import fits
+
 from .templated_content import TemplatedContentProvider
 
 

@@ -14,12 +14,12 @@ from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
-from components.project.hints import hint
-
 from components.dynamic import Provider, echo, echo_once, plan_words, run_script
 from components.phones.copy_places import are_external
+from components.project.hints import hint
 from components.remote import shell
 from components.remote.ssh import Host, PhoneError, UnreachableError, connect
+
 from .on_phones import FILES
 
 SETUP = "copies_setup.sh"

@@ -10,11 +10,12 @@ from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
 
 from components.compose.units import SECOND
 from components.dynamic import Provider, echo, echo_once
-from components.services.settling import await_tasks
 from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
+from components.services.settling import await_tasks
 from components.services.stopping import drain
+
 from . import in_swarm
 from .locating import MOVING
 

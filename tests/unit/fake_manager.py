@@ -9,10 +9,10 @@ from typing import Any
 
 import pytest
 
-from components.stacks import external, rollout
-from components.images import image
 from components.dynamic import memo
+from components.images import image
 from components.remote.engine_api import EngineError
+from components.stacks import external, rollout
 
 ACCESS = {"managers": [], "swarm_id": "s"}
 

@@ -10,8 +10,7 @@ from typing import Any
 
 import pytest
 
-from components.members import membership, swarm_end, swarm_init
-from components.members import joining, leaving, unlisted
+from components.members import joining, leaving, membership, swarm_end, swarm_init, unlisted
 from components.remote import swarm_api as managers
 from components.remote.engine_api import EngineError
 from components.remote.ssh import Host, UnreachableError

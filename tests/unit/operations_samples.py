@@ -10,7 +10,7 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import Any
 
-from cloudlet.operations.archive import Backup
+from cloudlet.operations.backup.archive import Backup
 from cloudlet.operations.labs import Lab, hosts
 from cloudlet.operations.nodes import Node
 from cloudlet.operations.pulumi_cli import PulumiStack

@@ -7,9 +7,9 @@ from typing import Any
 
 import pulumi
 
+from components.members.swarm_init import SwarmSettings
 from components.phone import PhoneArgs, Wifi
 from components.remote.ssh import Host
-from components.members.swarm_init import SwarmSettings
 
 PASSWORD, WIFI_PASSWORD = "phone-pass", "wifi-pass-word"
 SETTINGS = SwarmSettings(

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from datetime import UTC, datetime
 from typing import Any
 
-from cloudlet.operations import running
+from cloudlet.operations.services import running
 from tests.unit.operations_samples import manager, node
 
 NOW = 1_800_000_000.0

@@ -15,6 +15,6 @@ _FOLDER = options.not_empty("a folder", app="apps/notes")
 @options.stack
 def run(app: tuple[str, ...], name: str, stack: str) -> None:
     """Check a compose folder or its files, and add it to the lab."""
-    from cloudlet.operations.add import add
+    from cloudlet.operations.configuration.add import add
 
     add(prepare.stack(stack), [*map(Path, app)], name, here().root, echo)

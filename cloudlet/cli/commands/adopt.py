@@ -14,8 +14,8 @@ from components.project.hints import hint, option_hint
 @options.stack
 def run(phone: str | None, every: bool, cable: str | None, yes: bool, stack: str) -> None:
     """Make the first contact with one phone, or with all, over USB."""
-    from cloudlet.operations.adopt import CABLE, adopt
-    from cloudlet.operations.adopt_all import adopt_all
+    from cloudlet.operations.phones.adopt import CABLE, adopt
+    from cloudlet.operations.phones.adopt_all import adopt_all
 
     if every and (phone or cable):
         extra = option_hint("phone", phone) if phone else option_hint("usb", cable or "")

@@ -13,8 +13,8 @@ from cloudlet.cli.root import Section, command, echo
 @options.stack
 def run(file: Path | None, volumes: str, yes: bool, stack: str) -> None:
     """Save the lab and its volumes in one encrypted file."""
-    from cloudlet.operations.backup import back_up
-    from cloudlet.operations.volumes import size
+    from cloudlet.operations.backup.backup import back_up
+    from cloudlet.operations.volumes.inventory import size
 
     file = back_up(prepare.lab(stack), file, echo, yes=yes, wanted=volumes)
     print(f"wrote {file}, {size(file.stat().st_size)}")

@@ -6,6 +6,6 @@ from cloudlet.cli.root import Section, command, echo
 @options.stack
 def run(stack: str) -> None:
     """Check that the newest scheduled copies can be restored."""
-    from cloudlet.operations import copies
+    from cloudlet.operations.volumes import copies
 
     copies.check(prepare.lab(stack), echo)

@@ -8,7 +8,7 @@ from cloudlet.cli.root import Section, command, echo
 @options.stack
 def run(phone: str, seconds: float | None, stack: str) -> None:
     """Reboot a phone, and wait until it is back in the swarm."""
-    from cloudlet.operations import reboot
+    from cloudlet.operations.phones import reboot
 
     took = reboot.drill(prepare.lab(stack), phone, echo, seconds or reboot.SECONDS)
     print(f"{phone} was back in the swarm {took:.0f} s after its reboot")

@@ -42,7 +42,7 @@ def run(
 ) -> None:
     """Run a command in a task of a service; without one, `sh`."""
     prepare.load_less()
-    from cloudlet.operations import task_exec
+    from cloudlet.operations.services import task_exec
 
     # A terminal would change the line ends of a dump that goes into a file.
     terminal = sys.stdin.isatty() and sys.stdout.isatty() and not no_tty

@@ -17,7 +17,7 @@ def run(service: str, port: str, phone: str, stack: str) -> None:
     The service need not publish PORT. Your computer uses the same number if it is free, or LOCAL.
     """
     prepare.load_less()
-    from cloudlet.operations import forward
+    from cloudlet.operations.services import forward
 
     local, _, inside = port.rpartition(":")
     ports = int(local) if local else None, int(inside)

@@ -28,7 +28,7 @@ from cloudlet.cli.root import Section, command
 def run(service: str, since: str, tail: str, no_follow: bool, timestamps: bool, stack: str) -> int:
     """Print and follow the log of a service, or of a whole stack."""
     prepare.load_less()
-    from cloudlet.operations import logs
+    from cloudlet.operations.services import logs
 
     wanted = logs.Wanted(since=since, tail=tail, follow=not no_follow, timestamps=timestamps)
     return logs.show(prepare.reach(stack), service, wanted)

@@ -14,6 +14,6 @@ _BOTH = options.not_empty("a volume and a phone", volume="go_coffee_postgres", p
 @options.stack
 def run(volume: str, phone: str, no_copy: bool, yes: bool, stack: str) -> None:
     """Move a volume with its services to a different phone."""
-    from cloudlet.operations.move import move
+    from cloudlet.operations.volumes.move import move
 
     move(prepare.lab(stack), volume, phone, echo, copy=not no_copy, yes=yes)

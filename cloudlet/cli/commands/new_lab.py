@@ -4,8 +4,8 @@ import click
 
 from cloudlet.cli import prepare
 from cloudlet.cli.root import Section, command, echo
+from cloudlet.operations.configuration.lab_file import QUESTIONS
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.lab_file import QUESTIONS
 from cloudlet.operations.pulumi_cli import PulumiStack
 from components.project.hints import hint
 
@@ -20,7 +20,7 @@ _ANSWERS = [
 @click.option("--stack", hidden=True, expose_value=False, help="Released, and without effect.")
 def run(name: str, **answers: str | None) -> None:
     """Ask a few questions, and write a file for real phones."""
-    from cloudlet.operations.new_lab import new_lab
+    from cloudlet.operations.configuration.new_lab import new_lab
 
     if not re.fullmatch(r"[a-z0-9][a-z0-9-]{0,61}", name):
         raise OperationError(

@@ -14,7 +14,7 @@ from cloudlet.cli.root import Section, command
 def run(service: str | None, as_json: bool, stack: str) -> None:
     """List the services, or the tasks of one service or stack."""
     prepare.load_less()
-    from cloudlet.operations import ps, running, service_names
+    from cloudlet.operations.services import ps, running, service_names
 
     reach = prepare.reach(stack)
     _, found = running.ask(reach.managers)

@@ -8,6 +8,6 @@ from cloudlet.cli.root import Section, command, echo
 @options.stack
 def run(phone: str, yes: bool, stack: str) -> None:
     """If most managers are lost, let one continue alone."""
-    from cloudlet.operations.recover import recover
+    from cloudlet.operations.swarm.recover import recover
 
     recover(prepare.lab(stack), phone, echo, yes=yes)

@@ -7,6 +7,6 @@ from cloudlet.cli.root import Section, command, echo
 @options.stack
 def run(service: str, stack: str) -> None:
     """Replace the tasks of a service or stack, and wait for them."""
-    from cloudlet.operations.restart import restart
+    from cloudlet.operations.services.restart import restart
 
     restart(prepare.reach(stack), service, echo)

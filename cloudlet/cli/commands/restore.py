@@ -18,7 +18,8 @@ from components.project.hints import hint, option_hint
 @options.stack
 def run(file: str, volumes: str, phone: str, at: str, show: bool, yes: bool, stack: str) -> None:
     """Restore a backup's file, or scheduled copies of volumes."""
-    from cloudlet.operations import copy_restore, restore
+    from cloudlet.operations.backup import restore
+    from cloudlet.operations.volumes import copy_restore
 
     if file and (at or show):
         raise OperationError(

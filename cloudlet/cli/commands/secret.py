@@ -2,7 +2,7 @@ import click
 
 from cloudlet.cli import daily_options, options, prepare
 from cloudlet.cli.root import Section, command
-from cloudlet.operations import lab_secrets
+from cloudlet.operations.configuration import lab_secrets
 from cloudlet.operations.errors import OperationError
 from components.project.hints import hint
 

@@ -12,6 +12,6 @@ from cloudlet.cli.root import Section, command
 @options.stack
 def run(phone: str, cmd: tuple[str, ...], stack: str) -> None:
     """Open a shell on a phone, or run a command there."""
-    from cloudlet.operations import ssh_command
+    from cloudlet.operations.phones import ssh_command
 
     ssh_command.become(prepare.lab(stack).host(phone), cmd, terminal=sys.stdin.isatty())

@@ -15,14 +15,14 @@ from cloudlet.cli.root import Section, command
 def run(check: bool, as_json: bool, html: Path | None, stack: str) -> int:
     """Say whether the lab is well, and print a table of all phones."""
     prepare.load_less()
-    from cloudlet.operations import health, health_report
     from cloudlet.operations.labs import open_without_secrets
+    from cloudlet.operations.monitoring import health, health_report
 
     seen = health.look(*open_without_secrets(prepare.stack(stack)))
     problems = health.problems(seen)
     print((health_report.as_json if as_json else health_report.text)(seen, problems))
     if html is not None:
-        from cloudlet.operations import page_file
+        from cloudlet.operations.monitoring import page_file
 
         page_file.write(html, seen, problems)
         print(f"wrote {html}", file=sys.stderr if as_json else sys.stdout)

@@ -8,7 +8,7 @@ from cloudlet.cli.root import Section, command, echo
 @options.stack
 def run(yes: bool, stack: str) -> int:
     """Replace an old state by one from the running lab, then `up`."""
-    from cloudlet.operations.take_over import forget_state
+    from cloudlet.operations.lifecycle.take_over import forget_state
 
     lab = prepare.lab(stack)
     forget_state(lab, echo, yes=yes)

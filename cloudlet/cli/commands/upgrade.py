@@ -11,8 +11,8 @@ from cloudlet.cli.root import Section, command, echo
 @options.stack
 def run(phone: str, seconds: float | None, yes: bool, stack: str) -> None:
     """Install newer packages on one phone after the other."""
-    from cloudlet.operations.reboot import SECONDS
-    from cloudlet.operations.upgrade import upgrade
+    from cloudlet.operations.phones.reboot import SECONDS
+    from cloudlet.operations.phones.upgrade import upgrade
 
     done = upgrade(prepare.lab(stack), phone, echo, seconds=seconds or SECONDS, yes=yes)
     newest = f"{phone} has" if phone else "all phones have"

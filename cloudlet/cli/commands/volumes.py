@@ -6,6 +6,6 @@ from cloudlet.cli.root import Section, command
 @options.stack
 def run(stack: str) -> None:
     """List volumes with their phones, sizes, services and copies."""
-    from cloudlet.operations import homes
+    from cloudlet.operations.volumes import homes
 
     print(homes.listing(prepare.lab(stack)))

@@ -12,7 +12,7 @@ from pathlib import Path
 from labkit import BACKUP_PASSPHRASE, Lab
 from released import RECORDED
 
-from cloudlet.operations import archive
+from cloudlet.operations.backup import archive
 
 # What only looked something up, and is not needed with a lock or with this release.
 LOOKED_UP = ("cloudlet:Scale::", "cloudlet:Image::")

@@ -45,7 +45,7 @@ def refresh_up(lab: Lab) -> None:
 def end_of_up(lab: Lab) -> str:
     """What `cloudlet up` prints after Pulumi. That command itself would start the lab dev."""
     code = (
-        "import pathlib, sys; from cloudlet.operations import after_up; "
+        "import pathlib, sys; from cloudlet.operations.lifecycle import after_up; "
         "after_up.show(after_up.PulumiStack(name='dev', config_file=pathlib.Path(sys.argv[1])))"
     )
     command = [sys.executable, "-c", code, str(lab.config)]

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from cloudlet import lifecycle
-from cloudlet.operations import after_up
+from cloudlet.operations.lifecycle import after_up
 from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.layout import Layout
 

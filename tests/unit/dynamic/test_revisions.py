@@ -7,11 +7,11 @@ from typing import Any
 
 import pytest
 
-from cloudlet.operations import state_edits
+from cloudlet.operations.lifecycle import state_edits
 from components.dynamic import lab_lock
 from components.dynamic.revisions import Stamp
-from components.remote.ssh import Host, PhoneError
 from components.phones.roll_call import RollCallProvider
+from components.remote.ssh import Host, PhoneError
 
 NAMES = ("m1", "m2", "m3")
 NEWS = {

@@ -5,7 +5,6 @@ from __future__ import annotations
 import pytest
 from pulumi.output import Unknown
 
-from components.stacks.compatibility import CompatibilityProvider
 from components.compose import Build, Placement
 from components.images.architecture import (
     choose,
@@ -18,6 +17,7 @@ from components.images.architecture import (
 )
 from components.remote.ssh import PhoneError
 from components.services.placement import Node
+from components.stacks.compatibility import CompatibilityProvider
 
 OLD = Node(name="old", role="worker", architecture="armv7l")
 NEW = Node(name="new", role="manager", architecture="aarch64")

@@ -13,8 +13,8 @@ from fake_registry import HOST, Registry
 from pulumi.output import Unknown
 
 from components.images import built_image
-from components.images.built_image import BuiltImageProvider
 from components.images.builder import BuildError, Order, Ways
+from components.images.built_image import BuiltImageProvider
 from components.remote import tunnel
 from components.remote.ssh import Host, PhoneError, Result, UnreachableError
 

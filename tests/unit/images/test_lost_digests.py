@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from fake_manager import ACCESS, Manager, talking
 
-from cloudlet.operations.state_edits import with_images_to_check
+from cloudlet.operations.lifecycle.state_edits import with_images_to_check
 from components.images import locked_images
 from components.images.image import ImageProvider
 from components.remote.engine_api import EngineError

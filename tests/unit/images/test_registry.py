@@ -18,9 +18,9 @@ from fake_registry import HOST
 from needed_programs import needed
 
 from components.images import registry
+from components.images.registry import RegistryProvider, container
 from components.images.registry_login import header
 from components.images.registry_place import RegistryPlace, repository
-from components.images.registry import RegistryProvider, container
 from components.remote import shell
 from components.remote.engine_api import EngineError
 from components.remote.ssh import Host, PhoneError, Result, Session, UnreachableError

@@ -11,13 +11,12 @@ from typing import Any
 import pytest
 from fake_registry import HOST
 
-from components.stacks import rollout
-from components.images import sent_images
-from components.images import arrivals
+from components.images import arrivals, sent_images
 from components.images.receiver import Receiver
+from components.images.sent_images import SentImagesProvider
 from components.images.wanted import Wanted
 from components.remote.ssh import Host, Result
-from components.images.sent_images import SentImagesProvider
+from components.stacks import rollout
 
 WIFI = "192.168.8.50 dev wlan0 src 192.168.8.11 uid 0\n"
 

@@ -10,9 +10,8 @@ from fake_swarm import Node, Swarm
 from membership_samples import PROVIDER, props, three_managers
 from pulumi.output import Unknown
 
-from components.members import membership
 from components.dynamic import memo
-from components.members import joining, leaving
+from components.members import joining, leaving, membership
 from components.remote.engine_api import EngineError, NoLeaderError
 from components.remote.ssh import PhoneError
 

@@ -8,9 +8,8 @@ import pytest
 from fake_swarm import Swarm
 from membership_samples import PROVIDER, host, props, three_managers
 
-from components.members import membership
+from components.members import leaving, membership
 from components.members.known_managers import KnownManagersProvider
-from components.members import leaving
 from components.remote import swarm_api as managers
 from components.remote.engine_api import NoLeaderError, NotManagerError
 from components.remote.ssh import PhoneError

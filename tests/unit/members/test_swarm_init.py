@@ -8,9 +8,9 @@ import pytest
 from fake_swarm import SWARM, Node, Swarm
 
 from components.members import swarm_init
+from components.members.swarm_init import SwarmInitProvider
 from components.remote import swarm_api as managers
 from components.remote.ssh import Host, PhoneError
-from components.members.swarm_init import SwarmInitProvider
 
 PROVIDER = SwarmInitProvider()
 SETTINGS = {

@@ -12,7 +12,7 @@ import pulumi
 import pytest
 
 from cloudlet import lab_files, lab_inputs
-from cloudlet.operations import https_status
+from cloudlet.operations.monitoring import https_status
 from components import config
 from components.config.model import SECRET_KEYS
 from components.names import certificates, proxy

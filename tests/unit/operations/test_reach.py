@@ -97,11 +97,16 @@ def test_pulumi_reads_a_file_that_is_unusual_or_wrong(stack: PulumiStack, change
 @pytest.mark.parametrize(
     ("modules", "slow"),
     [
-        ("ps, reach, service_names, task_exec, logs, after_up", {"pulumi", "pydantic"}),
-        ("health_report", {"pulumi", "jsonschema"}),
+        (
+            "reach services.ps services.service_names services.task_exec services.logs "
+            "lifecycle.after_up",
+            {"pulumi", "pydantic"},
+        ),
+        ("monitoring.health_report", {"pulumi", "jsonschema"}),
     ],
 )
 def test_daily_commands_load_no_slow_library(modules: str, slow: set[str]) -> None:
-    code = f"import sys; from cloudlet.operations import {modules}; print(*sys.modules)"
+    names = ", ".join(f"cloudlet.operations.{name}" for name in modules.split())
+    code = f"import sys, {names}; print(*sys.modules)"
     printed = subprocess.check_output([sys.executable, "-c", code], cwd=ROOT, text=True)
     assert not slow & set(printed.split())

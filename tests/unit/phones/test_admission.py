@@ -9,10 +9,9 @@ from typing import Any
 
 import pytest
 
-from components.phones import condition
-from components.phones.condition import ConditionProvider
-from components.phones import admission, aspects
+from components.phones import admission, aspects, condition
 from components.phones.admission import Admission
+from components.phones.condition import ConditionProvider
 from components.remote.ssh import AuthenticationError, Host, PhoneError, UnreachableError
 
 HOST = Host(name="phone-9", host="h", port=22, user="cloudlet", key_file="k")

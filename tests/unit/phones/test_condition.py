@@ -8,9 +8,8 @@ from typing import Any
 
 import pytest
 
-from components.phones import condition
+from components.phones import aspects, condition
 from components.phones.condition import ConditionProvider
-from components.phones import aspects
 from components.phones.survey import Firewall, Survey, WifiSeen, parse
 from components.remote.ssh import Host, PhoneError, UnreachableError
 

@@ -9,9 +9,9 @@ import pytest
 from phone_samples import phone_args
 
 from components.phones import step
+from components.phones.step import Script, StepProvider
 from components.remote import shell
 from components.remote.ssh import LOST, PhoneError, Result
-from components.phones.step import Script, StepProvider
 
 HOST = phone_args("one").host
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from components.phones import wifi
-from components.remote.ssh import LOST, Host, PhoneError, Result, UnreachableError
 from components.phones.wifi import NONE, Static, Wifi, WifiProvider, join
+from components.remote.ssh import LOST, Host, PhoneError, Result, UnreachableError
 
 HOST = Host(name="phone-7", host="h", port=22, user="cloudlet", key_file="k")
 STATIC = Static(

@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 
-from cloudlet.operations import archive
+from cloudlet.operations.backup import archive
 from components.images import image_lock
 
 ROOT = Path(__file__).parents[3]

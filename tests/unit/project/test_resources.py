@@ -13,8 +13,8 @@ from phone_samples import PASSWORD, SETTINGS, WIFI_PASSWORD, phone_args
 from recorder import ANSWERS, HOST_KEY, Recorder, run
 
 from components import compose
-from components.members.docker_host import provider
 from components.images.image_lock import Locked
+from components.members.docker_host import provider
 from components.phone import Phone
 from components.phones import battery
 from components.services.fingerprints import fingerprint, spec_digest

@@ -6,10 +6,10 @@ from typing import Any
 
 import pytest
 
-from components.services import settling
 from components.remote import swarm_api as managers
 from components.remote.engine_api import Engine, NoLeaderError
 from components.remote.ssh import PhoneError
+from components.services import settling
 
 
 def service(name: str, replicas: int, **update: str) -> dict[str, Any]:

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 from pulumi.output import UNKNOWN
 
-from components.stacks.compatibility import problems
 from components.compose import load
+from components.stacks.compatibility import problems
 
 FILE = Path(__file__).parents[3] / "stacks" / "database" / "stack.yml"
 

@@ -8,11 +8,11 @@ from typing import Any
 import pytest
 from fake_manager import ACCESS, Manager, talking
 
-from components.stacks import external, rollout
-from components.images import image
 from components import scale
+from components.images import image
 from components.remote.engine_api import EngineError
 from components.remote.ssh import PhoneError
+from components.stacks import external, rollout
 
 DIGEST = f"sha256:{'a' * 64}"
 DIGEST_A, DIGEST_B = "a" * 16, "b" * 16

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from components.compose import Content, StackSpec
-from components.stacks.fixed_names import FixedNamesProvider, fixed
 from components.remote.ssh import PhoneError
+from components.stacks.fixed_names import FixedNamesProvider, fixed
 
 
 def stack(name: str, data: bytes, *, pinned: bool = True) -> dict[str, object]:

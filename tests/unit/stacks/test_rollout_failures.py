@@ -8,9 +8,9 @@ from typing import Any
 import pytest
 from fake_manager import ACCESS, Manager, talking
 
-from components.stacks import rollout
 from components.remote.ssh import PhoneError
 from components.services import waiting as converging
+from components.stacks import rollout
 
 
 @pytest.fixture

@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 from fake_manager import ACCESS, Manager, talking
 
-from components.stacks import rollout
 from components.services import waiting as converging
+from components.stacks import rollout
 
 FIRST, NOW, EDITED = "1" * 16, "2" * 16, "3" * 16
 # As the docker provider wrote it, and as this release would.

@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from components.remote.ssh import PhoneError
-from components.stacks.rollout import RolloutProvider
 from components.services.convergence import explain, judge
+from components.stacks.rollout import RolloutProvider
 
 RUN = {"JobIteration": {"Index": 7}}
 

@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
-from components.stacks import external, shared_object
 from components.remote.engine_api import EngineError
 from components.remote.ssh import PhoneError
+from components.stacks import external, shared_object
 
 NAMESPACE = "com.docker.stack.namespace"
 ACCESS = {"managers": [{"name": "pixel"}], "swarm_id": "s"}

@@ -12,11 +12,11 @@ from phone_samples import SETTINGS, phone_args
 from recorder import Recorder, run
 
 from components import compose
-from components.members.docker_host import provider
 from components.images.build_context import Context
-from components.images.registry_place import RegistryPlace
-from components.phone import Phone
 from components.images.registry import Registry, RegistryArgs
+from components.images.registry_place import RegistryPlace
+from components.members.docker_host import provider
+from components.phone import Phone
 from components.stack import Stack, StackArgs
 from components.swarm import Member, Swarm, SwarmArgs
 

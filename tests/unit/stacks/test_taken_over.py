@@ -8,13 +8,13 @@ from typing import Any
 import pytest
 from fake_manager import ACCESS, Manager
 
-from components.images import image
-from components.stacks import taken_over, templated_content
 from components.compose import Network
 from components.compose.names import NAMESPACE_LABEL
 from components.dynamic import memo
+from components.images import image
 from components.remote.swarm_api import NoManagerError
 from components.services.adoption import fits, network_spec, sparing_tasks
+from components.stacks import taken_over, templated_content
 from components.stacks.taken_over import TakenOverProvider
 
 LABELS = {NAMESPACE_LABEL: "shop"}

@@ -5,13 +5,13 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from cloudlet.operations import move
 from cloudlet.operations.errors import OperationError
+from cloudlet.operations.volumes import move
 from components.remote.ssh import Host, PhoneError
-from components.volumes.volume_homes import VolumesProvider
 from components.volumes import on_phones
 from components.volumes.groups import Group
 from components.volumes.locating import Holding, HomeError, Inventory
+from components.volumes.volume_homes import VolumesProvider
 
 DATA = "shop_data"
 IN_USE = Holding(users=frozenset({"shop_db"}))

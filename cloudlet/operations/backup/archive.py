@@ -1,0 +1,291 @@
+"""The format of a backup: one file, encrypted by `age` with a passphrase.
+
+``age -d FILE | tar -xz`` opens it, too, so a backup does not depend on this program. The files of a
+volume are a tar in parts: ``cat volumes/phone-1/go_coffee_postgres/* | tar -x``. So no computer
+needs memory or disk for a whole volume at once.
+"""
+
+from __future__ import annotations
+
+import gzip
+import io
+import json
+import tarfile
+import time
+import zlib
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from functools import partial
+from itertools import groupby
+from operator import itemgetter
+from pathlib import Path
+from typing import Any
+
+from cloudlet.operations.errors import OperationError
+
+from . import age_file
+
+# Format 1 has no volumes.
+FORMAT = 2
+_ABOUT = "backup.json"
+_STATE = "state.json"
+_SWARM = "swarm.tar.gz"
+_VOLUMES = "volumes"
+_PART = 8 * 1024 * 1024
+_PIECE = 64 * 1024
+# A higher level would be slower than a phone's wifi.
+_COMPRESSION = 1
+
+
+@dataclass(frozen=True, kw_only=True)
+class Volume:
+    """A volume in a backup.
+
+    ``name`` is Docker's name, ``stack`` the stack whose services use it, ``phone`` where it was.
+    ``owner`` (``user:group``, as numbers) and ``mode`` are those of its folder. ``constraints`` are
+    the placement constraints of the service. ``everywhere`` says that it has a task on each phone.
+    ``size`` counts the bytes of the tar.
+    """
+
+    name: str
+    stack: str
+    phone: str
+    owner: str
+    mode: str
+    constraints: tuple[str, ...] = ()
+    everywhere: bool = False
+    size: int = 0
+
+
+@dataclass(frozen=True, kw_only=True)
+class Backup:
+    """A lab at one moment.
+
+    ``phone`` is the manager whose copy of the swarm this is, and ``node_id`` its node. ``state`` is
+    Pulumi's export with encrypted secrets; ``configuration`` is the text of the lab's file.
+    ``swarm`` is a gzipped tar of Docker's ``swarm`` folder. It contains keys, so all of it is
+    secret. ``volumes`` only describes the volumes; :func:`contents` reads their files.
+    """
+
+    made: datetime
+    stack: str
+    phone: str
+    swarm_id: str
+    node_id: str
+    configuration: str
+    state: Mapping[str, Any]
+    swarm: bytes
+    volumes: tuple[Volume, ...] = ()
+
+    @property
+    def day(self) -> str:
+        """The date of the backup, for a person."""
+        return f"{self.made:%Y-%m-%d %H:%M} UTC"
+
+
+def file_name(stack: str, made: datetime) -> str:
+    """The default name of the file. Every file system accepts it."""
+    return f"{stack}-{made:%Y-%m-%dT%H-%M-%SZ}.tar.gz.age"
+
+
+@contextmanager
+def reserved(file: Path) -> Generator[None]:
+    """Creates ``file`` empty, readable for its owner only, before the work starts.
+
+    If the block fails before :func:`write`, the file is deleted.
+
+    Raises:
+        OperationError: the file is there already or cannot be written.
+    """
+    try:
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.touch(mode=0o600, exist_ok=False)
+    except FileExistsError as error:
+        raise OperationError(f"{error.filename} exists already; choose a different FILE") from None
+    except OSError as error:
+        raise OperationError(f"{file} cannot be written: {error.strerror}") from None
+    try:
+        yield
+    finally:
+        if file.exists() and file.stat().st_size == 0:
+            file.unlink()
+
+
+class Writer:
+    """A backup that is being written: volumes first, then the rest."""
+
+    def __init__(self, tar: tarfile.TarFile) -> None:
+        self._tar = tar
+
+    def add_files(self, volume: Volume, pieces: Iterable[bytes]) -> int:
+        """Adds the volume's files, a tar that comes in ``pieces``; returns its size."""
+        size = 0
+        for number, part in enumerate(_parts(pieces), 1):
+            self._add(f"{_folder(volume)}/{number:06}", part)
+            size += len(part)
+        return size
+
+    def add_lab(self, backup: Backup) -> None:
+        """Adds everything else."""
+        about = {
+            "format": FORMAT,
+            "made": backup.made.isoformat(),
+            "stack": backup.stack,
+            "phone": backup.phone,
+            "swarmId": backup.swarm_id,
+            "nodeId": backup.node_id,
+            "volumes": [vars(volume) for volume in backup.volumes],
+        }
+        self._add(_ABOUT, json.dumps(about, indent=2).encode())
+        self._add(_configuration(backup.stack), backup.configuration.encode())
+        self._add(_STATE, json.dumps(backup.state).encode())
+        self._add(_SWARM, backup.swarm)
+
+    def _add(self, name: str, content: bytes) -> None:
+        member = tarfile.TarInfo(name)
+        member.size = len(content)
+        member.mode = 0o600
+        member.mtime = int(time.time())
+        self._tar.addfile(member, io.BytesIO(content))
+
+
+@contextmanager
+def writing(file: Path, secret: str) -> Generator[Writer]:
+    """Encrypts a backup with the passphrase ``secret`` into ``file``, which was reserved.
+
+    The file is complete only after the block.
+
+    Raises:
+        OperationError: the file cannot be written.
+    """
+    part = file.with_name(file.name + ".part")
+    try:
+        part.unlink(missing_ok=True)
+        part.touch(mode=0o600, exist_ok=False)
+        with part.open("wb") as raw:
+            encrypted = age_file.Writer(raw, secret)
+            with (
+                gzip.GzipFile("", "wb", _COMPRESSION, encrypted) as packed,
+                tarfile.open(fileobj=packed, mode="w|") as tar,
+            ):
+                yield Writer(tar)
+            encrypted.finish()
+        part.replace(file)
+    except OSError as error:
+        raise OperationError(f"{file} cannot be written: {error.strerror}") from None
+    finally:
+        part.unlink(missing_ok=True)
+
+
+def write(backup: Backup, file: Path, secret: str) -> None:
+    """As :func:`writing`, for a backup without volumes."""
+    with writing(file, secret) as writer:
+        writer.add_lab(backup)
+
+
+def read(file: Path, secret: Callable[[], str]) -> Backup:
+    """The backup in ``file``; ``secret`` is asked for the passphrase where it may be one.
+
+    It reads the whole file, so that damage is found before anything is restored.
+
+    Raises:
+        OperationError: there is none, the passphrase is another, or it is of a newer cloudlet.
+    """
+    members = {
+        name: b"".join(content)
+        for name, content in _members(file, secret)
+        if not name.startswith(f"{_VOLUMES}/")
+    }
+    try:
+        return _backup(members)
+    except (KeyError, TypeError, ValueError):
+        raise _unknown(file) from None
+
+
+def contents(
+    file: Path, secret: str, volumes: Iterable[Volume]
+) -> Iterator[tuple[Volume, Iterator[bytes]]]:
+    """Each of these volumes with its files, a tar in pieces. Read one before you take the next."""
+    wanted = {_folder(volume): volume for volume in volumes}
+    members = (
+        (name.rpartition("/")[0], content) for name, content in _members(file, lambda: secret)
+    )
+    for folder, parts in groupby(members, key=itemgetter(0)):
+        if folder in wanted:
+            yield wanted[folder], (piece for _, content in parts for piece in content)
+
+
+def _members(file: Path, secret: Callable[[], str]) -> Iterator[tuple[str, Iterator[bytes]]]:
+    """Each file in the archive, with its content in pieces."""
+    try:
+        with file.open("rb") as raw:
+            if raw.read(len(age_file.MAGIC)) != age_file.MAGIC:
+                raise OperationError(f"{file} is not a backup: it is not encrypted with age")
+            raw.seek(0)
+            plain = io.BufferedReader(age_file.Reader(raw, secret()))
+            with (
+                gzip.GzipFile(fileobj=plain) as packed,
+                tarfile.open(fileobj=packed, mode="r|") as tar,
+            ):
+                for member in tar:
+                    content = tar.extractfile(member)
+                    if content is not None:
+                        yield member.name, iter(partial(content.read, _PIECE), b"")
+            # The mark of the last chunk is checked at the very end.
+            while plain.read(_PIECE):
+                pass
+    except age_file.AgeError:
+        raise OperationError(
+            f"{file} cannot be opened: the passphrase is wrong, or the file is damaged"
+        ) from None
+    except (tarfile.TarError, EOFError, gzip.BadGzipFile, zlib.error):
+        raise _unknown(file) from None
+    except OSError as error:
+        raise OperationError(f"{file} cannot be read: {error.strerror}") from None
+
+
+def _backup(members: Mapping[str, bytes]) -> Backup:
+    about = json.loads(members[_ABOUT])
+    if not 1 <= about["format"] <= FORMAT:
+        raise ValueError
+    return Backup(
+        made=datetime.fromisoformat(about["made"]).astimezone(UTC),
+        stack=about["stack"],
+        phone=about["phone"],
+        swarm_id=about["swarmId"],
+        node_id=about["nodeId"],
+        configuration=members[_configuration(about["stack"])].decode(),
+        state=json.loads(members[_STATE]),
+        swarm=members[_SWARM],
+        volumes=tuple(map(_volume, about.get("volumes", ()))),
+    )
+
+
+def _volume(values: Mapping[str, Any]) -> Volume:
+    changed: dict[str, Any] = {**values, "constraints": tuple(values["constraints"])}
+    return Volume(**changed)
+
+
+def _parts(pieces: Iterable[bytes]) -> Iterator[bytes]:
+    waiting = bytearray()
+    for piece in pieces:
+        waiting += piece
+        while len(waiting) >= _PART:
+            yield bytes(waiting[:_PART])
+            del waiting[:_PART]
+    if waiting:
+        yield bytes(waiting)
+
+
+def _unknown(file: Path) -> OperationError:
+    return OperationError(f"{file} is not a backup that this version of cloudlet can read")
+
+
+def _folder(volume: Volume) -> str:
+    return f"{_VOLUMES}/{volume.phone}/{volume.name}"
+
+
+def _configuration(stack: str) -> str:
+    return f"Pulumi.{stack}.yaml"

@@ -1,0 +1,272 @@
+"""Restores a lab from a backup: its file, Pulumi's state, its volumes, the swarm on one manager.
+
+`up` does the rest: it prepares replaced phones and joins all phones again.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Mapping
+from dataclasses import dataclass, replace
+from functools import cache, partial
+from pathlib import Path
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import Lab, open_lab
+from cloudlet.operations.lifecycle import state_edits
+from cloudlet.operations.nodes import listed_by, parse
+from cloudlet.operations.parallel import gather
+from cloudlet.operations.prompts import confirm, passphrase
+from cloudlet.operations.pulumi_cli import PulumiStack
+from cloudlet.operations.swarm import sole_manager, swarm_folder
+from cloudlet.operations.volumes import volume_restore
+from components.dynamic import run_script
+from components.phones.contact import first_contact
+from components.project.hints import hint
+from components.remote.engine_api import engine
+from components.remote.ssh import AuthenticationError, Host, HostKeyError, PhoneError, connect
+from components.remote.swarm_api import cluster_id, delete_node, nodes_by_id, swarm_state
+
+from . import archive
+from .archive import Backup
+
+# Longer than we wait for a phone that is off.
+LOOK_SECONDS = 20.0
+# Docker itself waits 20 s for a leader.
+SWARM_SECONDS = 45.0
+CONTACT_SECONDS = 120.0
+LEADERLESS = "no leader"
+# Docker may have to be installed first.
+ENGINE_SECONDS = 600.0
+
+
+@dataclass(frozen=True, kw_only=True)
+class Found:
+    """The lab before the restore.
+
+    ``shown`` are the host keys of the phones that answer, ``new_keys`` those that the backup does
+    not know. ``silent`` has the reasons of phones that do not answer. ``alive``: the backup's swarm
+    still has a leader. ``known`` is the number of resources in Pulumi's present state.
+    """
+
+    shown: Mapping[str, str]
+    new_keys: Mapping[str, str]
+    silent: Mapping[str, str]
+    alive: bool
+    known: int
+
+
+def restore(
+    stack: PulumiStack, file: Path, echo: Callable[[str], None], *, yes: bool, wanted: str = ""
+) -> None:
+    """Brings the lab back as it was when ``file`` was written, after a question.
+
+    ``wanted`` names stacks and volumes as :func:`volumes.chosen` takes them. In a lab that runs,
+    only these volumes are restored. Can be run again where it was interrupted.
+
+    Raises:
+        OperationError: it is a backup of another lab, the lab lives, or the answer was no.
+        PhoneError: the phone that is to get the swarm cannot have it.
+    """
+    secret = cache(partial(passphrase, "of the backup"))
+    backup = archive.read(file, secret)
+    if backup.stack != stack.name:
+        raise OperationError(f"{file} is a backup of the lab {backup.stack}, not of {stack.name}")
+    _restore_file(stack, backup, echo)
+    lab = open_lab(stack)
+    keys = state_edits.host_keys(backup.state)
+    lab = replace(lab, hosts={name: _known(host, keys) for name, host in lab.hosts.items()})
+    target = lab.host(backup.phone)
+    found = look(lab, backup)
+    if found.alive and found.known:
+        if not wanted:
+            raise OperationError(
+                "the lab still runs, so nothing was restored; "
+                f"`{hint('status', stack=backup.stack)}` shows the lab. To restore only "
+                "volumes, name them or their stacks: "
+                f"`{hint('restore', file=str(file), volumes='…')}`"
+            )
+        # The backup may have older host keys.
+        lab = open_lab(stack)
+        volume_restore.replace_running(lab, backup, file, secret(), wanted, echo, yes=yes)
+        return
+    if target.name in found.silent and not found.alive:
+        raise OperationError(
+            f"the swarm must be restored on {target.name}, but {found.silent[target.name]}"
+        )
+    plan = volume_restore.Plan()
+    if backup.volumes and not found.alive:
+        plan = volume_restore.plan(lab, backup, wanted, found.shown.keys())
+    confirm("\n".join([question(backup, found), *plan.lines()]), yes=yes)
+    state = state_edits.as_restored(state_edits.with_images_to_check(backup.state))
+    # The phones may have changed since the backup, so `up` must look at each as at a new one.
+    for name, key in found.shown.items():
+        state = state_edits.take_over(state, name, key)
+    if not found.alive:
+        state = state_edits.as_workers(state, found.silent)
+    for name, key in found.new_keys.items():
+        if lab.configured.phones[name].host_key not in (None, key):
+            stack.set(f'cloudlet:phones["{name}"].hostKey', key)
+    stack.replace_state(state)
+    echo(f"restored Pulumi's state of {backup.day}")
+    _let_in(lab, found, echo)
+    if not found.alive:
+        hosts = {
+            name: host.with_host_key(found.new_keys.get(name, host.host_key))
+            for name, host in lab.hosts.items()
+        }
+        host = hosts[target.name]
+        # Before the swarm comes back, because it starts the services at once.
+        for phone in dict.fromkeys(phone for _, phone in plan.places):
+            _prepare(lab, hosts[phone], echo)
+        volume_restore.fill(hosts, file, secret(), plan.places, echo)
+        _restore_swarm(lab, host, backup, echo)
+        _remove_replaced(host, found.new_keys.keys() - {host.name}, echo)
+    else:
+        echo("reading the running swarm, which may have changed since the backup")
+        stack.refresh()
+    echo(
+        f"Now run `{hint('up', stack=stack.name)}`: it prepares the phones and joins them to the "
+        "swarm"
+    )
+
+
+def look(lab: Lab, backup: Backup) -> Found:
+    """Reads the present lab; changes nothing.
+
+    Raises:
+        OperationError: there is nothing to restore, or a better way than a backup.
+    """
+    answers = gather(
+        {name: partial(_shown, host) for name, host in lab.hosts.items()}, LOOK_SECONDS
+    )
+    shown = {name: key for name, key in answers.items() if not isinstance(key, PhoneError)}
+    silent = {
+        name: str(answers.get(name, f"{name} accepts a connection but does not answer; reboot it"))
+        for name in lab.hosts
+        if name not in shown
+    }
+    new_keys = {
+        name: key for name, key in shown.items() if lab.hosts[name].host_key not in ("", key)
+    }
+    # Replaced phones count, too: since the backup they may have joined a lab that still runs.
+    hosts = {name: lab.hosts[name].with_host_key(key) for name, key in shown.items()}
+    swarms = gather({name: partial(_swarm_of, host) for name, host in hosts.items()}, SWARM_SECONDS)
+    for name, swarm in swarms.items():
+        if swarm == LEADERLESS:
+            raise OperationError(
+                f"{name} still manages a swarm that has lost its majority. This swarm is newer "
+                "than the backup. To keep this swarm, run "
+                f"`{hint('recover', phone=name, stack=backup.stack)}`; to use the backup instead, "
+                f"run `docker swarm leave --force` on {name}"
+            )
+    alive = backup.swarm_id in swarms.values()
+    known = len(lab.stack.export()["deployment"].get("resources") or ())
+    return Found(shown=shown, new_keys=new_keys, silent=silent, alive=alive, known=known)
+
+
+def question(backup: Backup, found: Found) -> str:
+    """What the restore will do, for the user to confirm."""
+    lines = [f"This restores the lab {backup.stack} as it was on {backup.day}:"]
+    if found.alive:
+        lines.append("- its swarm still runs and stays as it is")
+    else:
+        lines.append(f"- the swarm, on {backup.phone}")
+    if found.known:
+        lines.append(f"- Pulumi's state, replacing the present one ({found.known} resources)")
+    else:
+        lines.append("- Pulumi's state, which is empty now")
+    for name, key in found.new_keys.items():
+        lines.append(
+            f"- {name} shows a different host key than at the backup ({key}). If you replaced "
+            f"{name},"
+        )
+        lines.append(
+            f"  `{hint('up', stack=backup.stack)}` prepares it as a new phone. If you did not, "
+            "another machine may pretend to be the phone"
+        )
+    if found.silent:
+        lines.append("These phones do not answer, so nothing is restored on them:")
+        lines += [f"- {reason}" for reason in found.silent.values()]
+    return "\n".join(lines)
+
+
+def _restore_file(stack: PulumiStack, backup: Backup, echo: Callable[[str], None]) -> None:
+    if not stack.file.exists():
+        stack.file.write_text(backup.configuration, encoding="utf-8")
+        echo(f"restored {stack.file.name} of {backup.day}")
+    elif stack.file.read_text(encoding="utf-8") != backup.configuration:
+        echo(f"{stack.file.name} has changed since {backup.day}, so it was not restored")
+
+
+def _known(host: Host, keys: Mapping[str, str]) -> Host:
+    """The phone with its host key from the backup; a newer key may belong to another phone."""
+    return host.with_host_key(keys.get(host.name, host.host_key))
+
+
+def _shown(host: Host) -> str:
+    """The host key that the phone shows; empty if none is recorded and the phone does not accept
+    our key."""
+    try:
+        with connect(host) as session:
+            return session.host_key
+    except HostKeyError as error:
+        return error.shown
+    except AuthenticationError:
+        return host.host_key
+
+
+def _swarm_of(host: Host) -> str:
+    """The id of the swarm that the phone manages; empty if it is not a manager."""
+    with engine(host) as client:
+        state = swarm_state(client)
+    if not state["ControlAvailable"]:
+        return ""
+    try:
+        listed_by(host)
+    except PhoneError:
+        return LEADERLESS
+    return cluster_id(state) or LEADERLESS
+
+
+def _let_in(lab: Lab, found: Found, echo: Callable[[str], None]) -> None:
+    """Installs our key on every replaced phone that answers.
+
+    A refresh tries to log in to all managers. After some failed logins, sshd refuses every login
+    for a while, and `up` could not reach the phone.
+    """
+    hosts = [lab.hosts[name].with_host_key(key) for name, key in found.new_keys.items()]
+    password = _password(lab)
+    asked = {host.name: partial(first_contact, host, password) for host in hosts}
+    answers = gather(asked, CONTACT_SECONDS)
+    for host in hosts:
+        answer = answers.get(host.name, PhoneError(f"{host.name} was not ready in time"))
+        echo(str(answer) if isinstance(answer, PhoneError) else f"{host.name} accepts the login")
+
+
+def _password(lab: Lab) -> str:
+    return lab.configured.password.get_secret_value() if lab.configured.password else ""
+
+
+def _prepare(lab: Lab, host: Host, echo: Callable[[str], None]) -> None:
+    echo(f"preparing {host.name} for Docker")
+    first_contact(host, _password(lab))
+    with connect(host) as session:
+        run_script(session, "engine.sh", host.user, seconds=ENGINE_SECONDS)
+
+
+def _restore_swarm(lab: Lab, host: Host, backup: Backup, echo: Callable[[str], None]) -> None:
+    _prepare(lab, host, echo)
+    echo(f"restoring the swarm of {backup.day} on {host.name}")
+    swarm_folder.put(host, backup.swarm)
+    swarm_id = sole_manager.take_over(lab, host)
+    echo(f"{host.name} leads the swarm {swarm_id} alone")
+
+
+def _remove_replaced(host: Host, phones: Collection[str], echo: Callable[[str], None]) -> None:
+    """Removes replaced phones from the managers' list, so that Swarm starts their tasks elsewhere
+    at once."""
+    with engine(host) as client:
+        for node in parse(nodes_by_id(client).values()):
+            if node.phone in phones:
+                delete_node(client, node.id)
+                echo(f"removed the old entry of {node.phone} from the managers' list")

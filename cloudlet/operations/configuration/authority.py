@@ -1,0 +1,30 @@
+"""Saves a new authority in the lab's file."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+
+from cloudlet.operations.labs import configured
+from cloudlet.operations.pulumi_cli import PulumiStack
+from components.names import certificates
+
+
+def ensure(stack: PulumiStack) -> None:
+    """Makes the authority of a lab with names, if it has none.
+
+    The authority belongs in the lab's file, because every visitor has installed its root, and the
+    state may get lost. A program cannot write that file, so this runs before Pulumi.
+
+    Raises:
+        OperationError: the lab's file has a mistake.
+    """
+    names = configured(stack).names
+    if names is None or names.authority or names.certificate:
+        return
+    made = certificates.new_authority(stack.name, names.suffix, datetime.now(UTC))
+    stack.set_secret("cloudlet:authority", made)
+    print(
+        f"wrote cloudlet:authority into {stack.file.name}. Commit this file: with a different "
+        "authority, every visitor must install a new root certificate",
+        flush=True,
+    )

@@ -1,0 +1,51 @@
+"""Asks a registry which build an image's tag means, without Docker.
+
+If the registry wants a login, it gets the one from the lab's file.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from typing import Any
+
+from cloudlet.operations.errors import OperationError
+from components.compose.image_names import familiar, registry_of
+from components.images.architecture import is_described, named
+from components.images.image_lock import Locked
+from components.images.media_types import INDEXES
+from components.images.upstream import HUB, RefusedError, Upstream, parsed, places
+
+
+def resolve(image: str, mirror: str | None = None, login: tuple[str, str] | None = None) -> Locked:
+    """The digest and the builds of an image. It asks ``mirror`` before Docker Hub.
+
+    ``login`` is a user and a password for the image's own registry; a mirror does not get it.
+
+    Raises:
+        OperationError: nobody has it; the text has each one's reason.
+    """
+    name, _, tag = familiar(image).rpartition(":")
+    reasons: list[str] = []
+    for base, repository in places(name, mirror, HUB):
+        try:
+            own = base == HUB or registry_of(image)
+            return _locked(Upstream(base, repository, login if own else None), tag)
+        except RefusedError as error:
+            reasons.append(f"{base.partition('://')[2]}: {error}")
+    raise OperationError(f"image {familiar(image)}: {'; '.join(reasons)}")
+
+
+def _locked(upstream: Upstream, tag: str) -> Locked:
+    headers, body = upstream.get(f"manifests/{tag}")
+    digest = headers.get("Docker-Content-Digest") or f"sha256:{hashlib.sha256(body).hexdigest()}"
+    manifest = parsed(body)
+    if manifest.get("mediaType", headers.get_content_type()) in INDEXES:
+        builds: list[dict[str, Any]] = [
+            each.get("platform") or {} for each in manifest.get("manifests", [])
+        ]
+    elif "config" in manifest:
+        builds = [parsed(upstream.get(f"blobs/{manifest['config']['digest']}")[1])]
+    else:
+        raise RefusedError("answers with an old kind of manifest, which Docker no longer uses")
+    platforms = {named(build) for build in builds if is_described(build)}
+    return Locked(digest=digest, platforms=tuple(sorted(platforms)))

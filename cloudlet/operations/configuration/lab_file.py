@@ -1,0 +1,158 @@
+"""Writes the text of a new lab's file, Pulumi.<lab>.yaml. Pure.
+
+Run as a module, it writes Pulumi.lab.yaml, the file that people copy.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from dataclasses import dataclass
+from ipaddress import IPv4Address
+from pathlib import Path
+
+import yaml
+
+from cloudlet.operations.errors import OperationError
+
+FILE = Path(__file__).resolve().parents[3] / "Pulumi.lab.yaml"
+# Three managers survive the loss of one; with fewer phones only a single manager makes sense.
+_MANAGERS = 3
+# The phone that has a volume, and two that keep its copies.
+_FOR_COPIES = 3
+SHOPS = {"original": "stacks/go_coffee.yml", "cloudlet": "stacks/shop/stack.yml"}
+_EXAMPLE = """\
+# An example to copy: a lab of four phones on their own wifi. `make new-lab NAME=<lab>` asks a few
+# questions and writes such a file with your answers and secrets."""
+_NEW = """\
+# The lab {name}. Its secrets are encrypted with the lab's own passphrase, which is in no file:
+# set PULUMI_CONFIG_PASSPHRASE to it."""
+_SECRETS = """\
+  # The secrets are missing here. `make preview STACK=<lab>` names them; set each one as in
+  #   pulumi config set --stack <lab> --secret wifiPassword
+  #   pulumi config set --stack <lab> --secret --path secrets.POSTGRES_PASSWORD
+"""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Answers:
+    """The settings that every lab's file needs.
+
+    ``address`` is the first phone's address; the others get the next ones. ``gateway`` is the
+    router's address: with it, phones have fixed addresses; without it, DHCP gives them.
+    """
+
+    phones: int = 4
+    address: str = "192.168.8.11"
+    gateway: str = "192.168.8.1"
+    ssid: str = "cloudlet"
+    forget: tuple[str, ...] = ()
+    user: str = "cloudlet"
+    key_file: str = "~/.ssh/id_ed25519"
+    shop: str = "original"
+
+    @property
+    def has_copies(self) -> bool:
+        """Whether the new lab copies its volumes on schedule."""
+        return self.phones >= _FOR_COPIES
+
+
+# The question and an example for each field of the answers.
+QUESTIONS = {
+    "phones": ("How many phones?", "4"),
+    "address": ("Address of the first phone? The others get the next addresses.", "192.168.8.11"),
+    "gateway": (
+        "The router's address? If you leave it out, the router's DHCP gives the phones "
+        "their addresses.",
+        "192.168.8.1",
+    ),
+    "ssid": ("Name of the wifi?", "cloudlet"),
+    "forget": (
+        "Wifi networks that the phones must forget? Separate them with commas.",
+        "ut-public",
+    ),
+    "user": ("User on the phones?", "cloudlet"),
+    "key_file": ("Your SSH key?", "~/.ssh/id_ed25519"),
+    "shop": (
+        "Which coffee shop: original (32-bit ARM only, loses items) or cloudlet (your computer "
+        "builds it, with buildx or buildah)?",
+        "original or cloudlet",
+    ),
+}
+EXAMPLE = Answers(forget=("ut-public",))
+
+
+def text(answers: Answers, name: str = "") -> str:
+    """The whole file, without secrets. Without a ``name``, it is the example file.
+
+    Raises:
+        OperationError: there are no such addresses.
+    """
+    lines = ["# yaml-language-server: $schema=docs/Pulumi.schema.json"]
+    lines += [_NEW.format(name=name) if name else _EXAMPLE, "config:", "  cloudlet:phones:"]
+    managers = _MANAGERS if answers.phones >= _MANAGERS else 1
+    for number, address in enumerate(addresses(answers), 1):
+        entry = f"address: {address}, role: {'manager' if number <= managers else 'worker'}"
+        if number == answers.phones:
+            lines.append("    # The database's volume stays on the phone with this label.")
+            entry += ', labels: {storage: "true"}'
+        lines.append(f"    phone-{number}: {{{entry}}}")
+    login = f"user: {_quoted(answers.user)}, privateKeyFile: {_quoted(answers.key_file)}"
+    wifi = f"ssid: {_quoted(answers.ssid)}"
+    if answers.forget:
+        wifi += f", forget: [{', '.join(map(_quoted, answers.forget))}]"
+    if answers.gateway:
+        lines_of_wifi = [
+            "  # static: each phone keeps its address; gateway is the router's address."
+        ]
+        wifi += f", static: {{gateway: {_quoted(answers.gateway)}}}"
+    else:
+        lines_of_wifi = ["  # The router must reserve each phone's address."]
+    lines += [
+        "  # allowPasswords: the phones' password logs in over the USB cable only, not by wifi.",
+        f"  cloudlet:ssh: {{{login}, allowPasswords: cable}}",
+        *lines_of_wifi,
+        f"  cloudlet:wifi: {{{wifi}}}",
+        "  cloudlet:stacks:",
+        "    portainer: {file: stacks/portainer.yml}",
+        f"    # The original shop is {SHOPS['original']}. cloudlet's shop is {SHOPS['cloudlet']},",
+        "    # and needs the registry.",
+        f"    go_coffee: {{file: {SHOPS[answers.shop]}}}",
+        "  # Phones copy each volume to other phones, encrypted with the secret backupPassword.",
+        f"  {'' if name and answers.has_copies else '# '}cloudlet:backup: {{every: 6h, keep: 14}}",
+        "  # With a registry on a phone, stacks may have build:, and the lab downloads each image",
+        "  # of Docker Hub once for all phones.",
+        f"  {'' if answers.shop == 'cloudlet' else '# '}cloudlet:registry: {{phone: phone-1}}",
+        "  # mesh: published ports are open on every phone. Kernels without ip_vs need host: then",
+        "  # they are open on the first manager only.",
+        "  cloudlet:routing: mesh",
+    ]
+    return "\n".join(lines) + "\n" + ("" if name else _SECRETS)
+
+
+def addresses(answers: Answers) -> list[IPv4Address]:
+    """The phones' addresses, one after the other.
+
+    Raises:
+        OperationError: there are none.
+    """
+    if answers.phones < 1:
+        raise OperationError(f"a lab needs at least one phone, not {answers.phones}")
+    try:
+        first = IPv4Address(answers.address)
+        return [first + number for number in range(answers.phones)]
+    except ValueError:
+        raise OperationError(
+            f"{answers.address!r} cannot be the address of the first of {answers.phones} phones; "
+            "write one like 192.168.8.11"
+        ) from None
+
+
+def _quoted(value: str) -> str:
+    """The value as YAML, in quotes only if needed."""
+    plain = re.fullmatch(r"[\w~/][\w./~-]*", value) and yaml.safe_load(value) == value
+    return value if plain else json.dumps(value, ensure_ascii=False)
+
+
+if __name__ == "__main__":
+    FILE.write_text(text(EXAMPLE), encoding="utf-8")

@@ -1,0 +1,94 @@
+"""Reads and writes the secrets of the lab's file by their plain names."""
+
+from __future__ import annotations
+
+import re
+import sys
+from collections.abc import Mapping
+from typing import Any
+
+from cloudlet.operations import plain_file, prompts
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.plain_file import NAMESPACE
+from cloudlet.operations.pulumi_cli import PulumiStack
+from components.compose.spelling import misspelt, nearest
+from components.project.hints import SECRET_SETTINGS as SETTINGS
+from components.project.hints import hint
+
+_VARIABLE = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
+_LOGIN = re.compile(r"logins\.([\w.:-]+)\.password")
+
+
+def path_of(name: str) -> str:
+    """The secret's path for Pulumi. Raises OperationError if no secret can have this name."""
+    if name in SETTINGS:
+        return NAMESPACE + name
+    if _VARIABLE.fullmatch(name.removeprefix("secrets.")):
+        return f"{NAMESPACE}secrets.{name.removeprefix('secrets.')}"
+    if login := _LOGIN.fullmatch(name):
+        return f'{NAMESPACE}logins["{login[1]}"].password'
+    # The user may have typed the value in the place of the name, so the message does not repeat it.
+    raise OperationError(
+        "a secret's name has letters, digits and _, as in POSTGRES_PASSWORD; or write "
+        f"{', '.join(SETTINGS)} or logins.REGISTRY.password"
+    )
+
+
+def names(written: Mapping[str, Any]) -> list[str]:
+    """The names of the secrets in the keys of a lab's file."""
+
+    def under(key: str) -> list[str]:
+        return list(written[key]) if isinstance(written.get(key), dict) else []
+
+    return [
+        *(name for name in SETTINGS if name in written),
+        *(f"secrets.{name}" if name in SETTINGS else name for name in under("secrets")),
+        *(f"logins.{registry}.password" for registry in under("logins")),
+    ]
+
+
+def get(stack: PulumiStack, name: str) -> str:
+    """Raises OperationError if the lab has no such secret, or the passphrase is wrong."""
+    path = path_of(name)
+    written = plain_file.settings(stack.file)
+    known = names(written or {})
+    if written and name not in known and name.removeprefix("secrets.") not in known:
+        near = nearest(name, known)
+        advice = f"did you mean {near}?" if near else f"`{hint('secret', set=name)}` adds it"
+        raise OperationError(f"{stack.file.name} has no secret {name}; {advice}")
+    return stack.get(path)
+
+
+def store(stack: PulumiStack, name: str) -> str:
+    """Asks for the value, or reads it from a pipe, and encrypts it. Returns a line for the user."""
+    path = path_of(name)
+    known = names(plain_file.settings(stack.file) or {})
+    if (
+        name not in (*known, *SETTINGS)
+        and not name.isupper()
+        and (near := misspelt(name, SETTINGS))
+    ):
+        raise OperationError(
+            f"there is no setting {name}; did you mean {near}? For a secret of a stack, write "
+            f"secrets.{name}"
+        )
+    # Pulumi itself removes one line end, as `echo` writes it.
+    value = (
+        prompts.typed_secret(f"the value of {name}", twice=True)
+        if sys.stdin.isatty()
+        else _from_pipe()
+    )
+    if not value.rstrip("\r\n"):
+        raise OperationError(f"{name} would be empty; type its value, or send it through a pipe")
+    stack.set_secret(path, value)
+    if name in known or name.removeprefix("secrets.") in known:
+        return f"changed {name} in {stack.file.name}"
+    near = misspelt(name, {*known, *SETTINGS} - {name})
+    return f"added {name} to {stack.file.name}" + (f" (did you mean {near}?)" if near else "")
+
+
+def _from_pipe() -> str:
+    try:
+        return sys.stdin.buffer.read().decode()
+    except UnicodeDecodeError:
+        raise OperationError("a secret must be UTF-8 text; encode other data with base64") from None

@@ -1,0 +1,172 @@
+"""Asks a few questions, then writes a new lab's file and secrets."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+import re
+import secrets
+import string
+from collections.abc import Callable, Mapping
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import yaml
+
+from cloudlet.operations import prompts
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import NAMESPACE
+from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
+from components import config
+from components.project.hints import hint
+
+from . import lab_file
+from .lab_file import QUESTIONS, Answers
+
+PHONE_PASSWORD = "CLOUDLET_PHONE_PASSWORD"
+WIFI_PASSWORD = "CLOUDLET_WIFI_PASSWORD"
+PASSPHRASES = ("PULUMI_CONFIG_PASSPHRASE", "PULUMI_CONFIG_PASSPHRASE_FILE")
+# The stacks of every new lab need these passwords. Nobody has to know them, so cloudlet makes them
+# up.
+MADE_UP = (
+    "PORTAINER_ADMIN_PASSWORD",
+    "PORTAINER_AGENT_SECRET",
+    "POSTGRES_PASSWORD",
+    "RABBITMQ_PASSWORD",
+)
+_LETTERS = string.ascii_letters + string.digits
+_LENGTH = 24
+
+
+def new_lab(stack: PulumiStack, given: Mapping[str, str], echo: Callable[[str], None]) -> None:
+    """Writes the lab's file and makes its stack. Reaches no phone.
+
+    ``given`` has answers, by the fields of :class:`Answers`. For missing ones, this asks on a
+    terminal, and elsewhere uses the default. The two passwords and the passphrase come from the
+    environment or from a terminal, never from a command line. After an error, nothing is left.
+
+    Raises:
+        OperationError: the name is taken or is none, or an answer is wrong: one line for each.
+    """
+    if stack.file.exists():
+        raise OperationError(f"{stack.file.name} exists already; choose a different name")
+    size = stack.size()
+    if size:
+        raise OperationError(
+            f"Pulumi's state still has {size} resources of a lab {stack.name}, but "
+            f"{stack.file.name} is missing; restore the file and run "
+            f"`{hint('down', stack=stack.name)}`, or choose a different name"
+        )
+    answers = _answers(given)
+    text = lab_file.text(answers, stack.name)
+    known = _secrets(answers)
+    _check(text, known)
+    if not any(os.environ.get(name) for name in PASSPHRASES):
+        os.environ[PASSPHRASES[0]] = prompts.secret(
+            PASSPHRASES[0], "a passphrase for the lab's secrets", twice=True
+        )
+    stack.file.write_text(text, encoding="utf-8")
+    try:
+        if size is not None:
+            # The state may be from a deleted lab, or from a killed command.
+            stack.remove()
+        stack.make()
+        for path, value in known.items():
+            stack.set_secret(NAMESPACE + path, value)
+    except BaseException:
+        stack.file.unlink(missing_ok=True)
+        # If there is no stack, or after a second Ctrl-C, the next run finds what is left.
+        with contextlib.suppress(OperationError):
+            stack.remove()
+        raise
+    echo(f"wrote {stack.file.name}: {answers.phones} phones, the first at {answers.address}")
+    echo("It also has new random passwords for Portainer, the database and the message broker.")
+    if answers.has_copies:
+        echo(
+            f"The phones will copy each volume to two other phones. Keep {stack.file.name} in a "
+            "second place, because it has the password of these copies."
+        )
+    if not Path(answers.key_file).expanduser().exists():
+        echo(
+            f"You have no {answers.key_file} yet. To make one, run ssh-keygen -t ed25519 -f "
+            f"{answers.key_file}"
+        )
+    echo(
+        f"Keep the passphrase, and set {PASSPHRASES[0]} to it. Then connect each phone by cable "
+        f"and run `{hint('adopt', phone='phone-1', stack=stack.name)}`. At the end, run "
+        f"`{hint('up', stack=stack.name)}`"
+    )
+
+
+def _answers(given: Mapping[str, str]) -> Answers:
+    answers = Answers()
+    for field, (question, _) in QUESTIONS.items():
+        default = getattr(answers, field)
+        shown = ", ".join(default) if field == "forget" else str(default)
+        if field in given:
+            answers = _with(answers, field, given[field])
+        else:
+            answers = prompts.again(
+                lambda asked=question, shown=shown: prompts.answer(asked, shown),
+                partial(_with, answers, field),
+            )
+    return answers
+
+
+def _with(answers: Answers, field: str, said: str) -> Answers:
+    said = "" if said.strip().lower() == "none" and field != "shop" else said.strip()
+    result = replace(answers, **{field: _value(field, said)})
+    lab_file.addresses(result)
+    return result
+
+
+def _value(field: str, said: str) -> Any:
+    match field:
+        case "phones":
+            if not re.fullmatch(r"[0-9]{1,3}", said):
+                raise OperationError(f"{said!r} is not a number of phones; write one like 4")
+            return int(said)
+        case "forget":
+            return tuple(name.strip() for name in said.split(",") if name.strip())
+        case "shop" if said not in lab_file.SHOPS:
+            raise OperationError(f"{said!r} is not a shop; write {' or '.join(lab_file.SHOPS)}")
+        case _:
+            return said
+
+
+def _secrets(answers: Answers) -> dict[str, str]:
+    """Every secret as plain text, by its path in the configuration."""
+    paths = [f"secrets.{name}" for name in MADE_UP]
+    if answers.has_copies:
+        paths.append("backupPassword")
+    made_up = {path: "".join(secrets.choice(_LETTERS) for _ in range(_LENGTH)) for path in paths}
+    return {
+        "password": prompts.secret(
+            PHONE_PASSWORD, f"the password of the user {answers.user} on the phones"
+        ),
+        "wifiPassword": prompts.secret(WIFI_PASSWORD, f"the password of the wifi {answers.ssid}"),
+        **made_up,
+    }
+
+
+def _check(text: str, known: Mapping[str, str]) -> None:
+    written: dict[str, Any] = {
+        key.removeprefix(NAMESPACE): value for key, value in yaml.safe_load(text)["config"].items()
+    }
+    for path, value in known.items():
+        key, _, name = path.partition(".")
+        if name:
+            written.setdefault(key, {})[name] = value
+        else:
+            written[key] = value
+    values = {
+        key: value if isinstance(value, str) else json.dumps(value)
+        for key, value in written.items()
+    }
+    try:
+        config.load(values, root=ROOT)
+    except config.ConfigError as error:
+        raise OperationError(str(error)) from None

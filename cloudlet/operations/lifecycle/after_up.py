@@ -1,0 +1,44 @@
+"""The end of `up`: its summary, and a quick look at the services.
+
+Pulumi compares only files and state, so it misses a service that has failed or was removed since
+the last `up`.
+"""
+
+from __future__ import annotations
+
+from cloudlet.operations import recorded
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.monitoring import service_problems, task_reports
+from cloudlet.operations.pulumi_cli import PulumiStack
+from cloudlet.operations.reach import open_reach
+from cloudlet.operations.services import running
+from components.project.hints import hint
+
+from . import summary
+
+SECONDS = 5.0
+
+
+def show(stack: PulumiStack) -> None:
+    """Prints where to look, and then the warnings, so that these stay on the screen."""
+    summary.show(recorded.read(stack).outputs, stack.name)
+    for line in warnings(stack):
+        print(line)
+
+
+def warnings(stack: PulumiStack) -> list[str]:
+    """Lines about services that do not run, from one manager. It never fails the `up`."""
+    try:
+        reach = open_reach(stack)
+        if not reach.recorded.stacks:
+            return []
+        _, found = running.ask(reach.managers, SECONDS)
+        if not any(service_problems.of_services(found, reach.recorded)):
+            return []
+        # Only the phones know the errors, and a lab that is well need not wait for them.
+        failures = task_reports.failures(task_reports.look(reach.hosts, found))
+        lines = [it.message for it in service_problems.of_services(found, reach.recorded, failures)]
+    except OperationError as error:
+        lines = [f"cloudlet cannot check the services: {error}"]
+    more = f"`{hint('status')}` checks the whole lab."
+    return ["", *(f"warning: {line}" for line in lines), more]

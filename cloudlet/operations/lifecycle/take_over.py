@@ -1,0 +1,74 @@
+"""Handles a state that is older than the running lab."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Mapping
+from datetime import UTC, datetime
+from functools import partial
+from typing import Any
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import Lab
+from cloudlet.operations.parallel import gather
+from cloudlet.operations.prompts import confirm
+from cloudlet.toolchain.environment import pulumi_environment
+from cloudlet.toolchain.layout import here
+from components.dynamic import lab_lock
+from components.dynamic.revisions import REVISION, Revision
+from components.phones.roll_call import IF_A_PHONE_IS_OFF, keepers
+from components.remote.ssh import AuthenticationError, Host, PhoneError, connect
+
+from . import state_edits
+
+# Longer than we wait for a phone that is off.
+LOOK_SECONDS = 20.0
+
+
+def refuse_old(state: Mapping[str, Any]) -> None:
+    """Raises PhoneError if somebody changes the lab now, or has changed it with a different state.
+
+    `pulumi destroy` checks this, too, but only after it has removed some things.
+    """
+    backend = pulumi_environment(here())["PULUMI_BACKEND_URL"]
+    for inputs in (each["inputs"] for each in state_edits.of(state, "RollCall")):
+        if isinstance(inputs.get(REVISION), dict):
+            stamps = lab_lock.hold(keepers(inputs, among=inputs["phones"]), backend)
+            lab_lock.refuse_old_state(Revision.from_inputs(inputs[REVISION]).unknown(stamps))
+
+
+def forget_state(lab: Lab, echo: Callable[[str], None], *, yes: bool) -> None:
+    """Empties the state after a question, so that the next `up` takes over the running lab.
+
+    Raises:
+        OperationError: a phone is off or shows a different host key, or the answer was no.
+    """
+    state = lab.stack.export()
+    if not state["deployment"].get("resources"):
+        return
+    _check_phones(lab)
+    confirm(
+        f"This replaces your state of the lab {lab.stack.name} by a new one, which comes from the "
+        f"running lab. Then it changes the lab as your {lab.stack.file.name} says. If your files "
+        "are older than those of a different admin, this undoes that admin's work.",
+        yes=yes,
+    )
+    copy = here().generated / f"{lab.stack.name}-state-{datetime.now(UTC):%Y%m%d-%H%M%S}.json"
+    copy.write_text(json.dumps(state), encoding="utf-8")
+    lab.stack.replace_state(state_edits.emptied(state))
+    echo(f"Your old state is in {copy}")
+
+
+def _check_phones(lab: Lab) -> None:
+    """A new state needs every phone, and no longer knows the recorded host keys."""
+    asked = {name: partial(_log_in, host) for name, host in lab.hosts.items()}
+    answers = gather(asked, LOOK_SECONDS)
+    problems = [answers.get(name, PhoneError(f"{name} does not answer")) for name in asked]
+    # A phone that is new in the lab's file does not accept the key yet.
+    if lines := [str(each) for each in problems if each and type(each) is not AuthenticationError]:
+        raise OperationError("\n".join([*lines, f"Nothing was done. {IF_A_PHONE_IS_OFF}"]))
+
+
+def _log_in(host: Host) -> None:
+    with connect(host):
+        pass

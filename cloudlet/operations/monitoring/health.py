@@ -1,0 +1,148 @@
+"""Looks at the whole lab, and decides whether it is well."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from functools import partial
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import Lab
+from cloudlet.operations.parallel import in_background
+from cloudlet.operations.problems import Problem
+from cloudlet.operations.recorded import Recorded, not_up
+from cloudlet.operations.services import running
+from cloudlet.operations.services.running import Running
+from cloudlet.operations.volumes import copies
+from components.project.hints import hint
+from components.remote.ssh import PhoneError
+
+from . import https_status, page_problems, service_problems, status, task_reports
+from .task_reports import TaskReport
+
+
+@dataclass(frozen=True, kw_only=True)
+class Seen:
+    """All that the lab has answered. The secrets in ``lab`` are not the real ones.
+
+    ``running`` is ``None`` if no manager answers. ``reports`` are by phone. ``pages`` has, by
+    title, the reason why a page does not answer. ``copied`` is empty in a lab without copies.
+    """
+
+    lab: Lab
+    recorded: Recorded
+    sight: status.Sight
+    running: Running | None
+    reports: Mapping[str, TaskReport | PhoneError]
+    pages: Mapping[str, str]
+    copied: Sequence[copies.Copied]
+
+    @property
+    def answered(self) -> dict[str, TaskReport]:
+        return {name: it for name, it in self.reports.items() if isinstance(it, TaskReport)}
+
+
+def look(lab: Lab, recorded: Recorded) -> Seen:
+    """Asks phones, managers and pages at the same time."""
+    swarm = in_background(partial(_swarm, lab))
+    pages = in_background(partial(page_problems.look, lab))
+    kept = in_background(lambda: copies.look(lab) if lab.configured.backup else {})
+    sight = status.look(list(lab.hosts.values()), lab.managers)
+    found, reports = swarm()
+    return Seen(
+        lab=lab,
+        recorded=recorded,
+        sight=sight,
+        running=found,
+        reports=reports,
+        pages=pages(),
+        copied=copies.newest(kept()),
+    )
+
+
+def _swarm(lab: Lab) -> tuple[Running | None, Mapping[str, TaskReport | PhoneError]]:
+    try:
+        _, found = running.ask(lab.managers, status.SECONDS)
+    except OperationError:
+        return None, {}
+    return found, task_reports.look(lab.hosts, found)
+
+
+def _phones(seen: Seen) -> Iterable[Problem]:
+    configured = seen.lab.configured
+    return status.problems(configured.phones, seen.sight, configured.registry_phone)
+
+
+def _services(seen: Seen) -> Iterator[Problem]:
+    if seen.running is not None:
+        failures = task_reports.failures(seen.reports)
+        yield from service_problems.of_stacks(
+            seen.lab.configured.stacks, seen.running, seen.recorded
+        )
+        yield from service_problems.of_services(seen.running, seen.recorded, failures)
+
+
+def _names(seen: Seen) -> Iterable[Problem]:
+    """A service whose phones are silent has no name either, but a restart would not help."""
+    found = seen.running or running.NOTHING
+    silent = {name for name, it in seen.sight.phones.items() if isinstance(it, PhoneError)}
+    for problem in task_reports.lost_names(found, seen.answered):
+        if {*map(found.phone_of, found.of(problem.subject))} - silent:
+            yield problem
+
+
+def _pages(seen: Seen) -> Iterable[Problem]:
+    return page_problems.of_pages(seen.lab.pages, seen.pages, seen.running or running.NOTHING)
+
+
+def _copies(seen: Seen) -> Iterable[Problem]:
+    backup = seen.lab.configured.backup
+    return copies.problems(backup.every, seen.copied, time.time()) if backup else ()
+
+
+def _certificate(seen: Seen) -> Iterator[Problem]:
+    for text in https_status.expiring(seen.lab.configured, seen.recorded.outputs):
+        yield Problem(kind="certificate-expires", subject="", message=text)
+
+
+def _unchecked(seen: Seen) -> Iterator[Problem]:
+    """A lab is not well only because a question got no answer."""
+    if not seen.recorded.outputs:
+        yield Problem(kind="not-up", subject="", message=not_up(seen.lab.stack.name))
+    if seen.running is None and seen.sight.nodes is not None:
+        text = "no manager says which services run; try again in a minute"
+        yield Problem(kind="not-checked", subject="", message=text)
+    for phone, report in seen.reports.items():
+        if isinstance(report, PhoneError) and not isinstance(seen.sight.phones[phone], PhoneError):
+            text = (
+                f"the names and failed tasks on {phone} cannot be checked: {report}; "
+                f"`{hint('refresh up')}` repairs the phone"
+            )
+            yield Problem(kind="not-checked", subject=phone, message=text)
+
+
+# To report a new kind of problem in the text, the JSON and the page, add a function here.
+CHECKS: Sequence[Callable[[Seen], Iterable[Problem]]] = (
+    _phones,
+    _services,
+    _names,
+    _pages,
+    _copies,
+    _certificate,
+    _unchecked,
+)
+
+
+def problems(seen: Seen) -> list[Problem]:
+    """All that is wrong; empty if the lab is well."""
+    return [problem for check in CHECKS for problem in check(seen)]
+
+
+def notes(seen: Seen) -> list[str]:
+    """What the user should know, although it may be just what the user wants."""
+    limits = seen.lab.configured.battery
+    return [
+        *status.batteries(limits.ceiling, seen.sight, untried=limits.untried_switches),
+        *copies.losses(seen.copied, time.time()),
+    ]

@@ -1,0 +1,100 @@
+"""Writes what `status` has seen as text for people, and as JSON for scripts."""
+
+from __future__ import annotations
+
+import json
+import time
+from collections.abc import Sequence
+from dataclasses import asdict
+from typing import Any
+
+from cloudlet.operations.problems import Problem
+from cloudlet.operations.services import ps
+from cloudlet.operations.volumes import copies
+from cloudlet.toolchain.tables import table
+from components.project.hints import DEFAULT_STACK, simulator_hint
+from components.remote.ssh import PhoneError
+
+from . import health, status
+from .health import Seen
+
+
+def headline(seen: Seen, problems: Sequence[Problem]) -> str:
+    """One line that says whether the lab is well."""
+    name = seen.lab.stack.name
+    if problems:
+        return f"The lab {name} has {_count(len(problems), 'problem')}:"
+    services = len(seen.running.services) if seen.running else 0
+    return (
+        f"The lab {name} is well: {_count(len(seen.lab.hosts), 'phone')}, "
+        f"{_count(services, 'service')}, {_count(len(seen.pages), 'page')}."
+    )
+
+
+def text(seen: Seen, problems: Sequence[Problem]) -> str:
+    """The headline with the problems, the tables of phones and copies, and the notes."""
+    configured = seen.lab.configured
+    notes = health.notes(seen)
+    if seen.lab.stack.name == DEFAULT_STACK:
+        notes.append(
+            f"These phones are simulated: `{simulator_hint('status')}` shows their containers."
+        )
+    parts = [
+        [headline(seen, problems), *(f"- {problem.message}" for problem in problems)],
+        table([status.COLUMNS, *status.rows(configured.phones, seen.sight)]),
+        [copies.report(seen.copied, time.time())] if configured.backup else [],
+        notes,
+    ]
+    return "\n\n".join("\n".join(lines) for lines in parts if lines)
+
+
+def as_json(seen: Seen, problems: Sequence[Problem]) -> str:
+    """docs/monitoring.md lists the keys. Scripts rely on them, so only add new ones."""
+    return json.dumps(
+        {
+            "lab": seen.lab.stack.name,
+            "well": not problems,
+            "problems": [asdict(problem) for problem in problems],
+            "notes": health.notes(seen),
+            "phones": [_phone(seen, *row[:4]) for row in _rows(seen)],
+            "services": ps.records(seen.running, seen.recorded) if seen.running else None,
+            "pages": [
+                {"title": title, "address": seen.lab.pages[title], "answers": not fault}
+                for title, fault in seen.pages.items()
+            ],
+            "copies": [
+                {"volume": it.volume, "phone": it.phone, "made": it.made, "places": it.places}
+                for it in seen.copied
+            ],
+        },
+        indent=2,
+    )
+
+
+def _rows(seen: Seen) -> list[tuple[str, ...]]:
+    return list(status.rows(seen.lab.configured.phones, seen.sight))
+
+
+def _phone(seen: Seen, name: str, role: str, state: str, address: str) -> dict[str, Any]:
+    answer = seen.sight.phones[name]
+    it = None if isinstance(answer, PhoneError) else answer
+    return {
+        "name": name,
+        "role": role,
+        "state": state,
+        "address": address,
+        "answers": it is not None,
+        "dockerVersion": it and (it.docker.version or None),
+        "containers": it and it.docker.containers,
+        "memoryMB": it and it.memory_mb,
+        "freeMemoryMB": it and it.free_memory_mb,
+        "freeDiskMB": it and it.free_disk_mb,
+        "batteryPercent": it and it.battery_percent,
+        "batteryCelsius": it and it.battery_celsius,
+        "wifi": it and it.wifi and it.wifi.ssid,
+        "wifiSignalPercent": it and it.wifi and it.wifi.signal,
+    }
+
+
+def _count(number: int, thing: str) -> str:
+    return f"{number} {thing}{'' if number == 1 else 's'}"

@@ -1,0 +1,32 @@
+"""Fetches the graphs of the last day, which the stack monitoring draws."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import suppress
+from urllib.parse import urlsplit
+
+from cloudlet.operations.labs import Lab
+from components.remote.ssh import Host, PhoneError, connect
+
+# The title that stacks/monitoring.yml gives its page.
+TITLE = "The last day"
+_SECONDS = 20.0
+
+
+def graphs(lab: Lab, managers: Sequence[Host]) -> str:
+    """A table in HTML, from the first of ``managers`` that has the page; empty without one.
+
+    It comes over SSH, so nobody else on the network can put anything into it.
+    """
+    port = urlsplit(lab.pages.get(TITLE, "")).port
+    if port is None:
+        return ""
+    for host in managers:
+        place = f"http://{lab.configured.phones[host.name].address}:{port}/?graphs"
+        fetch = f"wget -q -O - '{place}' 2>/dev/null || curl -sf '{place}'"
+        with suppress(PhoneError), connect(host) as session:
+            found = session.run(fetch, seconds=_SECONDS).stdout
+            if found.startswith("<table"):
+                return found
+    return ""

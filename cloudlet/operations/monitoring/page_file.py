@@ -1,0 +1,45 @@
+"""Writes the web page of a lab into a file."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from datetime import datetime
+from pathlib import Path
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.problems import Problem
+from components.remote.ssh import PhoneError
+
+from . import health, health_report, last_day, page
+
+
+def write(file: Path, seen: health.Seen, problems: Sequence[Problem]) -> None:
+    """Writes the page in one step, because a browser may read the file at this moment.
+
+    Raises:
+        OperationError: there is no such folder, or it may not be written to.
+    """
+    lab, sight = seen.lab, seen.sight
+    answering = [
+        host for host in lab.managers if not isinstance(sight.phones[host.name], PhoneError)
+    ]
+    text = page.html(
+        page.Lab(
+            name=lab.stack.name,
+            phones=lab.configured.phones,
+            sight=sight,
+            running=seen.running,
+            pages=lab.pages,
+            headline=health_report.headline(seen, problems),
+            problems=[problem.message for problem in problems],
+            notes=health.notes(seen),
+            at=datetime.now().astimezone(),
+            graphs=last_day.graphs(lab, answering),
+        )
+    )
+    fresh = file.with_name(f".{file.name}.new")
+    try:
+        fresh.write_text(text, encoding="utf-8")
+        fresh.replace(file)
+    except OSError as error:
+        raise OperationError(f"{file} cannot be written: {error.strerror}") from None

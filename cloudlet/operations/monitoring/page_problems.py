@@ -1,0 +1,106 @@
+"""Asks each page of the lab whether it answers."""
+
+from __future__ import annotations
+
+import http.client
+import socket
+import ssl
+import threading
+from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, closing, contextmanager
+from functools import partial
+from urllib.parse import urlsplit
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import Lab
+from cloudlet.operations.parallel import first_answer, gather
+from cloudlet.operations.problems import Problem
+from cloudlet.operations.services.running import Running
+from components.project.hints import hint
+from components.remote import logins
+from components.remote.reasons import reason
+from components.remote.ssh import Host
+from components.remote.tunnel import ENDS_LAST, copy
+
+from .https_status import address_to_ask
+
+SECONDS = 5.0
+
+
+def look(lab: Lab) -> dict[str, str]:
+    """By title, the reason why a page does not answer, or an empty text."""
+    jobs = {title: partial(_fault, lab, address) for title, address in lab.pages.items()}
+    answers = gather(jobs, 3 * SECONDS)
+    return {title: str(answers.get(title, f"no answer within {SECONDS:.0f} s")) for title in jobs}
+
+
+def of_pages(
+    pages: Mapping[str, str], faults: Mapping[str, str], running: Running
+) -> Iterator[Problem]:
+    """``faults`` are from :func:`look`."""
+    services = {title: service.name for service in running.services for title in service.pages}
+    for title, fault in faults.items():
+        if fault:
+            advice = (
+                f"`{hint('logs', service=services[title])}` shows what its service prints"
+                if title in services
+                else f"`{hint('ps')}` shows whether its service runs"
+            )
+            text = f'the page "{title}" does not answer at {pages[title]}: {fault}; {advice}'
+            yield Problem(kind="page-silent", subject=title, message=text)
+
+
+def _fault(lab: Lab, address: str) -> str:
+    entry = address_to_ask(lab.configured, address)
+    phones = lab.configured.phones.values()
+    inside = {lab.configured.floating_address, *(phone.address for phone in phones)}
+    if entry in inside and all(phone.ssh_host != phone.address for phone in phones):
+        # This computer is in a different network, where the address may belong to a stranger.
+        return fault_of(address, partial(_through, lab.managers, entry))
+    return fault_of(address, lambda port: socket.create_connection((entry, port), SECONDS))
+
+
+def fault_of(address: str, connect: Callable[[int], AbstractContextManager[socket.socket]]) -> str:
+    """A login page or "not found" is an answer, too: an API may have nothing at its root."""
+    place = urlsplit(address)
+    secure = place.scheme == "https"
+    try:
+        with (
+            connect(place.port or (443 if secure else 80)) as plain,
+            closing(http.client.HTTPConnection(place.netloc)) as page,
+        ):
+            page.sock = _encrypted(plain, place.hostname) if secure else plain
+            page.request("GET", place.path or "/")
+            status = page.getresponse().status
+    except TimeoutError:
+        return f"no answer within {SECONDS:.0f} s"
+    except (OSError, http.client.HTTPException) as error:
+        return (getattr(error, "strerror", "") or reason(error)).lower()
+    return f"it reports the error {status}" if status >= 500 else ""
+
+
+def _encrypted(plain: socket.socket, name: str | None) -> socket.socket:
+    # This computer may not trust the lab's authority, and the request has nothing secret.
+    anyone = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    anyone.check_hostname, anyone.verify_mode = False, ssl.CERT_NONE
+    return anyone.wrap_socket(plain, server_hostname=name)
+
+
+@contextmanager
+def _through(managers: Sequence[Host], address: str, port: int) -> Generator[socket.socket]:
+    """A connection that the first manager which answers makes for us."""
+
+    def log_in(host: Host, _seconds: float) -> None:
+        logins.leave(logins.get(host))
+
+    try:
+        manager, _ = first_answer(managers, log_in, SECONDS, "whether it does")
+    except OperationError:
+        raise OSError("no manager can ask it") from None
+    here, there = socket.socketpair()
+    line = f"busybox nc {address} {port}{ENDS_LAST}"
+    with here, there, logins.connect(manager) as session, session.open_channel(line) as far:
+        for source, target in ((there, far), (far, there)):
+            threading.Thread(target=copy, args=(source, target), daemon=True).start()
+        here.settimeout(SECONDS)
+        yield here

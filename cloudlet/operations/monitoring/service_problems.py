@@ -1,0 +1,97 @@
+"""Decides which services are missing, lack tasks or keep restarting. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import dataclass
+
+from cloudlet.operations.problems import Problem
+from cloudlet.operations.recorded import Recorded
+from cloudlet.operations.services.running import Running, Service
+from components.project.hints import hint
+
+
+@dataclass(frozen=True, kw_only=True)
+class Failure:
+    """A task that failed ``ago`` seconds ago, at the time ``at``, by its phone's clock."""
+
+    service_id: str
+    phone: str
+    at: float
+    ago: float
+    error: str
+
+
+def of_services(
+    running: Running, recorded: Recorded, failures: Sequence[Failure] = ()
+) -> Iterator[Problem]:
+    """One problem at most for each service."""
+    for name in missing(running, recorded):
+        text = f"{name} is missing in the swarm; `{hint('refresh up')}` makes it again"
+        yield Problem(kind="service-missing", subject=name, message=text)
+    for service in running.services:
+        # Failures before the last change were those of a different version.
+        own = [it for it in failures if it.service_id == service.id and it.at >= service.changed]
+        own.sort(key=lambda failure: failure.at)
+        if found := _fault(service, running, recorded.replicas.get(service.name, 0), own):
+            yield Problem(kind=found[0], subject=service.name, message=f"{service.name} {found[1]}")
+
+
+def missing(running: Running, recorded: Recorded) -> list[str]:
+    """The services of the last `up` that the swarm lacks."""
+    return sorted(recorded.stacks.keys() - {service.name for service in running.services})
+
+
+def of_stacks(stacks: Collection[str], running: Running, recorded: Recorded) -> Iterator[Problem]:
+    """The ``stacks`` of the lab's file that no `up` has reached yet."""
+    known = {*recorded.stacks.values(), *(service.stack for service in running.services)}
+    for name in sorted(set(stacks) - known):
+        text = f"the stack {name} is in the lab's file, but does not run; `{hint('up')}` starts it"
+        yield Problem(kind="stack-missing", subject=name, message=text)
+
+
+def keeps_restarting(failures: Sequence[Failure], tasks: int) -> bool:
+    """Whether the next failure is to be expected; ``failures`` are in their order.
+
+    Many services fail a few times while their database starts. Such a service is well when it has
+    run for twice as long as it did between its failures.
+    """
+    tasks = max(tasks, 1)
+    if len(failures) < tasks + 2:
+        return False
+    pause = min(failures[last].at - failures[last - tasks].at for last in (-1, -2))
+    return failures[-1].ago <= 2 * pause
+
+
+def _fault(
+    service: Service, running: Running, replicas: int, failures: Sequence[Failure]
+) -> tuple[str, str] | None:
+    logs = f"`{hint('logs', service=service.name)}` shows what it prints"
+    if not service.given_up and not service.ended and keeps_restarting(failures, service.wanted):
+        return "service-restarts", (
+            f"keeps restarting: {len(failures)} tasks failed, the last one on {failures[-1].phone} "
+            f"with: {failures[-1].error}; {logs}"
+        )
+    if service.wanted < replicas and not service.job:
+        return "service-scaled-down", (
+            f"was scaled down from {replicas} to {service.wanted} tasks; `{hint('refresh up')}` "
+            "scales it back"
+        )
+    # A job may run fewer tasks at a time than it needs in all.
+    if service.running >= service.wanted or (service.job and service.running > service.ended):
+        return None
+    if service.waiting:
+        why = (
+            f"no phone can take a task: {service.waiting}; start the phone that it needs, or "
+            f"change its placement or resources and run `{hint('up')}`"
+        )
+    elif error := service.error or (failures[-1].error if failures else ""):
+        why = f"its last task failed with: {error}; {logs}"
+        if service.given_up:
+            again = hint("restart", service=service.name)
+            why += f". Swarm does not start it again, but `{again}` does"
+    else:
+        states = {task.state for task in running.of(service.name)} - {"running"}
+        said = f"a task is in the state {' or '.join(sorted(states))}; " if states else ""
+        why = f"{said}if this does not change, {logs}"
+    return "service-lacks-tasks", f"runs {service.running} of {service.wanted} tasks: {why}"

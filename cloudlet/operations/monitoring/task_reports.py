@@ -1,0 +1,130 @@
+"""Asks the phones what the managers do not know: which tasks failed, and which names they find.
+
+cloudlet lets Swarm keep no old tasks, so only Docker's log on each phone has past failures.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import partial
+
+from cloudlet.operations.parallel import gather
+from cloudlet.operations.problems import Problem
+from cloudlet.operations.services.running import Running, Task, seconds_of
+from components.project.hints import hint
+from components.remote import logins
+from components.remote.scripts import run_script
+from components.remote.ssh import Host, PhoneError
+
+from .service_problems import Failure
+
+SCRIPT = "tasks.sh"
+SECONDS = 30.0
+# Older failures say nothing about a service now.
+FAILURE_SECONDS = 3600.0
+# Docker needs a moment to bring a new task's name to all phones.
+SPREAD_SECONDS = 5.0
+_FIELD = re.compile(r'([\w.]+)=(?:"((?:[^"\\]|\\.)*)"|(\S*))')
+
+
+@dataclass(frozen=True, kw_only=True)
+class TaskReport:
+    """``found`` has the addresses that the phone's tasks got for each name. ``now`` is the phone's
+    clock."""
+
+    now: float
+    failures: Sequence[Failure]
+    found: Mapping[str, set[str]]
+
+
+def look(hosts: Mapping[str, Host], running: Running) -> dict[str, TaskReport | PhoneError]:
+    """The report of each phone that is ready in the swarm, or the reason why it gave none."""
+    jobs = {
+        node.phone: partial(_ask, hosts[node.phone], questions(running, node.id))
+        for node in running.nodes
+        if node.phone in hosts and node.state == "ready"
+    }
+    answers = gather(jobs, SECONDS)
+    late = f"did not answer within {SECONDS:.0f} s"
+    return {name: answers.get(name) or PhoneError(f"{name} {late}") for name in jobs}
+
+
+def failures(reports: Mapping[str, TaskReport | PhoneError]) -> list[Failure]:
+    """The failed tasks of all phones that gave a report."""
+    answered = (report for report in reports.values() if isinstance(report, TaskReport))
+    return [failure for report in answered for failure in report.failures]
+
+
+def questions(running: Running, node: str) -> list[str]:
+    """For the script: ``PID,CONTAINER,NAME`` for each service that a task on the node must find.
+
+    Docker keeps one list of names for each network on a phone, so one task can ask for all.
+    """
+    serving = [task for task in running.tasks if task.state == "running"]
+    asking: dict[str, Task] = {}
+    for task in serving:
+        if task.node == node and task.pid:
+            for network in task.addresses:
+                for other in serving:
+                    if network in other.addresses:
+                        asking.setdefault(other.service, task)
+    return [f"{task.pid},{task.container},{name}" for name, task in sorted(asking.items())]
+
+
+def _ask(host: Host, asked: Sequence[str]) -> TaskReport:
+    with logins.connect(host) as session:
+        return parse(host.name, run_script(session, SCRIPT, "report", *asked, seconds=SECONDS))
+
+
+def parse(phone: str, text: str) -> TaskReport:
+    """The output of ``tasks.sh report``."""
+    now = 0.0
+    failed: list[Failure] = []
+    found: dict[str, set[str]] = {}
+    for line in text.splitlines():
+        match line.split():
+            case ["now", seconds]:
+                now = float(seconds)
+            case ["name", name, *addresses]:
+                found[name] = set(addresses)
+            case _:
+                # The owner may have given Docker's log a different format.
+                with suppress(KeyError, ValueError):
+                    failed.append(_failure(phone, line, now))
+    recent = [failure for failure in failed if failure.ago < FAILURE_SECONDS]
+    return TaskReport(now=now, failures=recent, found=found)
+
+
+def _failure(phone: str, line: str, now: float) -> Failure:
+    fields = {
+        key: re.sub(r"\\(.)", r"\1", text) or word for key, text, word in _FIELD.findall(line)
+    }
+    at = seconds_of(fields["time"])
+    return Failure(
+        service_id=fields["service.id"], phone=phone, at=at, ago=now - at, error=fields["error"]
+    )
+
+
+def lost_names(running: Running, reports: Mapping[str, TaskReport]) -> Iterator[Problem]:
+    """The services that run, but whose name gives no right address on some phone."""
+    for service in running.services:
+        tasks = running.of(service.name)
+        right = {*service.addresses, *(it for task in tasks for it in task.addresses.values())}
+        oldest = min((task.since for task in tasks if task.state == "running"), default=0.0)
+        phones = [
+            phone
+            for phone, report in reports.items()
+            if service.name in report.found
+            and not report.found[service.name] & right
+            and report.now - oldest > SPREAD_SECONDS
+        ]
+        if phones:
+            yield Problem(
+                kind="name-lost",
+                subject=service.name,
+                message=f"the name {service.name} does not resolve on {', '.join(phones)}; if "
+                f"this does not change in a minute, run `{hint('restart', service=service.name)}`",
+            )

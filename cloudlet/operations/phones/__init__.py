@@ -1,0 +1,1 @@
+"""Commands for single phones: adopt, identify, shell, upgrade and drill-reboot."""

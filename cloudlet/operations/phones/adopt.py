@@ -1,0 +1,206 @@
+"""First contact with one phone over its USB cable, where every phone has the same address.
+
+Then the phone is on the lab's wifi with our key, and the lab's file has its address and host key.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Mapping
+from dataclasses import replace
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import own_values
+from cloudlet.operations.lifecycle import state_edits
+from cloudlet.operations.prompts import confirm
+from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
+from components.config.fields import from_root
+from components.dynamic import run_script
+from components.phones import wifi
+from components.phones.contact import first_contact
+from components.project.hints import hint, option_hint
+from components.remote.ssh import Host, PhoneError, connect
+
+from . import cables, contact_settings
+from .contact_settings import FirstLines
+
+CABLE = cables.PHONE
+_NAME = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
+
+
+def adopt(
+    stack: PulumiStack, phone: str, cable: str, echo: Callable[[str], None], *, yes: bool
+) -> None:
+    """Makes the phone at ``cable`` (``HOST[%INTERFACE][:PORT]``) the lab's phone ``phone``.
+
+    The phone may be new in the lab's file. If another machine had this name before, cloudlet asks
+    first, and removes the old one from Pulumi's state. After an interruption, you can run it again.
+
+    Raises:
+        OperationError: something is missing in the lab's file, it is another phone that hangs on
+            the cable, several phones could answer, or the answer was no.
+        PhoneError: the phone cannot be made ready.
+    """
+    if not _NAME.fullmatch(phone):
+        raise OperationError(
+            f"{phone!r} cannot be a phone's name; use lower-case letters, digits and "
+            "hyphens, with no hyphen at the start or end"
+        )
+    _require_one_phone(phone, cable)
+    lines = contact_settings.read(own_values(stack))
+    fixed = _fixed_address(lines, phone)
+    host = host_on_cable(lines, phone, cable)
+    password = lines.phone_password
+    echo(f"reading the phone at {cable}")
+    with connect(host, password or None) as session:
+        shown = session.host_key
+    state = stack.export()
+    _accept(lines, phone, shown, state_edits.host_keys(state), yes=yes)
+
+    host = host.with_host_key(shown)
+    echo(f"{phone}: installing your SSH key")
+    first_contact(host, password)
+    if lines.wifi is not None:
+        echo(f"{phone}: joining wifi {lines.wifi.ssid!r}")
+        join_wifi(lines, host, fixed)
+    address = _address(lines, host)
+    if state_edits.host_keys(state).get(phone, shown) != shown:
+        stack.replace_state(state_edits.take_over(state, phone, shown))
+        echo(f"{phone}: removed the old phone of this name from Pulumi's state")
+    _write(stack, lines, phone, address=address, host_key=shown, echo=echo)
+    there = host_on_wifi(lines, host, address)
+    echo(wifi_problem(there) or f"{phone} answers over wifi, at {there.host}:{there.port}")
+    echo(f"{phone} is adopted. You can remove the cable. Now run `{hint('up', stack=stack.name)}`")
+
+
+def _require_one_phone(phone: str, cable: str) -> None:
+    """Linux would choose one of the cables, and the user could not know which."""
+    if cable.partition(":")[0] != CABLE or len(found := cables.find()) < 2:
+        return
+    choices = (
+        f"\n  {hint('adopt', phone=phone, usb=f'{CABLE}%{it.interface}')}"
+        f"    # {it.model} at USB port {it.port}"
+        for it in found
+    )
+    raise OperationError(
+        f"{len(found)} phones are on USB, and each has the address {CABLE}. Run "
+        f"`{hint('adopt', all=True)}`, or unplug the other phones, or choose one:{''.join(choices)}"
+    )
+
+
+def host_on_cable(lines: FirstLines, phone: str, cable: str) -> Host:
+    """The lab's login at ``cable``. Raises OperationError if that is not an address."""
+    address, _, port = cable.partition(":")
+    if not address or not (port or "22").isdecimal():
+        raise OperationError(
+            f"{option_hint('usb', cable)} is not an address; "
+            "write one like 172.16.42.1, or ADDRESS:PORT"
+        )
+    return Host(
+        name=phone,
+        host=address,
+        port=int(port or "22"),
+        user=lines.ssh.user,
+        key_file=str(from_root(ROOT, lines.ssh.private_key_file)),
+    )
+
+
+def _fixed_address(lines: FirstLines, phone: str) -> str | None:
+    if lines.wifi is None or lines.wifi.static is None:
+        return None
+    if (address := lines.address_of(phone)) is None:
+        raise OperationError(
+            f"phones.{phone}.address: is missing, but wifi.static needs it; write the phone's "
+            "address into the lab's file"
+        )
+    return address
+
+
+def join_wifi(lines: FirstLines, host: Host, fixed: str | None) -> None:
+    """Puts the phone on the wifi of ``lines``. With ``wifi.static``, ``fixed`` is its address."""
+    assert lines.wifi is not None
+    assert lines.wifi_password is not None
+    place = None
+    if fixed and (static := lines.wifi.static):
+        dns = tuple(static.dns) or (static.gateway,)
+        place = wifi.Static(address=fixed, prefix=static.prefix, gateway=static.gateway, dns=dns)
+    password = lines.wifi_password.get_secret_value()
+    wanted = wifi.Wifi(
+        ssid=lines.wifi.ssid, password=password, forget=tuple(lines.wifi.forget), static=place
+    )
+    wifi.switch(host, {**wanted.to_inputs(), "password": password})
+
+
+def _address(lines: FirstLines, host: Host) -> str:
+    """The address at which the other phones reach the phone. Without a wifi in the lab's file, the
+    address must be in the file."""
+    if lines.wifi is None and (address := lines.address_of(host.name)):
+        return address
+    with connect(host) as session:
+        return run_script(session, "wifi_address.sh", root=False).strip()
+
+
+def _accept(
+    lines: FirstLines, phone: str, shown: str, recorded: Mapping[str, str], *, yes: bool
+) -> None:
+    """Whether the phone with this host key may be ``phone``; raises OperationError if not."""
+    known = {**recorded, **lines.host_keys}
+    for name, key in known.items():
+        if key == shown and name != phone:
+            raise OperationError(f"the phone on the cable is {name}, not {phone}")
+    if known.get(phone, shown) != shown:
+        confirm(
+            f"The phone on the cable is not the old {phone}: it shows a different host key, "
+            f"{shown}. "
+            "If you continue, the lab uses the new phone, which does not have the old phone's "
+            "data.",
+            yes=yes,
+        )
+
+
+def _write(
+    stack: PulumiStack,
+    lines: FirstLines,
+    phone: str,
+    *,
+    address: str,
+    host_key: str,
+    echo: Callable[[str], None],
+) -> None:
+    written = _written(lines, phone)
+    for key, now in changes(lines, phone, address, host_key).items():
+        stack.set(path(phone, key), now)
+        was = f" (before: {written[key]})" if written[key] else ""
+        echo(f"{stack.file.name}: phones.{phone}.{key} is {now}{was}")
+
+
+def changes(lines: FirstLines, phone: str, address: str, host_key: str) -> dict[str, str]:
+    """The keys of the phone's entry that the lab's file does not yet have with these values."""
+    wanted = {"address": address, "hostKey": host_key}
+    return {key: value for key, value in wanted.items() if _written(lines, phone)[key] != value}
+
+
+def _written(lines: FirstLines, phone: str) -> dict[str, str | None]:
+    return {"address": lines.address_of(phone), "hostKey": lines.host_keys.get(phone)}
+
+
+def path(phone: str, key: str) -> str:
+    """A key of the phone's entry, as ``pulumi config set --path`` takes it."""
+    return f'cloudlet:phones["{phone}"].{key}'
+
+
+def host_on_wifi(lines: FirstLines, host: Host, address: str) -> Host:
+    """The phone as `up` will reach it, without the cable."""
+    known = lines.phones.get(host.name)
+    if known is not None and known.ssh is not None:
+        return replace(host, host=known.ssh.host, port=known.ssh.port)
+    return replace(host, host=address, port=22)
+
+
+def wifi_problem(host: Host) -> str | None:
+    """Why our key cannot log in at ``host``; None if it can."""
+    try:
+        with connect(host):
+            return None
+    except PhoneError as error:
+        return f"{error} `{hint('up')}` needs this connection"

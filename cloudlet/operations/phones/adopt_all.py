@@ -1,0 +1,341 @@
+"""First contact with all phones on USB, one batch after the other."""
+
+from __future__ import annotations
+
+import select
+import sys
+import threading
+import time
+from collections import Counter
+from collections.abc import Callable, Mapping, Sequence
+from concurrent.futures import Future
+from dataclasses import dataclass, field, replace
+from functools import partial
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import own_values
+from cloudlet.operations.lifecycle import state_edits
+from cloudlet.operations.parallel import gather
+from cloudlet.operations.prompts import confirm
+from cloudlet.operations.pulumi_cli import PulumiStack
+from cloudlet.toolchain.tables import table
+from components.project.hints import hint
+from components.remote.ssh import PhoneError, UnreachableError, load_key
+
+from . import adopt, cabled_phone, cables, contact_settings, free_places
+from .cabled_phone import Found
+from .cables import Cable
+from .progress_lines import ProgressLines
+
+# A batch is complete when no cable has come for this time. It also covers the second for which a
+# booting phone disconnects.
+QUIET_SECONDS = 5.0
+# A loose cable comes and goes for ever. It must not keep the other phones, or a script, waiting.
+LONGEST_WAIT_SECONDS = 30.0
+MOST_BATCHES_OF_A_SCRIPT = 3
+# While cloudlet waits, it retries a silent phone after this time, because the phone may still boot.
+RETRY_SECONDS = 10.0
+# Pulumi needs about a second for each write of the lab's file, so a phone waits for the others.
+COLLECT_SECONDS = 3.0
+_LOOK_SECONDS = 120.0
+_POLL_SECONDS = 0.1
+_PULLED = "its cable was pulled; connect it again"
+
+
+def adopt_all(stack: PulumiStack, echo: Callable[[str], None], *, yes: bool) -> None:
+    """Adopts the connected phones. On a terminal, it then waits for more, until Enter.
+
+    Raises:
+        OperationError: a phone is not adopted, something is missing in the lab's file, or the
+            answer was no.
+    """
+    if sys.platform != "linux":
+        raise OperationError(
+            "cloudlet can find phones on USB only on Linux; connect one phone at a time, and run "
+            f"`{hint('adopt', phone='phone-1')}`"
+        )
+    run = _Run(stack, echo, yes=yes)
+    run.read_lab()
+    batch = cables.find()
+    if not batch and not sys.stdin.isatty():
+        raise OperationError(
+            "no phone with postmarketOS is on USB; switch the phones on, and use cables that carry "
+            "data"
+        )
+    run.adopt(batch)
+    batches = 1
+    while (sys.stdin.isatty() or batches < MOST_BATCHES_OF_A_SCRIPT) and (
+        batch := run.next_batch()
+    ):
+        batches += 1
+        run.read_lab()
+        run.adopt(batch)
+    run.end()
+
+
+@dataclass(frozen=True, kw_only=True)
+class _Entry:
+    """Values for the lab's file, by path. Only the main thread writes that file."""
+
+    values: Mapping[str, str]
+    since: float = field(default_factory=time.monotonic)
+    written: Future[None] = field(default_factory=Future[None])
+
+
+@dataclass(kw_only=True)
+class _Job:
+    """One phone's adoption. Its thread sets the fields from ``step`` to ``ended``."""
+
+    cable: Cable
+    found: Found
+    fixed: str | None
+    step: str = "starting"
+    entry: _Entry | None = None
+    address: str = ""
+    problem: str = ""
+    ended: bool = False
+    pulled: bool = False
+
+    @property
+    def name(self) -> str:
+        return self.found.host.name
+
+    @property
+    def words(self) -> str:
+        if self.pulled or (self.ended and not self.address):
+            return "failed"
+        return f"adopted, {self.address}" if self.ended else self.step
+
+
+class _Run:
+    """What the command remembers from one batch to the next."""
+
+    def __init__(self, stack: PulumiStack, echo: Callable[[str], None], *, yes: bool) -> None:
+        self._stack, self._echo, self._yes = stack, echo, yes
+        # The name of each cable's phone; empty if it is not adopted.
+        self._seen: dict[Cable, str] = {}
+        self._retry_at: dict[Cable, float] = {}
+        # Host keys for which the user has answered yes.
+        self._allowed: set[str] = set()
+        # USB ports, by the phone's host key, or by the port if the phone has shown no key.
+        self._failed: dict[str, str] = {}
+        self._adopted: set[str] = set()
+        self._prompt_is_last = False
+
+    def read_lab(self) -> None:
+        """For each batch again, so that the user can correct a password in between."""
+        self._lines = lines = contact_settings.read(own_values(self._stack))
+        if lines.wifi is None:
+            raise OperationError(
+                "wifi: is missing, but cloudlet needs it to give the phones addresses; write "
+                "cloudlet:wifi: {ssid: …} into the lab's file"
+            )
+        load_key(adopt.host_on_cable(lines, "", cables.PHONE).key_file)
+        state = self._stack.export()
+        # After a first `up` that failed, only the phones' own resources have their keys.
+        contacted = {it["id"]: it["outputs"]["host_key"] for it in state_edits.of(state, "Contact")}
+        self._keys = contacted | state_edits.host_keys(state) | lines.host_keys
+
+    def adopt(self, batch: Sequence[Cable]) -> None:
+        """Lists these phones, asks, and adopts those that need it."""
+        found, problems = self._look(batch)
+        jobs = self._plan(found, problems)
+        if not found and not problems:
+            return
+        self._prompt_is_last = False
+        self._list(batch, found, jobs, problems)
+        keys = {job.found.host.host_key for job in jobs}
+        if not keys <= self._allowed:
+            confirm(
+                f"cloudlet will send the phones' password and the wifi password to "
+                f"{_count(len(jobs))}. Continue only if all devices in this list are yours.",
+                yes=self._yes,
+            )
+            self._allowed |= keys
+        self._run(jobs)
+
+    def next_batch(self) -> list[Cable]:
+        """Waits for new phones; empty at the end. Prints the name of each phone that leaves."""
+        terminal = sys.stdin.isatty()
+        if terminal and not self._prompt_is_last:
+            self._echo("Connect the next phones, or press Enter to end.")
+            self._prompt_is_last = True
+        before = set(self._seen)
+        settled = latest = time.monotonic()
+        while True:
+            present, now = cables.find(), time.monotonic()
+            if set(present) != before:
+                if now >= settled:
+                    latest = now + LONGEST_WAIT_SECONDS
+                before, settled = set(present), min(now + QUIET_SECONDS, latest)
+            for cable in [cable for cable in self._seen if cable not in before]:
+                if name := self._seen.pop(cable):
+                    self._echo(f"you unplugged {name} (USB port {cable.port})")
+            if now >= settled:
+                due = {cable for cable, at in self._retry_at.items() if terminal and at <= now}
+                new = [cable for cable in present if cable not in self._seen or cable in due]
+                if new or not terminal:
+                    return new
+            if not terminal:
+                time.sleep(_POLL_SECONDS)
+            elif select.select([sys.stdin], [], [], _POLL_SECONDS)[0]:
+                sys.stdin.readline()
+                return []
+
+    def end(self) -> None:
+        """Prints what is left to do; raises OperationError if a phone failed."""
+        self._echo(f"adopted {_count(len(self._adopted))}")
+        if self._failed:
+            raise OperationError(
+                f"could not adopt {_count(len(self._failed))} (USB port "
+                f"{', '.join(self._failed.values())}); remove the cause, and run "
+                f"`{hint('adopt', all=True)}` again"
+            )
+        taken = {*self._keys, *self._adopted}
+        if free := [name for name in self._lines.phones if name not in taken]:
+            self._echo(f"not yet adopted, but in {self._stack.file.name}: {', '.join(free)}")
+        else:
+            self._echo(f"You can remove the cables. Now run `{hint('up')}`")
+
+    def _look(self, batch: Sequence[Cable]) -> tuple[dict[Cable, Found], dict[Cable, str]]:
+        """The phones that answer, and what is wrong with the others, if the user has not seen
+        that yet."""
+        looks = {it: partial(cabled_phone.look, it, self._lines, self._keys) for it in batch}
+        answers = gather(looks, _LOOK_SECONDS)
+        found: dict[Cable, Found] = {}
+        problems: dict[Cable, str] = {}
+        for cable in batch:
+            late = UnreachableError(f"the phone at USB port {cable.port} answers too slowly")
+            answer = answers.get(cable, late)
+            self._seen[cable] = ""
+            was_silent = self._retry_at.pop(cable, None) is not None
+            if isinstance(answer, Found):
+                found[cable] = answer
+                self._failed.pop(cable.port, None)
+                continue
+            self._failed[cable.port] = cable.port
+            if isinstance(answer, UnreachableError):
+                self._retry_at[cable] = time.monotonic() + RETRY_SECONDS
+            if not (was_silent and cable in self._retry_at):
+                problems[cable] = str(answer)
+        return found, problems
+
+    def _plan(self, found: Mapping[Cable, Found], problems: dict[Cable, str]) -> list[_Job]:
+        """Gives names and addresses. Adds to ``problems`` the phones that cannot have any."""
+        lines = self._lines
+        static = lines.wifi is not None and lines.wifi.static is not None
+        names, addresses = free_places.names(lines, self._keys), free_places.addresses(lines)
+        shown = Counter(phone.host.host_key for phone in found.values())
+        jobs: list[_Job] = []
+        for cable, phone in found.items():
+            key, where = phone.host.host_key, f"the phone at USB port {cable.port}"
+            if phone.finished:
+                self._seen[cable] = phone.host.name
+                self._failed.pop(key, None)
+                continue
+            if shown[key] > 1:
+                problems[cable] = f"{where} has another phone's host key. {cabled_phone.COPIED}"
+            else:
+                name = phone.host.name if phone.known else next(names)
+                fixed = (lines.address_of(name) or next(addresses, None)) if static else None
+                if fixed or not static:
+                    named = replace(phone, host=replace(phone.host, name=name))
+                    jobs.append(_Job(cable=cable, found=named, fixed=fixed))
+                    continue
+                problems[cable] = (
+                    f"{where} gets no address, because the network has none after the highest "
+                    f"one in the lab's file; write phones.{name}.address there"
+                )
+            self._failed[cable.port] = cable.port
+        return jobs
+
+    def _list(
+        self,
+        batch: Sequence[Cable],
+        found: Mapping[Cable, Found],
+        jobs: Sequence[_Job],
+        problems: Mapping[Cable, str],
+    ) -> None:
+        rows: dict[Cable, tuple[str, ...]] = dict.fromkeys(
+            problems, ("-", "-", "cannot be adopted")
+        )
+        for cable, phone in found.items():
+            if phone.finished:
+                address = self._lines.address_of(phone.host.name) or "-"
+                rows[cable] = (phone.host.name, address, "already adopted")
+        for job in jobs:
+            state = "adopt again" if job.found.known else "new"
+            rows[job.cable] = (job.name, job.fixed or "by DHCP", state)
+        listed = [(cable.port, cable.model, *rows[cable]) for cable in batch if cable in rows]
+        for line in table([("USB PORT", "MODEL", "NAME", "ADDRESS", "STATE"), *listed]):
+            self._echo(line)
+        for problem in problems.values():
+            self._echo(problem)
+
+    def _run(self, jobs: Sequence[_Job]) -> None:
+        progress = ProgressLines(self._echo)
+        for job in jobs:
+            # Nobody waits for the thread of a pulled cable, which retries for minutes.
+            threading.Thread(target=self._work, args=(job,), daemon=True).start()
+        width = max((len(job.name) for job in jobs), default=0)
+        while jobs:
+            present = cables.find()
+            for job in jobs:
+                job.pulled = job.pulled or (not job.address and job.cable not in present)
+            running = [job for job in jobs if not (job.ended or job.pulled)]
+            progress.show([f"{job.name:{width}}  {job.words}" for job in jobs])
+            if not running:
+                break
+            self._write(running)
+            time.sleep(_POLL_SECONDS)
+        for job in jobs:
+            self._note(job)
+
+    def _write(self, running: Sequence[_Job]) -> None:
+        waiting = [job.entry for job in running if job.entry and not job.entry.written.done()]
+        oldest = min((entry.since for entry in waiting), default=None)
+        if oldest is None or (
+            not all(job.entry for job in running) and time.monotonic() < oldest + COLLECT_SECONDS
+        ):
+            return
+        try:
+            if values := {path: text for it in waiting for path, text in it.values.items()}:
+                self._stack.set_all(values)
+        except OperationError as error:
+            for entry in waiting:
+                entry.written.set_exception(error)
+        else:
+            for entry in waiting:
+                entry.written.set_result(None)
+
+    def _work(self, job: _Job) -> None:
+        lines, host = self._lines, job.found.host
+
+        def record(address: str) -> None:
+            changes = adopt.changes(lines, job.name, address, host.host_key)
+            job.entry = _Entry(values={adopt.path(job.name, key): changes[key] for key in changes})
+            job.entry.written.result()
+
+        try:
+            step = partial(setattr, job, "step")
+            job.address = cabled_phone.take(job.found, lines, job.fixed, step, record)
+            job.problem = adopt.wifi_problem(adopt.host_on_wifi(lines, host, job.address)) or ""
+        except (PhoneError, OperationError) as error:
+            job.problem = str(error)
+        finally:
+            job.ended = True
+
+    def _note(self, job: _Job) -> None:
+        key = job.found.host.host_key
+        if job.address and not job.pulled:
+            self._seen[job.cable] = job.name
+            self._adopted.add(job.name)
+            self._failed.pop(key, None)
+        else:
+            self._failed[key] = job.cable.port
+        if problem := f"{job.name}: {_PULLED}" if job.pulled else job.problem:
+            self._echo(f"USB port {job.cable.port}, {problem}")
+
+
+def _count(phones: int) -> str:
+    return "1 phone" if phones == 1 else f"{phones} phones"

@@ -1,0 +1,93 @@
+"""The steps of ``adopt --all`` for one phone: it looks at the phone, then adopts it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, replace
+
+from components.dynamic import run_script
+from components.phones.contact import first_contact
+from components.remote import logins
+from components.remote.shell import parse_facts
+from components.remote.ssh import AuthenticationError, Host, PhoneError, connect
+
+from . import adopt, cables, identify
+from .cables import Cable
+from .contact_settings import FirstLines
+
+COPIED = (
+    "Phones share a host key if you copy a system that has already booted; flash this phone with "
+    "an image that has never booted"
+)
+
+
+@dataclass(frozen=True, kw_only=True)
+class Found:
+    """A phone that answers on its cable.
+
+    ``known``: the lab has its host key, and ``host`` has its name. ``finished``: it also accepts
+    our key, and is on the lab's wifi with the address from the lab's file.
+    """
+
+    host: Host
+    known: bool = False
+    finished: bool = False
+
+
+def look(cable: Cable, lines: FirstLines, keys: Mapping[str, str]) -> Found:
+    """Changes nothing and sends no password. ``keys`` has the lab's host keys by phone.
+
+    Raises:
+        PhoneError: the phone does not answer, or is a copy of one of the lab's phones.
+    """
+    login = adopt.host_on_cable(lines, f"the phone at USB port {cable.port}", cables.PHONE)
+    host = cables.reach(cable, login)
+    name = next((name for name, key in keys.items() if key == host.host_key), None)
+    if name is None:
+        return Found(host=host)
+    host = replace(host, name=name)
+    try:
+        with connect(host) as session:
+            now = parse_facts(run_script(session, "wifi_now.sh", root=False))
+    except AuthenticationError:
+        now = {}
+    address = lines.address_of(name)
+    if address in now.get("addresses", "").split():
+        on_wifi = lines.wifi is not None and now.get("ssid") == lines.wifi.ssid.strip()
+        return Found(host=host, known=True, finished=on_wifi)
+    if address and adopt.wifi_problem(adopt.host_on_wifi(lines, host, address)) is None:
+        raise PhoneError(
+            f"{login.name} has the host key of {name}, but {name} is a different phone, at "
+            f"{address}. {COPIED}"
+        )
+    return Found(host=host, known=True)
+
+
+def take(
+    found: Found,
+    lines: FirstLines,
+    fixed: str | None,
+    step: Callable[[str], None],
+    record: Callable[[str], None],
+) -> str:
+    """Adopts the phone, and returns its address: ``fixed``, or the one that the router gives it.
+
+    ``step`` gets the words for each step. ``record`` gets the address, for the lab's file.
+    """
+    host = found.host
+    step("installing your SSH key")
+    first_contact(host, lines.phone_password)
+    if not found.known:
+        with logins.connect(host) as session:
+            run_script(session, "hostname.sh", host.name)
+    if fixed:
+        # Before the phone uses the address: after an interruption, no second phone may get it.
+        record(fixed)
+    step("joining the wifi")
+    adopt.join_wifi(lines, host, fixed)
+    with logins.connect(host) as session:
+        address = fixed or run_script(session, "wifi_address.sh", root=False).strip()
+        if not fixed:
+            record(address)
+        run_script(session, identify.SCRIPT, host.name, "0")
+    return address

@@ -1,0 +1,76 @@
+"""The part of a lab's file that ``adopt`` needs, so that the rest may still be missing.
+
+A user who has just begun has not written the other settings yet.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from pydantic import BaseModel, ConfigDict, Field, ValidationError
+from pydantic.alias_generators import to_camel
+
+from cloudlet.operations.errors import OperationError
+from components.config import addresses, fields
+from components.config.model import PhoneSsh, WrittenSsh, WrittenWifi
+from components.config.problems import Problem, describe
+from components.project.hints import set_secret
+
+
+class _Part(BaseModel):
+    model_config = ConfigDict(
+        strict=True, extra="ignore", alias_generator=to_camel, hide_input_in_errors=True
+    )
+
+
+class KnownPhone(_Part):
+    """The settings of one phone that exist so far."""
+
+    address: addresses.PhoneAddress | None = None
+    host_key: fields.HostKey | None = None
+    ssh: PhoneSsh | None = None
+
+
+class FirstLines(_Part):
+    """The settings that ``adopt`` needs, and the phones in the lab's file."""
+
+    ssh: WrittenSsh = Field(
+        description="how cloudlet logs in to the phones, as in {user: cloudlet, privateKeyFile: "
+        "~/.ssh/id_ed25519}"
+    )
+    password: fields.Secret | None = None
+    wifi: WrittenWifi | None = None
+    wifi_password: fields.WifiPassword | None = None
+    phones: dict[fields.PhoneName, KnownPhone] = Field(default_factory=dict[str, KnownPhone])
+    floating_address: addresses.Address | None = None
+
+    @property
+    def phone_password(self) -> str:
+        """As plain text; empty if the file has none."""
+        return self.password.get_secret_value() if self.password else ""
+
+    @property
+    def host_keys(self) -> dict[str, str]:
+        return {name: known.host_key for name, known in self.phones.items() if known.host_key}
+
+    def address_of(self, phone: str) -> str | None:
+        return self.phones.get(phone, KnownPhone()).address
+
+
+def read(values: Mapping[str, Mapping[str, Any]]) -> FirstLines:
+    """Reads the needed settings from the keys that Pulumi returns.
+
+    Raises:
+        OperationError: with one line for each mistake in it.
+    """
+    raw = {key: value.get("objectValue", value["value"]) for key, value in values.items()}
+    try:
+        lines = FirstLines.model_validate(raw)
+    except ValidationError as error:
+        problems = describe(error, FirstLines)
+        raise OperationError("\n".join(str(problem) for problem in problems)) from None
+    if lines.wifi is not None and lines.wifi_password is None:
+        text = f"is missing, but wifi needs it; run {set_secret('cloudlet:wifiPassword')}"
+        raise OperationError(str(Problem(path=("wifiPassword",), text=text)))
+    return lines

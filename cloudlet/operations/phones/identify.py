@@ -1,0 +1,29 @@
+"""Lets a phone show which one it is."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from cloudlet.operations.errors import OperationError
+from components.dynamic import run_script
+from components.project.hints import hint
+from components.remote.ssh import Host, connect
+
+SCRIPT = "identify.sh"
+SECONDS = 10
+_SIGNS = {"screen": "showed its name on its screen", "light": "blinked", "motor": "vibrated"}
+
+
+def identify(host: Host, echo: Callable[[str], None]) -> None:
+    """Raises OperationError if the phone has nothing to give a sign with."""
+    with connect(host) as session:
+        echo(f"look at the phones for {SECONDS} s")
+        used = run_script(session, SCRIPT, host.name, str(SECONDS)).split()
+    signs = [words for sign, words in _SIGNS.items() if sign in used]
+    if not signs:
+        raise OperationError(
+            f"{host.name} has no console, light or vibration motor that cloudlet can use. Connect "
+            f"the phones by USB, run `{hint('adopt', all=True)}` and pull a cable: cloudlet prints "
+            "the name of that phone"
+        )
+    echo(f"{host.name} {' and '.join(signs)}")

@@ -1,0 +1,101 @@
+"""Reboots a phone, and checks that it comes back to the swarm by itself, in time."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import Lab
+from cloudlet.operations.nodes import Node, listed
+from components.dynamic import run_script
+from components.members import quorum
+from components.project.hints import hint
+from components.remote.engine_api import Engine
+from components.remote.ssh import Host, PhoneError, UnreachableError, connect
+from components.remote.swarm_api import swarm_state
+
+# A real phone must stop its containers, show its bootloader's warning and wait for the wifi.
+SECONDS = 180.0
+ANSWER_SECONDS = 5.0
+
+
+def drill(lab: Lab, phone: str, echo: Callable[[str], None], seconds: float = SECONDS) -> float:
+    """Reboots the phone. Returns after how many seconds it was a ready member again.
+
+    Raises:
+        OperationError: it was no member before, or is not back within ``seconds``: with what is
+            still missing.
+    """
+    host = lab.host(phone)
+    # Other managers must confirm that the phone is back, except if it is the only manager.
+    managers = [manager for manager in lab.managers if manager.name != phone] or [host]
+    with connect(host) as session:
+        booted = run_script(session, "boot_identity.sh", root=False)
+        node_id = swarm_state(Engine(session))["NodeID"]
+        before = _entry(managers, node_id)
+        if before is None:
+            raise OperationError(f"{phone} is not in the swarm; run `{hint('up')}` to add it")
+        _warn(listed(managers), before, echo)
+        echo(f"{phone}: rebooting")
+        started = time.monotonic()
+        run_script(session, "reboot.sh")
+    missing = ""
+    while time.monotonic() - started < seconds:
+        time.sleep(0.5)
+        now = _missing(host, managers, booted=booted, before=before)
+        took = time.monotonic() - started
+        if not now:
+            return took
+        # While Docker starts, only the detailed reason in brackets changes.
+        if now.partition(" (")[0] != missing.partition(" (")[0]:
+            echo(f"{took:5.1f} s  {now}")
+        missing = now
+    raise OperationError(
+        f"{phone} is not back in the swarm {seconds:.0f} s after its reboot: {missing}. "
+        f"`{hint('status')}` shows when it is back"
+    )
+
+
+def _missing(host: Host, managers: list[Host], *, booted: str, before: Node) -> str:
+    """Why the phone is not back yet; empty if it is."""
+    try:
+        with connect(host) as session:
+            if run_script(session, "boot_identity.sh", root=False) == booted:
+                return f"{host.name} has not gone down yet"
+            state = swarm_state(Engine(session, ANSWER_SECONDS))
+        if state["LocalNodeState"] != "active":
+            error = state.get("Error")
+            return f"its swarm state is {state['LocalNodeState']}" + (f": {error}" if error else "")
+        if state["NodeID"] != before.id:
+            return f"it is now node {state['NodeID']}, not {before.id}"
+        now = _entry(managers, before.id)
+    except UnreachableError:
+        # The detailed reason changes all the time during a reboot, so it is left out.
+        return f"{host.name} does not answer at {host.host}:{host.port}"
+    except (PhoneError, OperationError) as error:
+        return str(error)
+    if now is None:
+        return "the managers no longer list it"
+    # The old entry still says ready until the managers notice the reboot.
+    if now.index == before.index:
+        return "the managers have not heard from it yet"
+    if now.state != "ready":
+        return f"the managers list it as {now.state}"
+    if now.role == "manager" and not now.reachable:
+        return "the other managers do not reach it yet"
+    return ""
+
+
+def _entry(managers: list[Host], node_id: str) -> Node | None:
+    return next((node for node in listed(managers) if node.id == node_id), None)
+
+
+def _warn(nodes: list[Node], going: Node, echo: Callable[[str], None]) -> None:
+    managers = {node.id for node in nodes if node.role == "manager"}
+    answering = {node.id for node in nodes if node.reachable} - {going.id}
+    if going.id in managers and len(answering) < quorum.majority(len(managers)):
+        echo(
+            f"Meanwhile nothing in the swarm can change, because {quorum.majority(len(managers))} "
+            f"of {len(managers)} managers must answer. Running services continue"
+        )

@@ -1,0 +1,284 @@
+"""Upgrades the packages of the phones, one phone after the other, while the others do its work."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Mapping, Sequence
+from contextlib import suppress
+from typing import Any
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import Lab
+from cloudlet.operations.nodes import LIST_SECONDS, Node, listed
+from cloudlet.operations.parallel import first_answer
+from cloudlet.operations.prompts import confirm
+from cloudlet.operations.services.running import read_from
+from cloudlet.operations.volumes import inventory
+from components.compose import Placement
+from components.dynamic import run_script
+from components.members.leaving import wait_drained
+from components.phones import aspects
+from components.phones.survey import survey
+from components.project.hints import hint
+from components.remote.ssh import Host, PhoneError, connect
+from components.remote.swarm_api import any_manager, update_node, wait_until
+from components.services import placement
+from components.services.settling import await_tasks
+
+from . import packages, reboot
+
+# A database may have to repair its files first.
+SERVICES_SECONDS = 300.0
+HEARD_SECONDS = 40.0
+_NAMES_SHOWN = 4
+
+Echo = Callable[[str], None]
+
+
+def upgrade(
+    lab: Lab, phone: str, echo: Echo, *, seconds: float = reboot.SECONDS, yes: bool = False
+) -> list[str]:
+    """Upgrades each phone that has newer packages, or only ``phone``; returns their names.
+
+    A phone may take ``seconds`` for its reboot. Each one is drained first, and the next one waits
+    until the services run again.
+
+    Raises:
+        OperationError: a phone did not come back as it was, or is missing before the start. The
+            text says what to do.
+    """
+    chosen = [lab.host(phone).name] if phone else list(lab.hosts)
+    short = _short(lab)
+    done: list[str] = []
+    asked = yes
+    members = _members(lab)
+    unfinished = {name for name in chosen if _is_unfinished(lab, members[name])}
+    for name in order([members[name] for name in chosen], unfinished):
+        # The phone before this one may have been the leader, or a service may have moved.
+        node = _members(lab)[name]
+        new = packages.waiting(lab.host(name))
+        if not new and name not in unfinished:
+            echo(f"{name}: nothing to upgrade")
+            continue
+        echo(f"{name}: {_words(new)}")
+        if not asked:
+            _ask_about_volumes(lab, chosen)
+            asked = True
+        _one(lab, node, echo, seconds)
+        _await_services(lab, name, short)
+        echo(f"{name}: in service again")
+        done.append(name)
+    return done
+
+
+def order(nodes: Collection[Node], unfinished: Collection[str]) -> list[str]:
+    """First the phones that an earlier upgrade left ``unfinished``, because they may be broken.
+    Then the workers, whose loss costs least if the packages are broken, and the leader last."""
+    return [
+        node.phone
+        for node in sorted(
+            nodes,
+            key=lambda node: (
+                node.phone not in unfinished,
+                node.role == "manager",
+                node.leader,
+                node.phone,
+            ),
+        )
+    ]
+
+
+def may_leave(lab: Lab, found: inventory.Found, phones: Collection[str]) -> list[str]:
+    """The volumes in use on ``phones`` whose service Swarm may start on another phone, without its
+    data."""
+    nodes = [
+        placement.Node(name=name, role=phone.role, labels=phone.labels)
+        for name, phone in lab.configured.phones.items()
+    ]
+    return [
+        held.volume.name
+        for held in found.held
+        if held.containers
+        and held.phone in phones
+        and not held.volume.everywhere
+        and not held.volume.home
+        and len(placement.candidates(Placement(constraints=held.volume.constraints), nodes) or ())
+        > 1
+    ]
+
+
+def _is_unfinished(lab: Lab, node: Node) -> bool:
+    drained = node.availability != _wanted(lab, node.phone)
+    return drained or packages.is_unfinished(lab.host(node.phone))
+
+
+def _wanted(lab: Lab, phone: str) -> str:
+    return lab.configured.phones[phone].availability
+
+
+def _words(new: Sequence[str]) -> str:
+    if not new:
+        return "finishing an upgrade that was interrupted"
+    more = f" and {len(new) - _NAMES_SHOWN} more" if len(new) > _NAMES_SHOWN else ""
+    count = f"{len(new)} package{'s' * (len(new) > 1)} to upgrade"
+    return f"{count}: {', '.join(new[:_NAMES_SHOWN])}{more}"
+
+
+def _members(lab: Lab) -> dict[str, Node]:
+    """The node of each phone.
+
+    Raises:
+        OperationError: a phone is missing, so no other one may go.
+    """
+    found: dict[str, Node] = {}
+
+    def is_known() -> bool:
+        with suppress(OperationError):
+            found.update({node.phone: node for node in listed(lab.managers)})
+        return bool(found) and all(node.state != "unknown" for node in found.values())
+
+    # A new leader calls each node unknown until it has heard from it.
+    wait_until(is_known, HEARD_SECONDS, every=1.0)
+    if not found:
+        listed(lab.managers)
+    missing = [
+        f"{name} is {_missing(found.get(name))}"
+        for name in lab.hosts
+        if name not in found or found[name].state != "ready" or found[name].drained
+    ]
+    if missing:
+        raise OperationError(
+            f"{', '.join(missing)}. cloudlet upgrades phones only while all phones are ready, "
+            f"because the other phones must take over the services. `{hint('status')}` has the "
+            "reason. Repair the phone, or remove its line from the lab's file"
+        )
+    return found
+
+
+def _missing(node: Node | None) -> str:
+    if node is None:
+        return "not in the swarm"
+    return f"drained, because its battery is {node.drained}" if node.drained else node.state
+
+
+def _ask_about_volumes(lab: Lab, phones: Collection[str]) -> None:
+    leaving = may_leave(lab, inventory.find(lab), phones)
+    if leaving:
+        confirm(
+            f"The services with {inventory.names(leaving)} may move to another phone, and find an "
+            "empty volume there. The data stays where it is. To keep such a service on its phone, "
+            "write a placement constraint into its compose file first. Upgrade now?",
+            yes=False,
+        )
+
+
+def _one(lab: Lab, node: Node, echo: Echo, seconds: float) -> None:
+    """Drains, upgrades, reboots and checks one phone, and puts it back into service."""
+    host = lab.host(node.phone)
+    before = _condition(lab, host)
+    _drain(lab, node, echo)
+    try:
+        _install(host)
+        reboot.drill(lab, host.name, echo, seconds)
+        _check(lab, host, before)
+        packages.finish(host)
+    except (PhoneError, OperationError) as error:
+        raise OperationError(f"{error}\n{_aftermath(lab, node, before)}") from None
+    _make(lab, node, _wanted(lab, host.name))
+
+
+def _install(host: Host) -> None:
+    try:
+        packages.install(host)
+    except PhoneError as error:
+        raise OperationError(
+            f"{error}\nDo not reboot {host.name} before its upgrade has succeeded, because its "
+            "boot files may be incomplete."
+        ) from None
+
+
+def _drain(lab: Lab, node: Node, echo: Echo) -> None:
+    _make(lab, node, "drain")
+    before = _short(lab)
+    with any_manager(lab.managers, lab.swarm_id, shun=node.phone) as manager:
+        wait_drained(manager, node.id, node.phone)
+        await_tasks(manager)
+    off = _short(lab) - before
+    echo(f"{node.phone}: drained")
+    if off:
+        echo(f"{', '.join(sorted(off))} cannot run on another phone, and will be back with it")
+
+
+def _make(lab: Lab, node: Node, availability: str) -> None:
+    def change(spec: dict[str, Any]) -> None:
+        spec["Availability"] = availability
+
+    with any_manager(lab.managers, lab.swarm_id, shun=node.phone) as manager:
+        update_node(manager, node.id, change)
+
+
+def _aftermath(lab: Lab, node: Node, before: Mapping[str, Any]) -> str:
+    """What became of the phone where the upgrade stopped, and what to do."""
+    name = node.phone
+    again = (
+        f"Look at the phone with `{hint('shell', phone=name)}`. When the phone works again, run "
+        f"`{hint('upgrade')}` to continue"
+    )
+    stopped = f"The upgrade stopped at {name}; the phones after it are as they were."
+    try:
+        _check(lab, lab.host(name), before)
+        _make(lab, node, _wanted(lab, name))
+    except (PhoneError, OperationError):
+        return f"{stopped} {name} stays drained, so the other phones run its services. {again}"
+    return f"{stopped} {name} still works, so it is in service again. {again}"
+
+
+def _condition(lab: Lab, host: Host) -> dict[str, Any]:
+    return aspects.seen(
+        survey(host),
+        daemon={},
+        address=lab.configured.phones[host.name].address,
+        data_path_port=lab.configured.swarm.data_path_port,
+    )
+
+
+def _check(lab: Lab, host: Host, before: Mapping[str, Any]) -> None:
+    """Raises PhoneError or OperationError if the phone lacks what a swarm needs, or something that
+    it had ``before``."""
+    with connect(host) as session:
+        run_script(session, "preflight.sh", lab.configured.routing)
+    now = _condition(lab, host)
+    wrong = [
+        aspects.describe(aspect, now[aspect], before[aspect])
+        for aspect in aspects.differing(before, now)
+    ]
+    if wrong:
+        raise OperationError(
+            f"{host.name} is not as it was before the upgrade: {'; '.join(wrong)}. "
+            f"`{hint('refresh up')}` may repair it"
+        )
+
+
+def _short(lab: Lab) -> set[str]:
+    """The services that do not have all their tasks."""
+    services = first_answer(lab.managers, read_from, LIST_SECONDS, "what runs")[1].services
+    return {service.name for service in services if service.running < service.wanted}
+
+
+def _await_services(lab: Lab, phone: str, before: Collection[str]) -> None:
+    """Returns when all services run that ran before."""
+    short: set[str] | None = None
+
+    def whole() -> bool:
+        nonlocal short
+        # The managers may be electing a leader.
+        with suppress(OperationError):
+            short = _short(lab) - set(before)
+        return short == set()
+
+    if not wait_until(whole, SERVICES_SECONDS, every=1.0):
+        lacking = ", ".join(sorted(short or {"some services"}))
+        raise OperationError(
+            f"{phone} is upgraded and in service, but {lacking} did not get all "
+            f"tasks within {SERVICES_SECONDS:.0f} s, so cloudlet upgrades no other phone. "
+            f"`{hint('refresh')}` has the reason. After that, `{hint('upgrade')}` continues"
+        )

@@ -1,0 +1,1 @@
+"""Commands for running services: ps, logs, exec, restart and forward."""

@@ -1,0 +1,84 @@
+"""Opens a port on this computer that leads into a task, also to a port that is not published."""
+
+from __future__ import annotations
+
+import socket
+import threading
+from collections.abc import Callable
+from contextlib import suppress
+from typing import NoReturn
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.monitoring.task_reports import SCRIPT
+from cloudlet.operations.reach import Reach
+from components.remote import logins, shell
+from components.remote.ssh import Host, PhoneError
+from components.remote.tunnel import ENDS_LAST, copy
+
+from . import task_exec
+from .running import Task
+
+LOOPBACK = "127.0.0.1"
+
+
+def serve(
+    reach: Reach, name: str, ports: tuple[int | None, int], phone: str, echo: Callable[[str], None]
+) -> NoReturn:
+    """Forwards until Ctrl-C. ``ports`` are the one on this computer and the one in the task.
+
+    Raises:
+        OperationError: the service has no task, or this computer's port is taken.
+    """
+    local, port = ports
+    host, task = task_exec.find(reach, name, phone)
+
+    def connect(here: socket.socket) -> None:
+        # Swarm may have replaced the task since the last connection.
+        with here:
+            try:
+                fault = _join(here, *task_exec.find(reach, task.service, phone), port)
+            except (OperationError, PhoneError) as error:
+                fault = str(error)
+            if fault:
+                echo(fault)
+
+    with listen(local, port) as listener:
+        echo(
+            f"{LOOPBACK}:{listener.getsockname()[1]} leads to port {port} of {task.service} on "
+            f"{host.name}. Ctrl-C ends it."
+        )
+        while True:
+            threading.Thread(target=connect, args=(listener.accept()[0],), daemon=True).start()
+
+
+def listen(local: int | None, port: int) -> socket.socket:
+    """Without ``local``, it takes ``port`` if that is free here, and otherwise any free port."""
+    try:
+        return socket.create_server((LOOPBACK, local or port))
+    except OSError as error:
+        if local is None:
+            return socket.create_server((LOOPBACK, 0))
+        why = (error.strerror or "").partition(" (")[0].lower()
+        raise OperationError(
+            f"port {local} of this computer cannot be opened: {why}; write a different port, or "
+            f"only {port} to get a free one"
+        ) from None
+
+
+def _join(here: socket.socket, host: Host, task: Task, port: int) -> str:
+    """Copies in both directions until both sides have ended. Returns what went wrong."""
+    here.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    script = shell.script(SCRIPT)
+    line = shell.command_for_data(script, "connect", str(task.pid), task.container, str(port))
+    with (
+        logins.connect(host) as session,
+        session.open_channel(line + ENDS_LAST) as there,
+    ):
+        with suppress(OSError):
+            there.sendall(script.encode())
+        sending = threading.Thread(target=copy, args=(here, there), daemon=True)
+        sending.start()
+        copy(there, here)
+        errors = there.recv_stderr(4096).decode(errors="replace").strip()
+        sending.join()
+    return f"{task.service} on {host.name}, port {port}: {errors}" if errors else ""

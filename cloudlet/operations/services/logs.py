@@ -1,0 +1,49 @@
+"""Prints the log of a service or a stack, from all tasks, through any manager that answers."""
+
+from __future__ import annotations
+
+import os
+from dataclasses import dataclass
+
+from cloudlet.operations.phones import ssh_command
+from cloudlet.operations.reach import Reach
+from components.remote import shell
+
+from . import running, service_names
+
+# So many old lines of each task are shown first.
+LINES = 100
+
+
+@dataclass(frozen=True, kw_only=True)
+class Wanted:
+    """``since`` and ``tail`` are as Docker takes them, or empty."""
+
+    since: str = ""
+    tail: str = ""
+    follow: bool = True
+    timestamps: bool = False
+
+    def options(self) -> list[str]:
+        """For ``docker service logs``. Who asks for a time wants all lines since then."""
+        return [
+            f"--tail={self.tail or ('all' if self.since else LINES)}",
+            *([f"--since={self.since}"] if self.since else []),
+            *(["--follow"] if self.follow else []),
+            *(["--timestamps"] if self.timestamps else []),
+        ]
+
+
+def show(reach: Reach, name: str, wanted: Wanted) -> int:
+    """Returns the exit code of ``docker service logs``, or 0 after Ctrl-C.
+
+    Raises:
+        OperationError: no manager answers, or the swarm has no such service.
+    """
+    manager, found = running.ask(reach.managers)
+    names = [service.name for service in service_names.services(name, found, reach.recorded)]
+    command = ["sh", "-c", shell.text("logs.sh"), "sh", " ".join(wanted.options()), *names]
+    # The script runs until its input ends, so ssh gets a pipe that ends with this process.
+    reader, _writer = os.pipe()
+    os.dup2(reader, 0)
+    return ssh_command.watch(manager, command)

@@ -1,0 +1,36 @@
+"""Replaces the tasks of services by new ones, as ``docker service update --force`` does."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.reach import Reach
+from components.remote.engine_api import engine
+from components.remote.swarm_api import force_update, update_spec
+from components.services.waiting import wait_converged
+
+from . import running, service_names
+
+
+def restart(reach: Reach, name: str, echo: Callable[[str], None]) -> None:
+    """Restarts a service, or those of a stack one after the other, and waits until they run.
+
+    Raises:
+        OperationError: there is no such service, or it has no tasks.
+        PhoneError: the new tasks do not start; the services after this one are not restarted.
+    """
+    manager, found = running.ask(reach.managers)
+    chosen = service_names.services(name, found, reach.recorded)
+    if any(service.stack == name != service.name for service in chosen):
+        # A job, such as a migration, runs again only if the user names it.
+        chosen = [it for it in chosen if not it.job and not it.ended]
+    chosen = [service for service in chosen if service.wanted]
+    if not chosen:
+        raise OperationError(f"{name} has no task to restart")
+    for service in chosen:
+        echo(f"restarting {service.name}")
+        with engine(manager) as client:
+            update_spec(client, f"/services/{service.id}", force_update)
+            wait_converged(client, service.name)
+        echo(f"{service.name} {'has ended well' if service.job else 'runs again'}")

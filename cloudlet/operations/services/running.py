@@ -1,0 +1,204 @@
+"""Asks a manager which services run, and on which nodes."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import datetime
+from typing import Any
+
+from cloudlet.operations import nodes
+from cloudlet.operations.nodes import LIST_SECONDS, Node
+from cloudlet.operations.parallel import first_answer
+from components.compose.names import GUARD_PORTS, NAMESPACE_LABEL, PAGE_LABEL
+from components.remote.engine_api import engine
+from components.remote.ssh import Host
+from components.services.convergence import judge
+
+Answer = Mapping[str, Any]
+
+
+@dataclass(frozen=True, kw_only=True)
+class Task:
+    """A task that should run. ``state`` is running, starting (until it is healthy), or the reason
+    why it waits; it has this state ``since`` so many seconds after 1970.
+
+    ``node`` is the id of its node, or empty. ``container`` and ``pid`` are on that node.
+    ``addresses`` are by the id of their network.
+    """
+
+    service: str
+    node: str
+    state: str
+    id: str = ""
+    slot: int = 0
+    since: float = 0.0
+    error: str = ""
+    container: str = ""
+    pid: int = 0
+    addresses: Mapping[str, str] = field(default_factory=dict[str, str])
+
+
+@dataclass(frozen=True, kw_only=True)
+class Service:
+    """A service, with its name in Swarm: ``<stack>_<service>``.
+
+    ``running`` of its ``wanted`` tasks run, or have ended well; ``ended`` counts the latter. All
+    tasks of a ``job`` should end. ``image`` has no digest. ``changed`` is when its spec or its
+    update last changed. ``waiting`` is the reason why a task finds no phone, ``error`` that of a
+    failed task which Swarm still lists. ``given_up``: Swarm does not start that task again.
+    ``addresses`` are its virtual ones. ``pages`` has the titles of its pages.
+    """
+
+    name: str
+    stack: str
+    image: str
+    running: int
+    wanted: int
+    id: str = ""
+    ended: int = 0
+    job: bool = False
+    changed: float = 0.0
+    waiting: str = ""
+    error: str = ""
+    given_up: bool = False
+    ports: Sequence[str] = ()
+    addresses: Sequence[str] = ()
+    pages: Sequence[str] = ()
+
+
+@dataclass(frozen=True, kw_only=True)
+class Running:
+    """All services, sorted by name, their tasks, and the nodes."""
+
+    services: Sequence[Service]
+    tasks: Sequence[Task]
+    nodes: Sequence[Node] = ()
+
+    def on(self, node: str) -> dict[str, list[Task]]:
+        """The tasks on a node, by service."""
+        there: dict[str, list[Task]] = {}
+        for task in self.tasks:
+            if task.node == node:
+                there.setdefault(task.service, []).append(task)
+        return there
+
+    def of(self, service: str) -> list[Task]:
+        """The tasks of a service, by their number and phone."""
+        own = (task for task in self.tasks if task.service == service)
+        return sorted(own, key=lambda task: (task.slot, self.phone_of(task)))
+
+    def phone_of(self, task: Task) -> str:
+        """The name of the task's phone; empty while it has none."""
+        return next((it.phone or it.hostname for it in self.nodes if it.id == task.node), "")
+
+
+NOTHING = Running(services=(), tasks=())
+
+
+def ask(managers: Sequence[Host], seconds: float = LIST_SECONDS) -> tuple[Host, Running]:
+    """The first manager that answers, and its answer. Raises OperationError if none does."""
+    return first_answer(managers, read_from, seconds, "which services there are")
+
+
+def read_from(host: Host, seconds: float = LIST_SECONDS) -> Running:
+    """The services and tasks, from this manager.
+
+    Raises:
+        PhoneError: it does not answer, is no manager, or the managers have no majority.
+    """
+    with engine(host, seconds) as client:
+        services, tasks = client.get("/services", status=True), client.get("/tasks")
+        return parse(services, tasks, nodes.parse(client.get("/nodes")))
+
+
+def parse(services: Sequence[Answer], tasks: Sequence[Answer], known: Sequence[Node]) -> Running:
+    """Reads Docker's ``GET /services?status=true`` and ``GET /tasks``."""
+    containers = [it for it in services if "ContainerSpec" in it["Spec"]["TaskTemplate"]]
+    own: dict[str, list[Answer]] = {service["ID"]: [] for service in containers}
+    for task in tasks:
+        own.get(task.get("ServiceID", ""), []).append(task)
+    down = {node.id for node in known if node.state == "down"}
+    found = (_service(service, own[service["ID"]], down) for service in containers)
+    return Running(
+        services=sorted(found, key=lambda service: service.name),
+        tasks=[
+            _task(service["Spec"]["Name"], task)
+            for service in containers
+            for task in own[service["ID"]]
+            if task["DesiredState"] in ("ready", "running") or _is_working(task)
+        ],
+        nodes=known,
+    )
+
+
+def seconds_of(time: str) -> float:
+    """Docker's time as seconds since 1970."""
+    return datetime.fromisoformat(time).timestamp()
+
+
+def _is_working(task: Answer) -> bool:
+    """Whether this is a job's task that still runs."""
+    return task["DesiredState"] == "complete" and task["Status"]["State"] == "running"
+
+
+def _task(service: str, task: Answer) -> Task:
+    status = task["Status"]
+    container: Answer = status.get("ContainerStatus") or {}
+    networks: Sequence[Answer] = task.get("NetworksAttachments") or ()
+    return Task(
+        service=service,
+        node=task.get("NodeID", ""),
+        state=status["State"],
+        id=task["ID"],
+        slot=task.get("Slot", 0),
+        since=seconds_of(status["Timestamp"]),
+        error=status.get("Err", ""),
+        container=container.get("ContainerID", ""),
+        pid=container.get("PID", 0),
+        addresses={
+            it["Network"]["ID"]: it["Addresses"][0].partition("/")[0]
+            for it in networks
+            # The network of the routing mesh has no names.
+            if it.get("Addresses") and not it["Network"]["Spec"].get("Ingress")
+        },
+    )
+
+
+def _service(service: Answer, tasks: Sequence[Answer], down: set[str]) -> Service:
+    spec = service["Spec"]
+    labels: Mapping[str, str] = spec.get("Labels") or {}
+    endpoint: Answer = service.get("Endpoint") or {}
+    progress = judge(service, tasks, down)
+    # Tasks of an older version count, too: they serve while an update runs or is paused.
+    serving = sum(
+        task["DesiredState"] == task["Status"]["State"] == "running"
+        and task.get("NodeID") not in down
+        for task in tasks
+    )
+    return Service(
+        name=spec["Name"],
+        stack=labels.get(NAMESPACE_LABEL, ""),
+        image=spec["TaskTemplate"]["ContainerSpec"]["Image"].partition("@")[0],
+        running=progress.running if progress.job else serving + progress.ended,
+        wanted=progress.phones or progress.desired,
+        id=service["ID"],
+        ended=progress.ended,
+        job=progress.job,
+        changed=seconds_of(service["UpdatedAt"]),
+        waiting=progress.waiting,
+        error=next(reversed([*progress.failed.values()]), ""),
+        given_up=progress.given_up,
+        ports=[_port(it) for it in endpoint.get("Ports") or () if not _is_guard(it)],
+        addresses=[it.get("Addr", "").partition("/")[0] for it in endpoint.get("VirtualIPs") or ()],
+        pages=[title for label, title in labels.items() if label.startswith(PAGE_LABEL)],
+    )
+
+
+def _port(port: Answer) -> str:
+    protocol = "" if port["Protocol"] == "tcp" else f"/{port['Protocol']}"
+    return f"{port.get('PublishedPort', '*')}->{port['TargetPort']}{protocol}"
+
+
+def _is_guard(port: Answer) -> bool:
+    return port["Protocol"] == "udp" and port["TargetPort"] in GUARD_PORTS

@@ -1,0 +1,81 @@
+"""Finds the services and tasks that the user means by a name. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.recorded import Recorded
+from components.compose.spelling import nearest
+from components.project.hints import hint
+
+from .running import Running, Service, Task
+
+
+def services(name: str, running: Running, recorded: Recorded) -> list[Service]:
+    """The service with this name, or all services of the stack with this name.
+
+    The name in the compose file is enough, such as ``web``, if only one stack has it.
+
+    Raises:
+        OperationError: there is no such service, or the name fits several.
+    """
+    exact = [it for it in running.services if it.name == name]
+    if found := exact or [it for it in running.services if it.stack == name]:
+        return found
+    # A missing service counts, or `restart web` would restart the web of a different stack.
+    stacks = {**recorded.stacks, **{it.name: it.stack for it in running.services}}
+    meant = sorted(full for full, stack in stacks.items() if full == f"{stack}_{name}")
+    if len(meant) > 1:
+        raise OperationError(f"several stacks have a service {name}; write {' or '.join(meant)}")
+    if found := [it for it in running.services if it.name in meant]:
+        return found
+    if meant or name in stacks or name in stacks.values():
+        raise OperationError(
+            f"{name} is missing in the swarm; `{hint('refresh up')}` makes it again"
+        )
+    raise OperationError(f"the swarm has no service {name!r}; {_advice(name, stacks)}")
+
+
+def service(name: str, running: Running, recorded: Recorded) -> Service:
+    """As :func:`services`, but refuses a stack with several services."""
+    found = services(name, running, recorded)
+    if len(found) > 1:
+        # In many compose files, the main service has the name of its application.
+        own = [it for it in found if it.name == f"{name}_{name}"]
+        if not own:
+            names = ", ".join(it.name for it in found)
+            raise OperationError(f"{name} is a stack; write one of its services: {names}")
+        return own[0]
+    return found[0]
+
+
+def task(chosen: Service, running: Running, hosts: Mapping[str, object], phone: str = "") -> Task:
+    """The service's first task that has a container on one of ``hosts``, or on ``phone``.
+
+    A task that is not healthy yet comes last, but it counts: people look into it to find the cause.
+
+    Raises:
+        OperationError: there is none.
+    """
+    alive = [
+        it
+        for state in ("running", "starting")
+        for it in running.of(chosen.name)
+        if it.state == state and it.container and running.phone_of(it) in hosts
+    ]
+    if not alive:
+        raise OperationError(f"{chosen.name} has no running task; `{hint('status')}` says why")
+    there = [it for it in alive if phone in ("", running.phone_of(it))]
+    if not there:
+        phones = ", ".join(dict.fromkeys(map(running.phone_of, alive)))
+        raise OperationError(f"{chosen.name} has no task on {phone!r}; it runs on {phones}")
+    return there[0]
+
+
+def _advice(name: str, stacks: Mapping[str, str]) -> str:
+    spellings = {full.removeprefix(f"{stack}_"): full for full, stack in stacks.items()}
+    spellings |= {known: known for known in (*stacks, *stacks.values()) if known}
+    if near := nearest(name, spellings):
+        return f"did you mean {spellings[near]}?"
+    return f"it has {', '.join(sorted(stacks)) or 'none'}"

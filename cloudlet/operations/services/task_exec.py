@@ -1,0 +1,30 @@
+"""Runs a command in a task of a service, on whichever phone the task is."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NoReturn
+
+from cloudlet.operations.phones import ssh_command
+from cloudlet.operations.reach import Reach
+from components.remote.ssh import Host
+
+from . import running, service_names
+from .running import Task
+
+
+def find(reach: Reach, name: str, phone: str = "") -> tuple[Host, Task]:
+    """A task of the service, and its phone. Raises OperationError if there is none."""
+    _, found = running.ask(reach.managers)
+    service = service_names.service(name, found, reach.recorded)
+    task = service_names.task(service, found, reach.hosts, phone)
+    return reach.hosts[found.phone_of(task)], task
+
+
+def become(
+    host: Host, task: Task, command: Sequence[str], *, terminal: bool, user: str = ""
+) -> NoReturn:
+    """Replaces this process by ``docker exec``: input, output and exit code are the command's."""
+    options = ["-it" if terminal else "-i", *([f"--user={user}"] if user else [])]
+    line = ["docker", "exec", *options, task.container, *(command or ["sh"])]
+    ssh_command.become(host, line, terminal=terminal)

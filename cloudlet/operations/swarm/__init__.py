@@ -1,0 +1,1 @@
+"""Recovers a swarm that lost most of its managers, and copies the data of a manager."""

@@ -1,0 +1,73 @@
+"""Lets one manager continue alone if the managers lost their majority and will not come back."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import Lab
+from cloudlet.operations.lifecycle import state_edits
+from cloudlet.operations.nodes import listed_by
+from cloudlet.operations.prompts import confirm
+from components.members import quorum
+from components.project.hints import hint
+from components.remote.engine_api import engine
+from components.remote.ssh import Host, PhoneError
+from components.remote.swarm_api import cluster_id, swarm_state
+
+from . import sole_manager
+
+
+def recover(lab: Lab, phone: str, echo: Callable[[str], None], *, yes: bool) -> None:
+    """Makes the phone the swarm's only manager, after a question.
+
+    Raises:
+        OperationError: the swarm has its majority, the phone is no manager of it, or the answer
+            was no.
+    """
+    host = lab.host(phone)
+    _refuse_others(lab, host)
+    _refuse_with_majority(host)
+    others = [manager.name for manager in lab.managers if manager.name != phone]
+    confirm(
+        f"{phone} will continue as the only manager, with its own copy of the swarm's data. If you "
+        "can switch most managers on again, do that instead: then nothing is lost.\nThe other "
+        f"managers ({', '.join(others) or 'none'}) will come back as workers. If some of them are "
+        "off, leave them off until this command ends.",
+        yes=yes,
+    )
+    sole_manager.take_over(lab, host)
+    lab.stack.replace_state(state_edits.as_workers(lab.stack.export(), others))
+    echo(
+        f"{phone} leads the swarm alone. Now switch the other managers on and run "
+        f"`{hint('up', stack=lab.stack.name)}`, which makes them managers again"
+    )
+
+
+def _refuse_others(lab: Lab, host: Host) -> None:
+    with engine(host) as client:
+        state = swarm_state(client)
+    if not state["ControlAvailable"]:
+        raise OperationError(
+            f"{host.name} is not a manager (its swarm state is {state['LocalNodeState']}); choose "
+            "a manager, because only managers have the swarm's data"
+        )
+    known = cluster_id(state)
+    if known and lab.swarm_id and known != lab.swarm_id:
+        raise OperationError(f"{host.name} manages a different swarm ({known}), not this lab's")
+
+
+def _refuse_with_majority(host: Host) -> None:
+    try:
+        nodes = listed_by(host)
+    except PhoneError:
+        return
+    managers = [node for node in nodes if node.role == "manager"]
+    answering = sum(node.reachable for node in managers)
+    # For a moment, a leader still gives its list, until it notices that the others are gone.
+    if answering < quorum.majority(len(managers)):
+        return
+    raise OperationError(
+        f"nothing to recover: the swarm has its majority, as {answering} of {len(managers)} "
+        f"managers answer and {quorum.majority(len(managers))} are enough"
+    )

@@ -1,0 +1,81 @@
+"""Makes one manager the only one of its swarm, with its own data (``--force-new-cluster``)."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import Lab
+from components.remote.engine_api import EngineError, engine
+from components.remote.ssh import Host, PhoneError
+from components.remote.swarm_api import (
+    LISTEN,
+    cluster_id,
+    nodes_by_id,
+    swarm_state,
+    wait_until,
+)
+
+# Docker restarts its part of the swarm and elects itself; a phone's storage is slow.
+SECONDS = 90.0
+
+
+def take_over(lab: Lab, host: Host) -> str:
+    """Makes ``host`` the swarm's only manager, and returns the swarm's id, which does not change.
+
+    The other managers come back as workers, with their old node ids. It is safe to repeat this.
+
+    Raises:
+        OperationError: ``host`` does not lead the swarm in time.
+    """
+    swarm = lab.configured.swarm
+    request: dict[str, Any] = {
+        "ForceNewCluster": True,
+        "ListenAddr": LISTEN,
+        "AdvertiseAddr": lab.configured.phones[host.name].address,
+        # Docker does not keep these settings with the swarm, so they must be given again.
+        "DefaultAddrPool": [swarm.address_pool],
+        "SubnetSize": swarm.address_pool_mask,
+        "DataPathPort": swarm.data_path_port,
+    }
+    _wait_until_manager(host)
+    with engine(host, SECONDS) as client:
+        client.post("/swarm/init", request)
+    return _restored_swarm(host)
+
+
+def _wait_until_manager(host: Host) -> None:
+    """Docker never answers if it gets the request too soon after its start."""
+    state: dict[str, Any] = {}
+
+    def manages() -> bool:
+        with engine(host) as client:
+            state.update(swarm_state(client))
+        return state["ControlAvailable"]
+
+    if not wait_until(manages, SECONDS, every=0.5):
+        error = f" ({state['Error']})" if state.get("Error") else ""
+        raise OperationError(
+            f"{host.name} did not become a manager; its swarm state is "
+            f"{state['LocalNodeState']}{error}"
+        )
+
+
+def _restored_swarm(host: Host) -> str:
+    """The id of the swarm, as soon as ``host`` leads it."""
+    swarm_id = ""
+    reason = "the swarm has no leader yet"
+
+    def leads() -> bool:
+        nonlocal swarm_id, reason
+        try:
+            with engine(host) as client:
+                nodes_by_id(client)
+                swarm_id = cluster_id(swarm_state(client))
+        except PhoneError as error:
+            reason = error.reason if isinstance(error, EngineError) else str(error)
+        return bool(swarm_id)
+
+    if not wait_until(leads, SECONDS, every=0.5):
+        raise OperationError(f"{host.name} did not restore the swarm: {reason}")
+    return swarm_id

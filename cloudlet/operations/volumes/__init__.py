@@ -1,0 +1,1 @@
+"""Lists and moves volumes, and restores them from a backup or a scheduled copy."""

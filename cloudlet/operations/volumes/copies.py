@@ -1,0 +1,213 @@
+"""The copies of volumes that the phones make on schedule: how old they are, and what failed."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from datetime import UTC, datetime
+from functools import partial
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import Lab
+from cloudlet.operations.parallel import gather
+from cloudlet.operations.problems import Problem
+from cloudlet.toolchain.tables import table
+from components.phones.copy_places import READ_SCRIPT, age, moment
+from components.project.hints import hint
+from components.project.spans import span
+from components.remote.logins import connect
+from components.remote.scripts import run_script
+from components.remote.ssh import Host, PhoneError
+
+SECONDS = 30.0
+# Unpacking a large volume on a slow phone.
+CHECK_SECONDS = 3600.0
+# Phones' clocks may differ by so many seconds.
+CLOCKS = 60
+# The user may have deleted the data, so the warning about a smaller volume ends.
+SHRANK_SECONDS = 7 * 86400
+NOTHING_YET = "No volume has been copied yet; the first copies are made soon after `up`."
+COLUMNS = ("volume", "of phone", "last copy", "copies on")
+
+
+@dataclass(frozen=True, kw_only=True)
+class Copied:
+    """How a phone last copied a volume. ``made`` is when that last went well, 0 for never.
+
+    Times are seconds since 1970. ``failed`` names the places that got no copy, with the reasons.
+    What no service uses (``used``) does not change, so its last copy stays good. ``shrank`` has
+    restic's times of the two copies between which the volume lost more than half of its data.
+    """
+
+    volume: str
+    phone: str
+    tried: int
+    made: int
+    places: Sequence[str]
+    failed: str
+    used: bool = True
+    shrank: tuple[str, str] | None = None
+
+
+@dataclass(frozen=True, kw_only=True)
+class Report:
+    """What one phone says; ``kept`` has the time of the newest copy of each volume there."""
+
+    copied: Sequence[Copied]
+    kept: Mapping[str, int]
+
+
+def look(lab: Lab) -> dict[str, Report]:
+    """What the phones that answer say, by phone."""
+    jobs = {name: partial(_ask, host) for name, host in lab.hosts.items()}
+    answers = gather(jobs, SECONDS)
+    return {name: one for name, one in answers.items() if not isinstance(one, PhoneError)}
+
+
+def _ask(host: Host) -> Report:
+    return parse(host.name, run(host, "report"))
+
+
+def run(host: Host, *arguments: str, seconds: float = SECONDS) -> str:
+    """What ``read_copies.sh`` prints on a phone."""
+    with connect(host) as session:
+        return run_script(session, READ_SCRIPT, *arguments, seconds=seconds)
+
+
+def parse(phone: str, text: str) -> Report:
+    """The output of ``read_copies.sh report``."""
+    copied: list[Copied] = []
+    kept: dict[str, int] = {}
+    for line in text.splitlines():
+        kind, name, *rest = line.split("\t")
+        if kind == "kept":
+            kept[name] = int(rest[0])
+        elif kind == "shrank":
+            copied[-1] = replace(copied[-1], shrank=(rest[0], rest[1]))
+        elif kind == "made":
+            tried, made, places, failed, used = rest
+            copied.append(
+                Copied(
+                    volume=name,
+                    phone=phone,
+                    tried=int(tried),
+                    made=int(made or 0),
+                    places=places.split(),
+                    failed=failed,
+                    used=used == "yes",
+                )
+            )
+    return Report(copied=copied, kept=kept)
+
+
+def newest(reports: Mapping[str, Report]) -> list[Copied]:
+    """Each volume once, as the phone says that copied it last."""
+    found: dict[str, Copied] = {}
+    for one in (each for report in reports.values() for each in report.copied):
+        if one.volume not in found or found[one.volume].tried < one.tried:
+            found[one.volume] = one
+    keepers: dict[str, dict[str, int]] = {}
+    for phone, report in reports.items():
+        for volume, made in report.kept.items():
+            keepers.setdefault(volume, {})[phone] = made
+    for volume, times in keepers.items():
+        last = max(times.values())
+        known = found.get(volume)
+        if known is None or (not known.used and known.tried + CLOCKS < last):
+            # The phone that made this copy is off, but the others know how old it is.
+            found[volume] = Copied(
+                volume=volume, phone="", tried=last, made=last, places=[*times], failed=""
+            )
+    return sorted(found.values(), key=lambda one: one.volume)
+
+
+def report(copied: Sequence[Copied], now: float) -> str:
+    """A table for `make status`."""
+    rows = [
+        (one.volume, one.phone or "-", ago(one.made, now), ", ".join(one.places) or "-")
+        for one in copied
+    ]
+    return "\n".join(table([COLUMNS, *rows])) if rows else NOTHING_YET
+
+
+def problems(every: int, copied: Iterable[Copied], now: float) -> Iterator[Problem]:
+    """The copies that are late or have failed."""
+    for one in copied:
+        if one.failed:
+            what = "is missing on" if one.places else "failed:"
+            yield Problem(
+                kind="copy-failed",
+                subject=one.volume,
+                message=f"{one.volume}: the copy from {ago(one.tried, now)} {what} {one.failed}; "
+                "remove the cause, and the phone retries by itself",
+            )
+        if one.used and now - one.made > 2 * every:
+            advice = (
+                f"unless {one.phone} is still copying, `{hint('drill-reboot', phone=one.phone)}` "
+                "restarts it with its program for copies"
+                if one.phone
+                else "the phone that uses the volume does not answer, so start it"
+            )
+            yield Problem(
+                kind="copy-late",
+                subject=one.volume,
+                message=f"{one.volume}: a new copy is late (cloudlet makes one every "
+                f"{span(every)})" + ("" if one.failed else f"; {advice}"),
+            )
+
+
+def losses(copied: Iterable[Copied], now: float) -> Iterator[str]:
+    """A line for each volume that has shrunk. The user may have deleted the data on purpose."""
+    for one in copied:
+        if one.shrank and now - moment(one.shrank[1]).timestamp() < SHRANK_SECONDS:
+            advice = hint(
+                "restore", volumes=one.volume.partition("@")[0], at=written(one.shrank[0])
+            )
+            yield (
+                f"{one.volume}: lost more than half of its data. If you did not want this, "
+                f"`{advice}` restores the last copy before the loss"
+            )
+
+
+def written(made: str) -> str:
+    """restic's time as a person can give it to ``AT``."""
+    return f"{moment(made):%Y-%m-%dT%H:%M:%SZ}"
+
+
+def ago(then: int, now: float) -> str:
+    """``3 h ago``."""
+    return f"{span(int(now - then))} ago" if then else "never"
+
+
+def check(lab: Lab, echo: Callable[[str], None]) -> None:
+    """Unpacks the newest copy of each volume beside the running one, and deletes that again.
+
+    Raises:
+        OperationError: the lab makes no copies, or some cannot be restored.
+    """
+    if lab.configured.backup is None:
+        raise OperationError("there are no copies to test, because cloudlet:backup is missing")
+    found = newest(look(lab))
+    if not found:
+        raise OperationError(NOTHING_YET)
+    failed: list[str] = []
+    for one in found:
+        try:
+            echo(_test(lab, one))
+        except PhoneError as error:
+            failed.append(f"{one.volume}: {error}")
+    if failed:
+        raise OperationError("\n".join(failed))
+
+
+def _test(lab: Lab, one: Copied) -> str:
+    from .inventory import size  # noqa: PLC0415  `status` does not need this slow module
+
+    if not one.phone:
+        raise PhoneError("not tested, because the phone that has this volume does not answer")
+    printed = run(lab.hosts[one.phone], "check", one.volume, seconds=CHECK_SECONDS)
+    files, kilobytes, made, _ = printed.split()
+    return (
+        f"{one.volume}: the copy from {age(made, datetime.now(UTC))} ago is complete: {files} "
+        f"files, {size(int(kilobytes) * 1024)}, unpacked on {one.phone} and deleted again"
+    )

@@ -1,0 +1,185 @@
+"""Lists the scheduled copies of volumes, and restores the newest one or that of a given time."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+from datetime import UTC, datetime, timedelta
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import Lab
+from cloudlet.operations.prompts import confirm
+from cloudlet.toolchain.tables import table
+from components.phones.copy_places import age, moment
+from components.project.hints import hint
+from components.remote.ssh import connect
+
+from . import copies, inventory, volume_files
+from .inventory import Found, Held
+from .volume_restore import restart_with
+
+COLUMNS = ("time", "age", "of phone", "size", "files", "places")
+_UNITS = {"s": "seconds", "m": "minutes", "h": "hours", "d": "days"}
+
+
+@dataclass(frozen=True, kw_only=True)
+class Copy:
+    """``time`` is restic's. ``files`` is ``-`` if the copy has no count. So many ``places`` have
+    the copy."""
+
+    time: str
+    maker: str
+    size: int
+    files: str
+    places: int = 1
+
+
+@dataclass(frozen=True, kw_only=True)
+class Listing:
+    """The copies of a volume, the newest first, and why some places cannot be read."""
+
+    volume: str
+    copies: Sequence[Copy]
+    unread: Sequence[str]
+
+    def warnings(self) -> list[str]:
+        """A line for each place that may have more copies."""
+        return [f"cannot read the copies of {self.volume} on {place}" for place in self.unread]
+
+    def lines(self, now: datetime) -> list[str]:
+        """A table for a person."""
+        rows = [
+            (
+                *(copies.written(one.time), age(one.time, now), one.maker),
+                *(inventory.size(one.size), one.files, str(one.places)),
+            )
+            for one in self.copies
+        ]
+        found = [f"The copies of {self.volume}:", *table([COLUMNS, *rows])] if rows else []
+        return [*found, *self.warnings()] or [f"there is no copy of {self.volume}"]
+
+    def last(self, until: datetime | None) -> Copy:
+        """The newest copy that is not newer than ``until``; raises OperationError without one."""
+        for one in self.copies:
+            if until is None or moment(one.time) <= until:
+                return one
+        lines = self.lines(datetime.now(UTC))
+        raise OperationError(
+            "\n".join(["AT: no copy is that old; write a later time"] * bool(self.copies) + lines)
+        )
+
+
+def parse(volume: str, text: str) -> Listing:
+    """The output of ``read_copies.sh list``."""
+    found: dict[str, Copy] = {}
+    unread: list[str] = []
+    for line in text.splitlines():
+        if line.startswith("unread "):
+            unread.append(line.removeprefix("unread "))
+            continue
+        time, maker, *_, size, files = line.split()
+        if time in found:
+            found[time] = replace(found[time], places=found[time].places + 1)
+        else:
+            found[time] = Copy(time=time, maker=maker, size=int(size), files=files)
+    return Listing(volume=volume, copies=[*found.values()], unread=sorted(unread))
+
+
+def read_time(text: str, now: datetime) -> datetime:
+    """The time that ``AT`` means; without a zone, in this computer's. A date means its end.
+
+    Raises:
+        OperationError: the text is neither a time nor an age.
+    """
+    try:
+        if ago := re.fullmatch(r"([0-9]+) ?(s|m|min|h|d|days)", text):
+            return now - timedelta(**{_UNITS[ago[2][0]]: int(ago[1])})
+        is_date = len(text) <= len("2026-12-01")
+        return datetime.fromisoformat(f"{text}T23:59:59" if is_date else text).astimezone(UTC)
+    except (ValueError, OverflowError):
+        raise OperationError(
+            f"AT: {text!r} is not a time; write one like 2026-12-01T08:00, or an age like 12h or 3d"
+        ) from None
+
+
+def show(lab: Lab, wanted: str, maker: str, echo: Callable[[str], None]) -> None:
+    """Prints the copies of the volumes that ``wanted`` names; changes nothing."""
+    found, names = _find(lab, wanted)
+    askers = {_copied_as(each): each.phone for each in found.held if each.volume.name in names}
+    # Every phone can read the copies of a volume whose own phone is off.
+    other = next((name for name in lab.hosts if name not in found.silent), lab.managers[0].name)
+    askers |= dict.fromkeys(names.intersection(found.missing), other)
+    tables = [
+        "\n".join(_listing(lab, phone, name, maker).lines(datetime.now(UTC)))
+        for name, phone in sorted(askers.items())
+    ]
+    echo("\n\n".join(tables) or "no service of the lab has a volume")
+
+
+def restore(
+    lab: Lab, wanted: str, maker: str, echo: Callable[[str], None], *, yes: bool, at: str = ""
+) -> None:
+    """Replaces volumes of a lab that runs by scheduled copies, after a question.
+
+    ``maker`` is the phone whose copies count; all phones' if empty. ``at``: see :func:`read_time`.
+
+    Raises:
+        OperationError: a volume has no such copy, or a service does not start with it.
+    """
+    until = read_time(at, datetime.now(UTC)) if at else None
+    found, names = _find(lab, wanted)
+    chosen: dict[Held, Copy] = {}
+    lines = ["This replaces the data in these volumes. Newer data is lost:"]
+    for each in (each for each in found.held if each.volume.name in names):
+        listing = _listing(lab, each.phone, _copied_as(each), maker)
+        copy = chosen[each] = listing.last(until)
+        lines.append(
+            f"- {each.volume.name} on {each.phone}: the copy by {copy.maker}, "
+            f"{age(copy.time, datetime.now(UTC))} old ({copies.written(copy.time)}, "
+            f"{inventory.size(copy.size)})"
+        )
+        lines += [f"  warning: {line}" for line in listing.warnings()]
+    if not chosen:
+        raise OperationError("no phone that answers has such a volume")
+    lines.append(f"`{hint('restore', volumes=wanted, list=True)}` shows all copies.")
+    confirm("\n".join(lines), yes=yes)
+    _bring(lab, found, chosen, echo)
+
+
+def _bring(lab: Lab, found: Found, chosen: dict[Held, Copy], echo: Callable[[str], None]) -> None:
+    brought: list[Held] = []
+    try:
+        for each, copy in chosen.items():
+            copies.run(
+                lab.hosts[each.phone],
+                *("bring", _copied_as(each), each.volume.stack, copy.maker, copy.time),
+                seconds=copies.CHECK_SECONDS,
+            )
+            brought.append(each)
+    finally:
+        # Even if the next volume fails: until its restart, a service writes into the old files.
+        if brought:
+            restart_with(lab, found, {each.volume.name for each in brought}, echo)
+        for each in brought:
+            with connect(lab.hosts[each.phone]) as session:
+                volume_files.clean(session, each.volume.name)
+            echo(f"restored {each.volume.name} on {each.phone}")
+
+
+def _find(lab: Lab, wanted: str) -> tuple[Found, set[str]]:
+    if lab.configured.backup is None:
+        raise OperationError("the phones make no copies, because cloudlet:backup is missing")
+    found = inventory.find(lab)
+    return found, inventory.chosen(wanted, {name: each.stack for name, each in found.used.items()})
+
+
+def _listing(lab: Lab, phone: str, name: str, maker: str) -> Listing:
+    printed = copies.run(lab.hosts[phone], "list", name, maker, seconds=copies.CHECK_SECONDS)
+    return parse(name + (maker and f" by {maker}"), printed)
+
+
+def _copied_as(held: Held) -> str:
+    """What ``read_copies.sh`` calls the volume."""
+    name = held.volume.name
+    return f"{name}@{held.phone}" if held.volume.everywhere else name

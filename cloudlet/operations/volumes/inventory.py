@@ -1,0 +1,202 @@
+"""Finds the volumes of a lab's stacks and the phones that have them, and reads the user's
+choice."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import Any
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import Lab
+from cloudlet.operations.parallel import first_answer, gather
+from components.compose.names import BACKUP_LABEL, NAMESPACE_LABEL
+from components.compose.storage import home_constraint, is_remote
+from components.remote.engine_api import Engine, engine
+from components.remote.ssh import Host, PhoneError
+from components.volumes import in_swarm
+
+NONE = "none"
+SECONDS = 30.0
+_SERVICE_LABEL = "com.docker.swarm.service.name"
+
+
+@dataclass(frozen=True, kw_only=True)
+class Used:
+    """A volume that services use, by Docker's name.
+
+    ``command`` runs in a container of ``services[0]`` and prints the volume's files as a tar; empty
+    if cloudlet is to copy the files. ``everywhere`` says that each phone has a task and so a volume
+    of its own. ``home`` has the phones with the valid data; none in an older lab.
+    """
+
+    name: str
+    stack: str
+    services: tuple[str, ...]
+    constraints: tuple[str, ...] = ()
+    command: str = ""
+    everywhere: bool = False
+    home: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, kw_only=True)
+class Held:
+    """A volume as one phone has it; ``containers`` are the running ones that use it, the id of each
+    by its service."""
+
+    volume: Used
+    phone: str
+    containers: tuple[tuple[str, str], ...] = ()
+
+
+@dataclass(frozen=True, kw_only=True)
+class Found:
+    """``silent`` has the reason of each phone that does not answer."""
+
+    held: tuple[Held, ...]
+    used: Mapping[str, Used]
+    silent: Mapping[str, str]
+
+    @property
+    def missing(self) -> list[str]:
+        """Volumes that no phone has: those of the silent phones, and those never made."""
+        return sorted(self.used.keys() - {each.volume.name for each in self.held})
+
+
+def find(lab: Lab) -> Found:
+    """The volumes that the services of the lab's stacks use.
+
+    A volume may be on several phones, but only its home counts; without a home, the one in use.
+
+    Raises:
+        OperationError: no manager answers.
+    """
+    used = first_answer(lab.managers, _used, SECONDS, "which volumes there are")[1]
+    answers = gather(
+        {name: partial(held_by, host, used) for name, host in lab.hosts.items()}, SECONDS
+    )
+    held = [
+        each for answer in answers.values() if not isinstance(answer, PhoneError) for each in answer
+    ]
+    held = [each for each in held if each.phone in each.volume.home or not each.volume.home]
+    in_use = {each.volume.name for each in held if each.containers}
+    return Found(
+        held=tuple(each for each in held if each.containers or each.volume.name not in in_use),
+        used=used,
+        silent={
+            name: str(answers.get(name, f"{name} does not answer"))
+            for name in lab.hosts
+            if isinstance(answers.get(name, PhoneError()), PhoneError)
+        },
+    )
+
+
+def _used(manager: Host, seconds: float) -> dict[str, Used]:
+    with engine(manager, seconds) as client:
+        used, homes = parse(client.get("/services")), in_swarm.homes(client)
+    return {
+        name: replace(volume, home=tuple(homes.get(name, ())))
+        if home_constraint(name) in volume.constraints
+        else volume
+        for name, volume in used.items()
+    }
+
+
+def parse(services: Iterable[Mapping[str, Any]]) -> dict[str, Used]:
+    """The named volumes of Docker's ``GET /services``, without those whose data is elsewhere."""
+    found: dict[str, Used] = {}
+    for service in services:
+        spec = service["Spec"]
+        labels: dict[str, str] = spec.get("Labels") or {}
+        task = spec["TaskTemplate"]
+        stack = labels.get(NAMESPACE_LABEL, "")
+        for mount in task["ContainerSpec"].get("Mounts") or ():
+            name = mount.get("Source", "")
+            if not stack or mount["Type"] != "volume" or not name or _is_remote(mount):
+                continue
+            before = found.get(name)
+            key = BACKUP_LABEL + name.removeprefix(f"{stack}_")
+            command = labels.get(key) or labels.get(BACKUP_LABEL + name, "")
+            others = before.services if before else ()
+            placement: dict[str, Any] = task.get("Placement") or {}
+            found[name] = Used(
+                name=name,
+                stack=stack,
+                services=(spec["Name"], *others) if command else (*others, spec["Name"]),
+                constraints=tuple(placement.get("Constraints") or ()),
+                command=command or (before.command if before else ""),
+                everywhere="Global" in spec["Mode"],
+            )
+    return found
+
+
+def _is_remote(mount: Mapping[str, Any]) -> bool:
+    options: dict[str, Any] = mount.get("VolumeOptions") or {}
+    driver: dict[str, Any] = options.get("DriverConfig") or {}
+    settings: dict[str, str] = driver.get("Options") or {}
+    return is_remote(driver.get("Name"), settings)
+
+
+def held_by(host: Host, used: Mapping[str, Used]) -> list[Held]:
+    """Those of the volumes ``used`` that the phone has.
+
+    Raises:
+        PhoneError: it does not answer, or its Docker does not.
+    """
+    with engine(host, SECONDS) as client:
+        names = volume_names(client)
+        containers = client.get("/containers/json")
+    return [
+        Held(volume=used[name], phone=host.name, containers=_users(containers, name))
+        for name in sorted(names & used.keys())
+    ]
+
+
+def volume_names(client: Engine) -> set[str]:
+    """All volumes of a phone."""
+    return {volume["Name"] for volume in client.get("/volumes")["Volumes"] or ()}
+
+
+def _users(containers: Iterable[Mapping[str, Any]], volume: str) -> tuple[tuple[str, str], ...]:
+    return tuple(
+        (container["Labels"].get(_SERVICE_LABEL, ""), container["Id"])
+        for container in containers
+        if any(mount.get("Name") == volume for mount in container["Mounts"])
+    )
+
+
+def chosen(words: str, known: Mapping[str, str]) -> set[str]:
+    """The volumes that ``words`` names, by their own names or by their stack's; without words, all.
+
+    ``known`` has each volume's stack.
+
+    Raises:
+        OperationError: there is no such stack or volume.
+    """
+    given = words.replace(",", " ").split()
+    if not given:
+        return set(known)
+    if given == [NONE]:
+        return set()
+    if strange := [word for word in given if word not in {*known, *known.values()}]:
+        there = ", ".join(sorted({*known, *known.values()})) or "no volume"
+        raise OperationError(
+            f"VOLUMES: there is no stack or volume {', '.join(strange)}; there is {there}"
+        )
+    return {name for name, stack in known.items() if name in given or stack in given}
+
+
+def size(count: int) -> str:
+    """A number of bytes for a person."""
+    value = float(count)
+    for unit in ("bytes", "KB", "MB"):
+        if value < 1000:
+            return f"{value:.0f} {unit}"
+        value /= 1000
+    return f"{value:.1f} GB"
+
+
+def names(volumes: Collection[str]) -> str:
+    """``the volume a`` or ``the volumes a, b``."""
+    return f"the volume{'s' * (len(volumes) != 1)} {', '.join(sorted(volumes))}"

@@ -1,0 +1,186 @@
+"""A backup opens with its passphrase only, with `age` too, and never takes another's place."""
+
+from __future__ import annotations
+
+import errno
+import io
+import os
+import stat
+import tarfile
+from dataclasses import replace
+from datetime import UTC, datetime
+from pathlib import Path
+
+import pyrage
+import pytest
+
+from cloudlet.operations.backup import age_file, archive
+from cloudlet.operations.backup.archive import Volume
+from cloudlet.operations.errors import OperationError
+from tests.unit.operations_samples import a_backup
+
+PASSPHRASE = "correct horse"
+
+
+@pytest.fixture(autouse=True)
+def quick_keys(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Making a key of a passphrase takes seconds, as it should."""
+    monkeypatch.setattr(age_file, "_WORK", 1)
+
+
+@pytest.fixture
+def written(tmp_path: Path) -> Path:
+    """A backup with the passphrase "correct horse"."""
+    file = tmp_path / "deep" / "backup"
+    with archive.reserved(file):
+        archive.write(a_backup(), file, PASSPHRASE)
+    return file
+
+
+def test_what_was_written_is_read(written: Path) -> None:
+    assert archive.read(written, lambda: "correct horse") == a_backup()
+
+
+def test_its_name_says_which_lab_and_when() -> None:
+    name = archive.file_name("lab", a_backup().made)
+    assert name == "lab-2026-11-23T09-30-00Z.tar.gz.age"
+    assert a_backup().day == "2026-11-23 09:30 UTC"
+
+
+def test_only_its_owner_reads_it_and_nothing_in_it_is_plain(written: Path) -> None:
+    assert stat.S_IMODE(written.stat().st_mode) == 0o600
+    content = written.read_bytes()
+    assert content.startswith(b"age-encryption.org/v1")
+    for secret in (b"raft-keys", b"phone-1", b"correct horse"):
+        assert secret not in content
+    assert [each.name for each in written.parent.iterdir()] == ["backup"]
+
+
+def test_what_age_opens_is_a_tar(tmp_path: Path) -> None:
+    archive.write(a_backup(), tmp_path / "backup", "x")
+    plain = pyrage.passphrase.decrypt((tmp_path / "backup").read_bytes(), "x")
+    with tarfile.open(fileobj=io.BytesIO(plain)) as tar:
+        assert tar.getnames() == [
+            "backup.json",
+            "Pulumi.lab.yaml",
+            "state.json",
+            "swarm.tar.gz",
+        ]
+
+
+def test_another_backup_is_never_overwritten(tmp_path: Path) -> None:
+    file = tmp_path / "backup"
+    file.write_text("precious")
+    with pytest.raises(OperationError, match="exists already; choose a different FILE"):
+        with archive.reserved(file):
+            raise AssertionError("this file is not free")
+    assert file.read_text() == "precious"
+    assert [each.name for each in tmp_path.iterdir()] == ["backup"]
+
+
+def test_where_no_backup_came_of_it_no_file_stays(tmp_path: Path) -> None:
+    with pytest.raises(KeyboardInterrupt):
+        with archive.reserved(tmp_path / "backup"):
+            raise KeyboardInterrupt
+    assert list(tmp_path.iterdir()) == []
+
+
+def test_a_stick_whose_file_system_knows_no_links_takes_a_backup(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def refused(*_: object, **__: object) -> None:
+        raise PermissionError(1, "Operation not permitted")
+
+    for call in ("link", "symlink"):
+        monkeypatch.setattr(os, call, refused)
+    with archive.reserved(tmp_path / "backup"):
+        archive.write(a_backup(), tmp_path / "backup", "x")
+    assert archive.read(tmp_path / "backup", lambda: "x") == a_backup()
+
+
+def test_a_wrong_passphrase_is_told(written: Path) -> None:
+    with pytest.raises(OperationError, match="the passphrase is wrong, or the file is damaged"):
+        archive.read(written, lambda: "battery staple")
+
+
+def test_what_is_no_backup_is_told(tmp_path: Path) -> None:
+    with pytest.raises(OperationError, match="cannot be read: No such file"):
+        archive.read(tmp_path / "none", lambda: pytest.fail("it asks for its passphrase"))
+    text = tmp_path / "text"
+    text.write_text("hello")
+    with pytest.raises(OperationError, match="is not a backup: it is not encrypted with age"):
+        archive.read(text, lambda: "x")
+
+
+def test_something_else_that_age_encrypted_is_told(tmp_path: Path) -> None:
+    other = tmp_path / "other"
+    with other.open("wb") as file:
+        writer = age_file.Writer(file, "x")
+        writer.write(b"a letter")
+        writer.finish()
+    with pytest.raises(OperationError, match="not a backup that this version"):
+        archive.read(other, lambda: "x")
+
+
+def test_a_backup_of_a_newer_cloudlet_is_not_guessed_at(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    with monkeypatch.context() as newer:
+        newer.setattr(archive, "FORMAT", 3)
+        archive.write(a_backup(), tmp_path / "backup", "x")
+    with pytest.raises(OperationError, match="not a backup that this version"):
+        archive.read(tmp_path / "backup", lambda: "x")
+
+
+def test_the_moment_is_kept_to_the_second(tmp_path: Path) -> None:
+    moment = datetime(2026, 1, 2, 3, 4, 5, tzinfo=UTC)
+    archive.write(replace(a_backup(), made=moment), tmp_path / "backup", "x")
+    assert archive.read(tmp_path / "backup", lambda: "x").made == moment
+
+
+DATABASE = Volume(
+    name="shop_data",
+    stack="shop",
+    phone="phone-1",
+    owner="70:70",
+    mode="700",
+    constraints=("node.labels.storage == true",),
+    size=9,
+)
+PAGE = replace(DATABASE, name="shop_page", phone="phone-2", constraints=(), everywhere=True)
+
+
+def with_volumes(file: Path) -> None:
+    with archive.writing(file, "x") as writer:
+        assert writer.add_files(DATABASE, [b"some ", b"data"]) == 9
+        assert writer.add_files(PAGE, [bytes(20_000_000)]) == 20_000_000
+        writer.add_lab(replace(a_backup(), volumes=(DATABASE, PAGE)))
+
+
+def test_volumes_come_back_as_they_were_saved(tmp_path: Path) -> None:
+    file = tmp_path / "backup"
+    with_volumes(file)
+    assert archive.read(file, lambda: "x").volumes == (DATABASE, PAGE)
+    found = {
+        volume: b"".join(pieces) for volume, pieces in archive.contents(file, "x", [PAGE, DATABASE])
+    }
+    assert found == {DATABASE: b"some data", PAGE: bytes(20_000_000)}
+    assert [volume for volume, _ in archive.contents(file, "x", [PAGE])] == [PAGE]
+
+
+def test_a_cut_backup_is_refused_before_anything_is_restored(tmp_path: Path) -> None:
+    file = tmp_path / "backup"
+    with_volumes(file)
+    whole = file.read_bytes()
+    for length in (len(whole) - 1, len(whole) // 2, 200, 60):
+        file.write_bytes(whole[:length])
+        with pytest.raises(OperationError, match="the file is damaged"):
+            archive.read(file, lambda: "x")
+
+
+def test_a_full_disk_leaves_no_part_of_a_backup(tmp_path: Path) -> None:
+    file = tmp_path / "backup"
+    with pytest.raises(OperationError, match="cannot be written: No space left on device"):
+        with archive.reserved(file), archive.writing(file, "x"):
+            raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
+    assert list(tmp_path.iterdir()) == []

@@ -1,0 +1,210 @@
+"""A backup stops the manager that is missed least, and asks where that costs the majority."""
+
+from __future__ import annotations
+
+from collections.abc import Generator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from cloudlet.operations import prompts
+from cloudlet.operations.backup import age_file, archive, backup
+from cloudlet.operations.backup.backup import choose, costs_majority
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import Lab
+from cloudlet.operations.nodes import Node
+from cloudlet.operations.volumes.inventory import Found, Held, Used
+from components.remote.ssh import Host
+from tests.unit.operations_samples import lab, manager, node
+
+THREE = [manager("phone-1", leader=True), manager("phone-2"), manager("phone-3"), node("phone-4")]
+
+
+def hosts(*names: str) -> dict[str, Host]:
+    return {
+        name: Host(name=name, host=name, port=22, user="cloudlet", key_file="none")
+        for name in names
+    }
+
+
+ALL = hosts("phone-1", "phone-2", "phone-3", "phone-4")
+
+
+def test_the_manager_with_the_fewest_tasks_is_taken() -> None:
+    assert (
+        choose(THREE, {"id-phone-2": 3, "id-phone-3": 2, "id-phone-1": 5}, ALL).phone == "phone-3"
+    )
+
+
+def test_the_leader_is_spared_where_another_runs_no_more() -> None:
+    assert choose(THREE, {}, ALL).phone == "phone-2"
+
+
+def test_a_worker_a_dead_manager_and_a_stranger_are_never_taken() -> None:
+    nodes = [
+        manager("phone-1", reachable=False),
+        manager("phone-2", state="down"),
+        manager("phone-9"),
+        node("phone-4"),
+    ]
+    with pytest.raises(OperationError, match="no manager of the lab is ready"):
+        choose(nodes, {}, ALL)
+
+
+@pytest.mark.parametrize(
+    ("nodes", "cost"),
+    [
+        (THREE, ""),
+        ([manager("phone-2"), node("phone-4")], "phone-2 is the only manager"),
+        (
+            [manager("phone-1"), manager("phone-2")],
+            "of 2 managers, 2 must answer, and only 1 would",
+        ),
+        (
+            [manager("phone-1"), manager("phone-2"), manager("phone-3", reachable=False)],
+            "of 3 managers, 2 must answer, and only 1 would",
+        ),
+    ],
+)
+def test_what_stopping_one_costs_is_a_sum(nodes: list[Node], cost: str) -> None:
+    assert costs_majority(nodes, manager("phone-2")) == cost
+
+
+class Phones:
+    """A lab whose managers list ``nodes``; ``taken`` are those whose Docker was stopped."""
+
+    def __init__(self, monkeypatch: pytest.MonkeyPatch, nodes: list[Node]) -> None:
+        self.taken: list[str] = []
+        self.nodes = nodes
+        monkeypatch.setattr(backup, "listed", lambda _managers: self.nodes)
+        monkeypatch.setattr(backup, "engine", self.engine)
+        monkeypatch.setattr(backup, "swarm_state", lambda _: {"Cluster": {"ID": "ours"}})
+        monkeypatch.setattr(backup.swarm_folder, "take", self.take)
+        self.found = Found(held=(), used={}, silent={})
+        monkeypatch.setattr(backup.inventory, "find", lambda _lab: self.found)
+        monkeypatch.setattr(age_file, "_WORK", 1)
+        monkeypatch.setenv(prompts.PASSPHRASE, "correct horse")
+
+    @contextmanager
+    def engine(self, _host: Host) -> Generator[Any]:
+        class Client:
+            def get(self, _path: str, **_query: Any) -> list[dict[str, str]]:
+                return [{"NodeID": "id-phone-2"}, {"NodeID": "id-phone-2"}, {}]
+
+        yield Client()
+
+    def take(self, host: Host) -> bytes:
+        self.taken.append(host.name)
+        return b"raft-keys"
+
+
+def test_a_backup_holds_the_labs_file_its_state_and_the_swarm(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    phones = Phones(monkeypatch, THREE)
+    made = lab(tmp_path, dict.fromkeys(("phone-1", "phone-2", "phone-3"), "manager"))
+    made.stack.file.write_text("config: {}\n")
+    monkeypatch.setattr(type(made.stack), "export", lambda _: {"deployment": {}})
+    file = backup.back_up(made, tmp_path / "backup", lambda _: None, yes=False)
+    kept = archive.read(file, lambda: "correct horse")
+    assert phones.taken == ["phone-3"]
+    assert (kept.phone, kept.node_id, kept.swarm_id) == ("phone-3", "id-phone-3", "ours")
+    assert (kept.configuration, kept.swarm) == ("config: {}\n", b"raft-keys")
+    with pytest.raises(OperationError, match="exists already"):
+        backup.back_up(made, file, lambda _: None, yes=True)
+    assert phones.taken == ["phone-3"]
+
+
+def test_where_the_file_cannot_be_nothing_is_stopped(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    phones = Phones(monkeypatch, THREE)
+    made = lab(tmp_path, dict.fromkeys(("phone-1", "phone-2", "phone-3"), "manager"))
+    (tmp_path / "a-file").touch()
+    with pytest.raises(OperationError, match="a-file exists already; choose a different FILE"):
+        backup.back_up(made, tmp_path / "a-file" / "backup", lambda _: None, yes=True)
+    assert phones.taken == []
+
+
+def test_the_only_manager_is_not_stopped_without_a_yes(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    phones = Phones(monkeypatch, [manager("phone-1")])
+    monkeypatch.setattr(prompts.sys.stdin, "isatty", lambda: False, raising=False)
+    made = lab(tmp_path, {"phone-1": "manager"})
+    with pytest.raises(OperationError, match="YES=1"):
+        backup.back_up(made, tmp_path / "backup", lambda _: None, yes=False)
+    assert phones.taken == []
+    assert list(tmp_path.iterdir()) == []
+    assert capsys.readouterr().out.splitlines()[0] == (
+        "Docker on phone-1 stops for some seconds, with all its containers. Meanwhile nothing in "
+        "the swarm can change: phone-1 is the only manager."
+    )
+
+
+def test_without_a_passphrase_nothing_is_stopped(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    phones = Phones(monkeypatch, THREE)
+    monkeypatch.delenv(prompts.PASSPHRASE)
+    monkeypatch.setattr(prompts.sys.stdin, "isatty", lambda: False, raising=False)
+    made = lab(tmp_path, dict.fromkeys(("phone-1", "phone-2", "phone-3"), "manager"))
+    with pytest.raises(OperationError, match="CLOUDLET_BACKUP_PASSPHRASE"):
+        backup.back_up(made, tmp_path / "backup", lambda _: None, yes=False)
+    assert phones.taken == []
+
+
+DATABASE = Used(name="shop_data", stack="shop", services=("shop_db",))
+PAGE = Used(name="page_data", stack="page", services=("page_web",))
+
+
+def saving(monkeypatch: pytest.MonkeyPatch, folder: Path, silent: dict[str, str]) -> Lab:
+    """A lab whose phone-1 has the page's volume; the database's is on no phone that answers."""
+    phones = Phones(monkeypatch, THREE)
+    phones.found = Found(
+        held=(Held(volume=PAGE, phone="phone-1"),),
+        used={"shop_data": DATABASE, "page_data": PAGE},
+        silent=silent,
+    )
+    monkeypatch.setattr(
+        backup.volume_files,
+        "describe",
+        lambda host, held: archive.Volume(
+            name=held.volume.name, stack="page", phone=host.name, owner="0:0", mode="755"
+        ),
+    )
+    monkeypatch.setattr(backup.volume_files, "take", lambda _host, _held: iter([b"x" * 2_000_000]))
+    made = lab(folder, dict.fromkeys(("phone-1", "phone-2", "phone-3"), "manager"))
+    made.stack.file.write_text("config: {}\n")
+    monkeypatch.setattr(type(made.stack), "export", lambda _: {"deployment": {}})
+    return made
+
+
+def test_it_says_which_volumes_it_saved_from_where_and_how_large(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    made = saving(monkeypatch, tmp_path, {})
+    told: list[str] = []
+    file = backup.back_up(made, tmp_path / "backup", told.append, yes=False)
+    assert told[0] == "saved page_data of phone-1: 2 MB"
+    (volume,) = archive.read(file, lambda: "correct horse").volumes
+    assert (volume.name, volume.phone, volume.size) == ("page_data", "phone-1", 2_000_000)
+    without = backup.back_up(made, tmp_path / "none", told.append, yes=False, wanted="none")
+    assert archive.read(without, lambda: "correct horse").volumes == ()
+
+
+def test_a_volume_on_a_phone_that_is_off_is_left_out_only_after_a_yes(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    made = saving(monkeypatch, tmp_path, {"phone-4": "phone-4 does not answer"})
+    monkeypatch.setattr(prompts.sys.stdin, "isatty", lambda: False, raising=False)
+    with pytest.raises(OperationError, match="YES=1"):
+        backup.back_up(made, tmp_path / "backup", lambda _: None, yes=False)
+    assert capsys.readouterr().out == (
+        "phone-4 does not answer\n"
+        "The backup will be without the volume shop_data, which no other phone has.\n"
+    )
+    # Nobody asked for that volume here.
+    backup.back_up(made, tmp_path / "backup", lambda _: None, yes=False, wanted="page")

@@ -1,0 +1,80 @@
+"""The questions before `up` and `down` remove something."""
+
+from __future__ import annotations
+
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from cloudlet.cli import questions
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.lifecycle import removals, take_over
+
+OURS = "pulumi-python:dynamic/cloudlet:"
+
+
+def component(noun: str, name: str) -> dict[str, Any]:
+    return {"type": f"cloudlet:index:{noun}", "urn": f"urn::{name}"}
+
+
+def state(*cleanup: str) -> dict[str, Any]:
+    resources = [
+        *(component("Phone", name) for name in ("p1", "p2")),
+        *(
+            {"type": f"{OURS}Contact", "id": name, "outputs": {"cleanup": [*cleanup]}}
+            for name in ("p1", "p2")
+        ),
+        *(component("Stack", name) for name in ("shop", "my-shop")),
+        {"type": f"{OURS}Rollout", "id": "shop_web", "parent": "urn::shop"},
+        {"type": f"{OURS}Rollout", "id": "my-shop_db", "parent": "urn::my-shop"},
+    ]
+    return {"deployment": {"resources": resources}}
+
+
+def test_down_names_all_that_goes_and_that_the_data_stays() -> None:
+    assert removals.of_down("school", state()).splitlines() == [
+        "This removes the whole lab school:",
+        "- the stack my-shop: my-shop_db",
+        "- the stack shop: shop_web",
+        "- the phones p1, p2",
+        "Volumes stay on the phones, with their data.",
+    ]
+
+
+def test_volumes_that_go_with_a_phone_are_named() -> None:
+    plan = {"steps": [{"op": "delete", "oldState": component("Phone", "p2")}, {"op": "same"}]}
+    assert removals.of_up("school", state("volumes"), plan).splitlines()[1:] == [
+        "- the phone p2",
+        "- all volumes on p2, with their data (cloudlet:cleanup)",
+    ]
+
+
+def test_a_stack_that_the_program_adds_by_itself_is_no_reason_to_ask() -> None:
+    assert not removals.may_remove(state(), phones=["p1", "p2", "p3"], stacks=["shop", "my-shop"])
+    assert removals.may_remove(state(), phones=["p1", "p2"], stacks=["shop"])
+    assert removals.of_up("school", state(), {"steps": [{"op": "same"}]}) == ""
+
+
+@pytest.mark.parametrize(
+    ("lab", "terminal", "yes", "asks"),
+    [
+        ("school", True, False, True),
+        ("school", True, True, False),
+        ("school", False, False, False),
+        ("dev", True, False, False),
+    ],
+)
+def test_only_a_person_with_real_phones_is_asked(
+    lab: str, terminal: bool, yes: bool, asks: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("sys.stdin.isatty", lambda: terminal)
+    monkeypatch.setattr("builtins.input", lambda _: "no")
+    monkeypatch.setattr(take_over, "refuse_old", lambda _: None)
+    stack: Any = SimpleNamespace(name=lab, export=state)
+    try:
+        questions.before_down(stack, yes=yes)
+    except OperationError:
+        assert asks
+    else:
+        assert not asks

@@ -1,0 +1,161 @@
+"""`status` names each service, name and page that does not work, and nothing that does."""
+
+from __future__ import annotations
+
+import socket
+import threading
+from http.server import BaseHTTPRequestHandler, HTTPServer
+from typing import Any
+
+import pytest
+
+from cloudlet.operations.monitoring import page_problems, task_reports
+from cloudlet.operations.monitoring.service_problems import Failure, of_services, of_stacks
+from cloudlet.operations.recorded import Recorded
+from cloudlet.operations.services.running import Running
+from tests.unit.swarm_answers import NOW, service, swarm, task, time
+
+WEB, DB = service("shop_web"), service("shop_db")
+EXIT = "task: non-zero exit (1)"
+
+
+def named(found: Running, failed: Any = (), **recorded: Any) -> list[str]:
+    failures = [
+        Failure(service_id="id-shop_web", phone="phone-2", at=NOW - ago, ago=ago, error=EXIT)
+        for ago in failed
+    ]
+    problems = of_services(found, Recorded(**recorded), failures)
+    return [f"{it.kind}: {it.message}" for it in problems]
+
+
+def test_services_that_run_have_ended_well_or_should_have_no_task_are_no_problem() -> None:
+    once, none = service("shop_migrate", restart="on-failure"), service("shop_spare", 0)
+    found = swarm([WEB, once, none], [task(WEB), task(once, 1, "complete", desired="shutdown")])
+    assert named(found, stacks={"shop_web": "shop"}, replicas={"shop_spare": 0}) == []
+
+
+def test_a_removed_service_is_named_with_the_command_that_makes_it_again() -> None:
+    assert named(swarm([], []), stacks={"shop_web": "shop"}) == [
+        "service-missing: shop_web is missing in the swarm; `make refresh up` makes it again"
+    ]
+
+
+def test_a_stack_that_no_up_has_reached_is_named() -> None:
+    (problem,) = of_stacks(["shop", "wiki"], swarm([WEB], [task(WEB)]), Recorded())
+    assert (problem.kind, problem.subject) == ("stack-missing", "wiki")
+
+
+def test_a_service_that_somebody_scaled_down_is_named() -> None:
+    (line,) = named(swarm([service("shop_web", 0)], []), replicas={"shop_web": 2})
+    assert line.startswith("service-scaled-down: shop_web was scaled down from 2 to 0 tasks")
+
+
+def test_a_task_without_a_phone_has_the_schedulers_reason() -> None:
+    (line,) = named(swarm([WEB], [task(WEB, 1, "pending", error="no suitable node")]))
+    assert "shop_web runs 0 of 1 tasks: no phone can take a task: no suitable node" in line
+
+
+def test_a_task_on_a_phone_that_is_down_does_not_count() -> None:
+    (line,) = named(swarm([WEB], [task(WEB, 2)], state="down"))
+    assert line.startswith("service-lacks-tasks: shop_web runs 0 of 1 tasks")
+
+
+def test_the_last_error_comes_from_the_phone_after_swarm_has_forgotten_the_task() -> None:
+    (line,) = named(swarm([WEB], [task(WEB, 1, "ready", desired="ready")]), [2])
+    assert f"its last task failed with: {EXIT}; `make logs SERVICE=shop_web`" in line
+
+
+def test_a_service_that_swarm_has_given_up_names_restart() -> None:
+    once = service("shop_web", restart="none")
+    (line,) = named(swarm([once], [task(once, 1, "failed", desired="shutdown", error=EXIT)]))
+    assert EXIT in line
+    assert "`make restart SERVICE=shop_web`" in line
+
+
+@pytest.mark.parametrize(
+    ("replicas", "failed", "restarts"),
+    [
+        (1, [130, 70, 10], True),
+        (2, [70, 70, 40, 40, 10, 10], True),
+        (1, [70, 10], False),
+        pytest.param(1, [42, 36, 30], False, id="it waited for its database"),
+        pytest.param(1, [906, 900, 60], False, id="one failure long after its start"),
+        pytest.param(1, [3000, 2000, 1001], False, id="before its last update"),
+    ],
+)
+def test_a_service_that_runs_now_but_will_fail_again_is_named(replicas, failed, restarts) -> None:
+    web = service("shop_web", replicas)
+    lines = named(swarm([web], [task(web, slot + 1) for slot in range(replicas)]), failed)
+    assert lines == restarts * [
+        f"service-restarts: shop_web keeps restarting: {len(failed)} tasks failed, the last one "
+        f"on phone-2 with: {EXIT}; `make logs SERVICE=shop_web` shows what it prints"
+    ]
+
+
+def test_failures_are_read_from_dockers_log_and_other_formats_are_skipped() -> None:
+    line = (
+        'time="{}" level=error msg="fatal task error" error="exec: \\"nope\\": not found" '
+        "module=node/agent/taskmanager node.id=n service.id=s1 task.id=t\n"
+    )
+    text = f"now {NOW:.0f}\n{line.format(time(7200))}{line.format(time(5))}" + '{"msg": "x"}\n'
+    (failure,) = task_reports.parse("phone-2", text).failures
+    assert (failure.service_id, round(failure.ago)) == ("s1", 5)
+    assert failure.error == 'exec: "nope": not found'
+
+
+def test_a_phone_is_asked_only_for_names_that_its_tasks_can_know() -> None:
+    apart = service("wiki_web")
+    found = swarm([WEB, DB, apart], [task(WEB), task(DB, 2), task(apart, 2, network="wiki")])
+    assert task_reports.questions(found, "id-phone-1") == [
+        "101,shop_web-1,shop_db",
+        "101,shop_web-1,shop_web",
+    ]
+
+
+@pytest.mark.parametrize(
+    ("answer", "ago", "lost"),
+    [
+        ("name shop_db 10.0.2.7", 600, False),
+        ("name shop_db", 600, True),
+        pytest.param("name shop_db 192.168.8.1", 600, True, id="the router answers every name"),
+        pytest.param("name shop_db", 1, False, id="its task has just started"),
+        pytest.param("", 600, False, id="the asking task has ended"),
+    ],
+)
+def test_a_name_must_give_an_address_of_its_service(answer: str, ago: int, lost: bool) -> None:
+    found = swarm([WEB, DB], [task(WEB), task(DB, 2, ago=ago)])
+    reports = {"phone-1": task_reports.parse("phone-1", f"now {NOW:.0f}\n{answer}\n")}
+    problems = task_reports.lost_names(found, reports)
+    assert [it.message.partition(";")[0] for it in problems] == lost * [
+        "the name shop_db does not resolve on phone-1"
+    ]
+
+
+def fault_of(address: str) -> str:
+    return page_problems.fault_of(address, lambda at: socket.create_connection(("127.0.0.1", at)))
+
+
+@pytest.mark.parametrize(
+    ("status", "fault"), [(200, ""), (401, ""), (404, ""), (502, "it reports the error 502")]
+)
+def test_a_page_answers_unless_it_reports_its_own_failure(status: int, fault: str) -> None:
+    class Page(BaseHTTPRequestHandler):
+        def do_GET(self) -> None:
+            self.send_error(status)
+
+    with HTTPServer(("127.0.0.1", 0), Page) as server:
+        threading.Thread(target=server.handle_request, daemon=True).start()
+        assert fault_of(f"http://shop-school.local:{server.server_port}") == fault
+
+
+def test_a_closed_page_is_named_with_the_service_to_look_at() -> None:
+    web = service("shop_web", Labels={"cloudlet.page.80": "The shop"})
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        address = f"http://127.0.0.1:{closed.getsockname()[1]}"
+        faults = {"The shop": fault_of(address)}
+    (problem,) = page_problems.of_pages({"The shop": address}, faults, swarm([web], []))
+    assert problem.message == (
+        f'the page "The shop" does not answer at {address}: connection refused; '
+        "`make logs SERVICE=shop_web` shows what its service prints"
+    )

@@ -1,0 +1,74 @@
+"""`make status` says how old each volume's copy is, and names what went wrong."""
+
+from __future__ import annotations
+
+from cloudlet.operations.volumes.copies import losses, newest, parse, problems, report
+
+HOUR = 3600
+NOW = 100 * HOUR
+
+
+def made(
+    name: str, hours: int, *, on: str = "phone-2 phone-3", failed: str = "", used: str = "yes"
+) -> str:
+    then = NOW - hours * HOUR
+    return f"made\t{name}\t{then}\t{then}\t{on}\t{failed}\t{used}\n"
+
+
+def kept(name: str, hours: int) -> str:
+    return f"kept\t{name}\t{NOW - hours * HOUR}\n"
+
+
+def shown(every: int = 6, **phones: str) -> list[str]:
+    reports = {
+        name.replace("_", "-"): parse(name.replace("_", "-"), text) for name, text in phones.items()
+    }
+    copied = newest(reports)
+    wrong = [problem.message for problem in problems(every * HOUR, copied, NOW)]
+    return [*report(copied, NOW).splitlines(), *wrong, *losses(copied, NOW)]
+
+
+def test_each_volume_is_shown_by_the_phone_that_copied_it_last() -> None:
+    assert shown(phone_1=made("shop_data", 3), phone_2=made("shop_data", 90, used="no")) == [
+        "volume     of phone  last copy  copies on",
+        "shop_data  phone-1   3 h ago    phone-2, phone-3",
+    ]
+
+
+def test_an_overdue_copy_and_a_failed_one_are_named() -> None:
+    full = "phone-2: its disk is full"
+    lines = shown(
+        phone_1=made("a", 13) + made("b", 1, on="", failed=full) + made("c", 2, failed=full)
+    )
+    retry = "remove the cause, and the phone retries by itself"
+    assert lines[4:] == [
+        "a: a new copy is late (cloudlet makes one every 6 h); unless phone-1 is still copying, "
+        "`make drill-reboot PHONE=phone-1` restarts it with its program for copies",
+        f"b: the copy from 1 h ago failed: phone-2: its disk is full; {retry}",
+        f"c: the copy from 2 h ago is missing on phone-2: its disk is full; {retry}",
+    ]
+
+
+def test_a_volume_that_nothing_uses_needs_no_new_copy() -> None:
+    assert len(shown(phone_1=made("a", 50, used="no"))) == 2
+
+
+def test_copies_of_a_phone_that_is_off_are_known_by_the_others() -> None:
+    assert shown(phone_2=kept("shop_data", 14), phone_3=kept("shop_data", 13)) == [
+        "volume     of phone  last copy  copies on",
+        "shop_data  -         13 h ago   phone-2, phone-3",
+        "shop_data: a new copy is late (cloudlet makes one every 6 h); the phone that uses the "
+        "volume does not answer, so start it",
+    ]
+
+
+def test_before_the_first_copy_it_says_so() -> None:
+    assert shown(phone_1="") == [
+        "No volume has been copied yet; the first copies are made soon after `up`."
+    ]
+
+
+def test_a_volume_that_shrank_is_named_for_a_week_with_the_copy_to_restore() -> None:
+    shrank = made("a", 1, used="no") + "shrank\ta\t1970-01-04T08:00:00.5Z\t1970-01-04T14:00:00Z\n"
+    assert "`make restore VOLUMES=a AT=1970-01-04T08:00:00Z`" in shown(phone_1=shrank)[2]
+    assert not list(losses(parse("phone-1", shrank).copied, NOW + 7 * 24 * HOUR))

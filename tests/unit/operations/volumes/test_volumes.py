@@ -1,0 +1,127 @@
+"""Which volumes a lab has, which of them a person chose, and where they come back."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from cloudlet.operations.backup.archive import Volume
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.volumes import inventory, volume_restore
+from cloudlet.operations.volumes.inventory import Used, chosen, parse
+from cloudlet.operations.volumes.volume_restore import Plan, place, plan
+from tests.unit.operations_samples import a_backup, lab
+
+PHONES = {"phone-1": "manager", "phone-2": "worker", "phone-3": "worker"}
+
+
+def service(name: str, *mounts: dict[str, Any], **more: Any) -> dict[str, Any]:
+    stack = name.partition("_")[0]
+    spec = {
+        "Name": name,
+        "Labels": {"com.docker.stack.namespace": stack, **more.pop("labels", {})},
+        "Mode": {"Replicated": {}},
+        "TaskTemplate": {"ContainerSpec": {"Mounts": list(mounts)}},
+    }
+    return {"Spec": {**spec, **more}}
+
+
+def mount(source: str, **options: Any) -> dict[str, Any]:
+    return {"Type": "volume", "Source": source, "Target": "/data", "VolumeOptions": options}
+
+
+def test_volumes_are_those_that_services_use_and_phones_have() -> None:
+    nfs = {"DriverConfig": {"Options": {"type": "nfs4"}}}
+    found = parse(
+        [
+            service("shop_web", mount("shop_data"), mount(""), {"Type": "bind", "Source": "/srv"}),
+            service("shop_db", mount("shop_data"), labels={"cloudlet.backup.data": "dump"}),
+            service("shop_files", mount("shop_nfs", **nfs)),
+            service("watch_agent", mount("watch_log"), Mode={"Global": {}}),
+            {"Spec": {**service("x", mount("x"))["Spec"], "Labels": {}}},
+        ]
+    )
+    assert found == {
+        "shop_data": Used(
+            name="shop_data", stack="shop", services=("shop_db", "shop_web"), command="dump"
+        ),
+        "watch_log": Used(
+            name="watch_log", stack="watch", services=("watch_agent",), everywhere=True
+        ),
+    }
+
+
+KNOWN = {"shop_data": "shop", "shop_page": "shop", "watch_log": "watch"}
+
+
+@pytest.mark.parametrize(
+    ("words", "names"),
+    [
+        ("", {"shop_data", "shop_page", "watch_log"}),
+        ("shop", {"shop_data", "shop_page"}),
+        ("shop_page, watch", {"shop_page", "watch_log"}),
+        ("none", set[str]()),
+    ],
+)
+def test_volumes_are_chosen_by_their_names_or_their_stacks(words: str, names: set[str]) -> None:
+    assert chosen(words, KNOWN) == names
+
+
+def test_a_name_that_is_wrong_is_told_with_those_that_are_right() -> None:
+    with pytest.raises(OperationError) as caught:
+        chosen("shop shpo", KNOWN)
+    assert str(caught.value) == (
+        "VOLUMES: there is no stack or volume shpo; there is shop, shop_data, shop_page, "
+        "watch, watch_log"
+    )
+
+
+def volume(name: str = "shop_data", **changes: Any) -> Volume:
+    values: dict[str, Any] = {"phone": "phone-3", "owner": "0:0", "mode": "755", "size": 2_000_000}
+    return Volume(name=name, stack="shop", **{**values, **changes})
+
+
+@pytest.mark.parametrize(
+    ("changes", "phone"),
+    [
+        # The swarm comes back on phone-1, which at first runs all that may run there.
+        ({}, "phone-1"),
+        ({"constraints": ("node.role == worker",)}, "phone-3"),
+        ({"constraints": ("node.role == worker",), "phone": "phone-9"}, "phone-2"),
+        ({"constraints": ("node.labels.cloudlet.phone == phone-2",)}, "phone-2"),
+        ({"constraints": ("node.labels.cloudlet.phone == phone-9",)}, ""),
+        ({"everywhere": True}, "phone-3"),
+        ({"everywhere": True, "phone": "phone-9"}, ""),
+    ],
+)
+def test_a_volume_comes_back_where_its_service_will_run(
+    changes: dict[str, Any], phone: str, tmp_path: Path
+) -> None:
+    assert place(lab(tmp_path, PHONES), volume(**changes), "phone-1", set(PHONES)) == phone
+
+
+def test_a_volume_that_a_phone_still_has_is_newer_and_stays(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    monkeypatch.setattr(
+        volume_restore, "_there", lambda _hosts: {"phone-2": {"shop_data"}, "phone-3": set[str]()}
+    )
+    backup = a_backup(volumes=(volume(), volume("shop_page"), volume("log", everywhere=True)))
+    found = plan(lab(tmp_path, PHONES), backup, "", {"phone-1", "phone-2"})
+    assert found.lines() == [
+        "- shop_page on phone-1 (2 MB)",
+        "- shop_data stays as it is on phone-2",
+        "- log is not restored, because no phone that may have it answers",
+    ]
+    assert plan(lab(tmp_path, PHONES), backup, "none", set(PHONES)) == Plan()
+
+
+def test_sizes_are_for_people() -> None:
+    assert [inventory.size(count) for count in (0, 999, 45_678_901, 2_340_000_000)] == [
+        "0 bytes",
+        "999 bytes",
+        "46 MB",
+        "2.3 GB",
+    ]
