@@ -48,3 +48,11 @@ def test_the_example_on_the_page_is_sound_and_has_every_key() -> None:
         # A stack has either of these.
         if not key.endswith(".file"):
             assert any(re.fullmatch(pattern, one) for one in there), f"{key} has no example"
+
+
+def test_the_lab_on_the_readmes_first_screen_is_valid() -> None:
+    readme = (PAGE.parents[1] / "README.md").read_text(encoding="utf-8")
+    (text,) = re.findall(r"^```yaml\n(.*?)^```$", readme, re.MULTILINE | re.DOTALL)
+    example = yaml.safe_load(text)
+    assert example["config"]["cloudlet:stacks"]
+    jsonschema.validate(example, schema())
