@@ -12,10 +12,10 @@ from components.compose.compose_differences import unmade_folders, unread_files
 from components.config.paths import portable
 from components.images import build_secrets, lab_images
 from components.names import proxy
-from components.services import guard, placement
+from components.placement import diagnostics
+from components.placement.constraints import Node
+from components.placement.pipeline import Ingress, place
 from components.services.reserved import Reserved
-from components.services.routing import impossible, left_behind, routed, unopened
-from components.volumes import groups
 
 from .app_folder import AppFolder
 
@@ -64,13 +64,12 @@ def read_stacks(lab: config.Lab, root: Path) -> LabStacks:
         except compose.ComposeError as error:
             problems += error.problems
     unused += compose.misspelt_secrets(secrets, texts)
-    entry = lab.managers[0].name
-    moves = lab.floating_address is not None
+    published = _with_ports(specs)
     routes: list[proxy.Route] = []
     if lab.names:
         routes, wrong = proxy.routes(lab.names.targets, specs, unread=lab.stacks.keys() - specs)
         problems += wrong
-        specs = proxy.behind_proxy(specs, routes, entry if lab.routing == "host" else None)
+        specs = proxy.behind_proxy(specs, routes)
         if not wrong:
             specs |= proxy.own_stacks(specs)
     problems += compose.conflicts(specs, on_one_phone=lab.routing == "host")
@@ -86,42 +85,33 @@ def read_stacks(lab: config.Lab, root: Path) -> LabStacks:
     )
     problems += reserved.taken_by_registry(lab_images.ports(lab))
     for spec in specs.values():
-        problems += [
-            *reserved.taken_by(spec),
-            *impossible(spec, lab.routing, entry, entry_moves=moves),
-        ]
+        problems += reserved.taken_by(spec)
         problems += lab_images.taken(lab, spec)
         problems += build_secrets.problems(spec, {*secrets.values(), *spec.secret_values})
+    ingress = Ingress(
+        routing=lab.routing,
+        entry_phone=lab.managers[0].name,
+        entry_moves=lab.floating_address is not None,
+    )
+    proxied = published - _with_ports(specs)
+    specs = place(specs, ingress, proxied=proxied, reserved_ports=[lab.swarm.data_path_port])
+    nodes = [
+        Node(name=name, role=phone.role, labels=phone.labels, availability=phone.availability)
+        for name, phone in lab.phones.items()
+    ]
+    problems += diagnostics.errors(specs.values(), ingress, nodes)
     if problems:
         # A variable may have no value because its name is misspelt in the lab's file.
         raise compose.ComposeError((*unused, *problems))
-    tied = [line for spec in specs.values() for line in left_behind(spec, lab.routing, entry)]
-    specs = {
-        name: groups.pinned(routed(spec, lab.routing, entry, entry_moves=moves))
-        for name, spec in specs.items()
-    }
-    specs = guard.guarded(specs, [lab.swarm.data_path_port])
-    nodes = [
-        placement.Node(
-            name=name, role=phone.role, labels=phone.labels, availability=phone.availability
-        )
-        for name, phone in lab.phones.items()
-    ]
-    if apart := tuple(groups.problems(specs.values(), nodes)):
-        raise compose.ComposeError(apart)
     warnings = [
         *unused,
-        *(tied if moves else ()),
         *(
             warning
             for spec in specs.values()
             for warning in (
                 *spec.warnings,
                 *build_secrets.warnings(spec, secrets.values()),
-                *placement.warnings(spec, nodes),
-                *guard.warnings(spec),
-                *groups.warnings(spec, nodes),
-                *unopened(spec),
+                *diagnostics.warnings(spec, ingress, nodes),
             )
         ),
     ]
@@ -155,6 +145,15 @@ def load(lab: config.Lab, stack: config.Stack, root: Path, *, builds: bool) -> S
         origins=origins,
     )
     return replace(spec, warnings=(*spec.warnings, *unmade_folders(spec)))
+
+
+def _with_ports(specs: Mapping[str, StackSpec]) -> set[str]:
+    return {
+        f"{spec.name}_{key}"
+        for spec in specs.values()
+        for key, service in spec.services.items()
+        if service.ports
+    }
 
 
 def _variables(lab: config.Lab, stack: config.Stack) -> dict[str, str]:

@@ -21,13 +21,13 @@ from components.names.floating_address import FloatingAddress, FloatingAddressAr
 from components.phone import Phone
 from components.phones.copy_places import are_external
 from components.phones.roll_call import RollCall
+from components.placement.constraints import Node
+from components.placement.groups import Group, groups
 from components.services import stack_order
-from components.services.placement import Node
 from components.stack import Stack, StackArgs, in_order
 from components.stacks.stack_links import StackLinks
 from components.swarm import Member, Swarm, SwarmArgs
 from components.volumes.copies import Copies
-from components.volumes.groups import Group, groups
 from components.volumes.volume_homes import Volumes
 from components.volumes.volume_labels import VolumeLabels
 

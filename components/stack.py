@@ -16,11 +16,11 @@ from .images.build_context import Context
 from .images.image_lock import Lock
 from .images.registry import Registry
 from .images.registry_login import header_for
+from .placement.pipeline import add_guards
 from .services.adoption import idle_service
 from .services.docker_spec import Surroundings, scheduled, service_spec
 from .services.early_start import EarlyStart, may_start_early
 from .services.fingerprints import first_spec_digest, spec_digest, spec_parts
-from .services.guard import guarded
 from .services.leftovers import remove_leftover
 from .services.service_args import IGNORED, service_args
 from .stacks.compatibility import Compatibility
@@ -35,7 +35,7 @@ from .swarm import Swarm
 
 @dataclass(frozen=True, kw_only=True)
 class StackArgs:
-    """``spec`` is the compose file, adapted to the lab's routing (:func:`routing.routed`).
+    """``spec`` is the compose file, after :func:`pipeline.place`.
 
     ``secret_values`` are the lab's secrets as plain text; every text that contains one becomes a
     Pulumi secret. ``lock`` has the digests of images from the lock file. ``contexts`` has the
@@ -73,7 +73,7 @@ class Stack(pulumi.ComponentResource):
     ) -> None:
         super().__init__("cloudlet:index:Stack", name, None, opts)
         # For a program of the user's own. The stacks of a lab's file already have their guards.
-        spec = guarded({name: args.spec})[name]
+        spec = add_guards({name: args.spec})[name]
         args = replace(args, spec=spec, secret_values=args.secret_values | spec.secret_values)
         self._args = args
         self._is_taken_over = args.swarm.end.has_taken_over(spec.name)

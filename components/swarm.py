@@ -63,7 +63,7 @@ class Swarm(pulumi.ComponentResource):
     worker_token: pulumi.Output[str]
     manager_token: pulumi.Output[str]
     nodes: list[dict[str, pulumi.Input[Any]]]
-    """Each phone's properties of a :class:`placement.Node`."""
+    """Each phone's properties of a :class:`constraints.Node`."""
     hosts: dict[str, pulumi.Output[dict[str, Any]]]
     """How each phone is reached."""
     node_ids: dict[str, pulumi.Output[str]]

@@ -193,8 +193,7 @@ class Service:
     ``depends_on_done`` are those of ``depends_on`` that must have ended well.
     ``depends_on_outside`` are names that the file does not have; another stack may have them.
 
-    No file sets ``guard_port`` (``services/guard.py``) and ``pinned_volumes``
-    (``volumes/groups.py``).
+    No file sets ``guard_port`` and ``pinned_volumes``; ``placement/pipeline.py`` does.
     """
 
     name: str

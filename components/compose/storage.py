@@ -1,6 +1,6 @@
 """Decides which data of a service is on one phone only. Pure.
 
-The guard, routing, draining, upgrades, copies and restore all follow these rules.
+Placement, draining, upgrades, copies and restore all follow these rules.
 """
 
 from __future__ import annotations
@@ -49,12 +49,6 @@ def shares_a_phone(service: Service) -> bool:
         and service.placement.max_replicas_per_node != 1
         and not has_host_port(service)
     )
-
-
-def forbids_more_tasks(service: Service) -> bool:
-    """Whether routing must not run the service on every manager. Each task would have its own data,
-    or all would write to the same remote volume."""
-    return any(mount.type == "volume" for mount in service.mounts)
 
 
 def needs_its_data(service: Service) -> bool:

@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
 
 from components.compose import Build, Placement
-from components.services.placement import Node, candidates
+from components.placement.constraints import Node, candidates
 
 UNKNOWN = "unknown"
 _ARM = frozenset({"arm/v5", "arm/v6", "arm/v7", "arm/v8", "arm"})

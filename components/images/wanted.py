@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 
 from components.compose import Service
 from components.compose.image_names import familiar, registry_of
-from components.services.placement import Node, candidates
+from components.placement.constraints import Node, candidates
 
 from . import image_lock
 from .image_lock import Lock

@@ -10,8 +10,8 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from components import compose
-from components.compose import Attachment, Network, Port, Service, StackSpec, storage
-from components.compose.names import NAMESPACE_LABEL, PAGE_LABEL, PHONE_LABEL
+from components.compose import Attachment, Network, Port, Service, StackSpec
+from components.compose.names import NAMESPACE_LABEL, PAGE_LABEL
 from components.compose.spelling import nearest
 from components.config.names import Target
 
@@ -108,14 +108,9 @@ def own_stacks(others: Mapping[str, StackSpec]) -> dict[str, StackSpec]:
     }
 
 
-def behind_proxy(
-    stacks: Mapping[str, StackSpec], named: Sequence[Route], entry_phone: str | None
-) -> dict[str, StackSpec]:
-    """The stacks without the ports that the proxy serves.
-
-    ``entry_phone`` is the phone on which the lab's routing runs services with ports, if it does.
-    """
-    return {name: _stack(spec, named, entry_phone) for name, spec in stacks.items()}
+def behind_proxy(stacks: Mapping[str, StackSpec], named: Sequence[Route]) -> dict[str, StackSpec]:
+    """The stacks without the ports that the proxy serves."""
+    return {name: _stack(spec, named) for name, spec in stacks.items()}
 
 
 def _unknown(service: str, known: Sequence[str]) -> str:
@@ -166,9 +161,9 @@ def _conflicts(stacks: Mapping[str, StackSpec], named: set[str]) -> Iterator[str
                 )
 
 
-def _stack(spec: StackSpec, named: Sequence[Route], entry_phone: str | None) -> StackSpec:
+def _stack(spec: StackSpec, named: Sequence[Route]) -> StackSpec:
     changed = {
-        key: _service(service, ports, spec, entry_phone)
+        key: _service(service, ports, spec)
         for key, service in spec.services.items()
         if (ports := {route.port for route in named if route.service == f"{spec.name}_{key}"})
     }
@@ -181,31 +176,19 @@ def _stack(spec: StackSpec, named: Sequence[Route], entry_phone: str | None) -> 
     )
 
 
-def _service(
-    service: Service, served: set[int], spec: StackSpec, entry_phone: str | None
-) -> Service:
+def _service(service: Service, served: set[int], spec: StackSpec) -> Service:
     # Many applications publish 443 beside 80. The proxy does that job now.
     closed = [port for port in _tcp(service) if port.target in served or port.published in PORTS]
     pages = {_page(port) for port in closed}
     in_swarm = {key: network.name for key, network in spec.networks.items()} | {NETWORK: NETWORK}
     # Without an alias, because two stacks may both have a service `web`.
     attachments = (*service.attachments, Attachment(network=NETWORK))
-    changed = replace(
+    return replace(
         service,
         ports=tuple(port for port in service.ports if port not in closed),
         labels={key: value for key, value in service.labels.items() if key not in pages},
         attachments=tuple(sorted(attachments, key=lambda each: in_swarm[each.network])),
     )
-    homeless = {*storage.written(service)} - {*storage.with_home(changed)}
-    if entry_phone and closed and not changed.ports and homeless and _runs_once(service):
-        # Only its ports kept the service on the phone that has this data.
-        stays = (*service.placement.constraints, f"node.labels.{PHONE_LABEL} == {entry_phone}")
-        changed = replace(changed, placement=replace(service.placement, constraints=stays))
-    return changed
-
-
-def _runs_once(service: Service) -> bool:
-    return storage.needs_its_data(service) and service.replicas == 1
 
 
 def _tcp(service: Service, target: int | None = None) -> list[Port]:

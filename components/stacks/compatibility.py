@@ -18,14 +18,14 @@ from components.compose import Placement
 from components.compose.phones_needed import SAME_WORD_SIZE
 from components.dynamic import Provider, echo_once
 from components.images.architecture import doubts, misfits, mixed_word_sizes
+from components.placement.constraints import Node
 from components.remote.ssh import PhoneError
-from components.services.placement import Node
 
 
 class CompatibilityProvider(Provider):
     """Inputs: ``stack``; ``services``, by name, each with ``image``, ``platforms``, ``constraints``
     and ``built``, and perhaps ``same_word_size``; ``nodes``, the properties of each
-    :class:`placement.Node`."""
+    :class:`constraints.Node`."""
 
     def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
         if lines := problems(news):

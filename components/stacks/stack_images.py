@@ -24,7 +24,7 @@ from components.images.locked_images import LockedImages
 from components.images.registry import Registry
 from components.images.registry_login import header_for
 from components.images.registry_place import repository
-from components.services.placement import Node, candidates
+from components.placement.constraints import Node, candidates
 from components.services.service_args import Conceal
 from components.swarm import Swarm
 

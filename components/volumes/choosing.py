@@ -7,10 +7,10 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 from components.compose.names import PHONE_LABEL
+from components.placement.constraints import Node
+from components.placement.groups import Group
 from components.project.hints import hint
-from components.services.constraints import Node
 
-from .groups import Group
 from .locating import Census, HomeError, choose_hint, locate
 
 

@@ -9,10 +9,9 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 
+from components.placement.constraints import Node
+from components.placement.groups import Group
 from components.project.hints import hint
-from components.services.constraints import Node
-
-from .groups import Group
 
 # Outputs that make the next `up` ask the phones again. MOVING lists the volumes of unfinished
 # moves.

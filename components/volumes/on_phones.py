@@ -8,10 +8,10 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from typing import Any
 
+from components.placement.constraints import Node
 from components.remote.engine_api import engine
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, connect
-from components.services.constraints import Node
 
 from .locating import Census, Holding, Inventory, Record
 

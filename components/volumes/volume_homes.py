@@ -12,13 +12,13 @@ import pulumi
 from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
 from components.dynamic import COMMAND, Provider, echo_once
+from components.placement.groups import Group
 from components.project.hints import hint
 from components.remote.engine_api import engine
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import name_of, nodes_by_id
 
 from . import choosing, on_phones
-from .groups import Group
 from .locating import MOVING, UNSETTLED, Census
 from .recovery import Recovery
 

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from components.compose import storage
-from components.services import guard
+from components.compose.names import GUARD_PORTS
 
 # Where Swarm cuts subnets from that no file asks for, one after the other.
 _FROM_THE_POOL = "10.20."
@@ -168,7 +168,7 @@ def _is_guard(port: dict[str, Any]) -> bool:
     """cloudlet adds it on purpose; tests/lab/guard proves it."""
     kind = (port["Protocol"], port["PublishMode"])
     return (
-        kind == ("udp", "host") and port.get("PublishedPort") == port["TargetPort"] in guard.PORTS
+        kind == ("udp", "host") and port.get("PublishedPort") == port["TargetPort"] in GUARD_PORTS
     )
 
 

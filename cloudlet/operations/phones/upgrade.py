@@ -18,10 +18,10 @@ from components.dynamic import run_script
 from components.members.leaving import wait_drained
 from components.phones import aspects
 from components.phones.survey import survey
+from components.placement import constraints
 from components.project.hints import hint
 from components.remote.ssh import Host, PhoneError, connect
 from components.remote.swarm_api import any_manager, update_node, wait_until
-from components.services import placement
 from components.services.settling import await_tasks
 
 from . import packages, reboot
@@ -91,7 +91,7 @@ def may_leave(lab: Lab, found: inventory.Found, phones: Collection[str]) -> list
     """The volumes in use on ``phones`` whose service Swarm may start on another phone, without its
     data."""
     nodes = [
-        placement.Node(name=name, role=phone.role, labels=phone.labels)
+        constraints.Node(name=name, role=phone.role, labels=phone.labels)
         for name, phone in lab.configured.phones.items()
     ]
     return [
@@ -101,7 +101,7 @@ def may_leave(lab: Lab, found: inventory.Found, phones: Collection[str]) -> list
         and held.phone in phones
         and not held.volume.everywhere
         and not held.volume.home
-        and len(placement.candidates(Placement(constraints=held.volume.constraints), nodes) or ())
+        and len(constraints.candidates(Placement(constraints=held.volume.constraints), nodes) or ())
         > 1
     ]
 

@@ -1,1 +1,5 @@
-"""Lists and moves volumes, and restores them from a backup or a scheduled copy."""
+"""Lists and moves volumes, and restores them.
+
+``volume_restore.py`` restores a volume from a backup, and ``copy_restore.py`` from a scheduled
+copy. If a volume's phone is lost, `up` restores it: ``components/volumes/recovery.py``.
+"""

@@ -16,10 +16,10 @@ from cloudlet.operations.parallel import gather
 from cloudlet.operations.pulumi_cli import ROOT
 from cloudlet.toolchain.tables import table
 from components.compose import ComposeError
+from components.placement.groups import Group, groups
 from components.project.hints import hint
 from components.remote.ssh import Host, PhoneError
 from components.volumes import choosing, on_phones
-from components.volumes.groups import Group, groups
 from components.volumes.locating import Census, HomeError, locate
 
 from . import copies

@@ -20,13 +20,13 @@ from cloudlet.toolchain.file_lock import exclusive
 from cloudlet.toolchain.layout import here
 from components.compose.spelling import nearest
 from components.compose.units import SECOND
+from components.placement.groups import Group, meets
 from components.project.hints import hint
 from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError, connect
 from components.remote.swarm_api import any_manager, name_of, nodes_by_id, wait_until
 from components.services.waiting import wait_converged
 from components.volumes import in_swarm, on_phones
-from components.volumes.groups import Group, meets
 from components.volumes.locating import Census, HomeError, choose_hint, locate
 
 from . import homes, volume_files

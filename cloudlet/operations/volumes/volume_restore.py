@@ -16,11 +16,11 @@ from cloudlet.operations.labs import Lab
 from cloudlet.operations.parallel import gather
 from cloudlet.operations.prompts import confirm
 from components.compose import Placement, storage
+from components.placement.constraints import Node, candidates
 from components.project.hints import hint
 from components.remote.engine_api import Engine
 from components.remote.ssh import Host, PhoneError, connect
 from components.remote.swarm_api import any_manager, force_update, update_spec, wait_until
-from components.services import placement
 from components.volumes import on_phones
 
 from . import inventory, volume_files
@@ -83,14 +83,10 @@ def place(lab: Lab, volume: Volume, first: str, answering: Collection[str]) -> s
     if volume.everywhere or (has_home and volume.phone in lab.hosts):
         return volume.phone if volume.phone in answering else ""
     nodes = [
-        placement.Node(
-            name=name, role=phone.role, labels=phone.labels, availability=phone.availability
-        )
+        Node(name=name, role=phone.role, labels=phone.labels, availability=phone.availability)
         for name, phone in lab.configured.phones.items()
     ]
-    fitting = placement.candidates(
-        Placement(constraints=storage.without_homes(volume.constraints)), nodes
-    )
+    fitting = candidates(Placement(constraints=storage.without_homes(volume.constraints)), nodes)
     names = [node.name for node in (nodes if fitting is None else fitting)]
     there = [name for name in names if name in answering]
     return next((name for name in (first, volume.phone) if name in there), (*there, "")[0])

@@ -15,8 +15,8 @@ from components.images.architecture import (
     runs,
     to_build,
 )
+from components.placement.constraints import Node
 from components.remote.ssh import PhoneError
-from components.services.placement import Node
 from components.stacks.compatibility import CompatibilityProvider
 
 OLD = Node(name="old", role="worker", architecture="armv7l")

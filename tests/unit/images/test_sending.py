@@ -19,9 +19,9 @@ from components.images.receiver import Receiver
 from components.images.shared_download import BrokenDownloadError, SharedDownload
 from components.images.upstream import SilentError, Upstream
 from components.images.wanted import Wanted, wanted
+from components.placement.constraints import Node
 from components.remote.engine_api import EngineError
 from components.remote.ssh import Host, UnreachableError
-from components.services.placement import Node
 
 MACHINES = {"one": "x86_64", "two": "x86_64", "three": "aarch64"}
 

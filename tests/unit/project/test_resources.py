@@ -17,8 +17,8 @@ from components.images.image_lock import Locked
 from components.members.docker_host import provider
 from components.phone import Phone
 from components.phones import battery
+from components.placement.pipeline import Ingress, place
 from components.services.fingerprints import fingerprint, spec_digest
-from components.services.routing import routed
 from components.stack import Stack, StackArgs, in_order
 from components.swarm import Member, Swarm, SwarmArgs
 
@@ -63,7 +63,7 @@ def lab(routing: str = "host") -> Recorder:
         Stack(
             "shop",
             StackArgs(
-                spec=routed(spec, routing, "one"),
+                spec=place({"": spec}, Ingress(routing=routing, entry_phone="one"))[""],
                 swarm=swarm,
                 docker_provider=provider("entry", access=swarm.access, after=swarm),
                 secret_values=frozenset({DATABASE_PASSWORD}),
@@ -280,5 +280,7 @@ def test_scaling_alone_does_not_count_as_a_new_spec() -> None:
 
 def test_a_global_service_with_ports_stays_on_every_phone() -> None:
     given = spec("services: {a: {image: x, ports: ['80:80'], deploy: {mode: global}}}")
-    (service,) = routed(given, "host", "one").services.values()
+    (service,) = place({"": given}, Ingress(routing="host", entry_phone="one"))[
+        ""
+    ].services.values()
     assert service.placement.constraints == ()

@@ -15,7 +15,9 @@ import pytest
 
 from components.compose import Build, load
 from components.images import build_context
-from components.services.placement import Node, warnings
+from components.placement.constraints import Node
+from components.placement.diagnostics import warnings
+from components.placement.pipeline import Ingress
 
 FOLDER = Path(__file__).parents[3] / "stacks" / "database"
 
@@ -150,6 +152,7 @@ def test_a_preview_says_how_many_more_phones_need_the_label() -> None:
         labels = [{"database": "true"} if number < carriers else {} for number in range(4)]
         return warnings(
             spec,
+            Ingress(),
             [Node(name=f"phone-{n}", role="manager", labels=each) for n, each in enumerate(labels)],
         )
 

@@ -7,9 +7,9 @@ import pytest
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.volumes import move
+from components.placement.groups import Group
 from components.remote.ssh import Host, PhoneError
 from components.volumes import on_phones
-from components.volumes.groups import Group
 from components.volumes.locating import Holding, HomeError, Inventory
 from components.volumes.volume_homes import VolumesProvider
 

@@ -7,7 +7,9 @@ from dataclasses import replace
 import pytest
 
 from components.compose import Mount, Placement, Service, StackSpec
-from components.services.placement import Node, candidates, warnings
+from components.placement.constraints import Node, candidates
+from components.placement.diagnostics import warnings
+from components.placement.pipeline import Ingress
 
 NODES = [
     Node(name="one", role="manager", labels={"shelf": "top"}, architecture="armv7l"),
@@ -55,7 +57,7 @@ TOP = Placement(constraints=("node.labels.shelf == top",))
 
 def told(**changes: object) -> list[str]:
     service = Service(name="db", image="db", **changes)  # pyright: ignore[reportArgumentType]
-    return warnings(StackSpec(name="shop", services={"db": service}), NODES)
+    return warnings(StackSpec(name="shop", services={"db": service}), Ingress(), NODES)
 
 
 def test_a_service_that_no_phone_takes_is_told_before_it_is_waited_for() -> None:
@@ -85,7 +87,7 @@ def test_a_constraint_that_no_phone_meets_may_be_misspelt(constraint: str, meant
 def test_drained_phones_are_the_reason_if_there_are_no_constraints() -> None:
     drained = [replace(node, availability="drain") for node in NODES]
     spec = StackSpec(name="shop", services={"db": Service(name="db", image="db")})
-    (line,) = warnings(spec, drained)
+    (line,) = warnings(spec, Ingress(), drained)
     assert line.endswith("will not run; write availability: active for at least one phone")
 
 
@@ -120,7 +122,9 @@ def replicas(*constraints: str) -> list[str]:
         name: Service(name=name, image="db", **everywhere)  # pyright: ignore[reportArgumentType]
         for name in ("entry", "replicas")
     }
-    return warnings(StackSpec(name="shop", services=services, phones_needed={"replicas": 3}), NODES)
+    return warnings(
+        StackSpec(name="shop", services=services, phones_needed={"replicas": 3}), Ingress(), NODES
+    )
 
 
 @pytest.mark.parametrize(

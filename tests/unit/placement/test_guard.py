@@ -4,9 +4,10 @@ import pytest
 
 from components import compose
 from components.dynamic import plan_words
-from components.services import guard
+from components.placement import diagnostics
+from components.placement.constraints import Node
+from components.placement.pipeline import Ingress, add_guards, place
 from components.services.fingerprints import first_spec_digest, spec_parts
-from components.services.routing import routed
 
 VOLUMES = """
 volumes:
@@ -22,8 +23,12 @@ def stack(**services):
     return compose.load(text, source="s.yml", stack="s", variables={}, read=lambda path: path)
 
 
+def warnings(spec):
+    return diagnostics.warnings(spec, Ingress(), [Node(name="one", role="manager")])
+
+
 def ports(spec, reserved=()):
-    services = guard.guarded({"s": spec}, reserved)["s"].services
+    services = add_guards({"s": spec}, reserved)["s"].services
     return {name: service.guard_port for name, service in services.items()}
 
 
@@ -46,7 +51,7 @@ PORT = 63428
 )
 def test_a_writer_of_local_data_gets_the_same_guard_in_every_release(keys):
     assert ports(stack(db=keys)) == {"db": PORT}
-    assert not list(guard.warnings(stack(db=keys)))
+    assert not any("two tasks" in line for line in warnings(stack(db=keys)))
 
 
 @pytest.mark.parametrize(
@@ -61,12 +66,14 @@ def test_a_writer_of_local_data_gets_the_same_guard_in_every_release(keys):
 )
 def test_other_services_stay_as_they_are(keys):
     spec = stack(db=keys)
-    assert guard.guarded({"s": spec}) == {"s": spec}
-    assert [*spec.warnings, *guard.warnings(spec)] == []
+    assert add_guards({"s": spec}) == {"s": spec}
+    assert [*spec.warnings, *warnings(spec)] == []
 
 
 def test_a_port_of_the_phone_is_guard_enough():
-    assert ports(routed(stack(db=f"{DATA}, ports: ['80:80']"), "host", "one")) == {"db": 0}
+    spec = stack(db=f"{DATA}, ports: ['80:80']")
+    placed = place({"s": spec}, Ingress(routing="host", entry_phone="one"))["s"]
+    assert placed.services["db"].guard_port == 0
 
 
 @pytest.mark.parametrize(
@@ -80,7 +87,7 @@ def test_a_port_of_the_phone_is_guard_enough():
 def test_a_file_that_asks_for_two_tasks_gets_them_and_a_warning(deploy, named):
     spec = stack(db=f"{DATA}, deploy: {{{deploy}}}")
     assert ports(spec) == {"db": 0}
-    (line,) = guard.warnings(spec)
+    (line,) = warnings(spec)
     assert f"with {named}, two tasks can write to s_data" in line
 
 
@@ -93,7 +100,7 @@ def test_no_guard_takes_a_port_that_something_else_needs():
 
 def test_an_upgrade_adds_the_guard_and_its_plan_names_the_restart():
     spec = stack(db=DATA)
-    old, new = spec.services["db"], guard.guarded({"s": spec})["s"].services["db"]
+    old, new = spec.services["db"], add_guards({"s": spec})["s"].services["db"]
     assert first_spec_digest(old, []) != first_spec_digest(new, [])
     (words,) = plan_words.service(spec_parts(old, [], []), spec_parts(new, [], []))
     assert words.startswith("restarts once")

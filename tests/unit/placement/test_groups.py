@@ -3,9 +3,10 @@
 import pytest
 
 from components import compose
+from components.placement import diagnostics, groups
+from components.placement.constraints import Node
+from components.placement.pipeline import Ingress, place
 from components.services import image_volumes
-from components.services.constraints import Node
-from components.volumes import groups
 
 NODES = [Node(name=name, role="worker", labels={"shelf": name}) for name in "abc"]
 VOLUMES = """
@@ -23,7 +24,7 @@ def stack(**services):
     lines = "".join(f"\n  {name}: {{image: db, {keys}}}" for name, keys in services.items())
     text = f"services:{lines}{VOLUMES}"
     loaded = compose.load(text, source="s.yml", stack="s", variables={}, read=lambda path: path)
-    return groups.pinned(loaded)
+    return place({"s": loaded}, Ingress())["s"]
 
 
 def test_services_that_volumes_link_are_one_group():
@@ -39,7 +40,7 @@ def test_services_that_volumes_link_are_one_group():
         ("s_three", "s_d"),
     ]
     assert "hidden" not in str(found)
-    assert not list(groups.warnings(spec, NODES))
+    assert not list(diagnostics.warnings(spec, Ingress(), NODES))
 
 
 @pytest.mark.parametrize(
@@ -61,7 +62,13 @@ def test_services_that_volumes_link_are_one_group():
 def test_data_without_a_home_gets_a_warning_if_a_task_may_leave_it(keys, warns):
     spec = stack(db=keys)
     assert groups.groups([spec]) == []
-    assert any("leaves its data behind" in line for line in groups.warnings(spec, NODES)) is warns
+    assert (
+        any(
+            "leaves its data behind" in line
+            for line in diagnostics.warnings(spec, Ingress(), NODES)
+        )
+        is warns
+    )
 
 
 def test_a_remote_volume_does_not_keep_a_service_on_a_hot_phone():
@@ -70,9 +77,9 @@ def test_a_remote_volume_does_not_keep_a_service_on_a_hot_phone():
 
 def test_services_that_share_a_volume_but_no_phone_are_refused():
     keys = "volumes: ['one:/d'], deploy: {placement: {constraints: [node.labels.shelf == %s]}}"
-    (line,) = groups.problems([stack(x=keys % "a", y=keys % "b")], NODES)
+    (line,) = diagnostics.errors([stack(x=keys % "a", y=keys % "b")], Ingress(), NODES)
     assert "s_x, s_y share s_one, but no phone may run all of them" in line
-    assert not list(groups.problems([stack(x=keys % "a", y=keys % "a")], NODES))
+    assert not list(diagnostics.errors([stack(x=keys % "a", y=keys % "a")], Ingress(), NODES))
 
 
 @pytest.mark.parametrize(("target", "warns"), [("/var/db/", False), ("/var", True), ("/x", True)])

@@ -5,7 +5,22 @@ from __future__ import annotations
 from dataclasses import replace
 
 from components.compose import Mount, Port, Service, StackSpec
-from components.services.routing import impossible, left_behind, routed, unopened
+from components.placement import diagnostics
+from components.placement.constraints import Node
+from components.placement.pipeline import Ingress, place
+
+MESH = Ingress()
+HOST = Ingress(routing="host", entry_phone="phone-1")
+FLOATING = replace(HOST, entry_moves=True)
+NODES = [Node(name="phone-1", role="manager")]
+
+
+def placed(spec: StackSpec, ingress: Ingress) -> StackSpec:
+    return place({"shop": spec}, ingress)["shop"]
+
+
+def warnings(spec: StackSpec, ingress: Ingress) -> list[str]:
+    return diagnostics.warnings(placed(spec, ingress), ingress, NODES)
 
 
 def stack(*ports: Port) -> StackSpec:
@@ -15,19 +30,19 @@ def stack(*ports: Port) -> StackSpec:
 def test_two_ports_of_a_phone_that_lead_to_one_of_a_container_are_a_warning() -> None:
     """Docker keeps one published port for each port of a container, whatever its API lists."""
     spec = stack(Port(target=80, published=8080), Port(target=80, published=8081))
-    assert unopened(spec) == []
-    (line,) = unopened(routed(spec, "host", "phone-1"))
+    assert warnings(spec, MESH) == []
+    (line,) = warnings(spec, HOST)
     assert line.startswith("stacks.shop: services.web.ports: 2 ports lead to port 80/tcp")
 
 
-def test_one_port_for_each_protocol_is_none() -> None:
+def test_one_port_for_each_protocol_gets_no_warning() -> None:
     spec = stack(Port(target=53, published=53), Port(target=53, published=53, protocol="udp"))
-    assert unopened(routed(spec, "host", "phone-1")) == []
+    assert warnings(spec, HOST) == []
 
 
 def test_each_manager_publishes_the_ports_if_the_entry_moves() -> None:
     spec = stack(Port(target=80, published=8080))
-    web = routed(spec, "host", "phone-1", entry_moves=True).services["web"]
+    web = placed(spec, FLOATING).services["web"]
     assert (web.mode, web.placement.constraints) == ("global", ("node.role == manager",))
 
 
@@ -35,26 +50,26 @@ def test_a_service_with_a_volume_stays_where_its_data_is_and_the_preview_names_i
     spec = stack(Port(target=80, published=8080))
     data = Mount(type="volume", source="shop_data", target="/data")
     kept = replace(spec, services={"web": replace(spec.services["web"], mounts=(data,))})
-    web = routed(kept, "host", "phone-1", entry_moves=True).services["web"]
-    assert web == routed(kept, "host", "phone-1").services["web"]
-    (line,) = left_behind(kept, "host", "phone-1")
+    web = placed(kept, FLOATING).services["web"]
+    assert web == placed(kept, HOST).services["web"]
+    (line,) = warnings(kept, FLOATING)
     assert line.startswith("stacks.shop: services.web: its volume is on phone-1")
-    assert left_behind(spec, "host", "phone-1") == left_behind(kept, "mesh", "phone-1") == []
+    assert warnings(spec, FLOATING) == warnings(kept, MESH) == []
 
 
 def test_a_service_that_may_not_run_twice_has_one_task_on_any_manager() -> None:
     spec = stack(Port(target=80, published=8080))
     labels = {"cloudlet.one-task": "true"}
     once = replace(spec, services={"web": replace(spec.services["web"], labels=labels)})
-    web = routed(once, "host", "phone-1", entry_moves=True).services["web"]
+    web = placed(once, FLOATING).services["web"]
     assert (web.mode, web.replicas) == ("replicated", 1)
     assert web.placement.constraints == ("node.role == manager",)
-    (line,) = left_behind(once, "host", "phone-1")
+    (line,) = warnings(once, FLOATING)
     assert line.startswith("stacks.shop: services.web: it runs on one manager only")
 
 
 def test_replicas_may_publish_ports_only_if_the_entry_moves() -> None:
     spec = stack(Port(target=80, published=8080))
     three = replace(spec, services={"web": replace(spec.services["web"], replicas=3)})
-    assert impossible(three, "host", "phone-1")
-    assert impossible(three, "host", "phone-1", entry_moves=True) == []
+    assert diagnostics.errors([placed(three, HOST)], HOST, NODES)
+    assert diagnostics.errors([placed(three, FLOATING)], FLOATING, NODES) == []

@@ -1,0 +1,1 @@
+"""Decides on which phones a service may run. Start at ``pipeline.py``."""

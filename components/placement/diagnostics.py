@@ -1,0 +1,223 @@
+"""Finds mistakes and surprises in the stacks that :func:`pipeline.place` returns. Pure."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Container, Iterable, Iterator, Sequence
+from dataclasses import replace
+
+from components.compose import Service, StackSpec, storage
+from components.compose.names import (
+    LEAVES_VOLUME_LABEL,
+    ONE_TASK_LABEL,
+    ONE_WRITER_LABEL,
+    PHONE_LABEL,
+)
+
+from .constraints import NODE_LABEL, Node, candidates, meant
+from .groups import groups, meets
+from .pipeline import Ingress, is_single_task, mounts_volume, needs_guard, tasks_overlap
+
+
+def errors(stacks: Collection[StackSpec], ingress: Ingress, nodes: Sequence[Node]) -> list[str]:
+    """A line for each service that can never run as its file asks."""
+    return [
+        *(line for spec in stacks for line in _replicas_on_one_port(spec, ingress)),
+        *_conflicting_constraints(stacks, nodes),
+    ]
+
+
+def warnings(spec: StackSpec, ingress: Ingress, nodes: Sequence[Node]) -> list[str]:
+    """A line for each surprise: for example, a service that no phone may run."""
+    few = {
+        spec.services[name].placement.constraints: line
+        for name, needed in spec.phones_needed.items()
+        if (line := _too_few(spec.services[name], needed, nodes))
+    }
+    return [
+        *_misses_floating_address(spec, ingress),
+        *(f"stacks.{spec.name}: {line}" for line in few.values()),
+        *_nowhere(spec, nodes, reported=few),
+        *_without_effect(spec, nodes),
+        *_crowded(spec, nodes),
+        *_concurrent_writers(spec),
+        *_unpinned_data(spec, nodes),
+        *_duplicate_host_ports(spec),
+    ]
+
+
+def _replicas_on_one_port(spec: StackSpec, ingress: Ingress) -> list[str]:
+    return [
+        f"stacks.{spec.name}: services.{service.name}: with routing: host, only one task can "
+        f"publish its ports, on {ingress.entry_phone}, but the service has {service.replicas}. "
+        "Write replicas: 1; or mode: global, and each phone publishes the ports at its own "
+        "address; or publish the ports of another service that forwards to this one"
+        for service in _on_entry_phone(spec, ingress)
+        if service.replicas > 1
+    ]
+
+
+def _misses_floating_address(spec: StackSpec, ingress: Ingress) -> Iterator[str]:
+    for service in _on_entry_phone(spec, ingress) if ingress.entry_moves else ():
+        if mounts_volume(service):
+            reason = f"its volume is on {ingress.entry_phone}"
+        elif is_single_task(service):
+            reason = f"it runs on one manager only, because of its label {ONE_TASK_LABEL}"
+        else:
+            continue
+        yield (
+            f"stacks.{spec.name}: services.{service.name}: {reason}, so its "
+            f"ports do not answer at the floating address while another phone has that address"
+        )
+
+
+def _on_entry_phone(spec: StackSpec, ingress: Ingress) -> list[Service]:
+    """The services whose ports only one phone publishes."""
+    services = spec.services.values() if ingress.routing == "host" else ()
+    return [service for service in services if service.ports and service.mode == "replicated"]
+
+
+def _duplicate_host_ports(spec: StackSpec) -> Iterator[str]:
+    for service in spec.services.values():
+        targets = (
+            f"{port.target}/{port.protocol}" for port in service.ports if port.mode == "host"
+        )
+        for target, count in Counter(targets).items():
+            if count > 1:
+                yield (
+                    f"stacks.{spec.name}: services.{service.name}.ports: {count} ports lead to "
+                    f"port {target}, but with mode: host or routing: host Docker opens only one of "
+                    "them; remove the others"
+                )
+
+
+def _concurrent_writers(spec: StackSpec) -> Iterator[str]:
+    for service in spec.services.values():
+        if needs_guard(service) and tasks_overlap(service):
+            asked, remedy = "order: start-first", "order: stop-first"
+            if storage.shares_a_phone(service):
+                asked = f"replicas: {service.replicas}"
+                remedy = "replicas: 1, or max_replicas_per_node: 1 for separate data on each phone"
+            yield (
+                f"stacks.{spec.name}: services.{service.name}: with {asked}, two tasks can write "
+                f"to {', '.join(storage.written(service))} at the same time, also after a wifi "
+                f"drop. That destroys a database. Write {remedy}; or, if the service is made for "
+                f'this, write {ONE_WRITER_LABEL}: "false" under deploy.labels'
+            )
+
+
+def _conflicting_constraints(stacks: Iterable[StackSpec], nodes: Sequence[Node]) -> Iterator[str]:
+    """A line for each group whose services can all run, but not on the same phone."""
+    for group in groups(stacks):
+        each_runs = all(any(meets(node, own) for node in nodes) for own in group.services.values())
+        if each_runs and all(map(group.obstacle, nodes)):
+            needs = "; ".join(
+                f"{name} needs {', '.join(own)}" for name, own in group.services.items() if own
+            )
+            yield (
+                f"stacks.{group.stack}: {group.users} share {group.names}, but no phone may run "
+                f"all of them ({needs}). Change the constraints; or, for a service that needs no "
+                f'shared data, write {LEAVES_VOLUME_LABEL}: "yes" under deploy.labels'
+            )
+
+
+def _unpinned_data(stack: StackSpec, nodes: Sequence[Node]) -> Iterator[str]:
+    """A line for each service that may leave data behind, because that data has no home."""
+    for service in stack.services.values():
+        if service.pinned_volumes or not storage.needs_its_data(service):
+            continue
+        data = storage.written(service)
+        if data and len(candidates(service.placement, nodes) or ()) > max(service.replicas, 1):
+            remedy = (
+                f"write constraints that only {service.replicas} phones meet"
+                if service.replicas > 1
+                else "use a plain named volume, or write the constraint "
+                f"node.labels.{PHONE_LABEL} == <the phone with the data>"
+            )
+            yield (
+                f"stacks.{stack.name}: services.{service.name}: each phone has its own "
+                f"{', '.join(data)}, so a task that Swarm moves leaves its data behind; {remedy}"
+            )
+
+
+def _nowhere(
+    spec: StackSpec, nodes: Sequence[Node], *, reported: Container[tuple[str, ...]]
+) -> Iterator[str]:
+    """A line for each service that no phone may run. Constraints in ``reported`` have a warning of
+    their own."""
+    for service in spec.services.values():
+        constraints = service.placement.constraints
+        wanted = service.mode == "global" or service.replicas
+        if wanted and constraints not in reported and candidates(service.placement, nodes) == []:
+            remedy = "write availability: active for at least one phone"
+            if constraints:
+                remedy = (
+                    _meant(constraints, nodes) or "change the constraints or the phones' labels"
+                )
+            yield (
+                f"stacks.{spec.name}: services.{service.name}: no phone meets the service's "
+                f"constraints ({', '.join(constraints) or 'all are drained'}), so the service will "
+                f"not run; {remedy}"
+            )
+
+
+def _crowded(spec: StackSpec, nodes: Iterable[Node]) -> Iterator[str]:
+    """A line for each service with more tasks than its phones may run. A drained phone counts,
+    because it comes back."""
+    all_nodes = [replace(node, availability="active") for node in nodes]
+    for service in spec.services.values():
+        most = service.placement.max_replicas_per_node
+        where = candidates(service.placement, all_nodes) if most else None
+        if where and service.mode == "replicated" and service.replicas > most * len(where):
+            yield (
+                f"stacks.{spec.name}: services.{service.name}: with max_replicas_per_node: {most}, "
+                f"only {most * len(where)} of its {service.replicas} tasks can run; write "
+                f"replicas: {most * len(where)}, or a higher max_replicas_per_node"
+            )
+
+
+def _without_effect(spec: StackSpec, nodes: Sequence[Node]) -> Iterator[str]:
+    """A line for each misspelt name or value that does not stop a service, but changes where its
+    tasks run."""
+    for service in spec.services.values():
+        excluded = [each for each in service.placement.constraints if "!=" in each]
+        for word in (*excluded, *service.placement.spread):
+            if hint := _meant([word], nodes):
+                yield (
+                    f"stacks.{spec.name}: services.{service.name}: {word} has no effect, because "
+                    f"no phone has this label or value; {hint}"
+                )
+
+
+def _meant(constraints: Iterable[str], nodes: Sequence[Node]) -> str:
+    """Asks about the first constraint that looks misspelt; empty if none does."""
+    near = next(filter(None, (meant(each, nodes) for each in constraints)), "")
+    return near and f"did you mean {near}?"
+
+
+def _too_few(service: Service, needed: int, nodes: Iterable[Node]) -> str:
+    """What to do if fewer phones than ``needed`` meet the constraints; empty if enough do. A
+    drained phone counts, because it comes back."""
+    all_nodes = [replace(node, availability="active") for node in nodes]
+    found = candidates(service.placement, all_nodes)
+    if found is None or len(found) >= needed:
+        return ""
+    constraints = service.placement.constraints
+    labels = {
+        key.strip(): value.strip()
+        for each in constraints
+        for key, equal, value in (each.removeprefix(NODE_LABEL).partition("=="),)
+        if equal and each.startswith(NODE_LABEL)
+    }
+    what, remedy = f" that meet {', '.join(constraints)}" if constraints else "", "add"
+    if labels and len(labels) == len(constraints):
+        what = f" with the label {' and '.join(f'{key}={labels[key]}' for key in labels)}"
+        written = ", ".join(f'{key}: "{value}"' for key, value in labels.items())
+        remedy = f"write labels: {{{written}}} for"
+    missing = needed - len(found)
+    names = f" ({', '.join(node.name for node in found)})" if found else ""
+    remedy = f"{remedy} {missing} more phone{'s' if missing > 1 else ''}"
+    return (
+        f"services.{service.name}: needs {needed} phones{what}, but the lab has "
+        f"{len(found) or 'none'}{names}; {_meant(constraints, all_nodes) or remedy}"
+    )

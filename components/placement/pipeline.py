@@ -1,0 +1,186 @@
+"""Decides where each service may run, in the steps of :func:`place`. Pure.
+
+A service starts with the constraints of its file, and the steps only add to them. Among the phones
+that meet all constraints, Swarm chooses. Two rules are elsewhere: ``compose/storage.py`` defines
+local data, and ``volumes/choosing.py`` chooses the home of a volume.
+"""
+
+from __future__ import annotations
+
+import zlib
+from collections.abc import Container, Iterable, Mapping
+from dataclasses import dataclass, replace
+
+from components.compose import Service, StackSpec, storage
+from components.compose.names import (
+    GUARD_PORTS,
+    LEAVES_VOLUME_LABEL,
+    OFF,
+    ONE_TASK_LABEL,
+    ONE_WRITER_LABEL,
+    PHONE_LABEL,
+)
+from components.config.model import Routing
+
+
+@dataclass(frozen=True, kw_only=True)
+class Ingress:
+    """How requests reach the published ports of a lab."""
+
+    routing: Routing = "mesh"
+    """``host`` is for kernels without ip_vs, which have neither virtual addresses nor a mesh."""
+    entry_phone: str = ""
+    """The phone whose address browsers use."""
+    entry_moves: bool = False
+    """The lab has a floating address, so any manager may become the entry phone."""
+
+
+def place(
+    stacks: Mapping[str, StackSpec],
+    ingress: Ingress,
+    *,
+    proxied: Container[str] = (),
+    reserved_ports: Iterable[int] = (),
+) -> dict[str, StackSpec]:
+    """The stacks as Swarm gets them.
+
+    Args:
+        proxied: the services, by Swarm's name, whose ports have all moved to the HTTPS proxy.
+        reserved_ports: ports of the phones that no guard may take.
+    """
+    services = _by_swarm_name(stacks)
+    for name, service in services.items():
+        placed = service
+        if ingress.routing == "host":
+            placed = _route_on_host(placed, ingress)
+            if name in proxied:
+                placed = _keep_on_entry_phone(placed, ingress)
+        services[name] = _pin_to_volumes(placed)
+    return add_guards(_with_services(stacks, services), reserved_ports)
+
+
+# Step 1: with `routing: host`, a service with ports runs where the requests arrive.
+
+
+def _route_on_host(service: Service, ingress: Ingress) -> Service:
+    service = replace(service, endpoint_mode="dnsrr")
+    if not service.ports:
+        return service
+    service = replace(
+        service,
+        ports=tuple(replace(port, mode="host") for port in service.ports),
+        # The old and the new task need the same port.
+        update=replace(service.update, order="stop-first"),
+        rollback=replace(service.rollback, order="stop-first"),
+    )
+    if service.mode != "replicated":
+        return service
+    if not ingress.entry_moves or not service.replicas or mounts_volume(service):
+        return _constrain(service, _on_phone(ingress.entry_phone))
+    if not is_single_task(service):
+        service = replace(service, mode="global")
+    return _constrain(service, "node.role == manager")
+
+
+def mounts_volume(service: Service) -> bool:
+    """Whether the service has a volume, and so must not run on every manager: each task would have
+    its own data, or all would write to the same remote volume."""
+    return any(mount.type == "volume" for mount in service.mounts)
+
+
+def is_single_task(service: Service) -> bool:
+    """Whether the service's label forbids a second task."""
+    return service.labels.get(ONE_TASK_LABEL) in ("true", "yes")
+
+
+# Step 2: behind the proxy, a service has no ports that keep it on the entry phone. It stays there
+# if it has written data that step 3 does not follow, such as a bind mount.
+
+
+def _keep_on_entry_phone(service: Service, ingress: Ingress) -> Service:
+    homeless = {*storage.written(service)} - {*storage.with_home(service)}
+    if homeless and storage.needs_its_data(service) and service.replicas == 1:
+        return _constrain(service, _on_phone(ingress.entry_phone))
+    return service
+
+
+# Step 3: a service with a local volume runs at the volume's home. Each of `pinned_volumes` becomes
+# the constraint `node.labels.cloudlet.volume.NAME == true`, and only the home has that label.
+
+
+def _pin_to_volumes(service: Service) -> Service:
+    has_named = any(mount.type == "volume" and mount.source for mount in service.mounts)
+    if has_named and not any(map(storage.is_local_data, service.mounts)):
+        # drain_phones.sh keeps every other service with a volume on its phone.
+        return replace(service, labels={LEAVES_VOLUME_LABEL: "yes", **service.labels})
+    return replace(service, pinned_volumes=storage.with_home(service))
+
+
+# Step 4: a new task starts on local data only after the old task has ended. When a phone returns to
+# the wifi, Swarm stops the old task and starts the new one at the same time. But it never gives one
+# port of a phone to two tasks. So the guard is a port on which nothing listens
+# (docs/decisions/13-one-writer.md).
+
+
+def add_guards(
+    stacks: Mapping[str, StackSpec], reserved_ports: Iterable[int] = ()
+) -> dict[str, StackSpec]:
+    """The stacks with a guard for each service that needs one and has none yet."""
+    services = _by_swarm_name(stacks)
+    taken = {*reserved_ports}
+    for service in services.values():
+        taken.add(service.guard_port)
+        taken.update(n for port in service.ports for n in (port.published, port.target) if n)
+    for name, service in sorted(services.items()):
+        if needs_guard(service) and not tasks_overlap(service) and not service.guard_port:
+            services[name] = replace(service, guard_port=_free_port(name, taken))
+            taken.add(services[name].guard_port)
+    return _with_services(stacks, services)
+
+
+def needs_guard(service: Service) -> bool:
+    """Whether the service writes local data, and no port of its own excludes a second task."""
+    is_off = service.labels.get(ONE_WRITER_LABEL, "").lower() in OFF
+    return bool(storage.written(service)) and not is_off and not storage.has_host_port(service)
+
+
+def tasks_overlap(service: Service) -> bool:
+    """Whether the file asks for two tasks on one phone. With a guard, one would wait for ever."""
+    orders = (service.update.order, service.rollback.order)
+    return storage.shares_a_phone(service) or "start-first" in orders
+
+
+def _free_port(service: str, taken: Container[int]) -> int:
+    """A port that follows from the service's name, because a different port would restart it."""
+    first, count = zlib.crc32(service.encode()), len(GUARD_PORTS)
+    ports = (GUARD_PORTS[(first + step) % count] for step in range(count))
+    # If the stacks publish the whole range, Swarm's message names the port.
+    return next((port for port in ports if port not in taken), GUARD_PORTS[first % count])
+
+
+def _on_phone(phone: str) -> str:
+    return f"node.labels.{PHONE_LABEL} == {phone}"
+
+
+def _constrain(service: Service, constraint: str) -> Service:
+    constraints = (*service.placement.constraints, constraint)
+    return replace(service, placement=replace(service.placement, constraints=constraints))
+
+
+def _by_swarm_name(stacks: Mapping[str, StackSpec]) -> dict[str, Service]:
+    return {
+        f"{stack.name}_{key}": service
+        for stack in stacks.values()
+        for key, service in stack.services.items()
+    }
+
+
+def _with_services(
+    stacks: Mapping[str, StackSpec], services: Mapping[str, Service]
+) -> dict[str, StackSpec]:
+    return {
+        name: replace(
+            stack, services={key: services[f"{stack.name}_{key}"] for key in stack.services}
+        )
+        for name, stack in stacks.items()
+    }
