@@ -22,8 +22,8 @@ from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import Access, manager_of, wait_until
 
+from . import stopping
 from .early_start import EARLY_LABEL
-from .stopping import GRACE_SECONDS, drain
 
 # A phone keeps a deleted network, and its name, until the containers in it have stopped.
 FREE_SECONDS = 60.0
@@ -78,21 +78,25 @@ def _free(network: str, manager: Engine) -> bool:
     for service in users:
         # The service's own hook may delete it meanwhile.
         with suppress(EngineError):
-            drain(manager, service["ID"], GRACE_SECONDS)
+            stopping.drain(manager, service["ID"])
     return True
 
 
 def deleted(manager: Engine, kind: str, item: dict[str, Any]) -> bool:
     """Deletes an object; false while it is in use."""
+    docker_id = item.get("ID") or item["Id"]
     try:
-        manager.delete(f"/{kind}/{item.get('ID') or item['Id']}")
+        if kind == "services":
+            stopping.remove(manager, docker_id)
+        else:
+            manager.delete(f"/{kind}/{docker_id}")
     except EngineError as error:
         if "in use" in error.reason:
             return False
         # For a network that only this phone still has, the status is a different one.
         if error.status != 404 and "not found" not in error.reason:
             raise
-    return kind != "networks" or all(each["Id"] != item["Id"] for each in manager.get("/networks"))
+    return kind != "networks" or all(each["Id"] != docker_id for each in manager.get("/networks"))
 
 
 def _in_use(kind: str, name: str, item: dict[str, Any], stack: str, manager: Engine) -> str:

@@ -2,21 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Generator, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 from typing import Any
 
 from components.compose.units import SECOND
 from components.dynamic import echo, echo_once
-from components.remote.engine_api import REQUEST_SECONDS, Engine, engine
+from components.remote.engine_api import REQUEST_SECONDS, Engine, EngineError, NoLeaderError, engine
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import nodes_by_id, update_spec, wait_until
 
 from .convergence import ALIVE
 from .docker_spec import Spec
-from .sending import replicas_of
 
-# No phone meets this constraint. It stops a global service, which has no number of replicas.
+# No phone meets this constraint. It stops a global service or a job, which cannot be scaled.
 NOWHERE = "node.id == drained-by-cloudlet"
 # Docker's own, for a service whose file sets none.
 GRACE_SECONDS = 10.0
@@ -24,52 +24,86 @@ PARALLEL = 64
 TASK_LABEL = "com.docker.swarm.task.id"
 
 
+def is_job(service: Spec) -> bool:
+    """Whether Docker's object for a service is that of a job."""
+    return any(mode.endswith("Job") for mode in service["Spec"]["Mode"])
+
+
 def _without_tasks(spec: Spec) -> None:
     if "Replicated" in spec["Mode"]:
         spec["Mode"]["Replicated"]["Replicas"] = 0
-    elif "Global" in spec["Mode"]:
-        placement = spec["TaskTemplate"].setdefault("Placement", {})
-        placement["Constraints"] = [NOWHERE]
+    else:
+        spec["TaskTemplate"].setdefault("Placement", {})["Constraints"] = [NOWHERE]
 
 
 def _without_networks(spec: Spec) -> None:
     spec["TaskTemplate"].pop("Networks", None)
 
 
-def drain(manager: Engine, service: str, grace_seconds: float) -> None:
-    """Stops all tasks, gives them the time that the file allows, and waits until they are gone.
+@contextmanager
+def unless_gone() -> Generator[None]:
+    """For a removal, which goes on if the service is gone already, or if no manager can act."""
+    try:
+        yield
+    except PhoneError as error:
+        if not isinstance(error, EngineError) or isinstance(error, NoLeaderError):
+            echo_once(str(error))
+        elif error.status != 404:
+            raise
+
+
+def drain(manager: Engine, service: str) -> None:
+    """Prepares a service that the docker provider will delete: stops its tasks.
 
     After that, the service is in no network, because Pulumi deletes both at the same time, and
     Swarm deletes no network in use.
     """
+    _stop_tasks(manager, service)
+    update_spec(manager, f"/services/{service}", _without_networks)
 
-    def gone() -> bool:
+
+def remove(manager: Engine, service: str) -> None:
+    """Stops the tasks of a service or job, and deletes it."""
+    _stop_tasks(manager, service)
+    manager.delete(f"/services/{service}")
+
+
+def _stop_tasks(manager: Engine, service: str) -> None:
+    """Gives all tasks the time that the file allows, and waits until Swarm's list of them rests.
+
+    The leader's dockerd crashes if Swarm drops a task from this list while it deletes the service.
+    See ``SetServiceTasksRemove``, which does not expect a missing task:
+    https://github.com/moby/swarmkit/blob/master/manager/orchestrator/service.go
+    """
+    listed: set[str] = set()
+
+    def at_rest() -> bool:
+        nonlocal listed
         nodes = nodes_by_id(manager)
         # The managers report tasks on a dead phone as running, as long as it is down.
         down = {key for key, node in nodes.items() if node["Status"]["State"] == "down"}
         tasks = manager.get("/tasks", filters={"service": [service]})
+        tasks = [task for task in tasks if task.get("NodeID") not in down]
+        before, listed = listed, {task["ID"] for task in tasks}
         return not (
-            any(
-                task["Status"]["State"] in ALIVE and task.get("NodeID") not in down
-                for task in tasks
-            )
+            # Swarm trims a service's history a quarter of a second after it made a task.
+            (listed and listed != before)
+            or any(t["Status"]["State"] in ALIVE or t["DesiredState"] == "remove" for t in tasks)
             or manager.get("/containers/json", all=True, filters=containers)
         )
 
     # When the docker provider deletes the service, it waits until this manager has no container of
-    # it. So wait for that here. For a global service, stopped containers stay and do not count.
+    # it. So wait for that here. For a global service or a job, stopped containers stay.
     found = manager.get(f"/services/{service}")
     containers = {"label": [f"com.docker.swarm.service.id={found['ID']}"]}
-    if replicas_of(found) < 0:
+    if "Replicated" not in found["Spec"]["Mode"]:
         containers["status"] = ["running"]
     update_spec(manager, f"/services/{service}", _without_tasks)
-    if not wait_until(gone, grace_seconds + 60, every=0.5):
-        name = found["Spec"]["Name"]
+    if not wait_until(at_rest, _grace_seconds(found["Spec"]["TaskTemplate"]) + 60, every=0.5):
         echo(
-            f"{name}: some tasks still run on phones that do not answer; they stop when those "
-            "phones are back"
+            f"{found['Spec']['Name']}: some tasks still run on phones that do not answer; they "
+            "stop when those phones are back"
         )
-    update_spec(manager, f"/services/{service}", _without_networks)
 
 
 def stop_all(manager: Engine, hosts: Sequence[Host]) -> None:
@@ -80,7 +114,7 @@ def stop_all(manager: Engine, hosts: Sequence[Host]) -> None:
     """
     for service in manager.get("/services"):
         update_spec(manager, f"/services/{service['ID']}", _without_tasks)
-    grace = {task["ID"]: _grace_seconds(task) for task in manager.get("/tasks")}
+    grace = {task["ID"]: _grace_seconds(task["Spec"]) for task in manager.get("/tasks")}
     with ThreadPoolExecutor(PARALLEL) as pool:
         running = list(pool.map(_containers, hosts))
         stopped = [
@@ -92,8 +126,8 @@ def stop_all(manager: Engine, hosts: Sequence[Host]) -> None:
             each.result()
 
 
-def _grace_seconds(task: dict[str, Any]) -> float:
-    container: dict[str, Any] = task["Spec"].get("ContainerSpec") or {}
+def _grace_seconds(task_spec: Spec) -> float:
+    container: dict[str, Any] = task_spec.get("ContainerSpec") or {}
     return container.get("StopGracePeriod", GRACE_SECONDS * SECOND) / SECOND
 
 

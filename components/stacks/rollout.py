@@ -18,18 +18,19 @@ from components.compose.units import SECOND, whole_numbers
 from components.dynamic import Provider, echo_once, plan_words
 from components.images import arrivals
 from components.pulumi_compat import recorded_inputs
-from components.remote.engine_api import Engine, EngineError, NoLeaderError
+from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
-from components.services import image_volumes
+from components.services import image_volumes, stopping
 from components.services.adoption import sparing_tasks
 from components.services.convergence import explain
 from components.services.drift import changed_keys, changed_since_first_release, touches
 from components.services.early_start import EARLY_LABEL
 from components.services.fingerprints import is_digest
 from components.services.sending import make, replicas_of, send
-from components.services.stopping import drain
 from components.services.waiting import progress_of, resume, roll_back, wait_converged
+
+from .drain import Drain
 
 # The output with a sentence about a problem that a refresh found; a refresh without a problem
 # removes it.
@@ -155,18 +156,12 @@ class RolloutProvider(Provider):
         return UpdateResult({**outs, "docker_id": _olds.get("docker_id", "")})
 
     def delete(self, _id: str, _props: dict[str, Any]) -> None:
-        try:
-            with manager_of(_props) as manager:
-                if _props["service_id"]:
-                    drain(manager, _props["service_id"], _props["grace_seconds"])
-                else:
-                    manager.delete(f"/services/{_props['docker_id']}")
-        except PhoneError as error:
-            if isinstance(error, EngineError) and not isinstance(error, NoLeaderError):
-                if error.status == 404:
-                    return
-                raise
-            echo_once(str(error))
+        # Not left to ``Drain``, which the states of older releases lack.
+        with stopping.unless_gone(), manager_of(_props) as manager:
+            if _props["service_id"]:
+                stopping.drain(manager, _props["service_id"])
+            else:
+                stopping.remove(manager, _props["docker_id"])
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -218,7 +213,7 @@ class RolloutArgs:
 
 
 class Rollout(Resource, module="cloudlet", name="Rollout"):
-    """Done when the service runs as its file says."""
+    """Done when the service runs as its file says. It comes after a :class:`Drain` of its own."""
 
     def __init__(
         self, name: str, args: RolloutArgs, opts: pulumi.ResourceOptions | None = None
@@ -227,6 +222,15 @@ class Rollout(Resource, module="cloudlet", name="Rollout"):
         more = {} if args.login == "" else {"login": pulumi.Output.secret(args.login)}
         if args.job:
             more["job"] = pulumi.Output.from_input(args.job)
+        drain = Drain(
+            # Two names: Pulumi would drain a service to replace this resource by that of a job,
+            # before the rollout refuses this change.
+            f"{name.removesuffix('-rollout')}-{'job-' if args.job else ''}drain",
+            service=args.service,
+            service_id=args.service_id,
+            access=args.access,
+            opts=opts,
+        )
         super().__init__(
             RolloutProvider(),
             name,
@@ -245,7 +249,7 @@ class Rollout(Resource, module="cloudlet", name="Rollout"):
                 **more,
                 **args.access.to_inputs(),
             },
-            opts,
+            pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(depends_on=[drain])),
         )
 
 

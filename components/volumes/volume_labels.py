@@ -8,7 +8,6 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
 
-from components.compose.units import SECOND
 from components.dynamic import Provider, echo, echo_once
 from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError
@@ -82,8 +81,7 @@ def _apply(props: Mapping[str, Any], old_users: Iterable[str]) -> None:
 
 def _stop_predecessors(manager: Engine, props: Mapping[str, Any], removed: set[str]) -> None:
     """Pulumi deletes a service last. So a renamed service would start beside its old self."""
-    for name, spec in in_swarm.services_of(manager, props["homes"]).items():
+    for name in in_swarm.services_of(manager, props["homes"]):
         if name in removed:
             echo(f"{name} stops first, because a new service may use its volume")
-            grace = spec["TaskTemplate"]["ContainerSpec"].get("StopGracePeriod", 0) / SECOND
-            drain(manager, name, grace)
+            drain(manager, name)

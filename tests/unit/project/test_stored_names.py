@@ -45,6 +45,7 @@ PROVIDERS = {
     ("scale", "ScaleProvider"): "Scale",
     ("sent_images", "SentImagesProvider"): "SentImages",
     ("shared_object", "SharedObjectProvider"): "SharedObject",
+    ("stacks.drain", "DrainProvider"): "Drain",
     ("step", "StepProvider"): "Step",
     ("swarm_end", "SwarmEndProvider"): "SwarmEnd",
     ("swarm_init", "SwarmInitProvider"): "SwarmInit",

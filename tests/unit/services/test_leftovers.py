@@ -104,10 +104,10 @@ def test_a_secret_in_use_needs_another_name(remove: Any) -> None:
 def test_services_that_a_killed_up_started_early_stop_if_that_frees_the_network(
     remove: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def drain(manager: Manager, service: str, _seconds: float) -> None:
+    def drain(manager: Manager, service: str) -> None:
         manager.users = tuple(name for name in manager.users if name != service)
 
-    monkeypatch.setattr(leftovers, "drain", drain)
+    monkeypatch.setattr(leftovers.stopping, "drain", drain)
     assert remove(Manager(users=("early",))).deleted == ["/networks/n1"]
     with pytest.raises(PhoneError, match="early, web use it"):
         remove(Manager(users=("early", "web")))

@@ -1,0 +1,52 @@
+"""Stops a service's tasks before Pulumi deletes the service, also if its rollout has failed.
+
+Pulumi records no resource whose creation fails, so such a service has no ``Rollout``. This resource
+is created before the rollout, and its creation cannot fail.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pulumi
+from pulumi.dynamic import CreateResult, Resource
+
+from components.dynamic import Provider
+from components.pulumi_compat import recorded_inputs
+from components.remote.swarm_api import Access, manager_of
+from components.services import stopping
+
+
+class DrainProvider(Provider):
+    """Inputs ``service_id`` (empty for a job), ``service`` (a name), ``managers``, ``swarm_id``."""
+
+    replaces = ("service_id",)
+
+    def create(self, props: dict[str, Any]) -> CreateResult:
+        # The managers stay out of the outputs, to keep the state small.
+        return CreateResult(props["service"], {"service_id": props["service_id"]})
+
+    def delete(self, _id: str, _props: dict[str, Any]) -> None:
+        with stopping.unless_gone(), manager_of({**recorded_inputs(), **_props}) as manager:
+            if _props["service_id"]:
+                stopping.drain(manager, _props["service_id"])
+            # The rollout makes a job, so nothing else deletes one that failed. By now, a service
+            # may have taken the job's name.
+            elif stopping.is_job(found := manager.get(f"/services/{_id}")):
+                stopping.remove(manager, found["ID"])
+
+
+class Drain(Resource, module="cloudlet", name="Drain"):
+    """Changes nothing until it is deleted."""
+
+    def __init__(
+        self,
+        name: str,
+        *,
+        service: str,
+        service_id: pulumi.Input[str],
+        access: Access,
+        opts: pulumi.ResourceOptions | None = None,
+    ) -> None:
+        inputs = {"service": service, "service_id": service_id, **access.to_inputs()}
+        super().__init__(DrainProvider(), name, inputs, opts)

@@ -1,0 +1,98 @@
+"""A service is deleted only when Swarm's list of its tasks rests; else dockerd may crash."""
+
+from __future__ import annotations
+
+from contextlib import nullcontext
+
+import pytest
+from fake_manager import ACCESS, Manager
+
+from components.compose.names import NAMESPACE_LABEL
+from components.remote import swarm_api
+from components.services import leftovers
+from components.stacks import drain
+
+
+def task(name, state, desired="shutdown", node="n1"):
+    return {"ID": name, "NodeID": node, "Status": {"State": state}, "DesiredState": desired}
+
+
+class Swarm(Manager):
+    """Has the service shop_web. Each look at its tasks takes the next of ``lists``."""
+
+    def __init__(self, mode, *lists):
+        spec = {
+            "Name": "shop_web",
+            "Labels": {NAMESPACE_LABEL: "shop"},
+            "Mode": mode,
+            "TaskTemplate": {"Networks": [{"Target": "n"}]},
+        }
+        self.service = {"ID": "id1", "Version": {"Index": 1}, "Spec": spec}
+        self.lists = list(lists)
+        self.unseen_at_delete = None
+        super().__init__(
+            services=[self.service],
+            services__id1=self.service,
+            services__shop_web=self.service,
+            nodes=[{"ID": "dead", "Status": {"State": "down"}}],
+            tasks=lambda _: self.lists.pop(0),
+            containers__json=[],
+        )
+
+    def delete(self, path):
+        assert path == "/services/id1"
+        self.unseen_at_delete = len(self.lists)
+
+
+@pytest.fixture
+def delete(monkeypatch):
+    monkeypatch.setattr(swarm_api.time, "sleep", lambda _: None)
+
+    def run(swarm, service_id):
+        monkeypatch.setattr(drain, "manager_of", lambda _: nullcontext(swarm))
+        props = {"service": "shop_web", "service_id": service_id, **ACCESS}
+        made = drain.DrainProvider().create(props)
+        drain.DrainProvider().delete(made.id, made.outs)
+
+    return run
+
+
+def test_a_service_without_a_rollout_stops_and_leaves_its_networks(delete):
+    removed = [task("a", "failed", "remove")]
+    swarm = Swarm({"Replicated": {"Replicas": 2}}, [task("a", "starting")], removed, removed, [])
+    delete(swarm, "id1")
+    assert swarm.lists == []
+    assert swarm.service["Spec"]["Mode"] == {"Replicated": {"Replicas": 0}}
+    assert swarm.service["Spec"]["TaskTemplate"] == {}
+
+
+def test_a_drain_waits_until_the_history_is_trimmed_but_not_for_a_dead_phone(delete):
+    old, new, dead = task("a", "failed"), task("b", "failed"), task("c", "running", node="dead")
+    swarm = Swarm({"Global": {}}, [old, new, dead], [new, dead], [new, dead])
+    delete(swarm, "id1")
+    assert swarm.lists == []
+
+
+def test_a_job_that_failed_is_stopped_and_then_deleted(delete):
+    swarm = Swarm({"ReplicatedJob": {}}, [task("a", "running", "remove")], [])
+    delete(swarm, "")
+    assert swarm.unseen_at_delete == 0
+    assert swarm.service["Spec"]["TaskTemplate"]["Placement"]["Constraints"]
+
+
+def test_a_service_that_took_the_name_of_a_job_stays(delete):
+    swarm = Swarm({"Replicated": {"Replicas": 2}})
+    delete(swarm, "")
+    assert (swarm.sent, swarm.unseen_at_delete) == ([], None)
+
+
+def test_a_service_that_is_gone_already_is_no_failure(delete):
+    swarm = Swarm({"Global": {}})
+    delete(swarm, "removed-by-hand")
+    assert swarm.sent == []
+
+
+def test_the_service_of_a_killed_up_is_stopped_before_it_is_deleted():
+    swarm = Swarm({"Replicated": {"Replicas": 1}}, [task("a", "failed", "remove")], [])
+    leftovers.clear(swarm, "services", "shop_web", "shop")
+    assert swarm.unseen_at_delete == 0
