@@ -91,7 +91,8 @@ def _context(node: Node) -> str:
     context = node.name()
     if REMOTE.match(context):
         node.problem(
-            f"{node.shown} is not a folder; write a path that starts at the compose file's folder"
+            f"{node.shown} is not a folder; run `git clone` for it beside the compose file, and "
+            "write the path of the clone here"
         )
     return context
 

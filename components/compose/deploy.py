@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Literal, TypeAlias
 
+from .keys import NO_GPU
 from .model import (
     Mode,
     Placement,
@@ -169,7 +170,7 @@ def _resources(node: Node) -> Resources:
     reserved = (
         sides["reservations"].fields(
             {"cpus", "memory", "generic_resources"},
-            refused={"devices": "Swarm cannot reserve devices; write generic_resources"},
+            refused={"devices": NO_GPU},
             optional={"cpus"},
         )
         if "reservations" in sides

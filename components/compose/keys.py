@@ -79,8 +79,12 @@ SERVICE_IGNORED = frozenset(
 )
 
 NO_SUCH_KEY = "docker stack deploy has no such key; remove this key"
+NO_GPU = (
+    "phones offer no such GPU, and Swarm cannot give devices to a container; remove this key, and "
+    "use an image that computes on the processor"
+)
 _CANNOT_SET = "Swarm services do not have this setting; remove this key"
-_NO_HOOKS = "Swarm does not run hooks; remove this key"
+_NO_HOOKS = "Swarm does not run hooks; move their commands into the service's command"
 _LIMITS = "Swarm uses a different key for this; write deploy.resources.limits"
 
 SERVICE_REFUSED = {
@@ -98,7 +102,7 @@ SERVICE_REFUSED = {
     "device_cgroup_rules": "Swarm cannot give devices to a container; remove this key",
     "extends": "Swarm does not support extends; write the whole service into this file, or use a "
     "YAML anchor",
-    "gpus": "Swarm cannot give devices to a container; remove this key",
+    "gpus": NO_GPU,
     "group_add": "docker stack deploy has no such key; write the group into user, as in 1000:1000",
     "label_file": "docker stack deploy has no such key; write the labels under labels",
     "mem_limit": f"{_LIMITS}.memory",
@@ -116,7 +120,7 @@ SERVICE_REFUSED = {
     "post_start": _NO_HOOKS,
     "pre_start": _NO_HOOKS,
     "pre_stop": _NO_HOOKS,
-    "runtime": _CANNOT_SET,
+    "runtime": "Swarm uses Docker's own runtime, and phones offer no such GPU; remove this key",
     "scale": "Swarm uses a different key for this; write deploy.replicas",
     "storage_opt": _CANNOT_SET,
     "uts": _CANNOT_SET,
@@ -127,7 +131,7 @@ SERVICE_REFUSED = {
     "volumes, and under each service that uses it",
 }
 _TRANSLATED = (
-    *("cpus", "extends", "label_file", "mem_limit", "mem_reservation", "pids_limit"),
+    *("cpus", "extends", "group_add", "label_file", "mem_limit", "mem_reservation", "pids_limit"),
     *("profiles", "scale", "volumes_from"),
 )
 SERVICE_REFUSED.update({key: f"{SERVICE_REFUSED[key]}; or {USE_COMPOSE}" for key in _TRANSLATED})

@@ -241,6 +241,7 @@ class Service:
     tty: bool = False
     stdin_open: bool = False
     oom_score_adj: int = 0
+    group_add: tuple[str, ...] = ()
     guard_port: int = 0
     pinned_volumes: tuple[str, ...] = ()
 

@@ -36,7 +36,7 @@ DRAINED_LABEL = "cloudlet.drained"
 
 _SERVICE = re.compile(r"[a-zA-Z0-9](?:[a-zA-Z0-9_-]*[a-zA-Z0-9])?", re.ASCII)
 _CONTENT = re.compile(r"[a-zA-Z0-9](?:[a-zA-Z0-9_.-]*[a-zA-Z0-9])?", re.ASCII)
-_LONGEST_SERVICE = 63
+LONGEST_SERVICE = 63
 _LONGEST_CONTENT = 64
 # ``services/fingerprints.py`` adds so many characters to the name of a secret or config: -0123abcd.
 _FINGERPRINT = 9
@@ -53,10 +53,10 @@ def check_service_name(node: Node, key: str, stack: str) -> None:
         node.report.problem(
             node.path, "Swarm refuses this name; write letters, digits, and - or _ between them"
         )
-    elif len(f"{stack}_{key}") > _LONGEST_SERVICE:
+    elif len(f"{stack}_{key}") > LONGEST_SERVICE:
         node.report.problem(
             node.path,
-            f"the name {stack}_{key} is longer than {_LONGEST_SERVICE} characters; write a "
+            f"the name {stack}_{key} is longer than {LONGEST_SERVICE} characters; write a "
             "shorter one",
         )
 
@@ -83,10 +83,10 @@ def check_network_name(node: Node, name: str) -> None:
     """Reports a name that Swarm would refuse for a network."""
     if not _SERVICE.fullmatch(name):
         node.problem("Swarm refuses this name; write letters, digits, and - or _ between them")
-    elif len(name) > _LONGEST_SERVICE:
+    elif len(name) > LONGEST_SERVICE:
         node.report.problem(
             node.path,
-            f"the name {name} is longer than {_LONGEST_SERVICE} characters; write a shorter one",
+            f"the name {name} is longer than {LONGEST_SERVICE} characters; write a shorter one",
         )
 
 

@@ -65,7 +65,7 @@ def service(nodes: Sequence[Node], name: str, around: Surroundings) -> Service:
     check_service_name(node, name, around.stack)
     layers = [
         each.fields(
-            SERVICE_KEYS,
+            {*SERVICE_KEYS, "group_add"} if node.report.compose else SERVICE_KEYS,
             refused=SERVICE_REFUSED,
             ignored=SERVICE_IGNORED,
             optional={"dns", "dns_search", "restart"},
@@ -115,6 +115,9 @@ def service(nodes: Sequence[Node], name: str, around: Surroundings) -> Service:
         container_labels=text.mapping("labels") | own,
         hostname=text.one("hostname"),
         user=text.one("user"),
+        group_add=tuple(item.scalar() for item in fields["group_add"].items())
+        if "group_add" in fields
+        else (),
         working_dir=text.one("working_dir"),
         stop_signal=text.one("stop_signal"),
         stop_grace_period=duration(fields["stop_grace_period"])

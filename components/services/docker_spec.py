@@ -114,6 +114,7 @@ def _container(service: Service, image: Any, around: Surroundings) -> Spec:
         Env=[around.conceal(f"{key}={environment[key]}") for key in sorted(environment)],
         Dir=_text(service.working_dir, around),
         User=_text(service.user, around),
+        Groups=[around.conceal(group) for group in service.group_add],
         StopSignal=service.stop_signal,
         TTY=service.tty,
         OpenStdin=service.stdin_open,

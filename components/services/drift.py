@@ -24,6 +24,7 @@ PLACES: Mapping[str, tuple[str, ...]] = {
     "labels": (*_CONTAINER, "Labels"),
     "hostname": (*_CONTAINER, "Hostname"),
     "user": (*_CONTAINER, "User"),
+    "group_add": (*_CONTAINER, "Groups"),
     "working_dir": (*_CONTAINER, "Dir"),
     "stop_signal": (*_CONTAINER, "StopSignal"),
     "stop_grace_period": (*_CONTAINER, "StopGracePeriod"),

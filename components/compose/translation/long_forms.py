@@ -96,7 +96,9 @@ def _mount(node: Node, folder: str) -> Node:
         keys["target"] = made(keys["target"], located("/", target))
     if "read_only" in keys and not keys["read_only"].boolean():
         keys[WRITABLE] = made(node, True)
-    keys.pop("consistency", None)
+    # Compose ignores the options of a different type.
+    for key in {"bind", "consistency", "tmpfs", "volume"} - {text(keys, "type")}:
+        keys.pop(key, None)
     return made(node, keys)
 
 

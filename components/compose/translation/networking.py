@@ -11,6 +11,7 @@ from components.compose.ports import placed
 
 from .draft import Draft
 from .nodes import Keys, append, entries, ignore, items, made, mapping, put, text
+from .renaming import service_key
 
 _HOST = "phone-network"
 
@@ -53,6 +54,7 @@ def _overlay(key: str, node: Node, draft: Draft) -> Node:
     ignore(keys, "enable_ipv6")
     keys.pop("enable_ipv4", None)
     if "config" in (ipam := entries(keys, "ipam")):
+        ignore(ipam, "options")
         pools: Keys = {}
         for item in items(ipam, "config"):
             pool = item.entries()
@@ -70,6 +72,7 @@ def _other_names(draft: Draft) -> dict[str, list[Node]]:
     names: dict[str, list[Node]] = {name: [] for name in draft.services}
     for name, service in draft.services.items():
         names[name] += [service[key] for key in ("container_name", "hostname") if key in service]
+        names[name].append(made(draft.places[name], name))
         for link in items(service, "links"):
             other, _, alias = link.text().partition(":")
             if other not in names:
@@ -111,11 +114,12 @@ def _leaves_networks(name: str, draft: Draft) -> bool:
 def _attach(name: str, others: list[Node], draft: Draft) -> None:
     service, place = draft.services[name], draft.places[name]
     joined = entries(service, "networks") or {"default": made(place, None)}
+    own = service_key(name, draft)
     for key, node in joined.items():
         keys = node.entries()
         ignore(keys, "gw_priority", "interface_name", "link_local_ips", "mac_address", "priority")
         for other in others:
-            if other.text() not in ("", name, *(it.text() for it in items(keys, "aliases"))):
+            if other.text() not in ("", own, *(it.text() for it in items(keys, "aliases"))):
                 append(keys, "aliases", other)
                 draft.note("other names of services", f"{other.bare} for {name}")
         joined[key] = made(node, keys)
@@ -152,6 +156,8 @@ def _without_address(item: Node) -> tuple[str, Node]:
     address = text(keys, "host_ip")
     if first := re.fullmatch(r"(\d+)-\d+|", text(keys, "published")):
         keys["published"] = made(item, first[1])
+    if protocol := text(keys, "protocol"):
+        keys["protocol"] = made(keys["protocol"], protocol.lower())
     for key in ("host_ip", "name", "app_protocol"):
         keys.pop(key, None)
     return address, made(item, keys)

@@ -24,7 +24,8 @@ _HARMLESS = (
 # Swarm does not have these, and a service runs without them.
 _TUNING = (
     *("blkio_config", "cpu_count", "cpu_percent", "cpu_period", "cpu_quota", "cpu_shares"),
-    *("cpuset", "mem_swappiness", "memswap_limit", "oom_kill_disable"),
+    *("cpu_rt_period", "cpu_rt_runtime", "cpuset", "device_cgroup_rules", "mem_swappiness"),
+    *("memswap_limit", "oom_kill_disable", "storage_opt", "uts"),
 )
 _CONDITIONS = {"always": "any", "unless-stopped": "any", "no": "none"}
 _TMPFS_DEFAULTS = {"", "rw", "noexec", "nosuid", "nodev"}
@@ -44,6 +45,12 @@ def translate_settings(draft: Draft) -> None:
         for key in _HARMLESS:
             service.pop(key, None)
         ignore(service, *_TUNING, "privileged")
+        if text(service, "runtime") in ("", "runc"):
+            service.pop("runtime", None)
+        if "build" in service:
+            build = entries(service, "build")
+            ignore(build, "labels", "network")
+            service["build"] = made(service["build"], build)
         for key, path in _MOVED.items():
             if (node := service.pop(key, None)) and node.scalar() != "-1":
                 put(service, ("deploy", *path), node)

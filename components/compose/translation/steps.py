@@ -17,6 +17,7 @@ from .networking import translate_networking
 from .nodes import Keys, entries, flag, items, made, text, without
 from .overriding import remove_repeats
 from .project import Project, Scope
+from .renaming import rename
 from .settings import translate_settings
 from .variables import inherit, read_env_files
 
@@ -75,6 +76,7 @@ def translate(
     translate_settings(draft)
     translate_networking(draft)
     translate_folders(draft, disk)
+    rename(draft)
     services = {name: made(places[name], keys) for name, keys in draft.services.items()}
     part = {
         section: made(root.at(section, None), found)

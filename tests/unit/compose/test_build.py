@@ -110,13 +110,13 @@ def test_a_later_file_goes_over_a_build_key_by_key() -> None:
         ),
         (
             "https://example.org/web.git",
-            'services.web.build: "https://example.org/web.git" is not a folder; write a path that '
-            "starts at the compose file's folder",
+            'services.web.build: "https://example.org/web.git" is not a folder; run `git clone` '
+            "for it beside the compose file, and write the path of the clone here",
         ),
         (
             {"context": "github.com/some/one"},
-            'services.web.build.context: "github.com/some/one" is not a folder; write a path that '
-            "starts at the compose file's folder",
+            'services.web.build.context: "github.com/some/one" is not a folder; run `git clone` '
+            "for it beside the compose file, and write the path of the clone here",
         ),
         (
             {"platforms": ["windows/amd64"]},

@@ -188,6 +188,12 @@ def test_network_mode_gives_the_phones_network_or_a_closed_one() -> None:
         ("volumes: [./a:/a]", {"a/b": random.Random(1).randbytes(2**20)}, "1000 KiB"),
         ("volumes: [./a:/a]", {"a/b.db-wal": "x"}, "contains a database"),
         ("volumes: ['${DATA}/:/a']", {}, "variable DATA is not defined"),
+        ("build: 'https://example.org/notes.git'", {}, "run `git clone`"),
+        (
+            "deploy: {resources: {reservations: {devices: [{capabilities: [gpu]}]}}}",
+            {},
+            "no such GPU",
+        ),
         ("extends: web", {}, "extend each other"),
         ("extends: dbb", {}, "no such service"),
         ("env_file: .env", {}, 'there is no file ".env"'),
@@ -218,3 +224,29 @@ def test_a_path_of_windows_does_not_become_an_empty_volume(path: str) -> None:
 def test_a_misspelt_mount_is_a_warning(mount: str, words: str) -> None:
     (line,) = ours(app(f"volumes: ['{mount}']")).warnings
     assert words in line
+
+
+def test_a_service_whose_name_swarm_refuses_is_found_by_that_name() -> None:
+    top = "  notes.db: {image: db, networks: [back.end]}\nnetworks: {back.end: {}}"
+    spec = ours(app("depends_on: [notes.db]", top=top))
+    assert spec.services["web"].depends_on == ("notes-db",)
+    assert spec.services["notes-db"].attachments[0].aliases == ("notes.db", "notes-db")
+    assert spec.networks["back.end"].name == "app_back-end"
+
+
+@pytest.mark.parametrize("name", ["_sql", "sql-", "a.b.c", "x" * 70])
+def test_every_name_that_compose_takes_is_taken(name: str) -> None:
+    spec = ours(app(f"links: [{name}]", top=f"  {name}: {{image: db, network_mode: bridge}}"))
+    (key,) = spec.services["web"].depends_on
+    assert name in spec.services[key].attachments[0].aliases
+
+
+def test_a_renamed_service_does_not_replace_a_different_one() -> None:
+    with pytest.raises(ComposeError, match="cloudlet needs this name"):
+        ours(app("", top="  a.b: {image: x}\n  a-b: {image: y}"))
+
+
+def test_groups_and_a_protocol_in_capitals_are_taken() -> None:
+    web = "group_add: ['44', 5, audio], ports: [{target: 53, protocol: UDP}], runtime: runc"
+    web = ours(app(web)).services["web"]
+    assert (web.group_add, web.ports[0].protocol) == (("44", "5", "audio"), "udp")

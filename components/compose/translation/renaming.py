@@ -1,0 +1,49 @@
+"""Renames the services and networks whose names Compose takes and Swarm refuses."""
+
+from __future__ import annotations
+
+import hashlib
+import re
+
+from components.compose.names import LONGEST_SERVICE
+
+from .draft import Draft
+from .nodes import entries, made, text
+
+_RENAMED = "names that Swarm refuses, so that cloudlet changes them"
+
+
+def swarm_name(name: str, longest: int = LONGEST_SERVICE) -> str:
+    """``notes-db`` for ``notes.db``. A name that Swarm takes stays, and so does one that Compose
+    refuses, too."""
+    if not re.fullmatch(r"[\w.-]+", name, re.ASCII):
+        return name
+    changed = name.replace(".", "-").strip("-_") or name
+    if len(changed) > longest > 7:
+        return f"{changed[: longest - 7]}-{hashlib.sha256(name.encode()).hexdigest()[:6]}"
+    return changed
+
+
+def service_key(name: str, draft: Draft) -> str:
+    """The key of a service in the file for Swarm."""
+    return swarm_name(name, LONGEST_SERVICE - len(f"{draft.stack}_"))
+
+
+def rename(draft: Draft) -> None:
+    """The last step, because the others find services by the names that the user wrote."""
+    keys = {name: service_key(name, draft) for name in draft.services}
+    for name, key in keys.items():
+        service = draft.services[name]
+        if needs := entries(service, "depends_on"):
+            renamed = {keys.get(other, other): need for other, need in needs.items()}
+            service["depends_on"] = made(service["depends_on"], renamed)
+        if key != name:
+            draft.add("services", key, made(draft.places[name], draft.services.pop(name)))
+            draft.note(_RENAMED, f"the service {name} is {draft.stack}_{key}")
+    for key, node in draft.objects["networks"].items():
+        network = node.entries()
+        name = text(network, "name") or ("" if "external" in network else f"{draft.stack}_{key}")
+        if swarm_name(name) != name:
+            network["name"] = made(network.get("name", node), swarm_name(name))
+            draft.objects["networks"][key] = made(node, network)
+            draft.note(_RENAMED, f"the network {key} is {network['name'].bare}")
