@@ -3,6 +3,8 @@ description: A Docker Swarm out of old phones, and the applications that run on 
 runtime:
   name: python
   options:
+    # Otherwise a uv.lock or poetry.lock, here or in a folder above, decides which Python runs.
+    toolchain: pip
     virtualenv: .venv
 # A lab's configuration is in Pulumi.<lab>.yaml, each key as cloudlet:KEY.
 # Pulumi requires every key that is declared here without a default. So the optional keys are

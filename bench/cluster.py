@@ -131,7 +131,7 @@ class Cluster:
         """As after `eval "$(make -s env)"`, but with the state in the folder. The secrets are those
         of the dev lab's file."""
         own = {
-            "PULUMI_BACKEND_URL": f"file://{self.folder}/state",
+            "PULUMI_BACKEND_URL": (self.folder / "state").as_uri(),
             "PULUMI_CONFIG_PASSPHRASE_FILE": str(ROOT / "lab" / "passphrase"),
         }
         return pulumi_environment(here(), os.environ | own)

@@ -227,7 +227,7 @@ def ssh_options(key_file: str, host_keys: Sequence[str]) -> list[str]:
     """
     lines = " ".join(f'"%H ssh-ed25519 {key}"' for key in host_keys)
     return [
-        f"IdentityFile={key_file}",
+        f"IdentityFile={_quoted(key_file)}",
         "IdentitiesOnly=yes",
         "BatchMode=yes",
         "StrictHostKeyChecking=yes",
@@ -236,6 +236,12 @@ def ssh_options(key_file: str, host_keys: Sequence[str]) -> list[str]:
         f'KnownHostsCommand=/usr/bin/env printf "%%s\\n" {lines}',
         "ServerAliveInterval=15",
     ]
+
+
+def _quoted(path: str) -> str:
+    """A path in an option of ssh. An ordinary path gets no quotes, because states record it."""
+    text = path.replace("%", "%%").replace("\\", "\\\\").replace('"', '\\"')
+    return f'"{text}"' if any(char in text for char in " \t'\"#=") else text
 
 
 def _join(connection: socket.socket, current: Callable[[], bool]) -> None:

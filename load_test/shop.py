@@ -158,7 +158,8 @@ def ask(
         headers={"Content-Type": "application/json", **(headers or {})},
     )
     try:
-        return urllib.request.urlopen(request, timeout=seconds)  # noqa: S310
+        direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        return direct.open(request, timeout=seconds)
     except (OSError, http.client.HTTPException) as error:
         cause = getattr(error, "reason", None) or error
         words = reason(cause) if isinstance(cause, BaseException) else cause

@@ -17,6 +17,10 @@ UNWATCHED: Final = "CLOUDLET_UNWATCHED"
 # The Pulumi command that runs now. The program's messages depend on it.
 COMMAND: Final = "CLOUDLET_COMMAND"
 PASSPHRASES: Final = ("PULUMI_CONFIG_PASSPHRASE", "PULUMI_CONFIG_PASSPHRASE_FILE")
+_PROXIES: Final = ("http_proxy", "https_proxy", "all_proxy", "grpc_proxy")
+# Python's gRPC uses a proxy even for the engine, and sends it plain secrets. Docker's client names
+# every host that it reaches by ssh docker.example.com.
+_DIRECT: Final = ("127.0.0.1", "localhost", "docker.example.com")
 
 
 def pulumi_environment(
@@ -37,7 +41,7 @@ def pulumi_environment(
             continue
         environment.setdefault(name, value)
     environment["PATH"] = _path(layout, environment.get("PATH", os.defpath))
-    return environment
+    return environment | _proxy_exceptions(environment)
 
 
 def for_speed(layout: Layout, given: Mapping[str, str]) -> dict[str, str]:
@@ -85,6 +89,21 @@ def _defaults(layout: Layout) -> dict[str, str]:
         # Copilot and its hint are only for users with an account.
         "PULUMI_SUPPRESS_COPILOT_LINK": "true",
     }
+
+
+def _proxy_exceptions(given: Mapping[str, str]) -> dict[str, str]:
+    """Keeps the user's proxy for downloads, but not for `_DIRECT`."""
+    if not any(value and name.lower() in _PROXIES for name, value in given.items()):
+        return {}
+    # Go prefers NO_PROXY, Python no_proxy, and gRPC no_grpc_proxy.
+    general = given.get("no_proxy") or given.get("NO_PROXY", "")
+    exceptions: dict[str, str] = {}
+    for name in ("no_proxy", "NO_PROXY", "no_grpc_proxy"):
+        hosts = (given.get(name) or general).split(",")
+        # gRPC does not know the star, and Python knows it only alone.
+        if hosts != ["*"] or name == "no_grpc_proxy":
+            exceptions[name] = ",".join(dict.fromkeys(filter(None, [*hosts, *_DIRECT])))
+    return exceptions
 
 
 def _path(layout: Layout, path: str) -> str:

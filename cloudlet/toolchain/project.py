@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final, cast
+from urllib.parse import unquote
 
 import yaml
 
@@ -87,12 +88,12 @@ def named_stack(arguments: Sequence[str]) -> bool:
 
 
 def file_backend(environment: dict[str, str]) -> Path | None:
-    """The folder of a `file://` backend; None for another kind."""
+    """The folder of a `file://` backend, as Pulumi reads its URL; None for another kind."""
     url = environment.get("PULUMI_BACKEND_URL", "")
     if not url.startswith("file://"):
         return None
-    path = url.removeprefix("file://").split("?", 1)[0]
-    return Path(path).expanduser()
+    path = url.removeprefix("file://").partition("?")[0].partition("#")[0]
+    return Path(unquote(path, errors="surrogateescape")).expanduser()
 
 
 def plain_state_file(state: Path, project: str, stack: str) -> Path:

@@ -11,11 +11,11 @@ import sys
 from collections.abc import Collection, Sequence
 from functools import partial
 from pathlib import Path
-from typing import Final, NoReturn
+from typing import Any, Final, NoReturn
 
 from components.project.hints import LAB, hint
 
-from . import checkpoint, file_lock, lab_yaml, locks, output_filter
+from . import checkpoint, docker_variables, file_lock, lab_yaml, locks, output_filter
 from .environment import COMMAND, UNWATCHED, for_speed, pulumi_environment
 from .errors import ToolchainError
 from .layout import Layout
@@ -39,6 +39,8 @@ _CREATING: Final = ("creating",)
 _CHANGING: Final = ("updating", "deleting")
 _WITH_ROWS: Final = ("up", "update", "preview", "refresh", "destroy")
 _SHOWING_PROGRESS: Final = ("up", "update", "destroy")
+# With these words, Pulumi configures providers as the state records them.
+_FROM_STATE: Final = frozenset({"refresh", "destroy", "--refresh", "-r"})
 _READING_FILE: Final = ("up", "update", "preview", "watch")
 
 
@@ -55,6 +57,7 @@ def pulumi(layout: Layout, arguments: Sequence[str]) -> NoReturn:
         # This must come before we hold anything that only one process may hold.
         output_filter.alone(at_once=about.command in _SHOWING_PROGRESS)
     environment = pulumi_environment(layout, stack=about.stack or DEFAULT_STACK)
+    environment = docker_variables.without_harmful(environment, recorded=[])
     program = shutil.which("pulumi", path=environment["PATH"])
     if program is None:
         raise ToolchainError(f"pulumi is not installed yet; run `{hint('ready')}`")
@@ -71,6 +74,9 @@ def pulumi(layout: Layout, arguments: Sequence[str]) -> NoReturn:
         if about.command in CHANGING:
             file_lock.acquire(state / f"{about.project}-{about.stack}.start")
         half_changed = _prepare(program, environment, state, about)
+        if half_changed or _FROM_STATE.intersection(word.split("=")[0] for word in arguments):
+            recorded = _latest(state, about.project, about.stack).get("resources") or []
+            environment = docker_variables.without_harmful(environment, recorded)
         if half_changed and about.command == "up":
             print(
                 f"The last run was interrupted in {', '.join(half_changed)}: reading the "
@@ -81,7 +87,13 @@ def pulumi(layout: Layout, arguments: Sequence[str]) -> NoReturn:
                 given.append("--refresh")
         if not named_stack(arguments):
             given += ["--stack", DEFAULT_STACK]
-    environment |= for_speed(layout, environment)
+    _execute(program, given, environment | for_speed(layout, environment), about)
+
+
+def _execute(
+    program: str, arguments: Sequence[str], environment: dict[str, str], about: Target
+) -> NoReturn:
+    state = file_backend(environment)
     environment[COMMAND] = about.command
     environment[LAB] = about.stack or DEFAULT_STACK
     if not sys.stdout.isatty():
@@ -90,7 +102,7 @@ def pulumi(layout: Layout, arguments: Sequence[str]) -> NoReturn:
     if about.stack is not None and state is not None and about.command in CHANGING:
         held = partial(locks.read, state, about.project, about.stack)
         file_lock.release_when(lambda process: any(lock.pid == process for lock in held()))
-    os.execve(program, ["pulumi", *given], environment)  # noqa: S606  no shell is wanted
+    os.execve(program, ["pulumi", *arguments], environment)  # noqa: S606  no shell is wanted
 
 
 def make_stack(layout: Layout, stack: str) -> None:
@@ -239,12 +251,16 @@ def _forget_unfinished(
     _call(program, environment, about, "stack", "import", "--stack", stack, given=exported)
 
 
-def _unfinished(state: Path, project: str, stack: str, kinds: Collection[str]) -> list[str]:
+def _latest(state: Path, project: str, stack: str) -> dict[str, Any]:
+    """The stack's deployment; empty if it is missing or compressed."""
     path = state_file(state, project, stack)
     if path is None or path.suffix != ".json":
-        return []
-    content = json.loads(path.read_text(encoding="utf-8"))
-    latest = content.get("checkpoint", {}).get("latest") or {}
+        return {}
+    return json.loads(path.read_text(encoding="utf-8")).get("checkpoint", {}).get("latest") or {}
+
+
+def _unfinished(state: Path, project: str, stack: str, kinds: Collection[str]) -> list[str]:
+    latest = _latest(state, project, stack)
     return [
         operation["resource"]["urn"].rsplit("::", 1)[-1]
         for operation in latest.get("pending_operations") or []

@@ -47,7 +47,10 @@ def flags(
             package = link / file.parent.relative_to(ours / module)
             files.update({str(original): "" for original in package.glob("*.go")})
             files[str(package / file.name)] = str(file)
-    lines = [f"replace {module} => {path}" for module, path in replaced.items()]
+    lines = [
+        f"replace {module} => {json.dumps(str(path), ensure_ascii=False)}"
+        for module, path in replaced.items()
+    ]
     original = (layout.cli_module / "go.mod").read_text(encoding="utf-8")
     (folder / "go.mod").write_text("\n".join([original, *lines, ""]), encoding="utf-8")
     shutil.copy(layout.cli_module / "go.sum", folder)

@@ -6,6 +6,7 @@ It does not need Docker. If the registry wants a login, it gets the one from the
 from __future__ import annotations
 
 import base64
+import ipaddress
 import json
 import re
 import shutil
@@ -14,7 +15,7 @@ import urllib.request
 from collections.abc import Callable, Iterator
 from http.client import HTTPException, HTTPMessage
 from typing import TYPE_CHECKING, Any, TypeVar
-from urllib.parse import urlencode
+from urllib.parse import urlencode, urlsplit
 
 from components.compose.image_names import registry_of
 from components.remote.reasons import reason
@@ -54,6 +55,15 @@ def places(name: str, mirror: str | None, hub: str = HUB) -> Iterator[tuple[str,
         return
     for base in (*mirrors, hub):
         yield base, name if "/" in name else f"library/{name}"
+
+
+def _is_local(url: str) -> bool:
+    """Whether the address is on this computer or a private network, which a proxy cannot reach."""
+    host = urlsplit(url).hostname or ""
+    try:
+        return ipaddress.ip_address(host).is_private
+    except ValueError:
+        return host == "localhost" or host.endswith(".local")
 
 
 class Upstream:
@@ -110,7 +120,8 @@ class Upstream:
         if authorization:
             # The blob may be on another server, which would refuse a token that it does not know.
             request.add_unredirected_header("Authorization", authorization)
-        with urllib.request.urlopen(request, timeout=self._seconds) as answer:  # noqa: S310
+        proxies = urllib.request.ProxyHandler({} if _is_local(url) else None)
+        with urllib.request.build_opener(proxies).open(request, timeout=self._seconds) as answer:
             return read(answer)
 
     def _authorized(self, wanted: str) -> str:

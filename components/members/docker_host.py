@@ -29,6 +29,13 @@ def provider(name: str, *, access: Access, after: pulumi.Resource) -> docker.Pro
         ssh_opts=pulumi.Output.all(access.swarm_id, access.reachable_through).apply(
             lambda known: ssh_options(known[0], known[1])
         ),
+        # Without these, the provider takes DOCKER_CONTEXT, DOCKER_CERT_PATH and their like, and
+        # prefers them to the host.
+        context="",
+        cert_path="",
+        ca_material="",
+        cert_material="",
+        key_material="",
         opts=pulumi.ResourceOptions(depends_on=[after]),
     )
 

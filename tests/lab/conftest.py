@@ -9,6 +9,8 @@ from labkit import PHONES, Lab
 from monitorkit import owner, watched  # noqa: F401  (fixtures)
 from phonekit import docker_inventory, snapshot
 
+# Users' folders have such names.
+FOLDER = "Jürgen M"
 # If one of these started last, the other processes of `make test` would end long before it.
 LONGEST_FILES = (
     "test_running_cluster.py",
@@ -42,7 +44,7 @@ def lab(
 ) -> Lab:
     """Bare phones, of the kinds in KINDS: four, unless the file has the mark `phones`."""
     fewer = request.node.get_closest_marker("phones")
-    made = Lab(tmp_path_factory.mktemp("lab"), *(fewer.args if fewer else ()))
+    made = Lab(tmp_path_factory.mktemp(f"{FOLDER} lab"), *(fewer.args if fewer else ()))
     made.lab_up("--blank")
     made.configure()
     return made
@@ -57,7 +59,7 @@ def as_found(lab: Lab) -> dict[str, dict[str, str]]:
 @pytest.fixture(scope="module")
 def empty(tmp_path_factory: pytest.TempPathFactory) -> Lab:
     """A configuration whose phones do not exist, and nothing in the state."""
-    made = Lab(tmp_path_factory.mktemp("empty"))
+    made = Lab(tmp_path_factory.mktemp(f"{FOLDER} empty"))
     made.configure()
     nowhere = made.value("phones")
     for number, phone in enumerate(nowhere.values()):

@@ -73,7 +73,7 @@ class Lab:
         self.output = ""
         self.seconds: float = SECONDS
         self.environment = os.environ | {
-            "PULUMI_BACKEND_URL": f"file://{folder}/state",
+            "PULUMI_BACKEND_URL": (folder / "state").as_uri(),
             "PULUMI_CONFIG_PASSPHRASE_FILE": str(ROOT / "lab" / "passphrase"),
             "CLOUDLET_BACKUP_PASSPHRASE": BACKUP_PASSPHRASE,
         }
@@ -295,7 +295,7 @@ def command_lines(lab: Lab) -> Iterator[set[str]]:
     def is_ours(process: Path) -> bool:
         if any(phone in (process / "cgroup").read_bytes() for phone in phones):
             return True
-        return str(lab.folder).encode() in (process / "environ").read_bytes()
+        return lab.environment["PULUMI_BACKEND_URL"].encode() in (process / "environ").read_bytes()
 
     def watch() -> None:
         while not stop.is_set():

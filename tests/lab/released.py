@@ -23,6 +23,7 @@ from labkit import ROOT, Lab
 from stackkit import tiny_images
 
 from cloudlet.simulator.images.catalogue import PORTAINER_TAG
+from cloudlet.toolchain.launchers import is_launcher
 
 # The first release. What it made must open in every later one.
 FIRST = "a20adcd77eeb90f4b312cba74ff100f3801e6a09"
@@ -58,12 +59,16 @@ def unpack(folder: Path, release: str = FIRST) -> Path:
 
 
 def lend_pulumi(folder: Path) -> None:
-    """Where this checkout had to build Pulumi, another lab's folder need not build it again."""
-    for name in ("bin/pulumi", "cache/no-internet"):
-        lent = folder / ".cloudlet" / name
-        lent.parent.mkdir(parents=True)
-        if (ROOT / ".cloudlet" / name).exists():
-            os.link(ROOT / ".cloudlet" / name, lent)
+    """Gives a lab's folder this checkout's Pulumi and official plugins. Launchers of stand-ins
+    name the checkout, so the folder writes its own."""
+    own = ROOT / ".cloudlet"
+    (folder / ".cloudlet" / "cache").mkdir(parents=True)
+    for pattern in ("bin/pulumi*", "pulumi/plugins/*/pulumi-*", "cache/no-internet"):
+        for file in own.glob(pattern):
+            if not is_launcher(file):
+                lent = folder / ".cloudlet" / file.relative_to(own)
+                lent.parent.mkdir(parents=True, exist_ok=True)
+                os.link(file, lent)
 
 
 @contextmanager
@@ -76,6 +81,8 @@ def at_work(folder: Path) -> Iterator[None]:
         written = yaml.safe_load(lab.config.read_text()) if lab.config.exists() else None
         if written and written["config"]["cloudlet:ssh"].pop("allowPasswords", None):
             lab.config.write_text(yaml.safe_dump(written, sort_keys=False))
+        # A release does not decode this URL.
+        lab.environment["PULUMI_BACKEND_URL"] = f"file://{lab.folder}/state"
         return run(lab, *arguments)
 
     with patch.object(labkit, "ROOT", folder), patch.object(Lab, "_run", run_as_released):

@@ -219,7 +219,7 @@ def test_a_lab_of_the_first_release_moves_in_unchanged(
         steps = {f"phone-{n}-{step}" for n in (1, 2) for step in ("engine", "network", "programs")}
         assert added == {*steps, "images", "swarm-end", "volumes", "volume-labels"}
         assert set(moved.values()) <= {"create", "update", "delete"}
-        assert [urn for urn in moved if "docker:" in urn] == []
+        assert [urn for urn in moved if "docker:index" in urn] == []
         new.cloudlet("pulumi", "up", "--yes", "--skip-preview", "--stack", "dev").ok()
         new.cloudlet("pulumi", "preview", "--expect-no-changes", "--stack", "dev").ok()
         assert tasks_of(old, "portainer_agent") == tasks

@@ -1,8 +1,12 @@
 """The wheel has all that a lab needs. test_installed.py also installs the wheel's dependencies."""
 
+import select
+import shutil
+import socket
 import subprocess
 import sys
 import sysconfig
+from functools import partial
 
 import pytest
 import released
@@ -12,6 +16,7 @@ from releases.test_installed import Installed, wheel
 
 pytestmark = pytest.mark.phones(1)
 
+ODD_NAME = """Jürgen M's "50%41" #1? [$HOME]"""
 PAGE = """
 services:
   page:
@@ -26,7 +31,7 @@ volumes: {www: {}}
 
 def with_our_packages(tmp_path):
     """A new environment that has the packages of this one, but no cloudlet."""
-    made = Installed(environment=tmp_path / "env", folder=tmp_path / "labs", home=tmp_path)
+    made = Installed(environment=tmp_path / "env", folder=tmp_path / ODD_NAME, home=tmp_path)
     subprocess.run([sys.executable, "-m", "venv", "--without-pip", made.environment], check=True)
     (packages,) = made.environment.glob("lib/*/site-packages")
     (packages / "dependencies.pth").write_text(sysconfig.get_path("purelib"))
@@ -34,18 +39,46 @@ def with_our_packages(tmp_path):
     return made
 
 
-def test_a_lab_runs_from_the_wheel_in_a_folder_of_its_own(lab, tmp_path):
+@pytest.fixture
+def proxy():
+    """A proxy that nothing may contact."""
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        yield f"127.0.0.1:{listener.getsockname()[1]}"
+        assert select.select([listener], [], [], 0)[0] == []
+
+
+def stand_ins(folder):
+    return (folder / ".cloudlet" / "toolchain").read_text().partition("Stand-ins")[2]
+
+
+def test_a_lab_runs_from_the_wheel_whatever_the_folder_and_the_variables(lab, tmp_path, proxy):
     made = with_our_packages(tmp_path)
     made.run("python", "-m", "pip", "install", "--no-deps", "--no-index", wheel(tmp_path)).ok()
     made.cloudlet("init").ok()
     (made.folder / "page.yml").write_text(PAGE)
     ssh = lab.value("ssh")
-    ssh["privateKeyFile"] = str(ROOT / ssh["privateKeyFile"])
+    key = shutil.copy(ROOT / ssh["privateKeyFile"], made.folder / "Jürgen's 100% key")
+    ssh["privateKeyFile"] = str(key)
     swarmkit.configure(lab, {"phone-1": "manager"}, stacks={"page": {"file": "page.yml"}}, ssh=ssh)
     (made.folder / f"Pulumi.{NAME}.yaml").write_text(lab.config.read_text())
 
-    made.cloudlet("up", "--stack", NAME).ok()
+    (tmp_path / "uv.lock").touch()
+    made.cloudlet("ready").ok()
+    assert stand_ins(made.folder) == stand_ins(ROOT)
+    beside = set(tmp_path.iterdir())
+    cloudlet = partial(
+        made.run,
+        *("env", "DOCKER_CONTEXT=missing", f"DOCKER_HOST=unix://{tmp_path}/missing"),
+        *(f"DOCKER_CERT_PATH={tmp_path}", "DOCKER_KEY_MATERIAL=none", "LC_ALL=C"),
+        *(f"{name}=http://{proxy}" for name in ("http_proxy", "grpc_proxy")),
+        *(f"{name}=socks5://{proxy}" for name in ("HTTP_PROXY", "ALL_PROXY")),
+        "cloudlet",
+    )
+
+    cloudlet("up", "--stack", NAME).ok()
     assert http(8000, "/") == (200, "hello\n")
-    assert "page_www" in made.cloudlet("volumes", "--stack", NAME).ok().output
-    made.cloudlet("down", "--stack", NAME).ok()
+    assert "page_www" in cloudlet("volumes", "--stack", NAME).ok().output
+    assert "phone-1" in cloudlet("shell", "phone-1", "--stack", NAME, "--", "hostname").ok().output
+    cloudlet("down", "--stack", NAME).ok()
+    assert set(tmp_path.iterdir()) == beside
     assert "dockerd" not in lab.on("phone-1", "cat /proc/[0-9]*/comm || true")

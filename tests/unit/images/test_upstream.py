@@ -129,6 +129,15 @@ def test_a_registry_that_hangs_up_without_a_word_is_named_by_what_happened(
     def late(*_: object, **__: object) -> None:
         raise TimeoutError
 
-    monkeypatch.setattr("urllib.request.urlopen", late)
+    monkeypatch.setattr("urllib.request.OpenerDirector.open", late)
     with pytest.raises(RefusedError, match=r"does not answer \(no answer in time\)"):
         Upstream("http://127.0.0.1:1", "a").get("manifests/1")
+
+
+def test_a_registry_on_this_computer_is_asked_without_the_proxy(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    with serving(lambda *_: (200, {}, b"{}")) as server, serving(server.answer) as proxy:
+        monkeypatch.setenv("http_proxy", proxy.base)
+        Upstream(server.base, "a").get("manifests/1")
+    assert (len(server.asked), proxy.asked) == (1, [])

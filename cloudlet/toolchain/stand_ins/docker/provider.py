@@ -19,7 +19,14 @@ Values = dict[str, Any]
 _DEFAULT_HOST: Final = "unix:///var/run/docker.sock"
 _TEXT: Final = ("host",)
 _STRUCTURED: Final = ("sshOpts", "registryAuth", "disableDockerDaemonCheck")
-_UNSUPPORTED: Final = ("caMaterial", "certMaterial", "certPath", "context", "keyMaterial")
+# Each with the variable that the official plugin takes if the input is missing.
+_UNSUPPORTED: Final = {
+    "context": "DOCKER_CONTEXT",
+    "certPath": "DOCKER_CERT_PATH",
+    "caMaterial": "DOCKER_CA_MATERIAL",
+    "certMaterial": "DOCKER_CERT_MATERIAL",
+    "keyMaterial": "DOCKER_KEY_MATERIAL",
+}
 # The engine's own, which travel with a provider's inputs.
 _ENGINES: Final = ("version", "pluginDownloadURL", "__internal")
 
@@ -72,6 +79,9 @@ def _folded(value: Any) -> str:
 
 def configure(args: Values) -> Configured:
     """Raises PluginError for an address that cannot be used. Connects nothing."""
+    for key, variable in _UNSUPPORTED.items():
+        if args.get(key, os.environ.get(variable)):
+            raise PluginError(f"{variable} overrules the provider's host; set its {key} to ''")
     host = args.get("host") or os.environ.get("DOCKER_HOST") or _DEFAULT_HOST
     options = _unfolded(args.get("sshOpts"))
     if options is None:

@@ -1,0 +1,35 @@
+"""Hides `DOCKER_*` variables from Pulumi's docker provider, where its inputs cannot overrule them.
+
+All other variables stay, because the image builder and the user's own providers need them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any, Final
+
+from components.project.dial_file import DIAL
+
+_CERT_PATH: Final = "DOCKER_CERT_PATH"
+_REDIRECTING: Final = (
+    *("DOCKER_CONTEXT", _CERT_PATH),
+    *("DOCKER_CA_MATERIAL", "DOCKER_CERT_MATERIAL", "DOCKER_KEY_MATERIAL"),
+)
+
+
+def without_harmful(given: Mapping[str, str], recorded: list[dict[str, Any]]) -> dict[str, str]:
+    """`given` for one command. `recorded` are the state's resources, if the command takes its
+    providers from the state, as `refresh` and `destroy` do."""
+    hidden = set(_REDIRECTING if any(map(_follows_variables, recorded)) else ())
+    # The provider loads these files for every host, and fails if one is missing.
+    folder = Path(given.get(_CERT_PATH, ""))
+    if not all((folder / name).is_file() for name in ("ca.pem", "cert.pem", "key.pem")):
+        hidden.add(_CERT_PATH)
+    return {name: value for name, value in given.items() if name not in hidden}
+
+
+def _follows_variables(resource: Mapping[str, Any]) -> bool:
+    """Whether this is a swarm's provider from a release that set no `context`."""
+    inputs: dict[str, Any] = resource.get("inputs") or {}
+    return DIAL in str(inputs.get("sshOpts")) and "context" not in inputs
