@@ -4,14 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, get_args
 
 import pulumi
 from pulumi_command import remote
 
-from .dynamic.hooks import in_thread
+from .config.model import Cleanup, Routing
 from .phones import battery, wifi
 from .phones.admission import Admission
+from .phones.commands import Commands
 from .phones.condition import Condition, ConditionArgs
 from .phones.contact import Contact
 from .phones.docker_config import DockerConfig
@@ -19,46 +20,76 @@ from .phones.facts import Facts
 from .phones.step import Script, Step
 from .phones.wifi import Wifi, WifiJoined
 from .remote import shell
-from .remote.ssh import Host, read_banner
+from .remote.ssh import Host
+
+_RANGES = (
+    ("data_path_port", 1024, 49151),
+    ("ceiling", 1, battery.FULL),
+    ("drain_below", 0, battery.FULL),
+    ("drain_above", 1, battery.HOTTEST),
+)
 
 
 @dataclass(frozen=True, kw_only=True)
 class PhoneArgs:
-    """``private_key`` is the text of the key at ``host.key_file`` (secret), or ``None`` in a
-    preview on a computer without the key. With ``key_in_agent``, it is ``None``, too, because
-    ssh-agent has the key. ``admission`` says who else may log in. Nothing changes on the phone
-    before ``after`` is done.
+    """The arguments of :class:`Phone`.
 
-    ``password`` (secret, may be empty) is for first contact. ``docker_config`` has keys for
-    ``daemon.json``; ``data_path_port`` is the swarm's port for overlay networks; ``cleanup`` names
-    what a destroy also removes: images, volumes. With ``exchange_names``, which needs Docker's
-    diagnostic port in ``docker_config``, phones find services sooner after one was off the wifi.
-    ``ceiling`` is the percentage at which the battery stops charging, if the kernel can do that.
-    ``untried_switches`` also allows chargers' switches that nobody has tried on a real phone.
-    The phones drain one whose charge is below ``drain_below`` percent, or whose battery is hotter
-    than ``drain_above`` °C. The ``watchdog``, by default on with ``exchange_names``, restarts a
-    Docker that cannot return to the swarm, and retries a wifi whose handshake broke. Draining and
-    the watchdog need the port, too.
+    ``exchange_names``, ``watchdog`` and draining are off by default, unlike in a lab's file,
+    because they need ``network-diagnostic-port`` in ``docker_config``.
+
+    Raises:
+        ValueError: ``routing`` or ``cleanup`` has an unknown word, or a number is out of range.
     """
 
     host: Host
+    """How your computer logs in to the phone."""
     address: str
+    """The IPv4 address at which the other phones reach this one."""
     password: pulumi.Input[str]
+    """The user's password, for first contact (secret). Empty if the key logs in and root asks for
+    no password."""
     private_key: pulumi.Input[str] | None
+    """The text of the key at ``host.key_file`` (secret). ``None`` with ``key_in_agent``, and in a
+    preview on a computer without the key."""
     docker_config: Mapping[str, Any]
-    routing: str
+    """Keys that are merged into the phone's ``daemon.json``."""
+    routing: Routing
+    """With ``mesh``, the preflight check also demands ip_vs of the kernel."""
     data_path_port: int = 4789
+    """The swarm's UDP port for overlay networks, which the firewall lets in."""
     wifi: Wifi | None = None
-    cleanup: tuple[str, ...] = ()
+    """The wifi that the phone joins. ``None`` leaves its network as it is, as for a cable."""
+    cleanup: tuple[Cleanup, ...] = ()
+    """What a destroy also removes: unused ``images``, and the ``volumes`` of stacks."""
     exchange_names: bool = False
+    """Whether phones exchange Swarm's DNS records as soon as one is back on the network."""
     watchdog: bool | None = None
+    """Whether the phone restarts a Docker that cannot return to the swarm, and retries a wifi
+    whose handshake broke. ``None`` means the value of ``exchange_names``."""
     ceiling: int = battery.FULL
+    """The percentage at which the battery stops charging, if the kernel can do that."""
     untried_switches: bool = False
+    """Whether ``ceiling`` may use chargers' switches that nobody has tried on a real phone."""
     drain_below: int = 0
+    """The percentage of charge below which the phone is drained; 0 means never."""
     drain_above: int = battery.HOTTEST
+    """The battery's temperature in °C above which the phone is drained; 100 means never."""
     key_in_agent: bool = False
+    """Whether ssh-agent has the key, as it must if the key has a passphrase."""
     admission: Admission = field(default_factory=Admission)
+    """Who else may log in, and where passwords are allowed."""
     after: tuple[pulumi.Resource, ...] = ()
+    """Nothing changes on the phone before these resources exist."""
+
+    def __post_init__(self) -> None:
+        choices = [("routing", self.routing, Routing)]
+        for name, value, kind in (*choices, *(("cleanup", it, Cleanup) for it in self.cleanup)):
+            if value not in get_args(kind):
+                allowed = " or ".join(get_args(kind))
+                raise ValueError(f"PhoneArgs.{name} is {value!r}; write {allowed}")
+        for name, lowest, highest in _RANGES:
+            if not lowest <= (number := getattr(self, name)) <= highest:
+                raise ValueError(f"PhoneArgs.{name} is {number}; write {lowest} to {highest}")
 
 
 class Phone(pulumi.ComponentResource):
@@ -90,12 +121,17 @@ class Phone(pulumi.ComponentResource):
                 parent=self, depends_on=[*args.after], additional_secret_outputs=["password"]
             ),
         )
-        self._host_key = contact.host_key
+        self._commands = Commands(
+            args.host,
+            host_key=contact.host_key,
+            private_key=args.private_key,
+            key_in_agent=args.key_in_agent,
+        )
         self.host = contact.host_key.apply(lambda key: args.host.with_host_key(key).to_inputs())
 
         # Before Docker starts, because Docker's own errors about a missing kernel feature are hard
         # to read.
-        preflight = self._preflight(after=contact)
+        preflight = self._command("preflight", [args.routing], after=contact)
         config = DockerConfig(
             f"{name}-docker-config",
             phone=self.host,
@@ -106,16 +142,10 @@ class Phone(pulumi.ComponentResource):
         # Docker starts meanwhile. The other steps wait for the wifi, because the switch may cut
         # their connection.
         online = config if args.wifi is None else self._wifi(args.wifi, config)
-        engine = self._step("engine", [args.host.user], after=online)
-        place = [args.host.name, args.address, str(args.data_path_port)]
-        network = self._step("network", place, after=online)
-        programs = self._step(
-            "programs",
-            [str(args.ceiling), str(args.drain_below), str(args.drain_above)],
-            after=engine,
-            programs=_programs(args),
-            variables={"UNTRIED_SWITCHES": "yes" if args.untried_switches else ""},
-        )
+        engine = self._command("engine", [args.host.user], after=online)
+        endpoint = [args.host.name, args.address, str(args.data_path_port)]
+        network = self._command("network", endpoint, after=online)
+        programs = self._programs(after=engine)
         facts = Facts(
             f"{name}-facts",
             phone=self.host,
@@ -134,12 +164,19 @@ class Phone(pulumi.ComponentResource):
             pulumi.warn(battery.untried_warning(self.name, used=self._args.untried_switches))
 
     def _wifi(self, wanted: Wifi, after: pulumi.Resource) -> WifiJoined:
-        self._steps["wifi"] = wifi.script_digest()
+        switch = self._command(
+            "wifi",
+            wifi.join_arguments(wanted.to_inputs()),
+            script=wifi.command_script(),
+            stdin=pulumi.Output.secret(pulumi.Output.concat(wanted.password, "\n")),
+            after=after,
+        )
         return WifiJoined(
             f"{self.name}-wifi-joined",
             phone=self.host,
             wifi=wanted,
-            opts=pulumi.ResourceOptions(parent=self, depends_on=[after]),
+            ordered=switch.stdout,
+            opts=pulumi.ResourceOptions(parent=self, depends_on=[switch]),
         )
 
     def _condition(self, steps: list[pulumi.Resource]) -> Condition:
@@ -168,53 +205,41 @@ class Phone(pulumi.ComponentResource):
             pulumi.ResourceOptions(parent=self, depends_on=steps),
         )
 
-    def _step(
-        self, noun: str, arguments: list[str], *, after: pulumi.Resource, **more: Any
-    ) -> Step:
-        script = Script(name=f"{noun}.sh", arguments=arguments, **more)
-        self._steps[noun] = script.digest()
-        opts = pulumi.ResourceOptions(parent=self, depends_on=[after])
-        return Step(f"{self.name}-{noun}", phone=self.host, script=script, opts=opts)
-
-    def _preflight(self, *, after: pulumi.Resource) -> remote.Command:
-        """A command, whose script is in the state twice. Only this one is short enough for that."""
-        args, script = self._args, shell.script("preflight.sh")
-        self._steps["preflight"] = shell.digest(script)
-        # The official command plugin waits forever for a phone that accepts a connection and then
-        # says nothing. So this hook checks first that the phone answers.
-        answers = pulumi.ResourceHook(f"{self.name}-answers", self._check_answers)
-        has_key = args.key_in_agent or args.private_key
-        return remote.Command(
-            f"{self.name}-preflight",
-            connection=remote.ConnectionArgs(
-                host=args.host.host,
-                port=args.host.port,
-                user=args.host.user,
-                # Without a key, the plugin asks ssh-agent.
-                private_key=None if args.key_in_agent else args.private_key or "",
-                host_key=self._host_key,
-                # If many connections start at once, sshd drops some; fewer than three tries are not
-                # enough.
-                dial_error_limit=4,
-                per_dial_timeout=10,
-            ),
-            create=shell.command(args.routing, root=True),
-            stdin=script,
-            add_previous_output_in_env=False,
-            opts=pulumi.ResourceOptions(
-                parent=self,
-                depends_on=[after],
-                hooks=pulumi.ResourceHookBinding(before_create=[answers], before_update=[answers]),
-                # A preview without the key must not plan to remove the key.
-                ignore_changes=None if has_key else ["connection.privateKey"],
-            ),
+    def _command(
+        self,
+        step: str,
+        arguments: list[str],
+        *,
+        after: pulumi.Resource,
+        script: str | None = None,
+        stdin: pulumi.Input[str] | None = None,
+    ) -> remote.Command:
+        """Runs the text ``script``; by default, ``scripts/<step>.sh``."""
+        script = script or shell.script(f"{step}.sh")
+        self._steps[step] = shell.digest(script)
+        return self._commands.run(
+            f"{self.name}-{step}",
+            step=step,
+            script=script,
+            arguments=arguments,
+            stdin=stdin,
+            opts=pulumi.ResourceOptions(parent=self, depends_on=[after]),
         )
 
-    async def _check_answers(self, _args: pulumi.ResourceHookArgs) -> None:
-        await in_thread(read_banner, self._args.host)
+    def _programs(self, *, after: pulumi.Resource) -> Step:
+        args = self._args
+        script = Script(
+            name="programs.sh",
+            arguments=[str(args.ceiling), str(args.drain_below), str(args.drain_above)],
+            programs=_enabled_programs(args),
+            variables={"UNTRIED_SWITCHES": "yes" if args.untried_switches else ""},
+        )
+        self._steps["programs"] = script.digest()
+        opts = pulumi.ResourceOptions(parent=self, depends_on=[after])
+        return Step(f"{self.name}-programs", phone=self.host, script=script, opts=opts)
 
 
-def _programs(args: PhoneArgs) -> list[str]:
+def _enabled_programs(args: PhoneArgs) -> list[str]:
     switches = {
         "exchange_names": args.exchange_names,
         "watchdog": args.exchange_names if args.watchdog is None else args.watchdog,

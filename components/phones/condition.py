@@ -262,7 +262,7 @@ def _mend_clock(host: Host, _props: Mapping[str, Any]) -> None:
 
 
 def _mend_wifi(host: Host, props: Mapping[str, Any]) -> None:
-    wifi.join(host, {**props["wifi_settings"], "password": props["wifi_password"]})
+    wifi.join(host, props["wifi_settings"], props["wifi_password"])
 
 
 def _mend_daemon_json(host: Host, props: Mapping[str, Any]) -> None:

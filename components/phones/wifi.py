@@ -1,16 +1,16 @@
 """Puts a phone on the lab's wifi, so that no mistake can cut it off.
 
-The switch may cut the connection that orders it. So the phone switches by itself, and keeps the new
-network only if this resource reaches it there, over a new connection. Otherwise it goes back to its
-old profile.
+The switch may cut the connection that orders it. So the command ``<phone>-wifi`` only starts a job
+on the phone. It runs :func:`command_script` with :func:`join_arguments`, and the password is its
+standard input. The phone keeps the new network only if :class:`WifiJoined` reaches it there, over a
+new connection. Otherwise it goes back to its old profile.
 """
 
 from __future__ import annotations
 
 import time
-from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, TypedDict, cast
 
 import pulumi
 from pulumi.dynamic import CreateResult, Resource, UpdateResult
@@ -29,7 +29,8 @@ ORDERED = "switching to wifi"
 NONE = "none"
 # Longer than wifi_switch.sh needs to join, find a route, wait for confirmation, and go back.
 SWITCH_SECONDS = 190.0
-MOST_ORDERS = 3
+MAX_ORDERS = 3
+MAX_SSID_BYTES = 32
 # The phone waits for some 4 s before it answers that the switch goes on. A connection that is open
 # while the phone changes networks may get no answer for long, though a new one would. So the first
 # questions may not take long, and a slow phone gets more time for each next one.
@@ -54,42 +55,69 @@ class Static:
         return f"{self.address}/{self.prefix} {self.gateway} {','.join(self.dns)}"
 
 
+class WifiSettings(TypedDict):
+    """A :class:`Wifi` in the state, without its password. ``static`` is empty for DHCP."""
+
+    ssid: str
+    forget: list[str]
+    static: str
+
+
+class WifiState(WifiSettings):
+    """``ordered`` is the output of the command that started the switch."""
+
+    phone: dict[str, Any]
+    password: str
+    ordered: str
+
+
 @dataclass(frozen=True, kw_only=True)
 class Wifi:
-    """The network that a phone joins, now and after each boot. ``password`` is secret.
+    """The network that a phone joins, now and after each boot.
 
-    ``forget`` names networks that the phone must not join again. ``static`` fixes the phone's
-    address; without it, DHCP gives one.
+    Raises:
+        ValueError: ``ssid`` is no network's name, or is also in ``forget``.
     """
 
     ssid: str
+    """The network's name, 1 to 32 bytes."""
     password: pulumi.Input[str]
+    """The WPA password (secret)."""
     forget: tuple[str, ...] = ()
+    """Networks that the phone must not join again."""
     static: Static | None = None
+    """The phone's fixed address. With ``None``, DHCP gives one."""
 
-    def to_inputs(self) -> dict[str, Any]:
-        """Properties of a dynamic resource; the password is not among them."""
+    def __post_init__(self) -> None:
+        if not 0 < len(self.ssid.encode()) <= MAX_SSID_BYTES:
+            raise ValueError(f"Wifi.ssid is {self.ssid!r}; write 1 to {MAX_SSID_BYTES} bytes")
+        if isinstance(self.forget, str) or self.ssid in self.forget:
+            raise ValueError(f"Wifi.forget is {self.forget!r}; write a tuple of other networks")
+
+    def to_inputs(self) -> WifiSettings:
         static = str(self.static) if self.static else ""
         return {"ssid": self.ssid, "forget": list(self.forget), "static": static}
 
 
 class WifiProvider(Provider):
-    """Inputs ``phone``, ``ssid``, ``forget``, ``static`` (text, may be empty), ``password``, and
-    ``script``, a digest."""
+    """Keeps a :class:`WifiState`."""
 
-    updates = ("ssid", "forget", "static", "password", "script")
+    # Each switch has a different `ordered`, so none stays without its confirmation.
+    updates = ("ssid", "forget", "static", "password", "ordered")
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        switch(Host.from_inputs(props["phone"]), props)
-        return CreateResult(props["phone"]["name"], dict(props))
+        state = cast(WifiState, props)
+        host = Host.from_inputs(state["phone"])
+        _confirm(host, state, state["password"], state["ordered"])
+        return CreateResult(host.name, dict(props))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        switch(Host.from_inputs(_news["phone"]), _news)
-        return UpdateResult(dict(_news))
+        return UpdateResult(self.create(_news).outs)
 
 
 class WifiJoined(Resource, module="cloudlet", name="WifiJoined"):
-    """Orders the switch, and waits until the phone has joined the wifi.
+    """Waits until the phone has joined the wifi, and confirms the switch. Orders the switch again
+    if the phone has gone back meanwhile.
 
     Destroying the resource leaves the phone on the wifi, so that it stays reachable.
     """
@@ -100,6 +128,7 @@ class WifiJoined(Resource, module="cloudlet", name="WifiJoined"):
         *,
         phone: pulumi.Input[dict[str, Any]],
         wifi: Wifi,
+        ordered: pulumi.Input[str],
         opts: pulumi.ResourceOptions | None = None,
     ) -> None:
         super().__init__(
@@ -107,7 +136,7 @@ class WifiJoined(Resource, module="cloudlet", name="WifiJoined"):
             name,
             {
                 "phone": phone,
-                "script": script_digest(),
+                "ordered": ordered,
                 "password": pulumi.Output.secret(wifi.password),
                 **wifi.to_inputs(),
             },
@@ -117,38 +146,32 @@ class WifiJoined(Resource, module="cloudlet", name="WifiJoined"):
         )
 
 
-def order(settings: Mapping[str, Any]) -> list[str]:
-    """The arguments of :data:`SCRIPT` that start the switch; :func:`order_text` is its input."""
+def join_arguments(settings: WifiSettings) -> list[str]:
+    """The arguments of :data:`SCRIPT` that start the switch."""
     return ["join", settings["ssid"], settings["static"], *settings["forget"]]
 
 
-def order_text(password: str) -> str:
-    """The script for the phone, with the wifi's password in it: secret."""
-    return shell.script(
-        SCRIPT, {"WIFI_PASSWORD": password, "SWITCH": shell.script("wifi_switch.sh")}
-    )
+def command_script() -> str:
+    """:data:`SCRIPT` as a file that reads the wifi's password from standard input."""
+    return "IFS= read -r WIFI_PASSWORD\n" + _join_script()
 
 
-def script_digest() -> str:
-    """Changes with the scripts, so that each phone runs those of a new release once."""
-    return shell.digest(order_text(""))
-
-
-def switch(host: Host, settings: Mapping[str, Any]) -> None:
+def switch(host: Host, settings: WifiSettings, password: str) -> None:
     """As :func:`join`, but orders the switch at once, on a login that is already open."""
     with connect(host) as session:
-        result = _order(session, settings)
+        result = _order(session, settings, password)
     # If the switch cut the connection, `join` finds out how far the phone is.
-    if result.status != LOST:
-        answer = checked(session, result)
-        if answer.startswith(ALREADY_ON):
-            return
+    _confirm(host, settings, password, "" if result.status == LOST else checked(session, result))
+
+
+def _confirm(host: Host, settings: WifiSettings, password: str, answer: str) -> None:
+    if not answer.startswith(ALREADY_ON):
         _give_head_start(answer)
-    join(host, settings)
+        join(host, settings, password)
 
 
-def join(host: Host, settings: Mapping[str, Any]) -> None:
-    """Puts the phone on the wifi of ``settings``, which are the resource's properties.
+def join(host: Host, settings: WifiSettings, password: str) -> None:
+    """Puts the phone on the wifi of ``settings``.
 
     Waits for the switch that is under way, or orders one if there is none. Does nothing if the
     phone is on the wifi already.
@@ -157,25 +180,25 @@ def join(host: Host, settings: Mapping[str, Any]) -> None:
         PhoneError: the switch failed; the phone is on its old network.
     """
     ssid, question, orders = settings["ssid"], "watch", 0
-    patience, silence = ANSWER_SECONDS, None
+    timeout, last_error = ANSWER_SECONDS, None
     deadline = time.monotonic() + SWITCH_SECONDS
     while time.monotonic() < deadline:
         began = time.monotonic()
         try:
             with connect(host, anew=True) as session:
-                result = _ask(session, question, patience)
+                result = _ask(session, question, timeout)
                 if _is_newer_than_network(session, result):
-                    result = _ask(session, "confirm", patience)
-                elif _said(result) == NONE and orders < MOST_ORDERS:
-                    result = _order(session, settings)
+                    result = _ask(session, "confirm", timeout)
+                elif _stdout(result) == NONE and orders < MAX_ORDERS:
+                    result = _order(session, settings, password)
                     orders += 1
                     deadline = time.monotonic() + SWITCH_SECONDS
         except PhoneError as error:
             # Between two networks, the phone does not answer. If this does not end, it goes back by
             # itself.
-            silence = error
-            if time.monotonic() - began >= patience:
-                patience = min(2 * patience, LONGEST_ANSWER_SECONDS)
+            last_error = error
+            if time.monotonic() - began >= timeout:
+                timeout = min(2 * timeout, LONGEST_ANSWER_SECONDS)
             time.sleep(PAUSE_SECONDS)
             continue
         if result.status == LOST:
@@ -195,7 +218,7 @@ def join(host: Host, settings: Mapping[str, Any]) -> None:
         question = "confirm" if verdict.startswith("joined") else "result"
     raise PhoneError(
         f"{host.name}: the switch to wifi {ssid!r} did not end within {SWITCH_SECONDS:.0f} s; the "
-        f"phone goes back to its old network by itself ({silence or 'it answers'})"
+        f"phone goes back to its old network by itself ({last_error or 'it answers'})"
     )
 
 
@@ -209,16 +232,20 @@ def _ask(session: Session, question: str, seconds: float) -> Result:
     return session.run(line, shell.script(SCRIPT), seconds)
 
 
-def _order(session: Session, settings: Mapping[str, Any]) -> Result:
-    line = shell.command(*order(settings), root=True)
-    return session.run(line, order_text(settings["password"]))
+def _order(session: Session, settings: WifiSettings, password: str) -> Result:
+    line = shell.command(*join_arguments(settings), root=True)
+    return session.run(line, shell.assignments({"WIFI_PASSWORD": password}) + _join_script())
+
+
+def _join_script() -> str:
+    return shell.script(SCRIPT, {"SWITCH": shell.script("wifi_switch.sh")})
 
 
 def _is_newer_than_network(session: Session, result: Result) -> bool:
     """Whether the phone had joined its new network before it accepted this connection."""
-    state, _, ago = _said(result).partition(" ")
+    state, _, ago = _stdout(result).partition(" ")
     return state == "joined" and float(ago) > time.monotonic() - session.made
 
 
-def _said(result: Result) -> str:
+def _stdout(result: Result) -> str:
     return result.stdout.strip()

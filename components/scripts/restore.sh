@@ -108,7 +108,7 @@ main() {
 		if have gpasswd; then gpasswd -d "$1" docker >/dev/null; else delgroup "$1" docker >/dev/null; fi
 	fi
 	allow_passwords
-	rm -rf "$HELD"
+	rm -rf "$HELD" /run/cloudlet-steps
 	root_rule "$1"
 }
 

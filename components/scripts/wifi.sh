@@ -3,8 +3,8 @@
 # For join, WIFI_PASSWORD and SWITCH (wifi_switch.sh) come in lines before this text.
 #
 # join prints `already on wifi SSID` if the phone is on it with the right settings. Otherwise it prints
-# `switching to wifi SSID`, and starts a job that switches the phone with a new profile. The job runs by
-# itself, because the switch may cut this connection.
+# `switching to wifi SSID at TIME`, and starts a job that switches the phone with a new profile. The job runs
+# by itself, because the switch may cut this connection.
 # result waits some seconds while the phone is between two networks, and prints the job's state: switching,
 # `joined SECONDS-AGO`, done or `failed REASON`. It prints `none` if no result counts: the phone was rebooted
 # meanwhile, or another switch was ordered.
@@ -177,13 +177,16 @@ find_device() {
 	device=${found%% *} before=${found#* }
 }
 
+# The time makes each answer different, so that Pulumi runs the confirmation after each switch.
+print_switching() { echo "switching to wifi '$ssid' at $(date +%T)"; }
+
 join() {
 	ssid=$1 static=$2
 	shift 2
 	have nmcli || die "nmcli is missing; install NetworkManager on the phone, or delete cloudlet:wifi from the lab's file"
 	if is_underway; then
 		: >"$RUN/outdated"
-		echo "switching to wifi '$ssid'"
+		print_switching
 		return
 	fi
 	if ! find_device || [ -z "$before" ]; then
@@ -200,7 +203,7 @@ join() {
 	else
 		make_candidate
 		start_switch "$before" "$@"
-		echo "switching to wifi '$ssid'"
+		print_switching
 	fi
 }
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 import subprocess
-from typing import Any
 
 from labkit import NAME, ROOT, Lab, Run
 from phonekit import snapshot
@@ -74,8 +73,5 @@ def ready(lab: Lab, phone: str) -> bool:
 
 
 def join(lab: Lab, phone: str, ssid: str, password: str = WIFI_PASSWORD) -> None:
-    settings: dict[str, Any] = {
-        **wifi.Wifi(ssid=ssid, password=password).to_inputs(),
-        "password": password,
-    }
-    wifi.join(host_of(lab, phone), settings)
+    settings = wifi.Wifi(ssid=ssid, password=password).to_inputs()
+    wifi.join(host_of(lab, phone), settings, password)

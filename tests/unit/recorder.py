@@ -19,6 +19,7 @@ FACTS = {"architecture": "aarch64", "docker_version": "26.1.5"}
 # What each of our providers would have answered.
 ANSWERS: dict[str, dict[str, Any]] = {
     "Contact": {"host_key": HOST_KEY, "found": {"daemon_json": ""}},
+    "Command": {"stdout": ""},
     "Volumes": {"homes": {}},
     "Facts": {"facts": FACTS},
     "Registry": {"storage": "2026-11-30"},

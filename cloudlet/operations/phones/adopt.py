@@ -128,7 +128,7 @@ def join_wifi(lines: FirstLines, host: Host, fixed: str | None) -> None:
     wanted = wifi.Wifi(
         ssid=lines.wifi.ssid, password=password, forget=tuple(lines.wifi.forget), static=place
     )
-    wifi.switch(host, {**wanted.to_inputs(), "password": password})
+    wifi.switch(host, wanted.to_inputs(), password)
 
 
 def _address(lines: FirstLines, host: Host) -> str:

@@ -16,8 +16,6 @@ from cloudlet.operations.backup import archive
 
 # What only looked something up, and is not needed with a lock or with this release.
 LOOKED_UP = ("cloudlet:Scale::", "cloudlet:Image::")
-# They were commands, which change nothing on a phone when they are deleted.
-STEPS_OF_NEW_TYPE = r":(Command|Step)::phone-\d-(engine|network|wifi)$"
 # Steps that later releases have. They restart no task.
 NEWER_STEPS = (
     "-programs",
@@ -51,5 +49,4 @@ def test_the_first_releases_state_file_and_lock_plan_nothing_new_and_no_end_of_w
     assert [step["op"] for step in contents] == ["same"] * 3
     others = {step["urn"]: step["op"] for step in steps if step["op"] not in ("same", "update")}
     known = (*LOOKED_UP, *NEWER_STEPS)
-    others = {urn: op for urn, op in others.items() if not re.search(STEPS_OF_NEW_TYPE, urn)}
     assert {urn: op for urn, op in others.items() if not any(one in urn for one in known)} == {}

@@ -96,7 +96,7 @@ def test_a_wifi_that_gives_no_address_is_told_and_left(phone: Lab) -> None:
     phone.lab("virtual", "air", "no-dhcp", "on").ok()
     settings = wifi.Wifi(ssid="no-dhcp", password="").to_inputs()
     with pytest.raises(PhoneError, match=r"got no address; .* is on wifi 'cloudlet'"):
-        wifi.join(CABLE, {**settings, "password": "no-dhcp-password"})
+        wifi.join(CABLE, settings, "no-dhcp-password")
     phone.lab("virtual", "air", "no-dhcp", "off").ok()
     assert wait_for(both_answer, 300)
 

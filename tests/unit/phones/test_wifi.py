@@ -14,7 +14,7 @@ STATIC = Static(
 )
 ALREADY, SWITCHING = "already on wifi 'cloudlet'", "switching to wifi 'cloudlet'"
 WIFI = Wifi(ssid="cloudlet", password="wifi-pass", forget=("ut-public",), static=STATIC)
-SETTINGS = {**WIFI.to_inputs(), "password": "wifi-pass"}
+SETTINGS = WIFI.to_inputs()
 
 
 class Phone:
@@ -73,7 +73,7 @@ def test_a_network_that_the_phone_joined_before_it_was_asked_is_confirmed_at_onc
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     phone = Phone(monkeypatch, "joined 0.6", "done")
-    join(HOST, SETTINGS)
+    join(HOST, SETTINGS, "wifi-pass")
     assert (phone.connections, phone.shared) == ([["watch", "confirm"]], 0)
 
 
@@ -81,7 +81,7 @@ def test_a_network_is_not_confirmed_over_a_connection_from_before(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     phone = Phone(monkeypatch, "joined 0.4", "done")
-    join(HOST, SETTINGS)
+    join(HOST, SETTINGS, "wifi-pass")
     assert phone.connections == [["watch"], ["confirm"]]
 
 
@@ -89,7 +89,7 @@ def test_a_phone_that_is_right_is_asked_over_one_connection(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     phone = Phone(monkeypatch, NONE, ALREADY)
-    join(HOST, SETTINGS)
+    join(HOST, SETTINGS, "wifi-pass")
     assert phone.connections == [["watch", ORDER]]
     assert "WIFI_PASSWORD=wifi-pass\n" in phone.given
 
@@ -100,7 +100,7 @@ def test_a_phone_is_asked_until_it_answers_on_its_new_network(
     lost = ""
     answers = (NONE, SWITCHING, lost, OFF, "switching", "joined 0", OFF, "joined 4", "done")
     phone = Phone(monkeypatch, OFF, *answers)
-    join(HOST, SETTINGS)
+    join(HOST, SETTINGS, "wifi-pass")
     assert phone.connections == [
         ["watch", ORDER],
         ["result"],
@@ -114,23 +114,23 @@ def test_a_phone_that_was_rebooted_meanwhile_is_switched_anew_at_once(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     phone = Phone(monkeypatch, "switching", OFF, NONE, SWITCHING, "joined 1", "done")
-    join(HOST, SETTINGS)
+    join(HOST, SETTINGS, "wifi-pass")
     assert phone.connections == [["watch"], ["result", ORDER], ["result", "confirm"]]
     assert phone.now < 5
 
 
-def test_a_phone_that_is_rebooted_each_time_is_told_of(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_phone_that_is_rebooted_each_time_is_an_error(monkeypatch: pytest.MonkeyPatch) -> None:
     Phone(monkeypatch, *[NONE, SWITCHING] * 3, NONE)
     with pytest.raises(
         PhoneError, match="was interrupted; check whether the phone restarts by itself"
     ):
-        join(HOST, SETTINGS)
+        join(HOST, SETTINGS, "wifi-pass")
 
 
 def test_what_the_phone_says_went_wrong_is_the_error(monkeypatch: pytest.MonkeyPatch) -> None:
     Phone(monkeypatch, "switching", OFF, "failed could not join wifi 'cloudlet': because")
     with pytest.raises(PhoneError, match=r"^phone-7 could not join wifi 'cloudlet': because$"):
-        join(HOST, SETTINGS)
+        join(HOST, SETTINGS, "wifi-pass")
 
 
 def test_an_order_that_the_phone_cannot_follow_is_an_error_at_once(
@@ -138,7 +138,7 @@ def test_an_order_that_the_phone_cannot_follow_is_an_error_at_once(
 ) -> None:
     phone = Phone(monkeypatch, NONE, "fails: nmcli is missing")
     with pytest.raises(PhoneError, match=r"^phone-7: nmcli is missing$"):
-        join(HOST, SETTINGS)
+        join(HOST, SETTINGS, "wifi-pass")
     assert phone.now == 1
 
 
@@ -150,7 +150,7 @@ def test_a_phone_that_does_not_come_back_is_given_up_within_a_bound(
         PhoneError,
         match=r"did not end within 190 s; the phone goes back to its old network by itself",
     ):
-        join(HOST, SETTINGS)
+        join(HOST, SETTINGS, "wifi-pass")
     assert phone.now == pytest.approx(190, abs=2)
 
 
@@ -164,16 +164,50 @@ def test_a_phone_that_does_not_come_back_is_given_up_within_a_bound(
 )
 def test_only_a_switch_costs_a_new_login(monkeypatch, answers, connections, seconds):
     phone = Phone(monkeypatch, *answers)
-    WifiProvider().create({**SETTINGS, "phone": HOST.to_inputs()})
+    wifi.switch(HOST, SETTINGS, "wifi-pass")
     assert (phone.connections, phone.now) == (connections, pytest.approx(seconds))
 
 
-def test_only_what_the_phone_is_told_makes_a_change() -> None:
+@pytest.mark.parametrize(
+    ("ordered", "answers", "connections"),
+    [
+        (ALREADY, (), []),
+        (SWITCHING, ("joined 0.6", "done"), [["watch", "confirm"]]),
+        (
+            SWITCHING,
+            (NONE, SWITCHING, "joined 1", "done"),
+            [["watch", ORDER], ["result", "confirm"]],
+        ),
+    ],
+    ids=["no switch", "a switch", "the phone went back meanwhile"],
+)
+def test_the_resource_confirms_the_switch_of_the_command(
+    monkeypatch, ordered, answers, connections
+):
+    phone = Phone(monkeypatch, *answers)
+    props = {**SETTINGS, "password": "wifi-pass", "phone": HOST.to_inputs(), "ordered": ordered}
+    WifiProvider().create(props)
+    assert phone.connections == connections
+
+
+def test_only_new_settings_or_a_new_switch_need_a_confirmation() -> None:
     provider = WifiProvider()
-    props = {**SETTINGS, "phone": HOST.to_inputs()}
+    props = {**SETTINGS, "phone": HOST.to_inputs(), "ordered": f"{SWITCHING} at 10:00:00"}
     moved = {**props, "phone": HOST.to_inputs() | {"port": 23}}
     assert not provider.diff("", props, moved).changes
-    assert not provider.diff("", {**props, "ordered": ALREADY}, props).changes
-    assert provider.diff("", props, {**props, "script": "of a newer release"}).changes
-    for key in ("ssid", "forget", "static", "password"):
+    for key in ("ssid", "forget", "static", "password", "ordered"):
         assert provider.diff("", props, {**props, key: "another"}).changes
+
+
+@pytest.mark.parametrize(
+    ("arguments", "message"),
+    [
+        ({"ssid": ""}, "Wifi.ssid is ''; write 1 to 32 bytes"),
+        ({"ssid": "é" * 17}, "write 1 to 32 bytes"),
+        ({"ssid": "lab", "forget": ("lab",)}, "Wifi.forget is"),
+        ({"ssid": "lab", "forget": "guest"}, "write a tuple"),
+    ],
+)
+def test_a_wifi_that_no_phone_can_join_is_refused(arguments, message):
+    with pytest.raises(ValueError, match=message):
+        Wifi(password="wifi-pass", **arguments)

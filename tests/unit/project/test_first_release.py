@@ -20,16 +20,6 @@ from components.images import image_lock
 ROOT = Path(__file__).parents[3]
 # It only counted a service's replicas, and is taken out of a state without touching anything.
 LET_GO = "cloudlet:Scale "
-# Commands that did nothing when deleted, and the resources that run their scripts today.
-SUCCESSORS = {
-    f"command:remote:Command {phone}-{old}": f"pulumi-python:dynamic/cloudlet:{noun} {phone}-{new}"
-    for phone in ("phone-1", "phone-2")
-    for old, noun, new in (
-        ("engine", "Step", "engine"),
-        ("network", "Step", "network"),
-        ("wifi", "WifiJoined", "wifi-joined"),
-    )
-}
 DATA = ROOT / "tests" / "upgrade" / "first"
 PASSPHRASE = "drawer-of-old-phones"
 
@@ -75,11 +65,11 @@ def registered() -> tuple[dict[str, Any], dict[str, Any]]:
     return json.loads((DATA / "registered.json").read_text()), json.loads(done.stdout)
 
 
-def test_every_resource_keeps_its_type_and_name_or_has_a_successor(
+def test_every_resource_keeps_its_type_and_name(
     registered: tuple[dict[str, Any], dict[str, Any]],
 ) -> None:
     first, today = registered
-    gone = {SUCCESSORS.get(name, name) for name in first if LET_GO not in name} - today.keys()
+    gone = {name for name in first if LET_GO not in name} - today.keys()
     assert gone == set()
 
 

@@ -85,6 +85,7 @@ def test_a_phone_is_contacted_then_put_on_wifi_then_given_docker(made: Recorder)
         "one",
         "one-contact",
         "one-docker-config",
+        "one-wifi",
         "one-wifi-joined",
         "one-engine",
         "one-network",
@@ -100,7 +101,7 @@ def test_docker_starts_when_the_kernel_is_known_to_do_and_before_the_wifi_is_joi
 ) -> None:
     names = [item.name for item in made.made]
     steps = ["one-contact", "one-preflight", "one-docker-config"]
-    steps += ["one-wifi-joined", "one-engine"]
+    steps += ["one-wifi", "one-wifi-joined", "one-engine"]
     assert [name for name in names if name in steps] == steps
 
 
@@ -116,22 +117,27 @@ def test_a_phone_that_cannot_stop_charging_is_named(monkeypatch: pytest.MonkeyPa
 
 def test_without_wifi_in_the_configuration_wifi_is_left_alone() -> None:
     recorder, _ = run(lambda: Phone("one", phone_args(wifi=None)))
-    assert "one-wifi-joined" not in {item.name for item in recorder.made}
+    assert [item.name for item in recorder.made if "wifi" in item.name] == []
     assert "wifi" not in recorder.one("one-condition").inputs
 
 
 def test_every_command_pins_the_host_key_and_replays_no_output(made: Recorder) -> None:
     commands = made.of("Command")
-    assert len(commands) == 3
+    steps = ("engine", "network", "preflight", "wifi")
+    assert [it.name for it in commands] == [
+        f"{phone}-{step}" for phone in ("one", "three", "two") for step in steps
+    ]
     for command in commands:
         assert command.inputs["connection"]["hostKey"] == HOST_KEY
         assert command.inputs["addPreviousOutputInEnv"] is False
+        assert "delete" not in command.inputs, "a dead phone could not leave the lab"
 
 
 def test_every_step_pins_the_host_key_and_keeps_its_script_out_of_the_state(made):
     steps = made.of("Step")
-    assert len(steps) == 9
+    assert len(steps) == 3
     assert {step.inputs["phone"]["host_key"] for step in steps} == {HOST_KEY}
+    steps += made.of("Command")
     assert [step.name for step in steps if "main" in json.dumps(step.inputs)] == []
 
 
@@ -153,7 +159,23 @@ def test_whatever_holds_a_secret_is_marked_secret(made: Recorder) -> None:
 
 
 def test_a_command_line_says_what_the_script_is_given(made: Recorder) -> None:
-    assert made.one("one-network").inputs["script"]["arguments"] == ["one", "10.0.0.1", "4789"]
+    line = made.one("one-network").inputs["create"]
+    assert re.search(r" sh /run/cloudlet-steps/network-\w{16}\.sh one 10\.0\.0\.1 4789$", line)
+    assert made.one("one-wifi").inputs["stdin"] == f"{WIFI_PASSWORD}\n"
+
+
+@pytest.mark.parametrize(
+    ("changes", "message"),
+    [
+        ({"routing": "ingress"}, "PhoneArgs.routing is 'ingress'; write mesh or host"),
+        ({"cleanup": ("images", "all")}, "PhoneArgs.cleanup is 'all'; write images or volumes"),
+        ({"ceiling": 800}, "PhoneArgs.ceiling is 800; write 1 to 100"),
+        ({"data_path_port": 80}, "PhoneArgs.data_path_port is 80; write 1024 to 49151"),
+    ],
+)
+def test_a_wrong_argument_of_a_phone_is_refused_with_what_to_write(changes, message):
+    with pytest.raises(ValueError, match=re.escape(message)):
+        run(lambda: phone_args(**changes))
 
 
 def test_a_phones_condition_is_said_in_words_that_a_plan_can_show(made: Recorder) -> None:

@@ -92,7 +92,7 @@ def phone(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[WifiPhone]
 
 
 def test_a_phone_joins_and_will_join_by_itself_before_all_others(phone: WifiPhone) -> None:
-    assert phone.order() == "switching to wifi 'cloudlet'"
+    assert phone.order().startswith("switching to wifi 'cloudlet' at ")
     assert phone.verdict() == "done"
     profile = phone.active()
     assert profile["connection.id"] == profile["802-11-wireless.ssid"] == "cloudlet"
@@ -122,7 +122,7 @@ def test_an_address_can_be_given_for_good_and_taken_back(phone: WifiPhone) -> No
     assert profile["ipv4.addresses"] == "192.168.8.12/24"
     assert profile["ipv4.gateway"] == "192.168.8.1"
     assert profile["ipv4.dns"] == "192.168.8.1,1.1.1.1"
-    assert phone.order() == "switching to wifi 'cloudlet'"
+    assert phone.order().startswith("switching to wifi 'cloudlet' at ")
     assert phone.verdict() == "done"
     assert phone.active()["ipv4.method"] == "auto"
 
@@ -214,7 +214,7 @@ def test_a_phone_keeps_its_hardware_address_where_its_profile_is_made_anew(
         "802-11-wireless.ssid": "cloudlet",
         "802-11-wireless-security.psk": PASSWORD,
     }
-    assert phone.order() == "switching to wifi 'cloudlet'"
+    assert phone.order().startswith("switching to wifi 'cloudlet' at ")
     assert phone.verdict() == "done"
     assert phone.active()["802-11-wireless.cloned-mac-address"] == "02:c1:0d:00:00:12"
     assert phone.order() == "already on wifi 'cloudlet'"
@@ -253,7 +253,7 @@ def test_a_switch_ends_without_a_result_if_another_one_was_ordered_meanwhile(
     phone: WifiPhone,
 ) -> None:
     phone.order(password="not-this-one")
-    assert phone.order("ut-public") == "switching to wifi 'cloudlet'"
+    assert phone.order("ut-public").startswith("switching to wifi 'cloudlet' at ")
     assert phone.verdict() == "none"
     phone.order("ut-public")
     assert phone.verdict() == "done"

@@ -1,0 +1,104 @@
+"""Runs a phone's scripts as ``remote.Command`` resources of pulumi-command.
+
+The state has a command's input twice, and Pulumi writes the whole state at each step. So a hook
+uploads the script just before the command, and the command has only the script's path.
+"""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Sequence
+from typing import Any
+
+import pulumi
+from pulumi_command import remote
+
+from components.dynamic.hooks import in_thread
+from components.remote import shell
+from components.remote.logins import connect
+from components.remote.scripts import checked
+from components.remote.ssh import Host
+
+from .step import STEP_SECONDS
+
+# In memory, so a full disk does not stop an upload, and no script outlives a reboot.
+FOLDER = "/run/cloudlet-steps"
+_UPLOAD = 'umask 077 && mkdir -p "${1%/*}" && cat >"$1.$$" && mv "$1.$$" "$1"'
+
+
+class Commands:
+    """Makes the commands of one phone. Deleting a command does not contact the phone, so a dead
+    phone can leave the lab.
+
+    Without ``private_key``, the plugin asks ssh-agent if ``key_in_agent``; otherwise the commands
+    can only be previewed.
+    """
+
+    def __init__(
+        self,
+        host: Host,
+        *,
+        host_key: pulumi.Output[str],
+        private_key: pulumi.Input[str] | None,
+        key_in_agent: bool,
+    ) -> None:
+        self._host, self._host_key = host, host_key
+        self._connection = remote.ConnectionArgs(
+            host=host.host,
+            port=host.port,
+            user=host.user,
+            private_key=None if key_in_agent else private_key or "",
+            host_key=host_key,
+            # If many connections start at once, sshd drops some; fewer than three tries are not
+            # enough.
+            dial_error_limit=4,
+            per_dial_timeout=10,
+        )
+        # A preview without the key must not plan to remove the key.
+        self._ignored = None if key_in_agent or private_key else ["connection.privateKey"]
+
+    def run(
+        self,
+        name: str,
+        *,
+        step: str,
+        script: str,
+        arguments: Sequence[str],
+        stdin: pulumi.Input[str] | None = None,
+        opts: pulumi.ResourceOptions | None = None,
+    ) -> remote.Command:
+        """A command that runs the text ``script`` as root, and again after each change.
+
+        Secrets belong in ``stdin``: errors show the arguments, and the script is a file.
+        """
+        path = f"{FOLDER}/{step}-{shell.digest(script)}.sh"
+
+        # The plugin waits forever for a phone that accepts a connection and then says nothing.
+        # The upload has time limits, so it fails first, and with the phone's name and a remedy.
+        async def before(_args: Any) -> None:
+            host = self._host.with_host_key(await self._host_key.future() or "")
+            await in_thread(upload, host, path, script)
+
+        hook = pulumi.ResourceHook(f"{name}-upload", before)
+        own = pulumi.ResourceOptions(
+            hooks=pulumi.ResourceHookBinding(before_create=[hook], before_update=[hook]),
+            ignore_changes=self._ignored,
+        )
+        words = ["timeout", f"{STEP_SECONDS:.0f}", "sh", path, *arguments]
+        return remote.Command(
+            name,
+            connection=self._connection,
+            create=shell.AS_ROOT + shlex.join(words),
+            stdin=stdin,
+            add_previous_output_in_env=False,
+            # An error repeats stderr.
+            logging=remote.Logging.STDOUT,
+            opts=pulumi.ResourceOptions.merge(opts, own),
+        )
+
+
+def upload(host: Host, path: str, script: str) -> None:
+    """Writes ``script`` to ``path`` on the phone, for root only. Raises PhoneError."""
+    with connect(host) as session:
+        line = shell.AS_ROOT + shlex.join(["sh", "-c", _UPLOAD, "upload", path])
+        checked(session, session.run(line, script))

@@ -1,0 +1,25 @@
+"""A lab of the third release, whose steps were dynamic resources, under today's code."""
+
+import pytest
+import released
+from asking import changed
+from releases.test_second_release import configure, containers
+
+pytestmark = [pytest.mark.slow, pytest.mark.phones(1)]
+
+THIRD = "be03b2a58d0dd0358262142a05bacd964a3f59f2"
+
+
+def test_steps_become_commands_and_their_deletion_undoes_nothing(lab, tmp_path):
+    if reason := released.missing():
+        pytest.skip(reason)
+    code = released.unpack(tmp_path / "code", THIRD)
+    configure(lab, "phone-1")
+    with released.at_work(code):
+        lab.up().ok()
+    before = containers(lab, "phone-1")
+    assert {"phone-1-engine", "phone-1-network", "phone-1-wifi"} <= changed(lab.up().ok())
+    lab.pulumi("preview", "--refresh", "--expect-no-changes").ok()
+    assert containers(lab, "phone-1") == before
+    lab.destroy().ok()
+    assert lab.on("phone-1", "ls -d /run/cloudlet-steps /var/lib/cloudlet 2>&- || true") == ""
