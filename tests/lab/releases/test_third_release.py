@@ -18,7 +18,9 @@ def test_steps_become_commands_and_their_deletion_undoes_nothing(lab, tmp_path):
     with released.at_work(code):
         lab.up().ok()
     before = containers(lab, "phone-1")
-    assert {"phone-1-engine", "phone-1-network", "phone-1-wifi"} <= changed(lab.up().ok())
+    planned = changed(lab.pulumi("preview").ok())
+    assert {"phone-1-engine", "phone-1-network", "phone-1-wifi"} <= planned
+    lab.up().ok()
     lab.pulumi("preview", "--refresh", "--expect-no-changes").ok()
     assert containers(lab, "phone-1") == before
     lab.destroy().ok()

@@ -274,6 +274,8 @@ def test_a_phone_tells_how_long_it_has_been_on_its_new_network(phone: WifiPhone)
 def test_a_phone_between_two_networks_cannot_be_confirmed(phone: WifiPhone) -> None:
     """Else the new network would count as reached before the phone is there."""
     phone.order(confirm_seconds=1)
+    # The job must not overwrite the state that this test sets.
+    phone.verdict(confirms=False)
     phone.write("run/cloudlet-wifi/state", "switching\n")
     phone.succeeds("wifi.sh", "confirm")
     assert not (phone.root / "run/cloudlet-wifi/confirmed").exists()

@@ -67,9 +67,9 @@ class Cable:
         assert (host.host_key, password) == (self.key, "1234")
         self.did.append("contact")
 
-    def join(self, _host: Host, settings: dict[str, Any]) -> None:
+    def join(self, _host: Host, settings: dict[str, Any], password: str) -> None:
         self.did.append("wifi")
-        self.joined = settings
+        self.joined = {**settings, "password": password}
 
     def configuration(self) -> dict[str, dict[str, Any]]:
         values = {**self.values, "phones": self.phones}
