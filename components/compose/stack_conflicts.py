@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
+from ipaddress import ip_network
+from itertools import combinations
 
 from .model import Service, StackSpec
 from .names import NAMESPACE_LABEL
@@ -13,11 +15,28 @@ _ONE_PHONE = ("node.hostname==", "node.id==", "node.labels.cloudlet.phone==")
 
 
 def conflicts(stacks: Mapping[str, StackSpec], *, on_one_phone: bool = False) -> list[str]:
-    """One line for each name or port that an earlier stack already has.
+    """One line for each name, port or subnet that an earlier stack already has.
 
     ``on_one_phone``: one phone publishes all ports (``routing: host``).
     """
-    return [*_names(stacks), *_ports(stacks, on_one_phone=on_one_phone)]
+    return [*_names(stacks), *_ports(stacks, on_one_phone=on_one_phone), *_subnets(stacks)]
+
+
+def _subnets(stacks: Mapping[str, StackSpec]) -> Iterator[str]:
+    """Swarm accepts a network whose subnet is taken, but never starts a task in it."""
+    pools = [
+        (stack, key, ip_network(subnet))
+        for stack, spec in stacks.items()
+        for key, network in spec.networks.items()
+        if network.driver == "overlay" and not network.external
+        for subnet in network.subnets
+    ]
+    for (first, its_key, taken), (stack, key, subnet) in combinations(pools, 2):
+        if subnet.overlaps(taken):
+            yield (
+                f"stacks.{stack}: networks.{key}: {subnet} overlaps {taken} of the network "
+                f"{its_key} of the stack {first}; write a different subnet, or leave it out"
+            )
 
 
 def _names(stacks: Mapping[str, StackSpec]) -> Iterator[str]:

@@ -128,3 +128,20 @@ def test_a_port_belongs_to_one_stack() -> None:
         "stacks.b: a_web and b_web both publish port 80; give one of them a different port",
         "stacks.b: a_web and b_web both publish port 81; give one of them a different port",
     ]
+
+
+def in_subnet(subnet: str) -> str:
+    network = f"{{ipam: {{config: [{{subnet: {subnet}}}]}}}}"
+    return f"{WEB}\nnetworks: {{default: {network}}}"
+
+
+@pytest.mark.parametrize("subnet", ["10.30.0.0/24", "10.30.0.128/25", "10.30.0.0/16"])
+def test_networks_with_overlapping_subnets_are_refused(subnet: str) -> None:
+    assert conflicts(stacks(a=in_subnet("10.30.0.0/24"), b=in_subnet(subnet))) == [
+        f"stacks.b: networks.default: {subnet} overlaps 10.30.0.0/24 of the network default of "
+        "the stack a; write a different subnet, or leave it out"
+    ]
+
+
+def test_networks_with_neighbouring_subnets_are_accepted() -> None:
+    assert conflicts(stacks(a=in_subnet("10.30.0.0/24"), b=in_subnet("10.30.1.0/24"))) == []
