@@ -16,6 +16,8 @@ from cloudlet.simulator.system import Log
 OFFICIAL = "debian:trixie-slim"
 OWN = "cloudlet-lab/debian:trixie-slim"
 SUITE = "trixie"
+# mmdebstrap checks Debian's packages with these keys, which Ubuntu does not install.
+KEYRING = "/usr/share/keyrings/debian-archive-keyring.gpg"
 _PULL_SECONDS = 90
 # Docker believes that an imported image is for its own processor.
 _PLATFORMS = {"armhf": ("--platform=linux/arm/v7",), "arm64": ("--platform=linux/arm64",)}
@@ -50,15 +52,16 @@ def bootstrap(docker: Docker, log: Log, *, architecture: str = "", tag: str = OW
     root = [] if system.is_root() else ["sudo"]
     if root and system.which("sudo") is None:
         raise LabError(f"cannot pull {OFFICIAL}, and building it needs root or sudo")
-    if system.which("mmdebstrap") is None:
+    if system.which("mmdebstrap") is None or not system.exists(KEYRING):
         if system.which("apt-get") is None:
             raise LabError(
                 f"cannot pull {OFFICIAL}, and building it needs apt-get: load it with docker load, "
                 "then try again"
             )
-        log("base image: installing the package mmdebstrap, which builds it")
+        log("base image: installing mmdebstrap, which builds it, and Debian's keys")
         apt = [*root, "env", "DEBIAN_FRONTEND=noninteractive", "apt-get", "-q", "-y"]
-        for step in (["update"], ["install", "--no-install-recommends", "mmdebstrap"]):
+        packages = ["mmdebstrap", "debian-archive-keyring"]
+        for step in (["update"], ["install", "--no-install-recommends", *packages]):
             done = system.run([*apt, *step])
             if not done.ok:
                 raise LabError(f"apt-get {step[0]} failed: {done.last_line}")

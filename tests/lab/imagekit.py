@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import re
 import shutil
 import subprocess
@@ -18,6 +19,8 @@ from cloudlet.simulator.images.building import pack
 from cloudlet.simulator.images.catalogue import PackedImage
 from components.images.registry import CONTAINER
 
+# GitHub's runner is an ordinary user with sudo.
+AS_ROOT = [*(["sudo"] if os.geteuid() else []), "env", "PATH=/usr/sbin:/usr/bin:/sbin:/bin"]
 HELLO = ROOT / "stacks" / "hello"
 BUSYBOX = "docker.io/library/busybox:1"
 # The one with a firewall.
@@ -43,11 +46,9 @@ def ensure_builder() -> None:
 
 
 def install(*packages: str) -> None:
-    environment = {"DEBIAN_FRONTEND": "noninteractive", "PATH": "/usr/sbin:/usr/bin:/sbin:/bin"}
     for command in (["update"], ["install", "-y", "--no-install-recommends", *packages]):
         done = subprocess.run(
-            ["apt-get", "-qq", *command],
-            env=environment,
+            [*AS_ROOT, "DEBIAN_FRONTEND=noninteractive", "apt-get", "-qq", *command],
             capture_output=True,
             text=True,
             check=False,
@@ -113,10 +114,10 @@ def with_emulation(processor: str = "arm") -> None:
     """This machine runs programs for a processor (qemu's word), with Debian's qemu-user-static."""
     formats = Path("/proc/sys/fs/binfmt_misc")
     if not (formats / "register").exists():
-        subprocess.run(["mount", "-t", "binfmt_misc", "binfmt_misc", formats], check=True)
+        subprocess.run([*AS_ROOT, "mount", "-t", "binfmt_misc", "binfmt_misc", formats], check=True)
     if not (formats / f"qemu-{processor}").exists():
         install("qemu-user-static", "binfmt-support")
-        subprocess.run(["update-binfmts", "--enable", f"qemu-{processor}"], check=False)
+        subprocess.run([*AS_ROOT, "update-binfmts", "--enable", f"qemu-{processor}"], check=False)
     assert (formats / f"qemu-{processor}").exists()
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import shutil
 from pathlib import Path
 
-from cloudlet.simulator.base import debian_mirror
+from cloudlet.simulator.base import KEYRING, debian_mirror
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.machine_images import fingerprint
 from cloudlet.simulator.system import STATE, Log, System
@@ -24,6 +24,8 @@ TOOLS = {
 def ensure_tools(system: System, log: Log) -> None:
     """Installs missing programs; raises LabError if that is impossible."""
     missing = sorted({package for tool, package in TOOLS.items() if system.which(tool) is None})
+    if not system.exists(KEYRING):
+        missing.append("debian-archive-keyring")
     if not missing:
         return
     if system.which("apt-get") is None:

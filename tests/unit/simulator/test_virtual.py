@@ -13,6 +13,7 @@ import pytest
 import yaml
 from lab_machine import Machine as Computer
 
+from cloudlet.simulator.base import KEYRING
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.names import Lab
 from cloudlet.simulator.system import Completed
@@ -109,9 +110,9 @@ def test_only_the_packages_that_are_missing_are_installed() -> None:
     there = {"apt-get", "mkfs.ext4", "mmdebstrap", "qemu-img"}
     computer = Computer(programs=there, answer=lambda _: None)
     disk_image.ensure_tools(computer, lambda _: None)
-    assert computer.commands[-1][-1] == "qemu-system-x86"
+    assert [*computer.commands[-1][-2:]] == ["qemu-system-x86", "debian-archive-keyring"]
     assert not computer.ran("qemu-utils")
-    whole = Computer(programs={*disk_image.TOOLS}, answer=lambda _: None)
+    whole = Computer(programs={*disk_image.TOOLS}, answer=lambda _: None, files={KEYRING: ""})
     disk_image.ensure_tools(whole, lambda _: None)
     assert not whole.commands
     with pytest.raises(LabError, match="apt-get install failed: E: no room"):
