@@ -9,7 +9,9 @@ from __future__ import annotations
 import os
 import signal
 import sys
-from collections.abc import Generator
+import threading
+import time
+from collections.abc import Collection, Generator
 from contextlib import contextmanager
 from types import FrameType
 
@@ -17,6 +19,9 @@ import pulumi
 
 # With this exit code, Pulumi's language host knows that the message is already printed.
 ALREADY_REPORTED = 32
+# The language host kills the program five seconds after the interrupt.
+_HOOK_SECONDS = 4.5
+_HOOKS = "components.dynamic.hooks"
 
 
 def end_quietly() -> None:
@@ -30,6 +35,26 @@ def end_quietly() -> None:
 
 
 def _end(_signal: int, _frame: FrameType | None) -> None:
+    # Not imported, because that is slow, and the interrupt may come during an import.
+    in_flight: Collection[object] = getattr(sys.modules.get(_HOOKS), "in_flight", ())
+    if not in_flight:
+        _exit()
+    # The engine would report each unanswered hook as an error. Hooks need this thread to answer.
+    threading.Thread(target=_exit_after, args=(in_flight,), daemon=True).start()
+
+
+def _exit_after(in_flight: Collection[object]) -> None:
+    deadline = time.monotonic() + _HOOK_SECONDS
+    while time.monotonic() < deadline:
+        busy = bool(in_flight)
+        # Also gives the last answer time to leave.
+        time.sleep(0.2)
+        if not busy and not in_flight:
+            break
+    _exit()
+
+
+def _exit() -> None:
     sys.stdout.flush()
     sys.stderr.flush()
     # sys.exit would wait for threads that wait for the engine.

@@ -42,3 +42,28 @@ def test_a_host_that_shares_its_process_with_the_program_keeps_its_own_answer() 
         assert signal.getsignal(signal.SIGINT) is answer
     finally:
         signal.signal(signal.SIGINT, before)
+
+
+def test_an_interrupted_program_lets_a_running_hook_answer() -> None:
+    program = """
+import asyncio, os, signal, time
+from cloudlet import interruption
+from components.dynamic.hooks import in_thread
+
+def work():
+    os.kill(os.getpid(), signal.SIGINT)
+    time.sleep(0.5)
+
+async def hook():
+    await in_thread(work)
+    print("answered")
+    await asyncio.sleep(60)
+
+signal.signal(signal.SIGINT, signal.default_int_handler)
+interruption.end_quietly()
+asyncio.run(hook())
+"""
+    done = subprocess.run(
+        [sys.executable, "-c", program], cwd=ROOT, capture_output=True, text=True, check=False
+    )
+    assert (done.returncode, done.stdout, done.stderr) == (32, "answered\n", "")
