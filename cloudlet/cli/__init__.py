@@ -12,6 +12,10 @@ def main(words: Sequence[str] | None = None, entry: str = "root:cloudlet") -> in
     otherwise the command's own.
     """
     try:
+        from .encoding import use_utf8
+
+        if words is None:
+            use_utf8()
         from .root import run
 
         return run(resolve_name(f"{__name__}.{entry}"), sys.argv[1:] if words is None else words)

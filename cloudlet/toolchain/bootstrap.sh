@@ -121,6 +121,9 @@ fi
 
 if ! [ -x .venv/bin/python ] || ! new_enough .venv/bin/python; then
 	make_venv
+elif ! [ -e .venv/bin/pip3 ]; then
+	# uv makes an environment without pip, which this script and Pulumi need.
+	.venv/bin/python -m ensurepip >"$log" 2>&1 || make_venv
 fi
 
 wanted="$(cksum requirements.txt) $(.venv/bin/python --version)"

@@ -30,6 +30,7 @@ def ensure(layout: Layout, given: Mapping[str, str] | None = None) -> None:
     everything ready.
     """
     environment = dict(os.environ if given is None else given)
+    _check_folder(layout.root)
     with exclusive(
         layout.generated / "toolchain.lock",
         lambda: say("Waiting for another command that looks whether Pulumi is installed."),
@@ -60,6 +61,15 @@ def ensure(layout: Layout, given: Mapping[str, str] | None = None) -> None:
     if "pulumi-resource-docker" not in stand_ins and _no_ssh(environment):
         raise NoSshError(
             "Pulumi's Docker plugin needs the command ssh, which is missing; install openssh-client"
+        )
+
+
+def _check_folder(root: Path) -> None:
+    """PATH cannot name a folder with a colon, and Pulumi's protocol has only UTF-8 text."""
+    if os.pathsep in str(root) or os.fsencode(root).decode(errors="ignore") != str(root):
+        raise ToolchainError(
+            f"Pulumi cannot work in {str(root)!r}, because this path has a colon or is not UTF-8; "
+            "rename the folder"
         )
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import locale
 import os
 from collections.abc import Mapping
 from pathlib import Path
@@ -80,6 +81,9 @@ def path_without_ours(layout: Layout, given: Mapping[str, str]) -> str:
 def _defaults(layout: Layout) -> dict[str, str]:
     # A checkout's Pulumi.yaml names the Python environment. Other projects may have none.
     python = {} if is_checkout(layout.root) else {"PULUMI_PYTHON_CMD": str(layout.python)}
+    # Pulumi passes the configuration in UTF-8, but Python would read it in the locale's encoding.
+    if locale.getencoding().lower() != "utf-8":
+        python["PYTHONUTF8"] = "1"
     return {
         **python,
         "PULUMI_HOME": str(layout.pulumi_home),

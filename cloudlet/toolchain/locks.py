@@ -68,12 +68,13 @@ def judge(
     nothing."""
     if lock.host != (this_host or socket.gethostname()):
         return Standing.ELSEWHERE
-    if (runs_pulumi or _runs_pulumi)(lock.pid):
+    if (runs_pulumi or is_pulumi)(lock.pid):
         return Standing.HELD
     return Standing.LEFT_BEHIND
 
 
-def _runs_pulumi(pid: int) -> bool:
+def is_pulumi(pid: int) -> bool:
+    """Whether a `pulumi` runs with this process id."""
     if pid <= 0:
         return False
     try:

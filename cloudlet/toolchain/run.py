@@ -15,19 +15,15 @@ from typing import Any, Final, NoReturn
 
 from components.project.hints import LAB, hint
 
-from . import checkpoint, docker_variables, file_lock, lab_yaml, locks, output_filter
+from . import checkpoint, docker_variables, file_checks, file_lock, locks, orphans, output_filter
 from .environment import COMMAND, UNWATCHED, for_speed, pulumi_environment
 from .errors import ToolchainError
 from .layout import Layout
 from .project import (
     CHANGING,
     DEFAULT_STACK,
-    PROJECT,
     Target,
-    declares_keys,
     file_backend,
-    has_wrong_namespace,
-    missing_file,
     named_stack,
     plain_state_file,
     state_file,
@@ -41,7 +37,6 @@ _WITH_ROWS: Final = ("up", "update", "preview", "refresh", "destroy")
 _SHOWING_PROGRESS: Final = ("up", "update", "destroy")
 # With these words, Pulumi configures providers as the state records them.
 _FROM_STATE: Final = frozenset({"refresh", "destroy", "--refresh", "-r"})
-_READING_FILE: Final = ("up", "update", "preview", "watch")
 
 
 def pulumi(layout: Layout, arguments: Sequence[str]) -> NoReturn:
@@ -61,16 +56,18 @@ def pulumi(layout: Layout, arguments: Sequence[str]) -> NoReturn:
     program = shutil.which("pulumi", path=environment["PATH"])
     if program is None:
         raise ToolchainError(f"pulumi is not installed yet; run `{hint('ready')}`")
+    environment[LAB] = about.stack or DEFAULT_STACK
+    orphans.end(environment)
     given = list(arguments)
     state = file_backend(environment)
     if state is not None:
         state.mkdir(parents=True, exist_ok=True)
     if about.stack is not None:
-        _check_yaml(about, arguments)
-        _check_project(about, arguments, state)
+        file_checks.check_yaml(about, arguments)
+        file_checks.check_project(about, arguments, state)
     if about.stack is not None and state is not None:
         if state_file(state, about.project, about.stack) is not None:
-            _check_file(about, arguments)
+            file_checks.check_file(about, arguments)
         if about.command in CHANGING:
             file_lock.acquire(state / f"{about.project}-{about.stack}.start")
         half_changed = _prepare(program, environment, state, about)
@@ -87,6 +84,7 @@ def pulumi(layout: Layout, arguments: Sequence[str]) -> NoReturn:
                 given.append("--refresh")
         if not named_stack(arguments):
             given += ["--stack", DEFAULT_STACK]
+    file_checks.check_size(about, arguments, partial(_call, program, environment, about))
     _execute(program, given, environment | for_speed(layout, environment), about)
 
 
@@ -95,7 +93,7 @@ def _execute(
 ) -> NoReturn:
     state = file_backend(environment)
     environment[COMMAND] = about.command
-    environment[LAB] = about.stack or DEFAULT_STACK
+    environment[orphans.ENGINE] = str(os.getpid())
     if not sys.stdout.isatty():
         environment[UNWATCHED] = "true"
     sys.stdout.flush()
@@ -167,47 +165,6 @@ def _make_stack(program: str, environment: dict[str, str], about: Target, stack:
     # one.
     if b"encryptionsalt" in before and configuration.read_bytes() != before:
         configuration.write_bytes(before)
-
-
-def _check_file(about: Target, arguments: Sequence[str]) -> None:
-    """Names the missing file. Pulumi itself only lists missing keys."""
-    file = about.directory / f"Pulumi.{about.stack}.yaml"
-    if about.command in _READING_FILE and not _other_file(arguments) and not file.is_file():
-        raise ToolchainError(missing_file(file, about.stack or DEFAULT_STACK))
-
-
-def _check_yaml(about: Target, arguments: Sequence[str]) -> None:
-    file = about.directory / (_other_file(arguments) or f"Pulumi.{about.stack}.yaml")
-    if about.command in (*CHANGING, "preview", "config") and file.is_file():
-        mistake = lab_yaml.mistake(file)
-        if mistake:
-            raise ToolchainError(mistake)
-
-
-def _check_project(about: Target, arguments: Sequence[str], state: Path | None) -> None:
-    """Finds a renamed project. Pulumi itself lists missing keys, or makes the lab a second time."""
-    file = about.directory / (_other_file(arguments) or f"Pulumi.{about.stack}.yaml")
-    if about.command not in _READING_FILE or not file.is_file():
-        return
-    if has_wrong_namespace(file, about.project) and (
-        declares_keys(about.directory) or _is_made_as(PROJECT, state, about)
-    ):
-        raise ToolchainError(
-            f"Pulumi.yaml has the name {about.project}, but the keys of {file.name} begin with "
-            f"`{PROJECT}:`. Write `name: {PROJECT}` in Pulumi.yaml"
-        )
-
-
-def _is_made_as(project: str, state: Path | None, about: Target) -> bool:
-    """Whether the state knows the lab only in `project`."""
-    if state is None or about.stack is None:
-        return False
-    known = {name for name in (project, about.project) if state_file(state, name, about.stack)}
-    return known == {project}
-
-
-def _other_file(arguments: Sequence[str]) -> str | None:
-    return value_of(arguments, "--config-file") or os.environ.get("PULUMI_OPTION_CONFIG_FILE")
 
 
 def _release(

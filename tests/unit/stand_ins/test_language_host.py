@@ -2,13 +2,18 @@
 
 from __future__ import annotations
 
+import sys
 from pathlib import Path
 
 import pulumi
 import pytest
+import yaml
 
 from cloudlet import interruption
+from cloudlet.toolchain.stand_ins.language_host import packages
 from cloudlet.toolchain.stand_ins.language_host.program import Outcome, _judge
+
+ROOT = Path(__file__).parents[3]
 
 
 @pytest.fixture
@@ -37,3 +42,21 @@ def test_a_program_that_ends_with_a_status_of_its_own_is_told(
 def test_what_is_no_mistake_of_the_users_passes_through() -> None:
     with pytest.raises(ValueError, match="ours"), interruption.report_run_error():
         raise ValueError("ours")
+
+
+def test_a_lock_file_above_the_program_chooses_the_tool_unless_the_project_names_one(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("PATH", str(tmp_path))
+    (tmp_path / "poetry.lock").touch()
+    assert "poetry" in packages.refusal(tmp_path / "labs", {})
+    for project in (ROOT / "Pulumi.yaml", ROOT / "lab_template" / "Pulumi.yaml"):
+        options = yaml.safe_load(project.read_text())["runtime"]["options"]
+        assert packages.refusal(tmp_path / "labs", options) == ""
+
+
+def test_an_environment_without_pip_is_refused(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setitem(sys.modules, "pip", None)
+    assert "pip" in packages.refusal(tmp_path, {"toolchain": "pip"})

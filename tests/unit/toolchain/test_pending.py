@@ -8,8 +8,9 @@ from pathlib import Path
 import pytest
 
 from cloudlet.toolchain.errors import ToolchainError
+from cloudlet.toolchain.file_checks import check_file, check_project, check_yaml
 from cloudlet.toolchain.project import plain_state_file, target
-from cloudlet.toolchain.run import _check_file, _check_project, _check_yaml, _unfinished
+from cloudlet.toolchain.run import _unfinished
 
 
 def state(folder: Path, **operations: str) -> Path:
@@ -42,13 +43,13 @@ def test_a_stack_whose_file_is_gone_is_told_so_before_pulumi_misses_its_keys(
     monkeypatch.delenv("PULUMI_OPTION_CONFIG_FILE", raising=False)
     for command in ("up", "preview"):
         with pytest.raises(ToolchainError, match=r"there is no Pulumi\.school\.yaml: write one"):
-            _check_file(target([command, "--stack", "school"], tmp_path), [command])
+            check_file(target([command, "--stack", "school"], tmp_path), [command])
     # These need none, and what runs must be got rid of.
-    _check_file(target(["destroy", "--stack", "school"], tmp_path), ["destroy"])
+    check_file(target(["destroy", "--stack", "school"], tmp_path), ["destroy"])
     other = ["up", "--config-file", "elsewhere.yaml"]
-    _check_file(target(["up", "--stack", "school"], tmp_path), other)
+    check_file(target(["up", "--stack", "school"], tmp_path), other)
     (tmp_path / "Pulumi.school.yaml").write_text("config:")
-    _check_file(target(["up", "--stack", "school"], tmp_path), ["up"])
+    check_file(target(["up", "--stack", "school"], tmp_path), ["up"])
 
 
 @pytest.mark.parametrize(
@@ -74,9 +75,9 @@ def test_a_labs_file_that_is_no_yaml_is_told_the_line_and_the_remedy(
     lab.write_text(text)
     for command in ("up", "preview", "destroy"):
         with pytest.raises(ToolchainError, match=rf"^Pulumi\.dev\.yaml: {told}"):
-            _check_yaml(target([command], tmp_path), [command])
+            check_yaml(target([command], tmp_path), [command])
     lab.write_text("config:\n  1: [a, {b: 'c'}]\n")
-    _check_yaml(target(["up"], tmp_path), ["up"])
+    check_yaml(target(["up"], tmp_path), ["up"])
 
 
 @pytest.mark.parametrize("key", ["cloudlet:phones", '"cloudlet:phones"'])
@@ -88,9 +89,9 @@ def test_a_project_with_another_name_is_told_which_name_its_labs_need(
     lab = tmp_path / "Pulumi.dev.yaml"
     lab.write_text(f"config:\n  {key}:\n    phone-1: {{}}\n")
     with pytest.raises(ToolchainError, match="Write `name: cloudlet` in"):
-        _check_project(target(["up"], tmp_path), ["up"], None)
+        check_project(target(["up"], tmp_path), ["up"], None)
     lab.write_text("config:\n  drawer:phones:\n    phone-1: {}\n")
-    _check_project(target(["up"], tmp_path), ["up"], None)
+    check_project(target(["up"], tmp_path), ["up"], None)
 
 
 def test_a_running_lab_is_not_made_a_second_time_where_its_project_was_renamed(
@@ -99,9 +100,9 @@ def test_a_running_lab_is_not_made_a_second_time_where_its_project_was_renamed(
     (tmp_path / "Pulumi.yaml").write_text("name: drawer\n")
     (tmp_path / "Pulumi.dev.yaml").write_text("config:\n  cloudlet:phones: {}\n")
     about = target(["up"], tmp_path)
-    _check_project(about, ["up"], tmp_path)
+    check_project(about, ["up"], tmp_path)
     known = plain_state_file(tmp_path, "cloudlet", "dev")
     known.parent.mkdir(parents=True)
     known.touch()
     with pytest.raises(ToolchainError, match="Write `name: cloudlet` in"):
-        _check_project(about, ["up"], tmp_path)
+        check_project(about, ["up"], tmp_path)

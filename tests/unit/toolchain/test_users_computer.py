@@ -2,21 +2,33 @@
 
 import json
 import os
+import shutil
+import signal
 import socket
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
 
 import grpc
 import pytest
 
+from cloudlet.toolchain import config_size, orphans
 from cloudlet.toolchain.docker_variables import without_harmful
+from cloudlet.toolchain.ensure import ensure
 from cloudlet.toolchain.environment import pulumi_environment
+from cloudlet.toolchain.errors import ToolchainError
+from cloudlet.toolchain.file_checks import check_size
 from cloudlet.toolchain.layout import Layout
-from cloudlet.toolchain.project import file_backend
+from cloudlet.toolchain.project import file_backend, target
 from cloudlet.toolchain.stand_ins.docker.errors import PluginError
 from cloudlet.toolchain.stand_ins.docker.provider import configure
 from components import dial
+from components.project.folder import SOURCE
+from components.project.hints import LAB
+
+PROGRAMS = ("pulumi-resource-docker", "pulumi")
+PRINTING_COMMAND = "from cloudlet.cli import main; main(); print(chr(0x2026))"
 
 NAMES = ["Jürgen M", "50%", "a%20b", "#1", "why?", "it's", 'say "a"', "a\\b", "a=b", "研究室"]
 
@@ -93,3 +105,84 @@ def test_the_stand_in_heeds_the_docker_context_like_the_official_plugin(monkeypa
     with pytest.raises(PluginError, match="DOCKER_CONTEXT"):
         configure({"host": "ssh://phone"})
     configure({"host": "ssh://phone", "context": ""})
+
+
+@pytest.mark.parametrize("name", ["10:30", os.fsdecode(b"J\xfcrgen")])
+def test_a_folder_that_pulumi_cannot_use_is_refused_before_anything_is_written(tmp_path, name):
+    with pytest.raises(ToolchainError, match="rename the folder"):
+        ensure(Layout(root=tmp_path / name), {})
+    assert list(tmp_path.iterdir()) == []
+
+
+def test_only_the_orphans_of_this_lab_are_ended(tmp_path):
+    plugin, engine = (shutil.copy(shutil.which("sh"), tmp_path / name) for name in PROGRAMS)
+    lab = {"PULUMI_BACKEND_URL": tmp_path.as_uri(), LAB: "dev"}
+    with ExitStack() as running:
+
+        def start(program, **environment):
+            command = [program, "-c", "echo; read line"]
+            pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
+            process = subprocess.Popen(command, env=environment, process_group=0, **pipes)
+            process.stdout.readline()
+            return running.enter_context(process)
+
+        living, killed = start(engine), start(engine)
+        of_killed = lab | {orphans.ENGINE: str(killed.pid)}
+        orphan = start(plugin, **of_killed)
+        others = [
+            start(plugin, **lab | {orphans.ENGINE: str(living.pid)}),
+            start(plugin, **of_killed | {LAB: "school"}),
+            start(plugin, **lab),
+            start("/bin/sh", **of_killed),
+        ]
+        killed.kill()
+        killed.wait()
+        orphans.end(lab)
+        assert orphan.wait(20) == -signal.SIGKILL
+    assert [process.returncode for process in others] == [1] * len(others)
+
+
+def test_the_limit_of_the_configuration_is_that_of_the_kernel():
+    def starts(values):
+        text = json.dumps(values, separators=(",", ":"), ensure_ascii=False)
+        try:
+            return not subprocess.call(["/bin/true"], env={"PULUMI_CONFIG": text})
+        except OSError:
+            return False
+
+    too_long = {"key": "ü" + "x" * 140_000}
+    fitting = {"key": too_long["key"][: -config_size.excess(too_long)]}
+    assert starts(fitting)
+    assert not starts({"key": fitting["key"] + "x"})
+
+
+def test_a_configuration_that_is_too_long_is_refused_with_its_largest_key(tmp_path):
+    (tmp_path / "Pulumi.yaml").write_text("name: cloudlet")
+    (tmp_path / "Pulumi.dev.yaml").write_text("#" * 140_000)
+    values = {"cloudlet:ssh": {"value": "{}"}, "cloudlet:secrets": {"value": "x" * 140_000}}
+    with pytest.raises(ToolchainError, match=r"dev.yaml: cloudlet:secrets: .* 8\d+ bytes too long"):
+        check_size(target(["up"], tmp_path), ["up"], lambda *_: json.dumps(values))
+    check_size(target(["destroy"], tmp_path), ["destroy"], lambda *_: json.dumps(values))
+
+
+@pytest.fixture
+def latin1(tmp_path):
+    """The variables of a locale with the encoding Latin-1. It needs none of the system's data."""
+    chars = "".join(f"<U{code:04X}> /x{code:02x}\n" for code in range(256))
+    head = "<code_set_name> ISO-8859-1\n<escape_char> /\n"
+    (tmp_path / "charmap").write_text(f"{head}CHARMAP\n{chars}END CHARMAP\n")
+    command = ["localedef", "-c", "-f", tmp_path / "charmap", tmp_path / "de_DE"]
+    subprocess.run(command, input=b"LC_CTYPE\nEND LC_CTYPE\n", capture_output=True, check=False)
+    return {"PATH": os.defpath, "LOCPATH": str(tmp_path), "LC_CTYPE": "de_DE"}
+
+
+def test_a_latin1_locale_changes_no_text(latin1):
+    def run(*words, **more):
+        command = [sys.executable, *words]
+        return subprocess.check_output(command, cwd=SOURCE, env=latin1 | more, encoding="utf-8")
+
+    read = ("-c", "import os; print(ascii(os.environ['PULUMI_CONFIG']))")
+    assert run(*read, PULUMI_CONFIG="ü") == "'\\xc3\\xbc'\n"
+    assert "export PYTHONUTF8=1" in run("-m", "cloudlet", "env")
+    assert run(*read, PULUMI_CONFIG="ü", PYTHONUTF8="1") == "'\\xfc'\n"
+    assert "…" in run("-c", PRINTING_COMMAND)

@@ -7,12 +7,14 @@ import queue
 import sys
 import threading
 from concurrent.futures import Future
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 import grpc
 from google.protobuf import empty_pb2
 from pulumi.runtime.proto import language_pb2, language_pb2_grpc, plugin_pb2
 
+from cloudlet.toolchain import config_size
 from cloudlet.toolchain.stand_ins import protocol
 from cloudlet.toolchain.stand_ins.language_host import packages
 from cloudlet.toolchain.stand_ins.plugin.engine_log import EngineLog
@@ -56,6 +58,8 @@ class Host(language_pb2_grpc.LanguageRuntimeServicer):
 
     def Run(self, request: Any, context: Any) -> Any:
         self._log.introduce("pulumi-language-python")
+        if config_size.excess(request.config):
+            return language_pb2.RunResponse(error="argument list too long")
         outcome: Future[Outcome] = Future()
         self._requests.put((request, outcome))
         while not self._cancelled.is_set():
@@ -84,6 +88,8 @@ class Host(language_pb2_grpc.LanguageRuntimeServicer):
         return language_pb2.GetRequiredPluginsResponse()
 
     def GetRequiredPackages(self, request: Any, context: Any) -> Any:
+        if refusal := packages.refusal(Path(request.info.program_directory), request.info.options):
+            context.abort(grpc.StatusCode.UNKNOWN, refusal)
         return language_pb2.GetRequiredPackagesResponse(packages=packages.required())
 
     def InstallDependencies(self, request: Any, context: Any) -> Any:

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator
-from importlib import metadata
+import shutil
+from collections.abc import Container, Iterator
+from importlib import metadata, util
+from pathlib import Path
 from typing import Any
 
 from pulumi.runtime.proto import language_pb2, plugin_pb2
@@ -14,6 +16,14 @@ from pulumi.runtime.proto import language_pb2, plugin_pb2
 def sdk_version() -> str:
     """The version of Pulumi's SDK, which the program is written against."""
     return metadata.version("pulumi")
+
+
+def refusal(folder: Path, options: Container[str]) -> str:
+    """Why the official host could not list the packages of the program in `folder`; else empty."""
+    for tool in () if "toolchain" in options else ("uv", "poetry"):
+        if any((each / f"{tool}.lock").exists() for each in (folder, *folder.parents)):
+            return "" if shutil.which(tool) else f"Could not find `{tool}` executable"
+    return "" if util.find_spec("pip") else "calling `python -m pip list`: No module named pip"
 
 
 def required() -> list[Any]:

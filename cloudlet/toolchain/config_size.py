@@ -1,0 +1,16 @@
+"""The limit that Pulumi's language host for Python sets on a stack's configuration."""
+
+import json
+import sys
+from collections.abc import Mapping
+
+# Linux allows 128 KiB for one environment variable (MAX_ARG_STRLEN), with its name.
+_LIMIT = 128 * 1024 - len("PULUMI_CONFIG=\0")
+
+
+def excess(values: Mapping[str, str]) -> int:
+    """By how many bytes the values are too long; 0 if they fit."""
+    text = json.dumps(dict(values), separators=(",", ":"), ensure_ascii=False)
+    # Go writes each of these as six characters.
+    size = len(text.encode()) + 5 * sum(map(text.count, "<>&"))
+    return max(0, size - _LIMIT) if sys.platform == "linux" else 0

@@ -1,0 +1,93 @@
+"""Finds mistakes in a lab's file for which Pulumi's own error would mislead."""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Callable, Sequence
+from pathlib import Path
+from typing import Final
+
+from . import config_size, lab_yaml
+from .errors import ToolchainError
+from .project import (
+    CHANGING,
+    DEFAULT_STACK,
+    PROJECT,
+    Target,
+    declares_keys,
+    has_wrong_namespace,
+    missing_file,
+    state_file,
+    value_of,
+)
+
+_READING_FILE: Final = ("up", "update", "preview", "watch")
+# A smaller file fits, even if JSON escapes most of its characters.
+_SMALL: Final = 32 * 1024
+
+
+def check_file(about: Target, arguments: Sequence[str]) -> None:
+    """Names the missing file. Pulumi itself only lists missing keys."""
+    file = about.directory / f"Pulumi.{about.stack}.yaml"
+    if about.command in _READING_FILE and not _other_file(arguments) and not file.is_file():
+        raise ToolchainError(missing_file(file, about.stack or DEFAULT_STACK))
+
+
+def check_yaml(about: Target, arguments: Sequence[str]) -> None:
+    """Names a mistake in the YAML of the lab's file."""
+    file = _lab_file(about, arguments)
+    if about.command in (*CHANGING, "preview", "config") and file.is_file():
+        mistake = lab_yaml.mistake(file)
+        if mistake:
+            raise ToolchainError(mistake)
+
+
+def check_project(about: Target, arguments: Sequence[str], state: Path | None) -> None:
+    """Finds a renamed project. Pulumi itself lists missing keys, or makes the lab a second time."""
+    file = _lab_file(about, arguments)
+    if about.command not in _READING_FILE or not file.is_file():
+        return
+    if has_wrong_namespace(file, about.project) and (
+        declares_keys(about.directory) or _is_made_as(PROJECT, state, about)
+    ):
+        raise ToolchainError(
+            f"Pulumi.yaml has the name {about.project}, but the keys of {file.name} begin with "
+            f"`{PROJECT}:`. Write `name: {PROJECT}` in Pulumi.yaml"
+        )
+
+
+def check_size(about: Target, arguments: Sequence[str], pulumi: Callable[..., str]) -> None:
+    """Finds a configuration that Pulumi cannot pass on; it would print "argument list too long".
+
+    `pulumi` runs a command and returns its output. Only that shows the size of secrets.
+    """
+    file = _lab_file(about, arguments)
+    if about.command not in _READING_FILE or not file.is_file() or file.stat().st_size < _SMALL:
+        return
+    lab = (f"--stack={about.stack}", f"--config-file={file}")
+    entries = json.loads(pulumi("config", "--json", "--show-secrets", *lab))
+    values = {key: entry["value"] for key, entry in entries.items()}
+    if excess := config_size.excess(values):
+        largest = max(values, key=lambda key: len(values[key]))
+        raise ToolchainError(
+            f"{file.name}: {largest}: the settings are {excess} bytes too long, because Pulumi "
+            "passes them all in one environment variable of at most 128 KiB. Move long values "
+            "into files, and name these under `secrets:` or `configs:` in the compose file"
+        )
+
+
+def _lab_file(about: Target, arguments: Sequence[str]) -> Path:
+    return about.directory / (_other_file(arguments) or f"Pulumi.{about.stack}.yaml")
+
+
+def _is_made_as(project: str, state: Path | None, about: Target) -> bool:
+    """Whether the state knows the lab only in `project`."""
+    if state is None or about.stack is None:
+        return False
+    known = {name for name in (project, about.project) if state_file(state, name, about.stack)}
+    return known == {project}
+
+
+def _other_file(arguments: Sequence[str]) -> str | None:
+    return value_of(arguments, "--config-file") or os.environ.get("PULUMI_OPTION_CONFIG_FILE")

@@ -1,0 +1,42 @@
+"""Ends the plugins that a killed `pulumi` left behind.
+
+Official plugins do not watch the engine. They would keep their memory, and might finish a step on a
+phone during the next run. Only Linux shows the environment of other processes in /proc.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import signal
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Final
+
+from components.project.hints import LAB
+
+from .locks import is_pulumi
+
+# The process id of the engine, which each of its plugins inherits.
+ENGINE: Final = "CLOUDLET_ENGINE_PID"
+_SAME_LAB: Final = ("PULUMI_BACKEND_URL", LAB)
+
+
+def end(environment: Mapping[str, str]) -> None:
+    """Kills the orphans of the lab that `environment` is for, and the programs they started."""
+    for process in Path("/proc").glob("[0-9]*"):
+        # The process may end meanwhile, or belong to a different user.
+        with contextlib.suppress(OSError):
+            if _is_orphan(process, environment):
+                # Pulumi makes each plugin the leader of a process group.
+                os.killpg(int(process.name), signal.SIGKILL)
+
+
+def _is_orphan(process: Path, environment: Mapping[str, str]) -> bool:
+    if not (process / "comm").read_bytes().startswith((b"pulumi-resource", b"pulumi-language")):
+        return False
+    entries = os.fsdecode((process / "environ").read_bytes()).split("\0")
+    theirs = {name: value for name, _, value in (entry.partition("=") for entry in entries)}
+    engine = theirs.get(ENGINE, "")
+    same_lab = all(theirs.get(name) == environment.get(name) for name in _SAME_LAB)
+    return same_lab and engine.isdigit() and not is_pulumi(int(engine))
