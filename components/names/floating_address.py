@@ -9,20 +9,13 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
 
-from components.dynamic import (
-    Provider,
-    changed_keys,
-    echo_once,
-    plan_words,
-    repair_hint,
-    run_script,
-)
+from components.dynamic import Provider, changed_keys, echo_once, plan_words, repair_hint
+from components.phones import installed
+from components.phones.installed import AMISS, INSTALL_SECONDS
 from components.project.hints import hint
-from components.remote.ssh import Host, PhoneError, UnreachableError, connect
+from components.remote.ssh import UnreachableError
 
 SCRIPT = "floating_address.sh"
-# The output with a sentence about a problem that a refresh found.
-AMISS = "amiss"
 # This input is missing in a lab without names, as in older states.
 PROXY = "needs_proxy"
 
@@ -46,14 +39,7 @@ class FloatingAddressProvider(Provider):
         return CreateResult(props["phone"]["name"], dict(props))
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        known = {key: value for key, value in props.items() if key != AMISS}
-        try:
-            with connect(Host.from_inputs(props["phone"])) as session:
-                wrong = run_script(session, SCRIPT, "state").strip()
-        except PhoneError as error:
-            echo_once(str(error))
-            return ReadResult(id_, props)
-        return ReadResult(id_, {**known, **({AMISS: f"{id_}: {wrong}"} if wrong else {})})
+        return installed.read(id_, props, lambda: installed.run(props, SCRIPT, "state"))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
         try:
@@ -67,12 +53,8 @@ class FloatingAddressProvider(Provider):
         return UpdateResult(dict(_news))
 
     def delete(self, _id: str, _props: dict[str, Any]) -> None:
-        try:
-            with connect(Host.from_inputs(_props["phone"])) as session:
-                run_script(session, SCRIPT, "remove")
-        except PhoneError as error:
-            # Without our swarm, the phone never takes the address.
-            echo_once(str(error))
+        # A phone that is off keeps the service, but without our swarm it never takes the address.
+        installed.uninstall(_props, SCRIPT)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -104,12 +86,12 @@ class FloatingAddress(Resource, module="cloudlet", name="FloatingAddress"):
 
 
 def _hold(props: dict[str, Any]) -> None:
-    with connect(Host.from_inputs(props["phone"])) as session:
-        run_script(
-            session,
-            SCRIPT,
-            "hold",
-            *(props["address"], props["own_address"], str(int(props["priority"]))),
-            *(props["swarm_id"], *props["others"]),
-            settings={"NEEDS_PROXY": "yes" if props.get(PROXY) else ""},
-        )
+    installed.run(
+        props,
+        SCRIPT,
+        "hold",
+        *(props["address"], props["own_address"], str(int(props["priority"]))),
+        *(props["swarm_id"], *props["others"]),
+        settings={"NEEDS_PROXY": "yes" if props.get(PROXY) else ""},
+        seconds=INSTALL_SECONDS,
+    )

@@ -9,14 +9,14 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
 
-from components.dynamic import Provider, echo_once, plan_words, repair_hint, run_script
+from components.dynamic import Provider, echo_once, plan_words, repair_hint
+from components.phones import installed
+from components.phones.installed import AMISS, INSTALL_SECONDS
 from components.project.hints import hint
 from components.remote import shell
-from components.remote.ssh import Host, PhoneError, UnreachableError, connect
+from components.remote.ssh import COMMAND_SECONDS, UnreachableError
 
 SCRIPT = "names.sh"
-# The output with a sentence about a problem that a refresh found.
-AMISS = "amiss"
 
 
 class ProxySiteProvider(Provider):
@@ -44,23 +44,13 @@ class ProxySiteProvider(Provider):
         return CreateResult(props["phone"]["name"], outs)
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        known = {key: value for key, value in props.items() if key != AMISS}
-        try:
-            wrong = _run("state", props).strip()
-        except PhoneError as error:
-            echo_once(str(error))
-            return ReadResult(id_, props)
-        return ReadResult(id_, {**known, **({AMISS: f"{id_}: {wrong}"} if wrong else {})})
+        return installed.read(id_, props, lambda: _run("state", props))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
         return UpdateResult(dict(_news if _serve(_news) else _olds))
 
     def delete(self, _id: str, _props: dict[str, Any]) -> None:
-        try:
-            with connect(Host.from_inputs(_props["phone"])) as session:
-                run_script(session, SCRIPT, "remove")
-        except PhoneError as error:
-            echo_once(str(error))
+        installed.uninstall(_props, SCRIPT)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -102,14 +92,14 @@ class ProxySite(Resource, module="cloudlet", name="ProxySite"):
 def _serve(props: dict[str, Any]) -> bool:
     """False if the phone is off. It must not stop the others, and the next plan shows it again."""
     try:
-        _run("serve", props)
+        _run("serve", props, INSTALL_SECONDS)
     except UnreachableError as error:
         echo_once(f"{error} It gets the names and the certificate at the next `{hint('up')}`.")
         return False
     return True
 
 
-def _run(action: str, props: dict[str, Any]) -> str:
+def _run(action: str, props: dict[str, Any], seconds: float = COMMAND_SECONDS) -> str:
     files = {
         "CADDYFILE": props["caddyfile"],
         "PAGE": props["page"],
@@ -117,11 +107,11 @@ def _run(action: str, props: dict[str, Any]) -> str:
         "ROOT": props["root"],
         "EXPIRES": str(int(props["expires"])),
     }
-    with connect(Host.from_inputs(props["phone"])) as session:
-        return run_script(
-            session,
-            SCRIPT,
-            *(action, props["own_address"], props["address"], *props["announced"]),
-            # The script compares with what `cat` prints, and a shell drops the last line end.
-            settings={name: text.rstrip("\n") for name, text in files.items()},
-        )
+    return installed.run(
+        props,
+        SCRIPT,
+        *(action, props["own_address"], props["address"], *props["announced"]),
+        # The script compares with what `cat` prints, and a shell drops the last line end.
+        settings={name: text.rstrip("\n") for name, text in files.items()},
+        seconds=seconds,
+    )

@@ -3,15 +3,12 @@
 # shellcheck shell=sh
 
 install_docker() {
-	echo "installing Docker"
 	if have apk; then
-		apk add --no-interactive docker docker-cli </dev/null >/dev/null
+		install_package docker docker-cli
 	elif have apt-get; then
-		apt-get update -qq </dev/null
+		install_package docker.io
 		# From Debian 13 on, the command `docker` has its own package.
-		for package in docker.io $(apt-cache show docker-cli >/dev/null 2>&1 && echo docker-cli); do
-			DEBIAN_FRONTEND=noninteractive apt-get install -y -qq "$package" </dev/null >/dev/null
-		done
+		if apt-cache show docker-cli >/dev/null 2>&1; then install_package docker-cli; fi
 	else
 		die "Docker is missing, and the phone has neither apk nor apt-get to install it; install Docker by hand"
 	fi

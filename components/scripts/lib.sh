@@ -90,15 +90,19 @@ has_untried_switch() {
 	return 1
 }
 
-# install_package NAME
+# install_package NAME... Steps run at the same time, and apk and apt fail at once if their lock is
+# taken, unless they get a time to wait.
 install_package() {
-	echo "installing $1"
+	echo "installing $*"
 	if have apk; then
-		apk add --no-interactive "$1" </dev/null >/dev/null
+		apk add --wait 1800 --no-interactive "$@"
 	elif have apt-get; then
-		apt-get update -qq </dev/null
-		DEBIAN_FRONTEND=noninteractive apt-get install -y -qq "$1" </dev/null >/dev/null
-	fi
+		# That time does not apply to apt's lock on its lists.
+		flock /etc/apt apt-get update -qq &&
+			DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=1800 install -y -qq "$@"
+	fi </dev/null >/dev/null && return
+	echo "cannot install $*; check that the phone reaches the internet, or install it by hand" >&2
+	return 1
 }
 
 # user_in_group USER GROUP

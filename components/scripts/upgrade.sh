@@ -25,7 +25,7 @@ simulate_apk() {
 
 waiting() {
 	if have apk; then
-		quietly apk update
+		quietly apk update --wait 60
 		quietly simulate_apk
 		# A line is `(2/14) Upgrading musl (1.2.5-r9 -> 1.2.5-r10)`.
 		printf '%s\n' "$printed" | sed -n 's/^( *[0-9]*\/[0-9]*) .* \([^ ]*\) (.*/\1/p' | awk '!seen[$0]++'
@@ -44,12 +44,13 @@ waiting() {
 job() {
 	cat <<'END'
 if command -v apk >/dev/null; then
-	apk upgrade --no-interactive || { apk fix --no-interactive && apk upgrade --no-interactive; }
+	run() { apk "$1" --wait 1800 --no-interactive; }
+	run upgrade || { run fix && run upgrade; }
 else
 	export DEBIAN_FRONTEND=noninteractive
 	dpkg --configure -a --force-confdef --force-confold &&
 		apt-get -y -q -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold \
-			upgrade --with-new-pkgs
+			-o DPkg::Lock::Timeout=1800 upgrade --with-new-pkgs
 fi && echo done >"$1/state" || echo failed >"$1/state"
 END
 }

@@ -14,11 +14,12 @@ from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
-from components.dynamic import Provider, echo, echo_once, plan_words, run_script
+from components.dynamic import Provider, echo, echo_once, plan_words
+from components.phones import installed
 from components.phones.copy_places import are_external
 from components.project.hints import hint
 from components.remote import shell
-from components.remote.ssh import Host, PhoneError, UnreachableError, connect
+from components.remote.ssh import Host, UnreachableError
 
 from .on_phones import FILES
 
@@ -68,13 +69,7 @@ class CopiesProvider(Provider):
         return UpdateResult(dict(_news))
 
     def delete(self, _id: str, _props: dict[str, Any]) -> None:
-        host = Host.from_inputs(_props["phone"])
-        try:
-            with connect(host) as session:
-                for line in run_script(session, SETUP, "remove").splitlines():
-                    echo(f"{host.name}: {line}")
-        except PhoneError as error:
-            echo_once(str(error))
+        installed.uninstall(_props, SETUP)
 
 
 def _leave_for_later(error: UnreachableError) -> None:
@@ -179,25 +174,25 @@ def _install(props: Mapping[str, Any]) -> None:
         "HOST_KEYS": "accept-new" if by_ssh_away else "yes",
     }
     environment: Mapping[str, str] = props["environment"]
-    with connect(host) as session:
-        printed = run_script(
-            session,
-            SETUP,
-            "install",
-            settings={
-                "SETTINGS": shell.assignments(settings),
-                "PLACES": "\n".join(places),
-                "COMMANDS": "\n".join(props["commands"]),
-                "ENVIRONMENT": "".join(
-                    f"export {line}\n" for line in shell.assignments(environment).splitlines()
-                ),
-                "PASSWORD": password,
-                "KEY": private.decode().strip(),
-                "PUBLIC_KEYS": public_keys(password, props["phones"]),
-                "KNOWN_HOSTS": "\n".join(props["known_hosts"]),
-                **_scripts(),
-            },
-        )
+    printed = installed.run(
+        props,
+        SETUP,
+        "install",
+        settings={
+            "SETTINGS": shell.assignments(settings),
+            "PLACES": "\n".join(places),
+            "COMMANDS": "\n".join(props["commands"]),
+            "ENVIRONMENT": "".join(
+                f"export {line}\n" for line in shell.assignments(environment).splitlines()
+            ),
+            "PASSWORD": password,
+            "KEY": private.decode().strip(),
+            "PUBLIC_KEYS": public_keys(password, props["phones"]),
+            "KNOWN_HOSTS": "\n".join(props["known_hosts"]),
+            **_scripts(),
+        },
+        seconds=installed.INSTALL_SECONDS,
+    )
     for line in printed.splitlines():
         echo(f"{host.name}: {line}")
     if by_ssh_away:

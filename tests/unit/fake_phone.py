@@ -223,7 +223,7 @@ class FakePhone:
         tools.mkdir()
         packages.mkdir()
         common = "sh cat sed grep tr awk cut head mkdir mv chmod touch rm basename base64 sort tail"
-        for name in common.split():
+        for name in (*common.split(), "flock"):
             found = shutil.which(name)
             assert found, name
             (tools / name).symlink_to(found)

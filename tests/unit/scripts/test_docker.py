@@ -48,13 +48,14 @@ def test_docker_waits_for_the_wifi_at_boot_with_systemd(phone: FakePhone) -> Non
 @pytest.mark.parametrize(
     ("manager", "calls"),
     [
-        (["apk"], [["apk", "add", "--no-interactive", "docker", "docker-cli"]]),
+        (["apk"], [["apk", "add", "--wait", "1800", "--no-interactive", "docker", "docker-cli"]]),
         (
             ["apt-get", "apt-cache"],
             [
                 ["apt-get", "update", "-qq"],
-                ["apt-get", "install", "-y", "-qq", "docker.io"],
-                ["apt-get", "install", "-y", "-qq", "docker-cli"],
+                ["apt-get", "-o", "DPkg::Lock::Timeout=1800", "install", "-y", "-qq", "docker.io"],
+                ["apt-get", "update", "-qq"],
+                ["apt-get", "-o", "DPkg::Lock::Timeout=1800", "install", "-y", "-qq", "docker-cli"],
             ],
         ),
     ],
@@ -65,8 +66,19 @@ def test_docker_is_installed_where_it_is_missing_and_then_no_more(
 ) -> None:
     phone = FakePhone(tmp_path, "dash")
     phone.without_docker(*manager)
-    assert "installing Docker\n" in phone.is_right_for_good(*ENGINE)
+    assert "installing docker" in phone.is_right_for_good(*ENGINE)
     assert [call for call in phone.calls() if call[0] == manager[0]] == calls
+
+
+def test_a_failed_installation_names_the_package_and_the_likely_cause(tmp_path: Path) -> None:
+    phone = FakePhone(tmp_path, "dash")
+    phone.without_docker()
+    phone.program("apk", "echo 'ERROR: DNS lookup error' >&2; exit 1\n")
+    assert phone.fails(*ENGINE).splitlines() == [
+        "ERROR: DNS lookup error",
+        "cannot install docker docker-cli; check that the phone reaches the internet, or install "
+        "it by hand",
+    ]
 
 
 def test_a_phone_without_docker_and_a_way_to_install_it_is_told(tmp_path: Path) -> None:

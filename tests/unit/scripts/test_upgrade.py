@@ -10,7 +10,7 @@ from fake_phone import FakePhone
 
 _APK = """
 case $* in
-update) [ ! -e "$STATE/offline" ] || { echo "ERROR: no such host"; exit 1; } ;;
+update*) [ ! -e "$STATE/offline" ] || { echo "ERROR: no such host"; exit 1; } ;;
 "upgrade --simulate")
 	echo "( 1/12) Upgrading musl (1.2.5-r9 -> 1.2.5-r10)"
 	echo "(12/12) Installing linux-postmarketos (6.17-r0)"
@@ -25,7 +25,7 @@ esac
 # As apk 3.0.6 answers after a trigger has failed.
 _APK_AFTER_FAILURE = """
 case $* in
-update) exit ;;
+update*) exit ;;
 fix*) [ -e "$STATE/fixed" ] || echo "(1/1) Reinstalling mkinitfs (1-r0)" ;;
 esac
 case $* in
@@ -104,7 +104,7 @@ def test_a_package_whose_trigger_failed_waits_until_an_upgrade_repairs_it(phone:
 
 def test_a_conflict_between_packages_is_an_error(phone: FakePhone, manager: str) -> None:
     conflict = "ERROR: unable to select packages"
-    phone.program(manager, f"case $* in *update) ;; *) echo {conflict} >&2; exit 2 ;; esac\n")
+    phone.program(manager, f"case $* in *update*) ;; *) echo {conflict} >&2; exit 2 ;; esac\n")
     assert phone.fails("upgrade.sh", "waiting") == conflict
 
 
