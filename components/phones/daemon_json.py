@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
+import re
+from collections.abc import Iterator, Mapping
 from typing import Any, cast
 
 from components.compose.units import whole_numbers
@@ -15,6 +16,9 @@ _DIAGNOSTIC_PORT = "network-diagnostic-port"
 # It is open to programs on the phone only. include/dockerd.sh reads the number from the file.
 _DIAGNOSTIC_PORT_NUMBER = 7945
 _LISTS = ("registry-mirrors", "insecure-registries")
+# The owner's keys that a reload damages in Docker 29, with the release that repairs it:
+# https://github.com/moby/moby/commit/e30b1d5495, and the notes of 29.8.2.
+_DAMAGED_BY_RELOAD = {"dns": (29, 3, 0), "default-address-pools": (29, 8, 2)}
 
 
 class DaemonJsonError(ValueError):
@@ -77,6 +81,18 @@ def reloaded(current: Any, new: Any) -> str:
         return ""
     keys = ", ".join(sorted(_differing(one, other)))
     return f"new {keys}; Docker reads them without a restart"
+
+
+def reload_warnings(found: Mapping[str, Any], version: str) -> Iterator[str]:
+    """``version`` is what `dockerd --version` prints; empty if Docker is not installed yet."""
+    release = tuple(map(int, re.findall(r"\d+", version)[:3]))
+    for key, repaired in _DAMAGED_BY_RELOAD.items():
+        if key in found and (not release or (29,) < release < repaired):
+            yield (
+                f'/etc/docker/daemon.json has "{key}", which Docker 29 before '
+                f"{'.'.join(map(str, repaired))} damages when cloudlet reloads it; upgrade Docker, "
+                "or remove this key"
+            )
 
 
 def _differing(one: Mapping[str, Any], other: Mapping[str, Any]) -> set[str]:

@@ -39,6 +39,10 @@ class DockerConfigProvider(Provider):
         with connect(host) as session:
             current = _read(session)
             there, found = parse_file(session, current), _found(props)
+            if any(daemon_json.reload_warnings(there, "")):
+                version = session.run(f"{shell.AS_ROOT}dockerd --version").stdout
+                for line in daemon_json.reload_warnings(there, version):
+                    echo(f"warning: {host.name}: {line}")
             registries = daemon_json.registries(there)
             wanted = daemon_json.merge(daemon_json.unmerge(there, registries, found), props["keys"])
             if there != found and registries != daemon_json.registries(wanted):

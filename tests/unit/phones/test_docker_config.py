@@ -128,3 +128,22 @@ def test_a_phone_that_is_taken_over_keeps_its_registry_and_its_tasks(
 def test_whatever_else_is_to_change_needs_the_phone(changes: dict[str, Any]) -> None:
     with pytest.raises(UnreachableError):
         DockerConfigProvider().update("", PROPS, PROPS | changes)
+
+
+@pytest.mark.parametrize(
+    ("version", "keys"),
+    [
+        ("Docker version 28.3.3, build 980b856", []),
+        ("Docker version 29.2.1, build 1", ["dns", "default-address-pools"]),
+        ("Docker version 29.5.3, build 1", ["default-address-pools"]),
+        ("Docker version 29.8.2, build 1", []),
+        ("", ["dns", "default-address-pools"]),
+    ],
+)
+def test_the_owner_is_warned_of_keys_that_a_reload_damages(version, keys, monkeypatch, capsys):
+    session = SimpleNamespace(host=HOST, run=lambda _: SimpleNamespace(stdout=version))
+    owners = json.dumps({**KEYS, "dns": ["192.0.2.53"], "default-address-pools": []})
+    monkeypatch.setattr(docker_config, "connect", lambda _: nullcontext(session))
+    monkeypatch.setattr(docker_config, "run_script", lambda *_, **__: owners)
+    DockerConfigProvider().create(PROPS | {"found": owners})
+    assert [line.split('"')[1] for line in capsys.readouterr().out.splitlines()] == keys
