@@ -20,6 +20,10 @@ services:
     networks: [agents]
     deploy:
       mode: global
+      # The server asks an agent only once, at its first start, and an agent listens after three
+      # seconds. So cloudlet watches the agents this long before it starts the server. A health
+      # check cannot replace this: the agent ends if tasks.agent has no healthy task.
+      update_config: {monitor: 10s}
       placement:
         constraints: [node.platform.os == linux]
       resources:

@@ -248,6 +248,13 @@ def _watched_seconds(spec: Mapping[str, Any]) -> float:
     return (config.get("Monitor") or _MONITOR) / SECOND
 
 
+def first_start_seconds(service: Mapping[str, Any]) -> float:
+    """How long to watch new tasks without a health check, if the file asks for more than Swarm's
+    default. Swarm itself watches them only in an update."""
+    seconds = _watched_seconds(service["Spec"])
+    return seconds if seconds > _MONITOR / SECOND and not service.get("UpdateStatus") else 0.0
+
+
 def _waits_only_for(down: Collection[str], tasks: Sequence[Mapping[str, Any]]) -> bool:
     """Whether an update waits only for tasks on nodes that are down."""
     where = [

@@ -18,7 +18,7 @@ from components.remote.ssh import PhoneError
 from components.remote.swarm_api import force_update, nodes_by_id, update_spec, wait_until
 
 from .activity import Work, at_work, quiet_seconds
-from .convergence import Progress, explain, judge, log_lines, retry_hint
+from .convergence import Progress, explain, first_start_seconds, judge, log_lines, retry_hint
 from .convergence import start_seconds as healthy_after
 from .health_checks import UNHEALTHY, FailedCheck, has_health_check, last_failed_check
 
@@ -122,6 +122,8 @@ def _wait(
         waiting_since = (waiting_since or now) if progress.waiting else None
         verdict_since = (verdict_since or now) if progress.verdict else None
         steady = STEADY_AFTER_FAILURE_SECONDS if failed else STEADY_SECONDS
+        if not progress.ended:
+            steady = max(steady, first_start_seconds(service))
         # Right after an update, Swarm may not have counted the tasks that it needs.
         if (
             reached

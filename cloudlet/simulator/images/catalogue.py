@@ -112,7 +112,6 @@ IMAGES: tuple[Image, ...] = (
         entrypoint=("/portainer", "agent"),
         ports=(9001,),
         environment={"GOMEMLIMIT": "32MiB"},
-        health=Health(command=("/portainer", "healthcheck")),
     ),
     GoImage(
         reference=f"docker.io/portainer/portainer-ce:{PORTAINER_TAG}",

@@ -285,3 +285,18 @@ def test_only_a_task_without_a_health_check_is_watched_after_its_start(
     begun = clock.now
     converging.wait_converged(manager, "app")
     assert (clock.now - begun >= converging.STEADY_SECONDS) is watched
+
+
+@pytest.mark.parametrize(
+    ("monitor", "update", "seconds"),
+    [(10, None, 10), (5, None, 1), (10, {"State": "completed"}, 1)],
+    ids=["longer than the default", "the default", "Swarm has watched an update"],
+)
+def test_new_tasks_are_watched_as_long_as_their_file_asks(clock, monitor, update, seconds):
+    manager = app(clock, error="", works_after=0)
+    manager.answers["/tasks"] = manager.get("/tasks")[-1:]
+    manager.get("/services/app")["Spec"]["UpdateConfig"] = {"Monitor": monitor * 10**9}
+    manager.get("/services/app")["UpdateStatus"] = update
+    begun = clock.now
+    converging.wait_converged(manager, "app")
+    assert seconds <= clock.now - begun < seconds + 1

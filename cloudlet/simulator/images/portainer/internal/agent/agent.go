@@ -29,6 +29,8 @@ func Run(ctx context.Context, _ []string) error {
 	if _, err := os.Stat(socket); err != nil {
 		return fmt.Errorf("%s is not there: mount it into the container", socket)
 	}
+	// Portainer's agent sleeps as long before it listens, and has no health check.
+	time.Sleep(3 * time.Second)
 	return listen.Serve(ctx, listen.Port{Address: ":9001", TLS: true, Handler: Handler(secret, &Engine{client: onSocket()})})
 }
 

@@ -12,6 +12,7 @@ import (
 	"log"
 	"net/http"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -42,7 +43,9 @@ func Run(ctx context.Context, arguments []string) error {
 	if err != nil {
 		return err
 	}
+	first := false
 	admin, err := OpenAdmin(data, func() (string, error) {
+		first = true
 		switch {
 		case passwordFile != "":
 			return HashOfFile(passwordFile)
@@ -54,7 +57,16 @@ func Run(ctx context.Context, arguments []string) error {
 	if err != nil {
 		return err
 	}
-	site := Handler(admin, agents.Look)
+	// Portainer adds its environment only in the start that makes the admin, and tries once.
+	missed := filepath.Join(data, "no-environment")
+	if first && len(agents.Look(ctx).Nodes) == 0 {
+		return errors.Join(errors.New("no agent answers"), os.WriteFile(missed, nil, 0o600))
+	}
+	look := agents.Look
+	if _, err := os.Stat(missed); err == nil {
+		look = nil
+	}
+	site := Handler(admin, look)
 	tunnel := http.NotFoundHandler()
 	return listen.Serve(ctx,
 		listen.Port{Address: ":9000", Handler: site},
@@ -63,7 +75,8 @@ func Run(ctx context.Context, arguments []string) error {
 	)
 }
 
-// Handler serves the API and the page; look returns the state of the cluster.
+// Handler serves the API and the page; look returns the state of the cluster, and is nil
+// if there is no environment.
 func Handler(admin *Admin, look func(context.Context) Snapshot) http.Handler {
 	static, err := fs.Sub(files, "static")
 	if err != nil {
@@ -91,11 +104,17 @@ func Handler(admin *Admin, look func(context.Context) Snapshot) http.Handler {
 		answer(w, http.StatusOK, map[string]string{"jwt": token})
 	})
 	mux.Handle("GET /api/endpoints", signedIn(admin, func(w http.ResponseWriter, r *http.Request) {
-		answer(w, http.StatusOK, []any{environment(look(r.Context()))})
+		listed := []any{}
+		if look != nil {
+			listed = append(listed, environment(look(r.Context())))
+		}
+		answer(w, http.StatusOK, listed)
 	}))
-	mux.Handle("GET /api/endpoints/1", signedIn(admin, func(w http.ResponseWriter, r *http.Request) {
-		answer(w, http.StatusOK, environment(look(r.Context())))
-	}))
+	if look != nil {
+		mux.Handle("GET /api/endpoints/1", signedIn(admin, func(w http.ResponseWriter, r *http.Request) {
+			answer(w, http.StatusOK, environment(look(r.Context())))
+		}))
+	}
 	mux.Handle("GET /", http.FileServerFS(static))
 	return mux
 }

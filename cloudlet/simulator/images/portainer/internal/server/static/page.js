@@ -57,6 +57,7 @@ async function look() {
     const answer = await fetch("api/endpoints", { headers: { Authorization: `Bearer ${token}` } });
     if (answer.status === 401) return leave("The session has ended: sign in again.");
     const [environment] = await answer.json();
+    if (!environment) return leave("There is no environment: no agent answered at the first start.");
     const snapshot = environment.Snapshots[0];
     $("summary").textContent = `${environment.Name} is ${environment.Status === 1 ? "up" : "down"}: `
       + `${snapshot.NodeCount} phones, ${snapshot.StackCount} stacks, ${snapshot.ServiceCount} services, `
