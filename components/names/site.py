@@ -7,7 +7,9 @@ letters, digits and ``. - _``. Free text, such as a title, is only on the page, 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from html import escape
+from pathlib import Path
+
+from components.project.html_page import render
 
 from .proxy import Route
 
@@ -57,38 +59,7 @@ https://{host} {{
 	}}
 }}
 """
-_PAGE = """\
-<!doctype html>
-<html lang="en">
-<meta charset="utf-8">
-<meta name="viewport" content="width=device-width, initial-scale=1">
-<title>{lab}</title>
-<style>
-:root {{ color-scheme: light dark; font: 1.1rem/1.5 system-ui, sans-serif }}
-body {{ max-width: 40rem; margin: 2rem auto; padding: 0 1rem; overflow-wrap: anywhere }}
-li {{ margin: .5rem 0 }}
-</style>
-<h1>{lab}</h1>
-<ul>
-{applications}
-</ul>
-{root}
-</html>
-"""
-_ROOT = """\
-<h2>First visit?</h2>
-<p>Your browser warns of these pages until it trusts the lab.
-<a href="/root.crt">Download the lab's root certificate</a>, and install it once.
-It is limited to names that end with .{suffix}.</p>
-<ul>
-<li><b>Chrome:</b> open chrome://certificate-manager, and import it as a trusted certificate.
-<li><b>Firefox:</b> Settings, Certificates, View Certificates, Authorities, Import.
-<li><b>Android:</b> in Settings, search for “CA certificate”.
-<li><b>iPhone, iPad:</b> open the file in Safari, and install the profile in Settings. Then
-switch it on under General, About, Certificate Trust Settings.
-</ul>
-<p>Before you trust it, ask the lab's owner for its SHA-256 fingerprint, and compare that with the
-one that your device shows.</p>"""
+_TEMPLATE = Path(__file__).with_name("front_page.html.jinja")
 
 
 def caddyfile(front_page: str, routes: Mapping[str, Route]) -> str:
@@ -102,12 +73,4 @@ def caddyfile(front_page: str, routes: Mapping[str, Route]) -> str:
 
 def page(lab: str, routes: Mapping[str, Route], *, root_for: str | None) -> str:
     """``root_for`` is the end of the names that the lab's root signs, if the page offers one."""
-    applications = (
-        f'<li><a href="https://{host}/">{escape(route.title)}</a> <small>{host}</small>'
-        for host, route in routes.items()
-    )
-    return _PAGE.format(
-        lab=escape(lab),
-        applications="\n".join(applications),
-        root=_ROOT.format(suffix=root_for) if root_for else "",
-    )
+    return render(_TEMPLATE, lab=lab, routes=routes, root_for=root_for)
