@@ -89,9 +89,9 @@ def test_a_name_that_was_given_is_not_reused_when_it_is_left_out() -> None:
         (SERVICE, _service(env=["A=1"]), "taskSpec.containerSpec.env", "expected a map"),
         (
             SERVICE,
-            {**_service(), "mode": {"global": True}, "convergeConfig": {}},
+            {**_service(), "convergeConfig": {}},
             "convergeConfig",
-            "does not go with a global service",
+            "needs the official docker plugin",
         ),
     ],
 )

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from docker_plugin_samples import checked_service, described_service, stored_service
 
-from cloudlet.toolchain.stand_ins.docker import images, until_running
+from cloudlet.toolchain.stand_ins.docker import images
 from cloudlet.toolchain.stand_ins.docker.plan import plan, settle
 from cloudlet.toolchain.stand_ins.docker.schema_service import SERVICE
 from cloudlet.toolchain.stand_ins.docker.service_spec import service_spec
@@ -141,33 +141,3 @@ def test_an_import_leaves_out_what_is_default() -> None:
 )
 def test_an_image_is_pinned_once(image: str, pinned: str) -> None:
     assert images.with_digest(image, "sha256:1") == pinned
-
-
-def _task(state: str, *, desired: str = "running", error: str = "") -> dict[str, Any]:
-    status = {"State": state, "Timestamp": f"2026-{len(error):02}", "Err": error}
-    return {"DesiredState": desired, "Status": status}
-
-
-def test_a_service_runs_when_as_many_tasks_run_as_it_should_have() -> None:
-    service = described_service()
-    running, starting = _task("running"), _task("starting")
-    assert not until_running.converged(service, [running, starting], None)
-    assert until_running.converged(service, [running, running], None)
-    leaving = _task("running", desired="shutdown")
-    assert not until_running.converged(service, [running, leaving], None)
-
-
-def test_an_update_under_way_is_waited_for_and_a_stopped_one_is_named() -> None:
-    before = described_service() | {"UpdateStatus": {"State": "paused", "StartedAt": "1"}}
-    running = [_task("running")] * 2
-    assert until_running.stopped(before, before) == ""
-    assert until_running.converged(before, running, before)
-    now = {**before, "UpdateStatus": {"State": "updating", "StartedAt": "2"}}
-    assert not until_running.converged(now, running, before)
-    now["UpdateStatus"] = {"State": "rollback_completed", "StartedAt": "2", "Message": "m"}
-    assert until_running.stopped(now, before) == "service s_web: update rollback completed: m"
-
-
-def test_the_newest_error_of_a_task_is_the_reason() -> None:
-    tasks = [_task("failed", error="old"), _task("failed", error="newer"), _task("running")]
-    assert until_running.last_error(tasks) == "newer"

@@ -92,13 +92,13 @@ def _name(result: Checked, olds: dict[str, Any], naming: Naming) -> None:
 
 
 def _conflicts(result: Checked) -> None:
+    if result.inputs.get("convergeConfig") is not None:
+        result.failures.append(("convergeConfig", "needs the official docker plugin"))
     mode = result.inputs.get("mode")
     if not isinstance(mode, dict) or cast("dict[str, Any]", mode).get("global") is not True:
         return
     if "replicated" in mode:
         result.failures.append(("mode.global", "a service is either global or replicated"))
-    if "convergeConfig" in result.inputs:
-        result.failures.append(("convergeConfig", "does not go with a global service"))
 
 
 def _object(

@@ -1,18 +1,12 @@
-"""Answers that only this plugin gives: about its provider, and about what it left unfinished."""
+"""The answer that only this plugin gives: how its provider's settings differ."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any, NoReturn
+from typing import Any
 
-import grpc
-from google.protobuf import any_pb2
-from pulumi.runtime.proto import provider_pb2, status_pb2
+from pulumi.runtime.proto import provider_pb2
 
-from cloudlet.toolchain.stand_ins.plugin import answers
-from cloudlet.toolchain.stand_ins.plugin.properties import encode
-
-from .errors import UnfinishedError
 from .plan import Values
 
 
@@ -27,22 +21,3 @@ def config_difference(olds: Values, news: Values, ignored: Sequence[str]) -> Any
     response = provider_pb2.DiffResponse
     changes = response.DIFF_SOME if detail else response.DIFF_UNKNOWN
     return response(changes=changes, diffs=sorted(detail), detailedDiff=detail)
-
-
-def abort_unfinished(
-    context: grpc.ServicerContext, error: UnfinishedError, outputs: Values, inputs: Values
-) -> NoReturn:
-    """Ends the request so that the engine stores what the resource now is, and tries again."""
-    detail = any_pb2.Any()
-    detail.Pack(
-        provider_pb2.ErrorResourceInitFailed(
-            id=error.resource_id,
-            properties=encode(outputs),
-            reasons=[str(error)],
-            inputs=encode(inputs),
-        )
-    )
-    code = grpc.StatusCode.UNKNOWN
-    status = status_pb2.Status(code=code.value[0], message=str(error), details=[detail])
-    context.set_trailing_metadata((("grpc-status-details-bin", status.SerializeToString()),))
-    answers.abort(context, str(error))

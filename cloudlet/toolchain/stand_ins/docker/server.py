@@ -26,7 +26,7 @@ from . import responses
 from .check import Naming, check
 from .client import Client
 from .diff import diff
-from .errors import PluginError, UnfinishedError
+from .errors import PluginError
 from .objects import Configs, Manager, Networks, Secrets, network_by_name
 from .plan import Values, plan, settle
 from .provider import check_config, configure
@@ -47,11 +47,6 @@ def _answers(method: _Method) -> _Method:
     def answer(self: Server, request: Any, context: grpc.ServicerContext) -> Any:
         try:
             return method(self, request, context)
-        except UnfinishedError as error:
-            olds, news = _plain(request.olds), decode(request.news, nulls=True)
-            resource = self.manager(request.urn).resource
-            now = settle(resource, error.values, olds, applied=False)
-            responses.abort_unfinished(context, error, stored(resource, now), news)
         except PluginError as error:
             answers.abort(context, str(error))
         except (KeyError, TypeError, ValueError, AttributeError) as error:

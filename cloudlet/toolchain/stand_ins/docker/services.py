@@ -9,12 +9,11 @@ from typing import Any, Final
 
 from . import durations
 from .client import Client, filters
-from .errors import EngineError, PluginError, UnfinishedError
+from .errors import EngineError, PluginError
 from .images import pin, registry_auth
 from .schema_service import SERVICE
 from .service_spec import service_spec
 from .service_state import endpoint_known, service_state
-from .until_running import wait_until_running
 
 Values = dict[str, Any]
 
@@ -38,13 +37,6 @@ class Services:
         pin(client, spec, auth)
         headers = {"X-Registry-Auth": auth}
         service_id: str = client.post("/services/create", spec, headers=headers)["ID"]
-        if values.get("convergeConfig"):
-            try:
-                wait_until_running(client, service_id, values["convergeConfig"])
-            except PluginError:
-                # The official plugin takes back what did not converge; the next run starts anew.
-                client.delete(f"/services/{service_id}")
-                raise
         return self._read_back(client, service_id, values)
 
     def read(self, client: Client, resource_id: str, values: Values) -> Values | None:
@@ -63,12 +55,6 @@ class Services:
             {"version": before["Version"]["Index"]},
             headers={"X-Registry-Auth": self._auth(values)},
         )
-        if values.get("convergeConfig"):
-            try:
-                wait_until_running(client, resource_id, values["convergeConfig"], before=before)
-            except PluginError as error:
-                now = self._read_back(client, resource_id, values)
-                raise UnfinishedError(resource_id, now, str(error)) from None
         return self._read_back(client, resource_id, values)
 
     def delete(self, client: Client, resource_id: str, values: Values) -> None:
