@@ -21,7 +21,6 @@ _MODULES: Final = {
     "condition": "phones.condition",
     "contact": "phones.contact",
     "copies": "volumes.copies",
-    "delivered_image": "images.delivered_image",
     "docker_config": "phones.docker_config",
     "external": "stacks.external",
     "facts": "phones.facts",

@@ -12,19 +12,18 @@ import pulumi
 from components.compose import Build, Service
 from components.compose.image_names import familiar, registry_of
 from components.images import image_lock
-from components.images.architecture import platform_of, to_build
+from components.images.architecture import to_build
 from components.images.build_context import Context
 from components.images.build_secrets import held
 from components.images.built_image import BuiltImage, BuiltImageArgs
 from components.images.cached_image import CachedImage
-from components.images.delivered_image import DeliveredImage
 from components.images.image import Image
 from components.images.image_lock import Lock
 from components.images.locked_images import LockedImages
 from components.images.registry import Registry
 from components.images.registry_login import header_for
 from components.images.registry_place import repository
-from components.placement.constraints import Node, candidates
+from components.placement.constraints import Node
 from components.services.service_args import Conceal
 from components.swarm import Swarm
 
@@ -104,51 +103,19 @@ class Images:
         reference: pulumi.Input[str],
         after: Sequence[pulumi.Input[pulumi.Resource]],
     ) -> list[pulumi.Resource]:
-        """Resources that download the image once for all phones. The service waits for them."""
-        registry = self.registry
-        if registry is None or service.build is not None:
-            return []
-        opts = pulumi.ResourceOptions(parent=self.parent, depends_on=[registry, *after])
-        if not (elsewhere := registry_of(service.image)):
-            return [
-                CachedImage(
-                    f"{name}-cached",
-                    reference=reference,
-                    platforms=self._platforms(service, Build(context=".")),
-                    registry=registry,
-                    opts=opts,
-                )
-            ]
-        alone = service.mode == "replicated" and service.replicas < 2
-        # An image on localhost is different on every phone, and the lab's registry already has its
-        # own images.
-        if alone or elsewhere.partition(":")[0] in ("localhost", registry.place.address):
+        """The resource that puts the image into the lab's cache, which Docker uses for Docker Hub
+        only. The service waits for it."""
+        if self.registry is None or service.build is not None or registry_of(service.image):
             return []
         return [
-            DeliveredImage(
-                f"{name}-delivered",
+            CachedImage(
+                f"{name}-cached",
                 reference=reference,
-                phones=self._phones(service),
-                registry=registry,
-                auth=header_for(service.image, self.registry_auth),
-                opts=opts,
+                platforms=self._platforms(service, Build(context=".")),
+                registry=self.registry,
+                opts=pulumi.ResourceOptions(parent=self.parent, depends_on=[self.registry, *after]),
             )
         ]
-
-    def _phones(self, service: Service) -> pulumi.Output[list[dict[str, Any]]]:
-        """The phones that may run the service, if at least half of them will run it. Otherwise
-        empty."""
-
-        def chosen(nodes: list[dict[str, Any]], hosts: dict[str, Any]) -> list[dict[str, Any]]:
-            where = candidates(service.placement, [Node(**node) for node in nodes]) or []
-            if service.mode == "replicated" and 2 * service.replicas < len(where):
-                return []
-            return [
-                {**hosts[node.name], "platform": platform_of(node.architecture)} for node in where
-            ]
-
-        known: pulumi.Output[Any] = pulumi.Output.all(self.swarm.nodes, self.swarm.hosts)
-        return known.apply(lambda all_: chosen(all_[0], all_[1]))
 
     def _built(
         self, name: str, service: Service, build: Build, platforms: pulumi.Input[list[str]]

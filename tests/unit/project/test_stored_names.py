@@ -56,7 +56,7 @@ PROVIDERS = {
     ("wifi", "WifiProvider"): "WifiJoined",
 }
 
-NOT_MADE_ANY_MORE = ("Scale", "LostVolumes")
+NOT_MADE_ANY_MORE = ("Scale", "LostVolumes", "DeliveredImage")
 
 
 def stored(module: str, name: str) -> str:

@@ -110,36 +110,13 @@ def test_a_build_without_secrets_has_nothing_to_hide() -> None:
     assert lab().one("hello-web-build").inputs["hidden"] == []
 
 
-def test_an_image_of_another_registry_is_delivered_to_the_phones_that_will_run_it() -> None:
-    recorder = lab(service="{image: ghcr.io/shop/web, deploy: {mode: global}}")
-    made = recorder.one("hello-web-delivered").inputs
-    assert made["reference"] == f"ghcr.io/shop/web@sha256:{'0' * 64}"
-    assert [(phone["name"], phone["platform"]) for phone in made["phones"]] == [
-        ("one", "linux/arm64")
-    ]
-    assert recorder.of("CachedImage") == []
+def test_an_image_of_a_different_registry_is_not_put_into_the_cache() -> None:
+    assert lab(service="{image: ghcr.io/shop/web, deploy: {mode: global}}").of("CachedImage") == []
 
 
 def test_an_image_of_docker_hub_is_put_into_the_cache() -> None:
     recorder = lab(service="{image: web, deploy: {mode: global}}")
     assert recorder.one("hello-web-cached").inputs["platforms"] == ["linux/arm64"]
-    assert recorder.of("DeliveredImage") == []
-
-
-@pytest.mark.parametrize("image", ["ghcr.io/shop/web", "localhost:5000/web", "10.0.0.1:5080/web"])
-def test_an_image_that_one_phone_pulls_or_that_is_near_is_not(image: str) -> None:
-    mode = "replicas: 1" if "ghcr" in image else "mode: global"
-    assert lab(service=f"{{image: '{image}', deploy: {{{mode}}}}}").of("DeliveredImage") == []
-
-
-def test_where_few_of_the_phones_would_run_it_it_is_not_brought_to_all() -> None:
-    def phones(replicas: int) -> list[Any]:
-        service = f"{{image: ghcr.io/web, deploy: {{replicas: {replicas}}}}}"
-        made = lab(service=service, names="one two three four five")
-        return made.one("hello-web-delivered").inputs["phones"]
-
-    assert len(phones(3)) == 5
-    assert phones(2) == []
 
 
 def test_a_platform_that_no_phone_runs_is_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:

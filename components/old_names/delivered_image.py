@@ -1,0 +1,9 @@
+"""States of older labs name this provider; the next `up` removes its resources."""
+
+from __future__ import annotations
+
+from components.dynamic import Provider
+
+
+class DeliveredImageProvider(Provider):
+    """Reading or deleting its resource changes nothing on the phones."""
