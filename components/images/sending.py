@@ -80,7 +80,7 @@ class _Run:
         downloads = {digest: SharedDownload() for digest in layers}
         show(f"{wanted.image}: downloading {size / _MEGABYTE:.0f} MB for {len(lacking)} phones")
         if size <= _SMALL:
-            seconds = _download(wanted.image, source, downloads)
+            seconds = _download(wanted.image, source, downloads, layers)
             if seconds * len(lacking) < _QUICK_SECONDS:
                 _close(downloads)
                 name = untagged(wanted.image.partition("@")[0])
@@ -91,7 +91,7 @@ class _Run:
         jobs = {phone.name: phone.give(builds[phone.platform], downloads) for phone in lacking}
         self.pool.submit(_end, wanted.image, jobs, downloads, started)
         if size > _SMALL:
-            _download(wanted.image, source, downloads)
+            _download(wanted.image, source, downloads, layers)
             # If the wifi is the slow part, phones that will not run an image should not get it.
             slowest = min(phone.progress for phone in lacking)
             self.goes_on = wanted.tasks >= len(able) or slowest * wanted.tasks >= 1
@@ -136,12 +136,17 @@ def _builds(source: Upstream, reference: str, platforms: Collection[str]) -> dic
     return {platform: builds[each.digest] for platform, each in chosen.items()}
 
 
-def _download(image: str, source: Upstream, downloads: Mapping[str, SharedDownload]) -> float:
-    """Returns the seconds that it took."""
+def _download(
+    image: str, source: Upstream, downloads: Mapping[str, SharedDownload], sizes: Mapping[str, int]
+) -> float:
+    """Returns the seconds that it took. ``sizes`` are those in the manifest."""
     started = time.monotonic()
     try:
         for digest, download in downloads.items():
             source.download(digest, download)
+            # Python's HTTP client reports no error if the connection ends early.
+            if download.size != sizes[digest]:
+                raise RefusedError(f"a layer has {download.size} instead of {sizes[digest]} bytes")
             download.end(is_whole=True)
     except RefusedError as error:
         echo(f"{image}: {error}")

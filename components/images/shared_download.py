@@ -35,6 +35,11 @@ class SharedDownload:
             self._news.notify_all()
         return len(data)
 
+    @property
+    def size(self) -> int:
+        """How many bytes were written."""
+        return self._size
+
     def end(self, *, is_whole: bool) -> None:
         """Tells the readers that nothing more will come. Only the first call counts."""
         with self._news:

@@ -31,6 +31,10 @@ SECONDS = 20.0
 HUB = "https://registry-1.docker.io"
 # Servers behind Cloudflare may refuse Python's own name.
 _AGENT = "cloudlet"
+RATE_LIMIT = (
+    "limits the pulls of your public address. Write a login for it under cloudlet:logins (for "
+    "Docker Hub: docker.io), use a mirror (cloudlet:engine.registryMirror), or wait some hours"
+)
 
 
 class RefusedError(Exception):
@@ -143,6 +147,8 @@ class Upstream:
         return f"Bearer {answer.get('token') or answer.get('access_token') or ''}"
 
     def _words(self, error: urllib.error.HTTPError) -> str:
+        if error.code == 429:
+            return RATE_LIMIT
         if error.code in (401, 403):
             if self._login is not None:
                 return "refuses the login from cloudlet:logins, or does not have this image"

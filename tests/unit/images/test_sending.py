@@ -208,6 +208,14 @@ def test_a_download_that_breaks_leaves_the_image_to_the_phones(
     assert "shop/web:1: does not have this image" in capsys.readouterr().out
 
 
+def test_a_download_that_ends_early_is_sent_to_no_phone(world, capsys) -> None:
+    world.offer("shop/web:1", b"web")
+    world.hub.blobs[digest_of(b"webamd64")] = b"web"
+    world.send("shop/web:1")
+    assert [phone.loads for phone in world.phones.values()] == [[], [], []]
+    assert "shop/web:1: a layer has 3 instead of 8 bytes" in capsys.readouterr().out
+
+
 def test_with_slow_wifi_the_next_images_go_only_where_they_run(
     world: World, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -123,6 +123,12 @@ def test_a_refused_login_is_told_with_what_to_write(
     assert "wrong" not in str(raised.value)
 
 
+def test_a_registry_that_limits_pulls_is_named_with_the_remedies() -> None:
+    limited = pytest.raises(RefusedError, match=r"limits the pulls .*cloudlet:logins.*mirror")
+    with serving(lambda *_: (429, {}, b"")) as server, limited:
+        Upstream(server.base, "a").get("manifests/1")
+
+
 def test_a_registry_that_hangs_up_without_a_word_is_named_by_what_happened(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
