@@ -10,7 +10,7 @@ import functools
 import os
 import sys
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from typing import Any, ClassVar
+from typing import TYPE_CHECKING, Any, ClassVar
 
 from pulumi.dynamic import DiffResult, ResourceProvider
 
@@ -47,7 +47,15 @@ class Provider(ResourceProvider):
             if name in vars(cls):
                 setattr(cls, name, _in_its_own_words(vars(cls)[name]))
 
-    def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
+    if TYPE_CHECKING:
+        # Any, so that a subclass may take its own TypedDicts (:mod:`.props`).
+        def check(self, _olds: Any, news: Any) -> Any: ...
+        def create(self, props: Any) -> Any: ...
+        def read(self, id_: str, props: Any) -> Any: ...
+        def update(self, _id: str, _olds: Any, _news: Any) -> Any: ...
+        def delete(self, _id: str, _props: Any) -> None: ...
+
+    def diff(self, _id: str, _olds: Any, _news: Any) -> DiffResult:
         changed = changed_keys(_olds, _news, [*self.updates, *self.replaces])
         replaces = [key for key in changed if key in self.replaces]
         if changed:
@@ -55,7 +63,7 @@ class Provider(ResourceProvider):
                 echo_once(line)
         return DiffResult(changes=bool(changed), replaces=replaces, delete_before_replace=True)
 
-    def reasons(self, olds: dict[str, Any], news: dict[str, Any]) -> Iterable[str]:
+    def reasons(self, olds: Any, news: Any) -> Iterable[str]:
         """Lines for the plan with the old and the new value; Pulumi itself shows only the key."""
         if words := ", ".join(plan_words.way(olds.get("phone"), news.get("phone"))):
             yield f"{olds['phone']['name']}: {words}"

@@ -13,7 +13,7 @@ from collections.abc import Generator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
+from typing import Any, NotRequired, TypedDict
 
 import pulumi
 from pulumi.dynamic import (
@@ -27,6 +27,7 @@ from pulumi.dynamic import (
 from pulumi.output import Unknown
 
 from components.dynamic import Provider, changed_keys, echo, echo_once, show
+from components.dynamic.props import HostProps
 from components.project.hints import hint
 from components.remote.ssh import Host, PhoneError, Session, UnreachableError, connect
 from components.remote.tunnel import tunnel
@@ -39,7 +40,7 @@ from .phone_images import free
 from .registry import ONE_AT_A_TIME, Registry, place_of, sweep
 from .registry_api import RegistryApi
 from .registry_container import CONTAINER
-from .registry_place import lost
+from .registry_place import PlaceProps, lost
 
 # A hidden input: whether this is a preview.
 _PREVIEW = "__preview"
@@ -50,35 +51,62 @@ _ROOM_MB = 64
 _EARLIER = 2
 
 
+class _Stored(TypedDict):
+    stack: str
+    service: str
+    repository: str
+    folder: str
+    dockerfile: str
+    ignore: str
+    digest: str  # of the context
+    target: str
+    platforms: list[str]
+    place: PlaceProps  # this and the next two are the registry's
+    phone: HostProps
+    storage: str
+    phones: NotRequired[list[HostProps]]
+
+
+class _Inputs(_Stored):
+    args: dict[str, str]
+    secrets: dict[str, str]
+    logins: NotRequired[dict[str, str]]
+    hidden: list[str]
+
+
+class _Outputs(_Stored):
+    reference: str  # with the digest of what was pushed
+    tag: str
+    earlier: list[str]  # the tags of earlier builds
+
+
 class BuiltImageProvider(Provider):
-    """Inputs: those of :class:`BuiltImageArgs`, and of the registry ``place``, ``phone`` and
-    ``storage``. Outputs ``reference``, with the digest of what was pushed, ``tag``, and
-    ``earlier``: the tags of what it was before."""
+    """The inputs are those of :class:`BuiltImageArgs`."""
 
     updates = ("digest", "platforms", "repository", "storage", "place")
 
-    def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
+    def check(self, _olds: dict[str, Any], news: _Inputs) -> CheckResult:
         if not _olds:
             _plan(news)
-        return CheckResult(news, [])
+        return CheckResult(dict(news), [])
 
-    def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
+    def diff(self, _id: str, _olds: _Outputs, _news: _Inputs) -> DiffResult:
         changed = changed_keys(_olds, _news, self.updates)
         # An unknown value has most often not changed.
         if changes := any(not isinstance(_news[key], Unknown) for key in changed):
             _plan(_news)
         return DiffResult(changes=changes)
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def create(self, props: _Inputs) -> CreateResult:
         return CreateResult(props["repository"], _found(props) or _built(props, []))
 
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+    def update(self, _id: str, _olds: _Outputs, _news: _Inputs) -> UpdateResult:
         before = [_olds["tag"], *_olds["earlier"]]
         made = _built(_news, before[:_EARLIER])
-        free(made["phones"], {_repository(_olds), _repository(made)})
+        free(made["phones"], {_repository(_olds), _repository(_news)})
         return UpdateResult(made)
 
-    def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
+    def read(self, id_: str, props: _Outputs) -> ReadResult:
         wanted = props["reference"].rpartition("@")[2]
         try:
             with _registry(props) as (_, api):
@@ -86,9 +114,11 @@ class BuiltImageProvider(Provider):
         except PhoneError as error:
             echo_once(str(error))
             there = True
-        return ReadResult(id_, props if there else {**props, "digest": "missing in the registry"})
+        return ReadResult(
+            id_, dict(props) if there else {**props, "digest": "missing in the registry"}
+        )
 
-    def delete(self, _id: str, _props: dict[str, Any]) -> None:
+    def delete(self, _id: str, _props: _Outputs) -> None:
         try:
             with ONE_AT_A_TIME, _registry(_props) as (session, api):
                 _sweep(session, api, _props["repository"], [])
@@ -170,7 +200,7 @@ def _plan(news: Mapping[str, Any]) -> None:
     echo_once(f"{news['stack']}: would build {news['service']} for {what}")
 
 
-def _found(props: dict[str, Any]) -> dict[str, Any] | None:
+def _found(props: _Inputs) -> dict[str, Any] | None:
     """The resource's outputs, if the registry has a build of the same files, as after a lost
     state. A new build would have a different digest, and would restart the service."""
     with _registry(props) as (_, api):
@@ -178,14 +208,14 @@ def _found(props: dict[str, Any]) -> dict[str, Any] | None:
     return _outputs(props, digest, []) if digest else None
 
 
-def _outputs(props: dict[str, Any], digest: str | None, earlier: list[str]) -> dict[str, Any]:
+def _outputs(props: _Inputs, digest: str | None, earlier: list[str]) -> dict[str, Any]:
     kept = {key: value for key, value in props.items() if key not in (*_SECRET, _PREVIEW)}
     tag = _tag(props)
     reference = f"{_repository(props)}:{tag}@{digest}"
     return {**kept, "reference": reference, "tag": tag, "earlier": earlier}
 
 
-def _built(props: dict[str, Any], earlier: list[str]) -> dict[str, Any]:
+def _built(props: _Inputs, earlier: list[str]) -> dict[str, Any]:
     """The resource's outputs, once the image is in the registry.
 
     Of the earlier builds, only the tags ``earlier`` stay.
@@ -232,18 +262,18 @@ def _built(props: dict[str, Any], earlier: list[str]) -> dict[str, Any]:
     return _outputs(props, digest, earlier)
 
 
-def _repository(props: Mapping[str, Any]) -> str:
+def _repository(props: _Stored) -> str:
     """The image's name as the phones pull it, with the registry."""
     return f"{place_of(props['place']).images}/{props['repository']}"
 
 
-def _tag(props: Mapping[str, Any]) -> str:
+def _tag(props: _Stored) -> str:
     text = json.dumps([props["digest"], sorted(props["platforms"])])
     return hashlib.sha256(text.encode()).hexdigest()[:12]
 
 
 @contextmanager
-def _registry(props: Mapping[str, Any]) -> Generator[tuple[Session, RegistryApi]]:
+def _registry(props: _Stored) -> Generator[tuple[Session, RegistryApi]]:
     """The registry behind its phone's loopback; raises PhoneError where it does not answer."""
     with ExitStack() as held:
         try:
@@ -266,7 +296,7 @@ def _sweep(session: Session, api: RegistryApi, repository: str, tags: list[str])
         sweep(session)
 
 
-def _failed(props: Mapping[str, Any], host: Host, words: str, refused: str, *, runs: bool) -> str:
+def _failed(props: _Inputs, host: Host, words: str, refused: str, *, runs: bool) -> str:
     """Why the image could not be built or pushed. Also deletes what was pushed so far.
 
     The builder's own message does not say that the phone is full or has died. ``refused`` is the

@@ -7,14 +7,15 @@ all phones of a service ask at the same moment.
 from __future__ import annotations
 
 import time
-from collections.abc import Mapping, Sequence
-from typing import Any
+from collections.abc import Sequence
+from typing import TypedDict
 
 import pulumi
 from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
 from components.compose.image_names import hub_repository
 from components.dynamic import Provider, echo
+from components.dynamic.props import HostProps
 from components.remote.ssh import Host, PhoneError, Session, connect
 from components.services.activity import at_work
 
@@ -23,6 +24,7 @@ from .architecture import builds, choose
 from .registry import Registry, place_of
 from .registry_api import RegistryApi
 from .registry_container import CONTAINER
+from .registry_place import PlaceProps
 
 # We wait for a slow uplink as long as data comes.
 STALL_SECONDS = 60.0
@@ -37,17 +39,24 @@ du -sk .
 """
 
 
+class _Props(TypedDict):
+    reference: str  # with its digest
+    platforms: list[str]  # of the phones
+    place: PlaceProps  # this and the next two are the registry's
+    phone: HostProps
+    storage: str
+
+
 class CachedImageProvider(Provider):
-    """Inputs ``reference`` (with its digest), ``platforms`` (of the phones), and of the registry
-    ``place``, ``phone`` and ``storage``."""
+    """Fills the cache again if it was emptied."""
 
     updates = ("reference", "platforms", "storage")
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def create(self, props: _Props) -> CreateResult:
         _fetch(props)
         return CreateResult(props["reference"], dict(props))
 
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+    def update(self, _id: str, _olds: _Props, _news: _Props) -> UpdateResult:
         _fetch(_news)
         return UpdateResult(dict(_news))
 
@@ -79,7 +88,7 @@ class CachedImage(Resource, module="cloudlet", name="CachedImage"):
         )
 
 
-def _fetch(props: Mapping[str, Any]) -> None:
+def _fetch(props: _Props) -> None:
     name, _, digest = props["reference"].partition("@")
     repository = hub_repository(name)
     # Phones that have the image will not ask the cache.

@@ -9,8 +9,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Mapping
-from typing import Any
+from typing import Any, NotRequired
 
 import pulumi
 from pulumi.dynamic import CreateResult, Resource, UpdateResult
@@ -18,6 +17,7 @@ from pulumi.dynamic import CreateResult, Resource, UpdateResult
 from components.compose.image_names import familiar
 from components.dynamic import Provider, echo, echo_once
 from components.dynamic.memo import once
+from components.dynamic.props import SwarmProps
 from components.project.hints import hint
 from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import PhoneError
@@ -40,19 +40,27 @@ class NowhereError(PhoneError):
     """Neither a registry nor the phone has the image. The text follows after the key's path."""
 
 
-class ImageProvider(Provider):
-    """Inputs ``image``, ``key`` (where it is written), ``auth`` (its registry's login, secret),
-    ``managers``, ``swarm_id``. Outputs ``reference``: with its digest, and ``platforms``.
+class _Inputs(SwarmProps):
+    image: str
+    key: str  # its place in the file
+    auth: NotRequired[str]  # secret, and so no output
+    running: NotRequired[str]
 
-    Fails if nobody has the image, before any service changes.
-    """
+
+class _Outputs(_Inputs):
+    reference: str
+    platforms: list[str]
+
+
+class ImageProvider(Provider):
+    """Fails if nobody has the image, before any service changes."""
 
     updates = ("image", RESTORED)
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def create(self, props: _Inputs) -> CreateResult:
         return CreateResult(props["image"], _as_it_runs(props) or _resolved(props))
 
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+    def update(self, _id: str, _olds: _Outputs, _news: _Inputs) -> UpdateResult:
         if _olds["image"] != _news["image"]:
             return UpdateResult(_resolved(_news))
         recorded = _olds["reference"]
@@ -105,7 +113,7 @@ class Image(Resource, module="cloudlet", name="Image"):
         )
 
 
-def is_lost(props: Mapping[str, Any], reference: str, auth: str) -> bool:
+def is_lost(props: SwarmProps, reference: str, auth: str) -> bool:
     """Whether the registry answers, but no longer has the digest in ``reference``."""
     tagged, _, digest = reference.partition("@")
 
@@ -134,13 +142,13 @@ def _described(manager: Engine, image: str, auth: str) -> dict[str, Any]:
     return json.loads(manager.request("GET", path, {}, headers=sent_with(auth)))
 
 
-def _as_it_runs(props: dict[str, Any]) -> dict[str, Any] | None:
+def _as_it_runs(props: _Inputs) -> dict[str, Any] | None:
     """The outputs for the version that a service runs. The tag may mean a newer one by now."""
-    if not props.get("running"):
+    if not (running := props.get("running")):
         return None
     with manager_of(props) as manager:
-        services = manager.get("/services", filters={"name": [props["running"]]})
-    for spec in (each["Spec"] for each in services if each["Spec"]["Name"] == props["running"]):
+        services = manager.get("/services", filters={"name": [running]})
+    for spec in (each["Spec"] for each in services if each["Spec"]["Name"] == running):
         reference: str = spec["TaskTemplate"]["ContainerSpec"]["Image"]
         if familiar(reference.partition("@")[0]) == familiar(props["image"]):
             found = _resolved({**props, "image": reference})
@@ -148,7 +156,7 @@ def _as_it_runs(props: dict[str, Any]) -> dict[str, Any] | None:
     return None
 
 
-def _resolved(props: dict[str, Any]) -> dict[str, Any]:
+def _resolved(props: _Inputs) -> dict[str, Any]:
     tagged = familiar(props["image"])
     kept = {key: value for key, value in props.items() if key != "auth"}
     try:
@@ -160,7 +168,7 @@ def _resolved(props: dict[str, Any]) -> dict[str, Any]:
     return {**kept, **found}
 
 
-def _ask(props: dict[str, Any], tagged: str) -> dict[str, Any]:
+def _ask(props: _Inputs, tagged: str) -> dict[str, Any]:
     pinned = "@" in tagged
     auth = props.get("auth", "")
     with manager_of(props) as manager:

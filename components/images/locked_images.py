@@ -5,7 +5,7 @@ Swarm would accept a lost digest, and its tasks would fail for minutes with "No 
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from typing import Any
@@ -14,6 +14,7 @@ import pulumi
 from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
 from components.dynamic import Provider, echo_once
+from components.dynamic.props import HostProps, SwarmProps
 from components.project.hints import hint
 from components.remote.engine_api import engine
 from components.remote.ssh import Host, PhoneError
@@ -25,16 +26,21 @@ from .image import RESTORED, is_lost
 AT_ONCE = 8
 
 
+class _Inputs(SwarmProps):
+    images: list[str]  # with their digests; the only output
+    logins: list[str]  # one for each image (secret)
+    phones: list[HostProps]
+
+
 class LockedImagesProvider(Provider):
-    """Inputs: ``images``, with their digests; ``logins``, one for each image, secret; ``phones``,
-    hosts' properties; ``managers``, ``swarm_id``."""
+    """Checks again when the images change, and after a restore."""
 
     updates = ("images", RESTORED)
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def create(self, props: _Inputs) -> CreateResult:
         return CreateResult("locked-images", _checked(props))
 
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+    def update(self, _id: str, _olds: object, _news: _Inputs) -> UpdateResult:
         return UpdateResult(_checked(_news))
 
 
@@ -55,7 +61,7 @@ class LockedImages(Resource, module="cloudlet", name="LockedImages"):
         super().__init__(LockedImagesProvider(), name, {**inputs, **access.to_inputs()}, opts)
 
 
-def _checked(props: Mapping[str, Any]) -> dict[str, Any]:
+def _checked(props: _Inputs) -> dict[str, Any]:
     with ThreadPoolExecutor(AT_ONCE) as pool:
         lines = list(pool.map(partial(_problem, props), props["images"], props["logins"]))
     if any(lines):
@@ -63,7 +69,7 @@ def _checked(props: Mapping[str, Any]) -> dict[str, Any]:
     return {"images": props["images"]}
 
 
-def _problem(props: Mapping[str, Any], reference: str, login: str) -> str:
+def _problem(props: _Inputs, reference: str, login: str) -> str:
     if not is_lost(props, reference, login):
         return ""
     lost = f"lock: the registry no longer has {reference}"

@@ -6,7 +6,7 @@ swarm runs anything, and stay with its volume.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from dataclasses import dataclass
 from threading import Lock
 from typing import Any
@@ -15,6 +15,8 @@ import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, ReadResult, Resource, UpdateResult
 
 from components.dynamic import Provider, echo, echo_once, repair_hint, run_script
+from components.dynamic.props import HostProps
+from components.project.arguments import check_range
 from components.project.hints import hint
 from components.remote.engine_api import Engine, EngineError, engine, failure_in
 from components.remote.ssh import Host, PhoneError, Session, UnreachableError, connect
@@ -24,7 +26,7 @@ from components.services.convergence import log_lines
 from .registry_api import RegistryApi
 from .registry_container import CONTAINER, VOLUME, stop, uninstall
 from .registry_place import RegistryPlace, lost
-from .registry_spec import IMAGE, MARK, container, copy_login, place_of
+from .registry_spec import IMAGE, MARK, ContainerProps, container, copy_login, place_of
 from .upstream import HUB
 
 # The time to pull the registry's image over a phone's wifi.
@@ -43,35 +45,38 @@ _SERVES = "yes"
 _LAST_LINES = 5
 
 
+class _Props(ContainerProps):
+    phone: HostProps
+    serves: str  # _SERVES as an input; a refresh writes why the registry does not serve
+
+
 class RegistryProvider(Provider):
-    """Inputs ``name`` (the phone's), ``phone`` (a host's properties), ``address``, ``port``,
-    ``cache_mb``, ``upstream``, ``serves``, and ``login`` (secret) if the upstream wants one. Output
-    ``storage``: a new value means that the registry is empty."""
+    """The output ``storage`` gets a new value whenever the registry is empty."""
 
     updates = ("phone", "port", "cache_mb", "upstream", "serves", "login")
     replaces = ("name",)
 
-    def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
+    def diff(self, _id: str, _olds: _Props, _news: _Props) -> DiffResult:
         if _olds["serves"] != _news["serves"]:
             what = f"{_news['name']}: the lab's registry {_olds['serves']}"
             echo_once(f"{what}; {repair_hint()}")
         return super().diff(_id, _olds, _news)
 
-    def reasons(self, olds: dict[str, Any], news: dict[str, Any]) -> Iterable[str]:
+    def reasons(self, olds: _Props, news: _Props) -> Iterable[str]:
         if olds["name"] != news["name"]:
             return [f"the lab's registry: {olds['name']} → {news['name']}"]
         return super().reasons(olds, news)
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def create(self, props: _Props) -> CreateResult:
         return CreateResult(
             props["name"], {**props, "storage": _ensure(props, anew="login" in props)}
         )
 
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+    def update(self, _id: str, _olds: _Props, _news: _Props) -> UpdateResult:
         anew = _olds.get("login") != _news.get("login")
         return UpdateResult({**_news, "storage": _ensure(_news, anew=anew)})
 
-    def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
+    def read(self, id_: str, props: _Props) -> ReadResult:
         try:
             with connect(Host.from_inputs(props["phone"])) as session:
                 client = Engine(session)
@@ -88,7 +93,7 @@ class RegistryProvider(Provider):
             seen = {}
         return ReadResult(id_, {**props, **seen})
 
-    def delete(self, _id: str, _props: dict[str, Any]) -> None:
+    def delete(self, _id: str, _props: _Props) -> None:
         try:
             with engine(Host.from_inputs(_props["phone"])) as client:
                 uninstall(client)
@@ -105,17 +110,21 @@ class RegistryProvider(Provider):
 
 @dataclass(frozen=True, kw_only=True)
 class RegistryArgs:
-    """``phone`` is a host's properties; ``cache_mb`` limits the size of the cache.
-
-    ``upstream`` is the registry that it caches; ``None`` means Docker Hub. ``login`` (secret, may
-    be empty) is for the upstream, as the text of ``X-Registry-Auth``.
-    """
+    """The arguments of :class:`Registry`. Raises ValueError for a port out of range."""
 
     place: RegistryPlace
+    """The phone's name and address, and the first of three ports."""
     phone: pulumi.Input[dict[str, Any]]
+    """``Phone.host`` of that phone."""
     cache_mb: int
+    """The largest size of the cache."""
     upstream: str | None = None
+    """The URL of the registry that is cached; ``None`` means Docker Hub."""
     login: pulumi.Input[str] = ""
+    """The header ``X-Registry-Auth`` for the upstream (secret); empty for none."""
+
+    def __post_init__(self) -> None:
+        check_range("RegistryArgs.place.port", self.place.port, 1024, 65533)
 
 
 class Registry(Resource, module="cloudlet", name="Registry"):
@@ -177,7 +186,7 @@ def pull(client: Engine, image: str, tag: str, auth: str = "") -> str:
         return error.reason
 
 
-def _ensure(props: Mapping[str, Any], *, anew: bool) -> str:
+def _ensure(props: _Props, *, anew: bool) -> str:
     """Makes the registry run with these properties, and returns the name of its storage.
 
     ``anew``: replace it even if it seems right, because nobody can see its login.
@@ -203,7 +212,7 @@ def _name_servers(session: Session) -> list[str]:
     return run_script(session, "name_servers.sh", root=False).split()
 
 
-def _state(client: Engine, props: Mapping[str, Any], name_servers: list[str]) -> str:
+def _state(client: Engine, props: _Props, name_servers: list[str]) -> str:
     """Whether the registry works as wanted, or the reason why not."""
     try:
         found = client.get(f"/containers/{CONTAINER}/json")
@@ -245,9 +254,7 @@ def _remedy(reason: str, else_: str) -> str:
     return f"{what}, or write a different phone into cloudlet:registry"
 
 
-def _start(
-    session: Session, client: Engine, props: Mapping[str, Any], name_servers: list[str]
-) -> None:
+def _start(session: Session, client: Engine, props: _Props, name_servers: list[str]) -> None:
     asked = container(props)
     # The mark does not include them: they belong to the network, not to the lab's settings.
     asked["HostConfig"]["Dns"] = name_servers

@@ -5,13 +5,21 @@ from __future__ import annotations
 import hashlib
 import re
 from dataclasses import dataclass
-from typing import Any
+from typing import TypedDict
 
 from components.compose.image_names import is_repository
 from components.project.hints import hint
 
 # The registry uses so many ports, one after the other.
 PORTS = 3
+
+
+class PlaceProps(TypedDict):
+    """A :class:`RegistryPlace` in the state; ``name`` is the phone's."""
+
+    name: str
+    address: str
+    port: float
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -23,7 +31,7 @@ class RegistryPlace:
     address: str
     port: int
 
-    def to_inputs(self) -> dict[str, Any]:
+    def to_inputs(self) -> PlaceProps:
         """Properties of a dynamic resource."""
         return {"name": self.phone, "address": self.address, "port": self.port}
 

@@ -6,15 +6,14 @@ import hashlib
 import io
 import json
 import tarfile
-from collections.abc import Mapping
-from typing import Any
+from typing import Any, NotRequired
 
 from components.remote import shell
 from components.remote.ssh import PhoneError, Session
 
 from .registry_container import CONTAINER, VOLUME
 from .registry_login import read
-from .registry_place import RegistryPlace
+from .registry_place import PlaceProps, RegistryPlace
 
 IMAGE = "registry:2"
 MARK = "cloudlet.registry"
@@ -27,12 +26,20 @@ UPSTREAM=$with_login
 """
 
 
-def place_of(props: Mapping[str, Any]) -> RegistryPlace:
+class ContainerProps(PlaceProps):
+    """The inputs of the resource ``Registry`` that decide its container."""
+
+    cache_mb: float
+    upstream: str
+    login: NotRequired[str]  # secret
+
+
+def place_of(props: PlaceProps) -> RegistryPlace:
     """The registry's place, from a resource's properties."""
     return RegistryPlace(phone=props["name"], address=props["address"], port=int(props["port"]))
 
 
-def container(props: Mapping[str, Any]) -> dict[str, Any]:
+def container(props: ContainerProps) -> dict[str, Any]:
     """The request to Docker that makes the container."""
     place = place_of(props)
     environment = {

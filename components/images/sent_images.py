@@ -7,12 +7,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
-from typing import Any
+from typing import Any, TypedDict
 
 import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, Resource, UpdateResult
 
 from components.dynamic import Provider, echo_once
+from components.dynamic.props import HostProps
 from components.pulumi_compat import recorded_inputs
 from components.remote.logins import connect
 from components.remote.ssh import Host, PhoneError
@@ -27,34 +28,49 @@ from .wanted import Wanted
 _WAY = 'ip route get "$(echo "${SSH_CONNECTION%% *}" | cut -d % -f 1)"'
 
 
-class SentImagesProvider(Provider):
-    """Inputs ``images`` (:class:`Wanted`, without its login), ``logins`` (secret, by image),
-    ``phones`` (hosts' properties) and ``mirror`` (the lab's, or empty)."""
+class _Image(TypedDict):
+    image: str
+    phones: list[str]
+    tasks: float
 
-    def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
+
+class _Outputs(TypedDict):
+    images: list[_Image]
+
+
+class _Inputs(_Outputs):
+    logins: dict[str, str]  # by image (secret)
+    phones: list[HostProps]
+    mirror: str  # the lab's, or empty
+
+
+class SentImagesProvider(Provider):
+    """Sends only images that are new in the lab."""
+
+    def diff(self, _id: str, _olds: _Outputs, _news: _Inputs) -> DiffResult:
         more = _more(_olds, _news)
         if more:
             names = ", ".join(each["image"] for each in more)
             echo_once(f"images: your computer sends {names} to phones that lack it")
         return DiffResult(changes=bool(more))
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def create(self, props: _Inputs) -> CreateResult:
         _send(props, [each for each in props["images"] if each["phones"]])
         return CreateResult("images", _kept(props))
 
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+    def update(self, _id: str, _olds: _Outputs, _news: _Inputs) -> UpdateResult:
         _send(_news, _more(_olds, _news))
         return UpdateResult(_kept(_news))
 
 
-def _more(olds: Mapping[str, Any], news: Mapping[str, Any]) -> list[dict[str, Any]]:
+def _more(olds: _Outputs, news: _Inputs) -> list[_Image]:
     """Images that are new in the lab. If only more tasks are to run an image, phones pull it."""
     # The outputs lack images that came when there was nothing to send.
     known = {each["image"] for each in (recorded_inputs() or olds)["images"]}
     return [each for each in news["images"] if each["phones"] and each["image"] not in known]
 
 
-def _kept(props: dict[str, Any]) -> dict[str, Any]:
+def _kept(props: _Inputs) -> dict[str, Any]:
     return {"images": props["images"]}
 
 
@@ -88,7 +104,7 @@ class SentImages(Resource, module="cloudlet", name="SentImages"):
         )
 
 
-def _send(props: Mapping[str, Any], images: Sequence[Mapping[str, Any]]) -> None:
+def _send(props: _Inputs, images: Sequence[_Image]) -> None:
     names = [each["image"] for each in images]
     arrivals.expect(names)
     hosts = [Host.from_inputs(each) for each in props["phones"]]

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any
 
 from components.dynamic import echo
+from components.dynamic.props import SwarmProps
 from components.project.hints import hint
 from components.remote.engine_api import Engine, EngineError, engine
 from components.remote.ssh import Host, PhoneError
@@ -25,7 +25,7 @@ JOIN_SECONDS = 60.0
 BACK_SECONDS = 60.0
 
 
-def join(host: Host, props: dict[str, Any], manager: Engine) -> str:
+def join(host: Host, props: SwarmProps, manager: Engine, *, address: str, role: str) -> str:
     """Joins the phone, if it is not a member yet. Returns its node id.
 
     Raises:
@@ -42,9 +42,9 @@ def join(host: Host, props: dict[str, Any], manager: Engine) -> str:
             phone,
             {
                 "ListenAddr": LISTEN,
-                "AdvertiseAddr": props["address"],
+                "AdvertiseAddr": address,
                 "RemoteAddrs": _remote_addresses(manager),
-                "JoinToken": tokens["Manager" if props["role"] == "manager" else "Worker"],
+                "JoinToken": tokens["Manager" if role == "manager" else "Worker"],
             },
         )
         node_id = ""
@@ -122,9 +122,7 @@ def remove_twins(manager: Engine, node_id: str, name: str) -> None:
             echo(f"{name}: removed its old entry {twin_id} from the managers' list")
 
 
-def _leave_old_swarm(
-    host: Host, phone: Engine, state: dict[str, Any], props: dict[str, Any]
-) -> None:
+def _leave_old_swarm(host: Host, phone: Engine, state: dict[str, Any], props: SwarmProps) -> None:
     if state["ControlAvailable"] and not is_ours(state, props):
         other = cluster_id(state)
         named = f" ({other})" if other else ""
@@ -136,7 +134,7 @@ def _leave_old_swarm(
     phone.post("/swarm/leave", force=True)
 
 
-def is_ours(state: dict[str, Any], props: Mapping[str, Any]) -> bool:
+def is_ours(state: dict[str, Any], props: SwarmProps) -> bool:
     """Whether a member belongs to our swarm.
 
     A worker, and a manager without a majority, do not know the swarm's id, but its managers.

@@ -7,28 +7,33 @@ phones that are not managers yet, and is renewed only when few managers are left
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
-from typing import Any
+from collections.abc import Collection, Sequence
+from typing import Any, TypedDict
 
 import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, Resource, UpdateResult
 from pulumi.output import Unknown
 
 from components.dynamic import Provider, echo_once
+from components.dynamic.props import ManagerProps
 from components.remote.swarm_api import set_known_managers
 
 # One must answer, and one may be off.
 ENOUGH = 2
 
 
-class KnownManagersProvider(Provider):
-    """Inputs ``hosts``: managers and some other phones; ``managers``: the names of the managers.
-    Output ``hosts``: the record."""
+class _Props(TypedDict):
+    hosts: list[ManagerProps]  # as an output, the record
+    managers: list[str]  # by name
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+
+class KnownManagersProvider(Provider):
+    """Renews the record only when it is outdated."""
+
+    def create(self, props: _Props) -> CreateResult:
         return CreateResult("managers", dict(props))
 
-    def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
+    def diff(self, _id: str, _olds: _Props, _news: _Props) -> DiffResult:
         set_known_managers(_olds["hosts"])
         worn = is_outdated(_olds["hosts"], _news["hosts"], _news["managers"])
         if worn:
@@ -38,7 +43,7 @@ class KnownManagersProvider(Provider):
             )
         return DiffResult(changes=worn)
 
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+    def update(self, _id: str, _olds: _Props, _news: _Props) -> UpdateResult:
         hosts = renewed(_olds["hosts"], _news["hosts"])
         set_known_managers(hosts)
         return UpdateResult({**_news, "hosts": hosts})
@@ -66,7 +71,7 @@ class KnownManagers(Resource, module="cloudlet", name="KnownManagers"):
 
 
 def is_outdated(
-    recorded: Sequence[Mapping[str, Any]], configured: Sequence[Any], managers: Collection[str]
+    recorded: Sequence[ManagerProps], configured: Sequence[Any], managers: Collection[str]
 ) -> bool:
     """Whether too few of the recorded phones are still managers at their recorded address.
 
@@ -80,8 +85,8 @@ def is_outdated(
 
 
 def renewed(
-    recorded: Sequence[Mapping[str, Any]], configured: Sequence[Mapping[str, Any]]
-) -> list[Mapping[str, Any]]:
+    recorded: Sequence[ManagerProps], configured: Sequence[ManagerProps]
+) -> list[ManagerProps]:
     """The configured managers, then the old ones, which manage until the new ones do."""
     names = {host["name"] for host in configured}
     return [*configured, *(host for host in recorded if host["name"] not in names)]

@@ -9,7 +9,7 @@ import time
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from ipaddress import IPv4Address
-from typing import Any, TypeVar
+from typing import Any, NotRequired, TypeVar
 
 import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, ReadResult, Resource, UpdateResult
@@ -17,6 +17,7 @@ from pulumi.dynamic import CreateResult, DiffResult, ReadResult, Resource, Updat
 from components.compose.names import DRAINED_LABEL
 from components.dynamic import Provider, echo, echo_once, plan_words
 from components.dynamic.memo import once
+from components.dynamic.props import HostProps, SwarmProps
 from components.phones.survey import outdated, recent
 from components.remote.engine_api import Engine, NoLeaderError, NotManagerError
 from components.remote.host_cache import remember
@@ -50,23 +51,30 @@ HANDOVER_SECONDS = 7.0
 LIST_SECONDS = 5.0
 
 
-class MembershipProvider(Provider):
-    """Inputs ``phone``, ``address``, ``managers``, ``swarm_id``, ``role``, ``availability``,
-    ``labels``, ``leaders`` and ``state``: what it is to be. The resource's id is the node's.
+class _Props(SwarmProps):
+    phone: HostProps
+    address: str
+    role: str
+    availability: str
+    labels: dict[str, str]
+    leaders: list[str]  # the names of the managers in the lab's file
+    state: NotRequired[str]  # READY as an input; a refresh may find DOWN or LEFT
 
-    The keys are as the first release stored them: ``managers`` are the phones to ask for a manager,
-    ``leaders`` the names of the managers in the lab's file.
-    """
+
+class MembershipProvider(Provider):
+    """The resource's id is the node's."""
 
     updates = ("phone", "managers", "role", "availability", "labels", "state")
     replaces = ("swarm_id", "address")
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def create(self, props: _Props) -> CreateResult:
         remember(props["phone"])
         host = Host.from_inputs(props["phone"])
 
         def join(manager: Engine) -> str:
-            node_id = joining.join(host, props, manager)
+            node_id = joining.join(
+                host, props, manager, address=props["address"], role=props["role"]
+            )
             joining.remove_twins(manager, node_id, host.name)
             _set_spec(manager, node_id, host.name, props)
             unlisted.end_votes(manager, hosts_of(props), props["swarm_id"])
@@ -77,7 +85,7 @@ class MembershipProvider(Provider):
         outdated(host)
         return CreateResult(node_id, dict(props))
 
-    def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
+    def diff(self, _id: str, _olds: _Props, _news: _Props) -> DiffResult:
         remember(_news["phone"])
         if _olds["address"] != _news["address"]:
             echo_once(
@@ -90,7 +98,7 @@ class MembershipProvider(Provider):
             result.replaces = [*(result.replaces or ()), "state"]
         return result
 
-    def reasons(self, olds: dict[str, Any], news: dict[str, Any]) -> Iterable[str]:
+    def reasons(self, olds: _Props, news: _Props) -> Iterable[str]:
         yield from super().reasons(olds, news)
         name = olds["phone"]["name"]
         if words := ", ".join(plan_words.member(olds, news)):
@@ -98,11 +106,11 @@ class MembershipProvider(Provider):
         if olds.get("state") == DOWN:
             yield f"{name}: down in the swarm → ready"
 
-    def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
+    def read(self, id_: str, props: _Props) -> ReadResult:
         host = Host.from_inputs(props["phone"])
         listed = once(("nodes", props["swarm_id"]), lambda: _listed(props), LIST_SECONDS)
         if listed is None:
-            return ReadResult(id_, props)
+            return ReadResult(id_, dict(props))
         node = listed.get(id_)
         elsewhere = _belongs_elsewhere(host, id_)
         if node is None:
@@ -131,7 +139,7 @@ class MembershipProvider(Provider):
         }
         return ReadResult(id_, {**props, **seen})
 
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+    def update(self, _id: str, _olds: _Props, _news: _Props) -> UpdateResult:
         host = Host.from_inputs(_news["phone"])
 
         def change(manager: Engine) -> None:
@@ -144,7 +152,7 @@ class MembershipProvider(Provider):
         _through_a_manager(_news, change)
         return UpdateResult(dict(_news))
 
-    def delete(self, _id: str, _props: dict[str, Any]) -> None:
+    def delete(self, _id: str, _props: _Props) -> None:
         host = Host.from_inputs(_props["phone"])
         try:
             # If this fails halfway, the next run continues.
@@ -195,7 +203,7 @@ class Membership(Resource, module="cloudlet", name="Membership"):
         )
 
 
-def _through_a_manager(props: dict[str, Any], work: Callable[[Engine], T]) -> T:
+def _through_a_manager(props: _Props, work: Callable[[Engine], T]) -> T:
     """Runs ``work`` with a manager, and again with another one if the managers change meanwhile.
 
     Other phones join and leave in the same run. So the manager that we talk to may become a worker,
@@ -219,7 +227,7 @@ def _through_a_manager(props: dict[str, Any], work: Callable[[Engine], T]) -> T:
             time.sleep(ELECTION_LOOK_SECONDS)
 
 
-def _remove(manager: Engine, node_id: str, host: Host, props: dict[str, Any]) -> None:
+def _remove(manager: Engine, node_id: str, host: Host, props: _Props) -> None:
     if not leaving.is_last_manager(manager, node_id):
         gone = props.get("state") == LEFT
         leaving.remove(manager, node_id, host, props["swarm_id"], gone=gone)
@@ -227,7 +235,7 @@ def _remove(manager: Engine, node_id: str, host: Host, props: dict[str, Any]) ->
         await_tasks(manager)
 
 
-def _set_spec(manager: Engine, node_id: str, name: str, props: dict[str, Any]) -> None:
+def _set_spec(manager: Engine, node_id: str, name: str, props: _Props) -> None:
     def change(spec: dict[str, Any]) -> None:
         before: dict[str, str] = spec.get("Labels") or {}
         labels = {**props["labels"], **volume_labels(spec)}
@@ -243,7 +251,7 @@ def _set_spec(manager: Engine, node_id: str, name: str, props: dict[str, Any]) -
         leaving.demote(manager, node_id, name, props["swarm_id"], staying=props["leaders"])
 
 
-def _listed(props: dict[str, Any]) -> dict[str, dict[str, Any]] | None:
+def _listed(props: _Props) -> dict[str, dict[str, Any]] | None:
     """The managers' list, shared by all memberships that are read at this time; ``None`` without
     one."""
     try:

@@ -7,12 +7,13 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any
+from typing import Any, NotRequired, cast
 
 import pulumi
 from pulumi.dynamic import CheckResult, CreateResult, Resource
 
 from components.dynamic import Provider, echo_once, lab_lock
+from components.dynamic.props import HostProps, SwarmProps
 from components.dynamic.revisions import LINEAGE, newest
 from components.pulumi_compat import recorded_inputs
 from components.remote.ssh import Host, PhoneError
@@ -24,23 +25,25 @@ from . import joining, leaving
 PARALLEL = 32
 
 
+class _Inputs(SwarmProps):
+    phones: list[HostProps]  # all members
+    taken_over: NotRequired[list[str]]
+    lineage: NotRequired[str]
+
+
 class SwarmEndProvider(Provider):
-    """Inputs ``phones`` (the properties of every member's host), ``managers``, ``swarm_id`` and
-    ``taken_over``.
+    """A change of the inputs is in no plan, because it changes nothing in the lab. Pulumi records
+    new inputs all the same."""
 
-    A change of them is in no plan, because it changes nothing in the lab. Pulumi records new inputs
-    all the same.
-    """
-
-    def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
+    def check(self, _olds: dict[str, Any], news: _Inputs) -> CheckResult:
         """Adds the state's lineage, because a destroy does not ask the roll call."""
         return CheckResult({**news, LINEAGE: lab_lock.lineage() or _olds.get(LINEAGE, "")}, [])
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def create(self, props: _Inputs) -> CreateResult:
         return CreateResult("end", dict(props))
 
-    def delete(self, _id: str, _props: dict[str, Any]) -> None:
-        props = {**_props, **recorded_inputs()}
+    def delete(self, _id: str, _props: _Inputs) -> None:
+        props = cast(_Inputs, {**_props, **recorded_inputs()})
         last = newest(lab_lock.hold(hosts_of(props)))
         if last and props.get(LINEAGE) not in (None, "", last.lineage):
             lab_lock.refuse_old_state(last)
@@ -90,7 +93,7 @@ class SwarmEnd(Resource, module="cloudlet", name="SwarmEnd"):
         return pulumi.Output.from_input(decide())
 
 
-def _stop_tasks(props: Mapping[str, Any], hosts: Sequence[Host]) -> str:
+def _stop_tasks(props: _Inputs, hosts: Sequence[Host]) -> str:
     """Stops all tasks in order, because a phone that leaves would kill them. Returns the name of
     the swarm's leader, or nothing."""
     try:

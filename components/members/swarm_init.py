@@ -5,13 +5,17 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
-from typing import Any
+from ipaddress import IPv4Network
+from typing import Any, NotRequired, TypedDict
 
 import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, ReadResult, Resource, UpdateResult
 
+from components.compose.units import SECOND
 from components.dial import ELECTION_SECONDS, WAYS_OUT
 from components.dynamic import Provider, echo, echo_once, plan_words
+from components.dynamic.props import ManagerProps
+from components.project.arguments import check_range
 from components.project.hints import hint
 from components.remote.engine_api import Engine, engine
 from components.remote.ssh import Host, PhoneError
@@ -29,6 +33,7 @@ from components.remote.swarm_api import (
 from . import quorum, taking_over
 
 RENEWAL_SECONDS = 60.0
+_HOUR = 3600 * SECOND
 MANAGERS_THAT_BEAR_A_LOSS = 3
 # This label marks swarms that cloudlet made or took over. It deletes no other swarm.
 OURS = "cloudlet.swarm"
@@ -42,19 +47,30 @@ FOR_LIFE = {
 
 @dataclass(frozen=True, kw_only=True)
 class SwarmSettings:
-    """``address_pool`` in CIDR form; times in nanoseconds, as in Docker's API.
+    """Raises ValueError for a value that Docker would refuse. Times are in nanoseconds, as in
+    Docker's API. Only they and ``token_epoch`` can change in a swarm that exists."""
 
-    ``data_path_port`` is a UDP port. A new number in ``token_epoch`` gives new join tokens.
-    """
+    address_pool: str = "10.20.0.0/16"
+    """The range of addresses for overlay networks."""
+    address_pool_mask: int = 24
+    """The prefix length of each overlay network."""
+    certificate_expiry: int = 8760 * _HOUR
+    """How long a node's certificate is valid."""
+    heartbeat: int = 5 * SECOND
+    """After three missing heartbeats, Swarm starts a phone's tasks on other phones."""
+    data_path_port: int = 4789
+    """The UDP port of overlay networks; ``PhoneArgs`` must have the same."""
+    token_epoch: int = 0
+    """A new number gives new join tokens."""
 
-    address_pool: str
-    address_pool_mask: int
-    certificate_expiry: int
-    heartbeat: int
-    data_path_port: int
-    token_epoch: int
+    def __post_init__(self) -> None:
+        shortest = IPv4Network(self.address_pool).prefixlen
+        check_range("SwarmSettings.address_pool_mask", self.address_pool_mask, shortest, 29)
+        check_range("SwarmSettings.certificate_expiry", self.certificate_expiry, _HOUR, 2**63 - 1)
+        check_range("SwarmSettings.heartbeat", self.heartbeat, SECOND, _HOUR)
+        check_range("SwarmSettings.data_path_port", self.data_path_port, 1024, 49151)
 
-    def to_inputs(self) -> dict[str, Any]:
+    def to_inputs(self) -> _Settings:
         return {
             "address_pool": self.address_pool,
             "address_pool_mask": self.address_pool_mask,
@@ -65,16 +81,34 @@ class SwarmSettings:
         }
 
 
+class _Settings(TypedDict):
+    address_pool: str
+    address_pool_mask: float
+    certificate_expiry: str
+    heartbeat: str
+    data_path_port: float
+
+
+class _Inputs(TypedDict):
+    managers: list[ManagerProps]  # the phones through which to reach the swarm
+    leaders: list[str]  # the names of the managers in the lab's file
+    settings: _Settings
+    token_epoch: float
+    members: NotRequired[taking_over.Members]
+    services: NotRequired[list[str]]
+
+
+class _Outputs(_Inputs):
+    reachability: NotRequired[dict[str, str]]  # of each manager, at the last refresh
+    taken_over: NotRequired[list[str]]  # the stacks that ran before this resource
+
+
 class SwarmInitProvider(Provider):
-    """Inputs ``managers`` (phones through which to reach the swarm, each with its ``address``),
-    ``leaders`` (the names of the managers in the lab's file), ``settings``, ``token_epoch``,
-    and ``members`` and ``services`` for :mod:`taking_over`. Outputs ``reachability``: how a manager
-    saw each manager at the last refresh; ``taken_over``: the stacks that ran before this
-    resource."""
+    """Makes a swarm, or takes over the one that runs."""
 
     updates = ("managers", "settings", "token_epoch")
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def create(self, props: _Inputs) -> CreateResult:
         managers = [host for host in props["managers"] if host["name"] in props["leaders"]]
         hosts = [Host.from_inputs(manager) for manager in managers]
         addresses = [manager["address"] for manager in managers]
@@ -86,27 +120,27 @@ class SwarmInitProvider(Provider):
             stacks = _take_over(client, props) if found else []
             return CreateResult(swarm_id, {**props, **_tokens(client), "taken_over": stacks})
 
-    def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
+    def diff(self, _id: str, _olds: _Outputs, _news: _Inputs) -> DiffResult:
         _refuse_what_is_for_life(_olds["settings"], _news["settings"])
         _refuse_loss_of_majority(_olds.get("reachability") or {}, _news["leaders"])
         return super().diff(_id, _olds, _news)
 
-    def reasons(self, olds: dict[str, Any], news: dict[str, Any]) -> Iterable[str]:
+    def reasons(self, olds: _Outputs, news: _Inputs) -> Iterable[str]:
         for words in plan_words.settings(olds["settings"], news["settings"]):
             yield f"swarm: {words}"
         if olds.get("token_epoch", news["token_epoch"]) != news["token_epoch"]:
             yield "swarm: tokenEpoch changed, so both join tokens are replaced"
 
-    def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
+    def read(self, id_: str, props: _Outputs) -> ReadResult:
         try:
             with any_manager(hosts_of(props), id_) as client:
                 seen = {"reachability": managers_seen(client), **_tokens(client)}
         except PhoneError as error:
             echo_once(str(error))
-            return ReadResult(id_, props)
+            return ReadResult(id_, dict(props))
         return ReadResult(id_, {**props, **seen})
 
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+    def update(self, _id: str, _olds: _Outputs, _news: _Inputs) -> UpdateResult:
         rotate = _news["token_epoch"] != _olds.get("token_epoch", _news["token_epoch"])
         with any_manager(hosts_of(_news), _id) as client:
             swarm = client.get("/swarm")
@@ -120,7 +154,7 @@ class SwarmInitProvider(Provider):
             kept = {key: _olds.get(key) for key in ("reachability", "taken_over")}
             return UpdateResult({**_news, **kept, **_tokens(client)})
 
-    def delete(self, _id: str, _props: dict[str, Any]) -> None:
+    def delete(self, _id: str, _props: _Outputs) -> None:
         silent: list[str] = []
         left = False
         for host in hosts_of(_props):
@@ -248,11 +282,11 @@ def _existing(hosts: Mapping[str, Host]) -> str:
     return next(iter(found.values()), "")
 
 
-def _take_over(manager: Engine, props: Mapping[str, Any]) -> list[str]:
+def _take_over(manager: Engine, props: _Inputs) -> list[str]:
     """Gives a running swarm the lab's settings, and returns the names of its stacks."""
     swarm, settings = manager.get("/swarm"), props["settings"]
     if OURS not in (swarm["Spec"].get("Labels") or ()):
-        taking_over.check_made_by_hand(manager, props["members"])
+        taking_over.check_made_by_hand(manager, props.get("members", {}))
     # The phones' firewalls open this port only. A different address pool does no harm.
     _refuse_what_is_for_life({"data_path_port": swarm["DataPathPort"]}, settings)
     echo(f"{manager.phone}: taking over the running swarm {swarm['ID']}")
@@ -262,7 +296,7 @@ def _take_over(manager: Engine, props: Mapping[str, Any]) -> list[str]:
         spec.update(_spec(settings, spec), Labels=labels | {OURS: "true"})
 
     update_spec(manager, "/swarm", change)
-    return taking_over.survey(manager, props["members"], props.get("services"))
+    return taking_over.survey(manager, props.get("members", {}), props.get("services"))
 
 
 def _managing(hosts: Mapping[str, Host]) -> dict[str, dict[str, Any]]:
@@ -291,7 +325,7 @@ def _may_elect(
     )
 
 
-def _initialise(host: Host, address: str, settings: dict[str, Any]) -> str:
+def _initialise(host: Host, address: str, settings: _Settings) -> str:
     with engine(host) as client:
         taking_over.refuse_worker(client)
         client.post(
@@ -332,7 +366,7 @@ def _renew_certificate(client: Engine) -> None:
         )
 
 
-def _spec(settings: dict[str, Any], current: dict[str, Any]) -> dict[str, Any]:
+def _spec(settings: _Settings, current: dict[str, Any]) -> dict[str, Any]:
     return {
         "Orchestration": {**current.get("Orchestration", {}), "TaskHistoryRetentionLimit": 1},
         "Dispatcher": {"HeartbeatPeriod": int(settings["heartbeat"])},

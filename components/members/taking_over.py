@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from typing import Any
+from typing import Any, TypedDict
+
+import pulumi
 
 from components.compose.names import NAMESPACE_LABEL
 from components.dynamic import echo
@@ -11,9 +13,16 @@ from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import name_of, nodes_by_id, swarm_state
 
-# By name in the lab's file: the phone's ``address`` and ``labels``.
-Members = Mapping[str, Mapping[str, Any]]
 _KINDS = ("services", "networks", "secrets", "configs")
+
+
+class _Member(TypedDict):
+    address: pulumi.Input[str]
+    labels: dict[str, str]
+
+
+# By the phone's name in the lab's file.
+Members = Mapping[str, _Member]
 
 
 def check_made_by_hand(manager: Engine, members: Members) -> None:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, NotRequired, TypedDict
 
 import pulumi
 from pulumi.dynamic import CheckResult, CreateResult, Resource
@@ -22,20 +22,32 @@ from components.placement.constraints import Node
 from components.remote.ssh import PhoneError
 
 
-class CompatibilityProvider(Provider):
-    """Inputs: ``stack``; ``services``, by name, each with ``image``, ``platforms``, ``constraints``
-    and ``built``, and perhaps ``same_word_size``; ``nodes``, the properties of each
-    :class:`constraints.Node`."""
+class _ServiceProps(TypedDict):
+    image: str
+    platforms: NotRequired[list[str] | Unknown]
+    constraints: list[str]
+    built: NotRequired[bool]
+    same_word_size: NotRequired[bool]
 
-    def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
+
+class _Props(TypedDict):
+    stack: str
+    services: dict[str, _ServiceProps] | Unknown
+    nodes: list[dict[str, Any] | Unknown] | Unknown  # the fields of :class:`constraints.Node`
+
+
+class CompatibilityProvider(Provider):
+    """Does all its work in ``check``, which a preview calls, too."""
+
+    def check(self, _olds: dict[str, Any], news: _Props) -> CheckResult:
         if lines := problems(news):
             # Pulumi would start a CheckFailure with the name of the resource that "has a problem".
             raise PhoneError("\n".join(lines))
         for line in warnings(news):
             echo_once(f"warning: {line}")
-        return CheckResult(news, [])
+        return CheckResult(dict(news), [])
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def create(self, props: _Props) -> CreateResult:
         return CreateResult(props["stack"], dict(props))
 
 
@@ -64,7 +76,7 @@ class Compatibility(Resource, module="cloudlet", name="Compatibility"):
         )
 
 
-def problems(props: Mapping[str, Any]) -> list[str]:
+def problems(props: _Props) -> list[str]:
     """A line for each service whose image has no build for one of its phones, or whose phones
     cannot share its data. Unknown values are skipped."""
     return [*_mixed(props)] + [
@@ -82,7 +94,7 @@ def problems(props: Mapping[str, Any]) -> list[str]:
     ]
 
 
-def warnings(props: Mapping[str, Any]) -> list[str]:
+def warnings(props: _Props) -> list[str]:
     """A line for each service whose image may not run on some of its phones."""
     return [
         f"{service.place}: {reason}"
@@ -103,20 +115,21 @@ class _Service:
     nodes: Sequence[Node]
 
 
-def _services(props: Mapping[str, Any]) -> Mapping[str, Any]:
+def _services(props: _Props) -> Mapping[str, _ServiceProps]:
     services, nodes = props["services"], props["nodes"]
     return {} if isinstance(services, Unknown) or isinstance(nodes, Unknown) else services
 
 
-def _nodes(props: Mapping[str, Any]) -> list[Node]:
+def _nodes(props: _Props) -> list[Node]:
+    nodes = props["nodes"]
     return [
         Node(**{key: value for key, value in node.items() if not isinstance(value, Unknown)})
-        for node in props["nodes"]
+        for node in (() if isinstance(nodes, Unknown) else nodes)
         if not isinstance(node, Unknown)
     ]
 
 
-def _mixed(props: Mapping[str, Any]) -> Iterator[str]:
+def _mixed(props: _Props) -> Iterator[str]:
     """This needs no image, so it also works before an image is built."""
     for name, service in _services(props).items():
         if service.get("same_word_size"):
@@ -125,7 +138,7 @@ def _mixed(props: Mapping[str, Any]) -> Iterator[str]:
                 yield f"stacks.{props['stack']}: services.{name}: {SAME_WORD_SIZE}: {reason}"
 
 
-def _known(props: Mapping[str, Any]) -> Iterator[_Service]:
+def _known(props: _Props) -> Iterator[_Service]:
     for name, service in _services(props).items():
         platforms = service.get("platforms")
         if isinstance(platforms, Unknown) or not platforms:

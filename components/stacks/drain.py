@@ -6,27 +6,36 @@ is created before the rollout, and its creation cannot fail.
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TypedDict
 
 import pulumi
 from pulumi.dynamic import CreateResult, Resource
 
 from components.dynamic import Provider
+from components.dynamic.props import SwarmProps
 from components.pulumi_compat import recorded_inputs
 from components.remote.swarm_api import Access, manager_of
 from components.services import stopping
 
 
+class _Outputs(TypedDict):
+    service_id: str  # empty for a job
+
+
+class _Inputs(_Outputs, SwarmProps):
+    service: str
+
+
 class DrainProvider(Provider):
-    """Inputs ``service_id`` (empty for a job), ``service`` (a name), ``managers``, ``swarm_id``."""
+    """The resource's id is the service's name."""
 
     replaces = ("service_id",)
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def create(self, props: _Inputs) -> CreateResult:
         # The managers stay out of the outputs, to keep the state small.
         return CreateResult(props["service"], {"service_id": props["service_id"]})
 
-    def delete(self, _id: str, _props: dict[str, Any]) -> None:
+    def delete(self, _id: str, _props: _Outputs) -> None:
         with stopping.unless_gone(), manager_of({**recorded_inputs(), **_props}) as manager:
             if _props["service_id"]:
                 stopping.drain(manager, _props["service_id"])

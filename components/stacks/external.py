@@ -9,7 +9,7 @@ like a typing mistake: services would run on different networks, and not find ea
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, NotRequired
 
 import pulumi
 from pulumi.dynamic import CheckResult, CreateResult, DiffResult, ReadResult, Resource, UpdateResult
@@ -23,7 +23,7 @@ from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
 from components.services.stack_order import closest_name
 
-from .shared_object import delete_unused
+from .shared_object import ObjectProps, delete_unused
 
 # A hidden input: whether this is a preview.
 _PREVIEW = "__preview"
@@ -33,53 +33,60 @@ _MARK = "cloudlet.external"
 DOCKERS_OWN = ("bridge", "host")
 
 
+class _Inputs(ObjectProps):
+    key: str  # its place in the file
+    lab: NotRequired[str]  # the Pulumi stack
+    meant: NotRequired[str]  # the similar name of an object that a stack of the lab makes
+    made: NotRequired[str | Unknown]  # with ``maker``: Docker's id
+    made_name: NotRequired[str]  # with ``maker``: its name in the swarm
+
+
+class _Outputs(_Inputs):
+    docker_id: str
+
+
 class ExternalProvider(Provider):
-    """Inputs ``kind`` (networks, secrets or configs), ``object`` (its name in the file), ``key``
-    (its place there), ``lab`` (Pulumi's name for it), ``managers``, ``swarm_id``; ``meant``, the
-    similar name of an object that a stack of the lab makes. If a stack of the lab makes this
-    object: ``maker``, ``made`` (Docker's id) and ``made_name``. Output ``docker_id``. The
-    resource's own id is the object's name in the swarm.
-    """
+    """The resource's own id is the object's name in the swarm."""
 
     replaces = ("kind", "object")
 
-    def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
+    def check(self, _olds: dict[str, Any], news: _Inputs) -> CheckResult:
         name, kind = news["object"], news["kind"]
         is_there = _olds or news.get("maker") or (kind == "networks" and name in DOCKERS_OWN)
         if news.get(_PREVIEW) is True and not is_there:
             once(("missing", kind, name), lambda: echo(_missing(news)), RUN_SECONDS)
-        return CheckResult(news, [])
+        return CheckResult(dict(news), [])
 
-    def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
+    def diff(self, _id: str, _olds: _Outputs, _news: _Inputs) -> DiffResult:
         found = super().diff(_id, _olds, _news)
         if found.changes or not _news.get("maker"):
             # An object that left the lab's file still exists while a stack uses it.
             return found
-        made, name = _news["made"], _news["made_name"]
+        made, name = _news.get("made"), _news.get("made_name")
         if isinstance(made, Unknown) or made != _olds["docker_id"] or name != _id:
-            echo_once(f"{_news['key']}: the stack {_news['maker']} makes a new one")
+            echo_once(f"{_news['key']}: the stack {_news.get('maker')} makes a new one")
             return DiffResult(changes=True, replaces=["made_name"] if name != _id else [])
         return found
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
-        name = props["made_name"] if props.get("maker") else props["object"]
+    def create(self, props: _Inputs) -> CreateResult:
+        name = props.get("made_name") or props["object"]
         return CreateResult(name, _found(props))
 
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+    def update(self, _id: str, _olds: _Outputs, _news: _Inputs) -> UpdateResult:
         return UpdateResult(_found(_news))
 
-    def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
+    def read(self, id_: str, props: _Outputs) -> ReadResult:
         try:
             with manager_of(props) as manager:
                 found = look_up(manager, props["kind"], id_)
         except PhoneError as error:
             echo(str(error))
-            return ReadResult(id_, props)
+            return ReadResult(id_, dict(props))
         if found is None:
             return ReadResult(None, {})
         return ReadResult(id_, {**props, "docker_id": found})
 
-    def delete(self, _id: str, _props: dict[str, Any]) -> None:
+    def delete(self, _id: str, _props: _Outputs) -> None:
         if _props.get("maker"):
             delete_unused(_props, _props["docker_id"])
         elif _props["kind"] == "networks" and _props.get("docker_id"):
@@ -137,10 +144,10 @@ class External(Resource, module="cloudlet", name="External"):
         )
 
 
-def _found(props: dict[str, Any]) -> dict[str, Any]:
+def _found(props: _Inputs) -> dict[str, Any]:
     kept = {key: value for key, value in props.items() if key != _PREVIEW}
     if props.get("maker"):
-        return {**kept, "docker_id": props["made"]}
+        return {**kept, "docker_id": props.get("made")}
     kind, name = props["kind"], props["object"]
     with manager_of(props) as manager:
         found = look_up(manager, kind, name)
@@ -169,7 +176,7 @@ def _names(manager: Engine, kind: str) -> list[str]:
     ]
 
 
-def _missing(props: dict[str, Any]) -> str:
+def _missing(props: _Inputs) -> str:
     """A line for the plan about an object that no stack of the lab makes."""
     place, kind, name = props["key"], props["kind"].removesuffix("s"), props["object"]
     start = f"{place}: no stack of this lab makes the {kind} {name}; "
@@ -184,7 +191,7 @@ def _missing(props: dict[str, Any]) -> str:
     )
 
 
-def _knows_managers(props: dict[str, Any]) -> bool:
+def _knows_managers(props: _Inputs) -> bool:
     return bool(props["managers"]) and not isinstance(props["managers"], Unknown)
 
 
@@ -203,7 +210,7 @@ def _make(manager: Engine, name: str) -> str | None:
     return made
 
 
-def _remove_if_made_here(props: dict[str, Any]) -> None:
+def _remove_if_made_here(props: _Outputs) -> None:
     try:
         with manager_of(props) as manager:
             path = f"/networks/{props['docker_id']}"
@@ -214,7 +221,7 @@ def _remove_if_made_here(props: dict[str, Any]) -> None:
         return
 
 
-def _command(props: dict[str, Any]) -> str:
+def _command(props: _Inputs) -> str:
     """The command that makes the object, for the user to type in the lab's folder."""
     managers, name = props["managers"], props["object"]
     phone = "phone-1" if isinstance(managers, Unknown) or not managers else managers[0]["name"]

@@ -7,7 +7,7 @@ resource only checks.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, TypedDict
 
 import pulumi
 from pulumi.dynamic import CheckResult, CreateResult, Resource, UpdateResult
@@ -18,15 +18,24 @@ from components.remote.ssh import PhoneError
 from components.services.fingerprints import fingerprint
 
 
+class _Content(TypedDict):
+    key: str  # its place in the file
+    fingerprint: str
+
+
+class _Props(TypedDict):
+    stack: str
+    contents: dict[str, _Content]  # by kind and name in the swarm
+
+
 class FixedNamesProvider(Provider):
-    """Inputs ``stack`` and ``contents``: by kind and name in the swarm, the content's
-    ``fingerprint`` and its ``key`` in the file."""
+    """Compares the fingerprints in ``check``, which a preview calls, too."""
 
     updates = ("contents",)
     changes_lab = False
 
-    def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
-        before: dict[str, dict[str, str]] = _olds.get("contents", {})
+    def check(self, _olds: dict[str, Any], news: _Props) -> CheckResult:
+        before: dict[str, _Content] = _olds.get("contents", {})
         lines = [
             f"stacks.{news['stack']}: {each['key']}: has new content, but Swarm cannot change what "
             f"is named {name.partition('/')[2]}; write a different name:, or remove name:"
@@ -35,12 +44,12 @@ class FixedNamesProvider(Provider):
         ]
         if lines:
             raise PhoneError("\n".join(lines))
-        return CheckResult(news, [])
+        return CheckResult(dict(news), [])
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def create(self, props: _Props) -> CreateResult:
         return CreateResult(props["stack"], dict(props))
 
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+    def update(self, _id: str, _olds: _Props, _news: _Props) -> UpdateResult:
         return UpdateResult(dict(_news))
 
 
@@ -55,7 +64,7 @@ class FixedNames(Resource, module="cloudlet", name="FixedNames"):
         )
 
 
-def fixed(spec: StackSpec) -> dict[str, dict[str, str]]:
+def fixed(spec: StackSpec) -> dict[str, _Content]:
     """The input ``contents``; empty if the stack sets no names."""
     kinds: dict[str, Mapping[str, Content]] = {"secrets": spec.secrets, "configs": spec.configs}
     return {

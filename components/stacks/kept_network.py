@@ -15,6 +15,7 @@ from pulumi.dynamic import CreateResult, ReadResult, Resource
 from components.compose import Network
 from components.compose.names import NAMESPACE_LABEL
 from components.dynamic import Provider, echo, echo_once
+from components.dynamic.props import SwarmProps
 from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
@@ -23,13 +24,21 @@ from components.services.leftovers import users_of
 from components.services.service_args import Conceal
 
 
+class _Inputs(SwarmProps):
+    stack: str
+    definition: dict[str, Any]  # from :func:`_definition`
+
+
+class _Outputs(_Inputs):
+    docker_id: str  # of the old network; empty if there is none
+
+
 class KeptNetworkProvider(Provider):
-    """Inputs ``stack``, ``definition`` (from :func:`_definition`), ``managers``, ``swarm_id``.
-    Output ``docker_id``: the old network's id, or empty if there is none."""
+    """Only looks the network up; the docker provider then imports it."""
 
     replaces = ("definition",)
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def create(self, props: _Inputs) -> CreateResult:
         stack, wanted = props["stack"], props["definition"]
         with manager_of(props) as manager:
             kept = [
@@ -44,9 +53,9 @@ class KeptNetworkProvider(Provider):
             )
         return CreateResult(wanted["Name"], {**props, "docker_id": kept[0] if kept else ""})
 
-    def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
+    def read(self, id_: str, props: _Outputs) -> ReadResult:
         if not props["docker_id"]:
-            return ReadResult(id_, props)
+            return ReadResult(id_, dict(props))
         try:
             with manager_of(props) as manager:
                 manager.get(f"/networks/{props['docker_id']}")
@@ -54,7 +63,7 @@ class KeptNetworkProvider(Provider):
             if isinstance(error, EngineError) and error.status == 404:
                 return ReadResult(None, {})
             echo_once(str(error))
-        return ReadResult(id_, props)
+        return ReadResult(id_, dict(props))
 
 
 class KeptNetwork(Resource, module="cloudlet", name="KeptNetwork"):

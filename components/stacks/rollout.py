@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
-from typing import Any
+from typing import Any, NotRequired
 
 import pulumi
 from pulumi.dynamic import CheckResult, CreateResult, ReadResult, Resource, UpdateResult
@@ -16,6 +16,7 @@ from pulumi.dynamic import CheckResult, CreateResult, ReadResult, Resource, Upda
 from components.compose import Service
 from components.compose.units import SECOND, whole_numbers
 from components.dynamic import Provider, echo_once, plan_words
+from components.dynamic.props import SwarmProps
 from components.images import arrivals
 from components.pulumi_compat import recorded_inputs
 from components.remote.engine_api import Engine, EngineError
@@ -37,17 +38,42 @@ from .drain import Drain
 AMISS = "amiss"
 
 
-class RolloutProvider(Provider):
-    """The inputs are those of :class:`RolloutArgs`; ``replicas`` is -1 for a global service.
+class _Common(SwarmProps):
+    """See :class:`RolloutArgs`; ``replicas`` is -1 for a global service."""
 
-    An output ``spec`` is missing if the first release made the service and nobody has changed it
-    since.
-    """
+    service: str
+    service_id: str
+    spec_digest: str
+    replicas: float
+    start_seconds: float
+    login: NotRequired[str]
+    until_done: NotRequired[bool]
+    job: NotRequired[str]
+
+
+class _Inputs(_Common):
+    spec: dict[str, Any]
+    file_digest: str
+    first_digest: str
+    parts: dict[str, str]
+    takes_back: bool
+
+
+class _Outputs(_Common):
+    # Missing if the first release made the service, and nobody has changed it since.
+    spec: NotRequired[dict[str, Any]]
+    parts: NotRequired[dict[str, str]]
+    docker_id: NotRequired[str]  # of a job
+    amiss: NotRequired[str]
+
+
+class RolloutProvider(Provider):
+    """Updates the service if its file changed, or if a refresh found a difference."""
 
     updates = ("replicas", "spec_digest", "managers", "login", AMISS)
     replaces = ("service_id", "job")
 
-    def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
+    def check(self, _olds: dict[str, Any], news: _Inputs) -> CheckResult:
         """Adds ``spec_digest``, which differs from the state's if the service changed in its file.
 
         The first release read fewer keys of a file. A service that it made counts as unchanged
@@ -69,7 +95,7 @@ class RolloutProvider(Provider):
         same = before == digest if before else _olds.get("spec_digest") == news["first_digest"]
         return CheckResult({**news, "spec_digest": _olds["spec_digest"] if same else digest}, [])
 
-    def reasons(self, olds: dict[str, Any], news: dict[str, Any]) -> Iterable[str]:
+    def reasons(self, olds: _Outputs, news: _Inputs) -> Iterable[str]:
         name, old, new = news["service"], olds["replicas"], news["replicas"]
         if old != new and min(old, new) >= 0:
             yield f"{name}: {old:.0f} → {new:.0f} replicas"
@@ -84,7 +110,7 @@ class RolloutProvider(Provider):
             changed = plan_words.service(olds["parts"], news["parts"])
             yield f"{name}: {', '.join(changed) or 'its image is a different version'}"
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def create(self, props: _Inputs) -> CreateResult:
         outs = dict(props)
         _await_image(props)
         with manager_of(props) as manager:
@@ -109,7 +135,7 @@ class RolloutProvider(Provider):
             _wait(manager, props, takes_back=served and props["takes_back"])
         return CreateResult(props["service"], outs)
 
-    def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
+    def read(self, id_: str, props: _Outputs) -> ReadResult:
         try:
             with manager_of(props) as manager:
                 service = manager.get(f"/services/{id_}")
@@ -118,7 +144,7 @@ class RolloutProvider(Provider):
             if isinstance(error, EngineError) and error.status == 404:
                 return ReadResult(None, {})
             echo_once(str(error))
-            return ReadResult(id_, props)
+            return ReadResult(id_, dict(props))
         known = {key: value for key, value in props.items() if key not in (AMISS, "undone")}
         replicas = replicas_of(service)
         if changed := _changed_by_hand(props, service["Spec"]):
@@ -128,7 +154,7 @@ class RolloutProvider(Provider):
             known[AMISS] = f"{explain(id_, progress, [])}; `up` waits until all tasks run"
         return ReadResult(id_, {**known, "replicas": replicas})
 
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+    def update(self, _id: str, _olds: _Outputs, _news: _Inputs) -> UpdateResult:
         changed = _olds["spec_digest"] != _news["spec_digest"]
         takes_back = changed and _news["takes_back"]
         asked = changed or any(
@@ -155,13 +181,13 @@ class RolloutProvider(Provider):
             outs["spec"] = sent
         return UpdateResult({**outs, "docker_id": _olds.get("docker_id", "")})
 
-    def delete(self, _id: str, _props: dict[str, Any]) -> None:
+    def delete(self, _id: str, _props: _Outputs) -> None:
         # Not left to ``Drain``, which the states of older releases lack.
         with stopping.unless_gone(), manager_of(_props) as manager:
             if _props["service_id"]:
                 stopping.drain(manager, _props["service_id"])
-            else:
-                stopping.remove(manager, _props["docker_id"])
+            elif job_id := _props.get("docker_id"):
+                stopping.remove(manager, job_id)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -215,6 +241,11 @@ class RolloutArgs:
 class Rollout(Resource, module="cloudlet", name="Rollout"):
     """Done when the service runs as its file says. It comes after a :class:`Drain` of its own."""
 
+    service_id: pulumi.Output[str]
+    docker_id: pulumi.Output[str]
+    running_id: pulumi.Output[str]
+    """Docker's id of the service or job, as soon as it runs."""
+
     def __init__(
         self, name: str, args: RolloutArgs, opts: pulumi.ResourceOptions | None = None
     ) -> None:
@@ -246,19 +277,21 @@ class Rollout(Resource, module="cloudlet", name="Rollout"):
                 "start_seconds": args.start_seconds,
                 "takes_back": args.takes_back,
                 "until_done": args.until_done,
+                "docker_id": None,
                 **more,
                 **args.access.to_inputs(),
             },
             pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(depends_on=[drain])),
         )
+        self.running_id = self.docker_id if args.job else self.service_id
 
 
-def _await_image(props: dict[str, Any]) -> None:
+def _await_image(props: _Inputs) -> None:
     """Waits until the phones have the image, if this run sends it. Otherwise they would pull it."""
     arrivals.wait_for(props["spec"]["TaskTemplate"]["ContainerSpec"]["Image"])
 
 
-def _wait(manager: Engine, props: dict[str, Any], *, takes_back: bool) -> None:
+def _wait(manager: Engine, props: _Inputs, *, takes_back: bool) -> None:
     name = props["service"]
     try:
         until_done = props.get("until_done", False)
@@ -295,7 +328,7 @@ def _job(manager: Engine, spec: dict[str, Any], login: str) -> str:
     return known[0] if known else make(manager, spec, login)
 
 
-def _changed_by_hand(props: dict[str, Any], running: dict[str, Any]) -> list[str]:
+def _changed_by_hand(props: _Outputs, running: dict[str, Any]) -> list[str]:
     """The keys that somebody changed by hand; replicas are compared separately."""
     if "spec" in props:
         found = changed_keys(whole_numbers(props["spec"]), running)
@@ -307,7 +340,7 @@ def _changed_by_hand(props: dict[str, Any], running: dict[str, Any]) -> list[str
 
 
 def _with_what_stays(
-    spec: dict[str, Any], running: dict[str, Any], olds: dict[str, Any], news: dict[str, Any]
+    spec: dict[str, Any], running: dict[str, Any], olds: _Outputs, news: _Inputs
 ) -> dict[str, Any]:
     """``spec`` for a service that the first release made.
 

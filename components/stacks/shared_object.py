@@ -7,32 +7,44 @@ the last stack that uses it.
 
 from __future__ import annotations
 
-from typing import Any
+from typing import NotRequired
 
 import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, Resource
 
 from components.dynamic import Provider, echo, echo_once
+from components.dynamic.props import SwarmProps
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
 from components.services.orphans import remove_orphan
 
 
+class ObjectProps(SwarmProps):
+    """A network, secret or config that a stack uses."""
+
+    kind: str  # networks, secrets or configs
+    object: str  # its name in the file
+    maker: NotRequired[str]  # the stack of the lab that makes it, if one does
+
+
+class _Props(ObjectProps):
+    docker_id: str
+
+
 class SharedObjectProvider(Provider):
-    """Inputs ``kind`` (networks, secrets or configs), ``docker_id``, ``object`` (its name in the
-    file), ``maker`` (a stack), ``managers``, ``swarm_id``."""
+    """The resource's id is Docker's."""
 
     replaces = ("docker_id",)
 
-    def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
+    def diff(self, _id: str, _olds: _Props, _news: _Props) -> DiffResult:
         found = super().diff(_id, _olds, _news)
         # The old object is deleted after its users have the new one.
         return DiffResult(changes=found.changes, replaces=found.replaces)
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def create(self, props: _Props) -> CreateResult:
         return CreateResult(props["docker_id"], dict(props))
 
-    def delete(self, _id: str, _props: dict[str, Any]) -> None:
+    def delete(self, _id: str, _props: _Props) -> None:
         delete_unused(_props, _id)
 
 
@@ -64,9 +76,9 @@ class SharedObject(Resource, module="cloudlet", name="SharedObject"):
         )
 
 
-def delete_unused(props: dict[str, Any], docker_id: str) -> None:
+def delete_unused(props: ObjectProps, docker_id: str) -> None:
     """Deletes what the stack ``props["maker"]`` made, if no service uses it."""
-    kind, name, maker = props["kind"], props["object"], props["maker"]
+    kind, name, maker = props["kind"], props["object"], props.get("maker", "")
     try:
         with manager_of(props) as manager:
             remove_orphan(manager, kind, docker_id, name=name, maker=maker)

@@ -23,17 +23,14 @@ from components.remote.swarm_api import Access, manager_of, wait_until
 from components.services import leftovers
 from components.services.adoption import fits
 
-from .templated_content import TemplatedContentProvider
+from .templated_content import SpecProps, TemplatedContentProvider
 
 
 class TakenOverProvider(TemplatedContentProvider):
-    """Inputs ``kind`` (services, networks, secrets or configs), ``name`` (in the swarm), ``spec``
-    (Docker's, a secret), ``managers``, ``swarm_id``. The resource's id is Docker's.
+    """The resource's id is Docker's. New content has a new name, and so a new resource. The rollout
+    changes a service."""
 
-    New content has a new name, and so a new resource. The rollout changes a service.
-    """
-
-    def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
+    def diff(self, _id: str, _olds: SpecProps, _news: SpecProps) -> DiffResult:
         old, new = _olds["spec"], _news["spec"]
         if _news["kind"] == "networks" and old != new:
             raise PhoneError(
@@ -46,7 +43,7 @@ class TakenOverProvider(TemplatedContentProvider):
             changes=is_new, replaces=["spec"] if is_new else [], delete_before_replace=True
         )
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def create(self, props: SpecProps) -> CreateResult:
         kind, spec = props["kind"], whole_numbers(props["spec"])
         with manager_of(props) as manager:
             for item in manager.get(f"/{kind}", filters={"name": [props["name"]]}):
@@ -55,7 +52,7 @@ class TakenOverProvider(TemplatedContentProvider):
             leftovers.clear(manager, kind, props["name"], spec["Labels"][NAMESPACE_LABEL])
             return CreateResult(_id_of(manager.post(f"/{kind}/create", spec)), dict(props))
 
-    def delete(self, _id: str, _props: dict[str, Any]) -> None:
+    def delete(self, _id: str, _props: SpecProps) -> None:
         with manager_of(_props) as manager:
             _delete(manager, _props["kind"], _id, _props["name"])
 

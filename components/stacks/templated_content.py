@@ -14,28 +14,36 @@ import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, ReadResult, Resource
 
 from components.dynamic import Provider
+from components.dynamic.props import SwarmProps
 from components.remote.engine_api import EngineError
 from components.remote.swarm_api import Access, manager_of
 
 
+class SpecProps(SwarmProps):
+    """An object of the swarm that cloudlet makes from its spec."""
+
+    kind: str  # as in the paths of Docker's API, such as secrets
+    name: str  # in the swarm; new content has a different one
+    spec: dict[str, Any]  # Docker's (secret)
+
+
 class TemplatedContentProvider(Provider):
-    """Inputs ``kind`` (secrets or configs), ``name`` (in the swarm; new content has another),
-    ``spec`` (Docker's, a secret), ``managers``, ``swarm_id``. The resource's id is Docker's."""
+    """The resource's id is Docker's."""
 
     replaces = ("kind", "name")
 
-    def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
+    def diff(self, _id: str, _olds: SpecProps, _news: SpecProps) -> DiffResult:
         found = super().diff(_id, _olds, _news)
         # The services use the old object until they have changed to the new one.
         found.delete_before_replace = False
         return found
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def create(self, props: SpecProps) -> CreateResult:
         with manager_of(props) as manager:
             answer = manager.request("POST", f"/{props['kind']}/create", {}, props["spec"])
         return CreateResult(json.loads(answer)["ID"], dict(props))
 
-    def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
+    def read(self, id_: str, props: SpecProps) -> ReadResult:
         """Fails without a manager, as the docker provider does."""
         with manager_of(props) as manager:
             try:
@@ -44,9 +52,9 @@ class TemplatedContentProvider(Provider):
                 if error.status == 404:
                     return ReadResult(None, {})
                 raise
-        return ReadResult(id_, props)
+        return ReadResult(id_, dict(props))
 
-    def delete(self, _id: str, _props: dict[str, Any]) -> None:
+    def delete(self, _id: str, _props: SpecProps) -> None:
         with manager_of(_props) as manager:
             try:
                 manager.delete(f"/{_props['kind']}/{_id}")

@@ -6,8 +6,9 @@ import time
 from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
-from typing import Any
+from typing import TypedDict
 
+from components.dynamic.props import HostProps
 from components.placement.constraints import Node
 from components.remote.engine_api import engine
 from components.remote.scripts import run_script
@@ -25,16 +26,39 @@ FILES_SECONDS = 3600.0
 MOVED = ".moved-"
 _SERVICE_LABEL = "com.docker.swarm.service.name"
 
-Phone = Mapping[str, Any]
+
+class PhoneProps(TypedDict):
+    """An item of the input ``phones`` of the resource ``Volumes``."""
+
+    name: str
+    host: HostProps
+    address: str
+    role: str
+    labels: dict[str, str]
+    availability: str
 
 
-def node_of(phone: Phone) -> Node:
-    """``phone`` is an item of the input ``phones`` of the resource ``Volumes``."""
-    return Node(**{key: phone[key] for key in ("name", "role", "labels", "availability")})
+class RecordProps(TypedDict, total=False):
+    """The outputs of ``Volumes`` from which :class:`Record` is made."""
+
+    phones: list[PhoneProps]
+    homes: dict[str, list[str]]
+    generations: dict[str, float]
+    seen: dict[str, list[str]]
+
+
+def node_of(phone: PhoneProps) -> Node:
+    """The phone as constraints see it, without what only the phone knows."""
+    return Node(
+        name=phone["name"],
+        role=phone["role"],
+        labels=phone["labels"],
+        availability=phone["availability"],
+    )
 
 
 def take_census(
-    phones: Sequence[Phone], stored: Mapping[str, Any]
+    phones: Sequence[PhoneProps], stored: RecordProps
 ) -> tuple[Census, dict[str, Host]]:
     """Asks ``phones``, and those that only the resource's ``stored`` outputs have. Also returns how
     to reach each one."""
@@ -68,7 +92,7 @@ def take_census(
     return census, hosts
 
 
-def _with_facts(phone: Phone, answer: Inventory | None) -> Node:
+def _with_facts(phone: PhoneProps, answer: Inventory | None) -> Node:
     if answer is None:
         return node_of(phone)
     facts = {**answer.facts, "node.ip": phone["address"]}

@@ -6,7 +6,7 @@ import os
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import asdict, replace
-from typing import Any
+from typing import Any, TypedDict
 
 import pulumi
 from pulumi.dynamic import CreateResult, Resource, UpdateResult
@@ -23,12 +23,24 @@ from .locating import MOVING, UNSETTLED, Census
 from .recovery import Recovery
 
 
+class _Inputs(TypedDict):
+    phones: list[on_phones.PhoneProps]
+    groups: list[dict[str, Any]]  # the fields of :class:`Group`
+    copies: bool
+    away: bool
+
+
+class _Outputs(on_phones.RecordProps, total=False):
+    moving: list[str]
+    unsettled: bool
+
+
 class VolumesProvider(Provider):
-    """The inputs are those of :class:`Volumes`; the outputs also have a ``locating.Record``."""
+    """A state of an older release may have the outputs of ``LostVolumes`` instead."""
 
     updates = ("phones", "groups", MOVING, UNSETTLED)
 
-    def reasons(self, olds: dict[str, Any], news: dict[str, Any]) -> Iterable[str]:
+    def reasons(self, olds: _Outputs, news: _Inputs) -> Iterable[str]:
         for volume in olds.get(MOVING) or ():
             yield f"the move of {volume} did not end; its services start where the data is complete"
         if os.environ.get(COMMAND) == "up":
@@ -44,12 +56,12 @@ class VolumesProvider(Provider):
                 if phone not in nodes and news["copies"]:
                     yield f"If {phone} does not answer, `{hint('up')}` restores the newest copies"
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def create(self, props: _Inputs) -> CreateResult:
         census, hosts = on_phones.take_census(props["phones"], {})
         census = replace(census, silent=[*census.silent, *_leaving(census, hosts)])
         return CreateResult("volumes", _settle(props, census, hosts))
 
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+    def update(self, _id: str, _olds: _Outputs, _news: _Inputs) -> UpdateResult:
         return UpdateResult(_settle(_news, *on_phones.take_census(_news["phones"], _olds)))
 
 
@@ -91,7 +103,7 @@ class Volumes(Resource, module="cloudlet", name="Volumes"):
         )
 
 
-def _settle(props: Mapping[str, Any], census: Census, hosts: Mapping[str, Host]) -> dict[str, Any]:
+def _settle(props: _Inputs, census: Census, hosts: Mapping[str, Host]) -> dict[str, Any]:
     """Gives each volume its home, and returns the outputs."""
     choices = choosing.choose([Group(**each) for each in props["groups"]], census)
     recovery = Recovery(census=census, hosts=hosts, has_copies=props["copies"], away=props["away"])

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any
+from typing import NotRequired
 
 import pulumi
 from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
 
 from components.dynamic import Provider, echo, echo_once
+from components.dynamic.props import SwarmProps
 from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
@@ -22,30 +23,38 @@ from .locating import MOVING
 MISLABELLED = "mislabelled"
 
 
+class _Props(SwarmProps):
+    homes: dict[str, list[str]]
+    nodes: list[str]
+    users: list[str]
+    services: list[str]
+    mislabelled: NotRequired[list[str]]  # only as an output
+
+
 class VolumeLabelsProvider(Provider):
     """The inputs are those of :class:`VolumeLabels`."""
 
     updates = ("homes", "nodes", "users", "managers", MOVING, MISLABELLED)
 
-    def reasons(self, olds: dict[str, Any], news: dict[str, Any]) -> Iterable[str]:  # noqa: ARG002
+    def reasons(self, olds: _Props, news: _Props) -> Iterable[str]:  # noqa: ARG002
         for volume in olds.get(MISLABELLED, ()):
             yield f"{volume}: its node label returns to {', '.join(olds['homes'][volume])}"
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def create(self, props: _Props) -> CreateResult:
         _apply(props, ())
         return CreateResult("volume-labels", dict(props))
 
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+    def update(self, _id: str, _olds: _Props, _news: _Props) -> UpdateResult:
         _apply(_news, _olds["users"])
         return UpdateResult(dict(_news))
 
-    def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
+    def read(self, id_: str, props: _Props) -> ReadResult:
         try:
             with manager_of(props) as manager:
                 found = in_swarm.homes(manager)
         except PhoneError as error:
             echo_once(str(error))
-            return ReadResult(id_, props)
+            return ReadResult(id_, dict(props))
         known = {key: value for key, value in props.items() if key != MISLABELLED}
         wrong = sorted(name for name, home in props["homes"].items() if found.get(name) != home)
         return ReadResult(id_, {**known, MISLABELLED: wrong} if wrong else known)
@@ -70,7 +79,7 @@ class VolumeLabels(Resource, module="cloudlet", name="VolumeLabels"):
         super().__init__(VolumeLabelsProvider(), name, inputs | access.to_inputs(), opts)
 
 
-def _apply(props: Mapping[str, Any], old_users: Iterable[str]) -> None:
+def _apply(props: _Props, old_users: Iterable[str]) -> None:
     with manager_of(props) as manager:
         changed = in_swarm.label(manager, props["homes"])
         if in_swarm.resume(manager, props["homes"]) or changed:
@@ -79,7 +88,7 @@ def _apply(props: Mapping[str, Any], old_users: Iterable[str]) -> None:
             _stop_predecessors(manager, props, {*old_users} - {*props["services"]})
 
 
-def _stop_predecessors(manager: Engine, props: Mapping[str, Any], removed: set[str]) -> None:
+def _stop_predecessors(manager: Engine, props: _Props, removed: set[str]) -> None:
     """Pulumi deletes a service last. So a renamed service would start beside its old self."""
     for name in in_swarm.services_of(manager, props["homes"]):
         if name in removed:

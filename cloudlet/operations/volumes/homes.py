@@ -5,8 +5,9 @@ from __future__ import annotations
 import re
 import time
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import partial
+from typing import cast
 
 from cloudlet.lab_stacks import stacks
 from cloudlet.operations.errors import OperationError
@@ -16,6 +17,7 @@ from cloudlet.operations.parallel import gather
 from cloudlet.operations.pulumi_cli import ROOT
 from cloudlet.toolchain.tables import table
 from components.compose import ComposeError
+from components.dynamic.props import HostProps
 from components.placement.groups import Group, groups
 from components.project.hints import hint
 from components.remote.ssh import Host, PhoneError
@@ -49,13 +51,15 @@ def look(lab: Lab) -> Homes:
     state = lab.stack.export()
     # A first `up` that stopped because of a volume has left no outputs.
     keys = {each["id"]: each["outputs"]["host_key"] for each in state_edits.of(state, "Contact")}
-    phones = [
+    phones: list[on_phones.PhoneProps] = [
         {
             "name": name,
-            "host": replace(host, host_key=host.host_key or keys.get(name, "")).to_inputs(),
+            "host": cast(
+                HostProps, host.with_host_key(host.host_key or keys.get(name, "")).to_inputs()
+            ),
             "address": phone.address,
             "role": phone.role,
-            "labels": phone.labels,
+            "labels": dict(phone.labels),
             "availability": phone.availability,
         }
         for name, phone in lab.configured.phones.items()
