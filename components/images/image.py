@@ -23,6 +23,7 @@ from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
 
+from . import pull_errors
 from .architecture import is_described, named
 from .registry_login import host_of, sent_with
 
@@ -30,10 +31,8 @@ from .registry_login import host_of, sent_with
 SAME_SECONDS = 60.0
 # A restore writes this key into the state, so that the next `up` checks the recorded digests.
 RESTORED = "restored"
-# What registries answer if they do not have an image, and if they may have it but want a login.
-_UNKNOWN = re.compile(r"\b(manifest|name) unknown\b|\bmanifest .*not found")
+# What registries answer if they may have an image, but want a login.
 _PRIVATE = re.compile(r"unauthorized|denied|authentication required|no basic auth")
-_BUSY = re.compile(r"too ?many ?requests", re.IGNORECASE)
 
 
 class NowhereError(PhoneError):
@@ -125,14 +124,14 @@ def is_lost(props: SwarmProps, reference: str, auth: str) -> bool:
                 reason = error.reason
             else:
                 return False
-            if _UNKNOWN.search(reason):
+            if pull_errors.UNKNOWN.search(reason):
                 return True
             # If a mirror lacks the digest, Docker prints only why Docker Hub did not answer.
             try:
                 present = _described(manager, tagged, auth)["Descriptor"]["digest"]
             except EngineError:
                 return False
-            return present != digest and not _BUSY.search(reason)
+            return present != digest and not pull_errors.RATE_LIMITED.search(reason)
 
     return bool(digest) and once(("lost", props["swarm_id"], reference), ask, SAME_SECONDS)
 
@@ -195,7 +194,10 @@ def _ask(props: _Inputs, tagged: str) -> dict[str, Any]:
 
 def _nowhere(tagged: str, phone: str, reason: str, *, has_login: bool) -> str:
     """The error for an image that neither a registry nor the phone has, with what to do."""
-    what = f"there is no {tagged}" if _UNKNOWN.search(reason) else f"{phone} cannot pull {tagged}"
+    unknown = pull_errors.UNKNOWN.search(reason)
+    what = f"there is no {tagged}" if unknown else f"{phone} cannot pull {tagged}"
+    if advice := pull_errors.advice(reason):
+        return f"{what} ({_once(reason)})\n{advice}"
     advice = (
         f"if both are right, `{hint('shell', phone=phone, cmd=f'docker pull {tagged}')}` shows "
         "the problem"

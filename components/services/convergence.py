@@ -201,11 +201,6 @@ def explain(name: str, progress: Progress, log: Sequence[str], check: Sequence[s
                 "phones with OpenRC do not share their mounts, so remove the propagation, such as "
                 "`rslave`, from the service's volumes"
             )
-        elif "No such image" in parts[-1] and "@sha256:" in parts[-1]:
-            parts.append(
-                f"if the registry no longer has this version, `{hint('lock')}` records the tag's "
-                "present one"
-            )
     if progress.given_up:
         parts.append(
             "Swarm does not start the task again, because deploy.restart_policy forbids it"

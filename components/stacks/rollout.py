@@ -17,7 +17,7 @@ from components.compose import Service
 from components.compose.units import SECOND, whole_numbers
 from components.dynamic import Provider, echo_once, plan_words
 from components.dynamic.props import SwarmProps
-from components.images import arrivals
+from components.images import arrivals, pull_errors
 from components.pulumi_compat import recorded_inputs
 from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import PhoneError
@@ -297,9 +297,13 @@ def _wait(manager: Engine, props: _Inputs, *, takes_back: bool) -> None:
         until_done = props.get("until_done", False)
         wait_converged(manager, name, props["start_seconds"], until_done=until_done)
     except PhoneError as error:
-        undone = roll_back(manager, name) if takes_back else ""
-        if undone:
-            raise PhoneError(f"{error}\n{undone}") from None
+        lines = [str(error)]
+        if pull_errors.NO_SUCH_IMAGE in lines[0]:
+            lines.append(pull_errors.explain_missing(manager, name, props.get("login", "")))
+        if takes_back:
+            lines.append(roll_back(manager, name))
+        if any(lines[1:]):
+            raise PhoneError("\n".join(filter(None, lines))) from None
         raise
     if line := image_volumes.warning(props["spec"], image_volumes.declared_by(manager, name)):
         echo_once(line)

@@ -1,0 +1,53 @@
+"""Finds out why a phone cannot pull an image, and what the user can do about it."""
+
+from __future__ import annotations
+
+import re
+
+from components.project.hints import hint
+from components.remote.engine_api import Engine, engine
+from components.remote.host_cache import host_of
+from components.remote.ssh import PhoneError
+from components.remote.swarm_api import name_of
+
+from .registry import pull
+from .upstream import RATE_LIMIT
+
+# Swarm only logs why a pull failed. The task then fails with these words.
+NO_SUCH_IMAGE = "No such image"
+UNKNOWN = re.compile(r"\b(manifest|name) unknown\b|\bmanifest .*not found")
+RATE_LIMITED = re.compile(r"too ?many ?requests", re.IGNORECASE)
+_OFFLINE = re.compile(r"lookup \S+ on \S+: (?!no such host)|is unreachable|no route to|[tT]imeout")
+
+
+def advice(reason: str) -> str:
+    """For Docker's ``reason``, if the image's name is not at fault; otherwise empty."""
+    if RATE_LIMITED.search(reason):
+        return f"The registry {RATE_LIMIT}"
+    if _OFFLINE.search(reason):
+        return "The phone does not reach the registry; check the router's internet and name server"
+    return ""
+
+
+def explain_missing(manager: Engine, service: str, login: str) -> str:
+    """Pulls once on a phone where a task lacked its image, and returns Docker's reason."""
+    try:
+        for task in manager.get("/tasks", filters={"service": [service]}):
+            if NO_SUCH_IMAGE not in task["Status"].get("Err", ""):
+                continue
+            if host := host_of(name_of(manager.get(f"/nodes/{task['NodeID']}"))):
+                image = task["Spec"]["ContainerSpec"]["Image"]
+                with engine(host) as phone:
+                    return _in_words(host.name, image, pull(phone, image, "", login))
+    except PhoneError as error:
+        return str(error)
+    return ""
+
+
+def _in_words(phone: str, image: str, reason: str) -> str:
+    if not reason:
+        return f"{phone} could pull the image now; run `{hint('up')}` again"
+    remedy = advice(reason)
+    if "@" in image and UNKNOWN.search(reason):
+        remedy = f"The registry has lost this version; `{hint('lock')}` records the present one"
+    return f"{phone} cannot pull the image ({reason}). {remedy}".strip()
