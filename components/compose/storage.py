@@ -51,10 +51,14 @@ def shares_a_phone(service: Service) -> bool:
     )
 
 
+def leaves_volume(labels: Mapping[str, str]) -> bool:
+    """Whether a service with these labels may start without its data. drain_phones.sh agrees."""
+    return labels.get(LEAVES_VOLUME_LABEL, "no").lower() in ON
+
+
 def needs_its_data(service: Service) -> bool:
     """Whether a task must not move away from its local data. A global task never moves."""
-    leaves = service.labels.get(LEAVES_VOLUME_LABEL, "no").lower() in ON
-    return service.mode.startswith("replicated") and not leaves
+    return service.mode.startswith("replicated") and not leaves_volume(service.labels)
 
 
 def with_home(service: Service) -> tuple[str, ...]:

@@ -6,7 +6,7 @@ import posixpath
 from collections.abc import Iterable
 from typing import Any
 
-from components.compose.names import LEAVES_VOLUME_LABEL
+from components.compose.storage import leaves_volume
 from components.remote.engine_api import Engine, engine
 from components.remote.host_cache import host_of
 from components.remote.ssh import PhoneError
@@ -21,7 +21,7 @@ def warning(spec: Spec, declared: Iterable[str]) -> str:
     mounts = spec["TaskTemplate"]["ContainerSpec"].get("Mounts", ())
     covered = {posixpath.normpath(mount["Target"]) for mount in mounts}
     uncovered = sorted({*map(posixpath.normpath, declared)} - covered)
-    if not uncovered or LEAVES_VOLUME_LABEL in spec.get("Labels", ()):
+    if not uncovered or leaves_volume(spec.get("Labels", {})):
         return ""
     return (
         f"warning: {spec['Name']}: its image keeps data in {', '.join(uncovered)}, but the file "

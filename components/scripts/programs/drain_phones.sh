@@ -73,7 +73,9 @@ others_for() {
 }
 
 # What a service of the phone needs there: `volume`, and its constraints.
-needs_of_service='{{if .Spec.Mode.Replicated}}{{if not (index .Spec.Labels "cloudlet.leaves-volume")}}
+# shellcheck disable=SC2016
+needs_of_service='{{if .Spec.Mode.Replicated}}{{$leaves := lower (index .Spec.Labels "cloudlet.leaves-volume")}}
+{{if not (eq $leaves "true" "yes" "on" "1")}}
 {{range .Spec.TaskTemplate.ContainerSpec.Mounts}}{{if eq .Type "volume"}}volume{{println}}{{end}}{{end}}{{end}}
 {{with .Spec.TaskTemplate.Placement}}{{range .Constraints}}{{println .}}{{end}}{{end}}{{end}}'
 

@@ -86,3 +86,10 @@ def test_services_that_share_a_volume_but_no_phone_are_refused():
 def test_only_a_mount_of_the_same_folder_covers_the_volume_of_an_image(target, warns):
     spec = {"Name": "s_db", "TaskTemplate": {"ContainerSpec": {"Mounts": [{"Target": target}]}}}
     assert ("keeps data in /var/db," in image_volumes.warning(spec, ["/var/db"])) is warns
+
+
+@pytest.mark.parametrize(("value", "warns"), [("yes", False), ("no", True), ("False", True)])
+def test_only_a_service_that_may_leave_its_volume_is_spared_the_warning(value, warns) -> None:
+    labels = {"cloudlet.leaves-volume": value}
+    spec = {"Name": "db", "Labels": labels, "TaskTemplate": {"ContainerSpec": {}}}
+    assert bool(image_volumes.warning(spec, ["/var/db"])) is warns
