@@ -59,14 +59,7 @@ def _no(node: Node) -> bool:
     return not node.value or (isinstance(node.value, str) and node.value.lower() in _NO)
 
 
-def _number_is_zero(node: Node) -> bool:
-    try:
-        return not node.value or (isinstance(node.value, str) and float(node.value) == 0)
-    except ValueError:
-        return False
-
-
-def _zero_by(parse: Callable[[str], int]) -> Callable[[Node], bool]:
+def _zero_by(parse: Callable[[str], float]) -> Callable[[Node], bool]:
     def is_zero(node: Node) -> bool:
         try:
             return not node.value or (isinstance(node.value, str) and parse(node.value) == 0)
@@ -78,7 +71,7 @@ def _zero_by(parse: Callable[[str], int]) -> Callable[[Node], bool]:
 
 _word = _unless(lambda node: not node.value)
 _flag = _unless(_no)
-_number = _unless(_number_is_zero)
+_number = _unless(_zero_by(float))
 _time = _unless(_zero_by(parse_duration))
 _size = _unless(_zero_by(parse_size))
 

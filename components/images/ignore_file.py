@@ -60,14 +60,6 @@ class Ignored:
             out = not pattern.is_exception if meets else out
         return out, tuple(met)
 
-    def leaves_out(self, path: str) -> bool:
-        """As :meth:`match`, for one path."""
-        met: Met = ()
-        out = False
-        for end in [*(i for i, letter in enumerate(path) if letter == "/"), len(path)]:
-            out, met = self.match(path[:end], met)
-        return out
-
 
 def parsed(text: str) -> Ignored:
     """The patterns of a ``.dockerignore``.

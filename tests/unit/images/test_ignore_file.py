@@ -7,6 +7,14 @@ import pytest
 from components.images.ignore_file import IgnoreError, parsed
 
 
+def leaves_out(ignored, path: str) -> bool:
+    """Asks about each folder on the way, as the walk through a build's context does."""
+    parts, met = path.split("/"), ()
+    for depth in range(1, len(parts) + 1):
+        out, met = ignored.match("/".join(parts[:depth]), met)
+    return out
+
+
 @pytest.mark.parametrize(
     ("patterns", "path", "is_ignored"),
     [
@@ -76,7 +84,7 @@ from components.images.ignore_file import IgnoreError, parsed
     ],
 )
 def test_patterns_mean_what_they_mean_to_docker(patterns: str, path: str, is_ignored: bool) -> None:
-    assert parsed(patterns).leaves_out(path) is is_ignored
+    assert leaves_out(parsed(patterns), path) is is_ignored
 
 
 @pytest.mark.parametrize(
@@ -114,4 +122,4 @@ def test_a_line_that_docker_refuses_is_told(text: str, told: str) -> None:
 
 def test_a_long_name_is_matched_at_once() -> None:
     ignored = parsed("**/a*/**/b*/**/*.swp\n!kept")
-    assert not ignored.leaves_out("/".join(["a" * 20, "b" * 20] * 10))
+    assert not leaves_out(ignored, "/".join(["a" * 20, "b" * 20] * 10))

@@ -51,7 +51,11 @@ def swarm(monkeypatch: pytest.MonkeyPatch) -> Swarm:
             for key, name in names.items()
         }
     )
-    made.spec = swarm_init._spec(SETTINGS, {})
+    made.spec = {
+        "Orchestration": {"TaskHistoryRetentionLimit": 1},
+        "Dispatcher": {"HeartbeatPeriod": 20_000_000_000},
+        "CAConfig": {"NodeCertExpiry": 31_536_000_000_000_000},
+    }
     made.patch(monkeypatch)
     return made
 
