@@ -7,7 +7,7 @@ from pathlib import Path
 
 from cloudlet.operations.labs import Lab
 from cloudlet.toolchain.tables import table
-from components.dynamic import checked
+from components.remote.scripts import checked
 from components.remote.shell import command, parse_facts
 from components.remote.ssh import Host, connect
 

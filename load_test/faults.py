@@ -13,9 +13,9 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import Lab
 from cloudlet.operations.pulumi_cli import ROOT
 from components.compose.names import PHONE_LABEL
-from components.dynamic import run_script
 from components.project.hints import hint
 from components.remote.engine_api import Engine
+from components.remote.scripts import run_script
 from components.remote.shell import command
 from components.remote.ssh import connect
 from components.remote.swarm_api import any_manager, update_node, update_spec

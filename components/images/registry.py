@@ -14,11 +14,12 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, ReadResult, Resource, UpdateResult
 
-from components.dynamic import Provider, echo, echo_once, repair_hint, run_script
+from components.dynamic import Provider, echo, echo_once, repair_hint
 from components.dynamic.props import HostProps
 from components.project.arguments import check_range
 from components.project.hints import hint
 from components.remote.engine_api import Engine, EngineError, engine, failure_in
+from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, Session, UnreachableError, connect
 from components.remote.swarm_api import wait_until
 from components.services.convergence import log_lines

@@ -12,10 +12,11 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from components.dynamic import echo, plan_words, run_script
+from components.dynamic import echo, plan_words
 from components.project.hints import hint
 from components.remote import shell
 from components.remote.logins import connect
+from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, Session, UnreachableError, load_key
 
 SCRIPT = "admission.sh"

@@ -23,16 +23,10 @@ from pulumi.dynamic import (
     UpdateResult,
 )
 
-from components.dynamic import (
-    Provider,
-    changed_keys,
-    echo_once,
-    plan_words,
-    repair_hint,
-    run_script,
-)
+from components.dynamic import Provider, changed_keys, echo_once, plan_words, repair_hint
 from components.project.hints import hint
 from components.remote.logins import connect
+from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, UnreachableError
 
 from . import access, admission, aspects, daemon_json, docker_config, wifi

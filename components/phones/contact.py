@@ -15,10 +15,11 @@ import paramiko
 import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, Resource, UpdateResult
 
-from components.dynamic import Provider, echo, echo_once, plan_words, run_script
+from components.dynamic import Provider, echo, echo_once, plan_words
 from components.project.hints import hint
 from components.remote import shell
 from components.remote.logins import connect
+from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError
 
 from . import access

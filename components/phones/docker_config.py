@@ -9,12 +9,13 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
-from components.dynamic import Provider, changed_keys, echo, echo_once, run_script
+from components.dynamic import Provider, changed_keys, echo, echo_once
 from components.images.registry_container import uninstall
 from components.project.hints import hint
 from components.remote import shell
 from components.remote.engine_api import Engine
 from components.remote.logins import connect
+from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, Session, UnreachableError
 from components.services.stopping import TASK_LABEL
 

@@ -12,9 +12,10 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
-from components.dynamic import Provider, checked
+from components.dynamic import Provider
 from components.remote import shell
 from components.remote.logins import connect
+from components.remote.scripts import checked
 from components.remote.ssh import Host
 
 # A phone may have to download Docker over a slow wifi.

@@ -15,9 +15,10 @@ from typing import Any, TypedDict, cast
 import pulumi
 from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
-from components.dynamic import Provider, checked
+from components.dynamic import Provider
 from components.remote import shell
 from components.remote.logins import connect
+from components.remote.scripts import checked
 from components.remote.ssh import LOST, Host, PhoneError, Result, Session
 
 SCRIPT = "wifi.sh"

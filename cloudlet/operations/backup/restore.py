@@ -19,10 +19,10 @@ from cloudlet.operations.prompts import confirm, passphrase
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.operations.swarm import sole_manager, swarm_folder
 from cloudlet.operations.volumes import volume_restore
-from components.dynamic import run_script
 from components.phones.contact import first_contact
 from components.project.hints import hint
 from components.remote.engine_api import engine
+from components.remote.scripts import run_script
 from components.remote.ssh import AuthenticationError, Host, HostKeyError, PhoneError, connect
 from components.remote.swarm_api import cluster_id, delete_node, nodes_by_id, swarm_state
 

@@ -15,10 +15,10 @@ from cloudlet.operations.lifecycle import state_edits
 from cloudlet.operations.prompts import confirm
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from components.config.fields import from_root
-from components.dynamic import run_script
 from components.phones import wifi
 from components.phones.contact import first_contact
 from components.project.hints import hint, option_hint
+from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, connect
 
 from . import cables, contact_settings

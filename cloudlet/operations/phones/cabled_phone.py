@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 
-from components.dynamic import run_script
 from components.phones.contact import first_contact
 from components.remote import logins
+from components.remote.scripts import run_script
 from components.remote.shell import parse_facts
 from components.remote.ssh import AuthenticationError, Host, PhoneError, connect
 

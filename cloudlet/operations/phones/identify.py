@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from cloudlet.operations.errors import OperationError
-from components.dynamic import run_script
 from components.project.hints import hint
+from components.remote.scripts import run_script
 from components.remote.ssh import Host, connect
 
 SCRIPT = "identify.sh"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 
-from components.dynamic import run_script
+from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, UnreachableError, connect
 
 SCRIPT = "upgrade.sh"

@@ -14,12 +14,12 @@ from cloudlet.operations.prompts import confirm
 from cloudlet.operations.services.running import read_from
 from cloudlet.operations.volumes import inventory
 from components.compose import Placement
-from components.dynamic import run_script
 from components.members.leaving import wait_drained
 from components.phones import aspects
 from components.phones.survey import survey
 from components.placement import constraints
 from components.project.hints import hint
+from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, connect
 from components.remote.swarm_api import any_manager, update_node, wait_until
 from components.services.settling import await_tasks

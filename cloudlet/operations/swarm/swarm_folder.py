@@ -5,7 +5,7 @@ from __future__ import annotations
 import base64
 import binascii
 
-from components.dynamic import checked, run_script
+from components.remote.scripts import checked, run_script
 from components.remote.ssh import Host, PhoneError, Session, connect
 
 SCRIPT = "swarm_folder.sh"

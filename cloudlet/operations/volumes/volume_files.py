@@ -7,8 +7,8 @@ from contextlib import suppress
 from itertools import chain
 
 from cloudlet.operations.backup.archive import Volume
-from components.dynamic import run_script
 from components.remote import shell, streams
+from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, Session, connect
 from components.volumes.on_phones import FILES
 
