@@ -15,8 +15,7 @@ from . import plain_file, recorded
 from .errors import OperationError
 from .plain_file import NAMESPACE
 from .pulumi_cli import ROOT, PulumiStack
-from .reach import check_simulator_runs
-from .recorded import Recorded
+from .recorded import Recorded, check_simulator_runs
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -10,14 +10,11 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, cast
 
-from cloudlet.toolchain.layout import here
-from components.project.hints import DEFAULT_STACK, hint
 from components.remote.ssh import Host
 
 from . import plain_file, recorded
-from .errors import OperationError
 from .pulumi_cli import ROOT, PulumiStack
-from .recorded import Recorded
+from .recorded import Recorded, check_simulator_runs
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -74,9 +71,3 @@ def usual_hosts(written: Mapping[str, Any], known: Mapping[str, Any]) -> dict[st
             case _:
                 return {}
     return found
-
-
-def check_simulator_runs(stack: PulumiStack, key: Path) -> None:
-    """Raises OperationError without the key that exists as long as the simulated phones."""
-    if stack.name == DEFAULT_STACK and here().generated in key.parents and not key.exists():
-        raise OperationError(f"the simulated lab is not running; `{hint('up')}` starts it")

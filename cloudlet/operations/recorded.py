@@ -5,13 +5,15 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from pathlib import Path
 from typing import Any
 
 from cloudlet.toolchain.environment import pulumi_environment
 from cloudlet.toolchain.layout import here
 from cloudlet.toolchain.project import file_backend, plain_state_file, target
-from components.project.hints import hint
+from components.project.hints import DEFAULT_STACK, hint
 
+from .errors import OperationError
 from .pulumi_cli import ROOT, PulumiStack
 
 _DYNAMIC = "pulumi-python:dynamic/cloudlet:"
@@ -36,6 +38,12 @@ def not_up(lab: str) -> str:
         f"the lab {lab} is not up, or this computer lacks its state; `{hint('up')}` starts the "
         "lab, or takes it over"
     )
+
+
+def check_simulator_runs(stack: PulumiStack, key: Path) -> None:
+    """Raises OperationError without the key that exists as long as the simulated phones."""
+    if stack.name == DEFAULT_STACK and here().generated in key.parents and not key.exists():
+        raise OperationError(f"the simulated lab is not running; `{hint('up')}` starts it")
 
 
 def read(stack: PulumiStack) -> Recorded:

@@ -100,9 +100,9 @@ def test_pulumi_reads_a_file_that_is_unusual_or_wrong(stack: PulumiStack, change
         (
             "reach services.ps services.service_names services.task_exec services.logs "
             "lifecycle.after_up",
-            {"pulumi", "pydantic"},
+            {"pulumi", "pydantic", "jinja2"},
         ),
-        ("monitoring.health_report", {"pulumi", "jsonschema"}),
+        ("monitoring.health_report", {"pulumi", "jsonschema", "jinja2"}),
     ],
 )
 def test_daily_commands_load_no_slow_library(modules: str, slow: set[str]) -> None:
