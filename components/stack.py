@@ -23,6 +23,7 @@ from .services.early_start import EarlyStart, may_start_early
 from .services.fingerprints import first_spec_digest, spec_digest, spec_parts
 from .services.leftovers import remove_leftover
 from .services.service_args import IGNORED, service_args
+from .services.stack_order import topological_order
 from .stacks.compatibility import Compatibility
 from .stacks.fixed_names import FixedNames, fixed
 from .stacks.rollout import Rollout, RolloutArgs
@@ -273,15 +274,5 @@ def _set_when_known(event: Event, value: pulumi.Input[str]) -> None:
 
 def in_order(services: Mapping[str, Service]) -> Iterable[Service]:
     """Each service after those it depends on; the parser has already refused circles."""
-    done: set[str] = set()
-
-    def visit(service: Service) -> Iterable[Service]:
-        if service.name in done:
-            return
-        done.add(service.name)
-        for needed in service.depends_on:
-            yield from visit(services[needed])
-        yield service
-
-    for service in services.values():
-        yield from visit(service)
+    needs = {name: service.depends_on for name, service in services.items()}
+    return [services[name] for name in topological_order(needs)]

@@ -19,7 +19,7 @@ from components.project.hints import hint
 from components.remote.reasons import reason
 from components.remote.swarm_api import any_manager
 
-from .accounting import NONE, Account, Book, Depth, book, depth, judge, settle
+from .accounting import NONE, Account, Depth, book, depth, judge, settle
 from .watch import look
 
 # The queues for barista and kitchen, and for their reports to the counter.
@@ -39,10 +39,6 @@ class Shop:
     login: str
     # Whether it runs the original go-coffee programs.
     original: bool = False
-
-    def orders(self) -> Book:
-        """All orders in the database."""
-        return book(json.loads(self._list().read())["orders"])
 
     def account(self, confirmed: Set[str], *, lost_earlier: int = 0) -> Account:
         """Counts what happened to these orders. Waits up to a minute and a half until the result is

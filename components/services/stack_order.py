@@ -3,7 +3,7 @@ Pure."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import pairwise
 
@@ -86,7 +86,7 @@ def arrange(stacks: Mapping[str, StackSpec]) -> Plan:
         needs[name].append(other)
         awaited[name, service] = (*awaited.get((name, service), ()), full)
     return Plan(
-        order=tuple(_in_order(needs)),
+        order=tuple(topological_order(needs)),
         makers=makers,
         offers=offers,
         awaited=awaited,
@@ -141,7 +141,8 @@ def _way(needs: Mapping[str, list[str]], start: str, end: str) -> list[str]:
     return []
 
 
-def _in_order(needs: Mapping[str, list[str]]) -> Iterator[str]:
+def topological_order(needs: Mapping[str, Iterable[str]]) -> Iterator[str]:
+    """Each name after those that it needs; otherwise in the given order, unlike ``graphlib``."""
     done: set[str] = set()
 
     def visit(name: str) -> Iterator[str]:
