@@ -22,6 +22,7 @@ NEWER_STEPS = (
     "::swarm-end",
     "::images",
     "-locked-images",
+    "-drain",
     "::volumes",
     "::volume-labels",
 )
