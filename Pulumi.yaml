@@ -26,6 +26,8 @@ config:
   #               files: [several], where later ones override earlier ones
   # lock          the file where the command `lock` records the exact version of each image
   # secrets       secret values, for ${NAME} in compose files and for their secrets
+  # stackSecrets  secret values that only one stack sees, by stack
+  # catalogue     where `add` and `search` find templates: a folder, or a .tar.gz file or its address
   # routing       where published ports are open: mesh (every phone, default) or host (entry phone)
   # entryAddress  the IPv4 address where a browser reaches published ports
   # floatingAddress  an address that no machine has; one healthy manager takes it

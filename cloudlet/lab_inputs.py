@@ -6,8 +6,9 @@ It finds all mistakes in a lab's configuration and compose files together, befor
 from __future__ import annotations
 
 from collections.abc import Container, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
+from typing import Any
 
 import pulumi
 from pydantic import SecretStr
@@ -30,7 +31,7 @@ from components.project.hints import hint
 from components.remote.ssh import Host
 from components.volumes.copies import CopiesArgs
 
-from . import lab_login, lab_names
+from . import applications, lab_login, lab_names
 from .lab_stacks import read_stacks, text_of
 
 # Secrets with such a name are for a bucket that keeps copies of volumes.
@@ -72,6 +73,7 @@ class LabArgs:
     secret_values: frozenset[str]
     warnings: tuple[str, ...]
     names: lab_names.LabNames | None = None
+    applications: Mapping[str, Mapping[str, Any]] = field(default_factory=dict[str, Any])
 
 
 def read(
@@ -123,12 +125,12 @@ def read(
         floating_address=lab.floating_address,
         address_holders={phone.name: phone.address for phone in lab.address_holders},
         registry_auth=registry_login.headers(lab.logins),
-        secret_values=frozenset(
-            secret.get_secret_value()
-            for secret in (*lab.secrets.values(), *(each.password for each in lab.logins.values()))
+        secret_values=lab.secret_values.union(
+            each.password.get_secret_value() for each in lab.logins.values()
         ),
         warnings=(*lab.warnings, *warnings, *unlocked),
         names=names,
+        applications=applications.describe(lab, found),
     )
 
 
@@ -143,6 +145,7 @@ def _lab(
             {key.removeprefix(ours): values[key] for key in own},
             root=root,
             encrypted={key.removeprefix(ours) for key in own if key in encrypted},
+            name=pulumi.get_stack(),
         )
     except config.ConfigError as error:
         raise config.ConfigError([*problems, *error.problems]) from None

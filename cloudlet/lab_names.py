@@ -48,9 +48,7 @@ def read(lab: config.Lab, stacks: LabStacks) -> LabNames | None:
     if names is None:
         return None
     front_page, address = names.front_page(name), lab.proxy_address
-    secrets = {secret.get_secret_value() for secret in lab.secrets.values()}.union(
-        *(spec.secret_values for spec in stacks.specs.values())
-    )
+    secrets = lab.secret_values.union(*(spec.secret_values for spec in stacks.specs.values()))
     by_host = {names.host(route.name, name): _public(route, secrets) for route in stacks.routes}
     hosts = [front_page, *by_host]
     served = _certificate(names, hosts, now)

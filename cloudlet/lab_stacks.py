@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 
 from components import compose, config
@@ -17,6 +18,7 @@ from components.placement.constraints import Node
 from components.placement.pipeline import Ingress, place
 from components.services.reserved import Reserved
 
+from . import sandbox, stack_variables
 from .app_folder import AppFolder
 
 
@@ -46,24 +48,24 @@ def read_stacks(lab: config.Lab, root: Path) -> LabStacks:
     problems: list[str] = []
     unused: list[str] = []
     texts: list[tuple[str, Mapping[str, str]]] = []
-    secrets = {name: secret.get_secret_value() for name, secret in lab.secrets.items()}
+    secrets = lab.secret_values
     for name, stack in lab.stacks.items():
-        variables = _variables(lab, stack)
-        # As Docker does, for paths in every file.
-        folder = AppFolder(stack.files[0].parent, root)
+        variables = stack_variables.values(lab, stack)
+        folder = _folder(lab, stack, root)
         own = {folder.path_of(file): text_of(file, root) for file in stack.files}
         texts += [(text, variables) for text in own.values()]
         users = [*own.values()]
-        if not stack.compose:
-            unused += unread_files(name, own, variables, folder)
-        elif (env := stack.files[0].with_name(".env")).is_file():
-            users.append(text_of(env, root))
-        unused += compose.unused_variables(name, users, stack.variables)
         try:
+            if not stack.compose:
+                unused += unread_files(name, own, variables, folder)
+            elif (env := stack.files[0].with_name(".env")).is_file():
+                users.append(text_of(env, root))
+            unused += compose.unused_variables(name, users, stack.variables)
             specs[name] = load(lab, stack, root, builds=lab.registry is not None)
         except compose.ComposeError as error:
             problems += error.problems
-    unused += compose.misspelt_secrets(secrets, texts)
+    unused += compose.misspelt_secrets(lab.secrets, texts)
+    problems += [line for name in specs for line in sandbox.problems(lab.stacks[name], specs)]
     published = _with_ports(specs)
     routes: list[proxy.Route] = []
     if lab.names:
@@ -87,7 +89,7 @@ def read_stacks(lab: config.Lab, root: Path) -> LabStacks:
     for spec in specs.values():
         problems += reserved.taken_by(spec)
         problems += lab_images.taken(lab, spec)
-        problems += build_secrets.problems(spec, {*secrets.values(), *spec.secret_values})
+        problems += build_secrets.problems(spec, secrets | spec.secret_values)
     ingress = Ingress(
         routing=lab.routing,
         entry_phone=lab.managers[0].name,
@@ -110,7 +112,7 @@ def read_stacks(lab: config.Lab, root: Path) -> LabStacks:
             for spec in specs.values()
             for warning in (
                 *spec.warnings,
-                *build_secrets.warnings(spec, secrets.values()),
+                *build_secrets.warnings(spec, secrets),
                 *diagnostics.warnings(spec, ingress, nodes),
             )
         ),
@@ -120,8 +122,46 @@ def read_stacks(lab: config.Lab, root: Path) -> LabStacks:
 
 def load(lab: config.Lab, stack: config.Stack, root: Path, *, builds: bool) -> StackSpec:
     """One stack as its files have it. Raises ComposeError."""
-    folder = AppFolder(stack.files[0].parent, root)
-    variables, origins = _variables(lab, stack), _origins(lab, stack)
+    folder = _folder(lab, stack, root)
+    advice = partial(stack_variables.with_own_secrets, stack=stack)
+    try:
+        spec = _load(lab, stack, folder, root, builds=builds)
+    except compose.ComposeError as error:
+        raise compose.ComposeError(tuple(map(advice, error.problems))) from None
+    if isinstance(folder, sandbox.SandboxFolder):
+        folder.check_builds(spec)
+    return replace(spec, warnings=tuple(map(advice, spec.warnings)))
+
+
+def used_secrets(
+    lab: config.Lab, stack: config.Stack, root: Path, among: Iterable[str]
+) -> list[str]:
+    """Those of the lab's secrets ``among`` without which the stack would be a different one."""
+    seen = {*(lab.secrets if stack.lab_secrets is None else stack.lab_secrets)}
+
+    def loaded(names: set[str]) -> object:
+        try:
+            return load(lab, replace(stack, lab_secrets=tuple(names)), root, builds=True)
+        except compose.ComposeError as error:
+            return error.problems
+
+    candidates = [name for name in among if name in seen]
+    whole = loaded(seen) if candidates else None
+    return [name for name in candidates if loaded(seen - {name}) != whole]
+
+
+def _folder(lab: config.Lab, stack: config.Stack, root: Path) -> AppFolder:
+    """As for Docker, the paths in every file start at the folder of the first one."""
+    if not stack.sandbox:
+        return AppFolder(stack.files[0].parent, root)
+    variables = stack_variables.values(lab, stack)
+    return sandbox.SandboxFolder(stack.files[0].parent, root, stack=stack.name, variables=variables)
+
+
+def _load(
+    lab: config.Lab, stack: config.Stack, folder: AppFolder, root: Path, *, builds: bool
+) -> StackSpec:
+    variables, origins = stack_variables.values(lab, stack), stack_variables.origins(lab, stack)
     if stack.compose:
         paths = [folder.path_of(file) for file in stack.files]
         return compose.load_compose(
@@ -153,22 +193,6 @@ def _with_ports(specs: Mapping[str, StackSpec]) -> set[str]:
         for spec in specs.values()
         for key, service in spec.services.items()
         if service.ports
-    }
-
-
-def _variables(lab: config.Lab, stack: config.Stack) -> dict[str, str]:
-    secrets = {name: secret.get_secret_value() for name, secret in lab.secrets.items()}
-    return {"ENTRY_ADDRESS": lab.entry_address, **secrets, **stack.variables}
-
-
-def _origins(lab: config.Lab, stack: config.Stack) -> dict[str, compose.Origin]:
-    """Where the lab's file has the values of a stack's variables."""
-    secrets = {name: compose.Origin(key=f"secrets.{name}") for name in lab.secrets}
-    return secrets | {
-        name: compose.Origin(
-            key=f"stacks.{stack.name}.variables.{name}", plain=stack.plain_variables
-        )
-        for name in stack.variables
     }
 
 

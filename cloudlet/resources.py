@@ -87,6 +87,8 @@ def make() -> tuple[dict[str, Phone], Swarm, dict[str, Stack], docker.Provider]:
 
     named = lab.names.pages if lab.names else None
     pulumi.export("pages", outputs.pages(lab.stacks.values(), lab.entry_address, named))
+    if lab.applications:
+        pulumi.export("applications", lab.applications)
     pulumi.export("phones", {name: outputs.phone(phone) for name, phone in phones.items()})
     pulumi.export("swarmId", swarm.access.swarm_id)
     pulumi.export("workerJoinToken", swarm.worker_token)

@@ -78,7 +78,7 @@ def _configured_without_secrets(stack: PulumiStack) -> Configured | None:
     if encrypted & {"phones", "ssh"}:
         return None
     try:
-        return config.load(values, root=ROOT, encrypted=encrypted)
+        return config.load(values, root=ROOT, encrypted=encrypted, name=stack.name)
     except config.ConfigError:
         return None
 
@@ -124,6 +124,7 @@ def configured(stack: PulumiStack) -> Configured:
             {key: value["value"] for key, value in values.items()},
             root=ROOT,
             encrypted={key for key, value in values.items() if value["secret"]},
+            name=stack.name,
         )
     except config.ConfigError as error:
         raise OperationError(str(error)) from None

@@ -21,7 +21,7 @@ class Origin:
     @property
     def is_own(self) -> bool:
         """Whether the lab's file sets the variable for this stack alone."""
-        return self.key.startswith("stacks.")
+        return self.key.startswith(("stacks.", "stackSecrets."))
 
 
 # By variable. Variables that cloudlet sets itself, such as PWD, have no origin.

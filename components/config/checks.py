@@ -27,6 +27,7 @@ PORTAINER_PASSWORD = "PORTAINER_ADMIN_PASSWORD"
 # How Pulumi's command names a secret within a map.
 _AS_PATHS = {
     "secrets": "cloudlet:secrets.NAME",
+    "stackSecrets": "cloudlet:STACK.NAME",
     "logins": 'cloudlet:logins["REGISTRY"].password',
 }
 

@@ -150,6 +150,22 @@ def _compose_paths(value: object) -> object:
     return cast("object", value)
 
 
+def _secret_names(value: object) -> object:
+    """Pulumi's commands cannot write an empty list."""
+    if value is not False and not isinstance(value, list):
+        raise ValueError("must be false or a list of names; write one like [SMTP_PASSWORD]")
+    return cast("object", value) or list[str]()
+
+
+def _catalogue(value: str) -> str:
+    if not value.strip() or "\0" in value or re.match(r"(?!https?:)\w+://", value):
+        raise ValueError(
+            "is neither a path nor an http or https URL; write one like ../templates or "
+            "http://192.168.8.2/templates.tar.gz"
+        )
+    return value
+
+
 def _stack_file(value: str) -> str:
     if not value.strip():
         raise ValueError("is empty; write a path like stacks/portainer.yml")
@@ -373,6 +389,14 @@ ComposePaths = Annotated[
     BeforeValidator(_compose_paths),
     WithJsonSchema({"type": ["string", "array"], "items": {"type": "string"}, "minItems": 1}),
 ]
+SecretNames = Annotated[
+    list[Variable],
+    BeforeValidator(_secret_names),
+    WithJsonSchema(
+        {"type": ["array", "boolean"], "items": {"type": "string"}, "not": {"const": True}}
+    ),
+]
+Catalogue = Annotated[str, AfterValidator(_catalogue)]
 StackFile = Annotated[str, AfterValidator(_stack_file)]
 LockFile = Annotated[str, AfterValidator(_lock_file)]
 HostKey = Annotated[str, AfterValidator(_host_key), text_like("^ssh-ed25519 AAAA[A-Za-z0-9+/]{64}")]

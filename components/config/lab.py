@@ -8,6 +8,8 @@ from pathlib import Path
 
 from pydantic import SecretStr
 
+from components.project.hints import DEFAULT_STACK
+
 from .model import Availability, Battery, Cleanup, Engine, Role, Routing, Swarm
 from .names import Names
 
@@ -71,6 +73,9 @@ class Stack:
     The files existed when the configuration was read. All paths in them start at the folder of the
     first file. ``plain_variables``: Pulumi keeps none of the stacks' variables secret, so messages
     may show their values. ``compose``: the files have the meaning of ``docker compose``.
+
+    ``secrets`` are the stack's own. ``lab_secrets`` names those of the lab that it sees; ``None``
+    means all. With ``sandbox``, it gets nothing outside itself, except what ``allow`` names.
     """
 
     name: str
@@ -78,6 +83,10 @@ class Stack:
     variables: Mapping[str, str]
     plain_variables: bool = False
     compose: bool = False
+    secrets: Mapping[str, SecretStr] = field(default_factory=dict[str, SecretStr])
+    lab_secrets: tuple[str, ...] | None = None
+    sandbox: bool = False
+    allow: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -121,7 +130,8 @@ class Lab:
     ports. ``floating_address`` belongs to no phone, and moves from one manager to another.
     ``logins`` are by registry; ``docker.io`` is Docker Hub. ``lock`` is the path of the lock
     file, which may be missing, or ``None`` if the lab uses none. ``warnings`` are lines for the
-    user; the lab works anyway. ``names`` is ``None`` if no application has a name.
+    user; the lab works anyway. ``names`` is ``None`` if no application has a name. ``name`` is
+    the Pulumi stack's.
     """
 
     phones: Mapping[str, Phone]
@@ -144,6 +154,13 @@ class Lab:
     cleanup: frozenset[Cleanup]
     warnings: tuple[str, ...]
     names: Names | None = None
+    name: str = DEFAULT_STACK
+
+    @property
+    def secret_values(self) -> frozenset[str]:
+        """The secrets of the lab and of its stacks, as plain text: never print one."""
+        owners = (self, *self.stacks.values())
+        return frozenset(it.get_secret_value() for each in owners for it in each.secrets.values())
 
     @property
     def managers(self) -> tuple[Phone, ...]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 from types import MappingProxyType
 from typing import cast
@@ -13,6 +14,7 @@ from urllib.parse import urlsplit
 from pydantic import ValidationError
 
 from components.members import quorum
+from components.project.hints import DEFAULT_STACK
 
 from . import checks
 from .fields import compose_files, from_root, seconds
@@ -37,7 +39,13 @@ _TIME = re.compile(
 )
 
 
-def load(values: Mapping[str, str], *, root: Path, encrypted: Collection[str] | None = None) -> Lab:
+def load(
+    values: Mapping[str, str],
+    *,
+    root: Path,
+    encrypted: Collection[str] | None = None,
+    name: str = DEFAULT_STACK,
+) -> Lab:
     """Makes a lab from ``values``: by key without ``cloudlet:``, with maps and lists as JSON text.
 
     ``root`` is the folder of Pulumi.yaml, where paths start; the compose files must exist.
@@ -55,7 +63,8 @@ def load(values: Mapping[str, str], *, root: Path, encrypted: Collection[str] | 
     )
     if written is None or problems:
         raise ConfigError(str(problem) for problem in sorted(problems, key=_place))
-    return _lab(written, root, plain_stacks=encrypted is not None and "stacks" not in encrypted)
+    plain_stacks = encrypted is not None and "stacks" not in encrypted
+    return replace(_lab(written, root, plain_stacks=plain_stacks), name=name)
 
 
 def _parse(values: Mapping[str, str]) -> tuple[dict[str, object], list[Problem]]:
@@ -174,6 +183,10 @@ def _lab(written: Configuration, root: Path, *, plain_stacks: bool) -> Lab:
                     compose=stack.compose is not None,
                     variables=MappingProxyType(stack.variables),
                     plain_variables=plain_stacks,
+                    secrets=MappingProxyType(written.stack_secrets.get(name, {})),
+                    lab_secrets=_lab_secrets(stack, has_own=name in written.stack_secrets),
+                    sandbox=stack.sandbox,
+                    allow=tuple(stack.allow),
                 )
                 for name, stack in sorted(written.stacks.items())
             }
@@ -199,6 +212,12 @@ def _lab(written: Configuration, root: Path, *, plain_stacks: bool) -> Lab:
         warnings=_warnings(written, len(managers)),
         names=_names(written),
     )
+
+
+def _lab_secrets(stack: WrittenStack, *, has_own: bool) -> tuple[str, ...] | None:
+    if stack.lab_secrets is None and not has_own and not stack.sandbox:
+        return None
+    return tuple(stack.lab_secrets or ())
 
 
 def _names(written: Configuration) -> Names | None:

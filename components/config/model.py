@@ -163,6 +163,21 @@ class WrittenStack(_Written):
     variables: dict[fields.Variable, fields.VariableValue] = Field(
         default_factory=dict[str, str], description="values of ${NAME} in the compose file"
     )
+    lab_secrets: fields.SecretNames | None = Field(
+        default=None,
+        description="the names under secrets that the stack sees, or false for none. If this "
+        "setting is missing, the stack sees all of them, unless it has stackSecrets or sandbox",
+    )
+    sandbox: bool = Field(
+        default=False,
+        description="whether the stack is limited to its own folder, volumes, networks and "
+        "secrets, because a stranger wrote it",
+    )
+    allow: list[str] = Field(
+        default_factory=list[str],
+        description="what a stack with sandbox may have of its phone, as in "
+        "[/var/run/docker.sock, NET_ADMIN]",
+    )
 
 
 class Engine(_Written):
@@ -321,6 +336,16 @@ class Configuration(_Written):
         default_factory=dict[str, fields.Secret],
         description="secret values. A compose file uses them as ${NAME}, or in its section secrets",
     )
+    stack_secrets: dict[fields.StackName, dict[fields.Variable, fields.Secret]] = Field(
+        default_factory=dict[str, dict[str, fields.Secret]],
+        description="secret values that only one stack sees, by stack. They stay when you remove "
+        "the stack, as its volumes do",
+    )
+    catalogue: fields.Catalogue | None = Field(
+        default=None,
+        description="where the commands `add` and `search` find templates: a folder, or the path "
+        "or address of a .tar.gz file. If this setting is missing, they use Dokploy's templates",
+    )
     routing: Routing = Field(
         default="mesh",
         description=(
@@ -418,6 +443,7 @@ TEXT_KEYS = frozenset(
         "wifiPassword",
         "backupPassword",
         "lock",
+        "catalogue",
         "routing",
         "entryAddress",
         "floatingAddress",
@@ -427,6 +453,6 @@ TEXT_KEYS = frozenset(
     }
 )
 SECRET_KEYS = (
-    *("password", "wifiPassword", "backupPassword", "secrets", "logins"),
+    *("password", "wifiPassword", "backupPassword", "secrets", "stackSecrets", "logins"),
     *("authority", "certificate"),
 )

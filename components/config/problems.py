@@ -11,6 +11,7 @@ from pydantic import BaseModel, TypeAdapter, ValidationError
 from pydantic.fields import FieldInfo
 
 from components.compose.spelling import TYPING_MISTAKE, nearest
+from components.project.hints import set_secret
 
 from .fields import quoted
 
@@ -157,6 +158,8 @@ def _instead(path: Path, value: object, model: type[BaseModel]) -> str:
     the user chooses."""
     if str(path[0]).startswith("secrets."):
         return "remove it from the lab's file, and run `pulumi config set` again with --path"
+    if path[0] == "stacks" and path[2:] == ("secrets",):
+        return f"for a secret of this stack, run {set_secret(f'{path[1]}.NAME')}"
     if meant := _meant(path, model):
         return f"did you mean {meant}?"
     if place := _elsewhere(path, model):

@@ -71,6 +71,8 @@ def _kind(value: Mapping[str, Any]) -> str:
         return "a secret"
     if value.get("type") == ["string", "array"]:
         return "text, or a list of text"
+    if value.get("type") == ["array", "boolean"]:
+        return "a list of text, or `false`"
     if "$ref" in value:
         return "a map"
     if _by_name(value):

@@ -25,6 +25,7 @@ _ARGUMENTS: Final = {
     "port": (),
     "service": (),
     "volume": (),
+    "word": (),
 }
 # For the command `secret`, every other plain name is one under `secrets`.
 SECRET_SETTINGS = ("password", "wifiPassword", "backupPassword", "certificate", "authority")

@@ -15,9 +15,9 @@ NAME_OF_VARIABLE = (
     "start with a digit"
 )
 KEYS = (
-    "authority, backup, backupPassword, battery, certificate, cleanup, domain, engine, "
+    "authority, backup, backupPassword, battery, catalogue, certificate, cleanup, domain, engine, "
     "entryAddress, floatingAddress, lock, logins, names, password, phones, registry, routing, "
-    "secrets, ssh, stacks, swarm, tokenEpoch, wifi, wifiPassword"
+    "secrets, ssh, stackSecrets, stacks, swarm, tokenEpoch, wifi, wifiPassword"
 )
 BLANKS = (
     "begins or ends with a space, which the phones' NetworkManager removes; correct it, or set "
@@ -83,7 +83,8 @@ LAB: dict[str, tuple[dict[str, Any], str]] = {
     ),
     "secrets of one stack": (
         {"stacks/web/secrets": {"PASSWORD": "x"}},
-        "stacks.web.secrets: unknown key; did you mean cloudlet:secrets?",
+        "stacks.web.secrets: unknown key; for a secret of this stack, run "
+        "make secret SET=web.NAME STACK=<lab>",
     ),
     "the password of the wifi beside its name": (
         {"wifi/password": "my-secure-password"},
@@ -224,8 +225,8 @@ LAB: dict[str, tuple[dict[str, Any], str]] = {
     ),
     "variable that is not under variables": (
         {"stacks/web/REPLICAS": 2},
-        "stacks.web.REPLICAS: unknown key; the keys here are compose, file, files, variables; "
-        "for a name of your own, write variables: {REPLICAS: …}",
+        "stacks.web.REPLICAS: unknown key; the keys here are allow, compose, file, files, "
+        "labSecrets, sandbox, variables; for a name of your own, write variables: {REPLICAS: …}",
     ),
     "unknown key of a phone's ssh": (
         {"phones/phone-1/ssh": {"host": "127.0.0.1", "prot": 1}},

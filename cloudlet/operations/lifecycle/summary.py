@@ -22,9 +22,20 @@ PASSWORDS = {"Portainer": "PORTAINER_ADMIN_PASSWORD", "RabbitMQ": "RABBITMQ_PASS
 def summary(outputs: Mapping[str, Any], stack: str) -> list[str]:
     """The lines for the user, from the program's outputs."""
     lines: list[str] = []
-    if outputs.get("pages"):
-        lines += ["", "Where to look"]
-        lines += [f"  {line}" for line in table(list(outputs["pages"].items()))]
+    applications: Mapping[str, Any] = outputs.get("applications") or {}
+    places = [*dict[str, str](outputs.get("pages") or {}).items()]
+    places += [
+        (name, ", ".join(each["ports"]) or "has no name and publishes no port")
+        for name, each in applications.items()
+        if "ports" in each
+    ]
+    if places:
+        lines += ["", "Where to look", *(f"  {line}" for line in table(places))]
+    logins = [
+        (name, _login(each, stack)) for name, each in applications.items() if "secret" in each
+    ]
+    if logins:
+        lines += ["", "How to log in", *(f"  {line}" for line in table(logins))]
     secrets = [PASSWORDS[title] for title in outputs.get("pages") or () if title in PASSWORDS]
     if secrets:
         lines += ["", "Passwords are in the configuration. To see them:"]
@@ -33,6 +44,16 @@ def summary(outputs: Mapping[str, Any], stack: str) -> list[str]:
         rows = [COLUMNS, *(_row(name, phone) for name, phone in outputs["phones"].items())]
         lines += ["", *table(rows)]
     return lines
+
+
+def _login(application: Mapping[str, str], stack: str) -> str:
+    """Not the password itself, because the output of `up` is often saved in a log."""
+    if not application["secret"]:
+        return (
+            "cloudlet knows no login; open it now, because the first visitor may become its admin"
+        )
+    user = f"user {application['user']}; " if application["user"] else ""
+    return f"{user}`{hint('secret', get=application['secret'], stack=stack)}` prints the password"
 
 
 def _row(name: str, phone: Mapping[str, Any]) -> tuple[str, ...]:

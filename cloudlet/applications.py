@@ -1,0 +1,79 @@
+"""The output ``applications``: where each stack answers, and how to log in. Pure."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from typing import Any
+
+from components import config
+from components.compose import Port, StackSpec
+from components.compose.names import PAGE_LABEL
+
+from . import stack_variables
+from .lab_stacks import LabStacks
+
+# SSH, mail, MQTT and databases.
+_NOT_HTTP = frozenset({22, 25, 465, 587, 993, 1883, 3306, 5432, 5672, 6379, 27017})
+_PASSWORD = re.compile(r"(.*?)(?:PASSWORD|PASSWD|PASS|PWD?)|(.*ADMIN_)TOKEN")
+# Passwords with which one service logs in to a different one.
+_OF_SERVERS = re.compile(
+    r"DB|DATABASE|POSTGRES|(^|_)PG(?!ADMIN)|SQL|MONGO|REDIS|VALKEY|CLICKHOUSE|ELASTIC|SMTP|MAIL|BROKER"
+    r"|QUEUE|RABBIT|MINIO|S3|CRYPT|COOKIE|SECRET",
+    re.IGNORECASE,
+)
+_USERS = ("USERNAME", "USER", "USER_NAME", "LOGIN", "EMAIL", "NAME")
+
+
+def describe(lab: config.Lab, stacks: LabStacks) -> dict[str, dict[str, Any]]:
+    """By stack: ``ports`` if the output ``pages`` has nothing of it, and ``user`` and ``secret``
+    (a name for the command `secret`) if it seems to have a login. Both are empty for a template
+    without one."""
+    found: dict[str, dict[str, Any]] = {}
+    for name, stack in lab.stacks.items():
+        spec, entry = stacks.specs[name], dict[str, Any]()
+        labels = [label for each in spec.services.values() for label in each.labels]
+        has_page = any(label.startswith(PAGE_LABEL) for label in labels)
+        if not has_page and not stack_variables.hosts(lab, name):
+            entry["ports"] = [
+                _address(port, f"{name}_{key}", lab)
+                for key, service in spec.services.items()
+                for port in service.ports
+                if port.protocol == "tcp"
+            ]
+        if stack.lab_secrets is not None:
+            unknown = {"user": "", "secret": ""} if stack.sandbox else {}
+            entry |= _login(spec, stack_variables.secrets(lab, stack)) or unknown
+        if entry:
+            found[name] = entry
+    return found
+
+
+def _address(port: Port, service: str, lab: config.Lab) -> str:
+    if port.published is None:
+        return f"a port that Swarm chooses for {service}:{port.target}"
+    if port.mode == "host" and lab.routing == "mesh":
+        return f"port {port.published} of the phone that runs {service}"
+    scheme = "https://" if port.target in (443, 8443) else "http://"
+    return f"{'' if port.target in _NOT_HTTP else scheme}{lab.entry_address}:{port.published}"
+
+
+def _login(spec: StackSpec, secrets: Mapping[str, str]) -> dict[str, str]:
+    """A guess by the variables' names, because no compose file says what its login is."""
+    names = {value: name for name, value in secrets.items()}
+    # A secret may reach its service in a file, and then only its own name says what it is.
+    by_name = {name.rpartition(".")[2]: value for name, value in secrets.items()}
+    found: list[tuple[str, dict[str, str]]] = []
+    for values in (*(each.environment for each in spec.services.values()), by_name):
+        upper = {key.upper(): value for key, value in values.items()}
+        for key, value in upper.items():
+            password = _PASSWORD.fullmatch(key)
+            if not password or value not in names or _OF_SERVERS.search(key):
+                continue
+            if "ADMIN" in key or not _OF_SERVERS.search(names[value].rpartition(".")[2]):
+                start = password[1] or password[2] or ""
+                users = [*(start + end for end in _USERS), start.rstrip("_")]
+                user = next(filter(None, map(upper.get, users)), "")
+                is_public = user.isprintable() and not any(each in user for each in names)
+                found.append((key, {"user": user if is_public else "", "secret": names[value]}))
+    return min(found, key=lambda it: "ADMIN" not in it[0])[1] if found else {}

@@ -1,0 +1,174 @@
+"""Finds what a stack would get of its phone, of other stacks, and of this computer."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from pathlib import Path
+
+from components import config
+from components.compose import ComposeError, Mount, Service, StackSpec
+from components.compose.report import one_line
+
+from .app_folder import AppFolder
+from .stack_variables import owner
+
+# The folder whose files may have placeholders, so that no secret lies in them.
+FILES = "files"
+BUILD = "build"
+_PLACEHOLDER = re.compile(rb"\{\{cloudlet\.(\w+)\}\}")
+_HARMLESS_TO_READ = re.compile(r"/etc/(localtime|os-release|timezone)|/usr/share/zoneinfo")
+_HARMLESS_DEVICES = ("/dev/null", "/dev/random", "/dev/urandom")
+# Docker gives these to every container. IPC_LOCK only keeps memory out of the swap.
+_HARMLESS_CAPABILITIES = re.compile(
+    r"AUDIT_WRITE|CHOWN|DAC_OVERRIDE|FOWNER|FSETID|IPC_LOCK|KILL|MKNOD|NET_BIND_SERVICE|NET_RAW"
+    r"|SETFCAP|SETGID|SETPCAP|SETUID|SYS_CHROOT"
+)
+
+
+@dataclass(frozen=True, kw_only=True)
+class Privilege:
+    """``name`` is its entry under ``allow``. ``meaning`` is a sentence about it for the user."""
+
+    name: str
+    meaning: str
+
+
+def placeholder(variable: str) -> str:
+    """What a file below :data:`FILES` has in the place of the variable's value."""
+    return f"{{{{cloudlet.{variable}}}}}"
+
+
+class SandboxFolder(AppFolder):
+    """Raises ComposeError for a path that leads out of the folder, and fills in placeholders."""
+
+    def __init__(
+        self, folder: Path, root: Path, *, stack: str, variables: Mapping[str, str]
+    ) -> None:
+        super().__init__(folder, root)
+        self._stack, self._variables = stack, variables
+
+    def read(self, path: str) -> bytes:
+        def value(found: re.Match[bytes]) -> bytes:
+            name = found[1].decode()
+            if name not in self._variables:
+                line = (
+                    f"{self.shown(path)}: variable {name} has no value; write it under the stack's "
+                    f"variables, or remove {placeholder(name)}"
+                )
+                raise ComposeError((one_line(line),))
+            return self._variables[name].encode()
+
+        data = super().read(path)
+        return _PLACEHOLDER.sub(value, data) if path.startswith(f"{FILES}/") else data
+
+    def check_builds(self, spec: StackSpec) -> None:
+        """The builder reads its files by itself, and expands ``~``."""
+        for service in spec.services.values():
+            if service.build:
+                context = os.path.expanduser(service.build.context)  # noqa: PTH111  never raises
+                self._at(context)
+                self._at(str(Path(context, service.build.dockerfile)))
+
+    def _at(self, path: str) -> Path:
+        file = super()._at(path)
+        if not Path(os.path.realpath(file)).is_relative_to(os.path.realpath(self._folder)):
+            # The path may come from a secret.
+            shown = "a path" if any(it in path for it in self._variables.values() if it) else path
+            line = (
+                f"stacks.{self._stack}: {shown} leads out of {self.shown('.')}, and a stack with "
+                "sandbox may read only its own folder; put the file into that folder"
+            )
+            raise ComposeError((one_line(line),))
+        return file
+
+
+def privileges(spec: StackSpec) -> list[Privilege]:
+    """What the stack's services get beyond their containers."""
+    return [
+        Privilege(name=name, meaning=one_line(f"{spec.name}_{service.name} {meaning}"))
+        for service in spec.services.values()
+        for name, meaning in _privileges(service, spec)
+    ]
+
+
+def problems(stack: config.Stack, specs: Mapping[str, StackSpec]) -> list[str]:
+    """A line for each thing that the stack may not have. ``specs`` are those of all stacks."""
+    spec = specs[stack.name]
+    found: list[str] = []
+    for kind, name in dict.fromkeys(_objects(spec)):
+        is_content = kind in ("secret", "config")
+        # Scripts on the phones use a volume's name in paths.
+        is_own = owner(name, specs) == stack.name and re.fullmatch(r"[\w.-]+", name)
+        if stack.sandbox and not is_own:
+            found.append(
+                f"the {kind} {name} is not the stack's own, and a stack with sandbox may use no "
+                "others; remove its name and external in the compose file"
+            )
+        elif (
+            stack.lab_secrets is not None
+            and (stack.sandbox or is_content)
+            and (other := _maker(kind, name, stack.name, specs))
+        ):
+            found.append(
+                f"the {kind} {name} belongs to the stack {other}, and a stack with its own secrets "
+                f"may not use it; give {stack.name} a {kind} of its own"
+            )
+    found += [
+        f"{each.meaning}; to allow that, write {each.name} under stacks.{stack.name}.allow"
+        for each in privileges(spec)
+        if stack.sandbox and each.name not in stack.allow
+    ]
+    return [one_line(f"stacks.{stack.name}: {line}") for line in found]
+
+
+def _objects(spec: StackSpec) -> Iterator[tuple[str, str]]:
+    """The kind and Swarm's name of all that the stack makes or uses."""
+    yield from (("secret", each.name) for each in spec.secrets.values())
+    yield from (("config", each.name) for each in spec.configs.values())
+    yield from (("network", each.name) for each in spec.networks.values() if each.name != "host")
+    mounts = [each for service in spec.services.values() for each in service.mounts]
+    yield from (("volume", it.source) for it in mounts if it.type == "volume" and it.source)
+
+
+def _maker(kind: str, name: str, user: str, specs: Mapping[str, StackSpec]) -> str:
+    """The other stack that has this secret or config. Its name in Swarm may end with a hash."""
+    for other, spec in specs.items():
+        contents = {"secret": spec.secrets, "config": spec.configs}.get(kind, {})
+        own = [re.escape(each.name) for each in contents.values() if not each.external]
+        if other != user and any(re.fullmatch(f"{it}(-[0-9a-f]{{8}})?", name) for it in own):
+            return other
+    return ""
+
+
+def _privileges(service: Service, spec: StackSpec) -> Iterator[tuple[str, str]]:
+    for mount in service.mounts:
+        yield from _of_mount(mount)
+    for name in (each.upper().removeprefix("CAP_") for each in service.cap_add):
+        if not _HARMLESS_CAPABILITIES.fullmatch(name):
+            yield name, f"gets the privilege {name}, with which it may take over its phone"
+    if any(spec.networks[each.network].name == "host" for each in service.attachments):
+        yield "host-network", "uses its phone's own network, so it reaches the phone's closed ports"
+    if service.build:
+        yield BUILD, "has a Dockerfile, whose commands run in a container on your computer"
+
+
+def _of_mount(mount: Mount) -> Iterator[tuple[str, str]]:
+    if mount.type == "bind":
+        path = mount.source
+        is_readable = mount.read_only and _HARMLESS_TO_READ.fullmatch(path)
+        is_harmless = is_readable or path in _HARMLESS_DEVICES
+    else:
+        path = mount.volume_driver_options.get("device", "")
+        is_harmless = path == mount.volume_driver_options.get("type") == "tmpfs"
+    if path.endswith("docker.sock"):
+        yield (
+            path,
+            f"gets Docker's socket {path}, so it controls its phone. On a manager, it also "
+            "controls the whole lab, and can read every secret",
+        )
+    elif path and not is_harmless:
+        verb = "read" if mount.read_only else "read and change"
+        yield path, f"can {verb} {path} of its phone, which may give it the whole phone"

@@ -1,0 +1,78 @@
+"""The variables that a stack's files see, and where the lab's file has each one. Pure."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+
+from components import config
+from components.compose import Origin
+from components.project.hints import set_secret
+
+HOST = "CLOUDLET_HOST"
+URL = "CLOUDLET_URL"
+
+
+def values(lab: config.Lab, stack: config.Stack) -> dict[str, str]:
+    """The values as plain text, secrets too."""
+    return {name: value for name, (value, _) in _variables(lab, stack).items()}
+
+
+def origins(lab: config.Lab, stack: config.Stack) -> dict[str, Origin]:
+    """The keys of the lab's file that give the values."""
+    return {name: origin for name, (_, origin) in _variables(lab, stack).items() if origin}
+
+
+def secrets(lab: config.Lab, stack: config.Stack) -> dict[str, str]:
+    """The secrets that the stack sees, by their names for the command `secret`."""
+    return {
+        origin.key.partition(".")[2]: value
+        for value, origin in _variables(lab, stack).values()
+        if origin and origin.key.startswith(("secrets.", "stackSecrets."))
+    }
+
+
+def host_variable(name: str) -> str:
+    """The variable with the host of one of a stack's names."""
+    return f"{HOST}_{name.upper().replace('-', '_')}"
+
+
+def owner(name: str, stacks: Iterable[str]) -> str:
+    """The stack to which a name in Swarm belongs, or an empty text."""
+    return max((each for each in stacks if name.startswith(f"{each}_")), key=len, default="")
+
+
+def hosts(lab: config.Lab, stack: str) -> dict[str, str]:
+    """The hosts of a stack by name. The main one is the first: the stack's name, if it has that."""
+    if lab.names is None:
+        return {}
+    own = [name for name, it in lab.names.targets.items() if owner(it.service, lab.stacks) == stack]
+    own.sort(key=lambda name: name != stack.lower().replace("_", "-"))
+    return {name: lab.names.host(name, lab.name) for name in own}
+
+
+def with_own_secrets(message: str, stack: config.Stack) -> str:
+    """The loader advises a secret of the lab, which a stack with its own secrets would not see."""
+    if stack.lab_secrets is None:
+        return message
+    command = set_secret("NAME").partition("NAME")[0]
+    return re.sub(rf"{command}(?:secrets\.)?(?=\w+[ `])", f"{command}{stack.name}.", message)
+
+
+def _variables(lab: config.Lab, stack: config.Stack) -> dict[str, tuple[str, Origin | None]]:
+    """Later ones replace earlier ones."""
+    found: dict[str, tuple[str, Origin | None]] = {"ENTRY_ADDRESS": (lab.entry_address, None)}
+    for name, host in hosts(lab, stack.name).items():
+        origin = Origin(key=f"names.{name}", plain=True)
+        found[host_variable(name)] = (host, origin)
+        found.setdefault(HOST, (host, origin))
+        found.setdefault(URL, (f"https://{host}", origin))
+    for name, secret in lab.secrets.items():
+        if stack.lab_secrets is None or name in stack.lab_secrets:
+            found[name] = (secret.get_secret_value(), Origin(key=f"secrets.{name}"))
+    for name, secret in stack.secrets.items():
+        found[name] = (secret.get_secret_value(), Origin(key=f"stackSecrets.{stack.name}.{name}"))
+    for name, value in stack.variables.items():
+        key = f"stacks.{stack.name}.variables.{name}"
+        found[name] = (value, Origin(key=key, plain=stack.plain_variables))
+    return found
