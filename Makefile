@@ -55,8 +55,14 @@ new-lab: ready ## ask a few questions and write Pulumi.NAME.yaml for real phones
 		$(call option,FORGET,--forget) $(call option,PHONE_USER,--user) \
 		$(call option,KEY_FILE,--key-file) $(call option,SHOP,--shop)
 
-add: ready ## check the application in the folder APP=..., and add it
-	$(FORWARD) "$$APP" $(if $(filter command line,$(origin NAME)),--name "$$NAME")
+search: ready ## find applications in the catalogue by WORD=...
+	$(FORWARD) $(if $(WORD),"$$WORD")
+
+add: ready ## add APP=..., a name from the catalogue or a compose folder
+	$(FORWARD) "$$APP" $(if $(filter command line,$(origin NAME)),--name "$$NAME") $(call flag,YES,--yes)
+
+remove: ready ## take APP=... out of the lab's file; its data stays
+	$(FORWARD) "$$APP"
 
 status: ready ## say whether the lab is well; HTML=FILE also writes a web page
 	$(FORWARD) $(call flag,CHECK,--check) $(call flag,JSON,--json) $(call option,HTML,--html)

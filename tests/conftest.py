@@ -14,6 +14,7 @@ ALLOWED_SKIPS = (
     # Tests that run only on request.
     "CLOUDLET_ORIGINAL_SHOP ",
     "CLOUDLET_STACK_FILES ",
+    "CLOUDLET_TEMPLATES ",
     "CLOUDLET_DROPS_WITHOUT_REPAIR ",
     # Unit tests must run without these programs, which cloudlet does not install for them.
     "the docker CLI is not installed",

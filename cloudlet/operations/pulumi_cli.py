@@ -55,6 +55,10 @@ class PulumiStack:
         """Writes one encrypted value into the lab's file. The value travels on standard input."""
         self._call("config", "set", "--secret", "--path", path, *self._from_file(), given=value)
 
+    def unset(self, path: str) -> None:
+        """Removes one value from the lab's file."""
+        self._call("config", "rm", "--path", path, *self._from_file())
+
     def get(self, path: str) -> str:
         """One value of the lab's file, as plain text even if it is a secret."""
         return self._call("config", "get", "--path", path, *self._from_file()).removesuffix("\n")

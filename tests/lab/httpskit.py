@@ -22,6 +22,7 @@ from cloudlet.simulator.images import build
 from cloudlet.simulator.images.catalogue import DebianImage
 
 HERE = Path(__file__).with_name("https")
+CATALOGUE = HERE.with_name("apps") / "catalogue"
 NAMES = LabNames(name=NAME)
 ADDRESS = NAMES.phone(1).address.rpartition(".")[0] + ".200"
 APP = DebianImage(reference="docker.io/library/named-app:1", folder=HERE / "app")

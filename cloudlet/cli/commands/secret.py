@@ -18,8 +18,9 @@ _name = click.argument("name", shell_complete=_complete)
 def run() -> None:
     """Read or write a secret of the lab's file.
 
-    NAME is a name under `secrets`, such as POSTGRES_PASSWORD, or `password`, `wifiPassword`,
-    `backupPassword`, `certificate` or `logins.REGISTRY.password`.
+    NAME is a name under `secrets`, such as POSTGRES_PASSWORD; `STACK.NAME` for a stack's own
+    secret; or `password`, `wifiPassword`, `backupPassword`, `certificate` or
+    `logins.REGISTRY.password`.
     """
 
 

@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-import json
 import os
 import re
-from collections.abc import Callable, Mapping, Sequence
+import sys
+from collections.abc import Callable, Generator, Sequence
+from contextlib import contextmanager
 from pathlib import Path
-from typing import Any
 
-from cloudlet import lab_stacks
+from cloudlet import lab_stacks, sandbox
+from cloudlet.operations import prompts
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.labs import NAMESPACE, own_values
 from cloudlet.operations.pulumi_cli import PulumiStack
 from components import compose, config
 from components.config.fields import compose_files
@@ -19,9 +19,21 @@ from components.config.paths import portable
 from components.images import lab_images
 from components.project.hints import hint, option_hint
 
+from . import stack_secrets
+from .lab_edit import LabEdit
+
+# How the first line of a compose file from the catalogue begins.
+FROM_TEMPLATE = "# From the catalogue's template "
+
 
 def add(
-    stack: PulumiStack, paths: Sequence[Path], name: str, root: Path, show: Callable[[str], None]
+    stack: PulumiStack,
+    paths: Sequence[Path],
+    name: str,
+    root: Path,
+    show: Callable[[str], None],
+    *,
+    yes: bool = False,
 ) -> None:
     """Checks the files as a preview does, and then writes the entry. Reaches no phone.
 
@@ -31,59 +43,93 @@ def add(
         OperationError: nothing was written; one line for each mistake.
     """
     paths = [Path(os.path.abspath(os.path.expanduser(path))) for path in paths]  # noqa: PTH100, PTH111
-    written = [portable(path, root) for path in paths]
     files = compose_files(paths[0])
     if not files:
         raise OperationError(
-            f"{written[0]} is neither a file nor a folder with compose.yaml or docker-compose.yml; "
-            "name the folder of an application"
+            f"{portable(paths[0], root)} is neither a file nor a folder with compose.yaml or "
+            "docker-compose.yml; name the folder of an application"
         )
     name = name or re.sub(r"[^a-z0-9_]+", "-", files[0].parent.name.lower()).strip("-_")
-    entry = written[0] if len(written) == 1 else written
-    try:
-        registry, lines = _checked(own_values(stack), name, entry, root)
-    except (config.ConfigError, compose.ComposeError) as error:
-        raise OperationError(f"{error}\n{stack.file.name} has not changed") from None
-    for line in lines:
-        show(line)
-    if registry:
-        stack.set(f"{NAMESPACE}registry.phone", registry)
-        show(f"wrote {NAMESPACE}registry: {{phone: {registry}}}, because {name} builds an image")
-    for index, path in enumerate(written):
-        place = f"[{index}]" if len(written) > 1 else ""
-        # Pulumi would write a folder named 2048 as a number.
-        as_text = f"./{path}" if re.fullmatch(r"[0-9]+|true|false", path) else path
-        stack.set(f'{NAMESPACE}stacks["{name}"].compose{place}', as_text)
+    with editing(stack, root) as edit:
+        if enter(edit, name, paths):
+            if lab_stacks.text_of(files[0], root).startswith(FROM_TEMPLATE):
+                edit.set(("stacks", name, "sandbox"), True)
+            else:
+                for line in stack_secrets.separate(edit, name):
+                    show(line)
+        _, privileges = check(edit, name, show)
+        # Scripts add their own folders without an answer.
+        if privileges and not sys.stdin.isatty() and not edit.get("stacks", name).get("sandbox"):
+            show("\n".join(f"warning: {each.meaning}" for each in privileges))
+        else:
+            ask(name, privileges, yes=yes)
     show(f"{stack.file.name} has the stack {name}; `{hint('up')}` starts it")
 
 
-def _checked(
-    own: Mapping[str, Mapping[str, Any]], name: str, entry: str | list[str], root: Path
-) -> tuple[str, list[str]]:
-    """The phone for a new registry if the application needs one, and the lines of its plan."""
-    values = {key: value["value"] for key, value in own.items()}
-    encrypted = {key for key, value in own.items() if value["secret"]}
+@contextmanager
+def editing(stack: PulumiStack, root: Path) -> Generator[LabEdit]:
+    """Saves the changes, unless the block finds a mistake."""
+    edit = LabEdit(stack, root)
+    try:
+        edit.lab()
+        yield edit
+    except (config.ConfigError, compose.ComposeError) as error:
+        raise OperationError(f"{error}\n{stack.file.name} has not changed") from None
+    edit.save()
 
-    def lab_with(**changes: object) -> config.Lab:
-        changed = {key: json.dumps(value) for key, value in changes.items()}
-        return config.load(values | changed, root=root, encrypted=encrypted)
 
-    before = lab_with()
-    stacks = json.loads(values.get("stacks", "{}"))
-    if stacks.setdefault(name, {"compose": entry}).get("compose") != entry:
+def enter(edit: LabEdit, name: str, paths: Sequence[Path]) -> bool:
+    """Writes the stack's entry. Returns whether it is new."""
+    written = [portable(path, edit.root) for path in paths]
+    # Pulumi would write a folder named 2048 as a number.
+    written = [f"./{it}" if re.fullmatch(r"[0-9]+|true|false", it) else it for it in written]
+    entry, before = written[0] if len(written) == 1 else written, edit.get("stacks", name)
+    if not before:
+        edit.set(("stacks", name, "compose"), entry)
+    elif before.get("compose") != entry:
         raise OperationError(
             f"the lab already has a different stack {name}; choose a name with "
             f"{option_hint('name', '<name>', 'add')}"
         )
-    lab, phone = lab_with(stacks=stacks), ""
-    spec = lab_stacks.load(lab, lab.stacks[name], root, builds=True)
+    return not before
+
+
+def check(
+    edit: LabEdit, name: str, show: Callable[[str], None]
+) -> tuple[compose.StackSpec, list[sandbox.Privilege]]:
+    """Prints the stack's lines of the plan, and gives the lab a registry if it needs one.
+
+    Returns the stack, and its new privileges, to which the user must still agree.
+    """
+    lab, root = edit.lab(), edit.root
+    stack = lab.stacks[name]
+    spec = lab_stacks.load(lab, stack, root, builds=True)
+    lines = [*spec.notes]
     if lab.registry is None and any(each.build for each in spec.services.values()):
-        phone = before.managers[0].name
-        lab = lab_with(stacks=stacks, registry={"phone": phone})
+        phone = lab.managers[0].name
+        edit.set(("registry", "phone"), phone)
+        lines.append(f"the lab gets cloudlet:registry: {{phone: {phone}}}, because {name} builds")
+    privileges = [
+        each
+        for each in sandbox.privileges(spec)
+        if each.name not in stack.allow and (stack.sandbox or each.name != sandbox.BUILD)
+    ]
+    if stack.sandbox and privileges:
+        allowed = dict.fromkeys([*stack.allow, *(each.name for each in privileges)])
+        edit.set(("stacks", name, "allow"), [*allowed])
+    lab = edit.lab()
     specs, warnings = lab_stacks.stacks(lab, root)
     lab_images.contexts(lab, {name: specs[name]}, root)
     mine = (f"stacks.{name}:", f"stacks.{name}.")
-    return phone, [
-        *spec.notes,
-        *(f"warning: {it}" for it in warnings if it in spec.warnings or it.startswith(mine)),
-    ]
+    lines += [f"warning: {it}" for it in warnings if it in spec.warnings or it.startswith(mine)]
+    for line in lines:
+        show(line)
+    return spec, privileges
+
+
+def ask(name: str, privileges: Sequence[sandbox.Privilege], *, yes: bool) -> None:
+    """Returns if there are no privileges, or if the user agrees."""
+    if privileges:
+        lines = dict.fromkeys(f"  {each.meaning}." for each in privileges)
+        question = [f"{name} asks for more than its containers:", *lines]
+        prompts.confirm("\n".join([*question, "Add it only if you trust its authors."]), yes=yes)

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import re
 import sys
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
+from functools import partial
 from typing import Any
 
 from cloudlet.operations import plain_file, prompts
@@ -16,6 +17,9 @@ from components.project.hints import SECRET_SETTINGS as SETTINGS
 from components.project.hints import hint
 
 _VARIABLE = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
+_OF_STACK = re.compile(
+    rf"(?:stackSecrets\.)?([A-Za-z0-9][A-Za-z0-9_-]{{0,60}})\.({_VARIABLE.pattern})"
+)
 _LOGIN = re.compile(r"logins\.([\w.:-]+)\.password")
 
 
@@ -25,26 +29,34 @@ def path_of(name: str) -> str:
         return NAMESPACE + name
     if _VARIABLE.fullmatch(name.removeprefix("secrets.")):
         return f"{NAMESPACE}secrets.{name.removeprefix('secrets.')}"
+    if own := _OF_STACK.fullmatch(name):
+        return f'{NAMESPACE}stackSecrets["{own[1]}"].{own[2]}'
     if login := _LOGIN.fullmatch(name):
         return f'{NAMESPACE}logins["{login[1]}"].password'
     # The user may have typed the value in the place of the name, so the message does not repeat it.
     raise OperationError(
         "a secret's name has letters, digits and _, as in POSTGRES_PASSWORD; or write "
-        f"{', '.join(SETTINGS)} or logins.REGISTRY.password"
+        f"STACK.NAME, {', '.join(SETTINGS)} or logins.REGISTRY.password"
     )
 
 
 def names(written: Mapping[str, Any]) -> list[str]:
     """The names of the secrets in the keys of a lab's file."""
-
-    def under(key: str) -> list[str]:
-        return list(written[key]) if isinstance(written.get(key), dict) else []
-
+    under = partial(_keys, written)
     return [
         *(name for name in SETTINGS if name in written),
         *(f"secrets.{name}" if name in SETTINGS else name for name in under("secrets")),
         *(f"logins.{registry}.password" for registry in under("logins")),
+        *(
+            f"{'stackSecrets.' * (stack == 'secrets')}{stack}.{name}"
+            for stack in under("stackSecrets")
+            for name in _keys(written["stackSecrets"], stack)
+        ),
     ]
+
+
+def _keys(written: Mapping[str, Any], key: str) -> list[str]:
+    return list(written[key]) if isinstance(written.get(key), dict) else []
 
 
 def get(stack: PulumiStack, name: str) -> str:
@@ -52,7 +64,7 @@ def get(stack: PulumiStack, name: str) -> str:
     path = path_of(name)
     written = plain_file.settings(stack.file)
     known = names(written or {})
-    if written and name not in known and name.removeprefix("secrets.") not in known:
+    if written and not _is_among(name, known):
         near = nearest(name, known)
         advice = f"did you mean {near}?" if near else f"`{hint('secret', set=name)}` adds it"
         raise OperationError(f"{stack.file.name} has no secret {name}; {advice}")
@@ -62,10 +74,11 @@ def get(stack: PulumiStack, name: str) -> str:
 def store(stack: PulumiStack, name: str) -> str:
     """Asks for the value, or reads it from a pipe, and encrypts it. Returns a line for the user."""
     path = path_of(name)
-    known = names(plain_file.settings(stack.file) or {})
+    written = plain_file.settings(stack.file) or {}
+    known = names(written)
     if (
         name not in (*known, *SETTINGS)
-        and not name.isupper()
+        and not (name.isupper() or _OF_STACK.fullmatch(name))
         and (near := misspelt(name, SETTINGS))
     ):
         raise OperationError(
@@ -80,11 +93,41 @@ def store(stack: PulumiStack, name: str) -> str:
     )
     if not value.rstrip("\r\n"):
         raise OperationError(f"{name} would be empty; type its value, or send it through a pipe")
-    stack.set_secret(path, value)
-    if name in known or name.removeprefix("secrets.") in known:
-        return f"changed {name} in {stack.file.name}"
+    remark = _remark(name, written)
+    if (own := _OF_STACK.fullmatch(name)) and not name.startswith("secrets."):
+        # Not at the top, because the loader is slow to import, and TAB needs this module.
+        from .stack_secrets import set_own  # noqa: PLC0415
+
+        remark = set_own(stack, own[1], own[2], value)
+    else:
+        stack.set_secret(path, value)
+    if _is_among(name, known):
+        return f"changed {name} in {stack.file.name}{remark}"
     near = misspelt(name, {*known, *SETTINGS} - {name})
-    return f"added {name} to {stack.file.name}" + (f" (did you mean {near}?)" if near else "")
+    return f"added {name} to {stack.file.name}" + (
+        remark or (f" (did you mean {near}?)" if near else "")
+    )
+
+
+def _is_among(name: str, known: Collection[str]) -> bool:
+    return name in known or re.sub(r"^(secrets|stackSecrets)\.", "", name) in known
+
+
+def _remark(name: str, written: Mapping[str, Any]) -> str:
+    """Names the stacks that do not see this secret of the lab."""
+    variable = name.removeprefix("secrets.")
+    blind = [
+        stack
+        for stack in _keys(written, "stacks")
+        if (
+            {"labSecrets", "sandbox"} & {*_keys(written["stacks"], stack)}
+            or stack in _keys(written, "stackSecrets")
+        )
+        and variable not in (written["stacks"][stack].get("labSecrets") or ())
+    ]
+    if not blind or name in SETTINGS or _LOGIN.fullmatch(name):
+        return ""
+    return f" (not for {', '.join(blind)}; for such a stack, set {blind[0]}.{variable})"
 
 
 def _from_pipe() -> str:

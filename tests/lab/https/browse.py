@@ -1,4 +1,7 @@
-"""browse.py URL...: uses each application in Chromium, and prints a line of JSON for each."""
+"""browse.py URL...: uses each application in Chromium, and prints a line of JSON for each.
+
+browse.py --log-in URL USER PASSWORD: fills in a login form, and prints the page that follows.
+"""
 
 import json
 import os
@@ -83,10 +86,26 @@ class Chromium:
         self.await_page("document.forms.length == 0")
         return self.run(USE)
 
+    def log_in(self, url, user, password):
+        if error := self.call("Page.navigate", url=url).get("errorText"):
+            return {"error": error}
+        self.await_page("document.forms.length > 0")
+        before = self.loads
+        self.run(
+            f"form = document.forms[0]; form.username.value = {json.dumps(user)};"
+            f"form.password.value = {json.dumps(password)}; form.submit()"
+        )
+        while self.loads == before:
+            self.message()
+        return self.run("({url: location.href, text: document.body.innerText})")
+
 
 with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
     browser = Chromium(folder)
-    for address in sys.argv[1:]:
-        print(json.dumps(browser.use(address)), flush=True)
+    if sys.argv[1] == "--log-in":
+        print(json.dumps(browser.log_in(*sys.argv[2:])), flush=True)
+    else:
+        for address in sys.argv[1:]:
+            print(json.dumps(browser.use(address)), flush=True)
     os.close(browser.out)
     os.waitpid(browser.pid, 0)

@@ -2,7 +2,7 @@
 
 import pytest
 import swarmkit
-from httpskit import make_authority
+from httpskit import CATALOGUE, make_authority
 from labkit import wait_for
 from releases.test_wheel import PAGE
 
@@ -15,11 +15,16 @@ curl -fsS --cacert /tmp/root.crt --resolve page-dev.local:443:127.0.0.1 https://
 def test_a_visitor_who_trusts_the_labs_root_opens_an_application_by_name(lab):
     (lab.folder / "page.yml").write_text(PAGE)
     stacks = {"site": {"file": str(lab.folder / "page.yml")}}
-    swarmkit.configure(lab, {"phone-1": "manager"}, stacks=stacks, names={"page": "site_page"})
+    settings = {"names": {"page": "site_page"}, "catalogue": str(CATALOGUE)}
+    swarmkit.configure(lab, {"phone-1": "manager"}, stacks=stacks, **settings)
     lab.lab_up()
+    lab.operations("add", "greeter").ok()
     make_authority(lab)
     lab.up().ok()
     assert lab.on("phone-1", ASK) == "hello\n"
+    password = lab.operations("secret", "get", "greeter.ADMIN_PASSWORD").ok().output
+    greeting = lab.on("phone-1", ASK.replace("page-dev", "greeter-dev"))
+    assert greeting == f"https://greeter-dev.local {password}"
     lab.operations("status", "--check").ok()
     lab.on("phone-1", "docker service rm site_page")
     assert wait_for(lambda: not lab.on("phone-1", "docker ps -q -f name=site_page"), 30)

@@ -79,6 +79,8 @@ ELSEWHERE = {
     "lint": "make test",
     "ready": "make test",
     "ready-tests": "make test",
+    "remove": "tests/lab/apps/test_catalogue.py",
+    "search": "tests/lab/apps/test_catalogue.py",
     "test": ".ci/run",
     "test-lab": "make test",
     "test-long": "it takes hours",

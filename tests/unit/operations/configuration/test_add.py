@@ -1,55 +1,59 @@
 """``add`` writes into the lab's file only what a preview takes."""
 
-from __future__ import annotations
-
-import json
-from dataclasses import dataclass, field
-from pathlib import Path
-from typing import Any
+import io
+import sys
 
 import pytest
+from catalogue_samples import FileLab, encrypted
 
+from cloudlet.operations.configuration import lab_secrets, stack_secrets
 from cloudlet.operations.configuration.add import add
+from cloudlet.operations.configuration.remove import remove
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.pulumi_cli import PulumiStack
+from components.compose import ComposeError
 
-LAB = {
-    "phones": {"phone-1": {"address": "10.0.0.1", "role": "manager"}},
-    "ssh": {"user": "cloudlet", "privateKeyFile": "id"},
-    "stacks": {"shop": {"file": "shop.yml"}},
-}
-
-
-@dataclass(frozen=True, kw_only=True)
-class Recorded(PulumiStack):
-    written: dict[str, str] = field(default_factory=dict)
-
-    def configuration(self) -> dict[str, dict[str, Any]]:
-        return {f"cloudlet:{key}": {"value": json.dumps(LAB[key]), "secret": False} for key in LAB}
-
-    def set(self, path: str, value: str) -> None:
-        self.written[path] = value
+SHOP = """
+services: {web: {image: web, ports: ['80:80'], secrets: [db], environment: {A: '${SHOP:-none}'}}}
+secrets: {db: {environment: DB}}
+"""
+SECRETS = {"SHOP": "of-the-shop", "DB": "of-its-database", "MINE": "for-the-notes"}
 
 
-def run(stack: Recorded, root: Path, web: str, name: str = "", path: str = "My Notes") -> str:
-    (root / "shop.yml").write_text("services: {web: {image: web, ports: ['80:80']}}")
-    (root / "My Notes").mkdir()
-    (root / "My Notes" / "Dockerfile").write_text("FROM busybox:1\n")
-    (root / "My Notes" / "compose.yaml").write_text(f"services: {{web: {{{web}}}}}")
-    lines: list[str] = []
-    add(stack, [root / path], name, root, lines.append)
+@pytest.fixture
+def lab(tmp_path, monkeypatch):
+    monkeypatch.setattr(stack_secrets, "ROOT", tmp_path)
+    (tmp_path / "shop.yml").write_text(SHOP)
+    secrets = {name: encrypted(value) for name, value in SECRETS.items()}
+    return FileLab.at(tmp_path, stacks={"shop": {"file": "shop.yml"}}, secrets=secrets)
+
+
+@pytest.fixture
+def set_secret(lab, monkeypatch):
+    def store(name, value):
+        monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(io.BytesIO(value.encode())))
+        return lab_secrets.store(lab, name)
+
+    return store
+
+
+def run(lab, web, name="", path="My Notes", more=""):
+    (folder := lab.root / "My Notes").mkdir(exist_ok=True)
+    (folder / "Dockerfile").write_text("FROM busybox:1\n")
+    (folder / "compose.yaml").write_text(f"services: {{web: {{{web}}}}}\n{more}")
+    lines = []
+    add(lab, [lab.root / path], name, lab.root, lines.append)
     return "\n".join(lines)
 
 
-def test_a_folder_becomes_a_stack_and_its_translations_are_printed(tmp_path: Path) -> None:
-    printed = run(stack := Recorded(name="dev"), tmp_path, "image: web, volumes: [./data:/d]")
-    assert stack.written == {'cloudlet:stacks["my-notes"].compose': "My Notes"}
+def test_a_folder_becomes_a_stack_and_its_translations_are_printed(lab):
+    printed = run(lab, "image: web, volumes: [./data:/d]")
+    assert lab.written["stacks"]["my-notes"] == {"compose": "My Notes", "labSecrets": False}
     assert "./data is my-notes_dir-data" in printed
 
 
-def test_an_application_that_builds_gets_a_registry(tmp_path: Path) -> None:
-    run(stack := Recorded(name="dev"), tmp_path, "build: .")
-    assert stack.written["cloudlet:registry.phone"] == "phone-1"
+def test_an_application_that_builds_gets_a_registry(lab):
+    run(lab, "build: .")
+    assert lab.written["registry"] == {"phone": "phone-1"}
 
 
 @pytest.mark.parametrize(
@@ -62,10 +66,82 @@ def test_an_application_that_builds_gets_a_registry(tmp_path: Path) -> None:
         (["image: web", "", "."], "neither a file nor a folder with compose.yaml"),
     ],
 )
-def test_nothing_is_written_after_a_mistake(
-    arguments: list[str], reason: str, tmp_path: Path
-) -> None:
-    stack = Recorded(name="dev")
+def test_nothing_is_written_after_a_mistake(arguments, reason, lab):
+    before = lab.file.read_text()
     with pytest.raises(OperationError, match=reason):
-        run(stack, tmp_path, *arguments)
-    assert stack.written == {}
+        run(lab, *arguments)
+    assert lab.file.read_text() == before
+
+
+def test_a_folder_gets_a_secret_that_was_set_for_it_but_none_of_a_different_stack(lab):
+    printed = run(lab, "image: web, environment: {A: '${MINE:?}', B: '${SHOP:-unseen}', DB: }")
+    assert lab.environment("my-notes") == {"A": "for-the-notes", "B": "unseen"}
+    assert "does not get secrets.SHOP" in printed
+    assert "SET=my-notes.SHOP" in printed
+
+
+def test_a_missing_secret_can_be_set_before_the_stack_is_added(lab, set_secret):
+    web = "image: web, environment: {A: '${KEY:?}'}"
+    with pytest.raises(OperationError, match=r"make secret SET=my-notes\.KEY"):
+        run(lab, web)
+    assert "no stack my-notes yet" in set_secret("my-notes.KEY", "a-key-of-its-own")
+    run(lab, web)
+    assert lab.environment("my-notes") == {"A": "a-key-of-its-own"}
+    assert lab_secrets.get(lab, "my-notes.KEY") == "a-key-of-its-own"
+    assert "a-key-of-its-own" in lab.lab().secret_values
+    assert "not for my-notes" in set_secret("LATER", "for-the-others")
+
+
+def test_an_own_secret_replaces_the_line_of_an_env_file(lab, set_secret):
+    (lab.root / "db.env").write_text("KEY=sample\n")
+    run(lab, "image: web, env_file: ../db.env")
+    set_secret("my-notes.KEY", "a-key-of-its-own")
+    assert lab.environment("my-notes") == {"KEY": "a-key-of-its-own"}
+
+
+def test_a_stack_keeps_its_values_when_it_gets_its_first_own_secret(lab, set_secret):
+    before = lab.stacks().specs
+    assert "shop now sees DB, SHOP" in set_secret("shop.NEW", "something-new")
+    assert lab.stacks().specs == before
+
+
+def test_adding_a_stack_again_keeps_the_secrets_that_it_sees(lab):
+    run(lab, "image: web")
+    lab.unset('cloudlet:stacks["my-notes"].labSecrets')
+    run(lab, "image: web, environment: [SHOP]")
+    assert lab.environment("my-notes") == {"SHOP": "of-the-shop"}
+
+
+@pytest.mark.parametrize("name", ["shop_db", "shop_db-0123abcd"])
+def test_a_stack_with_its_own_secrets_cannot_name_a_swarm_secret_of_another(lab, name):
+    secrets = f"secrets: {{theirs: {{external: true, name: {name}}}}}"
+    with pytest.raises(OperationError, match="belongs to the stack shop"):
+        run(lab, "image: web, secrets: [theirs]", more=secrets)
+    run(lab, "image: web, secrets: [by_hand]", more="secrets: {by_hand: {external: true}}")
+    file = lab.root / "My Notes" / "compose.yaml"
+    file.write_text(f"services: {{web: {{image: web, secrets: [theirs]}}}}\n{secrets}")
+    with pytest.raises(ComposeError, match="belongs to the stack shop"):
+        lab.stacks()
+
+
+def test_a_script_adds_its_folder_with_dockers_socket_but_a_person_is_asked(lab, monkeypatch):
+    web = "image: web, volumes: ['/var/run/docker.sock:/s']"
+    assert "warning: my-notes_web gets Docker's socket" in run(lab, web)
+    monkeypatch.setattr(sys.stdin, "isatty", lambda: True)
+    monkeypatch.setattr("builtins.input", lambda _: "no")
+    with pytest.raises(OperationError, match="nothing was done"):
+        run(lab, web, "second")
+    assert "second" not in lab.written["stacks"]
+
+
+def test_remove_leaves_the_names_of_a_stack_that_begins_alike(lab):
+    run(lab, "image: web", "shop_old")
+    lab.set_all({"cloudlet:names.a": "shop_web:80", "cloudlet:names.b": "shop_old_web:80"})
+    (lab.root / "shop.yml").unlink()
+    lines = []
+    remove(lab, "shop", lab.root, lines.append)
+    assert lab.written["names"] == {"b": "shop_old_web:80"}
+    assert [*lab.written["stacks"]] == ["shop_old"]
+    assert "make volumes" in lines[1]
+    with pytest.raises(OperationError, match="did you mean shop_old"):
+        remove(lab, "shopold", lab.root, lines.append)

@@ -1,0 +1,15 @@
+import click
+
+from cloudlet.cli import options, prepare
+from cloudlet.cli.root import Section, command, echo
+from cloudlet.toolchain.layout import here
+
+
+@command(Section.APPLICATIONS)
+@click.argument("app", callback=options.not_empty("a stack", app="miniflux"))
+@options.stack
+def run(app: str, stack: str) -> None:
+    """Take a stack and its names out of the lab's file."""
+    from cloudlet.operations.configuration.remove import remove
+
+    remove(prepare.stack(stack), app, here().root, echo)

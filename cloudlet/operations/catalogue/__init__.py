@@ -1,0 +1,1 @@
+"""Applications from a catalogue of templates: `search` and `add NAME`."""

@@ -1,0 +1,91 @@
+"""Finds templates by their names and descriptions."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from difflib import get_close_matches
+from pathlib import Path
+from textwrap import shorten
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.pulumi_cli import PulumiStack
+from cloudlet.toolchain.tables import table
+from components.compose.report import one_line
+from components.project.hints import hint
+
+from . import source
+from .source import Catalogue
+
+# Small applications that ask for nothing of their phone: the name to type, and the template's.
+RECOMMENDED = {
+    "etherpad": "etherpad",
+    "excalidraw": "excalidraw",
+    "freshrss": "freshrss",
+    "gitea": "gitea-sqlite",
+    "linkding": "linkding",
+    "memos": "memos",
+    "miniflux": "miniflux",
+    "navidrome": "navidrome",
+    "nextcloud": "nextcloud-aio",
+    "privatebin": "privatebin",
+    "vaultwarden": "vaultwarden",
+}
+
+
+def search(stack: PulumiStack, words: str, root: Path) -> list[str]:
+    """Lines about the templates that have all words. Raises OperationError if there are none."""
+    catalogue = source.read(stack, root)
+    short = _short_names(catalogue)
+    rows = [
+        (short.get(template, template), "*" * (template in short), shorten(about, 72))
+        for template, files in catalogue.templates.items()
+        for about, tags in [_about(files)]
+        if all(
+            word in f"{template} {short.get(template, '')} {about} {tags}".lower()
+            for word in words.lower().split()
+        )
+        and (words or template in short or not short)
+    ]
+    if not rows:
+        raise OperationError(f"the catalogue has nothing for {words}{_nearest(words, catalogue)}")
+    rows.sort(key=lambda row: (not row[1], words.lower() not in row[0], row[0]))
+    legend = "* is recommended. " if rows[0][1] else ""
+    return [*table(rows), "", f"{legend}To add one: {hint('add', app='<name>')}"]
+
+
+def find(catalogue: Catalogue, name: str) -> str:
+    """The template's name in the catalogue. Raises OperationError with the nearest ones."""
+    known = {name: template for template, name in _short_names(catalogue).items()}
+    known |= {template.lower(): template for template in catalogue.templates}
+    if name.lower() not in known:
+        raise OperationError(
+            f"{name} is neither in the catalogue nor a folder with a compose file"
+            + (_nearest(name, catalogue) or f"; `{hint('search', word='<word>')}` finds names")
+        )
+    return known[name.lower()]
+
+
+def _short_names(catalogue: Catalogue) -> dict[str, str]:
+    return {
+        template: name
+        for name, template in RECOMMENDED.items()
+        if template in catalogue.templates and (name == template or name not in catalogue.templates)
+    }
+
+
+def _nearest(word: str, catalogue: Catalogue) -> str:
+    names = sorted({*catalogue.templates, *_short_names(catalogue).values()})
+    near = [name for name in names if name.startswith(word.lower())]
+    near += get_close_matches(word.lower(), names, cutoff=0.7)
+    return f"; did you mean {' or '.join([*dict.fromkeys(near)][:3])}?" if near else ""
+
+
+def _about(files: Mapping[str, str]) -> tuple[str, str]:
+    """The description, and more words to search in."""
+    try:
+        about = json.loads(files[source.ABOUT])
+        description = " ".join(about.get("description", "").split())
+        return one_line(description), " ".join([about.get("name", ""), *about.get("tags", ())])
+    except (KeyError, ValueError, TypeError, AttributeError, RecursionError):
+        return "", ""

@@ -1,0 +1,118 @@
+"""Reads a catalogue in the layout of https://github.com/Dokploy/templates."""
+
+from __future__ import annotations
+
+import json
+import re
+import tarfile
+import urllib.request
+import zlib
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from dataclasses import dataclass
+from http.client import HTTPException
+from pathlib import Path
+from typing import IO
+
+from cloudlet.operations import plain_file
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import own_values
+from cloudlet.operations.pulumi_cli import PulumiStack
+from cloudlet.toolchain.layout import Layout
+from components.config.fields import from_root
+from components.remote.reasons import reason
+
+COMMIT = "285e667c68668c7774cb0dc9d11216563210f254"
+DEFAULT = f"https://github.com/Dokploy/templates/archive/{COMMIT}.tar.gz"
+COMPOSE, SETTINGS, ABOUT = "docker-compose.yml", "template.toml", "meta.json"
+LICENSE, INSTRUCTIONS = "LICENSE", "instructions.md"
+_OF_TEMPLATE = (COMPOSE, SETTINGS, ABOUT, LICENSE, INSTRUCTIONS)
+# GitHub puts everything into one folder of the archive.
+_WANTED = re.compile(
+    rf"(?:\./)?(?:[^/]+/)?({LICENSE}|blueprints/[A-Za-z0-9][A-Za-z0-9_.-]*/"
+    rf"(?:{'|'.join(map(re.escape, _OF_TEMPLATE))}))"
+)
+_LARGEST_FILE = 1024**2
+_LARGEST_ARCHIVE = 256 * 1024**2
+_SECONDS = 30
+
+
+@dataclass(frozen=True, kw_only=True)
+class Catalogue:
+    """``templates`` has the text of each file, by the names of template and file."""
+
+    place: str
+    templates: Mapping[str, Mapping[str, str]]
+
+
+def read(stack: PulumiStack, root: Path) -> Catalogue:
+    """The catalogue that the lab's file names, or the default one. Raises OperationError."""
+    settings: Mapping[str, object] | None = (
+        plain_file.settings(stack.file) if stack.file.exists() else {}
+    )
+    if settings is None:
+        settings = {key: each["value"] for key, each in own_values(stack).items()}
+    place = str(settings.get("catalogue") or DEFAULT)
+    # Only the default one never changes.
+    cache = Layout(root=root).cache / f"catalogue-{COMMIT}.json" if place == DEFAULT else None
+    with suppress(OSError, ValueError):
+        if cache:
+            return Catalogue(place=place, templates=json.loads(cache.read_bytes()))
+    try:
+        templates = _templates(dict(_files(place, root)))
+    except (OSError, EOFError, ValueError, HTTPException, tarfile.TarError, zlib.error) as error:
+        raise OperationError(
+            f"cannot read the catalogue {place}: {reason(error)}. Under cloudlet:catalogue, you "
+            "can write a folder with templates, or the path or address of their .tar.gz file"
+        ) from None
+    with suppress(OSError):
+        if cache:
+            cache.parent.mkdir(parents=True, exist_ok=True)
+            cache.write_text(json.dumps(templates), encoding="utf-8")
+    return Catalogue(place=place, templates=templates)
+
+
+def _templates(files: Mapping[str, bytes]) -> dict[str, dict[str, str]]:
+    texts = {path: data.decode("utf-8-sig", "replace") for path, data in sorted(files.items())}
+    shared = {LICENSE: texts.pop(LICENSE)} if LICENSE in texts else {}
+    found: dict[str, dict[str, str]] = {}
+    for path, text in texts.items():
+        _, template, name = path.split("/")
+        found.setdefault(template, dict(shared))[name] = text
+    if not found:
+        raise ValueError(f"it has no file blueprints/NAME/{COMPOSE}")
+    return found
+
+
+def _files(place: str, root: Path) -> Iterator[tuple[str, bytes]]:
+    """It follows no link, because a link may lead to a file of the user."""
+    if place.startswith(("http://", "https://")):
+        with urllib.request.urlopen(place, timeout=_SECONDS) as answer:  # noqa: S310  see above
+            yield from _unpacked(answer)
+    elif (path := from_root(root, place).resolve()).is_dir():
+        for file in (path / LICENSE, *path.glob("blueprints/*/*")):
+            name = file.relative_to(path).as_posix()
+            if _WANTED.fullmatch(name) and file.is_file() and file.resolve() == file:
+                yield name, _content(name, file.open("rb"))
+    else:
+        with path.open("rb") as archive:
+            yield from _unpacked(archive)
+
+
+def _unpacked(stream: IO[bytes]) -> Iterator[tuple[str, bytes]]:
+    """In memory, so that the archive's paths never reach the disk."""
+    with tarfile.open(fileobj=stream, mode="r|*") as archive:
+        for member in archive:
+            if member.offset_data + member.size > _LARGEST_ARCHIVE:
+                raise ValueError(f"it is larger than {_LARGEST_ARCHIVE // 1024**2} MiB")
+            wanted = _WANTED.fullmatch(member.name)
+            if wanted and member.isfile() and (file := archive.extractfile(member)):
+                yield wanted[1], _content(wanted[1], file)
+
+
+def _content(name: str, file: IO[bytes]) -> bytes:
+    with file:
+        data = file.read(_LARGEST_FILE + 1)
+    if len(data) > _LARGEST_FILE:
+        raise ValueError(f"{name} is larger than 1 MiB")
+    return data

@@ -1,0 +1,269 @@
+"""Turns a template into the files, secrets and names of a stack. No input or output.
+
+A text first gets a mark for each secret and host. Each file then writes the marks in its own way,
+so that no file contains a secret, and the application follows the lab's domain.
+"""
+
+from __future__ import annotations
+
+import itertools
+import json
+import re
+import tomllib
+from collections.abc import Callable, Container, Mapping
+from dataclasses import dataclass
+from pathlib import PurePosixPath
+from typing import Any
+
+from pydantic import BaseModel, Field, ValidationError
+
+from cloudlet import sandbox, stack_variables
+
+from . import helpers, source
+
+COMPOSE_FILE = "compose.yaml"
+_REFERENCE = re.compile(r"\$\{([^${}]+)\}")
+_MARK = re.compile(r"\0(\w+)\0")
+_DOMAIN = re.compile(r"\0domain\d+\0")
+_LINE = re.compile(r"\s*([A-Za-z_]\w*)\s*=\s*(.*?)\s*", re.DOTALL | re.ASCII)
+_LONGEST = 1024**2
+_MOST_SECRETS = 100
+
+
+class _Domain(BaseModel):
+    service: str = Field(default="", alias="serviceName")
+    port: int = 80
+    host: str = "${domain}"
+    path: str = "/"
+
+
+class _Mount(BaseModel):
+    path: str = Field(default="", alias="filePath")
+    content: str = ""
+
+
+class _Config(BaseModel):
+    domains: list[_Domain] = []
+    env: dict[str, Any] | list[str | dict[str, Any]] = []
+    mounts: list[_Mount] = []
+
+
+class _Settings(BaseModel):
+    variables: dict[str, Any] = {}
+    config: _Config = _Config()
+
+
+@dataclass(frozen=True, kw_only=True)
+class Application:
+    """``files`` by their paths in the stack's folder. ``names`` has ``STACK_SERVICE:PORT`` by name.
+    ``fixed`` are the template's variables that have the same value for everybody."""
+
+    files: Mapping[str, str]
+    secrets: Mapping[str, str]
+    names: Mapping[str, str]
+    fixed: Mapping[str, str]
+    warnings: list[str]
+
+
+def convert(files: Mapping[str, str], stack: str, kept: Mapping[str, str]) -> Application:
+    """``kept`` are secrets of an earlier `add`. Raises ValueError with the template's mistake."""
+    settings, compose = _read(files)
+    marks = _Marks(settings.variables)
+    variables = {name: marks.variable(name) for name in marks.written}
+    environment = _environment(settings.config, marks)
+    mounts = {
+        _path(marks.fill(mount.path, "path")): marks.fill(mount.content, "file")
+        for mount in settings.config.mounts
+        if mount.path and not mount.path.endswith("/")
+    }
+    # Dokploy sets APP_NAME. Many compose files also use a variable that is missing under env.
+    known = {name.upper(): value for name, value in {"APP_NAME": stack, **variables}.items()}
+    for name in re.findall(r"\$\{([A-Za-z_][A-Za-z0-9_]*)\}", compose):
+        if name.upper() in known:
+            environment.setdefault(name, known[name.upper()])
+    names, hosts, warnings = _names(settings.config, marks, stack)
+    secret_names = marks.name_secrets(environment, compose)
+
+    def finished(text: str, write: Callable[[str], str]) -> str:
+        for host in sorted(hosts, key=len, reverse=True):
+            text = _secured(text, re.escape(host), hosts[host][1])
+            text = text.replace(host, f"\0{hosts[host][0]}\0")
+        text = _DOMAIN.sub(f"\0{stack_variables.HOST if names else 'ENTRY_ADDRESS'}\0", text)
+        return _MARK.sub(lambda it: write(secret_names.get(it[0], it[1])), text)
+
+    for name, value in environment.items():
+        if value in hosts:
+            compose = _secured(compose, rf"\$(?:{name}\b|\{{{name}\}})", hosts[value][1])
+    lines = [
+        f"{name}={finished(_quoted(it), '${{{}}}'.format)}\n" for name, it in environment.items()
+    ]
+    made = {name: files[name] for name in (source.LICENSE, source.INSTRUCTIONS) if name in files}
+    made |= {path: finished(content, sandbox.placeholder) for path, content in mounts.items()}
+    return Application(
+        files=made | {".env": "".join(lines), COMPOSE_FILE: compose},
+        secrets=marks.make_secrets(secret_names, kept),
+        names=names,
+        fixed={name: value for name, value in variables.items() if "\0" not in value},
+        warnings=warnings,
+    )
+
+
+def _read(files: Mapping[str, str]) -> tuple[_Settings, str]:
+    if missing := [name for name in (source.COMPOSE, source.SETTINGS) if name not in files]:
+        raise ValueError(f"it has no file {missing[0]}; cloudlet follows no link")
+    try:
+        settings = _Settings.model_validate(tomllib.loads(files[source.SETTINGS]))
+    except ValidationError as error:
+        first = error.errors()[0]
+        place = ".".join(map(str, first["loc"]))
+        raise ValueError(f"{source.SETTINGS}: {place}: {first['msg']}") from None
+    except tomllib.TOMLDecodeError as error:
+        raise ValueError(f"{source.SETTINGS} is not valid TOML: {error}") from None
+    # As text, because PyYAML would lose the comments, and read the port 22222:22 as one number.
+    compose = re.sub(r"(?<![\w./])\.\./files\b", f"./{sandbox.FILES}", files[source.COMPOSE])
+    # Dokploy's proxy has this network. Ours joins the named services by itself.
+    return settings, re.sub(r"(dokploy-network:\s+)external: true", r"\1driver: overlay", compose)
+
+
+class _Marks:
+    """Fills in a template's variables and helpers. A secret or domain becomes ``\\0NAME\\0``."""
+
+    def __init__(self, variables: Mapping[str, Any]) -> None:
+        self.written = {name: _text(value) for name, value in variables.items()}
+        self._filled: dict[str, str] = {}
+        self._in_flight: set[str] = set()
+        self._secrets: dict[str, tuple[str, str]] = {}
+        self._numbers = itertools.count()
+
+    def variable(self, name: str) -> str:
+        if name not in self._filled:
+            self._in_flight.add(name)
+            self._filled[name] = self.fill(self.written[name], name)
+            self._in_flight.remove(name)
+        return self._filled[name]
+
+    def fill(self, text: str, purpose: str) -> str:
+        """``purpose`` is a name for the secrets that the text makes. Unknown references stay."""
+        if "\0" in text:
+            raise ValueError(f"{purpose} contains a NUL character")
+        filled = ""
+        for index, part in enumerate(_REFERENCE.split(text)):
+            filled += self._value(part, purpose) if index % 2 else part
+            if len(filled) > _LONGEST or len(self._secrets) > _MOST_SECRETS:
+                raise ValueError(f"{purpose} is larger than 1 MiB, or there are too many secrets")
+        return filled
+
+    def name_secrets(self, environment: Mapping[str, str], compose: str) -> dict[str, str]:
+        """By mark. A secret replaces the variable with its name, so this must mean the same."""
+        names: dict[str, str] = {}
+        taken = {*environment, *re.findall(r"\w+", compose), "PWD", "HOME"}
+        for mark, (_, purpose) in self._secrets.items():
+            same = [name for name, value in environment.items() if value == mark]
+            wanted = re.sub(r"[^A-Z0-9]+|^(?=[0-9]|$)", "_", purpose.upper())
+            names[mark] = (
+                wanted if wanted in same else same[0] if same else _free(wanted, taken, "_")
+            )
+            taken.add(names[mark])
+        return names
+
+    def make_secrets(self, names: Mapping[str, str], kept: Mapping[str, str]) -> dict[str, str]:
+        def value(mark: str) -> str:
+            if mark in names and names[mark] not in made:
+                # A token may name its own variable as its key.
+                made[names[mark]] = ""
+                made[names[mark]] = helpers.secret(self._secrets[mark][0], revealed)
+            return made.get(names.get(mark, ""), "")
+
+        def revealed(variable: str) -> str:
+            return _MARK.sub(lambda it: value(it[0]), self._filled.get(variable, variable))
+
+        made = dict(kept)
+        return {name: value(mark) for mark, name in names.items()}
+
+    def _value(self, reference: str, purpose: str) -> str:
+        # In `password = "${password}"`, the reference means the helper; elsewhere, the variable.
+        if reference in self.written and reference not in self._in_flight:
+            return self.variable(reference)
+        if reference == "domain":
+            return f"\0domain{next(self._numbers)}\0"
+        if helpers.SECRET.fullmatch(reference):
+            mark = f"\0secret{next(self._numbers)}\0"
+            self._secrets[mark] = (reference, purpose)
+            return mark
+        return helpers.plain(reference) or f"${{{reference}}}"
+
+
+def _text(value: object) -> str:
+    return value if isinstance(value, str) else json.dumps(value, default=str)
+
+
+def _free(name: str, taken: Container[str], joint: str) -> str:
+    numbered = (f"{name}{joint}{number}" for number in itertools.count(2))
+    return next(each for each in itertools.chain([name], numbered) if each not in taken)
+
+
+def _environment(config: _Config, marks: _Marks) -> dict[str, str]:
+    """Dokploy reads each entry as a line of an env file."""
+    lines: list[str] = []
+    for item in config.env if isinstance(config.env, list) else [config.env]:
+        lines += [item] if isinstance(item, str) else [f"{it}={_text(item[it])}" for it in item]
+    found: dict[str, str] = {}
+    for line in filter(None, map(_LINE.fullmatch, lines)):
+        quoted = re.fullmatch(r"""(["'`])(.*)\1""", line[2], re.DOTALL)
+        found[line[1]] = marks.fill(quoted[2] if quoted else line[2].partition(" #")[0], line[1])
+    return found
+
+
+def _quoted(value: str) -> str:
+    """For an env file. ``${NAME}`` and ``${NAME:-default}`` stay references to the lines above."""
+    if re.fullmatch(r"[\w\0@:/.,+=-]*", value):
+        return value
+    escaped = re.sub(r'["\\]|\$(?!\{[A-Za-z_]\w*(:?-[^${}]*)?\})', r"\\\g<0>", value)
+    return f'"{escaped}"'
+
+
+def _path(written: str) -> str:
+    """Dokploy puts every file into one folder, even if its path begins with ``/``."""
+    path = PurePosixPath(sandbox.FILES, written.lstrip("/"))
+    # Git runs the programs that a file in .git names.
+    if (
+        not written.isprintable()
+        or len(path.parts) < 2
+        or {"..", ".git"} & {*str(path).lower().split("/")}
+    ):
+        raise ValueError(f"the mount {written} is not a plain file in the application's folder")
+    return str(path)
+
+
+def _names(
+    config: _Config, marks: _Marks, stack: str
+) -> tuple[dict[str, str], dict[str, tuple[str, int]], list[str]]:
+    """The entries of ``names``, the variable and port of each marked host, and warnings."""
+    names: dict[str, str] = {}
+    hosts: dict[str, tuple[str, int]] = {}
+    targets: dict[str, str] = {}
+    warnings: list[str] = []
+    for domain in sorted(config.domains, key=lambda it: it.path not in ("", "/")):
+        host, target = marks.fill(domain.host, "host"), f"{stack}_{domain.service}:{domain.port}"
+        if not domain.service or targets.get(host) == target:
+            continue
+        if host in targets:
+            warnings.append(
+                f"the template sends the path {domain.path} to {target}, but a name leads to one "
+                "service only; that part of the application will not work"
+            )
+            continue
+        wanted = f"{stack}-{domain.service}" if names else stack
+        name = _free(
+            re.sub(r"[^a-z0-9]+", "-", wanted.lower())[: 27 if names else 30].strip("-"), names, "-"
+        )
+        if _DOMAIN.search(host):
+            variable = stack_variables.host_variable(name) if names else stack_variables.HOST
+            hosts[host] = (variable, domain.port)
+        names[name] = targets[host] = target
+    return names, hosts, warnings
+
+
+def _secured(text: str, host: str, port: int) -> str:
+    """Names serve HTTPS, and the proxy closes the service's own port. ``host`` is a pattern."""
+    return re.sub(rf"\b(http|ws)s?(://{host})(?::{port}\b|(?!:))", r"\1s\2", text)

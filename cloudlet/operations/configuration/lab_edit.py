@@ -1,0 +1,88 @@
+"""Changes a lab's file as a whole or not at all."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from typing import Any, TypeAlias, cast
+
+from cloudlet.operations.labs import NAMESPACE, own_values
+from cloudlet.operations.pulumi_cli import PulumiStack
+from components import config
+
+Key: TypeAlias = tuple[str, ...]
+Value: TypeAlias = "str | bool | list[str]"
+
+
+class LabEdit:
+    """Keeps changes of the file's maps in memory until :meth:`save`."""
+
+    def __init__(self, stack: PulumiStack, root: Path) -> None:
+        self.stack, self.root = stack, root
+        own = own_values(stack)
+        self._values: dict[str, str] = {key: each["value"] for key, each in own.items()}
+        self._encrypted = {key for key, each in own.items() if each["secret"]}
+        self._plain: dict[str, str] = {}
+        self._secret: dict[str, str] = {}
+        self._removed: list[str] = []
+
+    def lab(self) -> config.Lab:
+        """The lab with the changes. Raises ConfigError."""
+        return config.load(
+            self._values, root=self.root, encrypted=self._encrypted, name=self.stack.name
+        )
+
+    def get(self, *key: str) -> dict[str, Any]:
+        """A copy of the map at this key; empty if there is none. Secrets are plain text."""
+        try:
+            found: Any = json.loads(self._values[key[0]])
+            for part in key[1:]:
+                found = found[part]
+        except (KeyError, TypeError, ValueError):
+            return {}
+        return cast("dict[str, Any]", found) if isinstance(found, dict) else {}
+
+    def set(self, key: Key, value: Value) -> None:
+        self._put(key, value)
+        if isinstance(value, list):
+            self._plain |= {f"{_path(key)}[{index}]": item for index, item in enumerate(value)}
+        else:
+            self._plain[_path(key)] = value if isinstance(value, str) else json.dumps(value)
+
+    def set_secret(self, key: Key, value: str) -> None:
+        self._put(key, value)
+        self._encrypted.add(key[0])
+        self._secret[_path(key)] = value
+
+    def remove(self, key: str, entries: list[str]) -> None:
+        """Removes entries of a map. The map goes with its last entry."""
+        if entries and self.get(key).keys() == {*entries}:
+            self._removed.append(_path((key,)))
+        else:
+            self._removed += [_path((key, entry)) for entry in entries]
+
+    def save(self) -> None:
+        """Pulumi writes one secret at a time, so a failure puts the old file back."""
+        before = self.stack.file.read_bytes()
+        try:
+            for path, value in self._secret.items():
+                self.stack.set_secret(path, value)
+            for path in self._removed:
+                self.stack.unset(path)
+            if self._plain:
+                self.stack.set_all(self._plain)
+        except BaseException:
+            if self.stack.file.read_bytes() != before:
+                self.stack.file.write_bytes(before)
+            raise
+
+    def _put(self, key: Key, value: Value) -> None:
+        inner = whole = self.get(key[0])
+        for part in key[1:-1]:
+            inner = inner.setdefault(part, {})
+        inner[key[-1]] = value
+        self._values[key[0]] = json.dumps(whole)
+
+
+def _path(key: Key) -> str:
+    return NAMESPACE + key[0] + "".join(f'["{part}"]' for part in key[1:])

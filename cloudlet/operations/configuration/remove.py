@@ -1,0 +1,52 @@
+"""Takes an application out of a lab's file."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from pathlib import Path
+
+from cloudlet import lab_stacks
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.pulumi_cli import PulumiStack
+from cloudlet.stack_variables import owner
+from components import compose, config
+from components.compose.spelling import nearest
+from components.project.hints import hint
+
+from .lab_edit import LabEdit
+
+
+def remove(stack: PulumiStack, name: str, root: Path, show: Callable[[str], None]) -> None:
+    """Reaches no phone, and also works if the stack's files have mistakes or are gone.
+
+    The stack's secrets stay, because its databases open only with them.
+    """
+    edit = LabEdit(stack, root)
+    stacks = edit.get("stacks")
+    if name not in stacks:
+        near = nearest(name, stacks)
+        advice = f"did you mean {near}?" if near else f"it has {', '.join(stacks) or 'none'}"
+        raise OperationError(f"{stack.file.name} has no stack {name}; {advice}")
+    names = [key for key, to in edit.get("names").items() if owner(str(to), stacks) == name]
+    volumes = _volumes(edit, name)
+    edit.remove("names", names)
+    edit.remove("stacks", [name])
+    edit.save()
+    gone = " and ".join([f"the stack {name}", *(f"the name {each}" for each in names)])
+    show(f"removed {gone} from {stack.file.name}; `{hint('up')}` stops its services")
+    show(volumes)
+    secrets = f" and cloudlet:stackSecrets.{name}" if edit.get("stackSecrets", name) else ""
+    show(f"Its files{secrets} stay, so it finds its data if you add it again.")
+
+
+def _volumes(edit: LabEdit, name: str) -> str:
+    try:
+        lab = edit.lab()
+        spec = lab_stacks.load(lab, lab.stacks[name], edit.root, builds=True)
+    except (config.ConfigError, compose.ComposeError):
+        return f"Its volumes stay on the phones; `{hint('volumes')}` lists them."
+    mounts = [mount for service in spec.services.values() for mount in service.mounts]
+    names = sorted({each.source for each in mounts if each.type == "volume" and each.source})
+    if not names:
+        return "It has no volumes."
+    return f"These volumes stay on the phones: {', '.join(names)}."

@@ -1,0 +1,61 @@
+"""Gives a stack secrets of its own, without a change of the values that it has."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from cloudlet import lab_stacks
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
+from components import compose, config
+from components.project.hints import hint
+
+from .lab_edit import LabEdit
+
+
+def set_own(stack: PulumiStack, name: str, variable: str, value: str) -> str:
+    """Writes a secret of the stack ``name``. Returns a remark for the user, which may be empty."""
+    edit, remark = LabEdit(stack, ROOT), ""
+    entry, had_own = edit.get("stacks", name), bool(edit.get("stackSecrets", name))
+    edit.set_secret(("stackSecrets", name, variable), value)
+    if not entry:
+        remark = f" (the lab has no stack {name} yet)"
+    elif not had_own and not {"labSecrets", "sandbox"} & entry.keys():
+        try:
+            lab = edit.lab()
+            seeing_all = replace(lab.stacks[name], lab_secrets=None)
+            # A mistake in the files may hide a secret that they use.
+            lab_stacks.load(lab, seeing_all, ROOT, builds=True)
+        except (config.ConfigError, compose.ComposeError) as error:
+            raise OperationError(f"{error}\n{stack.file.name} has not changed") from None
+        kept = lab_stacks.used_secrets(lab, seeing_all, ROOT, lab.secrets)
+        edit.set(("stacks", name, "labSecrets"), kept or False)
+        remark = f" (of the lab's secrets, {name} now sees {', '.join(kept) or 'none'})"
+    edit.save()
+    return remark
+
+
+def separate(edit: LabEdit, name: str) -> list[str]:
+    """Hides the lab's secrets from a new stack, and returns lines for the user.
+
+    The stack keeps those that only it uses, because the user has set them for it.
+    """
+    lab, root = edit.lab(), edit.root
+    wanted = lab_stacks.used_secrets(
+        lab, replace(lab.stacks[name], lab_secrets=None), root, lab.secrets
+    )
+    # The copies of volumes use the keys of a bucket.
+    taken = {each for each in wanted if each.startswith("AWS_") and lab.backup}
+    for other in lab.stacks.keys() - {name}:
+        taken.update(lab_stacks.used_secrets(lab, lab.stacks[other], root, wanted))
+    kept = [each for each in wanted if each not in taken]
+    edit.set(("stacks", name, "labSecrets"), kept or False)
+    return [
+        *(f"{name} gets secrets.{each}, which no other stack uses" for each in kept),
+        *(
+            f"warning: {name} does not get secrets.{each}, because the lab already uses it; run "
+            f"`{hint('secret', set=f'{name}.{each}')}`, or write {each} under "
+            f"stacks.{name}.labSecrets"
+            for each in sorted(taken)
+        ),
+    ]
