@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Any, get_args
+from typing import Any
 
 import pulumi
 from pulumi_command import remote
@@ -19,15 +19,9 @@ from .phones.docker_config import DockerConfig
 from .phones.facts import Facts
 from .phones.step import Script, Step
 from .phones.wifi import Wifi, WifiJoined
+from .project.arguments import check_choice, check_range
 from .remote import shell
 from .remote.ssh import Host
-
-_RANGES = (
-    ("data_path_port", 1024, 49151),
-    ("ceiling", 1, battery.FULL),
-    ("drain_below", 0, battery.FULL),
-    ("drain_above", 1, battery.HOTTEST),
-)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -82,14 +76,13 @@ class PhoneArgs:
     """Nothing changes on the phone before these resources exist."""
 
     def __post_init__(self) -> None:
-        choices = [("routing", self.routing, Routing)]
-        for name, value, kind in (*choices, *(("cleanup", it, Cleanup) for it in self.cleanup)):
-            if value not in get_args(kind):
-                allowed = " or ".join(get_args(kind))
-                raise ValueError(f"PhoneArgs.{name} is {value!r}; write {allowed}")
-        for name, lowest, highest in _RANGES:
-            if not lowest <= (number := getattr(self, name)) <= highest:
-                raise ValueError(f"PhoneArgs.{name} is {number}; write {lowest} to {highest}")
+        check_choice("PhoneArgs.routing", self.routing, Routing)
+        for each in self.cleanup:
+            check_choice("PhoneArgs.cleanup", each, Cleanup)
+        check_range("PhoneArgs.data_path_port", self.data_path_port, 1024, 49151)
+        check_range("PhoneArgs.ceiling", self.ceiling, 1, battery.FULL)
+        check_range("PhoneArgs.drain_below", self.drain_below, 0, battery.FULL)
+        check_range("PhoneArgs.drain_above", self.drain_above, 1, battery.HOTTEST)
 
 
 class Phone(pulumi.ComponentResource):
@@ -101,7 +94,9 @@ class Phone(pulumi.ComponentResource):
     host: pulumi.Output[dict[str, Any]]
     """The properties of :class:`Host`, host key included: how our providers reach the phone."""
     address: pulumi.Output[str]
+    """The address at which the other phones reach this one."""
     facts: pulumi.Output[dict[str, str]]
+    """Model, architecture, memory and so on: see :class:`phones.facts.Facts`."""
 
     def __init__(
         self, name: str, args: PhoneArgs, opts: pulumi.ResourceOptions | None = None

@@ -17,11 +17,11 @@ from components.remote import shell
 from components.remote.ssh import PhoneError, Result, Session
 from components.remote.terminal import answer
 
-_ASKS = f"if {shell.AS_ROOT}true >/dev/null 2>&1; then echo free; else echo asks; fi"
+_PROBE_PASSWORD = f"if {shell.AS_ROOT}true >/dev/null 2>&1; then echo free; else echo asks; fi"
 # Only a real sudo has the option -V.
-_LOOK = (
+_DETECT = (
     "if sudo -V >/dev/null 2>&1; then echo sudo; "
-    f"elif command -v doas >/dev/null; then echo doas; else echo none; fi; {_ASKS}"
+    f"elif command -v doas >/dev/null; then echo doas; else echo none; fi; {_PROBE_PASSWORD}"
 )
 _NOT_ALLOWED = re.compile("(?i)not in the sudoers|not allowed|not permitted|may not run")
 _REFUSED = re.compile("(?i)try again|incorrect|authentication fail|authorization fail")
@@ -32,41 +32,41 @@ class Root:
     """How this user becomes root, and whether that asks for a password."""
 
     tool: Literal["sudo", "doas"]
-    asks: bool
+    needs_password: bool
 
 
 # The check of all phones looks at each one a moment before its first contact, over the same login.
-_seen: WeakKeyDictionary[Session, Root] = WeakKeyDictionary()
+_detected: WeakKeyDictionary[Session, Root] = WeakKeyDictionary()
 
 
-def look(session: Session) -> Root:
+def detect(session: Session) -> Root:
     """Finds out how the user becomes root on this phone.
 
     Raises:
         PhoneError: it has neither sudo nor doas.
     """
-    if session not in _seen:
-        _seen[session] = _look(session)
-    return _seen[session]
+    if session not in _detected:
+        _detected[session] = _detect(session)
+    return _detected[session]
 
 
-def _look(session: Session) -> Root:
-    words = session.run(_LOOK).stdout.split()
+def _detect(session: Session) -> Root:
+    words = session.run(_DETECT).stdout.split()
     if "sudo" not in words and "doas" not in words:
         raise PhoneError(
             f"{session.host.name}: sudo and doas are missing; install one of them on the phone"
         )
-    return Root(tool="sudo" if "sudo" in words else "doas", asks="free" not in words)
+    return Root(tool="sudo" if "sudo" in words else "doas", needs_password="free" not in words)
 
 
 def check(session: Session, password: str) -> None:
     """Checks that the user can become root; changes nothing on the phone.
 
     Raises:
-        PhoneError: he cannot, with ``password`` or without.
+        PhoneError: the user cannot, with ``password`` or without.
     """
-    root = look(session)
-    if root.asks:
+    root = detect(session)
+    if root.needs_password:
         _as_root(session, root, password, "true")
 
 
@@ -77,14 +77,14 @@ def install_root_rule(session: Session, password: str) -> None:
     Raises:
         PhoneError: the user cannot become root, or still cannot without the password.
     """
-    root = look(session)
-    if not root.asks:
+    root = detect(session)
+    if not root.needs_password:
         return
     host = session.host
     line = shlex.join(["sh", "-c", shell.text("root_rule.sh"), "sh", root.tool, host.user])
     file = _as_root(session, root, password, line).stdout
-    del _seen[session]
-    if "free" not in session.run(_ASKS).stdout.split():
+    del _detected[session]
+    if "free" not in session.run(_PROBE_PASSWORD).stdout.split():
         raise PhoneError(
             f"{host.name}: {root.tool} still asks {host.user} for a password, although the rule "
             f"in {file} forbids that. A later rule overrides {file}; remove that later rule"

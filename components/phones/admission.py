@@ -10,7 +10,7 @@ import contextlib
 import time
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, Literal, TypedDict
 
 from components.dynamic import echo, plan_words
 from components.project.hints import hint
@@ -24,6 +24,13 @@ SCRIPT = "admission.sh"
 RELOAD_SECONDS = 30.0
 _PAUSE_SECONDS = 0.05
 _MARK = "cloudlet"
+
+
+class AdmissionProps(TypedDict):
+    """An :class:`Admission` in the state."""
+
+    passwords: Literal["cable", "anywhere"]
+    admins: dict[str, str]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -62,7 +69,7 @@ def changes(old: Admission, new: Admission) -> Iterator[str]:
             yield f"ssh.admins: {name} has a different key"
 
 
-def left_as_it_was(phone: str, old: Admission, new: Admission) -> str:
+def offline_warning(phone: str, old: Admission, new: Admission) -> str:
     """Says who can still log in to a phone that missed a change."""
     still = [
         f"the key of {name}"

@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, cast
 
 from . import daemon_json
-from .survey import Docker, Firewall, Survey, WifiSeen
+from .survey import Docker, Firewall, Survey, WifiStatus
 
 PRIORITY = 100
 # clock.sh corrects larger differences. It counts whole seconds, and the answer takes time, too.
@@ -20,7 +20,7 @@ FIREWALL_RULES = 3
 ASPECTS = ("root", "clock", "wifi", "daemon_json", "boot", "docker", "firewall")
 
 # What is wrong; the second field is what should be, where that differs from lab to lab.
-_SENTENCES = {
+_DESCRIPTIONS = {
     "root": "becoming root {}",
     "clock": "the clock is {}",
     "wifi": "the wifi is {}, should be {}",
@@ -45,7 +45,7 @@ def wanted(*, ssid: str | None, daemon: Mapping[str, Any]) -> dict[str, Any]:
     return aspects
 
 
-def seen(
+def observed(
     survey: Survey, *, daemon: Mapping[str, Any], address: str, data_path_port: int
 ) -> dict[str, Any]:
     """The real value of each aspect. A right one is equal to that of :func:`wanted`.
@@ -68,13 +68,13 @@ def differing(one: Mapping[str, Any], other: Mapping[str, Any]) -> Sequence[str]
     return [aspect for aspect in ASPECTS if one.get(aspect) != other.get(aspect)]
 
 
-def describe(aspect: str, is_: Any, should_be: Any) -> str:
+def describe(aspect: str, actual: Any, expected: Any) -> str:
     """A few words for the user about an aspect that is wrong."""
     if aspect != "daemon_json":
-        return _SENTENCES[aspect].format(_value(is_), _value(should_be))
-    if not isinstance(is_, Mapping) or not isinstance(should_be, Mapping):
-        return f"daemon.json {_value(is_)}"
-    one, other = cast("Mapping[str, Any]", is_), cast("Mapping[str, Any]", should_be)
+        return _DESCRIPTIONS[aspect].format(_value(actual), _value(expected))
+    if not isinstance(actual, Mapping) or not isinstance(expected, Mapping):
+        return f"daemon.json {_value(actual)}"
+    one, other = cast("Mapping[str, Any]", actual), cast("Mapping[str, Any]", expected)
     return "daemon.json: " + "; ".join(
         f"{key} is {_value(one.get(key))}, should be {_value(other.get(key))}"
         for key in sorted({*one, *other})
@@ -82,9 +82,9 @@ def describe(aspect: str, is_: Any, should_be: Any) -> str:
     )
 
 
-def advise(aspect: str, is_: Any) -> str:
+def advise(aspect: str, actual: Any) -> str:
     """What the user must do himself, if cloudlet cannot repair the aspect; otherwise empty."""
-    if aspect == "daemon_json" and not isinstance(is_, Mapping):
+    if aspect == "daemon_json" and not isinstance(actual, Mapping):
         return "correct or remove the file on the phone"
     return ""
 
@@ -145,7 +145,7 @@ def _firewall(firewall: Firewall | None, rules: str) -> str:
     )
 
 
-def _wifi(wifi: WifiSeen | None) -> str:
+def _wifi(wifi: WifiStatus | None) -> str:
     if wifi is None:
         return "missing"
     if not wifi.ssid:

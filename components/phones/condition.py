@@ -1,6 +1,6 @@
 """Reads whether a phone still is as its steps left it, and repairs what somebody changed.
 
-The steps themselves (:mod:`.phone`) are commands, which a refresh cannot read. So each phone has
+The steps themselves (:mod:`.commands`) are commands, which a refresh cannot read. So each phone has
 this one resource. It shows changes in a plan, in words, and repairs only those, with the same
 scripts.
 """
@@ -11,7 +11,7 @@ import contextlib
 import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, Final, NotRequired, TypedDict
 
 import pulumi
 from pulumi.dynamic import (
@@ -24,32 +24,51 @@ from pulumi.dynamic import (
 )
 
 from components.dynamic import Provider, changed_keys, echo_once, plan_words, repair_hint
+from components.dynamic.props import HostProps
 from components.project.hints import hint
 from components.remote.logins import connect
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, UnreachableError
 
 from . import access, admission, aspects, daemon_json, docker_config, wifi
-from .admission import Admission
+from .admission import Admission, AdmissionProps
 from .survey import Survey, outdated, recent, survey
-from .wifi import Wifi
+from .wifi import Wifi, WifiSettings
 
 # Secret inputs that a repair needs. They are in no output, so that no read writes them to the
 # state.
 SECRETS = ("password", "wifi_password")
 # The output in which a refresh records how the phone's logins differ from the wanted ones.
-LOGINS_DIFFER = "logins_differ"
+LOGINS_DIFFER: Final = "logins_differ"
+
+
+class _Outputs(TypedDict):
+    """Also has a value for each of the other :data:`aspects.ASPECTS` that is wanted."""
+
+    phone: HostProps
+    address: str
+    data_path_port: float
+    daemon_keys: dict[str, Any]
+    daemon_json: dict[str, Any] | str  # what a refresh found, or why the file is no JSON
+    wifi_settings: WifiSettings  # empty without a wifi
+    admission: NotRequired[AdmissionProps]
+    logins_differ: NotRequired[str]
+
+
+class _Inputs(_Outputs):
+    steps: dict[str, str]  # the digest of each step's script
+    programs: dict[str, int | None]
+    password: str
+    wifi_password: str
 
 
 class ConditionProvider(Provider):
-    """Inputs: those of :data:`aspects.ASPECTS` that are wanted, ``phone``, ``address``,
-    ``data_path_port``, ``daemon_keys``, ``wifi_settings``, ``steps``, those of an
-    :class:`Admission`, and the :data:`SECRETS`."""
+    """A refresh records the drift, and an update repairs it."""
 
     # A refresh needs these to reach the phone and to check its firewall.
     updates = ("phone", "address", "data_path_port")
 
-    def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
+    def check(self, _olds: dict[str, Any], news: _Inputs) -> CheckResult:
         """Explains a plan that runs steps again only because a newer release has other scripts, or
         because the settings of the phone's programs changed."""
         before: dict[str, str] = _olds.get("steps", {})
@@ -64,36 +83,36 @@ class ConditionProvider(Provider):
                 f"phones: this release of cloudlet has newer steps ({', '.join(newer)}); "
                 f"`{hint('up')}` runs them once on each phone, and no task restarts"
             )
-        return CheckResult(news, [])
+        return CheckResult(dict(news), [])
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def create(self, props: _Inputs) -> CreateResult:
         # The steps before this one have just made all of it true. But first contact may be from an
         # earlier `up`, with different admins.
         host = Host.from_inputs(props["phone"])
         if "admission" in props:
             admission.apply(host, Admission.from_inputs(props))
-        return CreateResult(host.name, _kept(props))
+        return CreateResult(host.name, _without_secrets(props))
 
-    def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
+    def read(self, id_: str, props: _Outputs) -> ReadResult:
         now = recent(Host.from_inputs(props["phone"]))
-        found = {**_seen(now, props), **_logins_seen(props)} if now else {}
-        return ReadResult(id_, {**_kept(props), **found})
+        found = {**_observed(now, props), **_login_drift(props)} if now else {}
+        return ReadResult(id_, {**_without_secrets(props), **found})
 
-    def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
+    def diff(self, _id: str, _olds: _Outputs, _news: _Inputs) -> DiffResult:
         changed = aspects.differing(_olds, _news)
-        asked_for = aspects.wanted(
+        configured = aspects.wanted(
             ssid=_olds["wifi_settings"].get("ssid"), daemon=_olds["daemon_keys"]
         )
         for aspect in changed:
-            is_, should_be = _olds.get(aspect), _news.get(aspect)
-            if is_ == asked_for.get(aspect):
+            actual, expected = _olds.get(aspect), _news.get(aspect)
+            if actual == configured.get(aspect):
                 # Nobody changed the phone: the configuration has a new value.
-                words = "; ".join(plan_words.setting(aspect, is_, should_be))
-                same = daemon_json.reloaded(is_, should_be) if aspect == "daemon_json" else ""
+                words = "; ".join(plan_words.setting(aspect, actual, expected))
+                same = daemon_json.reloaded(actual, expected) if aspect == "daemon_json" else ""
                 echo_once(f"daemon.json of the phones: {same}" if same else f"{_id}: {words}")
                 continue
-            words = aspects.describe(aspect, is_, should_be)
-            echo_once(f"{_id}: {words}; {aspects.advise(aspect, is_) or repair_hint()}")
+            words = aspects.describe(aspect, actual, expected)
+            echo_once(f"{_id}: {words}; {aspects.advise(aspect, actual) or repair_hint()}")
         for words in admission.changes(Admission.from_inputs(_olds), Admission.from_inputs(_news)):
             echo_once(words)
         if differ := _olds.get(LOGINS_DIFFER):
@@ -101,9 +120,9 @@ class ConditionProvider(Provider):
         keys = changed_keys(_olds, _news, self.updates)
         return DiffResult(changes=bool(changed or keys) or _logins_change(_olds, _news))
 
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+    def update(self, _id: str, _olds: _Outputs, _news: _Inputs) -> UpdateResult:
         # First, so that a repair that fails does not keep a removed key on the phone.
-        outputs = _admit(_olds, _news)
+        outputs = _update_logins(_olds, _news)
         repairs = aspects.differing(_olds, _news) or changed_keys(_olds, _news, self.updates)
         if _logins_change(_olds, _news) and not repairs:
             return UpdateResult(outputs)
@@ -113,7 +132,7 @@ class ConditionProvider(Provider):
             if (
                 aspects.differing(_olds, _news) != ["daemon_json"]
                 or changed_keys(_olds, _news, self.updates)
-                or not _is_as_wanted(_olds)
+                or not _daemon_json_matches(_olds)
             ):
                 raise
             keys = _olds["daemon_keys"]
@@ -168,23 +187,23 @@ class Condition(Resource, module="cloudlet", name="Condition"):
         )
 
 
-def _is_as_wanted(props: Mapping[str, Any]) -> bool:
+def _daemon_json_matches(props: _Outputs) -> bool:
     """Whether ``daemon.json`` last had the keys that cloudlet wrote."""
     return props["daemon_json"] == props["daemon_keys"]
 
 
-def _kept(props: Mapping[str, Any]) -> dict[str, Any]:
+def _without_secrets(props: Mapping[str, Any]) -> dict[str, Any]:
     return {key: value for key, value in props.items() if key not in SECRETS}
 
 
-def _logins_change(olds: Mapping[str, Any], news: Mapping[str, Any]) -> bool:
+def _logins_change(olds: _Outputs, news: _Inputs) -> bool:
     return olds.get("admission") != news.get("admission") or bool(olds.get(LOGINS_DIFFER))
 
 
-def _admit(olds: Mapping[str, Any], news: Mapping[str, Any]) -> dict[str, Any]:
+def _update_logins(olds: _Outputs, news: _Inputs) -> dict[str, Any]:
     """Changes who may log in, and returns the outputs. For a phone that is off, they keep the old
     logins, so that the next plan shows the change again."""
-    outputs = _kept(news)
+    outputs = _without_secrets(news)
     if "admission" not in olds and "admission" not in news:
         return outputs
     host, wanted = Host.from_inputs(news["phone"]), Admission.from_inputs(news)
@@ -194,13 +213,13 @@ def _admit(olds: Mapping[str, Any], news: Mapping[str, Any]) -> dict[str, Any]:
         admission.apply(host, wanted)
     except UnreachableError:
         if _logins_change(olds, news):
-            echo_once(admission.left_as_it_was(host.name, Admission.from_inputs(olds), wanted))
+            echo_once(admission.offline_warning(host.name, Admission.from_inputs(olds), wanted))
         outputs.pop("admission", None)
-        outputs |= {key: olds[key] for key in ("admission", LOGINS_DIFFER) if key in olds}
+        outputs |= {key: olds.get(key) for key in ("admission", LOGINS_DIFFER) if key in olds}
     return outputs
 
 
-def _logins_seen(props: Mapping[str, Any]) -> dict[str, str]:
+def _login_drift(props: _Outputs) -> dict[str, str]:
     """The output :data:`LOGINS_DIFFER`, if it has or had a text."""
     if "admission" in props:
         # Without root, the phone cannot be asked; the aspect `root` shows that.
@@ -212,9 +231,9 @@ def _logins_seen(props: Mapping[str, Any]) -> dict[str, str]:
     return {}
 
 
-def _seen(now: Survey, props: Mapping[str, Any]) -> dict[str, Any]:
+def _observed(now: Survey, props: _Outputs) -> dict[str, Any]:
     """The present values of those aspects that the resource has."""
-    found = aspects.seen(
+    found = aspects.observed(
         now,
         daemon=props["daemon_keys"],
         address=props["address"],
@@ -223,7 +242,7 @@ def _seen(now: Survey, props: Mapping[str, Any]) -> dict[str, Any]:
     return {aspect: value for aspect, value in found.items() if aspect in props}
 
 
-def _repair(host: Host, props: Mapping[str, Any]) -> None:
+def _repair(host: Host, props: _Inputs) -> None:
     """Repairs the phone with only those steps that are needed.
 
     Raises:
@@ -232,43 +251,43 @@ def _repair(host: Host, props: Mapping[str, Any]) -> None:
     try:
         with connect(host) as session:
             access.install_root_rule(session, props["password"])
-        for aspect in _wrong(host, props):
+        for aspect in _drift(host, props):
             _REPAIRS[aspect](host, props)
-        left = _wrong(host, props)
+        left = _drift(host, props)
     finally:
         outdated(host)
     if left:
         raise PhoneError(f"{host.name} could not be repaired: " + "; ".join(left.values()))
 
 
-def _wrong(host: Host, props: Mapping[str, Any]) -> dict[str, str]:
+def _drift(host: Host, props: _Inputs) -> dict[str, str]:
     """One line for each aspect that is wrong now."""
-    now = _seen(survey(host), props)
+    now = _observed(survey(host), props)
     return {
-        aspect: aspects.describe(aspect, now[aspect], props[aspect])
-        for aspect in aspects.differing(now, {key: props[key] for key in now})
+        aspect: aspects.describe(aspect, now[aspect], props.get(aspect))
+        for aspect in aspects.differing(now, {key: props.get(key) for key in now})
     }
 
 
-def _mend_clock(host: Host, _props: Mapping[str, Any]) -> None:
+def _repair_clock(host: Host, _props: _Inputs) -> None:
     with connect(host) as session:
         run_script(session, "clock.sh", str(int(time.time())))
 
 
-def _mend_wifi(host: Host, props: Mapping[str, Any]) -> None:
+def _repair_wifi(host: Host, props: _Inputs) -> None:
     wifi.join(host, props["wifi_settings"], props["wifi_password"])
 
 
-def _mend_daemon_json(host: Host, props: Mapping[str, Any]) -> None:
+def _repair_daemon_json(host: Host, props: _Inputs) -> None:
     docker_config.put_keys(host, props["daemon_keys"])
 
 
-def _mend_docker(host: Host, _props: Mapping[str, Any]) -> None:
+def _repair_docker(host: Host, _props: _Inputs) -> None:
     with docker_config.RESTARTS, connect(host) as session:
         run_script(session, "engine.sh", host.user)
 
 
-def _mend_firewall(host: Host, props: Mapping[str, Any]) -> None:
+def _repair_firewall(host: Host, props: _Inputs) -> None:
     with connect(host) as session:
         run_script(
             session,
@@ -277,16 +296,16 @@ def _mend_firewall(host: Host, props: Mapping[str, Any]) -> None:
         )
 
 
-def _nothing(_host: Host, _props: Mapping[str, Any]) -> None:
+def _repair_root(_host: Host, _props: _Inputs) -> None:
     """Root was repaired before the survey."""
 
 
-_REPAIRS: dict[str, Callable[[Host, Mapping[str, Any]], None]] = {
-    "root": _nothing,
-    "clock": _mend_clock,
-    "wifi": _mend_wifi,
-    "daemon_json": _mend_daemon_json,
-    "boot": _mend_docker,
-    "docker": _mend_docker,
-    "firewall": _mend_firewall,
+_REPAIRS: dict[str, Callable[[Host, _Inputs], None]] = {
+    "root": _repair_root,
+    "clock": _repair_clock,
+    "wifi": _repair_wifi,
+    "daemon_json": _repair_daemon_json,
+    "boot": _repair_docker,
+    "docker": _repair_docker,
+    "firewall": _repair_firewall,
 }

@@ -9,13 +9,14 @@ from __future__ import annotations
 import base64
 import time
 from collections.abc import Iterable, Sequence
-from typing import Any
+from typing import NotRequired, TypedDict
 
 import paramiko
 import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, Resource, UpdateResult
 
 from components.dynamic import Provider, echo, echo_once, plan_words
+from components.dynamic.props import HostProps
 from components.project.hints import hint
 from components.remote import shell
 from components.remote.logins import connect
@@ -23,30 +24,46 @@ from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError
 
 from . import access
-from .admission import Admission, apply, public_key
+from .admission import Admission, AdmissionProps, apply, public_key
 
 FOUND = ("docker_enabled", "docker_running", "in_docker_group")
 
 
+class _Inputs(TypedDict):
+    phone: HostProps
+    password: str  # secret, may be empty
+    cleanup: list[str]
+    admission: NotRequired[AdmissionProps]  # the phone's condition applies later changes
+
+
+class Contacted(TypedDict):
+    """The key that the phone showed, and its settings before cloudlet."""
+
+    host_key: str
+    found: dict[str, str]
+
+
+class _Outputs(_Inputs, Contacted): ...
+
+
 class ContactProvider(Provider):
-    """Inputs ``phone`` (a host's properties), ``password`` (secret, may be empty), ``cleanup``,
-    and those of an :class:`Admission`, whose later changes belong to the phone's condition."""
+    """Makes first contact; its deletion undoes all steps of the phone."""
 
     updates = ("phone", "cleanup")
 
-    def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
+    def diff(self, _id: str, _olds: _Outputs, _news: _Inputs) -> DiffResult:
         if _news["phone"]["host_key"] in ("", _olds["host_key"]):
             # The lab's file now has the recorded key, or no longer has it: that changes nothing.
-            phone = {**_news["phone"], "host_key": _olds["phone"]["host_key"]}
+            phone: HostProps = {**_news["phone"], "host_key": _olds["phone"]["host_key"]}
             _news = {**_news, "phone": phone}
         return super().diff(_id, _olds, _news)
 
-    def reasons(self, olds: dict[str, Any], news: dict[str, Any]) -> Iterable[str]:
+    def reasons(self, olds: _Outputs, news: _Inputs) -> Iterable[str]:
         yield from super().reasons(olds, news)
         for words in plan_words.difference("cleanup", olds["cleanup"], news["cleanup"]):
             yield f"{olds['phone']['name']}: {words}"
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def create(self, props: _Inputs) -> CreateResult:
         host = Host.from_inputs(props["phone"])
         contacted = first_contact(host, props["password"])
         if not host.host_key:
@@ -58,7 +75,7 @@ class ContactProvider(Provider):
             apply(host.with_host_key(contacted["host_key"]), Admission.from_inputs(props))
         return CreateResult(host.name, {**props, **contacted})
 
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+    def update(self, _id: str, _olds: _Outputs, _news: _Inputs) -> UpdateResult:
         host = Host.from_inputs(_news["phone"])
         # A recorded host key is as good as a configured one.
         known = host if host.host_key else host.with_host_key(_olds["host_key"])
@@ -66,7 +83,7 @@ class ContactProvider(Provider):
         contacted = {**first_contact(known, _news["password"]), "found": _olds["found"]}
         return UpdateResult({**_news, **contacted})
 
-    def delete(self, _id: str, _props: dict[str, Any]) -> None:
+    def delete(self, _id: str, _props: _Outputs) -> None:
         host = Host.from_inputs(_props["phone"]).with_host_key(_props["host_key"])
         found = [_props["found"][key] for key in FOUND]
         try:
@@ -134,11 +151,10 @@ def _print_leftovers(host: Host, printed: str) -> None:
         )
 
 
-def first_contact(host: Host, password: str) -> dict[str, Any]:
+def first_contact(host: Host, password: str) -> Contacted:
     """Installs the key, lets the user become root without a password, and sets the clock.
 
-    Returns ``host_key``, which the phone showed, and ``found``, its settings before cloudlet. You
-    can call it again. Raises PhoneError if the phone cannot be prepared.
+    You can call it again. Raises PhoneError if the phone cannot be prepared.
     """
     with connect(host, password or None) as session:
         access.install_root_rule(session, password)

@@ -4,12 +4,13 @@ removes them at the end."""
 from __future__ import annotations
 
 from threading import Lock
-from typing import Any
+from typing import Any, NotRequired, TypedDict
 
 import pulumi
 from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
 from components.dynamic import Provider, changed_keys, echo, echo_once
+from components.dynamic.props import HostProps
 from components.images.registry_container import uninstall
 from components.project.hints import hint
 from components.remote import shell
@@ -27,19 +28,23 @@ SCRIPT = "daemon_json.sh"
 RESTARTS = Lock()
 
 
-class DockerConfigProvider(Provider):
-    """Inputs ``phone``, ``keys`` and ``found``: the file's text before cloudlet changed it.
+class _Props(TypedDict):
+    phone: HostProps
+    keys: dict[str, Any]
+    found: str  # the file's text before cloudlet changed it
+    late: NotRequired[bool]  # the phone was off when the lab's registry moved
 
-    ``late`` is in the state of a phone that was off when the lab's registry moved.
-    """
+
+class DockerConfigProvider(Provider):
+    """Restarts Docker only for keys that a reload does not apply."""
 
     updates = ("phone", "keys")
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def create(self, props: _Props) -> CreateResult:
         host = Host.from_inputs(props["phone"])
         with connect(host) as session:
             current = _read(session)
-            there, found = parse_file(session, current), _found(props)
+            there, found = parse_file(session, current), _original_config(props)
             if any(daemon_json.reload_warnings(there, "")):
                 version = session.run(f"{shell.AS_ROOT}dockerd --version").stdout
                 for line in daemon_json.reload_warnings(there, version):
@@ -49,7 +54,7 @@ class DockerConfigProvider(Provider):
             if there != found and registries != daemon_json.registries(wanted):
                 # The phone may have been off when a lab removed it, and may still have that lab's
                 # registry.
-                _forget_registry(session)
+                _remove_registry(session)
             waits = not daemon_json.is_reloaded(there, wanted) and _runs_tasks(session)
             _write(session, current, wanted, "reload" if waits else "")
             if waits:
@@ -60,13 +65,13 @@ class DockerConfigProvider(Provider):
             run_script(session, "start_docker_early.sh")
         return CreateResult(host.name, dict(props))
 
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+    def update(self, _id: str, _olds: _Props, _news: _Props) -> UpdateResult:
         try:
             with RESTARTS, connect(Host.from_inputs(_news["phone"])) as session:
                 current = _read(session)
-                found = _found(_news)
+                found = _original_config(_news)
                 if _olds.get("late"):
-                    _forget_registry(session)
+                    _remove_registry(session)
                 without = daemon_json.unmerge(parse_file(session, current), _olds["keys"], found)
                 _write(session, current, daemon_json.merge(without, _news["keys"]))
         except UnreachableError as error:
@@ -76,12 +81,12 @@ class DockerConfigProvider(Provider):
             return UpdateResult({**_news, "keys": _olds["keys"], "late": True})
         return UpdateResult(dict(_news))
 
-    def delete(self, _id: str, _props: dict[str, Any]) -> None:
+    def delete(self, _id: str, _props: _Props) -> None:
         host = Host.from_inputs(_props["phone"])
         try:
             with connect(host) as session:
                 current = _read(session)
-                found = _found(_props)
+                found = _original_config(_props)
                 rest = daemon_json.unmerge(parse_file(session, current), _props["keys"], found)
                 # The phone's contact is deleted next. It restarts Docker, or stops it for good.
                 if rest and rest == found:
@@ -137,7 +142,7 @@ def _runs_tasks(session: Session) -> bool:
     return bool(session.run(asked).stdout.strip())
 
 
-def _forget_registry(session: Session) -> None:
+def _remove_registry(session: Session) -> None:
     """Removes the lab's old registry from this phone, if it is there. The registry has moved to
     another phone meanwhile."""
     client = Engine(session)
@@ -156,9 +161,8 @@ def put_keys(host: Host, keys: dict[str, Any]) -> None:
         _write(session, current, daemon_json.merge(parse_file(session, current), keys))
 
 
-def _found(props: dict[str, Any]) -> dict[str, Any]:
-    """The text of the owner's file before cloudlet; empty if that file was broken and he corrected
-    it."""
+def _original_config(props: _Props) -> dict[str, Any]:
+    """The owner's settings before cloudlet; empty if the file was broken then."""
     try:
         return daemon_json.parse(props["found"])
     except daemon_json.DaemonJsonError:

@@ -19,7 +19,7 @@ _FAULTS = (
 )
 
 
-def known(version: str) -> str:
+def known_fault(version: str) -> str:
     """A sentence about the fault of this version; empty if it has none that we know."""
     found = re.match(r"(\d+)\.(\d+)\.(\d+)", version)
     number = tuple(map(int, found.groups())) if found else ()

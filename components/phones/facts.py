@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, TypedDict
 
 import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, ReadResult, Resource, UpdateResult
 
 from components.dynamic import Provider, echo_once
+from components.dynamic.props import HostProps
 from components.remote.ssh import Host, PhoneError
 
 from . import docker_faults
@@ -18,30 +19,38 @@ from .survey import read_facts, recent
 VARYING = ("free_disk_mb", "battery_percent", "battery_decidegrees")
 
 
+class _Inputs(TypedDict):
+    phone: HostProps
+
+
+class _Outputs(_Inputs):
+    facts: dict[str, str]  # as survey.sh prints them
+
+
 class FactsProvider(Provider):
-    """Input ``phone``. Output ``facts``: names and values as ``survey.sh`` prints them."""
+    """Reads the facts; a refresh keeps those in :data:`VARYING`."""
 
     updates = ("phone",)
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def create(self, props: _Inputs) -> CreateResult:
         host = Host.from_inputs(props["phone"])
         return CreateResult(host.name, {**props, "facts": _facts(host)})
 
-    def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
+    def read(self, id_: str, props: _Outputs) -> ReadResult:
         seen = recent(Host.from_inputs(props["phone"]))
-        was: dict[str, str] = props["facts"]
+        was = props["facts"]
         reported = dict(seen.facts) if seen else dict[str, str]()
         # Keep the last known value of facts that the phone did not report, as when Docker is off.
         facts = {**was, **reported, **{key: was[key] for key in VARYING if key in was}}
         return ReadResult(id_, {**props, "facts": facts})
 
-    def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
+    def diff(self, _id: str, _olds: _Outputs, _news: _Inputs) -> DiffResult:
         # One line for all phones with this version.
-        if fault := docker_faults.known(_olds["facts"].get("docker_version", "")):
+        if fault := docker_faults.known_fault(_olds["facts"].get("docker_version", "")):
             echo_once(fault)
         return super().diff(_id, _olds, _news)
 
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+    def update(self, _id: str, _olds: _Outputs, _news: _Inputs) -> UpdateResult:
         return UpdateResult({**_news, "facts": _facts(Host.from_inputs(_news["phone"]))})
 
 

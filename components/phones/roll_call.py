@@ -6,12 +6,13 @@ from __future__ import annotations
 import time
 from collections.abc import Container, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any
+from typing import Any, TypedDict
 
 import pulumi
 from pulumi.dynamic import CheckResult, CreateResult, DiffResult, Resource, UpdateResult
 
 from components.dynamic import Provider, echo, lab_lock
+from components.dynamic.props import HostProps
 from components.dynamic.revisions import RESTORED, REVISION, Revision, newest
 from components.remote.logins import connect
 from components.remote.ssh import Host, PhoneError, UnreachableError
@@ -28,9 +29,15 @@ IF_A_PHONE_IS_OFF = (
 _PREVIEW = "__preview"
 
 
+class _Props(TypedDict):
+    phones: dict[str, HostProps]
+    password: str  # secret, may be empty
+    keepers: list[str]  # the phones that keep the lab's lock
+    revision: dict[str, Any]  # `check` adds it
+
+
 class RollCallProvider(Provider):
-    """Inputs ``phones`` (hosts' properties by name), ``password`` (secret, may be empty), and
-    ``keepers``: the names of the phones that keep the lab's lock."""
+    """Checks only phones that are new or have a different login."""
 
     changes_lab = False
 
@@ -54,21 +61,21 @@ class RollCallProvider(Provider):
         lab_lock.begin(revision, stamps)
         return CheckResult({**inputs, REVISION: revision.to_inputs()}, [])
 
-    def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
+    def diff(self, _id: str, _olds: _Props, _news: _Props) -> DiffResult:
         # A phone that left the lab's file is not checked.
-        return DiffResult(changes=bool(_new(_olds["phones"], _news["phones"])))
+        return DiffResult(changes=bool(_added_or_changed(_olds["phones"], _news["phones"])))
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
-        _call(props["phones"], props["password"], is_first=True)
+    def create(self, props: _Props) -> CreateResult:
+        _check_phones(props["phones"], props["password"], is_first=True)
         stamps = lab_lock.hold(keepers(props, among=props["phones"]))
         if last := newest(stamps):
             echo(f"{last.who} changed this lab last, at {last.when}")
-        lab_lock.begin(Revision.from_inputs(props[REVISION]), stamps)
+        lab_lock.begin(Revision.from_inputs(props["revision"]), stamps)
         return CreateResult("roll-call", dict(props))
 
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+    def update(self, _id: str, _olds: _Props, _news: _Props) -> UpdateResult:
         # An old phone may be off; that must not stop a new one from joining.
-        _call(_new(_olds["phones"], _news["phones"]), _news["password"])
+        _check_phones(_added_or_changed(_olds["phones"], _news["phones"]), _news["password"])
         return UpdateResult(dict(_news))
 
 
@@ -105,32 +112,36 @@ def keepers(props: Mapping[str, Any], *, among: Container[str]) -> list[Host]:
     return [Host.from_inputs(props["phones"][name]) for name in props["keepers"] if name in among]
 
 
-def _new(olds: Mapping[str, Any], news: Mapping[str, Any]) -> dict[str, Any]:
+def _added_or_changed(olds: Mapping[str, Any], news: Mapping[str, Any]) -> dict[str, Any]:
     """The phones to check. A phone counts as the same if only its host key was added to the file;
     if that key is wrong, its contact reports it."""
     return {
-        name: phone for name, phone in news.items() if _unpinned(phone) != _unpinned(olds.get(name))
+        name: phone
+        for name, phone in news.items()
+        if _without_host_key(phone) != _without_host_key(olds.get(name))
     }
 
 
-def _unpinned(phone: Mapping[str, Any] | None) -> Mapping[str, Any] | None:
+def _without_host_key(phone: Mapping[str, Any] | None) -> Mapping[str, Any] | None:
     return phone and {**phone, "host_key": None}
 
 
-def _call(phones: Mapping[str, dict[str, Any]], password: str, *, is_first: bool = False) -> None:
+def _check_phones(
+    phones: Mapping[str, HostProps], password: str, *, is_first: bool = False
+) -> None:
     hosts = [Host.from_inputs(phone) for phone in phones.values()]
     with ThreadPoolExecutor(PARALLEL) as pool:
-        answers = pool.map(_problem, hosts, [password] * len(hosts))
+        answers = pool.map(_check_phone, hosts, [password] * len(hosts))
         problems = [problem for problem in answers if problem]
     lines = [str(problem) for problem in problems]
-    silent = any(isinstance(problem, UnreachableError) for problem in problems)
-    if is_first and silent and len(problems) < len(hosts):
+    unreachable = any(isinstance(problem, UnreachableError) for problem in problems)
+    if is_first and unreachable and len(problems) < len(hosts):
         lines.append(IF_A_PHONE_IS_OFF)
     if lines:
         raise PhoneError("\n".join(lines))
 
 
-def _problem(host: Host, password: str) -> PhoneError | None:
+def _check_phone(host: Host, password: str) -> PhoneError | None:
     """Why this phone cannot be prepared, or ``None``; changes nothing on the phone."""
     try:
         with connect(host, password or None) as session:

@@ -1,18 +1,20 @@
 """Runs a script that prepares a phone, and runs it again when the script or its values change.
 
-The state has only the script's digest, because Pulumi writes the whole state at each step.
+Unlike a command (:mod:`.commands`), a step records its change for the lab's other admins. The state
+has only the script's digest.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field
-from typing import Any
+from typing import Any, TypedDict
 
 import pulumi
 from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
 from components.dynamic import Provider
+from components.dynamic.props import HostProps
 from components.remote import shell
 from components.remote.logins import connect
 from components.remote.scripts import checked
@@ -41,15 +43,21 @@ class Script:
         return shell.digest(self.text())
 
 
+class _Inputs(TypedDict):
+    phone: HostProps
+    script: dict[str, Any]  # the fields of Script
+    digest: str
+
+
 class StepProvider(Provider):
-    """Inputs ``phone``, ``script`` and ``digest``. Output ``stdout``."""
+    """Adds the output ``stdout``."""
 
     updates = ("phone", "script", "digest")
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def create(self, props: _Inputs) -> CreateResult:
         return CreateResult(props["phone"]["name"], _run(props))
 
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+    def update(self, _id: str, _olds: _Inputs, _news: _Inputs) -> UpdateResult:
         return UpdateResult(_run(_news))
 
 
@@ -70,7 +78,7 @@ class Step(Resource, module="cloudlet", name="Step"):
         super().__init__(StepProvider(), name, {**inputs, "stdout": None}, opts)
 
 
-def _run(props: dict[str, Any]) -> dict[str, Any]:
+def _run(props: _Inputs) -> dict[str, Any]:
     script = Script(**props["script"])
     with connect(Host.from_inputs(props["phone"])) as session:
         line = shell.command(*script.arguments, root=True)

@@ -37,7 +37,7 @@ FACTS = (
 
 
 @dataclass(frozen=True, kw_only=True)
-class WifiSeen:
+class WifiStatus:
     """The wifi device's network; ``ssid`` is empty if it is on none.
 
     ``signal`` is NetworkManager's percentage, or ``None`` if unknown.
@@ -71,7 +71,7 @@ class Docker:
 
 
 @dataclass(frozen=True, kw_only=True)
-class SwarmBelief:
+class LocalNode:
     """What the phone's own Docker says: its ``LocalNodeState``, ``NodeID`` and ``NodeAddr``.
 
     The phone is a member only if the managers list it too. All is empty where Docker is silent.
@@ -110,8 +110,8 @@ class Survey:
     root: bool
     clock_off: float
     docker: Docker
-    swarm: SwarmBelief
-    wifi: WifiSeen | None
+    swarm: LocalNode
+    wifi: WifiStatus | None
     firewall: Firewall | None
     free_memory_mb: int | None
     battery_percent: int | None
@@ -135,7 +135,7 @@ def survey(host: Host, *, patience: float = 8.0) -> Survey:
     Raises:
         PhoneError: it does not answer, or does not let us in.
     """
-    printed, asked_at = _ask(host, patience)
+    printed, asked_at = _run_survey(host, patience)
     return parse(printed, asked_at=asked_at, answered_at=time.time())
 
 
@@ -148,11 +148,11 @@ def read_facts(host: Host) -> dict[str, str]:
     Raises:
         PhoneError: it does not answer, or does not let us in.
     """
-    printed, _ = _ask(host, 8.0, "facts", anew=True)
+    printed, _ = _run_survey(host, 8.0, "facts", anew=True)
     return _facts(shell.parse_facts(printed))
 
 
-def _ask(host: Host, patience: float, *parts: str, anew: bool = False) -> tuple[str, float]:
+def _run_survey(host: Host, patience: float, *parts: str, anew: bool = False) -> tuple[str, float]:
     """What ``survey.sh`` prints, and our time at its start."""
     arguments = (host.user, *parts)
     command = _COMMAND.format(
@@ -199,9 +199,9 @@ def parse(text: str, *, asked_at: float, answered_at: float) -> Survey:
     return Survey(
         facts=_facts(reported),
         root=reported.get("root") == "yes",
-        clock_off=_off(float(reported["clock"]), asked_at, answered_at),
+        clock_off=_clock_offset(float(reported["clock"]), asked_at, answered_at),
         docker=_docker(reported),
-        swarm=SwarmBelief(
+        swarm=LocalNode(
             state=reported.get("swarm_state", ""),
             node_id=reported.get("swarm_node_id", ""),
             address=reported.get("swarm_address", ""),
@@ -220,7 +220,7 @@ def _facts(reported: Mapping[str, str]) -> dict[str, str]:
     return {name: reported[name] for name in FACTS if reported.get(name)}
 
 
-def _off(clock: float, earliest: float, latest: float) -> float:
+def _clock_offset(clock: float, earliest: float, latest: float) -> float:
     """How far ``clock`` is ahead; a slow answer does not count as a wrong clock."""
     return min(clock - earliest, 0.0) or max(clock - latest, 0.0)
 
@@ -241,10 +241,10 @@ def _docker(reported: Mapping[str, str]) -> Docker:
     )
 
 
-def _wifi(reported: Mapping[str, str]) -> WifiSeen | None:
+def _wifi(reported: Mapping[str, str]) -> WifiStatus | None:
     if "wifi_device" not in reported:
         return None
-    return WifiSeen(
+    return WifiStatus(
         ssid=reported.get("wifi_ssid", ""),
         autoconnect=reported.get("wifi_autoconnect") == "yes",
         priority=_integer(reported.get("wifi_priority", "")) or 0,

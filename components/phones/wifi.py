@@ -10,12 +10,13 @@ from __future__ import annotations
 
 import time
 from dataclasses import dataclass
-from typing import Any, TypedDict, cast
+from typing import Any, TypedDict
 
 import pulumi
 from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
 from components.dynamic import Provider
+from components.dynamic.props import HostProps
 from components.remote import shell
 from components.remote.logins import connect
 from components.remote.scripts import checked
@@ -64,10 +65,10 @@ class WifiSettings(TypedDict):
     static: str
 
 
-class WifiState(WifiSettings):
+class _Props(WifiSettings):
     """``ordered`` is the output of the command that started the switch."""
 
-    phone: dict[str, Any]
+    phone: HostProps
     password: str
     ordered: str
 
@@ -101,18 +102,17 @@ class Wifi:
 
 
 class WifiProvider(Provider):
-    """Keeps a :class:`WifiState`."""
+    """Confirms the switch that the command has started."""
 
     # Each switch has a different `ordered`, so none stays without its confirmation.
     updates = ("ssid", "forget", "static", "password", "ordered")
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
-        state = cast(WifiState, props)
-        host = Host.from_inputs(state["phone"])
-        _confirm(host, state, state["password"], state["ordered"])
+    def create(self, props: _Props) -> CreateResult:
+        host = Host.from_inputs(props["phone"])
+        _confirm(host, props, props["password"], props["ordered"])
         return CreateResult(host.name, dict(props))
 
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+    def update(self, _id: str, _olds: _Props, _news: _Props) -> UpdateResult:
         return UpdateResult(self.create(_news).outs)
 
 

@@ -88,7 +88,7 @@ await_wifi() {
 
 # postmarketOS lets systemd-oomd kill programs in Docker's slice and in its parent. A phone with 2 GB
 # reaches that memory pressure when it starts a few containers.
-spare_from_oomd() {
+exempt_from_oomd() {
 	systemctl cat systemd-oomd.service >/dev/null 2>&1 || return 0
 	for file in "$OOMD_SLICE" "$OOMD_ROOT"; do
 		if put_file "$file" 644 '# Made by cloudlet: containers are not to be killed for memory pressure.
@@ -111,7 +111,7 @@ ExecStart=$(command -v containerd)"; then changed=yes; fi
 # A magnet, an idle desktop or a short press of a key sends a phone to sleep, even on the charger. Both
 # programs read this file each time. Masking the targets would work, too, but then systemd-logind tries
 # again and again and keeps a processor busy.
-stay_awake() {
+disable_sleep() {
 	if booted_with_systemd; then
 		file=$AWAKE_SYSTEMD
 	elif [ -d /etc/elogind ]; then
@@ -128,7 +128,7 @@ AllowHybridSleep=no'; then echo "the phone stays awake"; fi
 }
 
 # Whether the kernel accepts the kind of rule that Docker makes; tried in our own chain.
-takes_dockers_rules() {
+kernel_accepts_nat_rules() {
 	docker_uses_iptables || return 0
 	iptables -w -t nat -N CLOUDLET 2>/dev/null || true
 	taken=$(yes_or_no iptables -w -t nat -A CLOUDLET -m addrtype --dst-type LOCAL -j RETURN)
@@ -137,8 +137,8 @@ takes_dockers_rules() {
 	[ "$taken" = yes ]
 }
 
-# why_not WHAT: fails with the reason why Docker does not run, if it can be found
-why_not() {
+# die_with_reason WHAT: fails with the reason why Docker does not run, if it can be found
+die_with_reason() {
 	if kernel_was_upgraded; then die "$1: $KERNEL_UPGRADED"; fi
 	die "$1. The last lines of its log: $(docker_last_words)"
 }
@@ -147,14 +147,14 @@ why_not() {
 is_no_longer_starting() { [ ! -e "/run/openrc/starting/$1" ]; }
 
 start_docker() {
-	kernel_was_upgraded || takes_dockers_rules ||
+	kernel_was_upgraded || kernel_accepts_nat_rules ||
 		die "the kernel refuses Docker's firewall rules (it lacks CONFIG_NFT_COMPAT or" \
 			"CONFIG_NETFILTER_XT_MATCH_ADDRTYPE); try a newer kernel for this phone"
 	# shellcheck disable=SC2046
 	clear_links $(links_left)
 	wait_for 60 is_no_longer_starting docker || true
-	service_do start docker || why_not "Docker did not start"
-	wait_for 60 docker info || why_not "Docker did not answer within 60 s"
+	service_do start docker || die_with_reason "Docker did not start"
+	wait_for 60 docker info || die_with_reason "Docker did not answer within 60 s"
 	wait_for 20 docker_is_back_in_swarm || true
 	echo "started Docker"
 }
@@ -185,11 +185,11 @@ main() {
 	changed=''
 	if wifi_device >/dev/null; then await_wifi; fi
 	if booted_with_systemd; then
-		spare_from_oomd
+		exempt_from_oomd
 		find_containerd
 		[ -z "$changed" ] || systemctl daemon-reload
 	fi
-	stay_awake
+	disable_sleep
 	if ! service_is_enabled docker; then
 		service_enable docker
 		echo "enabled Docker at boot"
@@ -197,7 +197,7 @@ main() {
 	if ! docker info >/dev/null 2>&1; then
 		start_docker
 	elif docker_rules_are_gone; then
-		docker_restart || why_not "Docker did not restart"
+		docker_restart || die_with_reason "Docker did not restart"
 		wait_for 20 docker_is_back_in_swarm || true
 		echo "restarted Docker, because its firewall rules were missing"
 	else

@@ -17,7 +17,7 @@ network_of() {
 }
 
 # The interface that has ADDRESS and the network behind it: `wlan0 192.168.8.0/24`
-place_of() {
+interface_and_network() {
 	ip -o -4 address show | while read -r _ interface _ place _; do
 		if [ "${place%/*}" = "$1" ]; then printf '%s %s\n' "$interface" "$(network_of "$1" "${place#*/}")"; fi
 	done
@@ -55,7 +55,7 @@ is_loaded() {
 }
 
 main() {
-	place=$(place_of "$2")
+	place=$(interface_and_network "$2")
 	[ -n "$place" ] || die "phones.$1.address is $2, but the phone has $(addresses);" \
 		"write the address that the other phones reach, or set it with cloudlet:wifi.static"
 	if ! firewall_drops; then

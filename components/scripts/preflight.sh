@@ -49,15 +49,15 @@ main() {
 		lacks "no cgroups are mounted at /sys/fs/cgroup"
 	memory=$(($(awk '/^MemTotal:/ { print $2 }' /proc/meminfo) / 1024))
 	[ "$memory" -ge "$MIN_MEMORY_MB" ] || lacks "$memory MB of memory, but it needs $MIN_MEMORY_MB"
-	told=''
+	info=''
 	if pidof dockerd >/dev/null; then
-		told=$(docker info --format '{{.Swarm.LocalNodeState}} {{.DockerRootDir}}' 2>/dev/null) || told=''
+		info=$(docker info --format '{{.Swarm.LocalNodeState}} {{.DockerRootDir}}' 2>/dev/null) || info=''
 	fi
-	case $told in
+	case $info in
 	# A member may have a full disk, and still works.
 	'active '*) ;;
 	*)
-		root=$(docker_root "${told#* }")
+		root=$(docker_root "${info#* }")
 		disk=$(df -Pm "$root" | awk 'NR == 2 { print $4 }')
 		[ "$disk" -ge "$MIN_DISK_MB" ] || lacks "$disk MB free under $root, but it needs $MIN_DISK_MB"
 		;;

@@ -48,12 +48,12 @@ battery() {
 }
 
 disk() {
-	df -Pm "$(docker_root "$(printf '%s\n' "$told" | sed -n 's/^docker_root=//p')")" 2>/dev/null |
+	df -Pm "$(docker_root "$(printf '%s\n' "$info" | sed -n 's/^docker_root=//p')")" 2>/dev/null |
 		awk 'NR == 2 { print "free_disk_mb=" $4 }'
 }
 
-# told_by_docker SECONDS
-told_by_docker() {
+# docker_info SECONDS
+docker_info() {
 	# Without the engine, some versions of the command fail and others leave its fields empty.
 	bounded "$1" docker info --format 'architecture={{.Architecture}}
 docker_version={{.ServerVersion}}
@@ -68,24 +68,24 @@ swarm_error={{.Swarm.Error}}' 2>/dev/null
 }
 
 engine() {
-	told='' docker_runs=''
+	info='' docker_runs=''
 	if ! have dockerd; then
 		echo docker=missing
 		return
 	fi
-	told=$(told_by_docker "$SECONDS_FOR_ONE") || true
-	case $told in
+	info=$(docker_info "$SECONDS_FOR_ONE") || true
+	case $info in
 	*docker_version=[0-9]*) ;;
 	*)
 		# A manager that was removed while it ran asks the others for 20 s before it answers. An engine
 		# that hangs does not even print its version.
-		if bounded 3 docker version >/dev/null 2>&1; then told=$(told_by_docker 25) || true; fi
+		if bounded 3 docker version >/dev/null 2>&1; then info=$(docker_info 25) || true; fi
 		;;
 	esac
-	case $told in
+	case $info in
 	*docker_version=[0-9]*)
 		docker_runs=yes
-		printf 'docker=running\n%s\n' "$told"
+		printf 'docker=running\n%s\n' "$info"
 		;;
 	*) if service_do status docker; then echo docker=silent; else echo docker=stopped; fi ;;
 	esac

@@ -29,7 +29,7 @@ read_profile() {
 	[ -n "$1" ] || return 0
 	{
 		read -r stable_id && read -r automatic && read -r priority && read -r retries &&
-			IFS= read -r network && IFS= read -r password && link=$(plain_link)
+			IFS= read -r network && IFS= read -r password && link=$(normalize_settings)
 	} <<END || true
 $(nmcli -e no -s -g "$PROFILE" connection show "$1" 2>/dev/null)
 END
@@ -37,7 +37,7 @@ END
 
 # Makes settings comparable: some versions of nmcli add an explanation after a number. With any fixed
 # hardware address, the phone keeps its DHCP lease.
-plain_link() {
+normalize_settings() {
 	awk 'NR == 2 { $0 = /^(2|disable)/ ? "off" : "on" }
 		NR == 3 { $0 = /^(stable|([0-9A-Fa-f][0-9A-Fa-f]:)+[0-9A-Fa-f][0-9A-Fa-f])$/ ? "fixed" : "free" }
 		NR == 4 { automatic = $0 == "auto" }
@@ -46,14 +46,14 @@ plain_link() {
 }
 
 # Whether the profile that was read leads to the wanted network, with the wanted address.
-leads_there() {
+profile_matches() {
 	# shellcheck disable=SC2086
 	[ "$network" = "$ssid" ] && [ "$password" = "$WIFI_PASSWORD" ] &&
 		[ "$link" = "$(printf '%s\n' wpa-psk off fixed ${static:+manual} ${static:-auto})" ]
 }
 
-# keep UUID: changes settings that need no new connection
-keep() {
+# set_autoconnect UUID: changes settings that need no new connection
+set_autoconnect() {
 	[ "$automatic $priority ${retries%% *}" = "yes $PRIORITY 0" ] ||
 		nmcli connection modify "$1" connection.autoconnect yes \
 			connection.autoconnect-priority "$PRIORITY" connection.autoconnect-retries 0
@@ -102,7 +102,7 @@ make_candidate() {
 	candidate=${candidate%%\)*}
 	set_password "$candidate"
 	read_profile "$candidate"
-	leads_there && return
+	profile_matches && return
 	nmcli connection delete "$candidate" >/dev/null
 	[ "$password" = "$WIFI_PASSWORD" ] || die "NetworkManager did not accept the password of wifi '$ssid'"
 	die "NetworkManager changed the settings of wifi '$ssid' that cloudlet wrote, to $(printf '%s\n' "$network" "$link" | xargs)"
@@ -196,8 +196,8 @@ join() {
 	fi
 	clean_history
 	read_profile "$before"
-	if leads_there; then
-		keep "$before"
+	if profile_matches; then
+		set_autoconnect "$before"
 		[ $# -eq 0 ] || wifi_forget "$before" '' "$@"
 		echo "already on wifi '$ssid'"
 	else

@@ -7,7 +7,7 @@ JOIN_SECONDS=45
 ROUTE_SECONDS=20
 CONFIRM_SECONDS=60
 
-say() {
+set_state() {
 	printf '%s\n' "$*" >"$run/state.new"
 	mv "$run/state.new" "$run/state"
 }
@@ -33,10 +33,10 @@ has_route() { [ -n "$(ip -4 route show default dev "$device" 2>/dev/null)" ]; }
 
 is_confirmed() { [ -e "$run/confirmed" ]; }
 
-in_the_air() { nmcli -e no -t -f SSID device wifi list ifname "$device" 2>/dev/null | grep -qxF "$ssid"; }
+is_in_range() { nmcli -e no -t -f SSID device wifi list ifname "$device" 2>/dev/null | grep -qxF "$ssid"; }
 
-# why MESSAGE-OF-NMCLI STATE-OF-THE-DEVICE: why the phone could not join, and what to do
-why() {
+# failure_reason MESSAGE-OF-NMCLI STATE-OF-THE-DEVICE: why the phone could not join, and what to do
+failure_reason() {
 	case "$1 $2" in
 	*ecrets\ were\ required*)
 		echo "could not join wifi '$ssid': it refuses the password; check cloudlet:wifiPassword." ;;
@@ -45,7 +45,7 @@ why() {
 	*IP\ configuration\ could\ not\ be\ reserved* | *"(getting IP configuration)"*)
 		echo "joined wifi '$ssid' but got no address; check that its router runs DHCP." ;;
 	*)
-		if in_the_air; then
+		if is_in_range; then
 			echo "could not join wifi '$ssid' (${1##*Error: }); check cloudlet:wifiPassword."
 		else
 			echo "could not join wifi '$ssid': there is no such network here; check cloudlet:wifi.ssid."
@@ -57,8 +57,8 @@ why() {
 # After a broken handshake, NetworkManager takes the password for wrong, and never retries by itself.
 join_old_wifi() {
 	for _ in 1 2 3; do
-		said=$(nmcli --wait "$JOIN_SECONDS" connection up "$before" 2>&1) && return
-		case $said in *ecrets\ were\ required*) ;; *) return ;; esac
+		output=$(nmcli --wait "$JOIN_SECONDS" connection up "$before" 2>&1) && return
+		case $output in *ecrets\ were\ required*) ;; *) return ;; esac
 	done
 }
 
@@ -69,9 +69,9 @@ roll_back() {
 	now=$(wifi_device) || now=''
 	if [ -n "${now#* }" ]; then
 		now=$(nmcli -e no -g 802-11-wireless.ssid connection show "${now#* }")
-		say "failed $1 The phone is on wifi '$now'"
+		set_state "failed $1 The phone is on wifi '$now'"
 	else
-		say "failed $1 The phone is on no wifi"
+		set_state "failed $1 The phone is on no wifi"
 	fi
 	exit 1
 }
@@ -82,17 +82,17 @@ main() {
 	# First let wifi.sh send its answer.
 	sleep 0.3 2>/dev/null || sleep 1
 	# If nmcli stops waiting while NetworkManager still asks for an address, the password was right.
-	said=$(nmcli --wait "$JOIN_SECONDS" connection up "$candidate" 2>&1) ||
-		roll_back "$(why "$said" "$(nmcli -e no -g GENERAL.STATE device show "$device" 2>/dev/null)")"
+	output=$(nmcli --wait "$JOIN_SECONDS" connection up "$candidate" 2>&1) ||
+		roll_back "$(failure_reason "$output" "$(nmcli -e no -g GENERAL.STATE device show "$device" 2>/dev/null)")"
 	within "$ROUTE_SECONDS" has_route || roll_back "joined wifi '$ssid' but got no gateway within\
  $ROUTE_SECONDS s; check the router's DHCP, or write a gateway under cloudlet:wifi.static."
 	read -r joined _ </proc/uptime
-	say "joined $joined"
+	set_state "joined $joined"
 	within "$CONFIRM_SECONDS" is_confirmed || roll_back "joined wifi '$ssid', but cloudlet could not reach\
  it there within $CONFIRM_SECONDS s; check that your computer is on that network, and the phone's address."
 	wifi_forget "$candidate" "$ssid" "$@" || true
 	nmcli connection modify "$candidate" connection.id "$ssid" connection.autoconnect yes
-	say 'done'
+	set_state 'done'
 }
 
 main "$@"

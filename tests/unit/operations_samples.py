@@ -16,7 +16,7 @@ from cloudlet.operations.nodes import Node
 from cloudlet.operations.pulumi_cli import PulumiStack
 from components import config
 from components.config.lab import Phone
-from components.phones.survey import Docker, Survey, SwarmBelief, WifiSeen
+from components.phones.survey import Docker, LocalNode, Survey, WifiStatus
 
 
 def phone(name: str, role: Any = "worker") -> Phone:
@@ -71,12 +71,12 @@ def seen(name: str, **changes: Any) -> Survey:
             version="29.5.3",
             daemon_json="{}",
         ),
-        swarm=SwarmBelief(
+        swarm=LocalNode(
             state="active",
             node_id=f"id-{name}",
             address="",
         ),
-        wifi=WifiSeen(ssid="cloudlet", autoconnect=True, priority=100, signal=71),
+        wifi=WifiStatus(ssid="cloudlet", autoconnect=True, priority=100, signal=71),
         firewall=None,
         free_memory_mb=900,
         battery_percent=80,

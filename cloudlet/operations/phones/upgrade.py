@@ -233,7 +233,7 @@ def _aftermath(lab: Lab, node: Node, before: Mapping[str, Any]) -> str:
 
 
 def _condition(lab: Lab, host: Host) -> dict[str, Any]:
-    return aspects.seen(
+    return aspects.observed(
         survey(host),
         daemon={},
         address=lab.configured.phones[host.name].address,

@@ -61,7 +61,7 @@ def test_containers_speak_with_the_network_where_a_firewall_drops_the_rest(
 
 
 @pytest.mark.parametrize("phone", [one for one in PHONES if "systemd" in KINDS[one]])
-def test_a_phone_does_not_sleep_when_it_is_told_to(phones: Lab, phone: str) -> None:
+def test_a_phone_refuses_to_suspend(phones: Lab, phone: str) -> None:
     manager = "org.freedesktop.login1 /org/freedesktop/login1 org.freedesktop.login1.Manager"
     assert phones.on(phone, f"busctl call {manager} CanSuspend").split() == ["s", '"no"']
 
@@ -129,7 +129,7 @@ def test_a_second_run_of_every_script_changes_nothing(phones: Lab, phone: str) -
     assert whole(phones, phone) == before
 
 
-def test_a_survey_tells_what_a_phone_of_each_kind_has(phones: Lab) -> None:
+def test_a_survey_reports_what_a_phone_of_each_kind_has(phones: Lab) -> None:
     hosts = [host_of(phones, phone) for phone in PHONES]
     with ThreadPoolExecutor(len(hosts)) as pool:
         seen = list(pool.map(survey, hosts))
@@ -137,7 +137,7 @@ def test_a_survey_tells_what_a_phone_of_each_kind_has(phones: Lab) -> None:
     assert [one.firewall is not None for one in seen] == ["firewall" in KINDS[p] for p in PHONES]
 
 
-def test_a_change_behind_pulumis_back_is_shown_in_words_and_just_that_is_mended(
+def test_drift_is_shown_in_words_and_only_that_is_repaired(
     phones: Lab,
 ) -> None:
     phones.lab("clock", "phone-1", "-7200").ok()
@@ -177,7 +177,7 @@ def test_a_change_behind_pulumis_back_is_shown_in_words_and_just_that_is_mended(
     assert all(wait_for(lambda p=p: ready(phones, p), 30) for p in PHONES)
 
 
-def test_a_phone_that_is_off_is_told_once_and_stays_in_the_state(phones: Lab) -> None:
+def test_a_phone_that_is_off_is_reported_once_and_stays_in_the_state(phones: Lab) -> None:
     phones.lab("stop", "phone-4").ok()
     try:
         done = phones.pulumi("refresh", "--yes", "--skip-preview").ok()
@@ -262,7 +262,7 @@ def test_a_phone_returns_to_a_wifi_that_refused_its_password_once(phones: Lab, p
 
 
 @pytest.mark.slow
-def test_a_wifi_that_leads_nowhere_is_left_again(phones: Lab) -> None:
+def test_a_wifi_without_a_gateway_is_rolled_back(phones: Lab) -> None:
     before = whole(phones, "phone-2")
     phones.lab("air", "phone-2", "add", "dead-end", "--password", WIFI_PASSWORD, "--no-route").ok()
     with pytest.raises(

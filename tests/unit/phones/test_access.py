@@ -127,14 +127,16 @@ def test_the_password_goes_to_the_prompt_and_into_no_command_line(tool: str) -> 
         ("sudo asks", (b"sudo: disk full\r\n",), "phone-7: sudo: sudo: disk full"),
     ],
 )
-def test_what_keeps_from_root_is_said(root: str, words: tuple[bytes, ...], message: str) -> None:
+def test_the_error_names_why_the_user_cannot_become_root(
+    root: str, words: tuple[bytes, ...], message: str
+) -> None:
     phone = Phone(root, words)
     with pytest.raises(PhoneError, match=message):
         using(access.check, phone)
     assert len(phone.channel.typed) <= 1, "a refused password is not tried again"
 
 
-def test_without_a_password_it_is_said_how_to_give_one() -> None:
+def test_a_missing_password_is_an_error_with_the_command_that_sets_it() -> None:
     with pytest.raises(PhoneError, match="to become root; set it with `make secret SET=password"):
         using(access.check, Phone("doas asks"), "")
 
@@ -158,15 +160,19 @@ def test_a_command_that_waits_for_ever_is_given_up() -> None:
         terminal.answer(phone, "sudo true", PASSWORD, 1)
 
 
-def test_looking_tells_sudo_from_its_shim_and_whether_it_asks(tmp_path: Path) -> None:
+def test_detection_distinguishes_sudo_from_its_shim_and_finds_a_password_prompt(
+    tmp_path: Path,
+) -> None:
     """With the question itself, asked of programs that answer as the real ones."""
     asking = "#!/bin/sh\nexit 1\n"
     real = '#!/bin/sh\n[ "$1" = -V ] || [ "$1" = -n ]\n'
     shim = '#!/bin/sh\n[ "$1" = -n ]\n'
-    assert looked(tmp_path / "a", sudo=real) == Root(tool="sudo", asks=False)
-    assert looked(tmp_path / "b", sudo=shim, doas=shim) == Root(tool="doas", asks=False)
-    assert looked(tmp_path / "c", sudo=asking, doas=asking) == Root(tool="doas", asks=True)
-    assert looked(tmp_path / "d", doas=asking) == Root(tool="doas", asks=True)
+    assert looked(tmp_path / "a", sudo=real) == Root(tool="sudo", needs_password=False)
+    assert looked(tmp_path / "b", sudo=shim, doas=shim) == Root(tool="doas", needs_password=False)
+    assert looked(tmp_path / "c", sudo=asking, doas=asking) == Root(
+        tool="doas", needs_password=True
+    )
+    assert looked(tmp_path / "d", doas=asking) == Root(tool="doas", needs_password=True)
 
 
 def looked(folder: Path, **programs: str) -> Root:
@@ -188,7 +194,7 @@ def looked(folder: Path, **programs: str) -> Root:
             )
             return Result(status=done.returncode, stdout=done.stdout, stderr=done.stderr)
 
-    return access.look(Local())  # type: ignore[arg-type]
+    return access.detect(Local())  # type: ignore[arg-type]
 
 
 def test_the_rules_text_is_short_enough_for_a_command_line() -> None:
@@ -205,5 +211,5 @@ def test_a_phone_is_looked_at_once_for_each_login() -> None:
 
     session: Any = Counting("sudo free")
     for _ in range(2):
-        assert access.look(session) == Root(tool="sudo", asks=False)
+        assert access.detect(session) == Root(tool="sudo", needs_password=False)
     assert len(asked) == 1

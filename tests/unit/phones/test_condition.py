@@ -10,7 +10,7 @@ import pytest
 
 from components.phones import aspects, condition
 from components.phones.condition import ConditionProvider
-from components.phones.survey import Firewall, Survey, WifiSeen, parse
+from components.phones.survey import Firewall, Survey, WifiStatus, parse
 from components.remote.ssh import Host, PhoneError, UnreachableError
 
 HOST = Host(name="phone-7", host="h", port=22, user="cloudlet", key_file="k")
@@ -23,7 +23,7 @@ SOUND = replace(
         asked_at=1000,
         answered_at=1001,
     ),
-    wifi=WifiSeen(ssid="cloudlet", autoconnect=True, priority=100, signal=60),
+    wifi=WifiStatus(ssid="cloudlet", autoconnect=True, priority=100, signal=60),
     firewall=Firewall(now=RULES, at_boot=RULES),
 )
 SOUND = replace(
@@ -44,7 +44,7 @@ PROPS: dict[str, Any] = {
 
 
 def seen(survey: Survey) -> dict[str, Any]:
-    return aspects.seen(survey, daemon=OURS, address="192.168.8.12", data_path_port=4789)
+    return aspects.observed(survey, daemon=OURS, address="192.168.8.12", data_path_port=4789)
 
 
 def docker(**changes: Any) -> Survey:
@@ -172,7 +172,7 @@ def test_a_refresh_shows_what_changed_in_words(
     assert capsys.readouterr().out == f"{name}: {words}; {advice}\n"
 
 
-def test_what_the_configuration_changes_is_not_told_as_something_to_mend(
+def test_a_change_of_the_configuration_is_not_reported_as_drift(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     other = {"log-driver": "local"}
@@ -189,7 +189,7 @@ def test_what_the_configuration_changes_is_not_told_as_something_to_mend(
     )
 
 
-def test_another_registry_is_told_once_for_all_phones_and_that_docker_runs_on(
+def test_another_registry_is_reported_once_for_all_phones_and_that_docker_runs_on(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     with_registry = {
@@ -229,7 +229,7 @@ def test_a_new_ceiling_is_named_and_not_called_a_new_release(
     assert capsys.readouterr().out == "phones: battery.ceiling 100 → 80\n"
 
 
-def test_who_mends_is_not_told_to_have_it_mended(
+def test_up_does_not_advise_running_up(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     seen = {**PROPS, "docker": "stopped"}
@@ -351,7 +351,7 @@ class Mending:
 
 
 @pytest.mark.parametrize("faults", [["docker"], ["firewall", "wifi", "clock", "root"]])
-def test_up_mends_just_what_differs_and_root_first(
+def test_up_repairs_just_what_differs_and_root_first(
     monkeypatch: pytest.MonkeyPatch, faults: list[str]
 ) -> None:
     phone = Mending(monkeypatch, *faults)
@@ -368,7 +368,7 @@ def test_a_repair_that_does_not_help_is_an_error_that_says_what_is_left(
         ConditionProvider().update("phone-7", PROPS, PROPS)
 
 
-def test_a_phone_that_is_off_when_it_is_to_be_mended_is_named(
+def test_a_phone_that_is_off_when_it_is_to_be_repaired_is_named(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     Mending(monkeypatch, "docker").reachable = False
@@ -376,7 +376,7 @@ def test_a_phone_that_is_off_when_it_is_to_be_mended_is_named(
         ConditionProvider().update("phone-7", PROPS, PROPS)
 
 
-def test_a_phone_that_is_off_is_told_of_a_registrys_new_place_by_a_later_up(
+def test_a_phone_that_is_off_gets_the_registrys_new_address_at_a_later_up(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     Mending(monkeypatch).reachable = False

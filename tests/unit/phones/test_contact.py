@@ -39,7 +39,7 @@ def test_another_key_or_place_is_another_contact() -> None:
     assert changes(HOST, replace(HOST, port=23, host_key=RECORDED))
 
 
-def test_a_recorded_key_is_told_as_the_phone_itself_shows_it(
+def test_a_recorded_host_key_is_printed_as_its_fingerprint(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     key = (

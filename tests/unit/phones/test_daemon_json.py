@@ -77,7 +77,7 @@ def test_a_missing_file_is_an_empty_one_and_back() -> None:
 
 
 @pytest.mark.parametrize("value", ['"http://x"', '{"a": 1}'])
-def test_a_mirror_that_is_no_list_is_said_to_be_none(value: str) -> None:
+def test_a_mirror_that_is_no_list_is_refused(value: str) -> None:
     with pytest.raises(daemon_json.DaemonJsonError, match="has no list as registry-mirrors"):
         daemon_json.parse(f'{{"registry-mirrors": {value}}}')
 

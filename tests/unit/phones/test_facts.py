@@ -29,7 +29,7 @@ def test_a_refresh_takes_up_what_somebody_changed_and_not_what_changes_by_itself
     assert refreshed(monkeypatch, seen) == {**WAS, "docker_version": "27.0"}
 
 
-def test_a_battery_that_was_never_told_is_taken_up(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_refresh_adds_a_battery_that_the_state_lacks(monkeypatch: pytest.MonkeyPatch) -> None:
     assert refreshed(monkeypatch, {"battery_percent": "80"}) == {**WAS, "battery_percent": "80"}
 
 

@@ -10,7 +10,7 @@ import pytest
 
 from components.dynamic.memo import forget, once
 from components.phones import survey as surveys
-from components.phones.survey import Firewall, SwarmBelief, parse, recent
+from components.phones.survey import Firewall, LocalNode, parse, recent
 from components.remote.ssh import Host, UnreachableError
 
 HOST = Host(name="phone-7", host="h", port=22, user="cloudlet", key_file="k")
@@ -48,7 +48,7 @@ firewall_at_boot=
 """
 
 
-def test_a_phone_is_told_with_its_units() -> None:
+def test_a_survey_has_numbers_in_their_units() -> None:
     seen = parse(ALREADY_REPORTED, asked_at=980, answered_at=990.5)
     assert seen.facts["architecture"] == "armv7l"
     assert (seen.memory_mb, seen.free_memory_mb, seen.free_disk_mb) == (1904, 1200, 9000)
@@ -57,7 +57,7 @@ def test_a_phone_is_told_with_its_units() -> None:
     assert seen.docker.state == "running"
     assert (seen.docker.containers, seen.docker.awaits_wifi) == (3, False)
     assert seen.docker.daemon_json == '{"debug": true}'
-    assert seen.swarm == SwarmBelief(
+    assert seen.swarm == LocalNode(
         state="active",
         node_id="abc",
         address="192.168.8.12",
@@ -75,7 +75,7 @@ def test_a_slow_answer_makes_no_clock_wrong(clock: int, ahead: float) -> None:
     assert seen.clock_off == pytest.approx(ahead)
 
 
-def test_what_a_phone_does_not_tell_is_unknown_and_not_nought() -> None:
+def test_a_value_that_a_phone_does_not_report_is_unknown_and_not_zero() -> None:
     text = "clock=1000\nroot=no\ndocker=stopped\ndocker_at_boot=no\n"
     seen = parse(text, asked_at=1000, answered_at=1001)
     assert seen.facts == {}
@@ -130,7 +130,7 @@ def test_an_error_is_remembered_as_an_answer_is_and_both_for_their_time_only() -
     assert [once("brief", lambda: next(counted), 0) for _ in range(2)] == [1, 2]
 
 
-def test_a_phone_that_is_off_is_dialled_and_told_once_however_many_ask(
+def test_a_phone_that_is_off_is_dialled_and_reported_once_however_many_ask(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     dialled: list[Host] = []

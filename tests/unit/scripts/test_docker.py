@@ -81,7 +81,7 @@ def test_a_failed_installation_names_the_package_and_the_likely_cause(tmp_path: 
     ]
 
 
-def test_a_phone_without_docker_and_a_way_to_install_it_is_told(tmp_path: Path) -> None:
+def test_a_phone_without_docker_and_a_way_to_install_it_is_reported(tmp_path: Path) -> None:
     phone = FakePhone(tmp_path, "dash")
     phone.without_docker()
     assert phone.fails(*ENGINE) == (
@@ -91,7 +91,9 @@ def test_a_phone_without_docker_and_a_way_to_install_it_is_told(tmp_path: Path) 
 
 
 @pytest.mark.parametrize("init", ["openrc", "systemd"])
-def test_docker_that_does_not_come_up_says_its_last_words(phone: FakePhone, init: str) -> None:
+def test_a_docker_that_does_not_start_is_an_error_with_its_last_log_lines(
+    phone: FakePhone, init: str
+) -> None:
     if init == "systemd":
         phone.with_systemd()
         phone.program("journalctl", "echo 'dockerd: no space left'\n")
@@ -149,7 +151,7 @@ def test_a_kernel_that_was_upgraded_is_named_where_docker_does_not_start(phone: 
     )
 
 
-def test_a_kernel_that_takes_no_rule_of_dockers_is_told_before_docker_is_started(
+def test_a_kernel_that_takes_no_rule_of_dockers_is_reported_before_docker_is_started(
     phone: FakePhone,
 ) -> None:
     (phone.state / "no_nft_compat").touch()

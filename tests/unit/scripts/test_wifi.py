@@ -260,7 +260,7 @@ def test_a_switch_ends_without_a_result_if_another_one_was_ordered_meanwhile(
     assert [profile["connection.id"] for profile in phone.wifi.profiles.values()] == ["cloudlet"]
 
 
-def test_a_phone_tells_how_long_it_has_been_on_its_new_network(phone: WifiPhone) -> None:
+def test_a_phone_reports_how_long_it_has_been_on_its_new_network(phone: WifiPhone) -> None:
     began = time.monotonic()
     phone.order()
     while not (state := phone.succeeds("wifi.sh", "result")).startswith("joined"):
@@ -281,7 +281,7 @@ def test_a_phone_between_two_networks_cannot_be_confirmed(phone: WifiPhone) -> N
     assert not (phone.root / "run/cloudlet-wifi/confirmed").exists()
 
 
-def test_settings_that_networkmanager_changes_are_told_and_nothing_is_left(
+def test_settings_that_networkmanager_changes_are_reported_and_nothing_is_left(
     phone: WifiPhone, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     add = phone.wifi.add
@@ -320,7 +320,7 @@ def test_the_password_is_given_to_no_command(phone: WifiPhone) -> None:
         assert not file.is_file() or PASSWORD not in file.read_text()
 
 
-def test_a_phone_without_a_wifi_device_is_told_what_may_be_missing(tmp_path: Path) -> None:
+def test_a_missing_wifi_device_is_an_error_that_names_the_firmware(tmp_path: Path) -> None:
     phone = FakePhone(tmp_path, "dash")
     phone.program("nmcli", 'case $* in "radio wifi") echo enabled ;; esac\n')
     assert phone.fails("wifi.sh", "join", "x", "", WIFI_PASSWORD=PASSWORD, SWITCH="") == (
@@ -328,7 +328,7 @@ def test_a_phone_without_a_wifi_device_is_told_what_may_be_missing(tmp_path: Pat
     )
 
 
-def test_a_password_that_networkmanager_does_not_take_is_told_and_nothing_is_left(
+def test_a_password_that_networkmanager_does_not_take_is_reported_and_nothing_is_left(
     phone: WifiPhone, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(phone.wifi, "_edit", lambda _name, _given: None)
@@ -338,7 +338,7 @@ def test_a_password_that_networkmanager_does_not_take_is_told_and_nothing_is_lef
     assert phone.wifi.profiles == {"old": OLD}
 
 
-def test_a_phone_without_networkmanager_is_told_what_to_do(tmp_path: Path) -> None:
+def test_a_missing_networkmanager_is_an_error_with_a_remedy(tmp_path: Path) -> None:
     phone = FakePhone(tmp_path, "dash")
     assert phone.fails("wifi.sh", "join", "x", "", WIFI_PASSWORD=PASSWORD, SWITCH="") == (
         "nmcli is missing; install NetworkManager on the phone, or delete cloudlet:wifi from the "

@@ -35,7 +35,7 @@ def test_a_kind_says_how_one_becomes_root_first(text: str, words: tuple[str, ...
         ("phone-2=doas,nura", "only one of sudo-rs, doas; remove the others"),
     ],
 )
-def test_a_mistake_is_told_with_what_to_write(option: str, message: str) -> None:
+def test_a_wrong_kind_is_an_error_with_what_to_write(option: str, message: str) -> None:
     with pytest.raises(LabError, match=message):
         kinds.parse_all([option])
 

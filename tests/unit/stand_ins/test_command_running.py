@@ -84,7 +84,7 @@ def test_a_failed_command_is_an_error_with_its_status_and_output() -> None:
     assert "err" in str(raised.value)
 
 
-def test_the_error_of_a_secret_command_tells_neither_it_nor_its_output() -> None:
+def test_the_error_of_a_secret_command_shows_neither_it_nor_its_output() -> None:
     with (
         phone(lambda _: Answer(stdout=b"hunter22\n", status=1)) as served,
         pytest.raises(CommandError) as raised,
@@ -110,7 +110,7 @@ def test_a_command_that_takes_longer_than_it_may_is_given_up() -> None:
         hold.set()
 
 
-def test_lines_are_told_as_they_come_and_only_of_the_streams_asked_for() -> None:
+def test_lines_are_logged_as_they_come_and_only_of_the_chosen_streams() -> None:
     told: list[str] = []
     listener = Listener(stdout=told.append, stderr=None, warning=told.append)
     with phone(lambda _: Answer(stdout=b"a\r\nb", stderr=b"c\n")) as served:
@@ -178,7 +178,7 @@ def test_a_phone_that_still_refuses_logins_is_tried_again() -> None:
     assert told == ["Dial 1/3 failed: retrying", "Dial 2/3 failed: retrying"]
 
 
-def test_a_wrong_password_is_an_error_that_does_not_tell_it() -> None:
+def test_a_wrong_password_is_an_error_that_does_not_show_it() -> None:
     with phone() as served, pytest.raises(DialError) as raised:
         dial(_connection(served.port, password="hunter22"), _patience(), _ignore)
     assert "unable to authenticate" in str(raised.value)
