@@ -22,7 +22,7 @@ def first_day(lab):
         {PHONE: "manager"},
         stacks={"portainer": {"file": "stacks/portainer.yml"}},
         names={"portainer": "portainer_portainer:9000"},
-        backup={"every": "12h", "to": ["sftp://copies@127.0.0.1//copies"]},
+        backup={"every": "12h"},
     )
     lab.pulumi("config", "set", "--secret", "cloudlet:backupPassword", "a-second-drawer").ok()
     lab.lab("up", "1", "--blank", f"--kind={PHONE}=nura", f"--images-for={lab.config}").ok()
