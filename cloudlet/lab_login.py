@@ -12,7 +12,7 @@ from components.remote import agent
 from components.remote.ssh import PhoneError
 
 # Pulumi's command plugin offers every key of the agent, and sshd hangs up after so many wrong ones.
-MOST_TRIES = 6
+MAX_AUTH_TRIES = 6
 OPEN_TO_PASSWORDS = (
     "ssh.allowPasswords: is missing, so everybody on the wifi who knows the phones' password can "
     "become root. Write `allowPasswords: cable` under cloudlet:ssh to allow passwords over the USB "
@@ -21,7 +21,7 @@ OPEN_TO_PASSWORDS = (
 
 
 @dataclass(frozen=True, kw_only=True)
-class Login:
+class SshCredentials:
     """The arguments of these names for every phone."""
 
     private_key: pulumi.Output[str] | None
@@ -29,7 +29,7 @@ class Login:
     admission: Admission
 
 
-def read(ssh: config.Ssh) -> Login:
+def read(ssh: config.Ssh) -> SshCredentials:
     """Raises pulumi.RunError if the key cannot be used, or if `up` would remove it from the
     phones."""
     file, preview = ssh.private_key_file, pulumi.runtime.is_dry_run()
@@ -49,7 +49,7 @@ def read(ssh: config.Ssh) -> Login:
     if ssh.allow_passwords is None:
         pulumi.warn(OPEN_TO_PASSWORDS)
     admission = Admission(cable_only=ssh.allow_passwords == "cable", admins=ssh.admins)
-    return Login(private_key=text, key_in_agent=in_agent, admission=admission)
+    return SshCredentials(private_key=text, key_in_agent=in_agent, admission=admission)
 
 
 def _check_listed(ssh: config.Ssh, own: str, *, preview: bool) -> None:
@@ -66,9 +66,9 @@ def _check_listed(ssh: config.Ssh, own: str, *, preview: bool) -> None:
 
 
 def _check_place_in_agent(path: str) -> None:
-    if (others := agent.keys_before(path)) >= MOST_TRIES:
+    if (others := agent.keys_before(path)) >= MAX_AUTH_TRIES:
         raise pulumi.RunError(
             f"ssh.privateKeyFile: ssh-agent offers {others} other keys before {path}, and a phone "
-            f"allows only {MOST_TRIES} tries. Start an agent for this key alone: "
+            f"allows only {MAX_AUTH_TRIES} tries. Start an agent for this key alone: "
             f'`eval "$(ssh-agent)" && ssh-add {path}`'
         )

@@ -12,7 +12,7 @@ import pulumi
 from components import config
 from components.config.names import Names
 from components.names import certificates, site
-from components.names.certificates import CertificateError, Served
+from components.names.certificates import CertificateError, ServerCertificate
 from components.names.proxy import Route
 from components.names.proxy_site import ProxySite, ProxySiteArgs
 from components.phone import Phone
@@ -22,7 +22,7 @@ from .lab_stacks import LabStacks
 
 FRONT_PAGE_TITLE = "All applications"
 # For a preview before the first `up` has made the authority.
-_NOT_SIGNED = Served(chain="", key="", expires=datetime.fromtimestamp(0, UTC))
+_NOT_SIGNED = ServerCertificate(chain="", key="", expires=datetime.fromtimestamp(0, UTC))
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -116,14 +116,14 @@ def _pages(routes: Mapping[str, Route]) -> dict[str, str]:
     }
 
 
-def _certificate(names: Names, hosts: Sequence[str], now: datetime) -> Served:
+def _certificate(names: Names, hosts: Sequence[str], now: datetime) -> ServerCertificate:
     if names.certificate is not None:
         if not names.domain:
             raise config.ConfigError(
                 ["certificate: needs a domain; write cloudlet:domain, or remove the certificate"]
             )
         try:
-            return certificates.given(names.certificate.get_secret_value(), hosts)
+            return certificates.load_chain(names.certificate.get_secret_value(), hosts)
         except CertificateError as error:
             raise config.ConfigError(
                 [f"certificate: {error}; {_give_certificate(names)}"]
@@ -135,7 +135,7 @@ def _certificate(names: Names, hosts: Sequence[str], now: datetime) -> Served:
             [f"authority: is missing, but names needs it; run `{hint('up')}` once, which makes it"]
         )
     try:
-        return certificates.signed(names.authority.get_secret_value(), hosts, now)
+        return certificates.issue(names.authority.get_secret_value(), hosts, now)
     except CertificateError as error:
         remedy = (
             f"remove cloudlet:authority from the lab's file. `{hint('up')}` then makes a new one, "

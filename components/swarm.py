@@ -18,7 +18,7 @@ from .remote.swarm_api import Access
 
 # cloudlet remembers so many phones, managers first. A worker of today may manage the swarm when
 # today's managers are gone.
-REACH = 5
+MAX_KNOWN_PHONES = 5
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -78,7 +78,7 @@ class Swarm(pulumi.ComponentResource):
         self._managers = [key for key, member in args.members.items() if member.role == "manager"]
         managing = [args.members[key].phone for key in self._managers]
         others = [member.phone for member in args.members.values() if member.role != "manager"]
-        reach = [*managing, *others[: max(0, REACH - len(managing))]]
+        reach = [*managing, *others[: max(0, MAX_KNOWN_PHONES - len(managing))]]
         known = KnownManagers(
             f"{name}-managers",
             hosts=[

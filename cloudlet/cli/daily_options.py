@@ -17,7 +17,7 @@ from . import names, options
 _DURATION: Final = re.compile(r"([0-9]{1,6}(ms|[hms]))+")
 
 
-def written(context: click.Context) -> dict[str, Any]:
+def lab_settings(context: click.Context) -> dict[str, Any]:
     """The keys of the lab's file, for completion."""
     lab = context.params.get("stack") or DEFAULT_STACK
     return plain_file.settings(lab_folder() / f"Pulumi.{lab}.yaml") or {}
@@ -27,7 +27,7 @@ def services_and_stacks(
     context: click.Context, parameter: click.Parameter, start: str
 ) -> list[str]:
     """Completes the name of a service or of a stack."""
-    stacks = written(context).get("stacks")
+    stacks = lab_settings(context).get("stacks")
     known: list[str] = list(stacks) if isinstance(stacks, dict) else []  # pyright: ignore[reportUnknownArgumentType]
     own = [name for name in known if name.startswith(start)]
     return sorted([*own, *names.services(context, parameter, start)])

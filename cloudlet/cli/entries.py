@@ -6,7 +6,7 @@ import click
 
 from cloudlet.toolchain import ensure, golang
 from cloudlet.toolchain.layout import here
-from cloudlet.toolchain.progress import say
+from cloudlet.toolchain.progress import print_stderr
 from components.project.hints import DEFAULT_STACK
 
 from .commands import drill, env, load, load_ui, pulumi
@@ -44,7 +44,7 @@ def install() -> int:
     try:
         ensure.ensure(here())
     except ensure.NoSshError as error:
-        say(str(error))
+        print_stderr(str(error))
         return 3
     return 0
 

@@ -25,7 +25,7 @@ def before_up(stack: PulumiStack, *, yes: bool) -> None:
     if "names" in values:
         keys["stacks"] = [*keys["stacks"], *proxy.STACKS]
     if removals.may_remove(state, **keys) and (
-        question := removals.of_up(stack.name, state, _plan(stack))
+        question := removals.removed_by_up(stack.name, state, _plan(stack))
     ):
         confirm(question, yes=False)
 
@@ -38,7 +38,7 @@ def before_down(stack: PulumiStack, *, yes: bool) -> None:
 
     state = stack.export()
     take_over.refuse_old(state)
-    if _may_ask(stack, yes=yes) and (question := removals.of_down(stack.name, state)):
+    if _may_ask(stack, yes=yes) and (question := removals.removed_by_down(stack.name, state)):
         confirm(question, yes=False)
 
 

@@ -14,7 +14,7 @@ from cloudlet.simulator.names import (
     REGISTRY_PORT,
     REGISTRY_PUSH_PORT,
     Lab,
-    Phone,
+    SimulatedPhone,
 )
 
 # What Docker inside a phone needs. --privileged would ask for more: for devices and
@@ -53,7 +53,7 @@ def network(lab: Lab) -> list[str]:
     ]
 
 
-def volume(lab: Lab, phone: Phone) -> list[str]:
+def volume(lab: Lab, phone: SimulatedPhone) -> list[str]:
     """The disk of a phone's Docker."""
     return ["volume", "create", f"--label={LABEL}={lab.name}", phone.volume]
 
@@ -65,7 +65,7 @@ def probe(image: str, capabilities: Sequence[str]) -> list[str]:
 
 def phone(
     lab: Lab,
-    phone: Phone,
+    phone: SimulatedPhone,
     kind: Kind,
     image: str,
     capabilities: Sequence[str],
@@ -130,7 +130,7 @@ def registry(lab: Lab, image: str, storage: str, user: str) -> list[str]:
     ]
 
 
-def colliding(subnet: str, networks: Mapping[str, Iterable[str]]) -> list[str]:
+def overlapping_networks(subnet: str, networks: Mapping[str, Iterable[str]]) -> list[str]:
     """The names in `networks` (name to subnets) whose addresses overlap with `subnet`."""
     wanted = ipaddress.ip_network(subnet)
     return [

@@ -7,7 +7,7 @@ from typing import Any
 
 import yaml
 
-from cloudlet.simulator.names import MOST_PHONES, USER, Lab
+from cloudlet.simulator.names import MAX_PHONES, USER, Lab
 
 _MANAGERS = 3
 
@@ -41,7 +41,7 @@ def with_host_key(text: str, lab: Lab) -> list[str]:
     if "hostKey" not in text:
         return []
     phones: dict[str, Any] = yaml.safe_load(text)["config"].get("cloudlet:phones") or {}
-    simulated = [{"host": lab.loopback, "port": each.ssh_port} for each in lab.phones(MOST_PHONES)]
+    simulated = [{"host": lab.loopback, "port": each.ssh_port} for each in lab.phones(MAX_PHONES)]
     return [
         name
         for name, phone in phones.items()

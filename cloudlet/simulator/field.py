@@ -15,7 +15,7 @@ AIR = "/usr/local/lib/phone/networks.json"
 
 
 @dataclass(frozen=True, kw_only=True)
-class Network:
+class WifiNetwork:
     """A wifi network near a phone. An open one has no `password`; `signal` is in percent."""
 
     ssid: str
@@ -37,7 +37,7 @@ def set_clock(docker: Docker, container: str, seconds: int) -> None:
     _write(docker, container, CLOCK, f"{seconds}\n")
 
 
-def add_network(docker: Docker, container: str, network: Network) -> None:
+def add_network(docker: Docker, container: str, network: WifiNetwork) -> None:
     """Starts a network near the phone. It replaces one with the same name."""
     others = [each for each in _air(docker, container) if each["ssid"] != network.ssid]
     number = 1 + max((int(each["bssid"][-2:], 16) for each in others), default=0)

@@ -21,7 +21,7 @@ from cloudlet.simulator.engine import Engine
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.images.catalogue import IMAGES, Image
 from cloudlet.simulator.kinds import Kind
-from cloudlet.simulator.names import LABEL, REGISTRY_PUSH_PORT, Lab, Phone
+from cloudlet.simulator.names import LABEL, REGISTRY_PUSH_PORT, Lab, SimulatedPhone
 from cloudlet.simulator.system import FOLDER, STATE, Log
 from components.project.hints import simulator_hint
 
@@ -92,8 +92,8 @@ class Lifecycle:
             if new:
                 self._create(docker, new, kind_of)
             old = [each.container for each in off if each not in new]
-            _each(old, lambda container: docker.run("start", container))
-            _each(off, lambda phone: self._wait(docker, phone))
+            _for_each_phone(old, lambda container: docker.run("start", container))
+            _for_each_phone(off, lambda phone: self._wait(docker, phone))
         registry.fill(docker, self.lab, self.log, images)
         if off or registry_off:
             self.log(f"lab {self.lab.name} is up: {count} phones")
@@ -177,7 +177,7 @@ class Lifecycle:
         """Where this lab's own files are."""
         return STATE / "labs" / self.lab.name
 
-    def existing(self, name: str, *, running: bool = False) -> tuple[Docker, Phone]:
+    def existing(self, name: str, *, running: bool = False) -> tuple[Docker, SimulatedPhone]:
         """The engine and a phone of this lab. Raises LabError if the phone does not exist, or is
         off."""
         phone = self.lab.phone_named(name)
@@ -206,7 +206,7 @@ class Lifecycle:
                 return state.parent
         return None
 
-    def _report(self, wanted: list[Phone], there: dict[str, Container]) -> None:
+    def _report(self, wanted: list[SimulatedPhone], there: dict[str, Container]) -> None:
         tag = machine_images.phone_tag()
         for phone in wanted:
             found = there.get(phone.container)
@@ -217,7 +217,7 @@ class Lifecycle:
                     "phone"
                 )
 
-    def _require_ports(self, docker: Docker, phones: Iterable[Phone], *more: int) -> None:
+    def _require_ports(self, docker: Docker, phones: Iterable[SimulatedPhone], *more: int) -> None:
         needed = [port for phone in phones for port in phone.ports]
         ports.require_free(docker, self.lab.loopback, [*needed, *more])
 
@@ -225,7 +225,7 @@ class Lifecycle:
         networks = docker.networks()
         if self.lab.network in networks:
             return
-        for other in arguments.colliding(self.lab.subnet, networks):
+        for other in arguments.overlapping_networks(self.lab.subnet, networks):
             raise LabError(
                 f"the Docker network {other} uses the lab's addresses, {self.lab.subnet}: remove "
                 f"it (docker network rm {other}) or give the lab another name (--name)"
@@ -249,14 +249,16 @@ class Lifecycle:
             )
         )
 
-    def _create(self, docker: Docker, phones: list[Phone], kind_of: Mapping[str, Kind]) -> None:
+    def _create(
+        self, docker: Docker, phones: list[SimulatedPhone], kind_of: Mapping[str, Kind]
+    ) -> None:
         image = machine_images.ensure_phone(docker, self.log)
         capabilities = _capabilities(docker, image)
         modules = docker.system.exists(arguments.MODULES)
         newer = any(kind_of.get(phone.name, Kind()).has_newer_docker for phone in phones)
         engine = newer_docker.ensure(docker, self.log) if newer else None
 
-        def create(phone: Phone) -> None:
+        def create(phone: SimulatedPhone) -> None:
             kind = kind_of.get(phone.name, Kind())
             run = arguments.phone(
                 self.lab,
@@ -269,9 +271,9 @@ class Lifecycle:
             )
             self._run(docker, phone, run)
 
-        _each(phones, create)
+        _for_each_phone(phones, create)
 
-    def _run(self, docker: Docker, phone: Phone, run: list[str]) -> None:
+    def _run(self, docker: Docker, phone: SimulatedPhone, run: list[str]) -> None:
         docker.run(*arguments.volume(self.lab, phone))
         try:
             docker.run(*run)
@@ -280,7 +282,7 @@ class Lifecycle:
             docker.try_run("rm", "--force", phone.container)
             raise
 
-    def _wait(self, docker: Docker, phone: Phone) -> None:
+    def _wait(self, docker: Docker, phone: SimulatedPhone) -> None:
         began = time.monotonic()
         if not ssh.answers(self.lab.loopback, phone.ssh_port, _BOOT_SECONDS):
             # A test removes the phone, with its log, before anybody can look.
@@ -296,7 +298,7 @@ class Lifecycle:
         containers = sorted(docker.of_lab(self.lab.name))
         if containers:
             self.log(f"removing {len(containers)} containers of lab {self.lab.name}")
-            _each(containers, lambda name: docker.run("rm", "--force", "--volumes", name))
+            _for_each_phone(containers, lambda name: docker.run("rm", "--force", "--volumes", name))
         volumes = docker.run("volume", "ls", "--quiet", f"--filter={mine}").split()
         if volumes:
             docker.run("volume", "rm", "--force", *volumes)
@@ -317,7 +319,7 @@ def _capabilities(docker: Docker, image: str) -> Sequence[str]:
     raise LabError(f"Docker on this computer cannot run a simulated phone: {trouble}")
 
 
-def _started(docker: Docker, phone: Phone) -> str:
+def _started(docker: Docker, phone: SimulatedPhone) -> str:
     return docker.run("inspect", "--format={{.State.StartedAt}}", phone.container)
 
 
@@ -325,7 +327,7 @@ def _runs(container: Container | None) -> bool:
     return container is not None and container.running
 
 
-def _each(items: Iterable[T], action: Callable[[T], object]) -> None:
+def _for_each_phone(items: Iterable[T], action: Callable[[T], object]) -> None:
     """Does this for all phones at the same time. Raises LabError with the lines of all that
     failed."""
     with ThreadPoolExecutor(max_workers=8) as pool:

@@ -18,7 +18,7 @@ LABEL = "cloudlet.lab"
 PHONE_LABEL = "cloudlet.phone"
 KIND_LABEL = "cloudlet.kind"
 USER = "cloudlet"
-MOST_PHONES = 99
+MAX_PHONES = 99
 REGISTRY_PORT = 5000
 # The lab pushes to the registry at this port of its loopback address.
 REGISTRY_PUSH_PORT = 5099
@@ -33,7 +33,7 @@ _NAME = re.compile(r"[a-z][a-z0-9-]{0,19}")
 
 
 @dataclass(frozen=True, kw_only=True)
-class Phone:
+class SimulatedPhone:
     """One simulated phone. `ports` maps ports of the lab's loopback address to ports of the
     phone."""
 
@@ -100,14 +100,14 @@ class Lab:
         """The registry's address for this computer."""
         return f"{self.loopback}:{REGISTRY_PUSH_PORT}"
 
-    def phone(self, number: int) -> Phone:
-        if not 1 <= number <= MOST_PHONES:
-            raise LabError(f"a lab has 1 to {MOST_PHONES} phones, not {number}")
+    def phone(self, number: int) -> SimulatedPhone:
+        if not 1 <= number <= MAX_PHONES:
+            raise LabError(f"a lab has 1 to {MAX_PHONES} phones, not {number}")
         container = f"{self.network}-phone-{number}"
         ports = {_FIRST_SSH_PORT + number: 22}
         if number == 1:
             ports |= {port: port for port in ENTRY_PORTS}
-        return Phone(
+        return SimulatedPhone(
             name=f"phone-{number}",
             container=container,
             volume=f"{container}-docker",
@@ -115,13 +115,13 @@ class Lab:
             ports=ports,
         )
 
-    def phone_named(self, name: str) -> Phone:
+    def phone_named(self, name: str) -> SimulatedPhone:
         match = re.fullmatch(r"phone-([1-9][0-9]?)", name)
         if match is None:
             raise LabError(f"{name!r} is not a phone of the lab; write phone-1, phone-2, ...")
         return self.phone(int(match[1]))
 
-    def phones(self, count: int) -> list[Phone]:
-        if not 1 <= count <= MOST_PHONES:
-            raise LabError(f"a lab has 1 to {MOST_PHONES} phones, not {count}")
+    def phones(self, count: int) -> list[SimulatedPhone]:
+        if not 1 <= count <= MAX_PHONES:
+            raise LabError(f"a lab has 1 to {MAX_PHONES} phones, not {count}")
         return [self.phone(number) for number in range(1, count + 1)]

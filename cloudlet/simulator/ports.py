@@ -22,7 +22,7 @@ def require_free(docker: Docker, address: str, ports: Iterable[int]) -> None:
     """Raises LabError with one line for each port in use."""
     taken = [port for port in ports if not is_free(address, port)]
     if taken:
-        holders = {port: holder(docker, address, port) for port in taken}
+        holders = {port: owning_process(docker, address, port) for port in taken}
         raise LabError(
             "\n".join(
                 f"{who} uses port {address}:{port}: stop that first"
@@ -45,10 +45,10 @@ def is_free(address: str, port: int) -> bool:
     return True
 
 
-def holder(docker: Docker, address: str, port: int) -> str:
+def owning_process(docker: Docker, address: str, port: int) -> str:
     """The program that uses a TCP port, if this can be found out."""
     table = docker.try_run("ps", f"--filter=publish={port}", "--format={{.Names}} {{.Ports}}").out
-    container = publisher(table, address, port)
+    container = publishing_container(table, address, port)
     if container:
         return f"the container {container} (docker stop {container})"
     inodes = {
@@ -78,7 +78,7 @@ def _sockets(process: Path) -> set[str]:
     return found
 
 
-def publisher(table: str, address: str, port: int) -> str | None:
+def publishing_container(table: str, address: str, port: int) -> str | None:
     """The container that publishes a port. Each line has a container's name and docker's list of
     its ports."""
     for line in table.splitlines():

@@ -23,7 +23,7 @@ _DAEMON = "docker: Error response from daemon: "
 _HINTS = ("See 'docker", "Run 'docker")
 
 # The exit code of the command `timeout`, too.
-TOO_LATE = 124
+TIMED_OUT = 124
 
 Log = Callable[[str], None]
 
@@ -76,11 +76,11 @@ class System:
         except FileNotFoundError:
             return Completed(code=127, error=f"{command[0]}: not found")
         except subprocess.TimeoutExpired as late:
-            code, out, error = TOO_LATE, late.stdout or b"", b""
+            code, out, error = TIMED_OUT, late.stdout or b"", b""
         else:
             code, out, error = done.returncode, done.stdout, done.stderr
         reported = error.decode(errors="replace")
-        if timeout is not None and code == TOO_LATE:
+        if timeout is not None and code == TIMED_OUT:
             reported += f"{command[0]}: no answer in {timeout:g} s"
         return Completed(code=code, out=out.decode(errors="replace"), error=reported)
 

@@ -16,7 +16,7 @@ from cloudlet.simulator import machine_images
 from cloudlet.simulator.docker import Docker
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.lifecycle import Lifecycle
-from cloudlet.simulator.names import LABEL, Phone
+from cloudlet.simulator.names import LABEL, SimulatedPhone
 
 MODEL = "Simulated phone"
 # Docker switches IPv6 off, but postmarketOS has it on its cable.
@@ -105,7 +105,7 @@ class Hub:
         self._interfaces.mkdir(parents=True, exist_ok=True)
         return _process(docker, self.computer)
 
-    def _describe(self, phone: Phone, index: str) -> None:
+    def _describe(self, phone: SimulatedPhone, index: str) -> None:
         """Writes the files that Linux has for a USB device of postmarketOS."""
         port = f"1-1.{_number(phone)}"
         device = self._interfaces.parent / port
@@ -119,11 +119,11 @@ class Hub:
         (interface / "device").symlink_to(function)
 
 
-def _number(phone: Phone) -> str:
+def _number(phone: SimulatedPhone) -> str:
     return phone.name.removeprefix("phone-")
 
 
-def _interface(phone: Phone) -> str:
+def _interface(phone: SimulatedPhone) -> str:
     return f"cable{_number(phone)}"
 
 

@@ -16,7 +16,7 @@ from . import without_clouds
 from .errors import ToolchainError
 from .golang import compiler, telemetry_settings
 from .layout import Layout
-from .progress import Progress, say, shown
+from .progress import ProgressCounter, print_stderr, reporting
 from .versions import WANTED
 
 _PACKAGE: Final = "github.com/pulumi/pulumi/pkg/v3/cmd/pulumi"
@@ -40,14 +40,14 @@ def build(layout: Layout, environment: Mapping[str, str] | None = None) -> Path:
     sources and compiled packages, which are some gigabytes.
     """
     given = dict(os.environ if environment is None else environment)
-    say(
+    print_stderr(
         f"Building Pulumi {WANTED} from source, because the download failed. This takes some "
         "minutes."
     )
     go = str(compiler(layout, given))
     go_environment = _environment(layout, given)
     clouds = without_clouds.needed(layout, given)
-    with shown(Progress(what="fetching Pulumi's sources", unit="modules")) as progress:
+    with reporting(ProgressCounter(what="fetching Pulumi's sources", unit="modules")) as progress:
         fetch = partial(_run, environment=go_environment, progress=progress)
         left_out = [] if clouds else without_clouds.flags(layout, _scratch(layout), go, fetch)
         selected = [*left_out, "-tags", _TAGS]
@@ -57,12 +57,14 @@ def build(layout: Layout, environment: Mapping[str, str] | None = None) -> Path:
     flags = f"-s -w -X {_VERSION}=v{WANTED}"
     command = [go, "build", *selected, "-v", "-trimpath", *_COMPILED, "-ldflags", flags]
     command += ["-o", str(fresh), _PACKAGE]
-    with shown(Progress(what="building Pulumi", unit="packages", total=len(packages))) as progress:
+    with reporting(
+        ProgressCounter(what="building Pulumi", unit="packages", total=len(packages))
+    ) as progress:
         _run(command, go_environment, progress, done_before=_scratch(layout) / "done")
     fresh.replace(layout.bin / "pulumi")
     if not clouds:
         layout.without_clouds.touch()
-    say(f"Built Pulumi {WANTED} ({progress.line().rpartition(', ')[2]}).")
+    print_stderr(f"Built Pulumi {WANTED} ({progress.line().rpartition(', ')[2]}).")
     shutil.rmtree(_scratch(layout), ignore_errors=True)
     return layout.bin / "pulumi"
 
@@ -89,7 +91,7 @@ def _environment(layout: Layout, given: Mapping[str, str]) -> dict[str, str]:
 def _run(
     command: list[str],
     environment: Mapping[str, str],
-    progress: Progress,
+    progress: ProgressCounter,
     done_before: Path | None = None,
 ) -> list[str]:
     """Runs `command`. Each line on its standard error is one unit of progress.

@@ -18,7 +18,7 @@ _REDIRECTING: Final = (
 )
 
 
-def without_harmful(given: Mapping[str, str], recorded: list[dict[str, Any]]) -> dict[str, str]:
+def filter_environment(given: Mapping[str, str], recorded: list[dict[str, Any]]) -> dict[str, str]:
     """`given` for one command. `recorded` are the state's resources, if the command takes its
     providers from the state, as `refresh` and `destroy` do."""
     hidden = set(_REDIRECTING if any(map(_follows_variables, recorded)) else ())

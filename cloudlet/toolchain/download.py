@@ -17,7 +17,7 @@ from urllib.parse import urlsplit
 
 from .errors import ToolchainError
 from .layout import Layout
-from .progress import Progress, say, shown
+from .progress import ProgressCounter, print_stderr, reporting
 from .versions import WANTED
 
 T = TypeVar("T")
@@ -62,12 +62,12 @@ def reachable(layout: Layout, sources: Iterable[str] = SOURCES) -> bool:
         _open(f"{source}/{name}", _ANSWER_SECONDS).close()
 
     try:
-        with shown(Progress(what="asking for Pulumi's download server")):
+        with reporting(ProgressCounter(what="asking for Pulumi's download server")):
             _first_of([*sources] * 2, ask, until=asked_until)
     except ToolchainError as error:
         stamp.parent.mkdir(parents=True, exist_ok=True)
         stamp.write_text(f"{error}\n", encoding="utf-8")
-        say(
+        print_stderr(
             f"Pulumi's download servers cannot be used ({error}). cloudlet asks again in an hour, "
             f"or sooner if you remove {stamp.relative_to(layout.root)}."
         )
@@ -83,10 +83,10 @@ def download(layout: Layout, sources: Iterable[str] = SOURCES) -> None:
         raise ToolchainError(f"Pulumi has no release for {platform.machine()}")
     layout.cache.mkdir(parents=True, exist_ok=True)
     archive = layout.cache / name
-    say(f"Downloading Pulumi {WANTED} into .cloudlet.")
+    print_stderr(f"Downloading Pulumi {WANTED} into .cloudlet.")
 
     def fetch(source: str) -> None:
-        with shown(Progress(what="downloading Pulumi", unit="MB")) as progress:
+        with reporting(ProgressCounter(what="downloading Pulumi", unit="MB")) as progress:
             _fetch(f"{source}/{name}", archive, progress)
         _verify(archive, f"{source}/{_CHECKSUMS}")
 
@@ -133,7 +133,7 @@ def _first_of(sources: Iterable[str], act: Callable[[str], T], until: float = fl
     raise ToolchainError("; ".join(f"{host}: {reason}" for host, reason in reasons.items()))
 
 
-def _fetch(address: str, path: Path, progress: Progress) -> None:
+def _fetch(address: str, path: Path, progress: ProgressCounter) -> None:
     received = 0
     with _open(address, _STALLED_SECONDS) as source, path.open("wb") as target:
         length = int(source.headers.get("Content-Length") or 0)

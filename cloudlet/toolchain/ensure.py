@@ -16,7 +16,7 @@ from .errors import ToolchainError
 from .file_lock import exclusive
 from .layout import Layout
 from .plugins import BUNDLED, Plugin
-from .progress import say
+from .progress import print_stderr
 
 
 class NoSshError(ToolchainError):
@@ -33,20 +33,24 @@ def ensure(layout: Layout, given: Mapping[str, str] | None = None) -> None:
     _check_folder(layout.root)
     with exclusive(
         layout.generated / "toolchain.lock",
-        lambda: say("Waiting for another command that looks whether Pulumi is installed."),
+        lambda: print_stderr("Waiting for another command that looks whether Pulumi is installed."),
     ):
         _refuse_logs(layout.pulumi_home)
         report = _Report(layout.report)
         found = shutil.which("pulumi", path=path_without_ours(layout, environment))
         beside = environment
-        if found is not None and (unfit := _unfit(Path(found))):
+        if found is not None and (unfit := _incompatibility(Path(found))):
             report.echo(
                 f"{found} is {unfit}, but cloudlet needs {versions.ALLOWED}: cloudlet installs "
                 "its own copy, and does not change yours"
             )
             beside = _without_folder(environment, Path(found).parent)
             found = None
-        program = _own(layout, environment) if found is None else _theirs(layout, Path(found))
+        program = (
+            _use_bundled(layout, environment)
+            if found is None
+            else _use_installed(layout, Path(found))
+        )
         stand_ins = plugins.ensure_bundled(layout, program, beside)
         for name, version in versions.plugin_versions().items():
             plugin = Plugin(name=name, version=version)
@@ -97,7 +101,7 @@ class _Report:
     def echo(self, line: str) -> None:
         self._lines.append(line)
         if line not in self._before:
-            say(line)
+            print_stderr(line)
 
     def keep(self) -> None:
         self._file.write_text("\n".join(self._lines), encoding="utf-8")
@@ -107,7 +111,7 @@ def _no_ssh(environment: Mapping[str, str]) -> bool:
     return shutil.which("ssh", path=environment.get("PATH", os.defpath)) is None
 
 
-def _unfit(program: Path) -> str:
+def _incompatibility(program: Path) -> str:
     """Why the computer's own Pulumi cannot be used; empty if it can."""
     version = version_of(program)
     if version is None:
@@ -123,13 +127,13 @@ def _without_folder(environment: Mapping[str, str], folder: Path) -> dict[str, s
     return {**environment, "PATH": os.pathsep.join(left)}
 
 
-def _theirs(layout: Layout, program: Path) -> Path:
+def _use_installed(layout: Layout, program: Path) -> Path:
     for name in ("pulumi", *BUNDLED):
         (layout.bin / name).unlink(missing_ok=True)
     return program
 
 
-def _own(layout: Layout, given: Mapping[str, str]) -> Path:
+def _use_bundled(layout: Layout, given: Mapping[str, str]) -> Path:
     program = layout.bin / "pulumi"
     lacks_clouds = layout.without_clouds.exists() and without_clouds.needed(layout, given)
     if (
@@ -143,7 +147,7 @@ def _own(layout: Layout, given: Mapping[str, str]) -> Path:
         try:
             download.download(layout)
         except ToolchainError as error:
-            say(str(error))
+            print_stderr(str(error))
         else:
             return program
     return build(layout)

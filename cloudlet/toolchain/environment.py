@@ -45,7 +45,7 @@ def pulumi_environment(
     return environment | _proxy_exceptions(environment)
 
 
-def for_speed(layout: Layout, given: Mapping[str, str]) -> dict[str, str]:
+def speed_variables(layout: Layout, given: Mapping[str, str]) -> dict[str, str]:
     """More variables for one command of Pulumi. A shell must not get them, because they change
     what other programs do."""
     return {

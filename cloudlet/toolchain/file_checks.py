@@ -14,7 +14,7 @@ from .project import (
     CHANGING,
     DEFAULT_STACK,
     PROJECT,
-    Target,
+    Invocation,
     declares_keys,
     has_wrong_namespace,
     missing_file,
@@ -27,14 +27,14 @@ _READING_FILE: Final = ("up", "update", "preview", "watch")
 _SMALL: Final = 32 * 1024
 
 
-def check_file(about: Target, arguments: Sequence[str]) -> None:
+def check_file(about: Invocation, arguments: Sequence[str]) -> None:
     """Names the missing file. Pulumi itself only lists missing keys."""
     file = about.directory / f"Pulumi.{about.stack}.yaml"
     if about.command in _READING_FILE and not _other_file(arguments) and not file.is_file():
         raise ToolchainError(missing_file(file, about.stack or DEFAULT_STACK))
 
 
-def check_yaml(about: Target, arguments: Sequence[str]) -> None:
+def check_yaml(about: Invocation, arguments: Sequence[str]) -> None:
     """Names a mistake in the YAML of the lab's file."""
     file = _lab_file(about, arguments)
     if about.command in (*CHANGING, "preview", "config") and file.is_file():
@@ -43,7 +43,7 @@ def check_yaml(about: Target, arguments: Sequence[str]) -> None:
             raise ToolchainError(mistake)
 
 
-def check_project(about: Target, arguments: Sequence[str], state: Path | None) -> None:
+def check_project(about: Invocation, arguments: Sequence[str], state: Path | None) -> None:
     """Finds a renamed project. Pulumi itself lists missing keys, or makes the lab a second time."""
     file = _lab_file(about, arguments)
     if about.command not in _READING_FILE or not file.is_file():
@@ -57,7 +57,7 @@ def check_project(about: Target, arguments: Sequence[str], state: Path | None) -
         )
 
 
-def check_size(about: Target, arguments: Sequence[str], pulumi: Callable[..., str]) -> None:
+def check_size(about: Invocation, arguments: Sequence[str], pulumi: Callable[..., str]) -> None:
     """Finds a configuration that Pulumi cannot pass on; it would print "argument list too long".
 
     `pulumi` runs a command and returns its output. Only that shows the size of secrets.
@@ -77,11 +77,11 @@ def check_size(about: Target, arguments: Sequence[str], pulumi: Callable[..., st
         )
 
 
-def _lab_file(about: Target, arguments: Sequence[str]) -> Path:
+def _lab_file(about: Invocation, arguments: Sequence[str]) -> Path:
     return about.directory / (_other_file(arguments) or f"Pulumi.{about.stack}.yaml")
 
 
-def _is_made_as(project: str, state: Path | None, about: Target) -> bool:
+def _is_made_as(project: str, state: Path | None, about: Invocation) -> bool:
     """Whether the state knows the lab only in `project`."""
     if state is None or about.stack is None:
         return False

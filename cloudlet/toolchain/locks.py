@@ -22,7 +22,7 @@ class Lock:
     since: str
 
 
-class Standing(Enum):
+class LockStatus(Enum):
     """The meaning of a lock for the next run: its process has ended, runs, or is on another
     computer."""
 
@@ -58,19 +58,19 @@ def read(state: Path, project: str, stack: str) -> list[Lock]:
     return found
 
 
-def judge(
+def lock_status(
     lock: Lock,
     *,
     this_host: str | None = None,
     runs_pulumi: Callable[[int], bool] | None = None,
-) -> Standing:
+) -> LockStatus:
     """The meaning of `lock`. If another program now has the same process id, the lock holds
     nothing."""
     if lock.host != (this_host or socket.gethostname()):
-        return Standing.ELSEWHERE
+        return LockStatus.ELSEWHERE
     if (runs_pulumi or is_pulumi)(lock.pid):
-        return Standing.HELD
-    return Standing.LEFT_BEHIND
+        return LockStatus.HELD
+    return LockStatus.LEFT_BEHIND
 
 
 def is_pulumi(pid: int) -> bool:

@@ -43,7 +43,7 @@ _WITH_MESSAGE: Final = re.compile(
 _RESOURCE: Final = re.compile(rb"  %(type)s \(.+\):\n" % {b"type": _TYPE})
 
 
-def alone(*, at_once: bool = False) -> None:
+def fork_and_filter_stdout(*, at_once: bool = False) -> None:
     """Returns in a new process, whose output this process prints without repetitions.
 
     ``at_once``: print messages as they come, not under *Diagnostics*.

@@ -12,7 +12,7 @@ from typing import Final
 from . import launchers
 from .environment import path_without_ours, pulumi_environment, pulumi_home
 from .layout import Layout
-from .progress import Progress, say, shown
+from .progress import ProgressCounter, print_stderr, reporting
 from .versions import WANTED
 
 # These plugins come with Pulumi, which looks for them in its own folder.
@@ -139,9 +139,9 @@ def _remove_dead(kept: Path) -> None:
 
 
 def _install(layout: Layout, program: Path, plugin: Plugin, given: Mapping[str, str]) -> bool:
-    say(f"Downloading Pulumi's {plugin.name} plugin {plugin.version}.")
+    print_stderr(f"Downloading Pulumi's {plugin.name} plugin {plugin.version}.")
     command = [str(program), "plugin", "install", "resource", plugin.name, plugin.version]
-    with shown(Progress(what=f"downloading the {plugin.name} plugin")):
+    with reporting(ProgressCounter(what=f"downloading the {plugin.name} plugin")):
         done = subprocess.run(
             command,
             env=pulumi_environment(layout, given),
@@ -151,7 +151,7 @@ def _install(layout: Layout, program: Path, plugin: Plugin, given: Mapping[str, 
             check=False,
         )
     if done.returncode != 0:
-        say(f"The download failed: {' '.join(done.stderr.split())}")
+        print_stderr(f"The download failed: {' '.join(done.stderr.split())}")
     return done.returncode == 0
 
 

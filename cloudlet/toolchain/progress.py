@@ -14,7 +14,7 @@ _EVERY_SECONDS: Final = 5.0
 
 
 @dataclass(kw_only=True)
-class Progress:
+class ProgressCounter:
     """The progress of some work. Any thread may update it."""
 
     what: str
@@ -33,19 +33,19 @@ class Progress:
         return f"{self.what}: {self.done}{of} {self.unit}, {elapsed}"
 
 
-def say(text: str) -> None:
+def print_stderr(text: str) -> None:
     """Prints a line for the user, on standard error, because a program may read standard output."""
     print(text, file=sys.stderr, flush=True)
 
 
 @contextmanager
-def shown(progress: Progress) -> Iterator[Progress]:
+def reporting(progress: ProgressCounter) -> Iterator[ProgressCounter]:
     """Prints `progress` every few seconds during the block."""
     ended = threading.Event()
 
     def echo() -> None:
         while not ended.wait(_EVERY_SECONDS):
-            say(f"  {progress.line()}")
+            print_stderr(f"  {progress.line()}")
 
     thread = threading.Thread(target=echo, daemon=True)
     thread.start()

@@ -30,7 +30,7 @@ _VALUED: Final = ("--cwd", "-C", "--stack", "-s", "--color", "--profiling", "--t
 
 
 @dataclass(frozen=True, kw_only=True)
-class Target:
+class Invocation:
     """The project and stack of a command line. `stack` is None if the command needs none."""
 
     command: str
@@ -60,7 +60,7 @@ def declares_keys(directory: Path) -> bool:
     return "phones" in (_project_file(directory).get("config") or {})
 
 
-def target(arguments: Sequence[str], here: Path) -> Target:
+def target(arguments: Sequence[str], here: Path) -> Invocation:
     """Reads a command line as `pulumi` would.
 
     Raises `ToolchainError` if there is no project, or if `--stack` is empty.
@@ -79,10 +79,10 @@ def target(arguments: Sequence[str], here: Path) -> Target:
                 "--stack is empty; write the name of a lab, as in Pulumi.<lab>.yaml"
             )
     project = _project(directory) if stack is not None else ""
-    return Target(command=command, project=project, stack=stack, directory=directory)
+    return Invocation(command=command, project=project, stack=stack, directory=directory)
 
 
-def named_stack(arguments: Sequence[str]) -> bool:
+def names_a_stack(arguments: Sequence[str]) -> bool:
     """Whether the command line names a stack."""
     return value_of(arguments, "--stack", "-s") is not None
 

@@ -16,15 +16,15 @@ from typing import Any, Final, NoReturn
 from components.project.hints import LAB, hint
 
 from . import checkpoint, docker_variables, file_checks, file_lock, locks, orphans, output_filter
-from .environment import COMMAND, UNWATCHED, for_speed, pulumi_environment
+from .environment import COMMAND, UNWATCHED, pulumi_environment, speed_variables
 from .errors import ToolchainError
 from .layout import Layout
 from .project import (
     CHANGING,
     DEFAULT_STACK,
-    Target,
+    Invocation,
     file_backend,
-    named_stack,
+    names_a_stack,
     plain_state_file,
     state_file,
     target,
@@ -50,9 +50,9 @@ def pulumi(layout: Layout, arguments: Sequence[str]) -> NoReturn:
     about = target(arguments, Path.cwd())
     if about.command in _WITH_ROWS and not sys.stdout.isatty():
         # This must come before we hold anything that only one process may hold.
-        output_filter.alone(at_once=about.command in _SHOWING_PROGRESS)
+        output_filter.fork_and_filter_stdout(at_once=about.command in _SHOWING_PROGRESS)
     environment = pulumi_environment(layout, stack=about.stack or DEFAULT_STACK)
-    environment = docker_variables.without_harmful(environment, recorded=[])
+    environment = docker_variables.filter_environment(environment, recorded=[])
     program = shutil.which("pulumi", path=environment["PATH"])
     if program is None:
         raise ToolchainError(f"pulumi is not installed yet; run `{hint('ready')}`")
@@ -73,7 +73,7 @@ def pulumi(layout: Layout, arguments: Sequence[str]) -> NoReturn:
         half_changed = _prepare(program, environment, state, about)
         if half_changed or _FROM_STATE.intersection(word.split("=")[0] for word in arguments):
             recorded = _latest(state, about.project, about.stack).get("resources") or []
-            environment = docker_variables.without_harmful(environment, recorded)
+            environment = docker_variables.filter_environment(environment, recorded)
         if half_changed and about.command == "up":
             print(
                 f"The last run was interrupted in {', '.join(half_changed)}: reading the "
@@ -82,14 +82,14 @@ def pulumi(layout: Layout, arguments: Sequence[str]) -> NoReturn:
             )
             if not _refreshed(program, environment, about, arguments):
                 given.append("--refresh")
-        if not named_stack(arguments):
+        if not names_a_stack(arguments):
             given += ["--stack", DEFAULT_STACK]
     file_checks.check_size(about, arguments, partial(_call, program, environment, about))
-    _execute(program, given, environment | for_speed(layout, environment), about)
+    _execute(program, given, environment | speed_variables(layout, environment), about)
 
 
 def _execute(
-    program: str, arguments: Sequence[str], environment: dict[str, str], about: Target
+    program: str, arguments: Sequence[str], environment: dict[str, str], about: Invocation
 ) -> NoReturn:
     state = file_backend(environment)
     environment[COMMAND] = about.command
@@ -120,18 +120,20 @@ def make_stack(layout: Layout, stack: str) -> None:
             _make_stack(program, environment, about, stack)
 
 
-def _prepare(program: str, environment: dict[str, str], state: Path, about: Target) -> list[str]:
+def _prepare(
+    program: str, environment: dict[str, str], state: Path, about: Invocation
+) -> list[str]:
     """Makes the stack ready for a run. Returns the names of resources that a killed run was
     changing or deleting.
 
     The state still has the old values of these resources, so only a refresh finds the difference.
     """
     stack = about.stack or DEFAULT_STACK
-    left = [locks.judge(lock) for lock in locks.read(state, about.project, stack)]
+    left = [locks.lock_status(lock) for lock in locks.read(state, about.project, stack)]
     path = plain_state_file(state, about.project, stack)
     plain = state_file(state, about.project, stack) in (None, path)
     # If another run may still be writing, an incomplete file is not a damaged one.
-    alone = all(standing is locks.Standing.LEFT_BEHIND for standing in left)
+    alone = all(status is locks.LockStatus.LEFT_BEHIND for status in left)
     if plain and alone and checkpoint.restore(path, killed=bool(left)):
         # Not on standard output, because a program may read pulumi's JSON there.
         print(
@@ -151,7 +153,7 @@ def _prepare(program: str, environment: dict[str, str], state: Path, about: Targ
     return half_changed
 
 
-def _make_stack(program: str, environment: dict[str, str], about: Target, stack: str) -> None:
+def _make_stack(program: str, environment: dict[str, str], about: Invocation, stack: str) -> None:
     configuration = about.directory / f"Pulumi.{stack}.yaml"
     if not configuration.is_file():
         raise ToolchainError(
@@ -168,17 +170,17 @@ def _make_stack(program: str, environment: dict[str, str], about: Target, stack:
 
 
 def _release(
-    program: str, environment: dict[str, str], state: Path, about: Target, stack: str
+    program: str, environment: dict[str, str], state: Path, about: Invocation, stack: str
 ) -> None:
-    found = [(lock, locks.judge(lock)) for lock in locks.read(state, about.project, stack)]
-    for lock, standing in found:
-        if standing is not locks.Standing.LEFT_BEHIND:
+    found = [(lock, locks.lock_status(lock)) for lock in locks.read(state, about.project, stack)]
+    for lock, status in found:
+        if status is not locks.LockStatus.LEFT_BEHIND:
             # Whether a process on another computer still runs, nobody can see from here.
             dead = f"; if it ended long ago, run `pulumi cancel {stack}`"
             raise ToolchainError(
                 f"another command is changing the lab {stack} (process {lock.pid} of "
                 f"{lock.user}@{lock.host}, since {lock.since[:19]}). Wait until that command "
-                f"ends, then run yours again{dead if standing is locks.Standing.ELSEWHERE else ''}"
+                f"ends, then run yours again{dead if status is locks.LockStatus.ELSEWHERE else ''}"
             )
     if found:
         names = ", ".join(str(lock.pid) for lock, _ in found)
@@ -190,7 +192,7 @@ def _forget_unfinished(
     program: str,
     environment: dict[str, str],
     state: Path,
-    about: Target,
+    about: Invocation,
     stack: str,
     kinds: Collection[str],
 ) -> None:
@@ -226,7 +228,7 @@ def _unfinished(state: Path, project: str, stack: str, kinds: Collection[str]) -
 
 
 def _refreshed(
-    program: str, environment: dict[str, str], about: Target, arguments: Sequence[str]
+    program: str, environment: dict[str, str], about: Invocation, arguments: Sequence[str]
 ) -> bool:
     """Reads the phones, and prints nothing about unchanged resources. Returns false if that failed.
 
@@ -257,7 +259,7 @@ def _refreshed(
 def _call(
     program: str,
     environment: dict[str, str],
-    about: Target,
+    about: Invocation,
     *arguments: str,
     given: str | None = None,
 ) -> str:

@@ -145,7 +145,7 @@ def _platforms(node: Node) -> tuple[str, ...]:
         processor, variant = match.groups() if match else ("", None)
         variants = _PROCESSORS.get(processor)
         if variants is None or (variant and variant not in variants):
-            what = _instead(processor, variants)
+            what = _suggest_platform(processor, variants)
             item.problem(f"{item.shown} is not a phone's platform; write {what}")
             continue
         variant = variant or _DEFAULT_VARIANTS.get(processor, "")
@@ -155,7 +155,7 @@ def _platforms(node: Node) -> tuple[str, ...]:
     return tuple(dict.fromkeys(found))
 
 
-def _instead(processor: str, variants: Sequence[str] | None) -> str:
+def _suggest_platform(processor: str, variants: Sequence[str] | None) -> str:
     """What to write for an unknown platform. ``variants`` is given if only the variant is
     unknown."""
     if variants is not None:

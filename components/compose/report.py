@@ -51,7 +51,7 @@ def as_secret(name: str) -> str:
 
 
 @dataclass(frozen=True)
-class Remark:
+class Diagnostic:
     """A message about one place in one file."""
 
     source: str
@@ -77,9 +77,9 @@ class Report:
     compose: bool = False
     used: set[str] = field(default_factory=set[str])
     # Keys only: this dictionary keeps the order, and prevents repetitions.
-    problems: dict[Remark, None] = field(default_factory=dict[Remark, None])
-    warnings: dict[Remark, None] = field(default_factory=dict[Remark, None])
-    ignored: dict[Remark, None] = field(default_factory=dict[Remark, None])
+    problems: dict[Diagnostic, None] = field(default_factory=dict[Diagnostic, None])
+    warnings: dict[Diagnostic, None] = field(default_factory=dict[Diagnostic, None])
+    ignored: dict[Diagnostic, None] = field(default_factory=dict[Diagnostic, None])
     # By name: whether a file has it without braces somewhere.
     unset: dict[str, bool] = field(default_factory=dict[str, bool])
 
@@ -88,20 +88,20 @@ class Report:
         return replace(self, source=source)
 
     def problem(self, path: str, text: str) -> None:
-        self.problems[Remark(self.source, path, text)] = None
+        self.problems[Diagnostic(self.source, path, text)] = None
 
     def warn(self, path: str, text: str) -> None:
-        self.warnings[Remark(self.source, path, text)] = None
+        self.warnings[Diagnostic(self.source, path, text)] = None
 
     def ignore(self, path: str) -> None:
         """Notes a key that Swarm ignores. One warning names all of them."""
-        self.ignored[Remark(self.source, path, "")] = None
+        self.ignored[Diagnostic(self.source, path, "")] = None
 
     def without_value(self, variable: str, *, bare: bool = False) -> None:
         """Notes a variable that nobody defines. One warning names all of them."""
         self.unset[variable] = self.unset.get(variable, False) or bare
 
-    def complained(self, path: str) -> bool:
+    def has_problem_at(self, path: str) -> bool:
         """Whether this file has a mistake at ``path``, above it or below it."""
         return any(
             problem.source == self.source

@@ -102,12 +102,12 @@ def _report(error: ValidationError, part: Part) -> None:
     if any(text.broken for text in texts):
         return
     if unset := [name for text in texts for name in text.unset]:
-        if not report.complained(path):
+        if not report.has_problem_at(path):
             report.problem(path, not_set(unset[0]))
         return
     node = Node(value=value, path=path, report=report)
     for place, text in _texts(error, node):
-        if not report.complained(place):
+        if not report.has_problem_at(place):
             report.problem(place, text)
 
 

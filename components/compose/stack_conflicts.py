@@ -48,7 +48,7 @@ def _names(stacks: Mapping[str, StackSpec]) -> Iterator[str]:
     """
     owners: dict[tuple[str, str, str], str] = {}
     for stack, spec in stacks.items():
-        for kind, key, in_swarm in _made(spec):
+        for kind, key, in_swarm in _created_objects(spec):
             mine = f"the {kind} {key}"
             for namespace, name in (("Swarm", in_swarm), ("Pulumi", f"{stack}-{key}")):
                 theirs = f"{mine} of the stack {stack}"
@@ -61,7 +61,7 @@ def _names(stacks: Mapping[str, StackSpec]) -> Iterator[str]:
                     break
 
 
-def _made(spec: StackSpec) -> Iterator[tuple[str, str, str]]:
+def _created_objects(spec: StackSpec) -> Iterator[tuple[str, str, str]]:
     """The kind, the key in the file and Swarm's name of each object that the stack makes."""
     for key in spec.services:
         yield "service", key, f"{spec.name}_{key}"
@@ -107,7 +107,7 @@ def _ports(stacks: Mapping[str, StackSpec], *, on_one_phone: bool) -> Iterator[s
                 mine = _Publisher(stack=stack, service=service, mode=port.mode)
                 before = publishers.setdefault((port.published, port.protocol), [])
                 for other in before:
-                    if other.stack != stack and (on_one_phone or _meet(mine, other)):
+                    if other.stack != stack and (on_one_phone or _ports_collide(mine, other)):
                         yield (
                             f"stacks.{stack}: {other.name} and {mine.name} both publish port "
                             f"{port.published}; give one of them a different port"
@@ -116,7 +116,7 @@ def _ports(stacks: Mapping[str, StackSpec], *, on_one_phone: bool) -> Iterator[s
                 before.append(mine)
 
 
-def _meet(one: _Publisher, other: _Publisher) -> bool:
+def _ports_collide(one: _Publisher, other: _Publisher) -> bool:
     """Whether two services would need the same port of the same phone.
 
     A port of the mesh is used on every phone. With ``mode: host``, it is used only on phones with a

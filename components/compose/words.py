@@ -26,7 +26,7 @@ def split_words(line: str) -> tuple[str, ...]:
             continue
         word = ""
         while piece := _PIECE.match(line, position):
-            word += _meant(piece)
+            word += _unescaped(piece)
             position = piece.end()
         if position < len(line) and line[position] not in " \t\r\n":
             what = "a backslash at its end" if line[position] == "\\" else "a quote left open"
@@ -35,7 +35,7 @@ def split_words(line: str) -> tuple[str, ...]:
     return tuple(words)
 
 
-def _meant(piece: re.Match[str]) -> str:
+def _unescaped(piece: re.Match[str]) -> str:
     if piece["quoted"] is not None:
         return re.sub(r"\\(.)", r"\1", piece["quoted"], flags=re.DOTALL)
     return piece["plain"] or piece["escaped"] or piece["bare"] or ""

@@ -155,7 +155,7 @@ class _Builder:
                     problem="a key must be text; write it in quotes",
                     problem_mark=key_node.start_mark,
                 )
-            key = _whole(key_node)
+            key = _valid_unicode(key_node)
             if key_node.style is None and has_odd_blank(key):
                 raise yaml.MarkedYAMLError(problem=ODD_BLANK, problem_mark=key_node.start_mark)
             if key in own:
@@ -203,7 +203,7 @@ def _unknown_tag(node: yaml.Node) -> yaml.YAMLError:
     return yaml.MarkedYAMLError(problem=problem, problem_mark=node.start_mark)
 
 
-def _whole(node: yaml.ScalarNode) -> str:
+def _valid_unicode(node: yaml.ScalarNode) -> str:
     """The text of ``node``: an escape such as ``\\ud800`` stands for no character of its own."""
     text = cast("str", node.value)
     if any("\ud800" <= letter <= "\udfff" for letter in text):
@@ -215,7 +215,7 @@ def _whole(node: yaml.ScalarNode) -> str:
 
 
 def _scalar(node: yaml.ScalarNode) -> Scalar:
-    text = _whole(node)
+    text = _valid_unicode(node)
     kind = node.tag.removeprefix(_TAG)
     if kind not in (*_FORMS, "str"):
         raise _unknown_tag(node)

@@ -18,7 +18,7 @@ FILE = Path(__file__).parents[2] / "docs" / "Pulumi.schema.json"
 _NAMESPACE = "cloudlet:"
 
 
-class _ForPeople(GenerateJsonSchema):
+class _EditorSchema(GenerateJsonSchema):
     """Writes a schema as strict as the models, without the parts that only a Python programmer
     would read."""
 
@@ -43,7 +43,7 @@ class _ForPeople(GenerateJsonSchema):
 def schema() -> dict[str, Any]:
     """The schema of the whole file. Keys that do not begin with ``cloudlet:`` may have any
     value."""
-    own = Configuration.model_json_schema(by_alias=True, schema_generator=_ForPeople)
+    own = Configuration.model_json_schema(by_alias=True, schema_generator=_EditorSchema)
     keys = {f"{_NAMESPACE}{key}": value for key, value in own["properties"].items()}
     config = {
         "type": "object",

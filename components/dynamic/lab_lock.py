@@ -53,7 +53,7 @@ class _Run:
 
     stamp: Stamp | None = None
     channels: list[paramiko.Channel] = field(default_factory=list[paramiko.Channel])
-    book: Lock = field(default_factory=Lock)
+    mutex: Lock = field(default_factory=Lock)
 
 
 _run = _Run()
@@ -76,9 +76,9 @@ def hold(hosts: Sequence[Host], backend: str = "") -> list[Stamp]:
     """
     hosts = hosts[:KEEPERS]
     coming: SimpleQueue[_Answer | None] = SimpleQueue()
-    place = _place(backend or os.environ.get("PULUMI_BACKEND_URL", ""))
+    place = _state_fingerprint(backend or os.environ.get("PULUMI_BACKEND_URL", ""))
     for host in hosts:
-        Thread(target=_keep, args=(host, place, coming), daemon=True).start()
+        Thread(target=_hold_lock, args=(host, place, coming), daemon=True).start()
     answers: list[_Answer] = []
     deadline = time.monotonic() + ANSWER_SECONDS
     with suppress(Empty):
@@ -112,7 +112,9 @@ def begin(revision: Revision, stamps: Sequence[Stamp]) -> None:
     last = newest(stamps)
     # The clocks of two computers may differ.
     later = max(int(time.time()), revision.time + 1, last.time + 1 if last else 0)
-    _run.stamp = Stamp(time=later, id=revision.runs[-1], lineage=revision.lineage, who=_who())
+    _run.stamp = Stamp(
+        time=later, id=revision.runs[-1], lineage=revision.lineage, who=_user_at_host()
+    )
 
 
 def lineage() -> str:
@@ -122,7 +124,7 @@ def lineage() -> str:
 
 def stamp() -> None:
     """Call this before each change of the lab. Each phone gets the stamp once."""
-    with _run.book:
+    with _run.mutex:
         if _run.stamp is None:
             return
         channels, _run.channels = _run.channels, []
@@ -131,24 +133,24 @@ def stamp() -> None:
                 channel.sendall(f"{_run.stamp.line()}\n".encode())
         for channel in channels:
             with suppress(OSError, EOFError):
-                _line(channel)
+                _read_line(channel)
 
 
-def _keep(host: Host, place: str, answers: SimpleQueue[_Answer | None]) -> None:
+def _hold_lock(host: Host, place: str, answers: SimpleQueue[_Answer | None]) -> None:
     """Holds the lock of one phone. The answer is ``None`` if the phone gives none."""
     script = shell.script("lab_lock.sh")
-    command = shell.command_for_data(script, place, _who(), str(EXPIRY_SECONDS))
+    command = shell.command_for_data(script, place, _user_at_host(), str(EXPIRY_SECONDS))
     word = ""
     with suppress(PhoneError, OSError, EOFError), logins.connect(host) as session:
         channel = session.open_channel(command)
         channel.settimeout(ANSWER_SECONDS)
         channel.sendall(script.encode())
-        word, _, rest = _line(channel).partition(" ")
+        word, _, rest = _read_line(channel).partition(" ")
         if word == "busy":
             answers.put(_Answer(holder=_printable(rest)))
         elif word == "held":
             channel.settimeout(logins.PING_SECONDS)
-            with _run.book:
+            with _run.mutex:
                 _run.channels.append(channel)
             last = Stamp.parse(rest)
             answers.put(_Answer(stamp=last and replace(last, who=_printable(last.who))))
@@ -178,11 +180,11 @@ def _has_engine_ended() -> bool:
     return False
 
 
-def _line(channel: paramiko.Channel) -> str:
+def _read_line(channel: paramiko.Channel) -> str:
     return str(channel.makefile("rb").readline(1000), "utf-8", "replace").strip()
 
 
-def _who() -> str:
+def _user_at_host() -> str:
     try:
         user = getpass.getuser()
     except (KeyError, OSError):
@@ -194,7 +196,7 @@ def _printable(who: str) -> str:
     return re.sub(r"[^\w@.-]", "_", who)
 
 
-def _place(backend: str) -> str:
+def _state_fingerprint(backend: str) -> str:
     """The same for all runs with one state on this computer. Laptops may have the same name."""
     boot = _BOOT_ID.read_text("ascii") if _BOOT_ID.exists() else ""
     parts = [socket.gethostname(), boot, str(lab_folder()), backend]

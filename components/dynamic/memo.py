@@ -15,7 +15,7 @@ T = TypeVar("T")
 
 
 @dataclass(kw_only=True)
-class _Answer:
+class _Entry:
     """The last answer, which may be an error. Other threads wait at the lock meanwhile."""
 
     lock: Lock = field(default_factory=Lock)
@@ -24,7 +24,7 @@ class _Answer:
     expires: float = 0.0
 
 
-_answers: dict[Hashable, _Answer] = {}
+_answers: dict[Hashable, _Entry] = {}
 _book = Lock()
 
 
@@ -36,7 +36,7 @@ def once(key: Hashable, make: Callable[[], T], seconds: float) -> T:
     changes the answer.
     """
     with _book:
-        answer = _answers.setdefault(key, _Answer())
+        answer = _answers.setdefault(key, _Entry())
     with answer.lock:
         if time.monotonic() >= answer.expires:
             answer.value, answer.error = None, None
@@ -50,7 +50,7 @@ def once(key: Hashable, make: Callable[[], T], seconds: float) -> T:
         return cast(T, answer.value)
 
 
-def forget(key: Hashable) -> None:
+def invalidate(key: Hashable) -> None:
     """Forgets the answer for ``key``. Call this after you changed what it depends on."""
     with _book:
         _answers.pop(key, None)

@@ -48,7 +48,7 @@ def platform(*, os: str, architecture: str, variant: str = "") -> str:
     return "/".join(part for part in (os, architecture, named) if part)
 
 
-def named(build: Mapping[str, Any]) -> str:
+def platform_name(build: Mapping[str, Any]) -> str:
     """The :func:`platform` of a build from a registry's or Docker's answer, where keys may be
     missing or empty."""
     return platform(
@@ -78,7 +78,7 @@ def _is_among(build: str, processors: Collection[str]) -> bool:
     return os in ("", "linux") and processor in processors
 
 
-def to_build(
+def platforms_to_build(
     build: Build, placement: Placement, nodes: Sequence[Node]
 ) -> tuple[list[str], list[str]]:
     """The platforms to build an image for, and those of them that no phone has.
@@ -99,13 +99,13 @@ def platform_of(node: str) -> str:
     return f"linux/{_NEWEST.get(node, node)}"
 
 
-def builds(index: Mapping[str, Any]) -> dict[str, str]:
+def digests_by_platform(index: Mapping[str, Any]) -> dict[str, str]:
     """The digests of an image's builds by platform, as a registry lists them."""
     listed = index.get("manifests", [])
-    return {named(each.get("platform") or {}): each["digest"] for each in listed}
+    return {platform_name(each.get("platform") or {}): each["digest"] for each in listed}
 
 
-def choose(platforms: Iterable[str], builds: Collection[str]) -> list[str]:
+def choose_platforms(platforms: Iterable[str], builds: Collection[str]) -> list[str]:
     """The builds that phones of these platforms pull: their own, or else the newest that they
     run."""
     found: list[str] = []
@@ -132,7 +132,7 @@ def mixed_word_sizes(placement: Placement, nodes: Sequence[Node]) -> str:
     )
 
 
-def misfits(
+def incompatibility(
     image: str,
     platforms: Sequence[str],
     placement: Placement,
@@ -173,7 +173,7 @@ def misfits(
     )
 
 
-def doubts(
+def compatibility_warning(
     image: str, platforms: Sequence[str], placement: Placement, nodes: Iterable[Node]
 ) -> str:
     """A warning about phones that run ``image`` only if their processor has a 32-bit mode; empty if

@@ -25,7 +25,7 @@ def expect(images: Iterable[str]) -> None:
         _arrivals[_key(image)] = _Arrival()
 
 
-def decide(image: str, *, is_there: bool) -> None:
+def resolve(image: str, *, is_there: bool) -> None:
     """Says whether the phones have the image now, or must get it in another way. Only the first
     call for an image counts."""
     arrival = _arrivals[_key(image)]

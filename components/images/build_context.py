@@ -13,7 +13,7 @@ from pathlib import Path
 from components.compose import Build
 
 from .dockerfile import mistake
-from .ignore_file import Ignored, IgnoreError, Met, parsed
+from .ignore_file import IgnoreError, IgnorePatterns, Met, parse
 
 # A new number makes every image be built again.
 _FORMAT = "2"
@@ -80,8 +80,8 @@ def _shown(file: Path, folder: Path, build: Build) -> str:
     return f'"{os.path.relpath(file, folder)}" in "{build.context}"'
 
 
-def _ignored(file: Path | None) -> Ignored:
-    return parsed(file.read_text(encoding="utf-8")) if file else Ignored()
+def _ignored(file: Path | None) -> IgnorePatterns:
+    return parse(file.read_text(encoding="utf-8")) if file else IgnorePatterns()
 
 
 def _mistake(dockerfile: Path, target: str) -> str:
@@ -91,18 +91,18 @@ def _mistake(dockerfile: Path, target: str) -> str:
     return mistake(dockerfile.read_text(encoding="utf-8", errors="replace"), target)
 
 
-def _digest(build: Build, folder: Path, dockerfile: Path, ignored: Ignored) -> str:
+def _digest(build: Build, folder: Path, dockerfile: Path, ignored: IgnorePatterns) -> str:
     digest = hashlib.sha256()
-    head = [_FORMAT, build.dockerfile, build.target, _slow(build.args), *sorted(build.secrets)]
+    head = [_FORMAT, build.dockerfile, build.target, _slow_hash(build.args), *sorted(build.secrets)]
     digest.update(json.dumps(head).encode())
     digest.update(_content(dockerfile))
     for path, entry in sorted(_entries(folder, ignored)):
         digest.update(f"{path}\0".encode(errors="surrogateescape"))
-        digest.update(_what_it_is(entry))
+        digest.update(_file_kind(entry))
     return digest.hexdigest()
 
 
-def _slow(args: object) -> str:
+def _slow_hash(args: object) -> str:
     if not args:
         return ""
     text = json.dumps(args, sort_keys=True, default=dict)
@@ -110,7 +110,7 @@ def _slow(args: object) -> str:
 
 
 def _entries(
-    folder: Path, ignored: Ignored, inside: str = "", above: Met = ()
+    folder: Path, ignored: IgnorePatterns, inside: str = "", above: Met = ()
 ) -> Iterator[tuple[str, Path]]:
     """All files and folders that count, by their path in the context.
 
@@ -128,7 +128,7 @@ def _entries(
                 yield from below
 
 
-def _what_it_is(path: Path) -> bytes:
+def _file_kind(path: Path) -> bytes:
     mode = path.lstat().st_mode
     if stat.S_ISLNK(mode):
         return f"link {path.readlink()}".encode(errors="surrogateescape")

@@ -17,7 +17,7 @@ _ITS_OWN = re.compile(
 )
 
 
-def held(texts: Iterable[str], secrets: Collection[str]) -> list[str]:
+def secrets_in(texts: Iterable[str], secrets: Collection[str]) -> list[str]:
     """Those of ``secrets`` that are in the texts, each one once."""
     known = list(texts)
     return [each for each in sorted(secrets) if each and any(each in text for text in known)]
@@ -45,5 +45,5 @@ def warnings(spec: StackSpec, secrets: Collection[str]) -> list[str]:
 def _secret(spec: StackSpec, secrets: Collection[str]) -> Iterator[tuple[str, str]]:
     for service in spec.services.values():
         for name, value in service.build.args.items() if service.build else ():
-            if held([value], secrets):
+            if secrets_in([value], secrets):
                 yield f"stacks.{spec.name}: services.{service.name}.build.args.{name}", name

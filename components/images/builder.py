@@ -17,7 +17,7 @@ from pathlib import Path
 
 from . import architecture
 from .builder_login import for_buildah, for_docker
-from .builder_run import BUILDAH, BuildError, Echo, quietly, run
+from .builder_run import BUILDAH, BuildError, Echo, run, succeeds
 from .scratch import scratch
 
 # The image of buildx's own builder is pulled once.
@@ -27,7 +27,7 @@ _PLATFORM = ("os", "architecture", "variant")
 
 
 @dataclass(frozen=True, kw_only=True)
-class Order:
+class BuildRequest:
     """What to build: a folder and a Dockerfile on this computer, for ``platforms``.
 
     ``ignore`` is the ``.dockerignore`` file. ``secrets`` are files for ``RUN --mount=type=secret``,
@@ -51,7 +51,7 @@ class Order:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Ways:
+class TunnelPorts:
     """Ports on this computer: ``push`` leads to the lab's registry, ``cache`` to its cache of
     Docker Hub. Without a cache, the builder pulls from Docker Hub itself."""
 
@@ -65,7 +65,7 @@ class Buildah:
 
     name = BUILDAH
 
-    def push(self, order: Order, reference: str, ways: Ways, echo: Echo) -> None:
+    def push(self, order: BuildRequest, reference: str, ways: TunnelPorts, echo: Echo) -> None:
         """Builds and pushes; ``reference`` is a repository and a tag.
 
         Raises:
@@ -81,14 +81,14 @@ class Buildah:
                 _run(self.name, command, order, settings, echo)
 
             def forget() -> None:
-                quietly(["buildah", "manifest", "rm", made])
+                succeeds(["buildah", "manifest", "rm", made])
 
             # buildah would add to an old list of that name, left by a run that was killed.
             forget()
             build = _buildah_build(order, made, folder)
             try:
                 do(*build)
-                if not _as_asked(made, order.platforms):
+                if not _has_requested_platforms(made, order.platforms):
                     forget()
                     do(*build[:-1], "--no-cache", build[-1])
                 do(
@@ -100,7 +100,7 @@ class Buildah:
                 forget()
 
 
-def _as_asked(made: str, platforms: Sequence[str]) -> bool:
+def _has_requested_platforms(made: str, platforms: Sequence[str]) -> bool:
     """Whether each build in the list has the platform that was asked for.
 
     For FROM scratch, buildah 1.28 reuses cached layers of another processor, and that processor's
@@ -118,7 +118,7 @@ def _as_asked(made: str, platforms: Sequence[str]) -> bool:
     return sorted(each.replace("arm64/v8", "arm64") for each in found) == sorted(platforms)
 
 
-def _buildah_build(order: Order, made: str, folder: Path) -> list[str]:
+def _buildah_build(order: BuildRequest, made: str, folder: Path) -> list[str]:
     return [
         *("buildah", "build", "--layers"),
         # Needs no runtime and no cgroups of its own, so it works in a container, too.
@@ -132,12 +132,12 @@ def _buildah_build(order: Order, made: str, folder: Path) -> list[str]:
         f"--build-arg=BUILDPLATFORM={architecture.platform_of(platform.machine())}",
         *([f"--ignorefile={order.ignore}"] if order.ignore else []),
         *for_buildah(folder, order.logins),
-        *_given(order, folder),
+        *_common_options(order, folder),
         str(order.folder),
     ]
 
 
-def _given(order: Order, folder: Path) -> list[str]:
+def _common_options(order: BuildRequest, folder: Path) -> list[str]:
     """The options that every builder has; secrets are written into ``folder``."""
     options = [f"--target={order.target}"] if order.target else []
     for name, value in order.args.items():
@@ -152,7 +152,7 @@ def _given(order: Order, folder: Path) -> list[str]:
 
 
 def _run(
-    by: str, command: Sequence[str], order: Order, settings: Mapping[str, str], echo: Echo
+    by: str, command: Sequence[str], order: BuildRequest, settings: Mapping[str, str], echo: Echo
 ) -> None:
     hidden = {name: value for name, value in order.args.items() if order.is_hidden(value)}
     run(
@@ -165,7 +165,7 @@ def _run(
     )
 
 
-def _registries(ways: Ways) -> str:
+def _registries(ways: TunnelPorts) -> str:
     """Makes buildah read names without a registry as Docker does, and pull through the cache."""
     lines = [
         'unqualified-search-registries = ["docker.io"]',
@@ -193,7 +193,7 @@ class Buildx:
     upload: Callable[[Path, str], object]
     name = "docker buildx"
 
-    def push(self, order: Order, reference: str, ways: Ways, echo: Echo) -> None:
+    def push(self, order: BuildRequest, reference: str, ways: TunnelPorts, echo: Echo) -> None:
         """As :meth:`Buildah.push`."""
         del ways
         with scratch() as folder:
@@ -204,7 +204,7 @@ class Buildx:
                 *("--provenance=false", "--sbom=false"),
                 f"--platform={','.join(order.platforms)}",
                 f"--file={order.dockerfile}",
-                *_given(order, folder),
+                *_common_options(order, folder),
                 f"--output=type=oci,dest={archive}",
                 str(order.folder),
             ]
@@ -218,7 +218,7 @@ def find(upload: Callable[[Path, str], object], echo: Echo) -> Buildah | Buildx:
     Raises:
         BuildError: it has none.
     """
-    has_buildx = quietly(["docker", "buildx", "version"]) and quietly(["docker", "info"])
+    has_buildx = succeeds(["docker", "buildx", "version"]) and succeeds(["docker", "info"])
     why = _start_buildx() if has_buildx else ""
     if has_buildx and not why:
         return Buildx(upload=upload)
@@ -238,8 +238,8 @@ def find(upload: Callable[[Path, str], object], echo: Echo) -> Buildah | Buildx:
 def _start_buildx() -> str:
     """Starts our buildx builder: the one that the user made under this name, or a new one in a
     container. Returns the reason if there is none, or an empty text."""
-    if not quietly(["docker", "buildx", "inspect", _BUILDX]):
-        quietly(["docker", "buildx", "create", f"--name={_BUILDX}", "--driver=docker-container"])
+    if not succeeds(["docker", "buildx", "inspect", _BUILDX]):
+        succeeds(["docker", "buildx", "create", f"--name={_BUILDX}", "--driver=docker-container"])
     try:
         done = subprocess.run(
             ["docker", "buildx", "inspect", "--bootstrap", _BUILDX],

@@ -83,7 +83,7 @@ def run(
             f"was stopped after {BUILD_SECONDS / 60:.0f} minutes" if stopped.is_set() else "failed"
         )
         words = [f"{by} {how}. Its last lines:", *(f"  {line}" for line in last)]
-        if foreign and (advice := emulation(platforms, by)):
+        if foreign and (advice := emulation_hint(platforms, by)):
             words.append(advice)
         raise BuildError("\n".join(words))
 
@@ -99,7 +99,7 @@ def _mask(hidden: Iterable[str]) -> Callable[[str], str]:
     return lambda line: secret.sub("[secret]", line)
 
 
-def emulation(platforms: Sequence[str], by: str) -> str:
+def emulation_hint(platforms: Sequence[str], by: str) -> str:
     """How to run programs for ``platforms`` on this computer; empty if it can run them already."""
     foreign = [each for each in platforms if not runs(machine.machine(), each)]
     if not foreign:
@@ -115,7 +115,7 @@ def emulation(platforms: Sequence[str], by: str) -> str:
     )
 
 
-def quietly(command: Sequence[str]) -> bool:
+def succeeds(command: Sequence[str]) -> bool:
     """Whether a command succeeds within a few seconds. Prints nothing."""
     with suppress(OSError, subprocess.TimeoutExpired):
         done = subprocess.run(

@@ -35,9 +35,9 @@ from components.services.activity import at_work
 
 from . import builder
 from .build_context import Context
-from .builder import BuildError, Order, Ways
-from .phone_images import free
-from .registry import ONE_AT_A_TIME, Registry, place_of, sweep
+from .builder import BuildError, BuildRequest, TunnelPorts
+from .phone_images import remove_old_builds
+from .registry import PUSH_LOCK, Registry, collect_garbage, place_of
 from .registry_api import RegistryApi
 from .registry_container import CONTAINER
 from .registry_place import PlaceProps, lost
@@ -46,9 +46,9 @@ from .registry_place import PlaceProps, lost
 _PREVIEW = "__preview"
 # Inputs that may contain secrets. They must not be outputs, because outputs are not secret.
 _SECRET = ("args", "secrets", "logins", "hidden")
-_ROOM_MB = 64
+_MIN_FREE_MB = 64
 # A service that rolls back needs an earlier build, and a phone may have to pull it again.
-_EARLIER = 2
+_KEPT_BUILDS = 2
 
 
 class _Stored(TypedDict):
@@ -87,23 +87,25 @@ class BuiltImageProvider(Provider):
 
     def check(self, _olds: dict[str, Any], news: _Inputs) -> CheckResult:
         if not _olds:
-            _plan(news)
+            _print_plan(news)
         return CheckResult(dict(news), [])
 
     def diff(self, _id: str, _olds: _Outputs, _news: _Inputs) -> DiffResult:
         changed = changed_keys(_olds, _news, self.updates)
         # An unknown value has most often not changed.
         if changes := any(not isinstance(_news[key], Unknown) for key in changed):
-            _plan(_news)
+            _print_plan(_news)
         return DiffResult(changes=changes)
 
     def create(self, props: _Inputs) -> CreateResult:
-        return CreateResult(props["repository"], _found(props) or _built(props, []))
+        return CreateResult(
+            props["repository"], _existing_build(props) or _build_and_push(props, [])
+        )
 
     def update(self, _id: str, _olds: _Outputs, _news: _Inputs) -> UpdateResult:
         before = [_olds["tag"], *_olds["earlier"]]
-        made = _built(_news, before[:_EARLIER])
-        free(made["phones"], {_repository(_olds), _repository(_news)})
+        made = _build_and_push(_news, before[:_KEPT_BUILDS])
+        remove_old_builds(made["phones"], {_repository(_olds), _repository(_news)})
         return UpdateResult(made)
 
     def read(self, id_: str, props: _Outputs) -> ReadResult:
@@ -120,9 +122,9 @@ class BuiltImageProvider(Provider):
 
     def delete(self, _id: str, _props: _Outputs) -> None:
         try:
-            with ONE_AT_A_TIME, _registry(_props) as (session, api):
+            with PUSH_LOCK, _registry(_props) as (session, api):
                 _sweep(session, api, _props["repository"], [])
-            free(_props.get("phones", []), {_repository(_props)})
+            remove_old_builds(_props.get("phones", []), {_repository(_props)})
         except PhoneError as error:
             echo_once(str(error))
 
@@ -188,7 +190,7 @@ class BuiltImage(Resource, module="cloudlet", name="BuiltImage"):
         )
 
 
-def _plan(news: Mapping[str, Any]) -> None:
+def _print_plan(news: Mapping[str, Any]) -> None:
     """Prints in a preview what `up` would build."""
     if news[_PREVIEW] is not True:
         return
@@ -200,7 +202,7 @@ def _plan(news: Mapping[str, Any]) -> None:
     echo_once(f"{news['stack']}: would build {news['service']} for {what}")
 
 
-def _found(props: _Inputs) -> dict[str, Any] | None:
+def _existing_build(props: _Inputs) -> dict[str, Any] | None:
     """The resource's outputs, if the registry has a build of the same files, as after a lost
     state. A new build would have a different digest, and would restart the service."""
     with _registry(props) as (_, api):
@@ -215,7 +217,7 @@ def _outputs(props: _Inputs, digest: str | None, earlier: list[str]) -> dict[str
     return {**kept, "reference": reference, "tag": tag, "earlier": earlier}
 
 
-def _built(props: _Inputs, earlier: list[str]) -> dict[str, Any]:
+def _build_and_push(props: _Inputs, earlier: list[str]) -> dict[str, Any]:
     """The resource's outputs, once the image is in the registry.
 
     Of the earlier builds, only the tags ``earlier`` stay.
@@ -227,9 +229,9 @@ def _built(props: _Inputs, earlier: list[str]) -> dict[str, Any]:
     def step(line: str) -> None:
         show(f"{what}: {line}")
 
-    with at_work(), ONE_AT_A_TIME, _registry(props) as (session, api):
+    with at_work(), PUSH_LOCK, _registry(props) as (session, api):
         started = time.monotonic()
-        order = Order(
+        order = BuildRequest(
             folder=Path(props["folder"]).expanduser(),
             dockerfile=Path(props["dockerfile"]).expanduser(),
             ignore=Path(props["ignore"]).expanduser() if props["ignore"] else None,
@@ -250,11 +252,11 @@ def _built(props: _Inputs, earlier: list[str]) -> dict[str, Any]:
                     lambda line: echo(f"{what}: {line}"),
                 )
                 reference = f"{props['repository']}:{tag}"
-                by.push(order, reference, Ways(push=push.port, cache=cache.port), step)
+                by.push(order, reference, TunnelPorts(push=push.port, cache=cache.port), step)
                 digest = api.digest(props["repository"], tag)
             except (BuildError, PhoneError) as error:
                 refused = push.refused or cache.refused
-                why = _failed(props, host, str(error), refused, runs=bool(earlier))
+                why = _explain_failure(props, host, str(error), refused, runs=bool(earlier))
                 raise PhoneError(why) from None
         _sweep(session, api, props["repository"], [tag, *earlier])
     seconds = time.monotonic() - started
@@ -293,10 +295,10 @@ def _registry(props: _Stored) -> Generator[tuple[Session, RegistryApi]]:
 def _sweep(session: Session, api: RegistryApi, repository: str, tags: list[str]) -> None:
     """Removes all tags of a repository except ``tags``, and frees their storage."""
     if api.keep(repository, tags):
-        sweep(session)
+        collect_garbage(session)
 
 
-def _failed(props: _Inputs, host: Host, words: str, refused: str, *, runs: bool) -> str:
+def _explain_failure(props: _Inputs, host: Host, words: str, refused: str, *, runs: bool) -> str:
     """Why the image could not be built or pushed. Also deletes what was pushed so far.
 
     The builder's own message does not say that the phone is full or has died. ``refused`` is the
@@ -307,7 +309,7 @@ def _failed(props: _Inputs, host: Host, words: str, refused: str, *, runs: bool)
         with connect(host) as session:
             asked = session.run(f"docker exec {CONTAINER} df -Pm /var/lib/registry")
             with suppress(PhoneError):
-                sweep(session)
+                collect_garbage(session)
     except UnreachableError as error:
         return f"{why}\n{error} {lost(host.name)}"
     except PhoneError as error:
@@ -320,7 +322,7 @@ def _failed(props: _Inputs, host: Host, words: str, refused: str, *, runs: bool)
             "repairs it"
         )
     free = (asked.stdout.split() or [""])[-3:][0]
-    if free.isdigit() and int(free) < _ROOM_MB:
+    if free.isdigit() and int(free) < _MIN_FREE_MB:
         return (
             f"{why}\n{host.name} has only {free} MB left for Docker, so its registry cannot store "
             "the image; free some space on the phone (`docker system prune`), or write a "

@@ -20,7 +20,7 @@ from components.remote.ssh import Host, PhoneError, Session, connect
 from components.services.activity import at_work
 
 from . import arrivals
-from .architecture import builds, choose
+from .architecture import choose_platforms, digests_by_platform
 from .registry import Registry, place_of
 from .registry_api import RegistryApi
 from .registry_container import CONTAINER
@@ -28,9 +28,9 @@ from .registry_place import PlaceProps
 
 # We wait for a slow uplink as long as data comes.
 STALL_SECONDS = 60.0
-_LOOK_SECONDS = 0.5
+_POLL_SECONDS = 0.5
 # Prints the blobs that are missing, and the size of the cache.
-_LOOK = r"""
+_POLL_SCRIPT = r"""
 cd /var/lib/registry/cache
 for each; do
 	[ -e "docker/registry/v2/blobs/sha256/$(printf %.2s "$each")/$each/data" ] || echo "$each"
@@ -99,7 +99,7 @@ def _fetch(props: _Props) -> None:
             api = RegistryApi(session, place_of(props["place"]).cache_port)
             try:
                 blobs = _blobs(api, repository, digest, props["platforms"])
-                _have(session, api, repository, blobs)
+                _await_blobs(session, api, repository, blobs)
             finally:
                 api.close()
     except PhoneError as error:
@@ -109,37 +109,37 @@ def _fetch(props: _Props) -> None:
 def _blobs(api: RegistryApi, repository: str, digest: str, platforms: Sequence[str]) -> list[str]:
     """The digests of all parts of the image for these platforms."""
     top = api.manifest(repository, digest)
-    there = builds(top)
-    wanted = {there[each] for each in choose(platforms, there)}
+    there = digests_by_platform(top)
+    wanted = {there[each] for each in choose_platforms(platforms, there)}
     manifests = [api.manifest(repository, each) for each in sorted(wanted)] if there else [top]
     found = (blob for each in manifests for blob in (each["config"], *each["layers"]))
     return list(dict.fromkeys(blob["digest"] for blob in found))
 
 
-def _have(session: Session, api: RegistryApi, repository: str, blobs: Sequence[str]) -> None:
+def _await_blobs(session: Session, api: RegistryApi, repository: str, blobs: Sequence[str]) -> None:
     """Returns when the cache has all of the blobs.
 
     Raises:
         PhoneError: nothing came for a while.
     """
-    missing, size = _look(session, blobs)
+    missing, size = _poll_cache(session, blobs)
     for digest in missing:
         api.start(repository, digest)
     moved = time.monotonic()
     while missing:
-        time.sleep(_LOOK_SECONDS)
+        time.sleep(_POLL_SECONDS)
         before = (missing, size)
-        missing, size = _look(session, blobs)
+        missing, size = _poll_cache(session, blobs)
         if (missing, size) != before:
             moved = time.monotonic()
         elif time.monotonic() > moved + STALL_SECONDS:
             raise PhoneError(f"no data came for {STALL_SECONDS:.0f} s")
 
 
-def _look(session: Session, blobs: Sequence[str]) -> tuple[list[str], str]:
+def _poll_cache(session: Session, blobs: Sequence[str]) -> tuple[list[str], str]:
     """The missing blobs, and a text that changes while data comes."""
     words = " ".join(digest.removeprefix("sha256:") for digest in blobs)
-    done = session.run(f"docker exec -i {CONTAINER} sh -s -- {words}", _LOOK)
+    done = session.run(f"docker exec -i {CONTAINER} sh -s -- {words}", _POLL_SCRIPT)
     if done.status != 0:
         raise PhoneError(f"{session.host.name}: {done.stderr.strip() or 'no answer'}")
     *missing, size = done.stdout.splitlines()

@@ -33,7 +33,7 @@ class _Pattern:
 
 
 @dataclass(frozen=True)
-class Ignored:
+class IgnorePatterns:
     """The patterns of a ``.dockerignore``. Without patterns, every file counts."""
 
     patterns: tuple[_Pattern, ...] = ()
@@ -61,7 +61,7 @@ class Ignored:
         return out, tuple(met)
 
 
-def parsed(text: str) -> Ignored:
+def parse(text: str) -> IgnorePatterns:
     """The patterns of a ``.dockerignore``.
 
     Raises:
@@ -83,7 +83,7 @@ def parsed(text: str) -> Ignored:
                 found.append(_Pattern(_compiled(pattern.removeprefix("!")), is_exception))
         except IgnoreError as error:
             raise IgnoreError(f'line {number}: "{one_line(written)}" {error}') from None
-    return Ignored(tuple(found))
+    return IgnorePatterns(tuple(found))
 
 
 def _cleaned(line: str) -> str:

@@ -24,18 +24,18 @@ from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
 
 from . import pull_errors
-from .architecture import is_described, named
-from .registry_login import host_of, sent_with
+from .architecture import is_described, platform_name
+from .registry_login import auth_headers, host_of
 
 # Services of one run that have the same image get the same answer.
-SAME_SECONDS = 60.0
+CACHE_SECONDS = 60.0
 # A restore writes this key into the state, so that the next `up` checks the recorded digests.
 RESTORED = "restored"
 # What registries answer if they may have an image, but want a login.
 _PRIVATE = re.compile(r"unauthorized|denied|authentication required|no basic auth")
 
 
-class NowhereError(PhoneError):
+class ImageNotFoundError(PhoneError):
     """Neither a registry nor the phone has the image. The text follows after the key's path."""
 
 
@@ -57,16 +57,16 @@ class ImageProvider(Provider):
     updates = ("image", RESTORED)
 
     def create(self, props: _Inputs) -> CreateResult:
-        return CreateResult(props["image"], _as_it_runs(props) or _resolved(props))
+        return CreateResult(props["image"], _running_version(props) or _resolve(props))
 
     def update(self, _id: str, _olds: _Outputs, _news: _Inputs) -> UpdateResult:
         if _olds["image"] != _news["image"]:
-            return UpdateResult(_resolved(_news))
+            return UpdateResult(_resolve(_news))
         recorded = _olds["reference"]
         # A digest in the compose file is the user's decision.
-        if "@" in _news["image"] or not is_lost(_news, recorded, _news.get("auth", "")):
+        if "@" in _news["image"] or not is_digest_gone(_news, recorded, _news.get("auth", "")):
             return UpdateResult({key: value for key, value in _olds.items() if key != RESTORED})
-        present = _resolved(_news)
+        present = _resolve(_news)
         echo_once(
             f"warning: the registry no longer has {recorded}, which the backup recorded. cloudlet "
             f"uses the tag's present version, {present['reference']}"
@@ -112,14 +112,14 @@ class Image(Resource, module="cloudlet", name="Image"):
         )
 
 
-def is_lost(props: SwarmProps, reference: str, auth: str) -> bool:
+def is_digest_gone(props: SwarmProps, reference: str, auth: str) -> bool:
     """Whether the registry answers, but no longer has the digest in ``reference``."""
     tagged, _, digest = reference.partition("@")
 
     def ask() -> bool:
         with manager_of(props) as manager:
             try:
-                _described(manager, reference, auth)
+                _inspect_distribution(manager, reference, auth)
             except EngineError as error:
                 reason = error.reason
             else:
@@ -128,20 +128,20 @@ def is_lost(props: SwarmProps, reference: str, auth: str) -> bool:
                 return True
             # If a mirror lacks the digest, Docker prints only why Docker Hub did not answer.
             try:
-                present = _described(manager, tagged, auth)["Descriptor"]["digest"]
+                present = _inspect_distribution(manager, tagged, auth)["Descriptor"]["digest"]
             except EngineError:
                 return False
             return present != digest and not pull_errors.RATE_LIMITED.search(reason)
 
-    return bool(digest) and once(("lost", props["swarm_id"], reference), ask, SAME_SECONDS)
+    return bool(digest) and once(("lost", props["swarm_id"], reference), ask, CACHE_SECONDS)
 
 
-def _described(manager: Engine, image: str, auth: str) -> dict[str, Any]:
+def _inspect_distribution(manager: Engine, image: str, auth: str) -> dict[str, Any]:
     path = f"/distribution/{image}/json"
-    return json.loads(manager.request("GET", path, {}, headers=sent_with(auth)))
+    return json.loads(manager.request("GET", path, {}, headers=auth_headers(auth)))
 
 
-def _as_it_runs(props: _Inputs) -> dict[str, Any] | None:
+def _running_version(props: _Inputs) -> dict[str, Any] | None:
     """The outputs for the version that a service runs. The tag may mean a newer one by now."""
     if not (running := props.get("running")):
         return None
@@ -150,34 +150,36 @@ def _as_it_runs(props: _Inputs) -> dict[str, Any] | None:
     for spec in (each["Spec"] for each in services if each["Spec"]["Name"] == running):
         reference: str = spec["TaskTemplate"]["ContainerSpec"]["Image"]
         if familiar(reference.partition("@")[0]) == familiar(props["image"]):
-            found = _resolved({**props, "image": reference})
+            found = _resolve({**props, "image": reference})
             return {**found, "image": props["image"], "reference": reference}
     return None
 
 
-def _resolved(props: _Inputs) -> dict[str, Any]:
+def _resolve(props: _Inputs) -> dict[str, Any]:
     tagged = familiar(props["image"])
     kept = {key: value for key, value in props.items() if key != "auth"}
     try:
         found = once(
-            ("image", props["swarm_id"], tagged), lambda: _ask(props, tagged), SAME_SECONDS
+            ("image", props["swarm_id"], tagged),
+            lambda: _look_up_digest(props, tagged),
+            CACHE_SECONDS,
         )
-    except NowhereError as error:
+    except ImageNotFoundError as error:
         raise PhoneError(f"{props['key']}: {error}") from None
     return {**kept, **found}
 
 
-def _ask(props: _Inputs, tagged: str) -> dict[str, Any]:
+def _look_up_digest(props: _Inputs, tagged: str) -> dict[str, Any]:
     pinned = "@" in tagged
     auth = props.get("auth", "")
     with manager_of(props) as manager:
         try:
-            answer = _described(manager, tagged, auth)
+            answer = _inspect_distribution(manager, tagged, auth)
         except EngineError as error:
             loaded = _loaded(manager, tagged)
             if not pinned and not loaded:
                 words = _nowhere(tagged, manager.phone, error.reason, has_login=bool(auth))
-                raise NowhereError(words) from None
+                raise ImageNotFoundError(words) from None
             if not pinned:
                 echo(
                     f"{tagged}: {_once(error.reason)}; cloudlet uses the image that somebody "
@@ -188,7 +190,7 @@ def _ask(props: _Inputs, tagged: str) -> dict[str, Any]:
     builds: list[dict[str, Any]] = answer.get("Platforms") or []
     return {
         "reference": tagged if pinned else f"{tagged}@{digest}",
-        "platforms": [named(build) for build in builds if is_described(build)],
+        "platforms": [platform_name(build) for build in builds if is_described(build)],
     }
 
 
@@ -226,4 +228,6 @@ def _loaded(manager: Engine, image: str) -> list[str]:
         found = manager.get(f"/images/{image}/json")
     except EngineError:
         return []
-    return [named({key.lower(): found.get(key) for key in ("Os", "Architecture", "Variant")})]
+    return [
+        platform_name({key.lower(): found.get(key) for key in ("Os", "Architecture", "Variant")})
+    ]

@@ -20,10 +20,10 @@ from components.remote.engine_api import engine
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import Access
 
-from .image import RESTORED, is_lost
+from .image import RESTORED, is_digest_gone
 
 # Registries allow a client only so many requests at a time.
-AT_ONCE = 8
+PARALLEL = 8
 
 
 class _Inputs(SwarmProps):
@@ -62,7 +62,7 @@ class LockedImages(Resource, module="cloudlet", name="LockedImages"):
 
 
 def _checked(props: _Inputs) -> dict[str, Any]:
-    with ThreadPoolExecutor(AT_ONCE) as pool:
+    with ThreadPoolExecutor(PARALLEL) as pool:
         lines = list(pool.map(partial(_problem, props), props["images"], props["logins"]))
     if any(lines):
         raise PhoneError("\n".join(filter(None, lines)))
@@ -70,17 +70,17 @@ def _checked(props: _Inputs) -> dict[str, Any]:
 
 
 def _problem(props: _Inputs, reference: str, login: str) -> str:
-    if not is_lost(props, reference, login):
+    if not is_digest_gone(props, reference, login):
         return ""
     lost = f"lock: the registry no longer has {reference}"
     remedy = f"run `{hint('lock')}` to record the tag's present version, then `{hint('up')}`"
-    if not any(_has(Host.from_inputs(phone), reference) for phone in props["phones"]):
+    if not any(_has_image(Host.from_inputs(phone), reference) for phone in props["phones"]):
         return f"{lost}; {remedy}"
     echo_once(f"warning: {lost}, so it runs only on phones that have it already; {remedy}")
     return ""
 
 
-def _has(host: Host, reference: str) -> bool:
+def _has_image(host: Host, reference: str) -> bool:
     try:
         with engine(host) as client:
             client.get(f"/images/{reference}/json")

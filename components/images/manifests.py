@@ -7,7 +7,7 @@ from collections.abc import Collection
 from dataclasses import dataclass
 from typing import Any
 
-from .architecture import builds, choose
+from .architecture import choose_platforms, digests_by_platform
 from .upstream import Upstream, parsed
 
 
@@ -37,7 +37,7 @@ def for_platforms(
     """The image's build for each of the platforms that has one."""
     if "config" in top.document:
         return dict.fromkeys(platforms, top)
-    there = builds(top.document)
-    chosen = {each: own for each in platforms for own in choose([each], there)}
+    there = digests_by_platform(top.document)
+    chosen = {each: own for each in platforms for own in choose_platforms([each], there)}
     made = {own: read(source, there[own]) for own in set(chosen.values())}
     return {each: made[own] for each, own in chosen.items()}

@@ -15,7 +15,7 @@ Phone = Mapping[str, Any]
 _PARALLEL = 16
 
 
-def free(phones: Sequence[Phone], names: Collection[str]) -> None:
+def remove_old_builds(phones: Sequence[Phone], names: Collection[str]) -> None:
     """Removes all images called ``names`` (repositories with their registry) that no container
     uses.
 

@@ -14,7 +14,7 @@ from components.remote.ssh import Host, PhoneError, connect
 from . import image_archive
 from .architecture import platform_of
 from .manifests import Manifest
-from .registry_login import sent_with
+from .registry_login import auth_headers
 from .shared_download import BrokenDownloadError, SharedDownload
 from .upstream import parsed
 
@@ -23,7 +23,7 @@ STALL_SECONDS = 120.0
 
 
 @dataclass(frozen=True, kw_only=True)
-class Build:
+class PlatformImage:
     """An image for one platform. ``top`` is the digest of the whole image, with all its builds."""
 
     top: str
@@ -72,15 +72,15 @@ class Receiver:
             return False
         return True
 
-    def has(self, build: Build) -> bool:
+    def has(self, build: PlatformImage) -> bool:
         return bool(build.names & self._images)
 
-    def lacks(self, build: Build) -> list[Mapping[str, Any]]:
+    def lacks(self, build: PlatformImage) -> list[Mapping[str, Any]]:
         """The layers of the image that the phone does not have."""
         pairs = zip(build.layers, build.chains, strict=True)
         return [layer for layer, chain in pairs if chain not in self._layers]
 
-    def give(self, build: Build, downloads: Mapping[str, SharedDownload]) -> Future[str]:
+    def enqueue(self, build: PlatformImage, downloads: Mapping[str, SharedDownload]) -> Future[str]:
         """Sends an image after those before it. The result is the reason if that fails, or an empty
         text."""
         layers = self.lacks(build)
@@ -99,7 +99,7 @@ class Receiver:
         def pull() -> None:
             with suppress(PhoneError), engine(self._host, STALL_SECONDS) as client:
                 query = {"fromImage": reference}
-                client.request("POST", "/images/create", query, headers=sent_with(login))
+                client.request("POST", "/images/create", query, headers=auth_headers(login))
 
         self._queue.submit(pull)
 

@@ -27,7 +27,7 @@ from components.services.convergence import log_lines
 from .registry_api import RegistryApi
 from .registry_container import CONTAINER, VOLUME, stop, uninstall
 from .registry_place import RegistryPlace, lost
-from .registry_spec import IMAGE, MARK, ContainerProps, container, copy_login, place_of
+from .registry_spec import DIGEST_LABEL, IMAGE, ContainerProps, container, copy_login, place_of
 from .upstream import HUB
 
 # The time to pull the registry's image over a phone's wifi.
@@ -35,10 +35,10 @@ PULL_SECONDS = 900.0
 START_SECONDS = 30.0
 # Cleaning the registry could delete what somebody pushes at that moment. Also, one build is enough
 # for this computer's processors.
-ONE_AT_A_TIME = Lock()
-_SWEEP_SECONDS = 300.0
+PUSH_LOCK = Lock()
+_GC_SECONDS = 300.0
 # After an interrupted push, a registry keeps the received part for a week. That can fill a phone.
-_SWEEP = (
+_GC_SCRIPT = (
     "find /var/lib/registry/images -path '*/_uploads/*' -type f -delete; "
     "registry garbage-collect /tmp/push.yml"
 )
@@ -163,9 +163,9 @@ class Registry(Resource, module="cloudlet", name="Registry"):
         )
 
 
-def sweep(session: Session) -> None:
-    """Deletes data that belongs to no image, while nobody pushes (:data:`ONE_AT_A_TIME`)."""
-    done = session.run(f"docker exec -i {CONTAINER} sh -s", stdin=_SWEEP, seconds=_SWEEP_SECONDS)
+def collect_garbage(session: Session) -> None:
+    """Deletes data that belongs to no image, while nobody pushes (:data:`PUSH_LOCK`)."""
+    done = session.run(f"docker exec -i {CONTAINER} sh -s", stdin=_GC_SCRIPT, seconds=_GC_SECONDS)
     if done.status != 0:
         raise PhoneError(
             f"{session.host.name}: cannot delete old images from the lab's registry: "
@@ -224,7 +224,7 @@ def _state(client: Engine, props: _Props, name_servers: list[str]) -> str:
     if not found["State"]["Running"]:
         return "is stopped"
     labels: dict[str, str] = found["Config"]["Labels"] or {}
-    if labels.get(MARK) != container(props)["Labels"][MARK]:
+    if labels.get(DIGEST_LABEL) != container(props)["Labels"][DIGEST_LABEL]:
         return "was changed"
     if sorted(found["HostConfig"].get("Dns") or []) != sorted(name_servers):
         return "uses other name servers than its phone"
@@ -293,11 +293,11 @@ def _wait(session: Session, client: Engine, place: RegistryPlace) -> None:
     if not wait_until(answers, START_SECONDS):
         raise PhoneError(
             f"{why[0]}. The lab's registry did not answer within {START_SECONDS:.0f} s of its "
-            f"start. Its last log lines: {_last_words(client)}"
+            f"start. Its last log lines: {_log_tail(client)}"
         )
 
 
-def _last_words(client: Engine) -> str:
+def _log_tail(client: Engine) -> str:
     query = {"stdout": True, "stderr": True, "tail": _LAST_LINES}
     text = client.request("GET", f"/containers/{CONTAINER}/logs", query)
     lines = [line.strip() for line in log_lines(text)]

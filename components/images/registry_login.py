@@ -53,7 +53,7 @@ def header_for_cache(
     return known.get(upstream.partition("://")[2].rstrip("/") if upstream else HUB, "")
 
 
-def sent_with(text: str) -> dict[str, str]:
+def auth_headers(text: str) -> dict[str, str]:
     """The headers for a request to Docker that pulls an image. ``text`` may be empty."""
     return {"X-Registry-Auth": text} if text else {}
 

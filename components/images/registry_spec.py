@@ -16,7 +16,7 @@ from .registry_login import read
 from .registry_place import PlaceProps, RegistryPlace
 
 IMAGE = "registry:2"
-MARK = "cloudlet.registry"
+DIGEST_LABEL = "cloudlet.registry"
 # Every user of Docker can read a container's environment and command. So the login is in a file,
 # with the text that must follow the upstream's address in the configuration of the cache.
 _LOGIN_FILE = "upstream-login"
@@ -68,7 +68,7 @@ def container(props: ContainerProps) -> dict[str, Any]:
         },
     }
     text = json.dumps(asked, sort_keys=True)
-    asked["Labels"] = {MARK: hashlib.sha256(text.encode()).hexdigest()[:16]}
+    asked["Labels"] = {DIGEST_LABEL: hashlib.sha256(text.encode()).hexdigest()[:16]}
     return asked
 
 

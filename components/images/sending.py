@@ -15,10 +15,10 @@ from components.compose.image_names import untagged
 from components.dynamic import echo, show
 
 from . import arrivals, manifests, registry_login
-from .receiver import Build, Receiver
+from .receiver import PlatformImage, Receiver
 from .shared_download import SharedDownload
-from .upstream import RefusedError, SilentError, Upstream, places
-from .wanted import Wanted
+from .upstream import NoResponseError, RefusedError, Upstream, endpoints
+from .wanted import ImageTransfer
 
 _MEGABYTE = 1_000_000
 # The phones may reach a registry that this computer does not reach.
@@ -29,7 +29,7 @@ _SMALL = 20 * _MEGABYTE
 _QUICK_SECONDS = 3.0
 
 
-def send(images: Sequence[Wanted], receivers: Mapping[str, Receiver], mirror: str) -> None:
+def send(images: Sequence[ImageTransfer], receivers: Mapping[str, Receiver], mirror: str) -> None:
     """Returns when the phones have the images.
 
     A failure is no error, because the phones then pull the image themselves. ``mirror`` stands in
@@ -42,10 +42,10 @@ def send(images: Sequence[Wanted], receivers: Mapping[str, Receiver], mirror: st
         there = {name for name, answers in zip(receivers, looks, strict=True) if answers}
         run = _Run(pool=pool, mirror=mirror)
         for wanted in images:
-            if run.goes_on:
+            if run.is_worthwhile:
                 run.send(wanted, [receivers[name] for name in wanted.phones if name in there])
             else:
-                arrivals.decide(wanted.image, is_there=False)
+                arrivals.resolve(wanted.image, is_there=False)
 
 
 @dataclass(kw_only=True)
@@ -54,22 +54,22 @@ class _Run:
 
     pool: ThreadPoolExecutor
     mirror: str
-    goes_on: bool = True
+    is_worthwhile: bool = True
     silent: set[str] = field(default_factory=set[str])
 
-    def send(self, wanted: Wanted, phones: Sequence[Receiver]) -> None:
+    def send(self, wanted: ImageTransfer, phones: Sequence[Receiver]) -> None:
         """Returns when the image is downloaded. The phones may still receive it."""
         started = time.monotonic()
         try:
             source, builds = self._find(wanted, {phone.platform for phone in phones})
         except RefusedError:
             # If the phones cannot pull it either, the rollout prints the reason.
-            arrivals.decide(wanted.image, is_there=False)
+            arrivals.resolve(wanted.image, is_there=False)
             return
         able = [phone for phone in phones if phone.platform in builds]
         lacking = [phone for phone in able if not phone.has(builds[phone.platform])]
         if len(able) - len(lacking) >= wanted.tasks or len(lacking) < 2:
-            arrivals.decide(wanted.image, is_there=not lacking)
+            arrivals.resolve(wanted.image, is_there=not lacking)
             return
         layers = {
             layer["digest"]: layer["size"]
@@ -86,19 +86,19 @@ class _Run:
                 name = untagged(wanted.image.partition("@")[0])
                 for phone in lacking:
                     phone.pull(f"{name}@{builds[phone.platform].top}", wanted.login)
-                arrivals.decide(wanted.image, is_there=False)
+                arrivals.resolve(wanted.image, is_there=False)
                 return
-        jobs = {phone.name: phone.give(builds[phone.platform], downloads) for phone in lacking}
+        jobs = {phone.name: phone.enqueue(builds[phone.platform], downloads) for phone in lacking}
         self.pool.submit(_end, wanted.image, jobs, downloads, started)
         if size > _SMALL:
             _download(wanted.image, source, downloads, layers)
             # If the wifi is the slow part, phones that will not run an image should not get it.
             slowest = min(phone.progress for phone in lacking)
-            self.goes_on = wanted.tasks >= len(able) or slowest * wanted.tasks >= 1
+            self.is_worthwhile = wanted.tasks >= len(able) or slowest * wanted.tasks >= 1
 
     def _find(
-        self, wanted: Wanted, platforms: Collection[str]
-    ) -> tuple[Upstream, dict[str, Build]]:
+        self, wanted: ImageTransfer, platforms: Collection[str]
+    ) -> tuple[Upstream, dict[str, PlatformImage]]:
         """Where the image is, and its build for each platform that has one.
 
         Raises:
@@ -107,7 +107,7 @@ class _Run:
         name, _, digest = wanted.image.partition("@")
         login = registry_login.read(wanted.login)
         refused = RefusedError("does not answer")
-        for base, repository in places(untagged(name), self.mirror or None):
+        for base, repository in endpoints(untagged(name), self.mirror or None):
             if base in self.silent:
                 continue
             quick = Upstream(base, repository, login, _FIRST_ANSWER_SECONDS)
@@ -115,18 +115,20 @@ class _Run:
                 builds = _builds(quick, digest or name.rpartition(":")[2], platforms)
             except RefusedError as error:
                 refused = error
-                if isinstance(error, SilentError):
+                if isinstance(error, NoResponseError):
                     self.silent.add(base)
             else:
                 return Upstream(base, repository, login), builds
         raise refused
 
 
-def _builds(source: Upstream, reference: str, platforms: Collection[str]) -> dict[str, Build]:
+def _builds(
+    source: Upstream, reference: str, platforms: Collection[str]
+) -> dict[str, PlatformImage]:
     top = manifests.read(source, reference)
     chosen = manifests.for_platforms(source, top, platforms)
     builds = {
-        each.digest: Build(
+        each.digest: PlatformImage(
             top=top.digest,
             manifest=each,
             config=source.get(f"blobs/{each.document['config']['digest']}")[1],
@@ -170,7 +172,7 @@ def _end(
     """Waits until the phones have the image."""
     problems = {name: job.result() for name, job in jobs.items()}
     _close(downloads)
-    arrivals.decide(image, is_there=not any(problems.values()))
+    arrivals.resolve(image, is_there=not any(problems.values()))
     for name, problem in problems.items():
         if problem:
             echo(f"{name}: {problem}; it downloads {image} itself")

@@ -22,10 +22,10 @@ from components.services.activity import at_work
 from . import arrivals
 from .receiver import Receiver
 from .sending import send
-from .wanted import Wanted
+from .wanted import ImageTransfer
 
 # Prints the way from the phone to this computer.
-_WAY = 'ip route get "$(echo "${SSH_CONNECTION%% *}" | cut -d % -f 1)"'
+_ROUTE_COMMAND = 'ip route get "$(echo "${SSH_CONNECTION%% *}" | cut -d % -f 1)"'
 
 
 class _Image(TypedDict):
@@ -48,7 +48,7 @@ class SentImagesProvider(Provider):
     """Sends only images that are new in the lab."""
 
     def diff(self, _id: str, _olds: _Outputs, _news: _Inputs) -> DiffResult:
-        more = _more(_olds, _news)
+        more = _new_images(_olds, _news)
         if more:
             names = ", ".join(each["image"] for each in more)
             echo_once(f"images: your computer sends {names} to phones that lack it")
@@ -56,21 +56,21 @@ class SentImagesProvider(Provider):
 
     def create(self, props: _Inputs) -> CreateResult:
         _send(props, [each for each in props["images"] if each["phones"]])
-        return CreateResult("images", _kept(props))
+        return CreateResult("images", _outputs(props))
 
     def update(self, _id: str, _olds: _Outputs, _news: _Inputs) -> UpdateResult:
-        _send(_news, _more(_olds, _news))
-        return UpdateResult(_kept(_news))
+        _send(_news, _new_images(_olds, _news))
+        return UpdateResult(_outputs(_news))
 
 
-def _more(olds: _Outputs, news: _Inputs) -> list[_Image]:
+def _new_images(olds: _Outputs, news: _Inputs) -> list[_Image]:
     """Images that are new in the lab. If only more tasks are to run an image, phones pull it."""
     # The outputs lack images that came when there was nothing to send.
     known = {each["image"] for each in (recorded_inputs() or olds)["images"]}
     return [each for each in news["images"] if each["phones"] and each["image"] not in known]
 
 
-def _kept(props: _Inputs) -> dict[str, Any]:
+def _outputs(props: _Inputs) -> dict[str, Any]:
     return {"images": props["images"]}
 
 
@@ -82,7 +82,7 @@ class SentImages(Resource, module="cloudlet", name="SentImages"):
         self,
         name: str,
         *,
-        images: Sequence[Wanted],
+        images: Sequence[ImageTransfer],
         logins: Mapping[str, pulumi.Input[str]],
         phones: Sequence[pulumi.Input[dict[str, Any]]],
         mirror: str,
@@ -110,11 +110,11 @@ def _send(props: _Inputs, images: Sequence[_Image]) -> None:
     hosts = [Host.from_inputs(each) for each in props["phones"]]
     receivers = {host.name: Receiver(host) for host in hosts}
     try:
-        if not images or not _is_near(hosts):
+        if not images or not _is_on_same_network(hosts):
             return
         logins = props["logins"]
         wanted = [
-            Wanted(
+            ImageTransfer(
                 image=each["image"],
                 phones=each["phones"],
                 tasks=int(each["tasks"]),
@@ -126,16 +126,16 @@ def _send(props: _Inputs, images: Sequence[_Image]) -> None:
             send(wanted, receivers, props["mirror"])
     finally:
         for name in names:
-            arrivals.decide(name, is_there=False)
+            arrivals.resolve(name, is_there=False)
         for receiver in receivers.values():
             receiver.close()
 
 
-def _is_near(phones: Iterable[Host]) -> bool:
+def _is_on_same_network(phones: Iterable[Host]) -> bool:
     """Whether this computer is on the phones' network. From elsewhere, the lab's uplink would carry
     each image once for each phone."""
     for phone in phones:
         with suppress(PhoneError), connect(phone) as session:
-            way = session.run(_WAY)
+            way = session.run(_ROUTE_COMMAND)
             return way.status == 0 and " via " not in way.stdout
     return False

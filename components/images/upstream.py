@@ -41,11 +41,11 @@ class RefusedError(Exception):
     """The registry refused a request, or did not answer. The text says why."""
 
 
-class SilentError(RefusedError):
+class NoResponseError(RefusedError):
     """The registry did not answer."""
 
 
-def places(name: str, mirror: str | None, hub: str = HUB) -> Iterator[tuple[str, str]]:
+def endpoints(name: str, mirror: str | None, hub: str = HUB) -> Iterator[tuple[str, str]]:
     """The addresses to ask for an image, each with the repository's name there, by Docker's own
     rules.
 
@@ -113,7 +113,7 @@ class Upstream:
         except urllib.error.HTTPError as error:
             raise RefusedError(self._words(error)) from None
         except (OSError, HTTPException, ValueError) as error:
-            raise SilentError(f"does not answer ({reason(error)})") from None
+            raise NoResponseError(f"does not answer ({reason(error)})") from None
 
     def _open(self, url: str, authorization: str, read: Callable[[Any], T]) -> T:
         if not url.startswith(("https://", "http://")):

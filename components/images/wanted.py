@@ -14,7 +14,7 @@ from .image_lock import Lock
 
 
 @dataclass(frozen=True, kw_only=True)
-class Wanted:
+class ImageTransfer:
     """An image for ``phones``, by name; for none, if each phone pulls it itself. So many ``tasks``
     will run it. ``login`` is the text of a :func:`registry_login.header`, or empty."""
 
@@ -24,13 +24,13 @@ class Wanted:
     login: str = ""
 
 
-def wanted(services: Iterable[Service], nodes: Sequence[Node], lock: Lock) -> list[Wanted]:
+def wanted(services: Iterable[Service], nodes: Sequence[Node], lock: Lock) -> list[ImageTransfer]:
     """The images of the services, in their order.
 
     Swarm decides later which phones run a service. So all phones that may run it get the image, if
     at least half of them will run it.
     """
-    found: dict[str, Wanted] = {}
+    found: dict[str, ImageTransfer] = {}
     for service in services:
         if service.build is not None or registry_of(service.image).startswith("localhost"):
             continue
@@ -40,7 +40,7 @@ def wanted(services: Iterable[Service], nodes: Sequence[Node], lock: Lock) -> li
             phones, tasks = [], 0
         locked = image_lock.find(lock, service.image)
         image = familiar(service.image) + (f"@{locked.digest}" if locked else "")
-        before = found.get(image, Wanted(image=image, phones=(), tasks=0))
+        before = found.get(image, ImageTransfer(image=image, phones=(), tasks=0))
         found[image] = replace(
             before,
             phones=tuple(dict.fromkeys((*before.phones, *phones))),

@@ -22,7 +22,7 @@ from components.remote.swarm_api import (
 )
 
 JOIN_SECONDS = 60.0
-BACK_SECONDS = 60.0
+READY_SECONDS = 60.0
 
 
 def join(host: Host, props: SwarmProps, manager: Engine, *, address: str, role: str) -> str:
@@ -38,7 +38,7 @@ def join(host: Host, props: SwarmProps, manager: Engine, *, address: str, role: 
         if state["LocalNodeState"] != "inactive":
             _leave_old_swarm(host, phone, state, props)
         tokens = manager.get("/swarm")["JoinTokens"]
-        _order(
+        _request_join(
             phone,
             {
                 "ListenAddr": LISTEN,
@@ -65,7 +65,7 @@ def join(host: Host, props: SwarmProps, manager: Engine, *, address: str, role: 
         return node_id
 
 
-def _order(phone: Engine, request: dict[str, Any]) -> None:
+def _request_join(phone: Engine, request: dict[str, Any]) -> None:
     """Sends the order to join. Docker answers after at most 20 s, and continues in the
     background."""
     try:
@@ -75,11 +75,11 @@ def _order(phone: Engine, request: dict[str, Any]) -> None:
             raise
 
 
-def wait_until_back(manager: Engine, node_id: str, host: Host) -> None:
+def wait_until_ready(manager: Engine, node_id: str, host: Host) -> None:
     """Waits until the managers call a member ready that was down. Only then do they start tasks of
     global services on it, and no rollout waits for those.
 
-    Prints a line, and does not fail, if that takes longer than :data:`BACK_SECONDS`.
+    Prints a line, and does not fail, if that takes longer than :data:`READY_SECONDS`.
     """
 
     name = host.name
@@ -91,14 +91,14 @@ def wait_until_back(manager: Engine, node_id: str, host: Host) -> None:
                 return "pending"
         return manager.get(f"/nodes/{node_id}")["Status"]["State"]
 
-    if not wait_until(lambda: state() == "ready", BACK_SECONDS):
+    if not wait_until(lambda: state() == "ready", READY_SECONDS):
         echo(
-            f"{name}: after {BACK_SECONDS:.0f} s, its state in the swarm is still {state()}. "
+            f"{name}: after {READY_SECONDS:.0f} s, its state in the swarm is still {state()}. "
             f"Reboot it with `{hint('drill-reboot', phone=name)}`"
         )
 
 
-def remove_twins(manager: Engine, node_id: str, name: str) -> None:
+def remove_stale_nodes(manager: Engine, node_id: str, name: str) -> None:
     """Deletes old nodes of the phone ``name`` from the managers' list.
 
     The phone is now ``node_id``. Any other node with its label is an old entry, even if the
@@ -123,7 +123,7 @@ def remove_twins(manager: Engine, node_id: str, name: str) -> None:
 
 
 def _leave_old_swarm(host: Host, phone: Engine, state: dict[str, Any], props: SwarmProps) -> None:
-    if state["ControlAvailable"] and not is_ours(state, props):
+    if state["ControlAvailable"] and not is_in_swarm(state, props):
         other = cluster_id(state)
         named = f" ({other})" if other else ""
         raise PhoneError(
@@ -134,7 +134,7 @@ def _leave_old_swarm(host: Host, phone: Engine, state: dict[str, Any], props: Sw
     phone.post("/swarm/leave", force=True)
 
 
-def is_ours(state: dict[str, Any], props: SwarmProps) -> bool:
+def is_in_swarm(state: dict[str, Any], props: SwarmProps) -> bool:
     """Whether a member belongs to our swarm.
 
     A worker, and a manager without a majority, do not know the swarm's id, but its managers.

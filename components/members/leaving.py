@@ -33,10 +33,10 @@ VOTES_SECONDS = 90.0
 # Three heartbeats of 5 s, and a margin.
 DROP_OUT_SECONDS = 20.0
 # A task in one of these states has a running container, or will soon have one.
-AT_WORK = ("starting", "running")
+ACTIVE_STATES = ("starting", "running")
 
 # Locked while a manager is added or removed.
-changing = threading.Lock()
+role_change_lock = threading.Lock()
 
 
 class MajorityError(PhoneError):
@@ -50,7 +50,7 @@ def promote(manager: Engine, node_id: str, name: str) -> None:
     Raises:
         PhoneError: it is down, or did not become one in time.
     """
-    with changing:
+    with role_change_lock:
         node = nodes_by_id(manager)[node_id]
         if is_reachable(node):
             return
@@ -79,7 +79,7 @@ def demote(
     Raises:
         MajorityError: those that stay could not go on.
     """
-    with changing:
+    with role_change_lock:
         node = nodes_by_id(manager)[node_id]
         if node["Spec"]["Role"] == "worker" and not node.get("ManagerStatus"):
             return
@@ -89,7 +89,7 @@ def demote(
         dial.forget(swarm_id)
 
 
-def drops_out(manager: Engine, node_id: str) -> bool:
+def goes_down_after_demotion(manager: Engine, node_id: str) -> bool:
     """Whether Swarm calls a phone down soon after its demotion. Returns at once if it is dead.
 
     The phone talks to the leader through its own manager, which now stops. It may need more than
@@ -119,7 +119,7 @@ def remove(manager: Engine, node_id: str, host: Host, swarm_id: str, *, gone: bo
         # The phone is a member under its new name in the lab's file.
         return
     if node.get("ManagerStatus"):
-        with changing:
+        with role_change_lock:
             _ensure_majority(manager, node_id, host.name, ())
     update_node(manager, node_id, lambda spec: spec.update(Availability="drain"))
     if not gone and settled_state(manager, node_id) == "ready":
@@ -182,7 +182,7 @@ def _removal(manager: Engine, node_id: str, name: str) -> quorum.Verdict:
             managers.add(label)
             if is_reachable(node):
                 reachable.add(label)
-    return quorum.removal(managers=managers, reachable=reachable, leaving={name})
+    return quorum.check_removal(managers=managers, reachable=reachable, leaving={name})
 
 
 def _ensure_majority(manager: Engine, node_id: str, name: str, staying: Collection[str]) -> None:
@@ -232,7 +232,7 @@ def wait_drained(manager: Engine, node_id: str, name: str) -> None:
     def empty() -> bool:
         nonlocal left
         tasks = manager.get("/tasks", filters={"node": [node_id]})
-        working = sum(task["Status"]["State"] in AT_WORK for task in tasks)
+        working = sum(task["Status"]["State"] in ACTIVE_STATES for task in tasks)
         if working and working != left:
             echo(f"{name}: {working} task{'s' if working > 1 else ''} left")
         left = working

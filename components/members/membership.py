@@ -18,12 +18,12 @@ from components.compose.names import DRAINED_LABEL
 from components.dynamic import Provider, echo, echo_once, plan_words
 from components.dynamic.memo import once
 from components.dynamic.props import HostProps, SwarmProps
-from components.phones.survey import outdated, recent
+from components.phones.survey import cached_survey, invalidate_survey
 from components.remote.engine_api import Engine, NoLeaderError, NotManagerError
 from components.remote.host_cache import remember
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import (
-    ELECTION_LOOK_SECONDS,
+    ELECTION_POLL_SECONDS,
     Access,
     NoManagerError,
     any_manager,
@@ -75,14 +75,14 @@ class MembershipProvider(Provider):
             node_id = joining.join(
                 host, props, manager, address=props["address"], role=props["role"]
             )
-            joining.remove_twins(manager, node_id, host.name)
+            joining.remove_stale_nodes(manager, node_id, host.name)
             _set_spec(manager, node_id, host.name, props)
-            unlisted.end_votes(manager, hosts_of(props), props["swarm_id"])
+            unlisted.evict_raft_members(manager, hosts_of(props), props["swarm_id"])
             await_tasks(manager)
             return node_id
 
-        node_id = _through_a_manager(props, join)
-        outdated(host)
+        node_id = _with_manager(props, join)
+        invalidate_survey(host)
         return CreateResult(node_id, dict(props))
 
     def diff(self, _id: str, _olds: _Props, _news: _Props) -> DiffResult:
@@ -108,11 +108,11 @@ class MembershipProvider(Provider):
 
     def read(self, id_: str, props: _Props) -> ReadResult:
         host = Host.from_inputs(props["phone"])
-        listed = once(("nodes", props["swarm_id"]), lambda: _listed(props), LIST_SECONDS)
+        listed = once(("nodes", props["swarm_id"]), lambda: _list_nodes(props), LIST_SECONDS)
         if listed is None:
             return ReadResult(id_, dict(props))
         node = listed.get(id_)
-        elsewhere = _belongs_elsewhere(host, id_)
+        elsewhere = _node_id_mismatch(host, id_)
         if node is None:
             echo(f"{host.name}: the managers no longer list it")
         elif elsewhere:
@@ -145,18 +145,20 @@ class MembershipProvider(Provider):
         def change(manager: Engine) -> None:
             _set_spec(manager, _id, host.name, _news)
             demoted = (_olds["role"], _news["role"]) == ("manager", "worker")
-            if (demoted and leaving.drops_out(manager, _id)) or _olds.get("state") == DOWN:
-                joining.wait_until_back(manager, _id, host)
+            if (demoted and leaving.goes_down_after_demotion(manager, _id)) or _olds.get(
+                "state"
+            ) == DOWN:
+                joining.wait_until_ready(manager, _id, host)
             await_tasks(manager)
 
-        _through_a_manager(_news, change)
+        _with_manager(_news, change)
         return UpdateResult(dict(_news))
 
     def delete(self, _id: str, _props: _Props) -> None:
         host = Host.from_inputs(_props["phone"])
         try:
             # If this fails halfway, the next run continues.
-            _through_a_manager(_props, lambda manager: _remove(manager, _id, host, _props))
+            _with_manager(_props, lambda manager: _remove(manager, _id, host, _props))
         except NoManagerError as error:
             echo_once(str(error))
             if _props["role"] == "worker":
@@ -203,7 +205,7 @@ class Membership(Resource, module="cloudlet", name="Membership"):
         )
 
 
-def _through_a_manager(props: _Props, work: Callable[[Engine], T]) -> T:
+def _with_manager(props: _Props, work: Callable[[Engine], T]) -> T:
     """Runs ``work`` with a manager, and again with another one if the managers change meanwhile.
 
     Other phones join and leave in the same run. So the manager that we talk to may become a worker,
@@ -214,24 +216,24 @@ def _through_a_manager(props: _Props, work: Callable[[Engine], T]) -> T:
     patience = HANDOVER_SECONDS
     while True:
         try:
-            with any_manager(hosts_of(props), props["swarm_id"], shun=name) as manager:
+            with any_manager(hosts_of(props), props["swarm_id"], ask_last=name) as manager:
                 return work(manager)
         except NotManagerError:
             tries_left -= 1
             if not tries_left:
                 raise
         except NoLeaderError:
-            patience -= ELECTION_LOOK_SECONDS
+            patience -= ELECTION_POLL_SECONDS
             if patience < 0:
                 raise
-            time.sleep(ELECTION_LOOK_SECONDS)
+            time.sleep(ELECTION_POLL_SECONDS)
 
 
 def _remove(manager: Engine, node_id: str, host: Host, props: _Props) -> None:
     if not leaving.is_last_manager(manager, node_id):
         gone = props.get("state") == LEFT
         leaving.remove(manager, node_id, host, props["swarm_id"], gone=gone)
-        unlisted.end_votes(manager, hosts_of(props), props["swarm_id"])
+        unlisted.evict_raft_members(manager, hosts_of(props), props["swarm_id"])
         await_tasks(manager)
 
 
@@ -251,7 +253,7 @@ def _set_spec(manager: Engine, node_id: str, name: str, props: _Props) -> None:
         leaving.demote(manager, node_id, name, props["swarm_id"], staying=props["leaders"])
 
 
-def _listed(props: _Props) -> dict[str, dict[str, Any]] | None:
+def _list_nodes(props: _Props) -> dict[str, dict[str, Any]] | None:
     """The managers' list, shared by all memberships that are read at this time; ``None`` without
     one."""
     try:
@@ -262,13 +264,13 @@ def _listed(props: _Props) -> dict[str, dict[str, Any]] | None:
         return None
 
 
-def _belongs_elsewhere(host: Host, node_id: str) -> str:
+def _node_id_mismatch(host: Host, node_id: str) -> str:
     """What the phone reports about itself, if that is not this node; otherwise empty.
 
     A phone that does not answer, or whose Docker is off, may be off for a while, so it counts as
     this node.
     """
-    now = recent(host)
+    now = cached_survey(host)
     if now is None or not now.swarm.state or now.swarm.node_id == node_id:
         return ""
     return f"itself is node {now.swarm.node_id}" if now.swarm.node_id else "itself is in no swarm"
@@ -281,7 +283,7 @@ def _state(host: Host, node: dict[str, Any]) -> str:
     Until a rebooted phone reaches the leader, the managers list its old tasks as running, so no
     rollout waits for them. The phone is then ``unknown`` to a new leader, or says ``pending``.
     """
-    now = recent(host)
+    now = cached_survey(host)
     if now is None:
         return READY
     heard = node["Status"]["State"] == "ready" and now.swarm.state != "pending"
@@ -294,7 +296,7 @@ def _address(host: Host, node: dict[str, Any], recorded: str) -> str:
     Managers know only the address from which a worker connects. A phone with several addresses may
     use another one, so we ask the phone. If it does not answer, the recorded address counts.
     """
-    now = recent(host)
+    now = cached_survey(host)
     managing: dict[str, Any] = node.get("ManagerStatus") or {}
     for reported in (now.swarm.address if now else "", managing.get("Addr", "").rpartition(":")[0]):
         if _is_usable(reported):

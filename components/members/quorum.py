@@ -28,7 +28,7 @@ def cost_of_even(managers: int) -> str | None:
     )
 
 
-def is_over(
+def is_lost_for_good(
     *, managers: AbstractSet[str], asked: AbstractSet[str], still_in: AbstractSet[str]
 ) -> bool:
     """Whether a swarm without a leader can never have one again.
@@ -52,11 +52,11 @@ def standing(*, managers: AbstractSet[str], reachable: AbstractSet[str]) -> Verd
     """Whether the managers have a majority now."""
     answering = len(managers & reachable)
     return Verdict(
-        keeps_majority=answering >= majority(len(managers)), sum=_sum(len(managers), answering)
+        keeps_majority=answering >= majority(len(managers)), sum=_explain(len(managers), answering)
     )
 
 
-def removal(
+def check_removal(
     *, managers: AbstractSet[str], reachable: AbstractSet[str], leaving: AbstractSet[str]
 ) -> Verdict:
     """Whether the remaining managers keep a majority when ``leaving`` are demoted or removed.
@@ -77,22 +77,24 @@ def removal(
         return Verdict(keeps_majority=False, sum=f"without {names} no manager is left")
     return Verdict(
         keeps_majority=len(left) >= majority(len(staying)),
-        sum=f"without {names}: {_sum(len(staying), len(left))}",
+        sum=f"without {names}: {_explain(len(staying), len(left))}",
     )
 
 
-def change(
+def check_change(
     *, managers: AbstractSet[str], reachable: AbstractSet[str], wanted: AbstractSet[str]
 ) -> Verdict:
-    """As :func:`removal` for all managers that are not ``wanted``, after the new ones have
+    """As :func:`check_removal` for all managers that are not ``wanted``, after the new ones have
     joined."""
     leaving = managers - wanted
     if not leaving or len(managers & reachable) < majority(len(managers)):
-        return removal(managers=managers, reachable=reachable, leaving=leaving)
+        return check_removal(managers=managers, reachable=reachable, leaving=leaving)
     joining = wanted - managers
-    return removal(managers=managers | joining, reachable=reachable | joining, leaving=leaving)
+    return check_removal(
+        managers=managers | joining, reachable=reachable | joining, leaving=leaving
+    )
 
 
-def _sum(managers: int, answering: int) -> str:
+def _explain(managers: int, answering: int) -> str:
     verb = "does" if answering == 1 else "do"
     return f"{majority(managers)} of {managers} managers must answer, and {answering} {verb}"

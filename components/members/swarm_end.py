@@ -51,7 +51,7 @@ class SwarmEndProvider(Provider):
         leader = _stop_tasks(props, hosts)
 
         def leave(host: Host) -> None:
-            leaving.leave_if(host, lambda state: joining.is_ours(state, props))
+            leaving.leave_if(host, lambda state: joining.is_in_swarm(state, props))
 
         # A manager that leaves when there is no leader any more needs up to 20 s.
         with ThreadPoolExecutor(PARALLEL) as pool:

@@ -24,7 +24,7 @@ from components.remote.swarm_api import (
     any_manager,
     cluster_id,
     hosts_of,
-    managers_seen,
+    manager_reachability,
     swarm_state,
     update_spec,
     wait_until,
@@ -34,11 +34,11 @@ from . import quorum, taking_over
 
 RENEWAL_SECONDS = 60.0
 _HOUR = 3600 * SECOND
-MANAGERS_THAT_BEAR_A_LOSS = 3
+FAULT_TOLERANT_MANAGERS = 3
 # This label marks swarms that cloudlet made or took over. It deletes no other swarm.
-OURS = "cloudlet.swarm"
+MANAGED_LABEL = "cloudlet.swarm"
 # Settings that a swarm cannot change later, each with its key in the lab's file.
-FOR_LIFE = {
+IMMUTABLE_SETTINGS = {
     "address_pool": "addressPool",
     "address_pool_mask": "addressPoolMask",
     "data_path_port": "dataPathPort",
@@ -112,16 +112,16 @@ class SwarmInitProvider(Provider):
         managers = [host for host in props["managers"] if host["name"] in props["leaders"]]
         hosts = [Host.from_inputs(manager) for manager in managers]
         addresses = [manager["address"] for manager in managers]
-        found = _existing(dict(zip(addresses, hosts, strict=True)))
+        found = _existing_swarm_id(dict(zip(addresses, hosts, strict=True)))
         swarm_id = found or _initialise(hosts[0], addresses[0], props["settings"])
         with any_manager(hosts, swarm_id) as client:
-            if not found and len(hosts) < MANAGERS_THAT_BEAR_A_LOSS:
+            if not found and len(hosts) < FAULT_TOLERANT_MANAGERS:
                 _renew_certificate(client)
             stacks = _take_over(client, props) if found else []
             return CreateResult(swarm_id, {**props, **_tokens(client), "taken_over": stacks})
 
     def diff(self, _id: str, _olds: _Outputs, _news: _Inputs) -> DiffResult:
-        _refuse_what_is_for_life(_olds["settings"], _news["settings"])
+        _refuse_immutable_change(_olds["settings"], _news["settings"])
         _refuse_loss_of_majority(_olds.get("reachability") or {}, _news["leaders"])
         return super().diff(_id, _olds, _news)
 
@@ -134,7 +134,7 @@ class SwarmInitProvider(Provider):
     def read(self, id_: str, props: _Outputs) -> ReadResult:
         try:
             with any_manager(hosts_of(props), id_) as client:
-                seen = {"reachability": managers_seen(client), **_tokens(client)}
+                seen = {"reachability": manager_reachability(client), **_tokens(client)}
         except PhoneError as error:
             echo_once(str(error))
             return ReadResult(id_, dict(props))
@@ -218,8 +218,8 @@ class SwarmInit(Resource, module="cloudlet", name="SwarmInit"):
         )
 
 
-def _refuse_what_is_for_life(olds: Mapping[str, Any], news: Mapping[str, Any]) -> None:
-    for name, key in FOR_LIFE.items():
+def _refuse_immutable_change(olds: Mapping[str, Any], news: Mapping[str, Any]) -> None:
+    for name, key in IMMUTABLE_SETTINGS.items():
         if name in olds and news[name] != olds[name]:
             old = olds[name] if isinstance(olds[name], str) else f"{olds[name]:.0f}"
             raise PhoneError(
@@ -230,7 +230,7 @@ def _refuse_what_is_for_life(olds: Mapping[str, Any], news: Mapping[str, Any]) -
 
 def _refuse_loss_of_majority(seen: Mapping[str, str], managers: Sequence[str]) -> None:
     """Lets a preview already refuse what the removal of a phone would refuse."""
-    verdict = quorum.change(
+    verdict = quorum.check_change(
         managers=seen.keys(),
         reachable={name for name, state in seen.items() if state == "reachable"},
         wanted=set(managers),
@@ -243,7 +243,7 @@ def _refuse_loss_of_majority(seen: Mapping[str, str], managers: Sequence[str]) -
         )
 
 
-def _existing(hosts: Mapping[str, Host]) -> str:
+def _existing_swarm_id(hosts: Mapping[str, Host]) -> str:
     """The id of the swarm that one of our managers already manages; empty if there is none.
 
     ``hosts`` by address. If we asked all managers of a swarm, and too few of them still manage it,
@@ -254,7 +254,7 @@ def _existing(hosts: Mapping[str, Host]) -> str:
 
     def settled() -> bool:
         states.clear()
-        states.update(_managing(hosts))
+        states.update(_manager_states(hosts))
         return not any(_may_elect(address, states, hosts) for address in states)
 
     # After a start, managers elect a leader within seconds.
@@ -285,21 +285,21 @@ def _existing(hosts: Mapping[str, Host]) -> str:
 def _take_over(manager: Engine, props: _Inputs) -> list[str]:
     """Gives a running swarm the lab's settings, and returns the names of its stacks."""
     swarm, settings = manager.get("/swarm"), props["settings"]
-    if OURS not in (swarm["Spec"].get("Labels") or ()):
+    if MANAGED_LABEL not in (swarm["Spec"].get("Labels") or ()):
         taking_over.check_made_by_hand(manager, props.get("members", {}))
     # The phones' firewalls open this port only. A different address pool does no harm.
-    _refuse_what_is_for_life({"data_path_port": swarm["DataPathPort"]}, settings)
+    _refuse_immutable_change({"data_path_port": swarm["DataPathPort"]}, settings)
     echo(f"{manager.phone}: taking over the running swarm {swarm['ID']}")
 
     def change(spec: dict[str, Any]) -> None:
         labels: dict[str, str] = spec.get("Labels") or {}
-        spec.update(_spec(settings, spec), Labels=labels | {OURS: "true"})
+        spec.update(_spec(settings, spec), Labels=labels | {MANAGED_LABEL: "true"})
 
     update_spec(manager, "/swarm", change)
-    return taking_over.survey(manager, props.get("members", {}), props.get("services"))
+    return taking_over.list_stacks(manager, props.get("members", {}), props.get("services"))
 
 
-def _managing(hosts: Mapping[str, Host]) -> dict[str, dict[str, Any]]:
+def _manager_states(hosts: Mapping[str, Host]) -> dict[str, dict[str, Any]]:
     """The swarm state of each phone that believes to be a manager, by address."""
 
     def ask(host: Host) -> dict[str, Any]:
@@ -318,7 +318,7 @@ def _may_elect(
     if cluster_id(states[address]):
         return False
     others: list[dict[str, str]] = states[address].get("RemoteManagers") or []
-    return not quorum.is_over(
+    return not quorum.is_lost_for_good(
         managers={address, *(other["Addr"].rpartition(":")[0] for other in others)},
         asked=asked.keys(),
         still_in={other for other, state in states.items() if not cluster_id(state)},
@@ -336,7 +336,7 @@ def _initialise(host: Host, address: str, settings: _Settings) -> str:
                 "DefaultAddrPool": [settings["address_pool"]],
                 "SubnetSize": int(settings["address_pool_mask"]),
                 "DataPathPort": int(settings["data_path_port"]),
-                "Spec": {"Labels": {OURS: "true"}, **_spec(settings, {})},
+                "Spec": {"Labels": {MANAGED_LABEL: "true"}, **_spec(settings, {})},
             },
         )
         return cluster_id(swarm_state(client))

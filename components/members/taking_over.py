@@ -31,7 +31,7 @@ def check_made_by_hand(manager: Engine, members: Members) -> None:
     Raises:
         PhoneError: with a line for each node that the file lacks, or whose labels it lacks.
     """
-    if lines := [*_undescribed(manager, members)]:
+    if lines := [*_unconfigured_nodes(manager, members)]:
         start = f"{manager.phone} manages a swarm that cloudlet did not make. To take it over:"
         end = f"Or, to delete that swarm, run `docker swarm leave --force` on {manager.phone}"
         raise PhoneError("\n".join([start, *lines, end]))
@@ -48,7 +48,7 @@ def refuse_worker(phone: Engine) -> None:
         )
 
 
-def _undescribed(manager: Engine, members: Members) -> Iterator[str]:
+def _unconfigured_nodes(manager: Engine, members: Members) -> Iterator[str]:
     names = {member["address"]: name for name, member in members.items()}
     for node in nodes_by_id(manager).values():
         name = names.get(_address(node))
@@ -61,7 +61,7 @@ def _undescribed(manager: Engine, members: Members) -> Iterator[str]:
                 yield f'- write its label {key}: "{labels[key]}" into phones.{name}.labels'
 
 
-def survey(manager: Engine, members: Members, services: list[str] | None) -> list[str]:
+def list_stacks(manager: Engine, members: Members, services: list[str] | None) -> list[str]:
     """Returns the names of the swarm's stacks, and prints what the lab's file does not have.
 
     ``services`` are those of the file; ``None`` if they are not known.

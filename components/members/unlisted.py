@@ -24,26 +24,26 @@ from components.remote.swarm_api import (
     wait_until,
 )
 
-from .leaving import changing, is_reachable
+from .leaving import is_reachable, role_change_lock
 
 # An engine reports a removed manager for some seconds after the list has lost it.
-HEARD_SECONDS = 10.0
+PROPAGATION_SECONDS = 10.0
 # Usually two seconds. At worst, Swarm waits twice for 16 s before the node votes again.
 VOTES_AGAIN_SECONDS = 90.0
 
 
-def end_votes(manager: Engine, hosts: Sequence[Host], swarm_id: str) -> None:
+def evict_raft_members(manager: Engine, hosts: Sequence[Host], swarm_id: str) -> None:
     """Makes the managers forget those that they do not list, which must no longer run.
 
     ``hosts`` are the swarm's managers. The leader stops leading once but stays a manager, so no
     task moves. If this is not possible now, it prints a line and does not fail.
     """
-    if wait_until(lambda: not _unlisted(manager), HEARD_SECONDS):
+    if wait_until(lambda: not _unlisted(manager), PROPAGATION_SECONDS):
         return
-    with changing:
+    with role_change_lock:
         leader_id, name = leader_of(manager)
-        with any_manager(hosts, swarm_id, shun=name) as other:
-            ended = other.phone != name and _hand_over(other, leader_id, name)
+        with any_manager(hosts, swarm_id, ask_last=name) as other:
+            ended = other.phone != name and _transfer_leadership(other, leader_id, name)
         dial.forget(swarm_id)
     if not ended:
         echo(
@@ -52,7 +52,7 @@ def end_votes(manager: Engine, hosts: Sequence[Host], swarm_id: str) -> None:
         )
 
 
-def _hand_over(other: Engine, leader_id: str, name: str) -> bool:
+def _transfer_leadership(other: Engine, leader_id: str, name: str) -> bool:
     """Makes the leader hand over to another manager. Returns whether it did, and votes again.
     ``other`` is the engine of another manager."""
     echo(f"{name} lets another manager lead, because Swarm forgets removed managers only then")

@@ -32,7 +32,7 @@ class CertificateError(Exception):
 
 
 @dataclass(frozen=True, kw_only=True)
-class Served:
+class ServerCertificate:
     """What the proxy gets, as PEM. ``root`` is the certificate that visitors install, and
     ``fingerprint`` its SHA-256; both are empty for an owner's certificate."""
 
@@ -68,7 +68,7 @@ def new_authority(lab: str, suffix: str, now: datetime) -> str:
     return root.public_bytes(_PEM).decode() + _key_text(key)
 
 
-def signed(authority: str, hosts: Sequence[str], now: datetime) -> Served:
+def issue(authority: str, hosts: Sequence[str], now: datetime) -> ServerCertificate:
     """A certificate for ``hosts`` that is valid for at least one more year.
 
     The result depends only on the arguments, and ``now`` counts only as the root's age in years. So
@@ -110,7 +110,7 @@ def signed(authority: str, hosts: Sequence[str], now: datetime) -> Served:
         .add_extension(issuer, critical=False)
         .sign(root_key, hashes.SHA256())
     )
-    return Served(
+    return ServerCertificate(
         chain=certificate.public_bytes(_PEM).decode(),
         key=_key_text(key),
         expires=expires,
@@ -119,7 +119,7 @@ def signed(authority: str, hosts: Sequence[str], now: datetime) -> Served:
     )
 
 
-def given(text: str, hosts: Sequence[str]) -> Served:
+def load_chain(text: str, hosts: Sequence[str]) -> ServerCertificate:
     """An owner's chain of certificates with its key.
 
     Raises:
@@ -136,7 +136,7 @@ def given(text: str, hosts: Sequence[str]) -> Served:
         raise CertificateError(
             f"is for {', '.join(names) or 'no host name'}, but not for {', '.join(missing)}"
         )
-    return Served(
+    return ServerCertificate(
         chain="".join(each.public_bytes(_PEM).decode() for each in chain),
         key=_key_text(key),
         expires=chain[0].not_valid_after_utc,

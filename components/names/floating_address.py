@@ -11,7 +11,7 @@ from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
 
 from components.dynamic import Provider, changed_keys, echo_once, plan_words, repair_hint
 from components.phones import installed
-from components.phones.installed import AMISS, INSTALL_SECONDS
+from components.phones.installed import DRIFT, INSTALL_SECONDS
 from components.project.hints import hint
 from components.remote.ssh import UnreachableError
 
@@ -23,7 +23,7 @@ PROXY = "needs_proxy"
 class FloatingAddressProvider(Provider):
     """The inputs are those of :class:`FloatingAddressArgs`."""
 
-    updates = ("phone", "address", "own_address", "priority", "others", "swarm_id", PROXY, AMISS)
+    updates = ("phone", "address", "own_address", "priority", "others", "swarm_id", PROXY, DRIFT)
 
     def reasons(self, olds: dict[str, Any], news: dict[str, Any]) -> Iterable[str]:
         yield from super().reasons(olds, news)
@@ -31,11 +31,11 @@ class FloatingAddressProvider(Provider):
         if olds.get(PROXY) != news.get(PROXY):
             needs = "needs" if news.get(PROXY) else "no longer needs"
             yield f"floatingAddress: a manager {needs} a running proxy to keep it"
-        if AMISS in olds:
-            yield f"{olds[AMISS]}; {repair_hint()}"
+        if DRIFT in olds:
+            yield f"{olds[DRIFT]}; {repair_hint()}"
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        _hold(props)
+        _install(props)
         return CreateResult(props["phone"]["name"], dict(props))
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
@@ -43,7 +43,7 @@ class FloatingAddressProvider(Provider):
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
         try:
-            _hold(_news)
+            _install(_news)
         except UnreachableError as error:
             if not {*changed_keys(_olds, _news, self.updates)} <= {"others", PROXY}:
                 raise
@@ -85,7 +85,7 @@ class FloatingAddress(Resource, module="cloudlet", name="FloatingAddress"):
         super().__init__(FloatingAddressProvider(), name, props, opts)
 
 
-def _hold(props: dict[str, Any]) -> None:
+def _install(props: dict[str, Any]) -> None:
     installed.run(
         props,
         SCRIPT,

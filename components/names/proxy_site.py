@@ -11,7 +11,7 @@ from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
 
 from components.dynamic import Provider, echo_once, plan_words, repair_hint
 from components.phones import installed
-from components.phones.installed import AMISS, INSTALL_SECONDS
+from components.phones.installed import DRIFT, INSTALL_SECONDS
 from components.project.hints import hint
 from components.remote import shell
 from components.remote.ssh import COMMAND_SECONDS, UnreachableError
@@ -25,7 +25,7 @@ class ProxySiteProvider(Provider):
 
     updates = (
         *("phone", "own_address", "address", "announced", "routes", "caddyfile", "page"),
-        *("chain", "key", "root", "expires", "script", AMISS),
+        *("chain", "key", "root", "expires", "script", DRIFT),
     )
 
     def reasons(self, olds: dict[str, Any], news: dict[str, Any]) -> Iterable[str]:
@@ -36,8 +36,8 @@ class ProxySiteProvider(Provider):
             yield "names: the lab has a new root certificate, which every visitor must install"
         elif olds["expires"] != news["expires"]:
             yield "names: the proxy gets a new certificate"
-        if AMISS in olds:
-            yield f"{olds[AMISS]}; {repair_hint()}"
+        if DRIFT in olds:
+            yield f"{olds[DRIFT]}; {repair_hint()}"
 
     def create(self, props: dict[str, Any]) -> CreateResult:
         outs = dict(props) if _serve(props) else {**props, "script": ""}

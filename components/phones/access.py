@@ -15,7 +15,7 @@ from weakref import WeakKeyDictionary
 from components.project.hints import set_secret
 from components.remote import shell
 from components.remote.ssh import PhoneError, Result, Session
-from components.remote.terminal import answer
+from components.remote.terminal import run_with_password
 
 _PROBE_PASSWORD = f"if {shell.AS_ROOT}true >/dev/null 2>&1; then echo free; else echo asks; fi"
 # Only a real sudo has the option -V.
@@ -98,7 +98,7 @@ def _as_root(session: Session, root: Root, password: str, line: str) -> Result:
             f"{name}: cloudlet needs the phone's password to become root; set it with "
             f"`{set_secret('cloudlet:password')}`"
         )
-    result = answer(session, f"{root.tool} {line}", password)
+    result = run_with_password(session, f"{root.tool} {line}", password)
     if result.status == 0:
         return result
     if _NOT_ALLOWED.search(result.stdout):

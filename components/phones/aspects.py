@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, cast
 
 from . import daemon_json
-from .survey import Docker, Firewall, Survey, WifiStatus
+from .survey import DockerStatus, FirewallStatus, Survey, WifiStatus
 
 PRIORITY = 100
 # clock.sh corrects larger differences. It counts whole seconds, and the answer takes time, too.
@@ -111,7 +111,7 @@ def _daemon(text: str, ours: Mapping[str, Any]) -> Any:
     return {key: current[key] for key in ours if key in current}
 
 
-def _boot(docker: Docker) -> str:
+def _boot(docker: DockerStatus) -> str:
     if not docker.at_boot:
         return "does not start Docker"
     if docker.awaits_wifi is False:
@@ -119,7 +119,7 @@ def _boot(docker: Docker) -> str:
     return "starts Docker"
 
 
-def _docker(docker: Docker) -> str:
+def _docker(docker: DockerStatus) -> str:
     if docker.state == "running" and not docker.user_may_use:
         return "running, but the user may not use it"
     if docker.lost_rules:
@@ -131,7 +131,7 @@ def _docker(docker: Docker) -> str:
     return docker.state
 
 
-def _firewall(firewall: Firewall | None, rules: str) -> str:
+def _firewall(firewall: FirewallStatus | None, rules: str) -> str:
     if firewall is None:
         return "lets swarm in"
     if firewall.now != rules:

@@ -32,7 +32,7 @@ from components.remote.ssh import Host, PhoneError, UnreachableError
 
 from . import access, admission, aspects, daemon_json, docker_config, wifi
 from .admission import Admission, AdmissionProps
-from .survey import Survey, outdated, recent, survey
+from .survey import Survey, cached_survey, invalidate_survey, survey
 from .wifi import Wifi, WifiSettings
 
 # Secret inputs that a repair needs. They are in no output, so that no read writes them to the
@@ -94,7 +94,7 @@ class ConditionProvider(Provider):
         return CreateResult(host.name, _without_secrets(props))
 
     def read(self, id_: str, props: _Outputs) -> ReadResult:
-        now = recent(Host.from_inputs(props["phone"]))
+        now = cached_survey(Host.from_inputs(props["phone"]))
         found = {**_observed(now, props), **_login_drift(props)} if now else {}
         return ReadResult(id_, {**_without_secrets(props), **found})
 
@@ -255,7 +255,7 @@ def _repair(host: Host, props: _Inputs) -> None:
             _REPAIRS[aspect](host, props)
         left = _drift(host, props)
     finally:
-        outdated(host)
+        invalidate_survey(host)
     if left:
         raise PhoneError(f"{host.name} could not be repaired: " + "; ".join(left.values()))
 

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from components.compose.names import BACKUP_LABEL
 from components.config import Backup, Phone
-from components.project.spans import span
+from components.project.spans import format_duration
 
 if TYPE_CHECKING:
     from components.compose import Service, StackSpec
@@ -79,20 +79,20 @@ def volumes_of(service: Service) -> Iterator[str]:
             yield mount.source
 
 
-def kept(report: str) -> set[str]:
+def copied_volumes(report: str) -> set[str]:
     """The volumes of which a phone keeps copies, from what ``read_copies.sh report`` prints."""
     lines = (line.split("\t") for line in report.splitlines())
     return {name for kind, name, *_ in lines if kind == "kept"}
 
 
-def moment(made: str) -> datetime:
+def parse_time(made: str) -> datetime:
     """restic's time in UTC, to the second."""
     return datetime.fromisoformat(f"{made[:19]}+00:00")
 
 
 def age(made: str, now: datetime) -> str:
     """How old a copy is; ``made`` is restic's time in UTC."""
-    return span(int((now - moment(made)).total_seconds()))
+    return format_duration(int((now - parse_time(made)).total_seconds()))
 
 
 def _command(service: Service, volume: str, stack: str) -> str:

@@ -12,7 +12,7 @@ from components.dynamic.props import HostProps
 from components.remote.ssh import Host, PhoneError
 
 from . import docker_faults
-from .survey import read_facts, recent
+from .survey import cached_survey, read_facts
 
 # These change all the time, so a refresh keeps the old values: otherwise every plan after it would
 # show changes. `make status` shows the present values.
@@ -37,7 +37,7 @@ class FactsProvider(Provider):
         return CreateResult(host.name, {**props, "facts": _facts(host)})
 
     def read(self, id_: str, props: _Outputs) -> ReadResult:
-        seen = recent(Host.from_inputs(props["phone"]))
+        seen = cached_survey(Host.from_inputs(props["phone"]))
         was = props["facts"]
         reported = dict(seen.facts) if seen else dict[str, str]()
         # Keep the last known value of facts that the phone did not report, as when Docker is off.

@@ -17,7 +17,7 @@ from components.remote.ssh import Host, PhoneError, connect
 # All phones download their packages at the same time, over one wifi.
 INSTALL_SECONDS = 3600.0
 # The output with a sentence about a problem that a refresh found.
-AMISS = "amiss"
+DRIFT = "amiss"
 
 
 def run(props: Mapping[str, Any], script: str, *arguments: str, **options: Any) -> str:
@@ -33,8 +33,8 @@ def read(id_: str, props: dict[str, Any], problem: Callable[[], str]) -> ReadRes
     except PhoneError as error:
         echo_once(str(error))
         return ReadResult(id_, props)
-    known = {key: value for key, value in props.items() if key != AMISS}
-    return ReadResult(id_, {**known, **({AMISS: f"{id_}: {wrong}"} if wrong else {})})
+    known = {key: value for key, value in props.items() if key != DRIFT}
+    return ReadResult(id_, {**known, **({DRIFT: f"{id_}: {wrong}"} if wrong else {})})
 
 
 def uninstall(props: Mapping[str, Any], script: str) -> None:

@@ -50,7 +50,7 @@ class WifiStatus:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Docker:
+class DockerStatus:
     """``state`` is "silent" if the service runs but does not answer.
 
     ``awaits_wifi`` is ``None`` on a phone without wifi. ``containers`` is the number of running
@@ -83,7 +83,7 @@ class LocalNode:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Firewall:
+class FirewallStatus:
     """Which of our rules a blocking firewall has, now and after the next boot.
 
     Each is the number of rules, the address and the data path port: ``3 192.168.8.12 4789``.
@@ -109,10 +109,10 @@ class Survey:
     facts: Mapping[str, str]
     root: bool
     clock_off: float
-    docker: Docker
+    docker: DockerStatus
     swarm: LocalNode
     wifi: WifiStatus | None
-    firewall: Firewall | None
+    firewall: FirewallStatus | None
     free_memory_mb: int | None
     battery_percent: int | None
     battery_celsius: float | None
@@ -167,7 +167,7 @@ def _run_survey(host: Host, patience: float, *parts: str, anew: bool = False) ->
     return printed, asked_at
 
 
-def recent(host: Host) -> Survey | None:
+def cached_survey(host: Host) -> Survey | None:
     """The phone's state, at most some seconds old, for those who only read.
 
     ``None`` if the phone cannot be reached; that is printed once.
@@ -186,11 +186,11 @@ def recent(host: Host) -> Survey | None:
     return once(_key(host), ask, RECENT_SECONDS)
 
 
-def outdated(host: Host) -> None:
-    """Call this after a change of the phone: the next :func:`recent` reads it again."""
-    from components.dynamic.memo import forget  # noqa: PLC0415
+def invalidate_survey(host: Host) -> None:
+    """Call this after a change of the phone: the next :func:`cached_survey` reads it again."""
+    from components.dynamic.memo import invalidate  # noqa: PLC0415
 
-    forget(_key(host))
+    invalidate(_key(host))
 
 
 def parse(text: str, *, asked_at: float, answered_at: float) -> Survey:
@@ -225,10 +225,10 @@ def _clock_offset(clock: float, earliest: float, latest: float) -> float:
     return min(clock - earliest, 0.0) or max(clock - latest, 0.0)
 
 
-def _docker(reported: Mapping[str, str]) -> Docker:
+def _docker(reported: Mapping[str, str]) -> DockerStatus:
     state = reported.get("docker", "missing")
     awaits = reported.get("docker_awaits_wifi")
-    return Docker(
+    return DockerStatus(
         state=state if state in ("running", "stopped", "silent") else "missing",
         at_boot=reported.get("docker_at_boot") == "yes",
         awaits_wifi=None if awaits is None else awaits == "yes",
@@ -252,10 +252,10 @@ def _wifi(reported: Mapping[str, str]) -> WifiStatus | None:
     )
 
 
-def _firewall(reported: Mapping[str, str]) -> Firewall | None:
+def _firewall(reported: Mapping[str, str]) -> FirewallStatus | None:
     if reported.get("firewall") != "drops":
         return None
-    return Firewall(
+    return FirewallStatus(
         now=reported.get("firewall_lets_in", ""),
         at_boot=reported.get("firewall_at_boot", ""),
         passes_containers=reported.get("containers_get_out") != "no",

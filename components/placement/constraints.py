@@ -46,7 +46,7 @@ def candidates(placement: Placement, nodes: Iterable[Node]) -> list[Node] | None
     return found
 
 
-def meant(constraint: str, nodes: Iterable[Node]) -> str:
+def suggest_constraint(constraint: str, nodes: Iterable[Node]) -> str:
     """The constraint that somebody probably meant by one with a name that no phone knows, or with a
     value that no phone has; empty if none. ``constraint`` may also be just a name."""
     key, sign, wanted = _parts(constraint)

@@ -14,7 +14,7 @@ from components.compose.names import (
     PHONE_LABEL,
 )
 
-from .constraints import NODE_LABEL, Node, candidates, meant
+from .constraints import NODE_LABEL, Node, candidates, suggest_constraint
 from .groups import groups, meets
 from .pipeline import Ingress, is_single_task, mounts_volume, needs_guard, tasks_overlap
 
@@ -32,14 +32,14 @@ def warnings(spec: StackSpec, ingress: Ingress, nodes: Sequence[Node]) -> list[s
     few = {
         spec.services[name].placement.constraints: line
         for name, needed in spec.phones_needed.items()
-        if (line := _too_few(spec.services[name], needed, nodes))
+        if (line := _too_few_phones(spec.services[name], needed, nodes))
     }
     return [
         *_misses_floating_address(spec, ingress),
         *(f"stacks.{spec.name}: {line}" for line in few.values()),
-        *_nowhere(spec, nodes, reported=few),
+        *_unschedulable(spec, nodes, reported=few),
         *_without_effect(spec, nodes),
-        *_crowded(spec, nodes),
+        *_too_many_replicas(spec, nodes),
         *_concurrent_writers(spec),
         *_unpinned_data(spec, nodes),
         *_duplicate_host_ports(spec),
@@ -110,7 +110,7 @@ def _conflicting_constraints(stacks: Iterable[StackSpec], nodes: Sequence[Node])
     """A line for each group whose services can all run, but not on the same phone."""
     for group in groups(stacks):
         each_runs = all(any(meets(node, own) for node in nodes) for own in group.services.values())
-        if each_runs and all(map(group.obstacle, nodes)):
+        if each_runs and all(map(group.unmet_constraint, nodes)):
             needs = "; ".join(
                 f"{name} needs {', '.join(own)}" for name, own in group.services.items() if own
             )
@@ -140,7 +140,7 @@ def _unpinned_data(stack: StackSpec, nodes: Sequence[Node]) -> Iterator[str]:
             )
 
 
-def _nowhere(
+def _unschedulable(
     spec: StackSpec, nodes: Sequence[Node], *, reported: Container[tuple[str, ...]]
 ) -> Iterator[str]:
     """A line for each service that no phone may run. Constraints in ``reported`` have a warning of
@@ -152,7 +152,8 @@ def _nowhere(
             remedy = "write availability: active for at least one phone"
             if constraints:
                 remedy = (
-                    _meant(constraints, nodes) or "change the constraints or the phones' labels"
+                    _did_you_mean(constraints, nodes)
+                    or "change the constraints or the phones' labels"
                 )
             yield (
                 f"stacks.{spec.name}: services.{service.name}: no phone meets the service's "
@@ -161,7 +162,7 @@ def _nowhere(
             )
 
 
-def _crowded(spec: StackSpec, nodes: Iterable[Node]) -> Iterator[str]:
+def _too_many_replicas(spec: StackSpec, nodes: Iterable[Node]) -> Iterator[str]:
     """A line for each service with more tasks than its phones may run. A drained phone counts,
     because it comes back."""
     all_nodes = [replace(node, availability="active") for node in nodes]
@@ -182,20 +183,20 @@ def _without_effect(spec: StackSpec, nodes: Sequence[Node]) -> Iterator[str]:
     for service in spec.services.values():
         excluded = [each for each in service.placement.constraints if "!=" in each]
         for word in (*excluded, *service.placement.spread):
-            if hint := _meant([word], nodes):
+            if hint := _did_you_mean([word], nodes):
                 yield (
                     f"stacks.{spec.name}: services.{service.name}: {word} has no effect, because "
                     f"no phone has this label or value; {hint}"
                 )
 
 
-def _meant(constraints: Iterable[str], nodes: Sequence[Node]) -> str:
+def _did_you_mean(constraints: Iterable[str], nodes: Sequence[Node]) -> str:
     """Asks about the first constraint that looks misspelt; empty if none does."""
-    near = next(filter(None, (meant(each, nodes) for each in constraints)), "")
+    near = next(filter(None, (suggest_constraint(each, nodes) for each in constraints)), "")
     return near and f"did you mean {near}?"
 
 
-def _too_few(service: Service, needed: int, nodes: Iterable[Node]) -> str:
+def _too_few_phones(service: Service, needed: int, nodes: Iterable[Node]) -> str:
     """What to do if fewer phones than ``needed`` meet the constraints; empty if enough do. A
     drained phone counts, because it comes back."""
     all_nodes = [replace(node, availability="active") for node in nodes]
@@ -219,5 +220,5 @@ def _too_few(service: Service, needed: int, nodes: Iterable[Node]) -> str:
     remedy = f"{remedy} {missing} more phone{'s' if missing > 1 else ''}"
     return (
         f"services.{service.name}: needs {needed} phones{what}, but the lab has "
-        f"{len(found) or 'none'}{names}; {_meant(constraints, all_nodes) or remedy}"
+        f"{len(found) or 'none'}{names}; {_did_you_mean(constraints, all_nodes) or remedy}"
     )

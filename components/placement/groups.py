@@ -31,7 +31,7 @@ class Group:
     def users(self) -> str:
         return ", ".join(sorted(self.services))
 
-    def obstacle(self, node: Node) -> str:
+    def unmet_constraint(self, node: Node) -> str:
         """The constraint that keeps a service off this phone, in words; empty if none does."""
         for service, constraints in sorted(self.services.items()):
             for constraint in constraints:

@@ -16,7 +16,7 @@ from .ssh import Host, Session
 IDLE_SECONDS = 20.0
 PING_SECONDS = 3.0
 # sshd allows ten sessions for each login (MaxSessions).
-MOST_USERS = 5
+MAX_USERS = 5
 
 
 @dataclass(kw_only=True, eq=False)
@@ -37,7 +37,7 @@ class Login:
 
     def can_serve(self, host: Host, *, for_docker: bool) -> bool:
         return (
-            self.users < MOST_USERS
+            self.users < MAX_USERS
             and not self.lost
             and host.host_key in ("", self.session.host_key)
             and (self.may_use_docker or not for_docker)
@@ -69,10 +69,10 @@ def get(host: Host, password: str | None = None, *, for_docker: bool = False) ->
     """A login for one more user, who must :func:`leave` it; raises the errors of
     :func:`ssh.connect`. Who asks while another one logs in waits for that login."""
     while True:
-        login = _shared(host, for_docker=for_docker)
+        login = _reusable(host, for_docker=for_docker)
         if login is not None:
             return login
-        key = (_place(host), password)
+        key = (_pool_key(host), password)
         with _book:
             coming = _coming.get(key)
             mine = None if coming else _coming.setdefault(key, Future())
@@ -106,7 +106,7 @@ def _log_in(host: Host, password: str | None) -> Login:
         session = opened.enter_context(ssh.connect(host, password))
         login = Login(session=session, closing=opened.pop_all())
     with _book:
-        logins = _open.setdefault(_place(host), [])
+        logins = _open.setdefault(_pool_key(host), [])
         idle = [each for each in logins if each.users == 0]
         logins[:] = [*(each for each in logins if each not in idle), login]
     for each in idle:
@@ -114,11 +114,11 @@ def _log_in(host: Host, password: str | None) -> Login:
     return login
 
 
-def _shared(host: Host, *, for_docker: bool) -> Login | None:
+def _reusable(host: Host, *, for_docker: bool) -> Login | None:
     """The newest login that still works and has room for one more; closes those that are over."""
     while True:
         with _book:
-            logins = _open.get(_place(host), [])
+            logins = _open.get(_pool_key(host), [])
             over = [login for login in logins if login.is_over()]
             logins[:] = [login for login in logins if login not in over]
             fitting = (
@@ -135,6 +135,6 @@ def _shared(host: Host, *, for_docker: bool) -> Login | None:
         leave(found)
 
 
-def _place(host: Host) -> Host:
+def _pool_key(host: Host) -> Host:
     """The first contact with a phone does not know its host key, and the next resources do."""
     return host.with_host_key("")

@@ -19,18 +19,18 @@ if TYPE_CHECKING:
 # The address where a manager listens for the others.
 LISTEN = "0.0.0.0:2377"
 # When a second manager joins the only one, there is no leader for part of a second.
-ELECTION_LOOK_SECONDS = 0.1
+ELECTION_POLL_SECONDS = 0.1
 # Do not try a silent phone again during this time, because each try takes long.
 AVOID_SECONDS = 30.0
 
 # What this process found out; the resources of one run share it. Until when a phone is taken to be
 # silent and why, by host and port; by swarm, the name of the manager that answered last, and until
 # when its managers, which had no leader for long, are not waited for again.
-_silent: dict[tuple[str, int], tuple[float, str]] = {}
-_last: dict[str, str] = {}
-_lost: dict[str, float] = {}
+_unreachable: dict[tuple[str, int], tuple[float, str]] = {}
+_last_manager: dict[str, str] = {}
+_leaderless_until: dict[str, float] = {}
 # The newest list of managers to ask: see :func:`set_known_managers`.
-_also: list[Mapping[str, Any]] = []
+_known_managers: list[Mapping[str, Any]] = []
 
 
 class NoManagerError(PhoneError):
@@ -63,45 +63,50 @@ def hosts_of(props: Mapping[str, Any]) -> list[Host]:
     """
     given: list[Mapping[str, Any]] = props["managers"]
     names = {manager["name"] for manager in given}
-    newer = [manager for manager in _also if manager["name"] not in names]
+    newer = [manager for manager in _known_managers if manager["name"] not in names]
     return [Host.from_inputs(manager) for manager in (*given, *newer)]
 
 
 def set_known_managers(recorded: Sequence[Mapping[str, Any]]) -> None:
     """Tells all resources of this run the managers from the lab's record."""
-    _also[:] = recorded
+    _known_managers[:] = recorded
 
 
 @contextmanager
-def any_manager(hosts: Sequence[Host], swarm_id: str, *, shun: str = "") -> Generator[Engine]:
+def any_manager(hosts: Sequence[Host], swarm_id: str, *, ask_last: str = "") -> Generator[Engine]:
     """The engine of one of ``hosts`` that manages the swarm ``swarm_id``.
 
-    It asks the manager that answered last first, and the phone ``shun`` last, because that one is
-    about to become a worker. If the managers have no leader, it waits: after a restart they elect
-    one within seconds. It skips silent phones for a while.
+    It asks the manager that answered last first, and the phone ``ask_last`` last, because that one
+    is about to become a worker. If the managers have no leader, it waits: after a restart they
+    elect one within seconds. It skips silent phones for a while.
 
     Raises:
         NoManagerError: none does; the message has each one's reason, and what to do about it.
     """
     started = time.monotonic()
-    deadline = started + (ELECTION_SECONDS if started >= _lost.get(swarm_id, 0.0) else 0.0)
+    deadline = started + (
+        ELECTION_SECONDS if started >= _leaderless_until.get(swarm_id, 0.0) else 0.0
+    )
     while True:
-        reasons = {host.name: _silence(host) for host in hosts}
-        last = _last.get(swarm_id)
+        reasons = {host.name: _recent_failure(host) for host in hosts}
+        last = _last_manager.get(swarm_id)
         asked = [host for host in hosts if not reasons[host.name]] or list(hosts)
-        for host in sorted(asked, key=lambda host: (host.name == shun, host.name != last)):
+        for host in sorted(asked, key=lambda host: (host.name == ask_last, host.name != last)):
             opened = engine(host)
             try:
                 client = opened.__enter__()
             except PhoneError as error:
                 reasons[host.name] = str(error)
                 if isinstance(error, UnreachableError):
-                    _silent[host.host, host.port] = time.monotonic() + AVOID_SECONDS, str(error)
+                    _unreachable[host.host, host.port] = (
+                        time.monotonic() + AVOID_SECONDS,
+                        str(error),
+                    )
                 continue
             try:
                 reason = _not_manager(client, swarm_id)
                 if reason is None:
-                    _last[swarm_id] = host.name
+                    _last_manager[swarm_id] = host.name
                     yield client
                     return
                 reasons[host.name] = f"{host.name}: {reason}"
@@ -110,14 +115,14 @@ def any_manager(hosts: Sequence[Host], swarm_id: str, *, shun: str = "") -> Gene
         leaderless = any(reason.endswith(LEADERLESS) for reason in reasons.values())
         if time.monotonic() >= deadline or not leaderless:
             if leaderless:
-                _lost[swarm_id] = time.monotonic() + AVOID_SECONDS
+                _leaderless_until[swarm_id] = time.monotonic() + AVOID_SECONDS
             raise NoManagerError(no_answer(filter(None, reasons.values()), leaderless=leaderless))
-        time.sleep(ELECTION_LOOK_SECONDS)
+        time.sleep(ELECTION_POLL_SECONDS)
 
 
-def _silence(host: Host) -> str:
+def _recent_failure(host: Host) -> str:
     """Why the phone did not answer a moment ago; empty if it did."""
-    until, reason = _silent.get((host.host, host.port), (0.0, ""))
+    until, reason = _unreachable.get((host.host, host.port), (0.0, ""))
     return reason if time.monotonic() < until else ""
 
 
@@ -178,7 +183,7 @@ def leader_of(manager: Engine) -> tuple[str, str]:
     return "", ""
 
 
-def managers_seen(client: Engine) -> dict[str, str]:
+def manager_reachability(client: Engine) -> dict[str, str]:
     """How the managers see each other: ``reachable``, ``unreachable`` or ``unknown``, by name."""
     return {
         name_of(node): node["ManagerStatus"]["Reachability"]

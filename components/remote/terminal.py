@@ -14,7 +14,7 @@ _PROMPT = re.compile(rb"(?i)password[^\r\n]*:\s*\Z")
 TERMINAL_SECONDS = 30.0
 
 
-def answer(
+def run_with_password(
     session: Session, command: str, secret: str, seconds: float = TERMINAL_SECONDS
 ) -> Result:
     """Runs ``command`` on a terminal, and types ``secret`` if the command asks for it.

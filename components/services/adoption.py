@@ -46,7 +46,7 @@ def network_spec(network: Network, conceal: Conceal) -> Spec:
     }
 
 
-def fits(kind: str, item: Spec, wanted: Spec) -> bool:
+def can_adopt(kind: str, item: Spec, wanted: Spec) -> bool:
     """Whether the stack can use an object of the swarm in place of a new one."""
     found: Spec = item.get("Spec") or item
     labels: dict[str, str] = found.get("Labels") or {}

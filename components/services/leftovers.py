@@ -57,8 +57,8 @@ def clear(manager: Engine, kind: str, name: str, stack: str) -> None:
     for item in manager.get(f"/{kind}", filters={"name": [name]}):
         if _name(item) != name or _labels(item).get(NAMESPACE_LABEL) != stack:
             continue
-        free = kind == "networks" and _free(item["Id"], manager)
-        if not wait_until(partial(deleted, manager, kind, item), FREE_SECONDS if free else 0):
+        free = kind == "networks" and _stop_network_users(item["Id"], manager)
+        if not wait_until(partial(try_delete, manager, kind, item), FREE_SECONDS if free else 0):
             raise PhoneError(_in_use(kind, name, item, stack, manager))
 
 
@@ -70,7 +70,7 @@ def _recommend(manager: Engine, access: dict[str, Any]) -> None:
         dial.recommend(access["swarm_id"], [*places.values()], places[manager.phone])
 
 
-def _free(network: str, manager: Engine) -> bool:
+def _stop_network_users(network: str, manager: Engine) -> bool:
     """Stops the network's services, if a killed `up` started all of them early."""
     users = _services_in(network, manager)
     if not all(EARLY_LABEL in _labels(service) for service in users):
@@ -82,7 +82,7 @@ def _free(network: str, manager: Engine) -> bool:
     return True
 
 
-def deleted(manager: Engine, kind: str, item: dict[str, Any]) -> bool:
+def try_delete(manager: Engine, kind: str, item: dict[str, Any]) -> bool:
     """Deletes an object; false while it is in use."""
     docker_id = item.get("ID") or item["Id"]
     try:

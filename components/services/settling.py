@@ -16,7 +16,7 @@ from components.remote.swarm_api import name_of, wait_until
 from components.services.convergence import judge
 
 SETTLE_SECONDS = 60.0
-LOOKS = 2
+POLLS = 2
 
 # Services and phones that this process waited for in vain. It does not wait for them again.
 _given_up: set[str] = set()
@@ -38,13 +38,15 @@ def await_tasks(manager: Engine) -> None:
             services = manager.get("/services", status=True)
             if not services:
                 return True
-            missing = (_unheard(manager) | lacking(services, manager.get("/tasks"))) - _given_up
+            missing = (
+                _unknown_nodes(manager) | services_lacking_tasks(services, manager.get("/tasks"))
+            ) - _given_up
         except NoLeaderError:
             calm = 0
             return False
         calm = 0 if missing else calm + 1
         # At the first look, Swarm may not have started to move the tasks yet.
-        return calm == LOOKS
+        return calm == POLLS
 
     try:
         if not wait_until(settled, SETTLE_SECONDS, every=0.5) and missing:
@@ -57,7 +59,7 @@ def await_tasks(manager: Engine) -> None:
         return
 
 
-def _unheard(manager: Engine) -> set[str]:
+def _unknown_nodes(manager: Engine) -> set[str]:
     """The phones that a new leader has not heard from yet.
 
     Swarm gives them no task, so a service seems to find no phone. It also lists their tasks as
@@ -67,7 +69,7 @@ def _unheard(manager: Engine) -> set[str]:
     return {name_of(node) for node in nodes if node["Status"]["State"] == "unknown"}
 
 
-def lacking(
+def services_lacking_tasks(
     services: Collection[Mapping[str, Any]], tasks: Sequence[Mapping[str, Any]]
 ) -> set[str]:
     """Names of the services that lack tasks and can still get them.

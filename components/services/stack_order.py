@@ -12,7 +12,7 @@ from components.compose.spelling import misspelt
 
 from .other_stacks import explain_not_found, find_service, without_replacement
 
-Thing = tuple[str, str]
+ObjectKey = tuple[str, str]
 """A kind (networks, secrets or configs) and the name by which compose files call one."""
 
 
@@ -30,7 +30,7 @@ class Plan:
     """
 
     order: tuple[str, ...] = ()
-    makers: Mapping[Thing, str] = field(default_factory=dict[Thing, str])
+    makers: Mapping[ObjectKey, str] = field(default_factory=dict[ObjectKey, str])
     offers: Mapping[str, tuple[str, ...]] = field(default_factory=dict[str, tuple[str, ...]])
     awaited: Mapping[tuple[str, str], tuple[str, ...]] = field(
         default_factory=dict[tuple[str, str], tuple[str, ...]]
@@ -47,23 +47,25 @@ def arrange(stacks: Mapping[str, StackSpec]) -> Plan:
     Raises:
         CircleError: the text names the stacks and the things.
     """
-    makers = {thing: name for name, spec in stacks.items() for thing in _things(spec, own=True)}
+    makers = {
+        thing: name for name, spec in stacks.items() for thing in _object_keys(spec, own=True)
+    }
     offers: dict[str, tuple[str, ...]] = {}
     for kind, thing in makers:
         offers[kind] = (*offers.get(kind, ()), thing)
     makers = {
         thing: makers[thing]
         for name, spec in stacks.items()
-        for thing in _things(spec, own=False)
+        for thing in _object_keys(spec, own=False)
         if makers.get(thing, name) != name
     }
     needs: dict[str, list[str]] = {
-        name: [makers[thing] for thing in _things(spec, own=False) if thing in makers]
+        name: [makers[thing] for thing in _object_keys(spec, own=False) if thing in makers]
         for name, spec in stacks.items()
     }
     for name in stacks:
-        if circle := _way(needs, name, name):
-            raise CircleError(_in_words(circle, stacks, makers))
+        if circle := _dependency_path(needs, name, name):
+            raise CircleError(_describe_cycle(circle, stacks, makers))
     awaited: dict[tuple[str, str], tuple[str, ...]] = {}
     lacking = without_replacement(stacks)
     warnings = [*lacking.values()]
@@ -77,7 +79,7 @@ def arrange(stacks: Mapping[str, StackSpec]) -> Plan:
                 )
             continue
         other, full = found
-        if _way(needs, other, name):
+        if _dependency_path(needs, other, name):
             warnings.append(
                 f"stacks.{name}: services.{service}.depends_on: cloudlet does not wait for "
                 f"{wanted}, because the stack {other} needs the stack {name} first"
@@ -110,7 +112,7 @@ def objects_by_kind(spec: StackSpec) -> dict[str, Mapping[str, Network | Content
     return {"networks": spec.networks, "secrets": spec.secrets, "configs": spec.configs}
 
 
-def _things(spec: StackSpec, *, own: bool) -> Iterator[Thing]:
+def _object_keys(spec: StackSpec, *, own: bool) -> Iterator[ObjectKey]:
     """The objects that the stack makes (``own``), or those that it uses from others."""
     for kind, items in objects_by_kind(spec).items():
         for item in items.values():
@@ -125,7 +127,7 @@ def _dependencies(stacks: Mapping[str, StackSpec]) -> Iterator[tuple[str, str, s
                 yield name, service.name, wanted
 
 
-def _way(needs: Mapping[str, list[str]], start: str, end: str) -> list[str]:
+def _dependency_path(needs: Mapping[str, list[str]], start: str, end: str) -> list[str]:
     """A chain of stacks from ``start`` to ``end`` in which each one needs the next; empty if there
     is none."""
     ways = [[start]]
@@ -156,12 +158,12 @@ def topological_order(needs: Mapping[str, Iterable[str]]) -> Iterator[str]:
         yield from visit(name)
 
 
-def _in_words(
-    circle: list[str], stacks: Mapping[str, StackSpec], makers: Mapping[Thing, str]
+def _describe_cycle(
+    circle: list[str], stacks: Mapping[str, StackSpec], makers: Mapping[ObjectKey, str]
 ) -> str:
     links: list[str] = []
     for user, maker in pairwise(circle):
-        used = _things(stacks[user], own=False)
+        used = _object_keys(stacks[user], own=False)
         kind, name = next(thing for thing in used if makers.get(thing) == maker)
         links.append(f"{user} uses the {kind.removesuffix('s')} {name} of {maker}")
     return (

@@ -17,7 +17,7 @@ from pulumi.output import Unknown
 from components.compose import Placement
 from components.compose.phones_needed import SAME_WORD_SIZE
 from components.dynamic import Provider, echo_once
-from components.images.architecture import doubts, misfits, mixed_word_sizes
+from components.images.architecture import compatibility_warning, incompatibility, mixed_word_sizes
 from components.placement.constraints import Node
 from components.remote.ssh import PhoneError
 
@@ -79,11 +79,11 @@ class Compatibility(Resource, module="cloudlet", name="Compatibility"):
 def problems(props: _Props) -> list[str]:
     """A line for each service whose image has no build for one of its phones, or whose phones
     cannot share its data. Unknown values are skipped."""
-    return [*_mixed(props)] + [
+    return [*_word_size_problems(props)] + [
         f"{service.place}: {reason}"
-        for service in _known(props)
+        for service in _known_services(props)
         if (
-            reason := misfits(
+            reason := incompatibility(
                 service.image,
                 service.platforms,
                 service.placement,
@@ -98,8 +98,12 @@ def warnings(props: _Props) -> list[str]:
     """A line for each service whose image may not run on some of its phones."""
     return [
         f"{service.place}: {reason}"
-        for service in _known(props)
-        if (reason := doubts(service.image, service.platforms, service.placement, service.nodes))
+        for service in _known_services(props)
+        if (
+            reason := compatibility_warning(
+                service.image, service.platforms, service.placement, service.nodes
+            )
+        )
     ]
 
 
@@ -129,7 +133,7 @@ def _nodes(props: _Props) -> list[Node]:
     ]
 
 
-def _mixed(props: _Props) -> Iterator[str]:
+def _word_size_problems(props: _Props) -> Iterator[str]:
     """This needs no image, so it also works before an image is built."""
     for name, service in _services(props).items():
         if service.get("same_word_size"):
@@ -138,7 +142,7 @@ def _mixed(props: _Props) -> Iterator[str]:
                 yield f"stacks.{props['stack']}: services.{name}: {SAME_WORD_SIZE}: {reason}"
 
 
-def _known(props: _Props) -> Iterator[_Service]:
+def _known_services(props: _Props) -> Iterator[_Service]:
     for name, service in _services(props).items():
         platforms = service.get("platforms")
         if isinstance(platforms, Unknown) or not platforms:

@@ -28,9 +28,9 @@ from .shared_object import ObjectProps, delete_unused
 # A hidden input: whether this is a preview.
 _PREVIEW = "__preview"
 # The label of a network that this module made.
-_MARK = "cloudlet.external"
+_CREATED_LABEL = "cloudlet.external"
 # Every Docker has these networks, and Swarm has one of the same name for services.
-DOCKERS_OWN = ("bridge", "host")
+PREDEFINED_NETWORKS = ("bridge", "host")
 
 
 class _Inputs(ObjectProps):
@@ -52,9 +52,11 @@ class ExternalProvider(Provider):
 
     def check(self, _olds: dict[str, Any], news: _Inputs) -> CheckResult:
         name, kind = news["object"], news["kind"]
-        is_there = _olds or news.get("maker") or (kind == "networks" and name in DOCKERS_OWN)
+        is_there = (
+            _olds or news.get("maker") or (kind == "networks" and name in PREDEFINED_NETWORKS)
+        )
         if news.get(_PREVIEW) is True and not is_there:
-            once(("missing", kind, name), lambda: echo(_missing(news)), RUN_SECONDS)
+            once(("missing", kind, name), lambda: echo(_missing_notice(news)), RUN_SECONDS)
         return CheckResult(dict(news), [])
 
     def diff(self, _id: str, _olds: _Outputs, _news: _Inputs) -> DiffResult:
@@ -70,10 +72,10 @@ class ExternalProvider(Provider):
 
     def create(self, props: _Inputs) -> CreateResult:
         name = props.get("made_name") or props["object"]
-        return CreateResult(name, _found(props))
+        return CreateResult(name, _resolve(props))
 
     def update(self, _id: str, _olds: _Outputs, _news: _Inputs) -> UpdateResult:
-        return UpdateResult(_found(_news))
+        return UpdateResult(_resolve(_news))
 
     def read(self, id_: str, props: _Outputs) -> ReadResult:
         try:
@@ -94,7 +96,7 @@ class ExternalProvider(Provider):
 
 
 @dataclass(frozen=True, kw_only=True)
-class Made:
+class ManagedObject:
     """An object that another stack of the lab makes: Docker's id and its name in the swarm."""
 
     stack: str
@@ -120,7 +122,7 @@ class External(Resource, module="cloudlet", name="External"):
         object_name: str,
         key: str,
         access: Access,
-        made: Made | None = None,
+        made: ManagedObject | None = None,
         meant: str = "",
         opts: pulumi.ResourceOptions | None = None,
     ) -> None:
@@ -144,16 +146,20 @@ class External(Resource, module="cloudlet", name="External"):
         )
 
 
-def _found(props: _Inputs) -> dict[str, Any]:
+def _resolve(props: _Inputs) -> dict[str, Any]:
     kept = {key: value for key, value in props.items() if key != _PREVIEW}
     if props.get("maker"):
         return {**kept, "docker_id": props.get("made")}
     kind, name = props["kind"], props["object"]
     with manager_of(props) as manager:
         found = look_up(manager, kind, name)
-        meant = "" if found else props.get("meant") or closest_name(name, _names(manager, kind))
-        if found is None and kind == "networks" and name not in DOCKERS_OWN and not meant:
-            found = _make(manager, name)
+        meant = (
+            ""
+            if found
+            else props.get("meant") or closest_name(name, _existing_objects(manager, kind))
+        )
+        if found is None and kind == "networks" and name not in PREDEFINED_NETWORKS and not meant:
+            found = _create_network(manager, name)
     if found is None:
         one = kind.removesuffix("s")
         raise PhoneError(
@@ -167,16 +173,17 @@ def _did_you_mean(meant: str) -> str:
     return f"did you mean {meant}? Then write `name: {meant}` there; otherwise " if meant else ""
 
 
-def _names(manager: Engine, kind: str) -> list[str]:
+def _existing_objects(manager: Engine, kind: str) -> list[str]:
     """What services may use, without what was made here: a slip may be among that."""
     return [
         item.get("Name") or item["Spec"]["Name"]
         for item in manager.get(f"/{kind}")
-        if item.get("Scope", "swarm") == "swarm" and _MARK not in (item.get("Labels") or {})
+        if item.get("Scope", "swarm") == "swarm"
+        and _CREATED_LABEL not in (item.get("Labels") or {})
     ]
 
 
-def _missing(props: _Inputs) -> str:
+def _missing_notice(props: _Inputs) -> str:
     """A line for the plan about an object that no stack of the lab makes."""
     place, kind, name = props["key"], props["kind"].removesuffix("s"), props["object"]
     start = f"{place}: no stack of this lab makes the {kind} {name}; "
@@ -195,10 +202,10 @@ def _knows_managers(props: _Inputs) -> bool:
     return bool(props["managers"]) and not isinstance(props["managers"], Unknown)
 
 
-def _make(manager: Engine, name: str) -> str | None:
+def _create_network(manager: Engine, name: str) -> str | None:
     """Makes a network for services, and for containers that somebody starts by hand. Returns its
     id."""
-    wanted = {"Name": name, "Driver": "overlay", "Attachable": True, "Labels": {_MARK: ""}}
+    wanted = {"Name": name, "Driver": "overlay", "Attachable": True, "Labels": {_CREATED_LABEL: ""}}
     try:
         made: str = manager.post("/networks/create", wanted)["Id"]
     except EngineError as error:
@@ -214,7 +221,7 @@ def _remove_if_made_here(props: _Outputs) -> None:
     try:
         with manager_of(props) as manager:
             path = f"/networks/{props['docker_id']}"
-            if _MARK in (manager.get(path).get("Labels") or {}):
+            if _CREATED_LABEL in (manager.get(path).get("Labels") or {}):
                 manager.delete(path)
     except PhoneError:
         # Somebody still uses the network, or it is already deleted. It contains no data.
@@ -239,8 +246,8 @@ def look_up(manager: Engine, kind: str, name: str) -> str | None:
 
     Docker's filter also finds names that contain this one.
     """
-    if kind == "networks" and name in DOCKERS_OWN:
-        return _own(manager, name)
+    if kind == "networks" and name in PREDEFINED_NETWORKS:
+        return _predefined_network(manager, name)
     for item in manager.get(f"/{kind}", filters={"name": [name]}):
         if (item.get("Name") or item.get("Spec", {}).get("Name")) == name:
             if kind == "networks" and item.get("Scope") != "swarm":
@@ -249,7 +256,7 @@ def look_up(manager: Engine, kind: str, name: str) -> str | None:
     return None
 
 
-def _own(manager: Engine, name: str) -> str | None:
+def _predefined_network(manager: Engine, name: str) -> str | None:
     """Swarm's network for one of Docker's own, which is in no list."""
     try:
         return manager.get(f"/networks/{name}", scope="swarm")["Id"]

@@ -44,7 +44,8 @@ class KeptNetworkProvider(Provider):
             kept = [
                 network["Id"]
                 for network in manager.get("/networks", filters={"name": [wanted["Name"]]})
-                if _is(network, wanted, stack) and _only_others_use(network["Id"], stack, manager)
+                if _is_same_network(network, wanted, stack)
+                and _only_others_use(network["Id"], stack, manager)
             ]
         if kept:
             echo(
@@ -114,7 +115,7 @@ def _only_others_use(network: str, stack: str, manager: Engine) -> bool:
     return bool(users) and not any(user.startswith(f"{stack}_") for user in users)
 
 
-def _is(network: dict[str, Any], wanted: dict[str, Any], stack: str) -> bool:
+def _is_same_network(network: dict[str, Any], wanted: dict[str, Any], stack: str) -> bool:
     """Whether this stack made the network, with the same definition."""
     labels: dict[str, str] = network.get("Labels") or {}
     options: dict[str, str] = network.get("Options") or {}

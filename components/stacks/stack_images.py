@@ -12,9 +12,9 @@ import pulumi
 from components.compose import Build, Service
 from components.compose.image_names import familiar, registry_of
 from components.images import image_lock
-from components.images.architecture import to_build
+from components.images.architecture import platforms_to_build
 from components.images.build_context import Context
-from components.images.build_secrets import held
+from components.images.build_secrets import secrets_in
 from components.images.built_image import BuiltImage, BuiltImageArgs
 from components.images.cached_image import CachedImage
 from components.images.image import Image
@@ -127,7 +127,7 @@ class Images:
             for key, data in content.items()
         }
         hidden = [
-            *held(build.args.values(), self.secret_values),
+            *secrets_in(build.args.values(), self.secret_values),
             *(data.decode(errors="replace") for data in content.values()),
         ]
         return BuiltImage(
@@ -154,7 +154,7 @@ class Images:
     def _platforms(self, service: Service, build: Build) -> pulumi.Input[list[str]]:
         def chosen(nodes: list[dict[str, Any]]) -> list[str]:
             known = [Node(**node) for node in nodes]
-            platforms, idle = to_build(build, service.placement, known)
+            platforms, idle = platforms_to_build(build, service.placement, known)
             if idle:
                 pulumi.warn(
                     f"stacks.{self.stack}: services.{service.name}.build.platforms: no phone of "

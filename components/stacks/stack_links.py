@@ -9,15 +9,15 @@ from typing import Any
 import pulumi
 
 from components.compose import Service, StackSpec
-from components.services.stack_order import Plan, Thing, closest_name, objects_by_kind
+from components.services.stack_order import ObjectKey, Plan, closest_name, objects_by_kind
 from components.swarm import Swarm
 
-from .external import External, Made
+from .external import External, ManagedObject
 from .shared_object import SharedObject
 
 
 @dataclass(frozen=True, kw_only=True)
-class Found:
+class ExternalObject:
     """An object that a stack uses but does not make: Docker's id, its name in the swarm, and its
     resource."""
 
@@ -34,12 +34,12 @@ class StackLinks:
 
     def __init__(self, plan: Plan | None = None) -> None:
         self._plan = plan or Plan()
-        self._made: dict[Thing, tuple[Made, pulumi.Resource]] = {}
+        self._made: dict[ObjectKey, tuple[ManagedObject, pulumi.Resource]] = {}
         self._running: dict[str, pulumi.Resource] = {}
 
     def externals(
         self, name: str, spec: StackSpec, *, parent: pulumi.Resource, swarm: Swarm
-    ) -> dict[tuple[str, str], Found]:
+    ) -> dict[tuple[str, str], ExternalObject]:
         """The objects that the stack uses but does not make, by kind and key in the file."""
         return {
             (kind, key): self._external(
@@ -55,8 +55,8 @@ class StackLinks:
         }
 
     def _external(
-        self, name: str, thing: Thing, *, key: str, parent: pulumi.Resource, swarm: Swarm
-    ) -> Found:
+        self, name: str, thing: ObjectKey, *, key: str, parent: pulumi.Resource, swarm: Swarm
+    ) -> ExternalObject:
         made, shared = self._made.get(thing, (None, None))
         found = External(
             name,
@@ -72,7 +72,7 @@ class StackLinks:
                 deleted_with=swarm.init,
             ),
         )
-        return Found(docker_id=found.docker_id, name=found.id, resource=found)
+        return ExternalObject(docker_id=found.docker_id, name=found.id, resource=found)
 
     def options(self, kind: str, name: str) -> dict[str, Any]:
         """Resource options for an object that a stack makes. ``name`` is its name in the file."""
@@ -106,7 +106,10 @@ class StackLinks:
                     parent=parent, depends_on=[swarm], deleted_with=swarm.init
                 ),
             )
-            self._made[thing] = Made(stack=spec.name, docker_id=docker_id, name=full), shared
+            self._made[thing] = (
+                ManagedObject(stack=spec.name, docker_id=docker_id, name=full),
+                shared,
+            )
             offered.append(shared)
         return offered
 

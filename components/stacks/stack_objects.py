@@ -20,7 +20,7 @@ from .taken_over import either
 from .templated_content import TemplatedContent, TemplatedContentArgs
 
 Kind = Literal["secrets", "configs"]
-Made = dict[tuple[str, str], tuple[pulumi.Input[str], pulumi.Input[str]]]
+CreatedObjects = dict[tuple[str, str], tuple[pulumi.Input[str], pulumi.Input[str]]]
 
 
 class StackObjects:
@@ -44,7 +44,7 @@ class StackObjects:
         self._is_taken_over = is_taken_over
         self.networks: list[pulumi.Input[pulumi.Resource]] = []
         self.contents: list[pulumi.Input[pulumi.Resource]] = []
-        self.made: Made = {}
+        self.made: CreatedObjects = {}
         for key, network in spec.networks.items():
             if not network.external:
                 self.made["networks", key] = self._network(f"{name}-{key}", network)
@@ -64,7 +64,7 @@ class StackObjects:
         opts = self._options(
             "networks", network.name, network.name, ignore_changes=["options", "ipamConfigs"]
         )
-        made, docker_id = self._either(
+        made, docker_id = self._adopt_or_create(
             lambda: self._new_network(f"{name}{network_mark(network)}", network, opts),
             "networks",
             network_spec(network, self._conceal),
@@ -73,7 +73,7 @@ class StackObjects:
         self.networks.append(made)
         return docker_id, network.name
 
-    def _either(
+    def _adopt_or_create(
         self,
         provided: Callable[[], pulumi.CustomResource],
         kind: str,
@@ -133,7 +133,9 @@ class StackObjects:
             "Data": _encoded(content),
             **({"Templating": {"Name": driver}} if driver else {}),
         }
-        made, docker_id = self._either(lambda: make(name, kind, content, opts), kind, spec, opts)
+        made, docker_id = self._adopt_or_create(
+            lambda: make(name, kind, content, opts), kind, spec, opts
+        )
         self.contents.append(made)
         return docker_id, content_name(content)
 

@@ -21,7 +21,7 @@ from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of, wait_until
 from components.services import leftovers
-from components.services.adoption import fits
+from components.services.adoption import can_adopt
 
 from .templated_content import SpecProps, TemplatedContentProvider
 
@@ -47,7 +47,7 @@ class TakenOverProvider(TemplatedContentProvider):
         kind, spec = props["kind"], whole_numbers(props["spec"])
         with manager_of(props) as manager:
             for item in manager.get(f"/{kind}", filters={"name": [props["name"]]}):
-                if fits(kind, item, spec):
+                if can_adopt(kind, item, spec):
                     return CreateResult(_id_of(item), dict(props))
             leftovers.clear(manager, kind, props["name"], spec["Labels"][NAMESPACE_LABEL])
             return CreateResult(_id_of(manager.post(f"/{kind}/create", spec)), dict(props))
@@ -109,6 +109,6 @@ def _id_of(item: Mapping[str, Any]) -> str:
 def _delete(manager: Engine, kind: str, docker_id: str, name: str) -> None:
     # A service that the lab's file does not have may use the object for ever.
     is_needed = kind != "networks" or leftovers.users_of(docker_id, manager)
-    gone = partial(leftovers.deleted, manager, kind, {"Id": docker_id})
+    gone = partial(leftovers.try_delete, manager, kind, {"Id": docker_id})
     if not wait_until(gone, 0 if is_needed else leftovers.FREE_SECONDS):
         echo(f"The {kind.removesuffix('s')} {name} stays in the swarm, because a service uses it")

@@ -11,7 +11,7 @@ from components.placement.constraints import Node
 from components.placement.groups import Group
 from components.project.hints import hint
 
-from .locating import Census, HomeError, choose_hint, locate
+from .locating import HomeError, VolumeScan, choose_hint, locate
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -24,19 +24,19 @@ class Choice:
     found: Mapping[str, Sequence[str]]
 
 
-def choose(groups: Sequence[Group], census: Census) -> list[Choice]:
+def choose(groups: Sequence[Group], scan: VolumeScan) -> list[Choice]:
     """A choice for each group. Raises HomeError with a line for each group that needs the user."""
     choices: list[Choice] = []
     problems: list[str] = []
     taken = Counter[str]()
 
     def freedom(group: Group) -> tuple[bool, int]:
-        return not any(map(census.holders, group.volumes)), len(_fitting(group, census.nodes))
+        return not any(map(scan.holders, group.volumes)), len(_eligible_phones(group, scan.nodes))
 
     for group in sorted(groups, key=freedom):
         try:
-            found = {volume: locate(volume, group, census) for volume in sorted(group.volumes)}
-            home = _with_data(group, found, census) or _best(group, found, census, taken)
+            found = {volume: locate(volume, group, scan) for volume in sorted(group.volumes)}
+            home = _phones_with_data(group, found, scan) or _best_phone(group, found, scan, taken)
         except HomeError as error:
             problems.append(str(error))
         else:
@@ -47,11 +47,11 @@ def choose(groups: Sequence[Group], census: Census) -> list[Choice]:
     return choices
 
 
-def separation(group: Group, phone: str, nodes: Mapping[str, Node]) -> str:
+def separation_problem(group: Group, phone: str, nodes: Mapping[str, Node]) -> str:
     """Why the group's services cannot stay on ``phone``, with the remedy; empty if they can."""
     if phone not in nodes:
         reason = f"the lab's file has no {phone}, so {group.users} would lose the data"
-    elif not (reason := group.obstacle(nodes[phone])):
+    elif not (reason := group.unmet_constraint(nodes[phone])):
         return ""
     if PHONE_LABEL in reason:
         reason += " (with routing: host, a service with ports also needs the first manager)"
@@ -71,7 +71,7 @@ def drain_warning(group: Group, phone: str, nodes: Mapping[str, Node]) -> str:
     )
 
 
-def notes(choice: Choice, census: Census) -> Iterator[str]:
+def notes(choice: Choice, scan: VolumeScan) -> Iterator[str]:
     """What the user must know about a choice."""
     group = choice.group
     if len(choice.home) > 1:
@@ -82,13 +82,13 @@ def notes(choice: Choice, census: Census) -> Iterator[str]:
         )
     elif choice.home:
         (phone,) = choice.home
-        if phone in census.silent:
+        if phone in scan.silent:
             yield f"{phone} has {group.names} and does not answer, so {group.users} must wait"
-        if line := drain_warning(group, phone, census.nodes):
+        if line := drain_warning(group, phone, scan.nodes):
             yield line
     for volume, found in choice.found.items():
         left = [each for each in found if each not in choice.home and len(found) > 1]
-        for other in sorted({*census.others(volume, choice.home), *left}) if found else ():
+        for other in sorted({*scan.others(volume, choice.home), *left}) if found else ():
             yield (
                 f"{other} also has a volume {volume}, but the services use the one on "
                 f"{', '.join(choice.home)}. If {other} has the right data, run "
@@ -96,12 +96,14 @@ def notes(choice: Choice, census: Census) -> Iterator[str]:
             )
 
 
-def _with_data(group: Group, found: Mapping[str, Sequence[str]], census: Census) -> list[str]:
+def _phones_with_data(
+    group: Group, found: Mapping[str, Sequence[str]], scan: VolumeScan
+) -> list[str]:
     """The phones to which data ties the group. An empty volume ties nothing."""
     filled = {
         volume: phones
         for volume, phones in found.items()
-        if any(one in census.silent or not census.holders(volume)[one].is_empty for one in phones)
+        if any(one in scan.silent or not scan.holders(volume)[one].is_empty for one in phones)
     }
     if not filled:
         return []
@@ -110,30 +112,30 @@ def _with_data(group: Group, found: Mapping[str, Sequence[str]], census: Census)
         places = ", ".join(f"{name} is on {phones[0]}" for name, phones in filled.items())
         raise HomeError(
             f"{group.users} must have all volumes on one phone, but {places}. Bring them together "
-            f"with `{_move_hint(group, census.nodes)}`"
+            f"with `{_move_hint(group, scan.nodes)}`"
         )
-    if staying := [phone for phone in common if not separation(group, phone, census.nodes)]:
+    if staying := [phone for phone in common if not separation_problem(group, phone, scan.nodes)]:
         return staying
-    raise HomeError(separation(group, common[0], census.nodes))
+    raise HomeError(separation_problem(group, common[0], scan.nodes))
 
 
-def _best(
-    group: Group, found: Mapping[str, Sequence[str]], census: Census, taken: Mapping[str, int]
+def _best_phone(
+    group: Group, found: Mapping[str, Sequence[str]], scan: VolumeScan, taken: Mapping[str, int]
 ) -> list[str]:
     """The phone with most room, if there is no earlier home. Each group in ``taken`` counts against
     its phone, because its services may not have started yet."""
     for volume, phones in found.items():
         earlier = [
             phone
-            for phone in phones or census.record.homes.get(volume, ())
-            if phone in census.inventories and not separation(group, phone, census.nodes)
+            for phone in phones or scan.record.homes.get(volume, ())
+            if phone in scan.inventories and not separation_problem(group, phone, scan.nodes)
         ]
         if earlier:
             return earlier if phones else earlier[:1]
     free = {
-        phone: census.inventories[phone]
-        for phone in _fitting(group, census.nodes)
-        if phone in census.inventories
+        phone: scan.inventories[phone]
+        for phone in _eligible_phones(group, scan.nodes)
+        if phone in scan.inventories
     }
     most_disk = max([1, *(each.free_disk_mb for each in free.values())])
     most_memory = max([1, *(each.free_memory_mb for each in free.values())])
@@ -146,14 +148,14 @@ def _best(
     return [max(free, key=room)] if free else []
 
 
-def _fitting(group: Group, nodes: Mapping[str, Node]) -> list[str]:
+def _eligible_phones(group: Group, nodes: Mapping[str, Node]) -> list[str]:
     return [
         name
         for name, node in nodes.items()
-        if node.availability == "active" and not group.obstacle(node)
+        if node.availability == "active" and not group.unmet_constraint(node)
     ]
 
 
 def _move_hint(group: Group, nodes: Mapping[str, Node]) -> str:
-    phone = next(iter(_fitting(group, nodes)), "<phone>")
+    phone = next(iter(_eligible_phones(group, nodes)), "<phone>")
     return hint("move", volume=min(group.volumes), phone=phone)

@@ -25,7 +25,7 @@ from .on_phones import FILES
 
 SETUP = "copies_setup.sh"
 # A copy that is due starts at most this many seconds later.
-LONGEST_LOOK = 300
+MAX_POLL_SECONDS = 300
 _SALT = b"cloudlet's key for copies of volumes"
 
 
@@ -128,12 +128,12 @@ def phone_key(password: str, phone: str) -> Ed25519PrivateKey:
     It comes from the password for backups, so that no other secret must be kept. Each phone has its
     own, so that one that left the lab cannot add old data to the copies of the others.
     """
-    seed = hmac.digest(_stretched(password), phone.encode(), "sha256")
+    seed = hmac.digest(_derive_key(password), phone.encode(), "sha256")
     return Ed25519PrivateKey.from_private_bytes(seed)
 
 
 @functools.cache
-def _stretched(password: str) -> bytes:
+def _derive_key(password: str) -> bytes:
     """Slow, so that nobody can guess the password from a public key."""
     return hashlib.scrypt(password.encode(), salt=_SALT, n=1 << 15, r=8, p=1, maxmem=1 << 26)
 
@@ -169,7 +169,7 @@ def _install(props: Mapping[str, Any]) -> None:
         "EVERY": str(every),
         "KEEP": str(int(props["keep"])),
         "COPIES": str(int(props["copies"])),
-        "LOOK": str(max(5, min(every // 10, LONGEST_LOOK))),
+        "LOOK": str(max(5, min(every // 10, MAX_POLL_SECONDS))),
         # We do not know the key of a server that is not a phone of this lab.
         "HOST_KEYS": "accept-new" if by_ssh_away else "yes",
     }

@@ -23,7 +23,7 @@ class HomeError(Exception):
 
 
 @dataclass(frozen=True, kw_only=True)
-class Holding:
+class LocalVolume:
     """A volume on one phone. ``generation`` is 0 if the phone never was its home. ``users`` are the
     services whose tasks run on it."""
 
@@ -36,14 +36,14 @@ class Holding:
 class Inventory:
     """What one phone reports. ``facts`` are for :class:`Node`."""
 
-    volumes: Mapping[str, Holding]
+    volumes: Mapping[str, LocalVolume]
     free_disk_mb: int = 0
     free_memory_mb: int = 0
     facts: Mapping[str, str] = field(default_factory=dict[str, str])
 
 
 @dataclass(frozen=True, kw_only=True)
-class Record:
+class StoredHomes:
     """What the state remembers: ``homes`` and ``generations`` by volume, and the volumes that were
     ``seen`` on each phone when it last answered."""
 
@@ -53,7 +53,7 @@ class Record:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Census:
+class VolumeScan:
     """``nodes`` are the phones of the lab's file. ``inventories`` and ``silent`` also have phones
     that were just taken out of the file. ``replaced`` phones are new machines with an old name."""
 
@@ -61,9 +61,9 @@ class Census:
     inventories: Mapping[str, Inventory]
     silent: Collection[str] = ()
     replaced: Collection[str] = ()
-    record: Record = field(default_factory=Record)
+    record: StoredHomes = field(default_factory=StoredHomes)
 
-    def holders(self, volume: str) -> dict[str, Holding]:
+    def holders(self, volume: str) -> dict[str, LocalVolume]:
         return {
             phone: inventory.volumes[volume]
             for phone, inventory in self.inventories.items()
@@ -78,7 +78,7 @@ class Census:
             if phone not in home and not held.is_empty and not held.users
         ]
 
-    def suspects(self, volume: str) -> list[str]:
+    def unreachable_holders(self, volume: str) -> list[str]:
         """The silent phones that may have the valid data."""
         if volume in self.record.homes:
             return [phone for phone in self.record.homes[volume] if phone in self.silent]
@@ -90,22 +90,22 @@ class Census:
         return max([self.record.generations.get(volume, 0), *held])
 
 
-def locate(volume: str, group: Group, census: Census) -> list[str]:
+def locate(volume: str, group: Group, scan: VolumeScan) -> list[str]:
     """The phones with the valid data: none for a new or lost volume, and several only where an
     older lab has spread the replicas of a service.
 
     Raises:
         HomeError: several phones may have the valid data, or a silent phone may.
     """
-    held = census.holders(volume)
+    held = scan.holders(volume)
     used = [phone for phone, each in held.items() if each.users & group.services.keys()]
-    waited_for = [phone for phone in census.suspects(volume) if phone in census.nodes]
-    newest = census.generation(volume)
-    if volume in census.record.homes and newest == census.record.generations[volume]:
-        found = [phone for phone in census.record.homes[volume] if phone in (*held, *waited_for)]
+    waited_for = [phone for phone in scan.unreachable_holders(volume) if phone in scan.nodes]
+    newest = scan.generation(volume)
+    if volume in scan.record.homes and newest == scan.record.generations[volume]:
+        found = [phone for phone in scan.record.homes[volume] if phone in (*held, *waited_for)]
     elif newest:
         found = [phone for phone, each in held.items() if each.generation == newest]
-    elif not used and (silent := census.suspects(volume) if held else waited_for):
+    elif not used and (silent := scan.unreachable_holders(volume) if held else waited_for):
         raise HomeError(
             f"{volume} may be on {' or '.join(silent)}, which does not answer. Switch the phone "
             f"on. Or, if it does not have the data, choose a phone: `{choose_hint(volume)}`"

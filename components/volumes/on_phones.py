@@ -14,12 +14,12 @@ from components.remote.engine_api import engine
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, connect
 
-from .locating import Census, Holding, Inventory, Record
+from .locating import Inventory, LocalVolume, StoredHomes, VolumeScan
 
 HOME = "volume_home.sh"
 FILES = "volume.sh"
 PARALLEL = 32
-LOOK_SECONDS = 60.0
+QUERY_SECONDS = 60.0
 # Reading or unpacking a large volume on a slow phone.
 FILES_SECONDS = 3600.0
 # Stands between a volume's name and a time in the name of its old data.
@@ -39,7 +39,7 @@ class PhoneProps(TypedDict):
 
 
 class RecordProps(TypedDict, total=False):
-    """The outputs of ``Volumes`` from which :class:`Record` is made."""
+    """The outputs of ``Volumes`` from which :class:`StoredHomes` is made."""
 
     phones: list[PhoneProps]
     homes: dict[str, list[str]]
@@ -57,9 +57,9 @@ def node_of(phone: PhoneProps) -> Node:
     )
 
 
-def take_census(
+def scan_volumes(
     phones: Sequence[PhoneProps], stored: RecordProps
-) -> tuple[Census, dict[str, Host]]:
+) -> tuple[VolumeScan, dict[str, Host]]:
     """Asks ``phones``, and those that only the resource's ``stored`` outputs have. Also returns how
     to reach each one."""
     hosts = {phone["name"]: Host.from_inputs(phone["host"]) for phone in phones}
@@ -73,14 +73,14 @@ def take_census(
     key_file = next(iter(hosts.values())).key_file
     hosts |= {name: replace(gone[name], key_file=key_file) for name in gone if name not in renamed}
     with ThreadPoolExecutor(PARALLEL) as pool:
-        answers = dict(zip(hosts, pool.map(_if_it_answers, hosts.values()), strict=True))
+        answers = dict(zip(hosts, pool.map(_try_inventory, hosts.values()), strict=True))
     inventories = {name: answer for name, answer in answers.items() if answer}
-    census = Census(
+    scan = VolumeScan(
         nodes={phone["name"]: _with_facts(phone, answers[phone["name"]]) for phone in phones},
         inventories=inventories,
         silent=[name for name in hosts if name not in inventories],
         replaced=replaced,
-        record=Record(
+        record=StoredHomes(
             homes={
                 volume: [renamed.get(phone, phone) for phone in home]
                 for volume, home in stored.get("homes", {}).items()
@@ -89,7 +89,7 @@ def take_census(
             seen=stored.get("seen", {}),
         ),
     )
-    return census, hosts
+    return scan, hosts
 
 
 def _with_facts(phone: PhoneProps, answer: Inventory | None) -> Node:
@@ -99,7 +99,7 @@ def _with_facts(phone: PhoneProps, answer: Inventory | None) -> Node:
     return replace(node_of(phone), architecture=facts.get("node.platform.arch", ""), facts=facts)
 
 
-def _if_it_answers(host: Host) -> Inventory | None:
+def _try_inventory(host: Host) -> Inventory | None:
     try:
         return inventory(host)
     except PhoneError:
@@ -116,7 +116,7 @@ def inventory(host: Host) -> Inventory:
     labels: list[str] = info.get("Labels") or []
     return Inventory(
         volumes={
-            name: Holding(
+            name: LocalVolume(
                 generation=int(generation),
                 is_empty=content == "empty",
                 users=frozenset(in_use.get(name, ())),
@@ -176,7 +176,7 @@ def checksum(host: Host, volume: str, *, unpacked: bool = False) -> str:
     return words[1]
 
 
-def run(host: Host, script: str, *arguments: str, seconds: float = LOOK_SECONDS) -> str:
+def run(host: Host, script: str, *arguments: str, seconds: float = QUERY_SECONDS) -> str:
     """What a script prints on the phone."""
     with connect(host) as session:
         return run_script(session, script, *arguments, seconds=seconds)

@@ -8,13 +8,13 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import cached_property
 
-from components.phones.copy_places import READ_SCRIPT, age, kept
+from components.phones.copy_places import READ_SCRIPT, age, copied_volumes
 from components.project.hints import hint
 from components.remote.ssh import Host, PhoneError
 
 from . import on_phones
 from .choosing import Choice
-from .locating import Census, HomeError, choose_hint
+from .locating import HomeError, VolumeScan, choose_hint
 
 COPIES = READ_SCRIPT
 
@@ -31,7 +31,7 @@ class _Copy:
 class Recovery:
     """``has_copies``: the lab makes copies. ``away``: they are outside of the lab."""
 
-    census: Census
+    scan: VolumeScan
     hosts: Mapping[str, Host]
     has_copies: bool
     away: bool
@@ -43,19 +43,19 @@ class Recovery:
             HomeError: the data may still exist, so the volume must not start empty.
             PhoneError: a copy cannot be restored.
         """
-        census = self.census
-        before = census.record.homes.get(volume, ())
+        scan = self.scan
+        before = scan.record.homes.get(volume, ())
         copy = self._newest(volume, is_lost=bool(before or self._gone))
         if copy and any(map(self._is_gone, before or [copy.maker])):
             yield from self._restore(volume, copy, choice)
-        elif silent := " or ".join(census.suspects(volume)):
+        elif silent := " or ".join(scan.unreachable_holders(volume)):
             raise HomeError(
                 f"{volume} {'is' if before else 'may be'} on {silent}, which is not in the lab's "
                 f"file, and there is no copy: {choice.group.users} would lose the data. Put "
                 f"{silent} back into the file, and switch it on. If it is lost for good, "
                 f"`{choose_hint(volume, *choice.home[:1])}` starts with an empty volume"
             )
-        elif others := census.others(volume, ()):
+        elif others := scan.others(volume, ()):
             raise HomeError(
                 f"{volume} is gone from {', '.join(before)}, but {others[0]} has an older one. "
                 f"`{choose_hint(volume, others[0])}` uses it; with a different phone, the volume "
@@ -73,9 +73,9 @@ class Recovery:
                 f"`{hint('restore', file='<file>', volumes=volume)}`"
             )
 
-    def doubts(self, volume: str, choice: Choice) -> Iterator[str]:
+    def stale_data_warnings(self, volume: str, choice: Choice) -> Iterator[str]:
         """Before a volume had a home, Swarm may have moved its service away from a lost phone."""
-        if volume in self.census.record.homes:
+        if volume in self.scan.record.homes:
             return
         for lost in sorted({*self._gone} - {*choice.home}):
             try:
@@ -98,7 +98,7 @@ class Recovery:
             )
         for phone in choice.home:
             host = self.hosts[phone]
-            if phone in self.census.holders(volume) and (
+            if phone in self.scan.holders(volume) and (
                 old := on_phones.retire(host, volume, group.stack)
             ):
                 yield f"{phone} keeps its older {volume} as {old}"
@@ -109,7 +109,7 @@ class Recovery:
                 f"{volume} was on {copy.maker} only. {phone} now has its newest copy, "
                 f"{copy.age} old"
             )
-        if silent := [phone for phone in self.census.silent if phone in self.census.nodes]:
+        if silent := [phone for phone in self.scan.silent if phone in self.scan.nodes]:
             yield (
                 f"warning: {' or '.join(silent)} does not answer, and may have a newer copy. When "
                 f"it is back, `{hint('restore', volumes=volume, phone=copy.maker)}` looks for it"
@@ -120,7 +120,7 @@ class Recovery:
         if not self.has_copies or not self._kept:
             return None
         keepers = [phone for phone, volumes in self._kept.items() if volume in volumes]
-        is_unsure = is_lost and len(self._kept) < len(self.census.nodes)
+        is_unsure = is_lost and len(self._kept) < len(self.scan.nodes)
         if not (keepers or self.away or is_unsure):
             return None
         asked = self.hosts[next(iter(keepers or self._kept))]
@@ -141,9 +141,9 @@ class Recovery:
         """The volumes of which each phone that answers keeps copies."""
 
         def ask(phone: str) -> set[str]:
-            return kept(on_phones.run(self.hosts[phone], COPIES, "report"))
+            return copied_volumes(on_phones.run(self.hosts[phone], COPIES, "report"))
 
-        phones = [phone for phone in self.census.nodes if phone in self.census.inventories]
+        phones = [phone for phone in self.scan.nodes if phone in self.scan.inventories]
         with ThreadPoolExecutor(on_phones.PARALLEL) as pool:
             return dict(zip(phones, pool.map(ask, phones), strict=True))
 
@@ -152,4 +152,4 @@ class Recovery:
         return [*filter(self._is_gone, self.hosts)]
 
     def _is_gone(self, phone: str) -> bool:
-        return phone not in self.census.nodes or phone in self.census.replaced
+        return phone not in self.scan.nodes or phone in self.scan.replaced

@@ -19,7 +19,7 @@ from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import name_of, nodes_by_id
 
 from . import choosing, on_phones
-from .locating import MOVING, UNSETTLED, Census
+from .locating import MOVING, UNSETTLED, VolumeScan
 from .recovery import Recovery
 
 
@@ -51,18 +51,18 @@ class VolumesProvider(Provider):
             for phone in sorted({one for name in group.volumes for one in homes.get(name, ())}):
                 if line := choosing.drain_warning(group, phone, nodes):
                     yield line
-                if line := choosing.separation(group, phone, nodes):
+                if line := choosing.separation_problem(group, phone, nodes):
                     yield f"warning: {line}"
                 if phone not in nodes and news["copies"]:
                     yield f"If {phone} does not answer, `{hint('up')}` restores the newest copies"
 
     def create(self, props: _Inputs) -> CreateResult:
-        census, hosts = on_phones.take_census(props["phones"], {})
-        census = replace(census, silent=[*census.silent, *_leaving(census, hosts)])
-        return CreateResult("volumes", _settle(props, census, hosts))
+        scan, hosts = on_phones.scan_volumes(props["phones"], {})
+        scan = replace(scan, silent=[*scan.silent, *_removed_members(scan, hosts)])
+        return CreateResult("volumes", _assign_homes(props, scan, hosts))
 
     def update(self, _id: str, _olds: _Outputs, _news: _Inputs) -> UpdateResult:
-        return UpdateResult(_settle(_news, *on_phones.take_census(_news["phones"], _olds)))
+        return UpdateResult(_assign_homes(_news, *on_phones.scan_volumes(_news["phones"], _olds)))
 
 
 class Volumes(Resource, module="cloudlet", name="Volumes"):
@@ -103,42 +103,42 @@ class Volumes(Resource, module="cloudlet", name="Volumes"):
         )
 
 
-def _settle(props: _Inputs, census: Census, hosts: Mapping[str, Host]) -> dict[str, Any]:
+def _assign_homes(props: _Inputs, scan: VolumeScan, hosts: Mapping[str, Host]) -> dict[str, Any]:
     """Gives each volume its home, and returns the outputs."""
-    choices = choosing.choose([Group(**each) for each in props["groups"]], census)
-    recovery = Recovery(census=census, hosts=hosts, has_copies=props["copies"], away=props["away"])
-    homes, generations = dict(census.record.homes), dict(census.record.generations)
+    choices = choosing.choose([Group(**each) for each in props["groups"]], scan)
+    recovery = Recovery(scan=scan, hosts=hosts, has_copies=props["copies"], away=props["away"])
+    homes, generations = dict(scan.record.homes), dict(scan.record.generations)
     for choice in choices:
         for volume, found in choice.found.items():
-            for line in (recovery.doubts if found else recovery.fill)(volume, choice):
+            for line in (recovery.stale_data_warnings if found else recovery.fill)(volume, choice):
                 echo_once(line)
             if not choice.home:
                 continue
-            generation = census.generation(volume)
+            generation = scan.generation(volume)
             if not generation or found != choice.home:
                 generation = on_phones.next_generation(generation)
                 for phone in choice.home:
                     on_phones.claim(hosts[phone], volume, generation, choice.group.volumes[volume])
             homes[volume], generations[volume] = list(choice.home), generation
-        for line in choosing.notes(choice, census):
+        for line in choosing.notes(choice, scan):
             echo_once(line)
     seen = {
-        **census.record.seen,
-        **{phone: sorted(each.volumes) for phone, each in census.inventories.items()},
+        **scan.record.seen,
+        **{phone: sorted(each.volumes) for phone, each in scan.inventories.items()},
     }
-    waits_for_a_phone = census.silent and not all(choice.home for choice in choices)
+    waits_for_a_phone = scan.silent and not all(choice.home for choice in choices)
     return {
         **props,
         "homes": homes,
         "generations": generations,
-        "seen": {phone: seen[phone] for phone in census.nodes if phone in seen},
+        "seen": {phone: seen[phone] for phone in scan.nodes if phone in seen},
         **({UNSETTLED: True} if waits_for_a_phone else {}),
     }
 
 
-def _leaving(census: Census, hosts: Mapping[str, Host]) -> list[str]:
+def _removed_members(scan: VolumeScan, hosts: Mapping[str, Host]) -> list[str]:
     """Members that the lab's file does not have. In an older lab, only the swarm knows them."""
-    members = {each.facts.get("node.id"): phone for phone, each in census.inventories.items()}
+    members = {each.facts.get("node.id"): phone for phone, each in scan.inventories.items()}
     for phone in (phone for node_id, phone in members.items() if node_id):
         with suppress(PhoneError), engine(hosts[phone]) as manager:
             return [

@@ -102,9 +102,9 @@ class Swarm:
 
     @contextmanager
     def any_manager(
-        self, hosts: Sequence[Host], swarm_id: str, *, shun: str = ""
+        self, hosts: Sequence[Host], swarm_id: str, *, ask_last: str = ""
     ) -> Generator[Engine]:
-        for host in sorted(hosts, key=lambda host: host.name == shun):
+        for host in sorted(hosts, key=lambda host: host.name == ask_last):
             node = self.nodes.get(self.id_of(host.name))
             if node and node.on and node.role == "manager" and node.swarm == swarm_id:
                 yield Engine(self, host.name)
@@ -119,9 +119,9 @@ class Swarm:
         for module in (membership, swarm_end):
             monkeypatch.setattr(module, "manager_of", self.manager_of)
         monkeypatch.setattr(swarm_end.lab_lock, "hold", lambda _hosts: [])
-        monkeypatch.setattr(membership, "recent", self.recent)
+        monkeypatch.setattr(membership, "cached_survey", self.recent)
         monkeypatch.setattr(membership, "once", lambda _key, make, _seconds: make())
-        monkeypatch.setattr(unlisted, "HEARD_SECONDS", 0.0)
+        monkeypatch.setattr(unlisted, "PROPAGATION_SECONDS", 0.0)
         monkeypatch.setattr(managers.time, "sleep", lambda _seconds: None)
 
     def recent(self, host: Host) -> Any:
@@ -231,5 +231,5 @@ class Engine:
             state["RemoteManagers"] += [{"NodeID": key, "Addr": ""} for key in self._swarm.unlisted]
         if not control or node.swarm == "lost":
             return state
-        labels = {} if node.swarm == "theirs" else {swarm_init.OURS: "true"}
+        labels = {} if node.swarm == "theirs" else {swarm_init.MANAGED_LABEL: "true"}
         return state | {"Cluster": {"ID": node.swarm, "Spec": {"Labels": labels}}}

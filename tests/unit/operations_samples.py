@@ -16,7 +16,7 @@ from cloudlet.operations.nodes import Node
 from cloudlet.operations.pulumi_cli import PulumiStack
 from components import config
 from components.config.lab import Phone
-from components.phones.survey import Docker, LocalNode, Survey, WifiStatus
+from components.phones.survey import DockerStatus, LocalNode, Survey, WifiStatus
 
 
 def phone(name: str, role: Any = "worker") -> Phone:
@@ -61,7 +61,7 @@ def seen(name: str, **changes: Any) -> Survey:
         facts={"memory_mb": "1900", "free_disk_mb": "20000", "architecture": "armv7l"},
         root=True,
         clock_off=0.1,
-        docker=Docker(
+        docker=DockerStatus(
             state="running",
             at_boot=True,
             awaits_wifi=True,

@@ -70,6 +70,8 @@ def task(
     }
 
 
-def swarm(services: Sequence[Answer], tasks: Sequence[Answer], **second: Any) -> running.Running:
+def swarm(
+    services: Sequence[Answer], tasks: Sequence[Answer], **second: Any
+) -> running.SwarmSnapshot:
     """On two phones; ``second`` changes the node of phone-2."""
     return running.parse(services, tasks, [manager("phone-1"), node("phone-2", **second)])

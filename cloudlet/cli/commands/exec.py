@@ -47,4 +47,4 @@ def run(
     # A terminal would change the line ends of a dump that goes into a file.
     terminal = sys.stdin.isatty() and sys.stdout.isatty() and not no_tty
     host, task = task_exec.find(prepare.reach(stack), service, phone)
-    task_exec.become(host, task, cmd, terminal=terminal, user=user)
+    task_exec.exec_in_task(host, task, cmd, terminal=terminal, user=user)

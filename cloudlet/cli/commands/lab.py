@@ -128,7 +128,9 @@ def air(
         if action == "remove":
             field.remove_network(docker, found.container, ssid)
         else:
-            network = field.Network(ssid=ssid, password=password, route=not no_route, signal=signal)
+            network = field.WifiNetwork(
+                ssid=ssid, password=password, route=not no_route, signal=signal
+            )
             field.add_network(docker, found.container, network)
 
 

@@ -30,5 +30,5 @@ def run(service: str, since: str, tail: str, no_follow: bool, timestamps: bool, 
     prepare.load_less()
     from cloudlet.operations.services import logs
 
-    wanted = logs.Wanted(since=since, tail=tail, follow=not no_follow, timestamps=timestamps)
+    wanted = logs.LogOptions(since=since, tail=tail, follow=not no_follow, timestamps=timestamps)
     return logs.show(prepare.reach(stack), service, wanted)

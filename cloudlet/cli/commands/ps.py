@@ -17,7 +17,7 @@ def run(service: str | None, as_json: bool, stack: str) -> None:
     from cloudlet.operations.services import ps, running, service_names
 
     reach = prepare.reach(stack)
-    _, found = running.ask(reach.managers)
+    _, found = running.ask_manager(reach.managers)
     records = ps.records(found, reach.recorded)
     if service:
         chosen = {it.name for it in service_names.services(service, found, reach.recorded)}

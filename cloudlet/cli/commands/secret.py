@@ -8,7 +8,9 @@ from components.project.hints import hint
 
 
 def _complete(context: click.Context, _parameter: click.Parameter, start: str) -> list[str]:
-    return [it for it in lab_secrets.names(daily_options.written(context)) if it.startswith(start)]
+    return [
+        it for it in lab_secrets.names(daily_options.lab_settings(context)) if it.startswith(start)
+    ]
 
 
 _name = click.argument("name", shell_complete=_complete)

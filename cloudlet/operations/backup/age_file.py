@@ -36,7 +36,7 @@ class AgeError(Exception):
     """The passphrase is wrong, or the file is damaged or incomplete."""
 
 
-class Writer:
+class AgeWriter:
     """Encrypts what is written into ``file``. Only :meth:`finish` makes the file complete."""
 
     def __init__(self, file: BinaryIO, passphrase: str) -> None:
@@ -73,8 +73,8 @@ class Writer:
         self._count += 1
 
 
-class Reader(io.RawIOBase):
-    """Decrypts ``file``, which :class:`Writer`, `age` or pyrage encrypted.
+class AgeReader(io.RawIOBase):
+    """Decrypts ``file``, which :class:`AgeWriter`, `age` or pyrage encrypted.
 
     Reading raises AgeError if the file is damaged or incomplete.
     """

@@ -165,7 +165,7 @@ def writing(file: Path, secret: str) -> Generator[Writer]:
         part.unlink(missing_ok=True)
         part.touch(mode=0o600, exist_ok=False)
         with part.open("wb") as raw:
-            encrypted = age_file.Writer(raw, secret)
+            encrypted = age_file.AgeWriter(raw, secret)
             with (
                 gzip.GzipFile("", "wb", _COMPRESSION, encrypted) as packed,
                 tarfile.open(fileobj=packed, mode="w|") as tar,
@@ -224,7 +224,7 @@ def _members(file: Path, secret: Callable[[], str]) -> Iterator[tuple[str, Itera
             if raw.read(len(age_file.MAGIC)) != age_file.MAGIC:
                 raise OperationError(f"{file} is not a backup: it is not encrypted with age")
             raw.seek(0)
-            plain = io.BufferedReader(age_file.Reader(raw, secret()))
+            plain = io.BufferedReader(age_file.AgeReader(raw, secret()))
             with (
                 gzip.GzipFile(fileobj=plain) as packed,
                 tarfile.open(fileobj=packed, mode="r|") as tar,

@@ -40,7 +40,7 @@ ENGINE_SECONDS = 600.0
 
 
 @dataclass(frozen=True, kw_only=True)
-class Found:
+class LabBeforeRestore:
     """The lab before the restore.
 
     ``shown`` are the host keys of the phones that answer, ``new_keys`` those that the backup does
@@ -74,9 +74,11 @@ def restore(
     _restore_file(stack, backup, echo)
     lab = open_lab(stack)
     keys = state_edits.host_keys(backup.state)
-    lab = replace(lab, hosts={name: _known(host, keys) for name, host in lab.hosts.items()})
+    lab = replace(
+        lab, hosts={name: _with_backup_host_key(host, keys) for name, host in lab.hosts.items()}
+    )
     target = lab.host(backup.phone)
-    found = look(lab, backup)
+    found = inspect_lab(lab, backup)
     if found.alive and found.known:
         if not wanted:
             raise OperationError(
@@ -108,7 +110,7 @@ def restore(
             stack.set(f'cloudlet:phones["{name}"].hostKey', key)
     stack.replace_state(state)
     echo(f"restored Pulumi's state of {backup.day}")
-    _let_in(lab, found, echo)
+    _install_keys(lab, found, echo)
     if not found.alive:
         hosts = {
             name: host.with_host_key(found.new_keys.get(name, host.host_key))
@@ -130,14 +132,14 @@ def restore(
     )
 
 
-def look(lab: Lab, backup: Backup) -> Found:
+def inspect_lab(lab: Lab, backup: Backup) -> LabBeforeRestore:
     """Reads the present lab; changes nothing.
 
     Raises:
         OperationError: there is nothing to restore, or a better way than a backup.
     """
     answers = gather(
-        {name: partial(_shown, host) for name, host in lab.hosts.items()}, LOOK_SECONDS
+        {name: partial(_presented_host_key, host) for name, host in lab.hosts.items()}, LOOK_SECONDS
     )
     shown = {name: key for name, key in answers.items() if not isinstance(key, PhoneError)}
     silent = {
@@ -161,10 +163,10 @@ def look(lab: Lab, backup: Backup) -> Found:
             )
     alive = backup.swarm_id in swarms.values()
     known = len(lab.stack.export()["deployment"].get("resources") or ())
-    return Found(shown=shown, new_keys=new_keys, silent=silent, alive=alive, known=known)
+    return LabBeforeRestore(shown=shown, new_keys=new_keys, silent=silent, alive=alive, known=known)
 
 
-def question(backup: Backup, found: Found) -> str:
+def question(backup: Backup, found: LabBeforeRestore) -> str:
     """What the restore will do, for the user to confirm."""
     lines = [f"This restores the lab {backup.stack} as it was on {backup.day}:"]
     if found.alive:
@@ -198,12 +200,12 @@ def _restore_file(stack: PulumiStack, backup: Backup, echo: Callable[[str], None
         echo(f"{stack.file.name} has changed since {backup.day}, so it was not restored")
 
 
-def _known(host: Host, keys: Mapping[str, str]) -> Host:
+def _with_backup_host_key(host: Host, keys: Mapping[str, str]) -> Host:
     """The phone with its host key from the backup; a newer key may belong to another phone."""
     return host.with_host_key(keys.get(host.name, host.host_key))
 
 
-def _shown(host: Host) -> str:
+def _presented_host_key(host: Host) -> str:
     """The host key that the phone shows; empty if none is recorded and the phone does not accept
     our key."""
     try:
@@ -228,7 +230,7 @@ def _swarm_of(host: Host) -> str:
     return cluster_id(state) or LEADERLESS
 
 
-def _let_in(lab: Lab, found: Found, echo: Callable[[str], None]) -> None:
+def _install_keys(lab: Lab, found: LabBeforeRestore, echo: Callable[[str], None]) -> None:
     """Installs our key on every replaced phone that answers.
 
     A refresh tries to log in to all managers. After some failed logins, sshd refuses every login
@@ -257,8 +259,8 @@ def _prepare(lab: Lab, host: Host, echo: Callable[[str], None]) -> None:
 def _restore_swarm(lab: Lab, host: Host, backup: Backup, echo: Callable[[str], None]) -> None:
     _prepare(lab, host, echo)
     echo(f"restoring the swarm of {backup.day} on {host.name}")
-    swarm_folder.put(host, backup.swarm)
-    swarm_id = sole_manager.take_over(lab, host)
+    swarm_folder.upload(host, backup.swarm)
+    swarm_id = sole_manager.force_new_cluster(lab, host)
     echo(f"{host.name} leads the swarm {swarm_id} alone")
 
 

@@ -10,10 +10,10 @@ from typing import Any
 
 from cloudlet.operations.errors import OperationError
 from components.compose.image_names import familiar, registry_of
-from components.images.architecture import is_described, named
+from components.images.architecture import is_described, platform_name
 from components.images.image_lock import Locked
 from components.images.media_types import INDEXES
-from components.images.upstream import HUB, RefusedError, Upstream, parsed, places
+from components.images.upstream import HUB, RefusedError, Upstream, endpoints, parsed
 
 
 def resolve(image: str, mirror: str | None = None, login: tuple[str, str] | None = None) -> Locked:
@@ -26,7 +26,7 @@ def resolve(image: str, mirror: str | None = None, login: tuple[str, str] | None
     """
     name, _, tag = familiar(image).rpartition(":")
     reasons: list[str] = []
-    for base, repository in places(name, mirror, HUB):
+    for base, repository in endpoints(name, mirror, HUB):
         try:
             own = base == HUB or registry_of(image)
             return _locked(Upstream(base, repository, login if own else None), tag)
@@ -47,5 +47,5 @@ def _locked(upstream: Upstream, tag: str) -> Locked:
         builds = [parsed(upstream.get(f"blobs/{manifest['config']['digest']}")[1])]
     else:
         raise RefusedError("answers with an old kind of manifest, which Docker no longer uses")
-    platforms = {named(build) for build in builds if is_described(build)}
+    platforms = {platform_name(build) for build in builds if is_described(build)}
     return Locked(digest=digest, platforms=tuple(sorted(platforms)))

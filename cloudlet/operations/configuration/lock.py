@@ -21,7 +21,7 @@ from components.images.registry_login import login_for
 from .image_tags import resolve
 
 # Registries allow a client only so many requests at a time.
-AT_ONCE = 8
+PARALLEL = 8
 _SHORT = len("sha256:") + 12
 _IN_EVERY_ENTRY = b"digest: sha256:"
 
@@ -108,7 +108,7 @@ def _resolved(images: list[str], lab: Lab) -> dict[str, Locked]:
         except OperationError as error:
             problems.append(str(error))
 
-    with ThreadPoolExecutor(max_workers=AT_ONCE) as pool:
+    with ThreadPoolExecutor(max_workers=PARALLEL) as pool:
         list(pool.map(ask, images))
     if problems:
         raise OperationError("\n".join(sorted(problems)))

@@ -32,11 +32,11 @@ def warnings(stack: PulumiStack) -> list[str]:
         reach = open_reach(stack)
         if not reach.recorded.stacks:
             return []
-        _, found = running.ask(reach.managers, SECONDS)
+        _, found = running.ask_manager(reach.managers, SECONDS)
         if not any(service_problems.of_services(found, reach.recorded)):
             return []
         # Only the phones know the errors, and a lab that is well need not wait for them.
-        failures = task_reports.failures(task_reports.look(reach.hosts, found))
+        failures = task_reports.failures(task_reports.collect(reach.hosts, found))
         lines = [it.message for it in service_problems.of_services(found, reach.recorded, failures)]
     except OperationError as error:
         lines = [f"cloudlet cannot check the services: {error}"]

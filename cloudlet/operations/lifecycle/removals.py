@@ -11,13 +11,16 @@ State = Mapping[str, Any]
 _VOLUMES_STAY = "Volumes stay on the phones, with their data."
 
 
-def of_down(lab: str, state: State) -> str:
+def removed_by_down(lab: str, state: State) -> str:
     """What `down` removes; empty if the lab has no phone."""
-    phones = state_edits.names(state, "Phone")
+    phones = state_edits.component_names(state, "Phone")
     if not phones:
         return ""
     return _listed(
-        f"This removes the whole lab {lab}:", state, phones, state_edits.names(state, "Stack")
+        f"This removes the whole lab {lab}:",
+        state,
+        phones,
+        state_edits.component_names(state, "Stack"),
     )
 
 
@@ -25,18 +28,21 @@ def may_remove(state: State, *, phones: Collection[str], stacks: Collection[str]
     """Whether the state has more than these phones and stacks of the lab's file. Only a plan knows
     whether they go, because a program may add its own."""
     return bool(
-        {*state_edits.names(state, "Phone")} - {*phones}
-        or {*state_edits.names(state, "Stack")} - {*stacks}
+        {*state_edits.component_names(state, "Phone")} - {*phones}
+        or {*state_edits.component_names(state, "Stack")} - {*stacks}
     )
 
 
-def of_up(lab: str, state: State, plan: Mapping[str, Any]) -> str:
+def removed_by_up(lab: str, state: State, plan: Mapping[str, Any]) -> str:
     """The phones and stacks that ``plan`` removes; empty if it removes none. ``plan`` is the output
     of `pulumi preview --json`."""
     steps: list[dict[str, Any]] = plan.get("steps") or []
     deleted = [step["oldState"] for step in steps if step["op"] == "delete"]
     going = {"deployment": {"resources": deleted}}
-    phones, stacks = state_edits.names(going, "Phone"), state_edits.names(going, "Stack")
+    phones, stacks = (
+        state_edits.component_names(going, "Phone"),
+        state_edits.component_names(going, "Stack"),
+    )
     if not phones and not stacks:
         return ""
     return _listed(f"This removes from the lab {lab}:", state, phones, stacks)
@@ -47,7 +53,7 @@ def _listed(headline: str, state: State, phones: Sequence[str], stacks: Sequence
     for stack in stacks:
         services = sorted(
             rollout["id"]
-            for rollout in state_edits.of(state, "Rollout")
+            for rollout in state_edits.resources_of_type(state, "Rollout")
             if rollout["parent"].endswith(f"::{stack}")
         )
         lines.append(f"- the stack {stack}" + (f": {', '.join(services)}" if services else ""))
@@ -56,7 +62,7 @@ def _listed(headline: str, state: State, phones: Sequence[str], stacks: Sequence
     # The state has the setting that counts, not the lab's file.
     cleaned = sorted(
         contact["id"]
-        for contact in state_edits.of(state, "Contact")
+        for contact in state_edits.resources_of_type(state, "Contact")
         if contact["id"] in phones and "volumes" in contact["outputs"]["cleanup"]
     )
     if cleaned:

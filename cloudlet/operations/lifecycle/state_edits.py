@@ -27,15 +27,15 @@ _LOST_VOLUMES = "cloudlet:LostVolumes"
 def take_over(state: Mapping[str, Any], phone: str, host_key: str) -> dict[str, Any]:
     """The exported state after another machine, with ``host_key``, has become ``phone``."""
     old = host_keys(state).get(phone, "")
-    without = copy.deepcopy(forget(state, phone))
-    for resource in of(without, "Volumes"):
+    without = copy.deepcopy(remove_phone(state, phone))
+    for resource in resources_of_type(without, "Volumes"):
         resource["outputs"][UNSETTLED] = True
     if not old or old == host_key:
         return without
     return _with_lost_volumes(renew_key(without, old, host_key), phone)
 
 
-def forget(state: Mapping[str, Any], phone: str) -> dict[str, Any]:
+def remove_phone(state: Mapping[str, Any], phone: str) -> dict[str, Any]:
     """The exported state without the phone's resources, its membership, its copies of volumes, and
     the lab's registry if it was on this phone."""
     deployment = state["deployment"]
@@ -76,9 +76,9 @@ def with_images_to_check(state: Mapping[str, Any]) -> dict[str, Any]:
 def as_restored(state: Mapping[str, Any]) -> dict[str, Any]:
     """The exported state with which the next `up` or `down` accepts the lab's later changes."""
     changed = copy.deepcopy(dict(state))
-    for resource in of(changed, "RollCall"):
+    for resource in resources_of_type(changed, "RollCall"):
         resource["inputs"][revisions.REVISION] = revisions.RESTORED
-    for resource in of(changed, "SwarmEnd"):
+    for resource in resources_of_type(changed, "SwarmEnd"):
         for part in ("inputs", "outputs"):
             resource.get(part, {}).pop(revisions.LINEAGE, None)
     return changed
@@ -92,7 +92,7 @@ def emptied(state: Mapping[str, Any]) -> dict[str, Any]:
     }
 
 
-def names(state: Mapping[str, Any], noun: str) -> list[str]:
+def component_names(state: Mapping[str, Any], noun: str) -> list[str]:
     """The names of our components of one type: ``Phone`` or ``Stack``."""
     resources: list[dict[str, Any]] = state["deployment"].get("resources") or []
     return sorted(name_of(each) for each in resources if each["type"] == f"cloudlet:index:{noun}")
@@ -123,7 +123,7 @@ def host_keys(state: Mapping[str, Any]) -> dict[str, str]:
     return {}
 
 
-def of(state: Mapping[str, Any], noun: str) -> list[dict[str, Any]]:
+def resources_of_type(state: Mapping[str, Any], noun: str) -> list[dict[str, Any]]:
     """Our dynamic resources of one type, such as ``Volumes``."""
     resources: list[dict[str, Any]] = state["deployment"].get("resources") or []
     return [resource for resource in resources if resource["type"].endswith(f"/cloudlet:{noun}")]
@@ -152,7 +152,11 @@ def end_move(
 
 
 def _of_volumes(state: Mapping[str, Any]) -> list[dict[str, Any]]:
-    return [each["outputs"] for noun in ("Volumes", "VolumeLabels") for each in of(state, noun)]
+    return [
+        each["outputs"]
+        for noun in ("Volumes", "VolumeLabels")
+        for each in resources_of_type(state, noun)
+    ]
 
 
 def _is_of(resource: Mapping[str, Any], phone: str) -> bool:

@@ -31,7 +31,7 @@ def refuse_old(state: Mapping[str, Any]) -> None:
     `pulumi destroy` checks this, too, but only after it has removed some things.
     """
     backend = pulumi_environment(here())["PULUMI_BACKEND_URL"]
-    for inputs in (each["inputs"] for each in state_edits.of(state, "RollCall")):
+    for inputs in (each["inputs"] for each in state_edits.resources_of_type(state, "RollCall")):
         if isinstance(inputs.get(REVISION), dict):
             stamps = lab_lock.hold(keepers(inputs, among=inputs["phones"]), backend)
             lab_lock.refuse_old_state(Revision.from_inputs(inputs[REVISION]).unknown(stamps))

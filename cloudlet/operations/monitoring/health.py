@@ -13,7 +13,7 @@ from cloudlet.operations.parallel import in_background
 from cloudlet.operations.problems import Problem
 from cloudlet.operations.recorded import Recorded, not_up
 from cloudlet.operations.services import running
-from cloudlet.operations.services.running import Running
+from cloudlet.operations.services.running import SwarmSnapshot
 from cloudlet.operations.volumes import copies
 from components.project.hints import hint
 from components.remote.ssh import PhoneError
@@ -33,10 +33,10 @@ class Seen:
     lab: Lab
     recorded: Recorded
     sight: status.Sight
-    running: Running | None
+    running: SwarmSnapshot | None
     reports: Mapping[str, TaskReport | PhoneError]
     pages: Mapping[str, str]
-    copied: Sequence[copies.Copied]
+    copied: Sequence[copies.LastCopy]
 
     @property
     def answered(self) -> dict[str, TaskReport]:
@@ -46,8 +46,8 @@ class Seen:
 def look(lab: Lab, recorded: Recorded) -> Seen:
     """Asks phones, managers and pages at the same time."""
     swarm = in_background(partial(_swarm, lab))
-    pages = in_background(partial(page_problems.look, lab))
-    kept = in_background(lambda: copies.look(lab) if lab.configured.backup else {})
+    pages = in_background(partial(page_problems.probe_pages, lab))
+    kept = in_background(lambda: copies.collect_reports(lab) if lab.configured.backup else {})
     sight = status.look(list(lab.hosts.values()), lab.managers)
     found, reports = swarm()
     return Seen(
@@ -61,12 +61,12 @@ def look(lab: Lab, recorded: Recorded) -> Seen:
     )
 
 
-def _swarm(lab: Lab) -> tuple[Running | None, Mapping[str, TaskReport | PhoneError]]:
+def _swarm(lab: Lab) -> tuple[SwarmSnapshot | None, Mapping[str, TaskReport | PhoneError]]:
     try:
-        _, found = running.ask(lab.managers, status.SECONDS)
+        _, found = running.ask_manager(lab.managers, status.SECONDS)
     except OperationError:
         return None, {}
-    return found, task_reports.look(lab.hosts, found)
+    return found, task_reports.collect(lab.hosts, found)
 
 
 def _phones(seen: Seen) -> Iterable[Problem]:
@@ -83,11 +83,11 @@ def _services(seen: Seen) -> Iterator[Problem]:
         yield from service_problems.of_services(seen.running, seen.recorded, failures)
 
 
-def _names(seen: Seen) -> Iterable[Problem]:
+def _dns(seen: Seen) -> Iterable[Problem]:
     """A service whose phones are silent has no name either, but a restart would not help."""
     found = seen.running or running.NOTHING
     silent = {name for name, it in seen.sight.phones.items() if isinstance(it, PhoneError)}
-    for problem in task_reports.lost_names(found, seen.answered):
+    for problem in task_reports.unresolved_services(found, seen.answered):
         if {*map(found.phone_of, found.of(problem.subject))} - silent:
             yield problem
 
@@ -126,7 +126,7 @@ def _unchecked(seen: Seen) -> Iterator[Problem]:
 CHECKS: Sequence[Callable[[Seen], Iterable[Problem]]] = (
     _phones,
     _services,
-    _names,
+    _dns,
     _pages,
     _copies,
     _certificate,
@@ -144,5 +144,5 @@ def notes(seen: Seen) -> list[str]:
     limits = seen.lab.configured.battery
     return [
         *status.batteries(limits.ceiling, seen.sight, untried=limits.untried_switches),
-        *copies.losses(seen.copied, time.time()),
+        *copies.shrink_warnings(seen.copied, time.time()),
     ]

@@ -8,7 +8,7 @@ from datetime import datetime
 from pathlib import Path
 
 from cloudlet.operations.nodes import Node
-from cloudlet.operations.services.running import NOTHING, Running, Service, Task
+from cloudlet.operations.services.running import NOTHING, SwarmService, SwarmSnapshot, Task
 from components.config.lab import Phone
 from components.phones.survey import Survey
 from components.project.html_page import render
@@ -20,7 +20,7 @@ _TEMPLATE = Path(__file__).with_name("page.html.jinja")
 
 
 @dataclass(frozen=True, kw_only=True)
-class Lab:
+class PageData:
     """The data of the page. ``pages`` are addresses by title, from the program's outputs.
 
     ``running`` is ``None`` if no manager answers. ``headline``, ``problems`` and ``notes`` are
@@ -30,7 +30,7 @@ class Lab:
     name: str
     phones: Mapping[str, Phone]
     sight: Sight
-    running: Running | None
+    running: SwarmSnapshot | None
     pages: Mapping[str, str]
     notes: Iterable[str]
     at: datetime
@@ -51,7 +51,7 @@ class _Card:
     tasks: Mapping[str, Sequence[Task]]
 
 
-def html(lab: Lab, reload_seconds: int = 30) -> str:
+def html(lab: PageData, reload_seconds: int = 30) -> str:
     """The whole page. The browser reloads it regularly."""
     running = lab.running or NOTHING
     cards = [_card(lab, name, running) for name in lab.phones]
@@ -67,7 +67,7 @@ def html(lab: Lab, reload_seconds: int = 30) -> str:
     )
 
 
-def _card(lab: Lab, name: str, running: Running) -> _Card:
+def _card(lab: PageData, name: str, running: SwarmSnapshot) -> _Card:
     seen = lab.sight.phones[name]
     node = node_of(name, seen, lab.sight.nodes or ())
     mark, state = _mark(lab, seen, node)
@@ -76,7 +76,7 @@ def _card(lab: Lab, name: str, running: Running) -> _Card:
     return _Card(name=name, mark=mark, state=state, node=node, survey=survey, tasks=tasks)
 
 
-def _mark(lab: Lab, seen: Survey | PhoneError, node: Node | None) -> tuple[str, str]:
+def _mark(lab: PageData, seen: Survey | PhoneError, node: Node | None) -> tuple[str, str]:
     """Whether a phone is good, warn or bad, and the reason in words."""
     if isinstance(seen, PhoneError):
         return "bad", "no answer"
@@ -95,7 +95,7 @@ def _mark(lab: Lab, seen: Survey | PhoneError, node: Node | None) -> tuple[str, 
     return "good", "well" if node is None else node.state
 
 
-def _places(service: Service, running: Running, cards: Sequence[_Card]) -> list[str]:
+def _places(service: SwarmService, running: SwarmSnapshot, cards: Sequence[_Card]) -> list[str]:
     """The phones with a task of the service."""
     nodes = {task.node for task in running.tasks if task.service == service.name and task.node}
     known = {card.node.id: card.name for card in cards if card.node and card.node.id in nodes}

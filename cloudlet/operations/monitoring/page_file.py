@@ -24,7 +24,7 @@ def write(file: Path, seen: health.Seen, problems: Sequence[Problem]) -> None:
         host for host in lab.managers if not isinstance(sight.phones[host.name], PhoneError)
     ]
     text = page.html(
-        page.Lab(
+        page.PageData(
             name=lab.stack.name,
             phones=lab.configured.phones,
             sight=sight,

@@ -15,7 +15,7 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import Lab
 from cloudlet.operations.parallel import first_answer, gather
 from cloudlet.operations.problems import Problem
-from cloudlet.operations.services.running import Running
+from cloudlet.operations.services.running import SwarmSnapshot
 from components.project.hints import hint
 from components.remote import logins
 from components.remote.reasons import reason
@@ -27,7 +27,7 @@ from .https_status import address_to_ask
 SECONDS = 5.0
 
 
-def look(lab: Lab) -> dict[str, str]:
+def probe_pages(lab: Lab) -> dict[str, str]:
     """By title, the reason why a page does not answer, or an empty text."""
     jobs = {title: partial(_fault, lab, address) for title, address in lab.pages.items()}
     answers = gather(jobs, 3 * SECONDS)
@@ -35,9 +35,9 @@ def look(lab: Lab) -> dict[str, str]:
 
 
 def of_pages(
-    pages: Mapping[str, str], faults: Mapping[str, str], running: Running
+    pages: Mapping[str, str], faults: Mapping[str, str], running: SwarmSnapshot
 ) -> Iterator[Problem]:
-    """``faults`` are from :func:`look`."""
+    """``faults`` are from :func:`probe_pages`."""
     services = {title: service.name for service in running.services for title in service.pages}
     for title, fault in faults.items():
         if fault:

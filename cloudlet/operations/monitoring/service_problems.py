@@ -7,12 +7,12 @@ from dataclasses import dataclass
 
 from cloudlet.operations.problems import Problem
 from cloudlet.operations.recorded import Recorded
-from cloudlet.operations.services.running import Running, Service
+from cloudlet.operations.services.running import SwarmService, SwarmSnapshot
 from components.project.hints import hint
 
 
 @dataclass(frozen=True, kw_only=True)
-class Failure:
+class TaskFailure:
     """A task that failed ``ago`` seconds ago, at the time ``at``, by its phone's clock."""
 
     service_id: str
@@ -23,7 +23,7 @@ class Failure:
 
 
 def of_services(
-    running: Running, recorded: Recorded, failures: Sequence[Failure] = ()
+    running: SwarmSnapshot, recorded: Recorded, failures: Sequence[TaskFailure] = ()
 ) -> Iterator[Problem]:
     """One problem at most for each service."""
     for name in missing(running, recorded):
@@ -37,12 +37,14 @@ def of_services(
             yield Problem(kind=found[0], subject=service.name, message=f"{service.name} {found[1]}")
 
 
-def missing(running: Running, recorded: Recorded) -> list[str]:
+def missing(running: SwarmSnapshot, recorded: Recorded) -> list[str]:
     """The services of the last `up` that the swarm lacks."""
     return sorted(recorded.stacks.keys() - {service.name for service in running.services})
 
 
-def of_stacks(stacks: Collection[str], running: Running, recorded: Recorded) -> Iterator[Problem]:
+def of_stacks(
+    stacks: Collection[str], running: SwarmSnapshot, recorded: Recorded
+) -> Iterator[Problem]:
     """The ``stacks`` of the lab's file that no `up` has reached yet."""
     known = {*recorded.stacks.values(), *(service.stack for service in running.services)}
     for name in sorted(set(stacks) - known):
@@ -50,7 +52,7 @@ def of_stacks(stacks: Collection[str], running: Running, recorded: Recorded) -> 
         yield Problem(kind="stack-missing", subject=name, message=text)
 
 
-def keeps_restarting(failures: Sequence[Failure], tasks: int) -> bool:
+def keeps_restarting(failures: Sequence[TaskFailure], tasks: int) -> bool:
     """Whether the next failure is to be expected; ``failures`` are in their order.
 
     Many services fail a few times while their database starts. Such a service is well when it has
@@ -64,7 +66,7 @@ def keeps_restarting(failures: Sequence[Failure], tasks: int) -> bool:
 
 
 def _fault(
-    service: Service, running: Running, replicas: int, failures: Sequence[Failure]
+    service: SwarmService, running: SwarmSnapshot, replicas: int, failures: Sequence[TaskFailure]
 ) -> tuple[str, str] | None:
     logs = f"`{hint('logs', service=service.name)}` shows what it prints"
     if not service.given_up and not service.ended and keeps_restarting(failures, service.wanted):

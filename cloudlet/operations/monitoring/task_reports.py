@@ -13,13 +13,13 @@ from functools import partial
 
 from cloudlet.operations.parallel import gather
 from cloudlet.operations.problems import Problem
-from cloudlet.operations.services.running import Running, Task, seconds_of
+from cloudlet.operations.services.running import SwarmSnapshot, Task, seconds_of
 from components.project.hints import hint
 from components.remote import logins
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError
 
-from .service_problems import Failure
+from .service_problems import TaskFailure
 
 SCRIPT = "tasks.sh"
 SECONDS = 30.0
@@ -36,14 +36,16 @@ class TaskReport:
     clock."""
 
     now: float
-    failures: Sequence[Failure]
+    failures: Sequence[TaskFailure]
     found: Mapping[str, set[str]]
 
 
-def look(hosts: Mapping[str, Host], running: Running) -> dict[str, TaskReport | PhoneError]:
+def collect(
+    hosts: Mapping[str, Host], running: SwarmSnapshot
+) -> dict[str, TaskReport | PhoneError]:
     """The report of each phone that is ready in the swarm, or the reason why it gave none."""
     jobs = {
-        node.phone: partial(_ask, hosts[node.phone], questions(running, node.id))
+        node.phone: partial(_ask, hosts[node.phone], dns_queries(running, node.id))
         for node in running.nodes
         if node.phone in hosts and node.state == "ready"
     }
@@ -52,13 +54,13 @@ def look(hosts: Mapping[str, Host], running: Running) -> dict[str, TaskReport | 
     return {name: answers.get(name) or PhoneError(f"{name} {late}") for name in jobs}
 
 
-def failures(reports: Mapping[str, TaskReport | PhoneError]) -> list[Failure]:
+def failures(reports: Mapping[str, TaskReport | PhoneError]) -> list[TaskFailure]:
     """The failed tasks of all phones that gave a report."""
     answered = (report for report in reports.values() if isinstance(report, TaskReport))
     return [failure for report in answered for failure in report.failures]
 
 
-def questions(running: Running, node: str) -> list[str]:
+def dns_queries(running: SwarmSnapshot, node: str) -> list[str]:
     """For the script: ``PID,CONTAINER,NAME`` for each service that a task on the node must find.
 
     Docker keeps one list of names for each network on a phone, so one task can ask for all.
@@ -82,7 +84,7 @@ def _ask(host: Host, asked: Sequence[str]) -> TaskReport:
 def parse(phone: str, text: str) -> TaskReport:
     """The output of ``tasks.sh report``."""
     now = 0.0
-    failed: list[Failure] = []
+    failed: list[TaskFailure] = []
     found: dict[str, set[str]] = {}
     for line in text.splitlines():
         match line.split():
@@ -98,17 +100,19 @@ def parse(phone: str, text: str) -> TaskReport:
     return TaskReport(now=now, failures=recent, found=found)
 
 
-def _failure(phone: str, line: str, now: float) -> Failure:
+def _failure(phone: str, line: str, now: float) -> TaskFailure:
     fields = {
         key: re.sub(r"\\(.)", r"\1", text) or word for key, text, word in _FIELD.findall(line)
     }
     at = seconds_of(fields["time"])
-    return Failure(
+    return TaskFailure(
         service_id=fields["service.id"], phone=phone, at=at, ago=now - at, error=fields["error"]
     )
 
 
-def lost_names(running: Running, reports: Mapping[str, TaskReport]) -> Iterator[Problem]:
+def unresolved_services(
+    running: SwarmSnapshot, reports: Mapping[str, TaskReport]
+) -> Iterator[Problem]:
     """The services that run, but whose name gives no right address on some phone."""
     for service in running.services:
         tasks = running.of(service.name)

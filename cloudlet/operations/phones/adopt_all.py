@@ -32,7 +32,7 @@ from .progress_lines import ProgressLines
 QUIET_SECONDS = 5.0
 # A loose cable comes and goes for ever. It must not keep the other phones, or a script, waiting.
 LONGEST_WAIT_SECONDS = 30.0
-MOST_BATCHES_OF_A_SCRIPT = 3
+MAX_UNATTENDED_BATCHES = 3
 # While cloudlet waits, it retries a silent phone after this time, because the phone may still boot.
 RETRY_SECONDS = 10.0
 # Pulumi needs about a second for each write of the lab's file, so a phone waits for the others.
@@ -64,9 +64,7 @@ def adopt_all(stack: PulumiStack, echo: Callable[[str], None], *, yes: bool) -> 
         )
     run.adopt(batch)
     batches = 1
-    while (sys.stdin.isatty() or batches < MOST_BATCHES_OF_A_SCRIPT) and (
-        batch := run.next_batch()
-    ):
+    while (sys.stdin.isatty() or batches < MAX_UNATTENDED_BATCHES) and (batch := run.next_batch()):
         batches += 1
         run.read_lab()
         run.adopt(batch)
@@ -133,7 +131,10 @@ class _Run:
         load_key(adopt.host_on_cable(lines, "", cables.PHONE).key_file)
         state = self._stack.export()
         # After a first `up` that failed, only the phones' own resources have their keys.
-        contacted = {it["id"]: it["outputs"]["host_key"] for it in state_edits.of(state, "Contact")}
+        contacted = {
+            it["id"]: it["outputs"]["host_key"]
+            for it in state_edits.resources_of_type(state, "Contact")
+        }
         self._keys = contacted | state_edits.host_keys(state) | lines.host_keys
 
     def adopt(self, batch: Sequence[Cable]) -> None:

@@ -15,7 +15,7 @@ LOOK_SECONDS = 3.0
 SILENT_SECONDS = 180.0
 
 
-def waiting(host: Host) -> list[str]:
+def upgradable(host: Host) -> list[str]:
     """The names of the packages that have a newer version, or are half installed.
 
     Raises:

@@ -17,7 +17,7 @@ from components.remote import agent
 from components.remote.ssh import Host
 
 
-def become(host: Host, command: Sequence[str] = (), *, terminal: bool) -> NoReturn:
+def exec_ssh(host: Host, command: Sequence[str] = (), *, terminal: bool) -> NoReturn:
     """Replaces this process by ``ssh``, with a shell on the phone, or ``command``.
 
     ``terminal``: the command gets a terminal, as a shell does.
@@ -31,10 +31,10 @@ def become(host: Host, command: Sequence[str] = (), *, terminal: bool) -> NoRetu
     os.execv(program, line)  # noqa: S606  no shell is wanted
 
 
-def watch(host: Host, command: Sequence[str]) -> int:
+def stream_output(host: Host, command: Sequence[str]) -> int:
     """Prints the output of ``command`` on the phone. Returns its exit code, or 0 after Ctrl-C.
 
-    Raises as :func:`become`.
+    Raises as :func:`exec_ssh`.
     """
     line = ssh_command(host, command, terminal=False)
     try:

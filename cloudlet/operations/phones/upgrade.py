@@ -47,7 +47,7 @@ def upgrade(
             text says what to do.
     """
     chosen = [lab.host(phone).name] if phone else list(lab.hosts)
-    short = _short(lab)
+    short = _services_lacking_tasks(lab)
     done: list[str] = []
     asked = yes
     members = _members(lab)
@@ -55,7 +55,7 @@ def upgrade(
     for name in order([members[name] for name in chosen], unfinished):
         # The phone before this one may have been the leader, or a service may have moved.
         node = _members(lab)[name]
-        new = packages.waiting(lab.host(name))
+        new = packages.upgradable(lab.host(name))
         if not new and name not in unfinished:
             echo(f"{name}: nothing to upgrade")
             continue
@@ -63,7 +63,7 @@ def upgrade(
         if not asked:
             _ask_about_volumes(lab, chosen)
             asked = True
-        _one(lab, node, echo, seconds)
+        _upgrade_phone(lab, node, echo, seconds)
         _await_services(lab, name, short)
         echo(f"{name}: in service again")
         done.append(name)
@@ -87,7 +87,7 @@ def order(nodes: Collection[Node], unfinished: Collection[str]) -> list[str]:
     ]
 
 
-def may_leave(lab: Lab, found: inventory.Found, phones: Collection[str]) -> list[str]:
+def unpinned_volumes(lab: Lab, found: inventory.Found, phones: Collection[str]) -> list[str]:
     """The volumes in use on ``phones`` whose service Swarm may start on another phone, without its
     data."""
     nodes = [
@@ -161,7 +161,7 @@ def _missing(node: Node | None) -> str:
 
 
 def _ask_about_volumes(lab: Lab, phones: Collection[str]) -> None:
-    leaving = may_leave(lab, inventory.find(lab), phones)
+    leaving = unpinned_volumes(lab, inventory.find(lab), phones)
     if leaving:
         confirm(
             f"The services with {inventory.names(leaving)} may move to another phone, and find an "
@@ -171,7 +171,7 @@ def _ask_about_volumes(lab: Lab, phones: Collection[str]) -> None:
         )
 
 
-def _one(lab: Lab, node: Node, echo: Echo, seconds: float) -> None:
+def _upgrade_phone(lab: Lab, node: Node, echo: Echo, seconds: float) -> None:
     """Drains, upgrades, reboots and checks one phone, and puts it back into service."""
     host = lab.host(node.phone)
     before = _condition(lab, host)
@@ -182,8 +182,8 @@ def _one(lab: Lab, node: Node, echo: Echo, seconds: float) -> None:
         _check(lab, host, before)
         packages.finish(host)
     except (PhoneError, OperationError) as error:
-        raise OperationError(f"{error}\n{_aftermath(lab, node, before)}") from None
-    _make(lab, node, _wanted(lab, host.name))
+        raise OperationError(f"{error}\n{_explain_interruption(lab, node, before)}") from None
+    _set_availability(lab, node, _wanted(lab, host.name))
 
 
 def _install(host: Host) -> None:
@@ -197,26 +197,26 @@ def _install(host: Host) -> None:
 
 
 def _drain(lab: Lab, node: Node, echo: Echo) -> None:
-    _make(lab, node, "drain")
-    before = _short(lab)
-    with any_manager(lab.managers, lab.swarm_id, shun=node.phone) as manager:
+    _set_availability(lab, node, "drain")
+    before = _services_lacking_tasks(lab)
+    with any_manager(lab.managers, lab.swarm_id, ask_last=node.phone) as manager:
         wait_drained(manager, node.id, node.phone)
         await_tasks(manager)
-    off = _short(lab) - before
+    off = _services_lacking_tasks(lab) - before
     echo(f"{node.phone}: drained")
     if off:
         echo(f"{', '.join(sorted(off))} cannot run on another phone, and will be back with it")
 
 
-def _make(lab: Lab, node: Node, availability: str) -> None:
+def _set_availability(lab: Lab, node: Node, availability: str) -> None:
     def change(spec: dict[str, Any]) -> None:
         spec["Availability"] = availability
 
-    with any_manager(lab.managers, lab.swarm_id, shun=node.phone) as manager:
+    with any_manager(lab.managers, lab.swarm_id, ask_last=node.phone) as manager:
         update_node(manager, node.id, change)
 
 
-def _aftermath(lab: Lab, node: Node, before: Mapping[str, Any]) -> str:
+def _explain_interruption(lab: Lab, node: Node, before: Mapping[str, Any]) -> str:
     """What became of the phone where the upgrade stopped, and what to do."""
     name = node.phone
     again = (
@@ -226,7 +226,7 @@ def _aftermath(lab: Lab, node: Node, before: Mapping[str, Any]) -> str:
     stopped = f"The upgrade stopped at {name}; the phones after it are as they were."
     try:
         _check(lab, lab.host(name), before)
-        _make(lab, node, _wanted(lab, name))
+        _set_availability(lab, node, _wanted(lab, name))
     except (PhoneError, OperationError):
         return f"{stopped} {name} stays drained, so the other phones run its services. {again}"
     return f"{stopped} {name} still works, so it is in service again. {again}"
@@ -258,7 +258,7 @@ def _check(lab: Lab, host: Host, before: Mapping[str, Any]) -> None:
         )
 
 
-def _short(lab: Lab) -> set[str]:
+def _services_lacking_tasks(lab: Lab) -> set[str]:
     """The services that do not have all their tasks."""
     services = first_answer(lab.managers, read_from, LIST_SECONDS, "what runs")[1].services
     return {service.name for service in services if service.running < service.wanted}
@@ -272,7 +272,7 @@ def _await_services(lab: Lab, phone: str, before: Collection[str]) -> None:
         nonlocal short
         # The managers may be electing a leader.
         with suppress(OperationError):
-            short = _short(lab) - set(before)
+            short = _services_lacking_tasks(lab) - set(before)
         return short == set()
 
     if not wait_until(whole, SERVICES_SECONDS, every=1.0):

@@ -36,7 +36,7 @@ def serve(
         # Swarm may have replaced the task since the last connection.
         with here:
             try:
-                fault = _join(here, *task_exec.find(reach, task.service, phone), port)
+                fault = _relay(here, *task_exec.find(reach, task.service, phone), port)
             except (OperationError, PhoneError) as error:
                 fault = str(error)
             if fault:
@@ -65,7 +65,7 @@ def listen(local: int | None, port: int) -> socket.socket:
         ) from None
 
 
-def _join(here: socket.socket, host: Host, task: Task, port: int) -> str:
+def _relay(here: socket.socket, host: Host, task: Task, port: int) -> str:
     """Copies in both directions until both sides have ended. Returns what went wrong."""
     here.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     script = shell.script(SCRIPT)

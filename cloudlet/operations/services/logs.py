@@ -16,7 +16,7 @@ LINES = 100
 
 
 @dataclass(frozen=True, kw_only=True)
-class Wanted:
+class LogOptions:
     """``since`` and ``tail`` are as Docker takes them, or empty."""
 
     since: str = ""
@@ -34,16 +34,16 @@ class Wanted:
         ]
 
 
-def show(reach: Reach, name: str, wanted: Wanted) -> int:
+def show(reach: Reach, name: str, wanted: LogOptions) -> int:
     """Returns the exit code of ``docker service logs``, or 0 after Ctrl-C.
 
     Raises:
         OperationError: no manager answers, or the swarm has no such service.
     """
-    manager, found = running.ask(reach.managers)
+    manager, found = running.ask_manager(reach.managers)
     names = [service.name for service in service_names.services(name, found, reach.recorded)]
     command = ["sh", "-c", shell.text("logs.sh"), "sh", " ".join(wanted.options()), *names]
     # The script runs until its input ends, so ssh gets a pipe that ends with this process.
     reader, _writer = os.pipe()
     os.dup2(reader, 0)
-    return ssh_command.watch(manager, command)
+    return ssh_command.stream_output(manager, command)

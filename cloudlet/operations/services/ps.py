@@ -8,15 +8,15 @@ from typing import Any
 from cloudlet.operations.monitoring.service_problems import missing
 from cloudlet.operations.recorded import Recorded
 from cloudlet.toolchain.tables import table
-from components.project.spans import span
+from components.project.spans import format_duration
 
-from .running import Running, Service
+from .running import SwarmService, SwarmSnapshot
 
 
-def records(running: Running, recorded: Recorded) -> list[dict[str, Any]]:
+def records(running: SwarmSnapshot, recorded: Recorded) -> list[dict[str, Any]]:
     """Each service for JSON, also the missing ones."""
     gone = [
-        Service(
+        SwarmService(
             name=name,
             stack=recorded.stacks[name],
             image="",
@@ -31,7 +31,7 @@ def records(running: Running, recorded: Recorded) -> list[dict[str, Any]]:
     ]
 
 
-def record(service: Service, running: Running) -> dict[str, Any]:
+def record(service: SwarmService, running: SwarmSnapshot) -> dict[str, Any]:
     """One service with its tasks. docs/daily.md lists the keys."""
     return {
         "name": service.name,
@@ -83,7 +83,7 @@ def tasks_table(services: Sequence[dict[str, Any]], now: float) -> str:
                 task["id"][:12],
                 task["phone"] or "-",
                 task["state"],
-                span(int(now - task["since"])),
+                format_duration(int(now - task["since"])),
                 task["error"],
             )
             for task in service["tasks"]
@@ -91,7 +91,7 @@ def tasks_table(services: Sequence[dict[str, Any]], now: float) -> str:
     return "\n".join(table(rows))
 
 
-def _state(service: Service, running: Running) -> str:
+def _state(service: SwarmService, running: SwarmSnapshot) -> str:
     if not service.wanted:
         return "stopped"
     if service.ended >= service.wanted:

@@ -20,7 +20,7 @@ def restart(reach: Reach, name: str, echo: Callable[[str], None]) -> None:
         OperationError: there is no such service, or it has no tasks.
         PhoneError: the new tasks do not start; the services after this one are not restarted.
     """
-    manager, found = running.ask(reach.managers)
+    manager, found = running.ask_manager(reach.managers)
     chosen = service_names.services(name, found, reach.recorded)
     if any(service.stack == name != service.name for service in chosen):
         # A job, such as a migration, runs again only if the user names it.

@@ -40,7 +40,7 @@ class Task:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Service:
+class SwarmService:
     """A service, with its name in Swarm: ``<stack>_<service>``.
 
     ``running`` of its ``wanted`` tasks run, or have ended well; ``ended`` counts the latter. All
@@ -68,10 +68,10 @@ class Service:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Running:
+class SwarmSnapshot:
     """All services, sorted by name, their tasks, and the nodes."""
 
-    services: Sequence[Service]
+    services: Sequence[SwarmService]
     tasks: Sequence[Task]
     nodes: Sequence[Node] = ()
 
@@ -93,15 +93,17 @@ class Running:
         return next((it.phone or it.hostname for it in self.nodes if it.id == task.node), "")
 
 
-NOTHING = Running(services=(), tasks=())
+NOTHING = SwarmSnapshot(services=(), tasks=())
 
 
-def ask(managers: Sequence[Host], seconds: float = LIST_SECONDS) -> tuple[Host, Running]:
+def ask_manager(
+    managers: Sequence[Host], seconds: float = LIST_SECONDS
+) -> tuple[Host, SwarmSnapshot]:
     """The first manager that answers, and its answer. Raises OperationError if none does."""
     return first_answer(managers, read_from, seconds, "which services there are")
 
 
-def read_from(host: Host, seconds: float = LIST_SECONDS) -> Running:
+def read_from(host: Host, seconds: float = LIST_SECONDS) -> SwarmSnapshot:
     """The services and tasks, from this manager.
 
     Raises:
@@ -112,7 +114,9 @@ def read_from(host: Host, seconds: float = LIST_SECONDS) -> Running:
         return parse(services, tasks, nodes.parse(client.get("/nodes")))
 
 
-def parse(services: Sequence[Answer], tasks: Sequence[Answer], known: Sequence[Node]) -> Running:
+def parse(
+    services: Sequence[Answer], tasks: Sequence[Answer], known: Sequence[Node]
+) -> SwarmSnapshot:
     """Reads Docker's ``GET /services?status=true`` and ``GET /tasks``."""
     containers = [it for it in services if "ContainerSpec" in it["Spec"]["TaskTemplate"]]
     own: dict[str, list[Answer]] = {service["ID"]: [] for service in containers}
@@ -120,7 +124,7 @@ def parse(services: Sequence[Answer], tasks: Sequence[Answer], known: Sequence[N
         own.get(task.get("ServiceID", ""), []).append(task)
     down = {node.id for node in known if node.state == "down"}
     found = (_service(service, own[service["ID"]], down) for service in containers)
-    return Running(
+    return SwarmSnapshot(
         services=sorted(found, key=lambda service: service.name),
         tasks=[
             _task(service["Spec"]["Name"], task)
@@ -165,7 +169,7 @@ def _task(service: str, task: Answer) -> Task:
     )
 
 
-def _service(service: Answer, tasks: Sequence[Answer], down: set[str]) -> Service:
+def _service(service: Answer, tasks: Sequence[Answer], down: set[str]) -> SwarmService:
     spec = service["Spec"]
     labels: Mapping[str, str] = spec.get("Labels") or {}
     endpoint: Answer = service.get("Endpoint") or {}
@@ -176,7 +180,7 @@ def _service(service: Answer, tasks: Sequence[Answer], down: set[str]) -> Servic
         and task.get("NodeID") not in down
         for task in tasks
     )
-    return Service(
+    return SwarmService(
         name=spec["Name"],
         stack=labels.get(NAMESPACE_LABEL, ""),
         image=spec["TaskTemplate"]["ContainerSpec"]["Image"].partition("@")[0],

@@ -9,10 +9,10 @@ from cloudlet.operations.recorded import Recorded
 from components.compose.spelling import nearest
 from components.project.hints import hint
 
-from .running import Running, Service, Task
+from .running import SwarmService, SwarmSnapshot, Task
 
 
-def services(name: str, running: Running, recorded: Recorded) -> list[Service]:
+def services(name: str, running: SwarmSnapshot, recorded: Recorded) -> list[SwarmService]:
     """The service with this name, or all services of the stack with this name.
 
     The name in the compose file is enough, such as ``web``, if only one stack has it.
@@ -37,7 +37,7 @@ def services(name: str, running: Running, recorded: Recorded) -> list[Service]:
     raise OperationError(f"the swarm has no service {name!r}; {_advice(name, stacks)}")
 
 
-def service(name: str, running: Running, recorded: Recorded) -> Service:
+def service(name: str, running: SwarmSnapshot, recorded: Recorded) -> SwarmService:
     """As :func:`services`, but refuses a stack with several services."""
     found = services(name, running, recorded)
     if len(found) > 1:
@@ -50,7 +50,9 @@ def service(name: str, running: Running, recorded: Recorded) -> Service:
     return found[0]
 
 
-def task(chosen: Service, running: Running, hosts: Mapping[str, object], phone: str = "") -> Task:
+def task(
+    chosen: SwarmService, running: SwarmSnapshot, hosts: Mapping[str, object], phone: str = ""
+) -> Task:
     """The service's first task that has a container on one of ``hosts``, or on ``phone``.
 
     A task that is not healthy yet comes last, but it counts: people look into it to find the cause.

@@ -15,16 +15,16 @@ from .running import Task
 
 def find(reach: Reach, name: str, phone: str = "") -> tuple[Host, Task]:
     """A task of the service, and its phone. Raises OperationError if there is none."""
-    _, found = running.ask(reach.managers)
+    _, found = running.ask_manager(reach.managers)
     service = service_names.service(name, found, reach.recorded)
     task = service_names.task(service, found, reach.hosts, phone)
     return reach.hosts[found.phone_of(task)], task
 
 
-def become(
+def exec_in_task(
     host: Host, task: Task, command: Sequence[str], *, terminal: bool, user: str = ""
 ) -> NoReturn:
     """Replaces this process by ``docker exec``: input, output and exit code are the command's."""
     options = ["-it" if terminal else "-i", *([f"--user={user}"] if user else [])]
     line = ["docker", "exec", *options, task.container, *(command or ["sh"])]
-    ssh_command.become(host, line, terminal=terminal)
+    ssh_command.exec_ssh(host, line, terminal=terminal)

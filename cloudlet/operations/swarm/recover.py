@@ -36,7 +36,7 @@ def recover(lab: Lab, phone: str, echo: Callable[[str], None], *, yes: bool) -> 
         "off, leave them off until this command ends.",
         yes=yes,
     )
-    sole_manager.take_over(lab, host)
+    sole_manager.force_new_cluster(lab, host)
     lab.stack.replace_state(state_edits.as_workers(lab.stack.export(), others))
     echo(
         f"{phone} leads the swarm alone. Now switch the other managers on and run "

@@ -20,7 +20,7 @@ from components.remote.swarm_api import (
 SECONDS = 90.0
 
 
-def take_over(lab: Lab, host: Host) -> str:
+def force_new_cluster(lab: Lab, host: Host) -> str:
     """Makes ``host`` the swarm's only manager, and returns the swarm's id, which does not change.
 
     The other managers come back as workers, with their old node ids. It is safe to repeat this.

@@ -28,7 +28,7 @@ def take(host: Host) -> bytes:
         raise PhoneError(f"{host.name}: the copy of the swarm arrived damaged") from None
 
 
-def put(host: Host, folder: bytes) -> None:
+def upload(host: Host, folder: bytes) -> None:
     """Puts the folder from :func:`take` onto a phone that is in no swarm, and starts Docker.
 
     Raises:

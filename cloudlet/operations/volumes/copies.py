@@ -12,9 +12,9 @@ from cloudlet.operations.labs import Lab
 from cloudlet.operations.parallel import gather
 from cloudlet.operations.problems import Problem
 from cloudlet.toolchain.tables import table
-from components.phones.copy_places import READ_SCRIPT, age, moment
+from components.phones.copy_places import READ_SCRIPT, age, parse_time
 from components.project.hints import hint
-from components.project.spans import span
+from components.project.spans import format_duration
 from components.remote.logins import connect
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError
@@ -23,7 +23,7 @@ SECONDS = 30.0
 # Unpacking a large volume on a slow phone.
 CHECK_SECONDS = 3600.0
 # Phones' clocks may differ by so many seconds.
-CLOCKS = 60
+CLOCK_SKEW_SECONDS = 60
 # The user may have deleted the data, so the warning about a smaller volume ends.
 SHRANK_SECONDS = 7 * 86400
 NOTHING_YET = "No volume has been copied yet; the first copies are made soon after `up`."
@@ -31,7 +31,7 @@ COLUMNS = ("volume", "of phone", "last copy", "copies on")
 
 
 @dataclass(frozen=True, kw_only=True)
-class Copied:
+class LastCopy:
     """How a phone last copied a volume. ``made`` is when that last went well, 0 for never.
 
     Times are seconds since 1970. ``failed`` names the places that got no copy, with the reasons.
@@ -50,21 +50,21 @@ class Copied:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Report:
+class CopyReport:
     """What one phone says; ``kept`` has the time of the newest copy of each volume there."""
 
-    copied: Sequence[Copied]
+    copied: Sequence[LastCopy]
     kept: Mapping[str, int]
 
 
-def look(lab: Lab) -> dict[str, Report]:
+def collect_reports(lab: Lab) -> dict[str, CopyReport]:
     """What the phones that answer say, by phone."""
     jobs = {name: partial(_ask, host) for name, host in lab.hosts.items()}
     answers = gather(jobs, SECONDS)
     return {name: one for name, one in answers.items() if not isinstance(one, PhoneError)}
 
 
-def _ask(host: Host) -> Report:
+def _ask(host: Host) -> CopyReport:
     return parse(host.name, run(host, "report"))
 
 
@@ -74,9 +74,9 @@ def run(host: Host, *arguments: str, seconds: float = SECONDS) -> str:
         return run_script(session, READ_SCRIPT, *arguments, seconds=seconds)
 
 
-def parse(phone: str, text: str) -> Report:
+def parse(phone: str, text: str) -> CopyReport:
     """The output of ``read_copies.sh report``."""
-    copied: list[Copied] = []
+    copied: list[LastCopy] = []
     kept: dict[str, int] = {}
     for line in text.splitlines():
         kind, name, *rest = line.split("\t")
@@ -87,7 +87,7 @@ def parse(phone: str, text: str) -> Report:
         elif kind == "made":
             tried, made, places, failed, used = rest
             copied.append(
-                Copied(
+                LastCopy(
                     volume=name,
                     phone=phone,
                     tried=int(tried),
@@ -97,12 +97,12 @@ def parse(phone: str, text: str) -> Report:
                     used=used == "yes",
                 )
             )
-    return Report(copied=copied, kept=kept)
+    return CopyReport(copied=copied, kept=kept)
 
 
-def newest(reports: Mapping[str, Report]) -> list[Copied]:
+def newest(reports: Mapping[str, CopyReport]) -> list[LastCopy]:
     """Each volume once, as the phone says that copied it last."""
-    found: dict[str, Copied] = {}
+    found: dict[str, LastCopy] = {}
     for one in (each for report in reports.values() for each in report.copied):
         if one.volume not in found or found[one.volume].tried < one.tried:
             found[one.volume] = one
@@ -113,15 +113,15 @@ def newest(reports: Mapping[str, Report]) -> list[Copied]:
     for volume, times in keepers.items():
         last = max(times.values())
         known = found.get(volume)
-        if known is None or (not known.used and known.tried + CLOCKS < last):
+        if known is None or (not known.used and known.tried + CLOCK_SKEW_SECONDS < last):
             # The phone that made this copy is off, but the others know how old it is.
-            found[volume] = Copied(
+            found[volume] = LastCopy(
                 volume=volume, phone="", tried=last, made=last, places=[*times], failed=""
             )
     return sorted(found.values(), key=lambda one: one.volume)
 
 
-def report(copied: Sequence[Copied], now: float) -> str:
+def report(copied: Sequence[LastCopy], now: float) -> str:
     """A table for `make status`."""
     rows = [
         (one.volume, one.phone or "-", ago(one.made, now), ", ".join(one.places) or "-")
@@ -130,7 +130,7 @@ def report(copied: Sequence[Copied], now: float) -> str:
     return "\n".join(table([COLUMNS, *rows])) if rows else NOTHING_YET
 
 
-def problems(every: int, copied: Iterable[Copied], now: float) -> Iterator[Problem]:
+def problems(every: int, copied: Iterable[LastCopy], now: float) -> Iterator[Problem]:
     """The copies that are late or have failed."""
     for one in copied:
         if one.failed:
@@ -152,16 +152,16 @@ def problems(every: int, copied: Iterable[Copied], now: float) -> Iterator[Probl
                 kind="copy-late",
                 subject=one.volume,
                 message=f"{one.volume}: a new copy is late (cloudlet makes one every "
-                f"{span(every)})" + ("" if one.failed else f"; {advice}"),
+                f"{format_duration(every)})" + ("" if one.failed else f"; {advice}"),
             )
 
 
-def losses(copied: Iterable[Copied], now: float) -> Iterator[str]:
+def shrink_warnings(copied: Iterable[LastCopy], now: float) -> Iterator[str]:
     """A line for each volume that has shrunk. The user may have deleted the data on purpose."""
     for one in copied:
-        if one.shrank and now - moment(one.shrank[1]).timestamp() < SHRANK_SECONDS:
+        if one.shrank and now - parse_time(one.shrank[1]).timestamp() < SHRANK_SECONDS:
             advice = hint(
-                "restore", volumes=one.volume.partition("@")[0], at=written(one.shrank[0])
+                "restore", volumes=one.volume.partition("@")[0], at=format_time(one.shrank[0])
             )
             yield (
                 f"{one.volume}: lost more than half of its data. If you did not want this, "
@@ -169,14 +169,14 @@ def losses(copied: Iterable[Copied], now: float) -> Iterator[str]:
             )
 
 
-def written(made: str) -> str:
+def format_time(made: str) -> str:
     """restic's time as a person can give it to ``AT``."""
-    return f"{moment(made):%Y-%m-%dT%H:%M:%SZ}"
+    return f"{parse_time(made):%Y-%m-%dT%H:%M:%SZ}"
 
 
 def ago(then: int, now: float) -> str:
     """``3 h ago``."""
-    return f"{span(int(now - then))} ago" if then else "never"
+    return f"{format_duration(int(now - then))} ago" if then else "never"
 
 
 def check(lab: Lab, echo: Callable[[str], None]) -> None:
@@ -187,7 +187,7 @@ def check(lab: Lab, echo: Callable[[str], None]) -> None:
     """
     if lab.configured.backup is None:
         raise OperationError("there are no copies to test, because cloudlet:backup is missing")
-    found = newest(look(lab))
+    found = newest(collect_reports(lab))
     if not found:
         raise OperationError(NOTHING_YET)
     failed: list[str] = []
@@ -200,7 +200,7 @@ def check(lab: Lab, echo: Callable[[str], None]) -> None:
         raise OperationError("\n".join(failed))
 
 
-def _test(lab: Lab, one: Copied) -> str:
+def _test(lab: Lab, one: LastCopy) -> str:
     from .inventory import size  # noqa: PLC0415  `status` does not need this slow module
 
     if not one.phone:

@@ -11,7 +11,7 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import Lab
 from cloudlet.operations.prompts import confirm
 from cloudlet.toolchain.tables import table
-from components.phones.copy_places import age, moment
+from components.phones.copy_places import age, parse_time
 from components.project.hints import hint
 from components.remote.ssh import connect
 
@@ -51,7 +51,7 @@ class Listing:
         """A table for a person."""
         rows = [
             (
-                *(copies.written(one.time), age(one.time, now), one.maker),
+                *(copies.format_time(one.time), age(one.time, now), one.maker),
                 *(inventory.size(one.size), one.files, str(one.places)),
             )
             for one in self.copies
@@ -62,7 +62,7 @@ class Listing:
     def last(self, until: datetime | None) -> Copy:
         """The newest copy that is not newer than ``until``; raises OperationError without one."""
         for one in self.copies:
-            if until is None or moment(one.time) <= until:
+            if until is None or parse_time(one.time) <= until:
                 return one
         lines = self.lines(datetime.now(UTC))
         raise OperationError(
@@ -86,7 +86,7 @@ def parse(volume: str, text: str) -> Listing:
     return Listing(volume=volume, copies=[*found.values()], unread=sorted(unread))
 
 
-def read_time(text: str, now: datetime) -> datetime:
+def parse_at(text: str, now: datetime) -> datetime:
     """The time that ``AT`` means; without a zone, in this computer's. A date means its end.
 
     Raises:
@@ -106,7 +106,9 @@ def read_time(text: str, now: datetime) -> datetime:
 def show(lab: Lab, wanted: str, maker: str, echo: Callable[[str], None]) -> None:
     """Prints the copies of the volumes that ``wanted`` names; changes nothing."""
     found, names = _find(lab, wanted)
-    askers = {_copied_as(each): each.phone for each in found.held if each.volume.name in names}
+    askers = {
+        _repository_name(each): each.phone for each in found.held if each.volume.name in names
+    }
     # Every phone can read the copies of a volume whose own phone is off.
     other = next((name for name in lab.hosts if name not in found.silent), lab.managers[0].name)
     askers |= dict.fromkeys(names.intersection(found.missing), other)
@@ -122,21 +124,21 @@ def restore(
 ) -> None:
     """Replaces volumes of a lab that runs by scheduled copies, after a question.
 
-    ``maker`` is the phone whose copies count; all phones' if empty. ``at``: see :func:`read_time`.
+    ``maker`` is the phone whose copies count; all phones' if empty. ``at``: see :func:`parse_at`.
 
     Raises:
         OperationError: a volume has no such copy, or a service does not start with it.
     """
-    until = read_time(at, datetime.now(UTC)) if at else None
+    until = parse_at(at, datetime.now(UTC)) if at else None
     found, names = _find(lab, wanted)
     chosen: dict[Held, Copy] = {}
     lines = ["This replaces the data in these volumes. Newer data is lost:"]
     for each in (each for each in found.held if each.volume.name in names):
-        listing = _listing(lab, each.phone, _copied_as(each), maker)
+        listing = _listing(lab, each.phone, _repository_name(each), maker)
         copy = chosen[each] = listing.last(until)
         lines.append(
             f"- {each.volume.name} on {each.phone}: the copy by {copy.maker}, "
-            f"{age(copy.time, datetime.now(UTC))} old ({copies.written(copy.time)}, "
+            f"{age(copy.time, datetime.now(UTC))} old ({copies.format_time(copy.time)}, "
             f"{inventory.size(copy.size)})"
         )
         lines += [f"  warning: {line}" for line in listing.warnings()]
@@ -144,16 +146,18 @@ def restore(
         raise OperationError("no phone that answers has such a volume")
     lines.append(f"`{hint('restore', volumes=wanted, list=True)}` shows all copies.")
     confirm("\n".join(lines), yes=yes)
-    _bring(lab, found, chosen, echo)
+    _restore_copies(lab, found, chosen, echo)
 
 
-def _bring(lab: Lab, found: Found, chosen: dict[Held, Copy], echo: Callable[[str], None]) -> None:
+def _restore_copies(
+    lab: Lab, found: Found, chosen: dict[Held, Copy], echo: Callable[[str], None]
+) -> None:
     brought: list[Held] = []
     try:
         for each, copy in chosen.items():
             copies.run(
                 lab.hosts[each.phone],
-                *("bring", _copied_as(each), each.volume.stack, copy.maker, copy.time),
+                *("bring", _repository_name(each), each.volume.stack, copy.maker, copy.time),
                 seconds=copies.CHECK_SECONDS,
             )
             brought.append(each)
@@ -179,7 +183,7 @@ def _listing(lab: Lab, phone: str, name: str, maker: str) -> Listing:
     return parse(name + (maker and f" by {maker}"), printed)
 
 
-def _copied_as(held: Held) -> str:
+def _repository_name(held: Held) -> str:
     """What ``read_copies.sh`` calls the volume."""
     name = held.volume.name
     return f"{name}@{held.phone}" if held.volume.everywhere else name

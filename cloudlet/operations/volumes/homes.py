@@ -22,7 +22,7 @@ from components.placement.groups import Group, groups
 from components.project.hints import hint
 from components.remote.ssh import Host, PhoneError
 from components.volumes import choosing, on_phones
-from components.volumes.locating import Census, HomeError, locate
+from components.volumes.locating import HomeError, VolumeScan, locate
 
 from . import copies
 from .inventory import size
@@ -37,12 +37,12 @@ class Homes:
     that left the lab's file since the last `up`."""
 
     groups: list[Group]
-    census: Census
+    scan: VolumeScan
     hosts: Mapping[str, Host]
     swarm_id: str
 
 
-def look(lab: Lab) -> Homes:
+def find_homes(lab: Lab) -> Homes:
     """Raises OperationError if a compose file has a mistake."""
     try:
         specs = stacks(lab.configured, ROOT)[0]
@@ -50,7 +50,10 @@ def look(lab: Lab) -> Homes:
         raise OperationError(str(error)) from None
     state = lab.stack.export()
     # A first `up` that stopped because of a volume has left no outputs.
-    keys = {each["id"]: each["outputs"]["host_key"] for each in state_edits.of(state, "Contact")}
+    keys = {
+        each["id"]: each["outputs"]["host_key"]
+        for each in state_edits.resources_of_type(state, "Contact")
+    }
     phones: list[on_phones.PhoneProps] = [
         {
             "name": name,
@@ -65,18 +68,21 @@ def look(lab: Lab) -> Homes:
         for name, phone in lab.configured.phones.items()
         for host in (lab.hosts[name],)
     ]
-    stored = [*state_edits.of(state, "Volumes"), *state_edits.of(state, "LostVolumes")]
-    census, hosts = on_phones.take_census(phones, stored[0]["outputs"] if stored else {})
-    swarm_id = next((each["id"] for each in state_edits.of(state, "SwarmInit")), "")
-    return Homes(groups=groups(specs.values()), census=census, hosts=hosts, swarm_id=swarm_id)
+    stored = [
+        *state_edits.resources_of_type(state, "Volumes"),
+        *state_edits.resources_of_type(state, "LostVolumes"),
+    ]
+    scan, hosts = on_phones.scan_volumes(phones, stored[0]["outputs"] if stored else {})
+    swarm_id = next((each["id"] for each in state_edits.resources_of_type(state, "SwarmInit")), "")
+    return Homes(groups=groups(specs.values()), scan=scan, hosts=hosts, swarm_id=swarm_id)
 
 
 def listing(lab: Lab) -> str:
     """The text of `cloudlet volumes`."""
-    homes = look(lab)
+    homes = find_homes(lab)
     jobs = {
         phone: partial(_sizes, homes.hosts[phone], inventory.volumes)
-        for phone, inventory in homes.census.inventories.items()
+        for phone, inventory in homes.scan.inventories.items()
     }
     sizes = {
         (volume, phone): count
@@ -84,7 +90,7 @@ def listing(lab: Lab) -> str:
         if not isinstance(answer, PhoneError)
         for volume, count in answer.items()
     }
-    copied = copies.newest(copies.look(lab)) if lab.configured.backup else []
+    copied = copies.newest(copies.collect_reports(lab)) if lab.configured.backup else []
     text = report(homes, sizes, copied)
     if not lab.configured.backup and homes.groups:
         text += "\nThe phones make no copies, because the lab's file has no cloudlet:backup."
@@ -92,24 +98,24 @@ def listing(lab: Lab) -> str:
 
 
 def report(
-    homes: Homes, sizes: Mapping[tuple[str, str], int], copied: Iterable[copies.Copied]
+    homes: Homes, sizes: Mapping[tuple[str, str], int], copied: Iterable[copies.LastCopy]
 ) -> str:
     """A table, and a line for each problem. ``sizes`` are bytes by volume and phone."""
-    census = homes.census
+    scan = homes.scan
     services = {
         (volume, phone): ", ".join(sorted(held.users))
-        for phone, inventory in census.inventories.items()
+        for phone, inventory in scan.inventories.items()
         for volume, held in inventory.volumes.items()
         if not _ANONYMOUS.fullmatch(volume)
     }
-    notes = [f"{phone} does not answer." for phone in census.silent]
+    notes = [f"{phone} does not answer." for phone in scan.silent]
     for group in homes.groups:
         try:
-            found = {volume: locate(volume, group, census) for volume in group.volumes}
+            found = {volume: locate(volume, group, scan) for volume in group.volumes}
             for volume, phones in found.items():
                 for phone in phones or ["-"]:
                     services[volume, phone] = services.get((volume, phone)) or group.users
-            notes += choosing.notes(choosing.choose([group], census)[0], census)
+            notes += choosing.notes(choosing.choose([group], scan)[0], scan)
         except HomeError as error:
             notes.append(str(error))
     words = {
@@ -124,11 +130,11 @@ def report(
         )
         for (volume, phone), users in sorted(services.items())
     ]
-    notes += [old_data(*place) for place in sorted(services) if on_phones.MOVED in place[0]]
+    notes += [cleanup_hint(*place) for place in sorted(services) if on_phones.MOVED in place[0]]
     return "\n".join([*(table([COLUMNS, *rows]) if rows else ["The lab has no volume."]), *notes])
 
 
-def old_data(volume: str, phone: str) -> str:
+def cleanup_hint(volume: str, phone: str) -> str:
     """How to remove what a move has kept."""
     command = hint("shell", phone=phone, cmd=f"docker volume rm {volume}")
     return f"{phone} keeps old data as {volume}; `{command}` removes it"

@@ -72,9 +72,9 @@ def find(lab: Lab) -> Found:
     Raises:
         OperationError: no manager answers.
     """
-    used = first_answer(lab.managers, _used, SECONDS, "which volumes there are")[1]
+    used = first_answer(lab.managers, _mounted_volumes, SECONDS, "which volumes there are")[1]
     answers = gather(
-        {name: partial(held_by, host, used) for name, host in lab.hosts.items()}, SECONDS
+        {name: partial(volumes_on, host, used) for name, host in lab.hosts.items()}, SECONDS
     )
     held = [
         each for answer in answers.values() if not isinstance(answer, PhoneError) for each in answer
@@ -92,7 +92,7 @@ def find(lab: Lab) -> Found:
     )
 
 
-def _used(manager: Host, seconds: float) -> dict[str, Used]:
+def _mounted_volumes(manager: Host, seconds: float) -> dict[str, Used]:
     with engine(manager, seconds) as client:
         used, homes = parse(client.get("/services")), in_swarm.homes(client)
     return {
@@ -138,7 +138,7 @@ def _is_remote(mount: Mapping[str, Any]) -> bool:
     return is_remote(driver.get("Name"), settings)
 
 
-def held_by(host: Host, used: Mapping[str, Used]) -> list[Held]:
+def volumes_on(host: Host, used: Mapping[str, Used]) -> list[Held]:
     """Those of the volumes ``used`` that the phone has.
 
     Raises:

@@ -27,7 +27,7 @@ from components.remote.ssh import PhoneError, connect
 from components.remote.swarm_api import any_manager, name_of, nodes_by_id, wait_until
 from components.services.waiting import wait_converged
 from components.volumes import in_swarm, on_phones
-from components.volumes.locating import Census, HomeError, choose_hint, locate
+from components.volumes.locating import HomeError, VolumeScan, choose_hint, locate
 
 from . import homes, volume_files
 from .inventory import Held, Used, size
@@ -42,7 +42,7 @@ _MB = 1024 * 1024
 Print = Callable[[str], None]
 
 
-def move(lab: Lab, volume: str, phone: str, say: Print, *, copy: bool, yes: bool) -> None:
+def move(lab: Lab, volume: str, phone: str, echo: Print, *, copy: bool, yes: bool) -> None:
     """Makes ``phone`` the home of ``volume`` and of the volumes linked to it. Without ``copy``, the
     services use what the phone has of ``volume``, after a question.
 
@@ -51,14 +51,14 @@ def move(lab: Lab, volume: str, phone: str, say: Print, *, copy: bool, yes: bool
     """
     lab.host(phone)
     lock = here().generated / f"move-{lab.swarm_id}.lock"
-    with exclusive(lock, lambda: say("waiting until a different move has ended")):
-        found = homes.look(lab)
+    with exclusive(lock, lambda: echo("waiting until a different move has ended")):
+        found = homes.find_homes(lab)
         group = group_of(volume, found.groups)
-        check_target(group, phone, found.census)
-        origins = sources(group, volume, found.census, copy=copy)
+        check_target(group, phone, found.scan)
+        origins = sources(group, volume, found.scan, copy=copy)
         if not copy:
-            confirm(question(group, origins, phone, found.census), yes=yes)
-        _Move(lab=lab, found=found, group=group, target=phone, say=say).run(origins)
+            confirm(question(group, origins, phone, found.scan), yes=yes)
+        _Move(lab=lab, found=found, group=group, target=phone, echo=echo).run(origins)
 
 
 def group_of(volume: str, groups: Iterable[Group]) -> Group:
@@ -74,17 +74,17 @@ def group_of(volume: str, groups: Iterable[Group]) -> Group:
     raise OperationError(f"the lab has no volume {volume!r} that can move; {advice}")
 
 
-def check_target(group: Group, phone: str, census: Census) -> None:
+def check_target(group: Group, phone: str, scan: VolumeScan) -> None:
     """Raises OperationError if the group's services could not run on the phone."""
-    node = census.nodes[phone]
-    if phone in census.silent:
+    node = scan.nodes[phone]
+    if phone in scan.silent:
         raise OperationError(
             f"{phone} or its Docker does not answer; switch it on, or run `{hint('up')}` if the "
             "phone is new"
         )
-    if obstacle := group.obstacle(node):
+    if unmet := group.unmet_constraint(node):
         raise OperationError(
-            f"{obstacle}, so it cannot run on {phone}. First change the constraint, or the phone's "
+            f"{unmet}, so it cannot run on {phone}. First change the constraint, or the phone's "
             "labels or role in the lab's file; then move again"
         )
     if node.availability != "active":
@@ -94,12 +94,12 @@ def check_target(group: Group, phone: str, census: Census) -> None:
         )
 
 
-def sources(group: Group, named: str, census: Census, *, copy: bool) -> dict[str, str]:
+def sources(group: Group, named: str, scan: VolumeScan, *, copy: bool) -> dict[str, str]:
     """The phone from which each volume's data comes. A volume that is left out gets no data."""
     found: dict[str, str] = {}
     for volume in sorted(group.volumes):
         try:
-            if (copy or volume != named) and (source := _source(volume, group, census)):
+            if (copy or volume != named) and (source := _source(volume, group, scan)):
                 found[volume] = source
         except HomeError as error:
             if copy:
@@ -109,9 +109,9 @@ def sources(group: Group, named: str, census: Census, *, copy: bool) -> dict[str
     return found
 
 
-def _source(volume: str, group: Group, census: Census) -> str:
-    phones = locate(volume, group, census) or census.suspects(volume)
-    if silent := [phone for phone in phones if phone in census.silent]:
+def _source(volume: str, group: Group, scan: VolumeScan) -> str:
+    phones = locate(volume, group, scan) or scan.unreachable_holders(volume)
+    if silent := [phone for phone in phones if phone in scan.silent]:
         raise HomeError(
             f"{volume} is on {silent[0]}, which does not answer; switch it on. If it is lost for "
             f"good, take it out of the lab's file: `{hint('up')}` then looks for a copy"
@@ -121,16 +121,16 @@ def _source(volume: str, group: Group, census: Census) -> str:
             f"{' and '.join(phones)} each have their own {volume}; first choose one with "
             f"`{choose_hint(volume)}`"
         )
-    if not phones and volume in census.record.homes:
+    if not phones and volume in scan.record.homes:
         raise HomeError(f"no phone has {volume} any more; `{hint('up')}` looks for a copy")
     return phones[0] if phones else ""
 
 
-def question(group: Group, origins: Mapping[str, str], phone: str, census: Census) -> str:
+def question(group: Group, origins: Mapping[str, str], phone: str, scan: VolumeScan) -> str:
     """Which data the services get if the named volume is not copied."""
     lines = [f"{group.users} will run on {phone}. Data on other phones stays there."]
     for volume in sorted(group.volumes):
-        held = census.holders(volume).get(phone)
+        held = scan.holders(volume).get(phone)
         source = origins.get(volume, phone if held and not held.is_empty else "")
         lines.append(f"- {volume}: {f'the data of {source}' if source else 'starts EMPTY'}")
     return "\n".join(lines)
@@ -142,17 +142,17 @@ class _Move:
     found: homes.Homes
     group: Group
     target: str
-    say: Print
+    echo: Print
 
     def run(self, origins: Mapping[str, str]) -> None:
-        census, volumes = self.found.census, sorted(self.group.volumes)
+        scan, volumes = self.found.scan, sorted(self.group.volumes)
         parcels = [
             volume_files.describe(self.found.hosts[source], self._held(volume, source))
             for volume, source in origins.items()
             if source != self.target
         ]
         self._check_room(parcels)
-        generation = on_phones.next_generation(max(map(census.generation, volumes)))
+        generation = on_phones.next_generation(max(map(scan.generation, volumes)))
         stack = self.lab.stack
         stack.replace_state(state_edits.begin_move(stack.export(), volumes))
         try:
@@ -166,16 +166,16 @@ class _Move:
         for volume in volumes:
             host = self.found.hosts[self.target]
             on_phones.claim(host, volume, generation, self.group.volumes[volume])
-        self.say(f"starting {self.group.users} on {self.target}")
+        self.echo(f"starting {self.group.users} on {self.target}")
         started = self._start()
         self._retire(origins)
         stack.replace_state(state_edits.end_move(stack.export(), volumes, self.target, generation))
-        self.say(f"{self.target} has {self.group.names}")
+        self.echo(f"{self.target} has {self.group.names}")
         self._await(started)
 
     def _check_room(self, parcels: Iterable[Volume]) -> None:
         needed = sum(parcel.size for parcel in parcels)
-        free = self.found.census.inventories[self.target].free_disk_mb * _MB
+        free = self.found.scan.inventories[self.target].free_disk_mb * _MB
         if needed and needed + SPARE_MB * _MB > free:
             raise OperationError(
                 f"{self.target} has only {size(free)} free, but the data needs {size(needed)}; "
@@ -187,21 +187,21 @@ class _Move:
         target = hosts[self.target]
         for parcel in parcels:
             # Without a generation, only its running task shows that this phone has the valid data.
-            if not self.found.census.generation(parcel.name):
+            if not self.found.scan.generation(parcel.name):
                 on_phones.claim(hosts[parcel.phone], parcel.name, generation - 1)
         stopped = self._stop()
         for parcel in parcels:
             name, source = parcel.name, hosts[parcel.phone]
             if old := on_phones.retire(target, name, parcel.stack):
-                self.say(homes.old_data(old, self.target))
-            self.say(f"copying {name} from {parcel.phone} to {self.target}: {size(parcel.size)}")
+                self.echo(homes.cleanup_hint(old, self.target))
+            self.echo(f"copying {name} from {parcel.phone} to {self.target}: {size(parcel.size)}")
             pieces = volume_files.take(source, self._held(name, parcel.phone))
             with connect(target) as session:
                 volume_files.unpack(session, parcel, self._with_progress(parcel, pieces))
-            self.say(f"{name}: comparing checksums")
+            self.echo(f"{name}: comparing checksums")
             if on_phones.checksum(target, name, unpacked=True) != on_phones.checksum(source, name):
                 raise OperationError(f"{name}: the checksums on the two phones differ")
-            self.say(f"{name}: the checksums are equal")
+            self.echo(f"{name}: the checksums are equal")
         if self._stopped() != stopped or self._users():
             raise OperationError(f"something started {self.group.users} during the move")
         for parcel in parcels:
@@ -224,7 +224,7 @@ class _Move:
             sent += len(piece)
             if time.monotonic() - printed >= PROGRESS_SECONDS:
                 printed = time.monotonic()
-                self.say(f"{parcel.name}: {size(sent)} of {size(max(sent, parcel.size))}")
+                self.echo(f"{parcel.name}: {size(sent)} of {size(max(sent, parcel.size))}")
 
     def _stop(self) -> list[str]:
         """Returns the stopped services when no container uses the volumes."""
@@ -232,7 +232,7 @@ class _Move:
         if self.found.swarm_id:
             with self._manager() as manager:
                 for name, spec in in_swarm.services_of(manager, self.group.volumes).items():
-                    self.say(f"stopping {name}")
+                    self.echo(f"stopping {name}")
                     in_swarm.stop(manager, name)
                     container = spec["TaskTemplate"]["ContainerSpec"]
                     grace = max(grace, container.get("StopGracePeriod", 0))
@@ -252,7 +252,7 @@ class _Move:
         return [
             f"{user} on {phone}"
             for volume in self.group.volumes
-            for phone in self.found.census.holders(volume)
+            for phone in self.found.scan.holders(volume)
             for user in on_phones.users(self.found.hosts[phone]).get(volume, ())
         ]
 
@@ -264,29 +264,31 @@ class _Move:
             return in_swarm.resume(manager, self.group.volumes)
 
     def _retire(self, origins: Mapping[str, str]) -> None:
-        census = self.found.census
+        scan = self.found.scan
         for volume, source in origins.items():
             # After a killed move, only the state knows the old phone.
-            earlier = {source, *census.record.homes.get(volume, ())} - {self.target}
-            for phone in sorted(earlier & census.holders(volume).keys()):
+            earlier = {source, *scan.record.homes.get(volume, ())} - {self.target}
+            for phone in sorted(earlier & scan.holders(volume).keys()):
                 # Otherwise the old data keeps its name, and `volumes` lists it.
                 with suppress(PhoneError):
                     if old := on_phones.retire(self.found.hosts[phone], volume, self.group.stack):
-                        self.say(homes.old_data(old, phone))
+                        self.echo(homes.cleanup_hint(old, phone))
 
     def _await(self, services: Iterable[str]) -> None:
         for service in services:
             with self._manager() as manager:
                 if self._may_start(manager, service):
                     wait_converged(manager, service)
-                    self.say(f"{service} runs on {self.target}")
+                    self.echo(f"{service} runs on {self.target}")
                 else:
-                    self.say(f"{service} starts when `{hint('up')}` has applied your other changes")
+                    self.echo(
+                        f"{service} starts when `{hint('up')}` has applied your other changes"
+                    )
 
     def _may_start(self, manager: Engine, service: str) -> bool:
         """By what the swarm has, which may be older than the user's files."""
         task = manager.get(f"/services/{service}")["Spec"]["TaskTemplate"]
-        planned = self.found.census.nodes[self.target]
+        planned = self.found.scan.nodes[self.target]
         specs = [
             one["Spec"] for one in nodes_by_id(manager).values() if name_of(one) == self.target
         ]
@@ -301,7 +303,7 @@ class _Move:
 
     def _manager(self) -> AbstractContextManager[Engine]:
         # The roles in the lab's file may not be applied yet.
-        hosts = [self.found.hosts[phone] for phone in self.found.census.inventories]
+        hosts = [self.found.hosts[phone] for phone in self.found.scan.inventories]
         return any_manager(hosts, self.found.swarm_id)
 
     def _held(self, volume: str, phone: str) -> Held:

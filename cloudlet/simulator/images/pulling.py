@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from cloudlet.simulator.docker import Docker
 from cloudlet.simulator.images.naming import pulled_tag
-from cloudlet.simulator.system import TOO_LATE, Log
+from cloudlet.simulator.system import TIMED_OUT, Log
 
 # A reachable registry names what it will send well within this; an unreachable one can take minutes
 # to be given up by Docker.
@@ -26,7 +26,7 @@ def pull(docker: Docker, reference: str, log: Log) -> str | None:
 
 def _pull(docker: Docker, reference: str, log: Log) -> bool:
     begun = docker.try_run("pull", reference, timeout=_ANSWER_SECONDS)
-    if begun.code != TOO_LATE or "Pulling from" not in begun.out:
+    if begun.code != TIMED_OUT or "Pulling from" not in begun.out:
         return begun.ok
     log(f"{reference}: pulling the public image")
     # Docker keeps the layers that it has, and goes on with the others.

@@ -39,7 +39,7 @@ def _words(node: Node) -> list[str]:
     while position < len(line):
         pieces: list[str] = []
         while piece := _PIECE.match(line, position):
-            pieces.append(_meant(piece))
+            pieces.append(_unescaped(piece))
             position = piece.end()
         end = line[position : position + 1].strip()
         if pieces and not (end == ">" and pieces[0].isdigit()):
@@ -58,7 +58,7 @@ def _words(node: Node) -> list[str]:
     return words
 
 
-def _meant(piece: re.Match[str]) -> str:
+def _unescaped(piece: re.Match[str]) -> str:
     if escaped := piece["quoted"] or piece["escaped"]:
         return _ESCAPE.sub(lambda it: {"n": "\n", "t": "\t"}.get(it[1], it[1]), escaped)
     return piece["plain"] or piece["bare"] or ""

@@ -187,7 +187,7 @@ class Project:
         elif base in home.services:
             first = self._extended(home, base, below)
             return overridden(first, node, file.tagged, ("services", name))
-        elif not extends.report.complained(extends.path):
+        elif not extends.report.has_problem_at(extends.path):
             extends.problem(no_such("service", base, home.services))
         return node
 

@@ -19,7 +19,7 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.simulator.images import IMAGES, build
 from cloudlet.simulator.images.catalogue import GOLANG, Image
 from cloudlet.simulator.registry import mirror_name
-from components.images.builder import Buildah, Order, Ways
+from components.images.builder import Buildah, BuildRequest, TunnelPorts
 from load_test.shop import ask, is_original
 
 pytestmark = pytest.mark.slow
@@ -75,10 +75,10 @@ def built() -> Iterator[dict[str, str]]:
         docker("manifest", "create", "--insecure", compiler, f"{compiler}-native")
         docker("manifest", "push", "--insecure", "--purge", compiler)
         port = int(host.rpartition(":")[2])
-        order = Order(
+        order = BuildRequest(
             folder=OURS.parent, dockerfile=OURS.with_name("Dockerfile"), platforms=PLATFORMS
         )
-        Buildah().push(order, "shop:1", Ways(push=port, cache=port), print)
+        Buildah().push(order, "shop:1", TunnelPorts(push=port, cache=port), print)
         listed = json.loads(docker("manifest", "inspect", "--insecure", f"{host}/shop:1"))
         for each in listed["manifests"]:
             image = docker("pull", "--quiet", f"{host}/shop@{each['digest']}")

@@ -7,13 +7,13 @@ from pulumi.output import Unknown
 
 from components.compose import Build, Placement
 from components.images.architecture import (
-    choose,
-    doubts,
-    misfits,
+    choose_platforms,
+    compatibility_warning,
+    incompatibility,
     platform,
     platform_of,
+    platforms_to_build,
     runs,
-    to_build,
 )
 from components.placement.constraints import Node
 from components.remote.ssh import PhoneError
@@ -53,18 +53,18 @@ def test_a_platform_is_named_as_registries_name_it() -> None:
 
 
 def test_an_image_without_a_build_for_a_phone_names_image_phone_and_architectures() -> None:
-    assert misfits("shop:1", ["linux/arm64"], Placement(), [OLD, NEW]) == (
+    assert incompatibility("shop:1", ["linux/arm64"], Placement(), [OLD, NEW]) == (
         "image shop:1 exists for linux/arm64 only, but the service may run on old (armv7l); keep "
         "the service away with deploy.placement.constraints: [node.platform.arch == aarch64], or "
         "use a different image"
     )
-    assert misfits("shop:1", ["linux/amd64"], Placement(), [NEW]).endswith(
+    assert incompatibility("shop:1", ["linux/amd64"], Placement(), [NEW]).endswith(
         "; use a different image"
     )
 
 
 def test_a_build_that_leaves_a_phone_out_is_told_what_to_add() -> None:
-    assert misfits("shop-web", ["linux/arm64"], Placement(), [OLD, NEW], built=True) == (
+    assert incompatibility("shop-web", ["linux/arm64"], Placement(), [OLD, NEW], built=True) == (
         "image shop-web is built for linux/arm64 only, but the service may run on old (armv7l); "
         "add linux/arm/v7 to build.platforms, or remove platforms"
     )
@@ -74,12 +74,12 @@ def test_a_32_bit_build_on_a_64_bit_phone_is_a_warning_and_no_refusal(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     """Docker runs it wherever the processor can."""
-    assert misfits("shop:1", ["linux/arm/v7"], Placement(), [OLD, NEW]) == ""
-    assert doubts("shop:1", ["linux/arm/v7"], Placement(), [OLD, NEW]) == (
+    assert incompatibility("shop:1", ["linux/arm/v7"], Placement(), [OLD, NEW]) == ""
+    assert compatibility_warning("shop:1", ["linux/arm/v7"], Placement(), [OLD, NEW]) == (
         "image shop:1 exists for linux/arm/v7 only. new (aarch64) can run it only if the "
         "processor has a 32-bit mode; if its tasks do not start, use a different image"
     )
-    assert doubts("shop:1", BOTH, Placement(), [OLD, NEW]) == ""
+    assert compatibility_warning("shop:1", BOTH, Placement(), [OLD, NEW]) == ""
     news = inputs()
     assert CompatibilityProvider().check({}, news).inputs == news
     assert capsys.readouterr().out.startswith("warning: stacks.shop: services.web: image shop:1")
@@ -87,15 +87,17 @@ def test_a_32_bit_build_on_a_64_bit_phone_is_a_warning_and_no_refusal(
 
 def test_a_constraint_that_keeps_the_service_away_is_enough() -> None:
     there = Placement(constraints=("node.platform.arch == aarch64",))
-    assert misfits("shop:1", ["linux/arm64"], there, [OLD, NEW]) == ""
-    assert misfits("shop:1", BOTH, Placement(), [OLD, NEW]) == ""
+    assert incompatibility("shop:1", ["linux/arm64"], there, [OLD, NEW]) == ""
+    assert incompatibility("shop:1", BOTH, Placement(), [OLD, NEW]) == ""
 
 
 @pytest.mark.parametrize(
     ("platforms", "constraint"), [([], "node.role == worker"), (["linux/amd64"], "node.id == x")]
 )
 def test_what_is_not_known_stops_nobody(platforms: list[str], constraint: str) -> None:
-    assert misfits("shop:1", platforms, Placement(constraints=(constraint,)), [OLD, NEW]) == ""
+    assert (
+        incompatibility("shop:1", platforms, Placement(constraints=(constraint,)), [OLD, NEW]) == ""
+    )
 
 
 def inputs(**changes: object) -> dict[str, object]:
@@ -147,12 +149,15 @@ def test_an_image_is_built_for_exactly_the_phones_on_which_it_may_run(
     constraints: tuple[str, ...], platforms: list[str]
 ) -> None:
     placement = Placement(constraints=constraints)
-    assert to_build(Build(context="."), placement, PHONES) == (platforms, [])
+    assert platforms_to_build(Build(context="."), placement, PHONES) == (platforms, [])
 
 
 def test_what_its_author_insists_on_is_built_and_what_no_phone_runs_is_told() -> None:
     build = Build(context=".", platforms=("linux/riscv64", "linux/arm/v6", "linux/arm64"))
-    assert to_build(build, Placement(), PHONES) == (list(build.platforms), ["linux/riscv64"])
+    assert platforms_to_build(build, Placement(), PHONES) == (
+        list(build.platforms),
+        ["linux/riscv64"],
+    )
 
 
 @pytest.mark.parametrize("node", ["x86_64", "i686", "aarch64", "armv8l", "armv7l", "armv6l"])
@@ -173,4 +178,4 @@ def test_what_is_built_for_a_phone_runs_on_it(node: str) -> None:
 def test_a_phone_pulls_its_own_build_or_the_newest_that_it_runs(
     platforms: list[str], builds: list[str], chosen: list[str] | None
 ) -> None:
-    assert choose(platforms, builds) == (platforms if chosen is None else chosen)
+    assert choose_platforms(platforms, builds) == (platforms if chosen is None else chosen)

@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 
 from components.images import builder, builder_run
-from components.images.builder import Buildah, BuildError, Buildx, Order, Ways
+from components.images.builder import Buildah, BuildError, BuildRequest, Buildx, TunnelPorts
 
-WAYS = Ways(push=4001, cache=4002)
+WAYS = TunnelPorts(push=4001, cache=4002)
 # Each call as a line, with what an argument's value would be; an archive is filled in.
 _RECORD = """#!/bin/sh
 echo "${0##*/} $* TOKEN=$TOKEN" >>"$CALLS"
@@ -49,7 +49,7 @@ def machine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Machine:
     return Machine(tmp_path, monkeypatch)
 
 
-def order(folder: Path, **changes: object) -> Order:
+def order(folder: Path, **changes: object) -> BuildRequest:
     given: dict[str, object] = {
         "folder": folder,
         "dockerfile": folder / "Dockerfile",
@@ -58,7 +58,7 @@ def order(folder: Path, **changes: object) -> Order:
         "hidden": ["secret-token"],
         **changes,
     }
-    return Order(**given)  # type: ignore[arg-type]
+    return BuildRequest(**given)  # type: ignore[arg-type]
 
 
 def no_upload(_archive: Path, _reference: str) -> None:
@@ -329,7 +329,7 @@ def test_where_foreign_programs_do_not_run_the_one_command_is_named(
 
 def test_a_machine_needs_nothing_for_its_own_programs(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(builder_run.machine, "machine", lambda: "aarch64")
-    assert builder_run.emulation(["linux/arm64"], "buildah") == ""
+    assert builder_run.emulation_hint(["linux/arm64"], "buildah") == ""
 
 
 def test_no_argument_is_shown(tmp_path: Path) -> None:

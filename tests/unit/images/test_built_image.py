@@ -13,7 +13,7 @@ from fake_registry import HOST, Registry
 from pulumi.output import Unknown
 
 from components.images import built_image
-from components.images.builder import BuildError, Order, Ways
+from components.images.builder import BuildError, BuildRequest, TunnelPorts
 from components.images.built_image import BuiltImageProvider
 from components.remote import tunnel
 from components.remote.ssh import Host, PhoneError, Result, UnreachableError
@@ -46,10 +46,10 @@ class Builder:
 
     def __init__(self, registry: Registry) -> None:
         self.registry = registry
-        self.orders: list[tuple[Order, str]] = []
+        self.orders: list[tuple[BuildRequest, str]] = []
         self.fails = ""
 
-    def push(self, order: Order, reference: str, _ways: Ways, step: Any) -> None:
+    def push(self, order: BuildRequest, reference: str, _ways: TunnelPorts, step: Any) -> None:
         step("STEP 1/1: FROM scratch")
         self.orders.append((order, reference))
         if self.fails:

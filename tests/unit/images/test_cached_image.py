@@ -63,7 +63,7 @@ def cache(monkeypatch: pytest.MonkeyPatch) -> Iterator[Cache]:
             yield SimpleNamespace(host=host, open_port=session.open_port, run=made.run)
 
         monkeypatch.setattr(cached_image, "connect", connect)
-        monkeypatch.setattr(cached_image, "_LOOK_SECONDS", 0.01)
+        monkeypatch.setattr(cached_image, "_POLL_SECONDS", 0.01)
         yield made
 
 
@@ -105,7 +105,7 @@ def test_where_nothing_comes_it_is_told_and_the_phones_fetch_it(
 ) -> None:
     cache.comes_after = 1000
     monkeypatch.setattr(cached_image, "STALL_SECONDS", 0.0)
-    monkeypatch.setattr(cached_image, "_look", lambda *_: (["sha256:arm-layer"], "0"))
+    monkeypatch.setattr(cached_image, "_poll_cache", lambda *_: (["sha256:arm-layer"], "0"))
     fetch(cache)
     assert capsys.readouterr().out == (
         "shop/web:1 is not in the lab's cache, so each phone downloads it itself: no data came "

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from components.images.ignore_file import IgnoreError, parsed
+from components.images.ignore_file import IgnoreError, parse
 
 
 def leaves_out(ignored, path: str) -> bool:
@@ -84,7 +84,7 @@ def leaves_out(ignored, path: str) -> bool:
     ],
 )
 def test_patterns_mean_what_they_mean_to_docker(patterns: str, path: str, is_ignored: bool) -> None:
-    assert leaves_out(parsed(patterns), path) is is_ignored
+    assert leaves_out(parse(patterns), path) is is_ignored
 
 
 @pytest.mark.parametrize(
@@ -116,10 +116,10 @@ def test_patterns_mean_what_they_mean_to_docker(patterns: str, path: str, is_ign
 )
 def test_a_line_that_docker_refuses_is_told(text: str, told: str) -> None:
     with pytest.raises(IgnoreError) as caught:
-        parsed(text)
+        parse(text)
     assert str(caught.value) == told
 
 
 def test_a_long_name_is_matched_at_once() -> None:
-    ignored = parsed("**/a*/**/b*/**/*.swp\n!kept")
+    ignored = parse("**/a*/**/b*/**/*.swp\n!kept")
     assert not leaves_out(ignored, "/".join(["a" * 20, "b" * 20] * 10))

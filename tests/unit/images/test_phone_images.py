@@ -60,6 +60,6 @@ def test_a_phone_keeps_of_the_builds_what_runs_and_all_that_is_somebody_elses(
     dockers["phone-1"] = Docker(moved, before, now, OTHER, runs=now)
     dockers["phone-3"] = Docker(before)
     phones = [{**PHONE, "name": f"phone-{number}"} for number in (1, 2, 3)]
-    phone_images.free(phones, {"10.0.0.1:5080/hello/web", "10.0.0.2:5080/hello/web"})
+    phone_images.remove_old_builds(phones, {"10.0.0.1:5080/hello/web", "10.0.0.2:5080/hello/web"})
     assert dockers["phone-1"].images == [now, OTHER]
     assert dockers["phone-3"].images == []

@@ -302,7 +302,7 @@ def test_what_is_swept_is_what_no_image_has_and_what_came_of_one_that_broke_off(
     with pytest.raises(
         PhoneError, match="phone-1: cannot delete old images from the lab's registry: no such"
     ):
-        registry.sweep(cast(Session, SimpleNamespace(host=HOST, run=run)))
+        registry.collect_garbage(cast(Session, SimpleNamespace(host=HOST, run=run)))
     ((command, script),) = sent
     assert command == "docker exec -i cloudlet-registry sh -s"
     assert script.index("/_uploads/") < script.index("garbage-collect")

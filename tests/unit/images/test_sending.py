@@ -17,8 +17,8 @@ from components.images import arrivals, receiver, sending
 from components.images.image_lock import Locked
 from components.images.receiver import Receiver
 from components.images.shared_download import BrokenDownloadError, SharedDownload
-from components.images.upstream import SilentError, Upstream
-from components.images.wanted import Wanted, wanted
+from components.images.upstream import NoResponseError, Upstream
+from components.images.wanted import ImageTransfer, wanted
 from components.placement.constraints import Node
 from components.remote.engine_api import EngineError
 from components.remote.ssh import Host, UnreachableError
@@ -108,7 +108,7 @@ class World:
             name: Receiver(Host(name=name, host=HOST.host, port=22, user="u", key_file="k"))
             for name in MACHINES
         }
-        each = [Wanted(image=image, phones=[*MACHINES], tasks=tasks) for image in images]
+        each = [ImageTransfer(image=image, phones=[*MACHINES], tasks=tasks) for image in images]
         arrivals.expect(images)
         sending.send(each, receivers, f"http://127.0.0.1:{self.hub.port}")
         for image in images:
@@ -301,7 +301,7 @@ def test_a_registry_that_does_not_answer_is_asked_once(
 
     def silent(source: Upstream, _what: str) -> None:
         asked.append(source._repository)
-        raise SilentError("does not answer")
+        raise NoResponseError("does not answer")
 
     monkeypatch.setattr(Upstream, "get", silent)
     world.send("ghcr.io/shop/web:1", "ghcr.io/shop/db:1")

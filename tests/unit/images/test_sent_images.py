@@ -14,7 +14,7 @@ from fake_registry import HOST
 from components.images import arrivals, sent_images
 from components.images.receiver import Receiver
 from components.images.sent_images import SentImagesProvider
-from components.images.wanted import Wanted
+from components.images.wanted import ImageTransfer
 from components.remote.ssh import Host, Result
 from components.stacks import rollout
 
@@ -42,7 +42,7 @@ def sent(monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
 
         yield SimpleNamespace(run=run)
 
-    def send(images: list[Wanted], receivers: dict[str, Receiver], _mirror: str) -> None:
+    def send(images: list[ImageTransfer], receivers: dict[str, Receiver], _mirror: str) -> None:
         assert [*receivers] == ["phone-1"]
         seen["images"] += [each.image for each in images]
 
@@ -88,9 +88,9 @@ def test_a_rollout_waits_until_its_image_has_arrived() -> None:
     arrivals.expect(["shop/web:1", "shop/db:1"])
     waiting = Thread(target=rollout._await_image, args=({"spec": spec},), daemon=True)
     waiting.start()
-    arrivals.decide("shop/db:1", is_there=True)
+    arrivals.resolve("shop/db:1", is_there=True)
     waiting.join(0.2)
     assert waiting.is_alive()
-    arrivals.decide("shop/web:1", is_there=True)
+    arrivals.resolve("shop/web:1", is_there=True)
     waiting.join(5)
     assert not waiting.is_alive()

@@ -113,7 +113,7 @@ def test_a_member_that_is_off_stays_one(swarm: Swarm) -> None:
 def test_a_member_without_its_docker_is_down_until_the_managers_call_it_ready(
     swarm: Swarm, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.setattr(joining, "BACK_SECONDS", 0.05)
+    monkeypatch.setattr(joining, "READY_SECONDS", 0.05)
     swarm.dockers_run = False
     seen = PROVIDER.read("d", props("w1")).outs
     assert seen is not None
@@ -167,7 +167,7 @@ def test_a_worker_that_is_off_is_where_it_was(
 def test_a_worker_that_only_the_managers_hear_is_told_of_with_its_new_address(
     swarm: Swarm, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.setattr(membership, "recent", lambda _host: None)
+    monkeypatch.setattr(membership, "cached_survey", lambda _host: None)
     swarm.nodes["d"].heard_at = "10.9.9.9"
     assert _address("d", "w1") == "10.0.0.1"
     assert "write 10.9.9.9 into phones.w1.address" in capsys.readouterr().out

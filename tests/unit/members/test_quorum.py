@@ -66,7 +66,7 @@ def test_an_even_number_costs_a_phone_that_adds_no_safety() -> None:
 def test_a_removal_is_judged_by_who_stays_and_answers(
     managers: set[str], reachable: set[str], leaving: set[str], keeps: bool, sentence: str
 ) -> None:
-    verdict = quorum.removal(managers=managers, reachable=reachable, leaving=leaving)
+    verdict = quorum.check_removal(managers=managers, reachable=reachable, leaving=leaving)
     assert (verdict.keeps_majority, verdict.sum) == (keeps, sentence)
 
 
@@ -78,7 +78,7 @@ def test_a_removal_that_is_allowed_keeps_the_majority_at_every_step() -> None:
                     names = [str(number) for number in range(total)]
                     live, dead = names[:answering], names[answering:]
                     order = [*dead[:dead_leave], *live[:live_leave]]
-                    verdict = quorum.removal(
+                    verdict = quorum.check_removal(
                         managers=set(names), reachable=set(live), leaving=set(order)
                     )
                     if order and verdict.keeps_majority:

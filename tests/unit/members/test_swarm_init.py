@@ -109,7 +109,7 @@ def test_a_swarm_that_somebody_made_of_the_labs_phones_becomes_the_labs(swarm: S
     swarm.objects["networks"] = [{"Labels": {"com.docker.stack.namespace": "coffe"}}, {}]
     made = PROVIDER.create(props())
     assert (made.id, (made.outs or {})["taken_over"]) == ("theirs", ["coffe"])
-    assert swarm.bodies[0]["Labels"] == {swarm_init.OURS: "true"}
+    assert swarm.bodies[0]["Labels"] == {swarm_init.MANAGED_LABEL: "true"}
 
 
 def test_a_running_swarm_with_a_different_port_names_its_port(swarm: Swarm) -> None:

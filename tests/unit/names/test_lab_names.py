@@ -148,7 +148,7 @@ def test_a_broken_compose_file_does_not_make_its_names_wrong(tmp_path: Path) -> 
 
 def test_an_owners_certificate_needs_no_authority_and_warns_before_its_end(tmp_path: Path) -> None:
     then = NOW - timedelta(days=720)
-    own = certificates.signed(certificates.new_authority("any", "org", then), ["*.a.org"], then)
+    own = certificates.issue(certificates.new_authority("any", "org", then), ["*.a.org"], then)
     names = read(tmp_path, domain="a.org", certificate=own.chain + own.key).names
     assert (names.site.chain, names.site.announced) == (own.chain, [])
     assert "root.crt" not in names.site.page

@@ -151,13 +151,13 @@ def test_a_rule_without_effect_is_named() -> None:
 
 def test_a_secret_that_the_terminal_shows_all_the_same_is_taken_out() -> None:
     phone: Any = Phone("", (b"password: ", f"{PASSWORD}\r\nrefused\r\n".encode()))
-    assert terminal.answer(phone, "doas true", PASSWORD).stdout == "[secret]\nrefused"
+    assert terminal.run_with_password(phone, "doas true", PASSWORD).stdout == "[secret]\nrefused"
 
 
 def test_a_command_that_waits_for_ever_is_given_up() -> None:
     phone: Any = Phone("", (b"Touch the key", b"never heard"))
     with pytest.raises(PhoneError, match="did not end within 1 s"):
-        terminal.answer(phone, "sudo true", PASSWORD, 1)
+        terminal.run_with_password(phone, "sudo true", PASSWORD, 1)
 
 
 def test_detection_distinguishes_sudo_from_its_shim_and_finds_a_password_prompt(

@@ -10,7 +10,7 @@ import pytest
 
 from components.phones import aspects, condition
 from components.phones.condition import ConditionProvider
-from components.phones.survey import Firewall, Survey, WifiStatus, parse
+from components.phones.survey import FirewallStatus, Survey, WifiStatus, parse
 from components.remote.ssh import Host, PhoneError, UnreachableError
 
 HOST = Host(name="phone-7", host="h", port=22, user="cloudlet", key_file="k")
@@ -24,7 +24,7 @@ SOUND = replace(
         answered_at=1001,
     ),
     wifi=WifiStatus(ssid="cloudlet", autoconnect=True, priority=100, signal=60),
-    firewall=Firewall(now=RULES, at_boot=RULES),
+    firewall=FirewallStatus(now=RULES, at_boot=RULES),
 )
 SOUND = replace(
     SOUND,
@@ -121,19 +121,19 @@ DRIFT: dict[str, tuple[Survey, str]] = {
     ),
     "off": (wifi(ssid=""), "the wifi is on no network, should be cloudlet, priority 100"),
     "firewall": (
-        replace(SOUND, firewall=Firewall(now="", at_boot=RULES)),
+        replace(SOUND, firewall=FirewallStatus(now="", at_boot=RULES)),
         "the firewall keeps the swarm out",
     ),
     "firewall at boot": (
-        replace(SOUND, firewall=Firewall(now=RULES, at_boot="")),
+        replace(SOUND, firewall=FirewallStatus(now=RULES, at_boot="")),
         "the firewall will keep the swarm out after the next boot",
     ),
     "containers": (
-        replace(SOUND, firewall=Firewall(now=RULES, at_boot=RULES, passes_containers=False)),
+        replace(SOUND, firewall=FirewallStatus(now=RULES, at_boot=RULES, passes_containers=False)),
         "the firewall lets the swarm in, but no container out",
     ),
     "firewall for another port": (
-        replace(SOUND, firewall=Firewall(now="3 192.168.8.12 4790", at_boot=RULES)),
+        replace(SOUND, firewall=FirewallStatus(now="3 192.168.8.12 4790", at_boot=RULES)),
         "the firewall keeps the swarm out",
     ),
     "daemon.json": (
@@ -158,7 +158,7 @@ def test_a_refresh_shows_what_changed_in_words(
     case: str, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     survey, words = DRIFT[case]
-    monkeypatch.setattr(condition, "recent", lambda _host: survey)
+    monkeypatch.setattr(condition, "cached_survey", lambda _host: survey)
     read = ConditionProvider().read("phone-7", PROPS)
     assert read.outs is not None
     name = f"phone-{case}"  # another run for each: a line is told once in a run
@@ -249,7 +249,7 @@ def test_what_was_seen_before_does_not_colour_what_is_seen_now(
     """A refresh is handed what the last one saw, also where that was no JSON at all."""
     last = PROPS
     for text in ("{,}", "", json.dumps(OURS)):
-        monkeypatch.setattr(condition, "recent", lambda _host, t=text: docker(daemon_json=t))
+        monkeypatch.setattr(condition, "cached_survey", lambda _host, t=text: docker(daemon_json=t))
         read = ConditionProvider().read("phone-7", last)
         assert read.outs is not None
         last = read.outs
@@ -260,8 +260,8 @@ def test_a_phone_that_moved_is_measured_by_its_new_address_from_then_on(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     rules = "3 192.168.8.94 4789"
-    moved = replace(SOUND, firewall=Firewall(now=rules, at_boot=rules))
-    monkeypatch.setattr(condition, "recent", lambda _host: moved)
+    moved = replace(SOUND, firewall=FirewallStatus(now=rules, at_boot=rules))
+    monkeypatch.setattr(condition, "cached_survey", lambda _host: moved)
     news = {**PROPS, "address": "192.168.8.94"}
     assert ConditionProvider().diff("phone-7", PROPS, news).changes
     outs = ConditionProvider().read("phone-7", news).outs
@@ -273,7 +273,7 @@ def test_the_wifi_of_a_phone_that_has_its_owners_is_not_looked_at(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     props = {key: value for key, value in PROPS.items() if key != "wifi"}
-    monkeypatch.setattr(condition, "recent", lambda _host: wifi(ssid="home"))
+    monkeypatch.setattr(condition, "cached_survey", lambda _host: wifi(ssid="home"))
     read = ConditionProvider().read("phone-7", props)
     assert read.outs is not None
     assert "wifi" not in read.outs
@@ -282,7 +282,7 @@ def test_the_wifi_of_a_phone_that_has_its_owners_is_not_looked_at(
 def test_a_phone_that_is_off_stays_in_the_state_as_it_was(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(condition, "recent", lambda _host: None)
+    monkeypatch.setattr(condition, "cached_survey", lambda _host: None)
     read = ConditionProvider().read("phone-7", PROPS)
     assert read.id == "phone-7"
     assert read.outs is not None
@@ -290,7 +290,7 @@ def test_a_phone_that_is_off_stays_in_the_state_as_it_was(
 
 
 def test_no_secret_comes_back_into_the_state(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(condition, "recent", lambda _host: SOUND)
+    monkeypatch.setattr(condition, "cached_survey", lambda _host: SOUND)
     monkeypatch.setattr(condition, "_repair", lambda _host, _props: None)
     provider = ConditionProvider()
     for outs in (
@@ -329,7 +329,7 @@ class Mending:
             "root": {"root": False},
             "clock": {"clock_off": 3600.0},
             "wifi": {"wifi": None},
-            "firewall": {"firewall": Firewall(now="", at_boot="")},
+            "firewall": {"firewall": FirewallStatus(now="", at_boot="")},
             "docker": {"docker": replace(SOUND.docker, state="stopped")},
         }
         survey = SOUND

@@ -14,8 +14,8 @@ from components.phones.copy_places import (
     are_external,
     commands,
     copies,
+    format_duration,
     places,
-    span,
     ssh_place,
 )
 from tests.unit.operations_samples import phone
@@ -76,7 +76,7 @@ def test_a_service_names_the_command_for_each_of_its_volumes() -> None:
 def test_ages_are_in_their_largest_unit() -> None:
     now = datetime(2026, 12, 3, 11, 0, tzinfo=UTC)
     assert age("2026-12-03T08:00:00.123456789Z", now) == "3 h"
-    assert [span(seconds) for seconds in (-5, 59, 60, 7200, 90_000, 180_000)] == [
+    assert [format_duration(seconds) for seconds in (-5, 59, 60, 7200, 90_000, 180_000)] == [
         "0 s",
         "59 s",
         "1 min",

@@ -16,7 +16,7 @@ WAS = {"architecture": "armv7l", "docker_version": "26.1", "free_disk_mb": "9000
 
 def refreshed(monkeypatch: pytest.MonkeyPatch, seen: dict[str, str] | None) -> Any:
     now = None if seen is None else SimpleNamespace(facts=seen)
-    monkeypatch.setattr(facts, "recent", lambda _host: now)
+    monkeypatch.setattr(facts, "cached_survey", lambda _host: now)
     outs = FactsProvider().read("phone-1", {"phone": PHONE, "facts": WAS}).outs
     assert outs is not None
     return outs["facts"]

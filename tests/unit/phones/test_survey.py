@@ -8,9 +8,9 @@ import time
 
 import pytest
 
-from components.dynamic.memo import forget, once
+from components.dynamic.memo import invalidate, once
 from components.phones import survey as surveys
-from components.phones.survey import Firewall, LocalNode, parse, recent
+from components.phones.survey import FirewallStatus, LocalNode, cached_survey, parse
 from components.remote.ssh import Host, UnreachableError
 
 HOST = Host(name="phone-7", host="h", port=22, user="cloudlet", key_file="k")
@@ -64,7 +64,7 @@ def test_a_survey_has_numbers_in_their_units() -> None:
     )
     assert seen.wifi is not None
     assert (seen.wifi.ssid, seen.wifi.priority, seen.wifi.signal) == ("a=b", 100, 61)
-    assert seen.firewall == Firewall(now="2 192.168.8.12 4789", at_boot="")
+    assert seen.firewall == FirewallStatus(now="2 192.168.8.12 4789", at_boot="")
 
 
 @pytest.mark.parametrize(
@@ -111,7 +111,7 @@ def test_threads_that_ask_together_cost_one_call() -> None:
     for thread in threads:
         thread.join()
     assert answers == [1] * 8
-    forget("together")
+    invalidate("together")
     assert once("together", make, 5) == 2
 
 
@@ -140,7 +140,7 @@ def test_a_phone_that_is_off_is_dialled_and_reported_once_however_many_ask(
         raise UnreachableError(f"{host.name} does not answer.")
 
     monkeypatch.setattr(surveys, "connect", refuse)
-    assert [recent(HOST), recent(HOST)] == [None, None]
-    surveys.outdated(HOST)
+    assert [cached_survey(HOST), cached_survey(HOST)] == [None, None]
+    surveys.invalidate_survey(HOST)
     assert len(dialled) == 1
     assert capsys.readouterr().out.count("phone-7 does not answer. Its facts stay") == 1

@@ -111,7 +111,7 @@ def test_two_at_once_share_a_login(phone: Phone) -> None:
 
 def test_sshd_is_not_asked_for_more_sessions_than_it_allows(phone: Phone) -> None:
     with ExitStack() as opened:
-        for _ in range(logins.MOST_USERS + 1):
+        for _ in range(logins.MAX_USERS + 1):
             assert opened.enter_context(engine(HOST)).get("/info") == {}
     assert phone.logins == 2
 

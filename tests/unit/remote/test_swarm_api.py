@@ -31,9 +31,9 @@ class Phones:
         self.dialled: list[str] = []
         self.now = 0.0
         monkeypatch.setattr(managers, "engine", self.engine)
-        monkeypatch.setattr(managers, "_silent", {})
-        monkeypatch.setattr(managers, "_last", {})
-        monkeypatch.setattr(managers, "_lost", {})
+        monkeypatch.setattr(managers, "_unreachable", {})
+        monkeypatch.setattr(managers, "_last_manager", {})
+        monkeypatch.setattr(managers, "_leaderless_until", {})
         monkeypatch.setattr(managers.time, "monotonic", lambda: self.now)
         monkeypatch.setattr(managers.time, "sleep", self.sleep)
 
@@ -111,9 +111,9 @@ def test_a_silent_phone_is_asked_all_the_same_where_it_is_the_only_way(
 def test_who_is_to_cease_managing_is_asked_last(monkeypatch: pytest.MonkeyPatch) -> None:
     phones = Phones(monkeypatch, a=OURS, b="off", c=OURS)
     assert phones.found() == "a"
-    assert phones.found(shun="a") == "c"
+    assert phones.found(ask_last="a") == "c"
     phones.states["c"] = "worker"
-    assert phones.found(shun="a") == "a"
+    assert phones.found(ask_last="a") == "a"
 
 
 def test_managers_that_elect_a_leader_are_waited_for(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -70,7 +70,7 @@ def test_a_task_that_swarm_will_start_after_a_delay_is_waited_for() -> None:
     delayed = [task("web", "running"), task("web", "ready", desired="ready")]
     manager = Manager([service("web", 2)], delayed, delayed, [task("web", "running")] * 2)
     settling.await_tasks(manager)
-    assert manager.asked == 2 + settling.LOOKS
+    assert manager.asked == 2 + settling.POLLS
 
 
 @pytest.mark.parametrize(
@@ -85,7 +85,7 @@ def test_a_task_that_swarm_will_start_after_a_delay_is_waited_for() -> None:
 def test_what_cannot_get_its_tasks_now_is_not_waited_for(
     found: dict[str, Any], own: list[dict[str, Any]]
 ) -> None:
-    assert settling.lacking([found], own) == set()
+    assert settling.services_lacking_tasks([found], own) == set()
 
 
 def test_a_service_that_does_not_come_to_run_is_named_and_waited_for_once(
@@ -96,7 +96,7 @@ def test_a_service_that_does_not_come_to_run_is_named_and_waited_for_once(
     assert "web: still not ready 60 s after phones joined or left" in capsys.readouterr().out
     asked = manager.asked
     settling.await_tasks(manager)
-    assert manager.asked == asked + settling.LOOKS
+    assert manager.asked == asked + settling.POLLS
     assert capsys.readouterr().out == ""
 
 
@@ -108,7 +108,7 @@ def test_the_tasks_count_only_when_a_new_leader_has_heard_from_the_phones(meanwh
     manager = Manager([service("web", 1)], *looks)
     manager.unheard_for = 5
     settling.await_tasks(manager)
-    assert manager.asked == 6 + settling.LOOKS
+    assert manager.asked == 6 + settling.POLLS
 
 
 def test_a_phone_that_stays_unheard_is_named_and_waited_for_once(capsys) -> None:
@@ -118,14 +118,14 @@ def test_a_phone_that_stays_unheard_is_named_and_waited_for_once(capsys) -> None
     assert "phone-2: " in capsys.readouterr().out
     asked = manager.asked
     settling.await_tasks(manager)
-    assert manager.asked == asked + settling.LOOKS
+    assert manager.asked == asked + settling.POLLS
 
 
 def test_an_election_does_not_end_the_wait_for_tasks() -> None:
     manager = Manager([service("web", 1)], [], [task("web", "running")])
     manager.leaderless_for = 3
     settling.await_tasks(manager)
-    assert manager.asked == 1 + settling.LOOKS
+    assert manager.asked == 1 + settling.POLLS
 
 
 def test_without_services_no_task_is_asked_for() -> None:

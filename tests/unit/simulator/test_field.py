@@ -10,7 +10,7 @@ import pytest
 from cloudlet.simulator import field
 from cloudlet.simulator.docker import Docker
 from cloudlet.simulator.errors import LabError
-from cloudlet.simulator.field import Network
+from cloudlet.simulator.field import WifiNetwork
 from cloudlet.simulator.system import Completed
 from tests.unit.lab_machine import Machine
 
@@ -59,7 +59,7 @@ def test_a_clock_is_wrong_by_as_much_as_is_asked_for(phone: Phone, docker: Docke
 
 
 def test_a_network_appears_beside_the_others(phone: Phone, docker: Docker) -> None:
-    field.add_network(docker, "phone", Network(ssid="island", password="12345678", route=False))
+    field.add_network(docker, "phone", WifiNetwork(ssid="island", password="12345678", route=False))
     assert phone.air.keys() == {"home", "campus", "island"}
     assert phone.air["island"]["psk"] == "12345678"
     assert phone.air["island"]["route"] is False
@@ -67,7 +67,7 @@ def test_a_network_appears_beside_the_others(phone: Phone, docker: Docker) -> No
 
 
 def test_a_network_of_the_same_name_is_replaced(phone: Phone, docker: Docker) -> None:
-    field.add_network(docker, "phone", Network(ssid="home", signal=5))
+    field.add_network(docker, "phone", WifiNetwork(ssid="home", signal=5))
     assert phone.air.keys() == {"home", "campus"}
     assert phone.air["home"]["signal"] == 5
     assert "psk" not in phone.air["home"]
@@ -91,7 +91,7 @@ def test_a_network_vanishes_and_can_not_vanish_twice(phone: Phone, docker: Docke
 )
 def test_a_network_that_can_not_be_is_refused(values: dict[str, str], message: str) -> None:
     with pytest.raises(LabError, match=message):
-        Network(**values)  # pyright: ignore[reportArgumentType]
+        WifiNetwork(**values)  # pyright: ignore[reportArgumentType]
 
 
 def test_the_radio_is_switched_as_a_person_would(phone: Phone, docker: Docker) -> None:

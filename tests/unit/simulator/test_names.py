@@ -124,7 +124,7 @@ def test_a_network_that_shares_addresses_is_named() -> None:
         "next": ["10.213.2.0/24"],
         "none": [],
     }
-    assert arguments.colliding(DEV.subnet, networks) == ["wide", "half"]
+    assert arguments.overlapping_networks(DEV.subnet, networks) == ["wide", "half"]
 
 
 def test_the_configuration_names_three_managers_and_pins_storage_to_the_last_phone() -> None:

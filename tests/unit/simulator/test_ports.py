@@ -9,7 +9,7 @@ import pytest
 
 from cloudlet.simulator.docker import Docker
 from cloudlet.simulator.errors import LabError
-from cloudlet.simulator.ports import is_free, listening_inodes, publisher, require_free
+from cloudlet.simulator.ports import is_free, listening_inodes, publishing_container, require_free
 from cloudlet.simulator.system import Completed, System
 
 TABLE = """\
@@ -35,9 +35,9 @@ def test_a_port_that_nobody_holds_has_no_listener() -> None:
 
 def test_the_container_that_publishes_the_port_on_this_address_is_named() -> None:
     table = "lab-one 127.0.0.2:5000->5000/tcp, 127.0.0.2:2201->22/tcp\nshop 0.0.0.0:5000->80/tcp\n"
-    assert publisher(table, "127.0.0.2", 5000) == "lab-one"
-    assert publisher(table, "127.0.0.9", 5000) == "shop"
-    assert publisher(table, "127.0.0.9", 2201) is None
+    assert publishing_container(table, "127.0.0.2", 5000) == "lab-one"
+    assert publishing_container(table, "127.0.0.9", 5000) == "shop"
+    assert publishing_container(table, "127.0.0.9", 2201) is None
 
 
 class NoDocker(System):

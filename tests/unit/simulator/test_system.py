@@ -11,7 +11,7 @@ import pytest
 from cloudlet.simulator import system
 from cloudlet.simulator.docker import Docker
 from cloudlet.simulator.images.pulling import pull
-from cloudlet.simulator.system import TOO_LATE, Completed, System
+from cloudlet.simulator.system import TIMED_OUT, Completed, System
 
 SUDO = """#!/bin/sh
 echo "$*" >>"{folder}/asked"
@@ -48,7 +48,7 @@ def test_a_time_limit_ends_what_root_started(computer: Computer) -> None:
     """A process of root ignores this user's signals: root must set the limit."""
     began = time.monotonic()
     done = System().run(["sudo", "sleep", "30"], timeout=0.2)
-    assert (done.code, done.last_line) == (TOO_LATE, "sudo: no answer in 0.2 s")
+    assert (done.code, done.last_line) == (TIMED_OUT, "sudo: no answer in 0.2 s")
     assert time.monotonic() - began < 10
     assert "timeout --kill-after=5 0.2 sleep 30" in computer.asked
 

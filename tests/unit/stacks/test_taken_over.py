@@ -13,7 +13,7 @@ from components.compose.names import NAMESPACE_LABEL
 from components.dynamic import memo
 from components.images import image
 from components.remote.swarm_api import NoManagerError
-from components.services.adoption import fits, network_spec, sparing_tasks
+from components.services.adoption import can_adopt, network_spec, sparing_tasks
 from components.stacks import taken_over, templated_content
 from components.stacks.taken_over import TakenOverProvider
 
@@ -36,14 +36,14 @@ RUNNING = NETWORK | {
     ],
 )
 def test_a_network_fits_only_with_the_stacks_name_and_settings(other: dict[str, Any]) -> None:
-    assert fits("networks", RUNNING, NETWORK)
-    assert not fits("networks", RUNNING | other, NETWORK)
+    assert can_adopt("networks", RUNNING, NETWORK)
+    assert not can_adopt("networks", RUNNING | other, NETWORK)
 
 
 def test_a_config_fits_only_with_the_same_content() -> None:
     wanted = {"Name": "page", "Labels": LABELS, "Data": "YQ=="}
-    assert fits("configs", {"Spec": wanted}, wanted)
-    assert not fits("configs", {"Spec": wanted | {"Data": "Yg=="}}, wanted)
+    assert can_adopt("configs", {"Spec": wanted}, wanted)
+    assert not can_adopt("configs", {"Spec": wanted | {"Data": "Yg=="}}, wanted)
 
 
 def test_an_object_that_exists_is_used_and_nothing_is_sent(monkeypatch: pytest.MonkeyPatch) -> None:

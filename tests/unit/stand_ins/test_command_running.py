@@ -13,26 +13,26 @@ from typing import Any
 import pytest
 from ssh_server import PASSWORD, Answer, Phone, phone
 
-from cloudlet.toolchain.stand_ins.command.connection import Connection
+from cloudlet.toolchain.stand_ins.command.connection import SshConnection
 from cloudlet.toolchain.stand_ins.command.dialling import (
+    Deadline,
     DialError,
     FinalDialError,
-    Patience,
     dial,
-    persist,
+    retry,
 )
 from cloudlet.toolchain.stand_ins.command.running import CommandError, Job, Listener, Printed, run
 
 QUIET = Listener(stdout=None, stderr=None, warning=lambda _line: None)
 
 
-def _connection(port: int, **given: Any) -> Connection:
+def _connection(port: int, **given: Any) -> SshConnection:
     inputs = {"host": "127.0.0.1", "port": port, "password": PASSWORD, "dialErrorLimit": 0}
-    return Connection.of({"connection": {**inputs, **given}})
+    return SshConnection.of({"connection": {**inputs, **given}})
 
 
-def _patience(seconds: float = 10) -> Patience:
-    return Patience(deadline=time.monotonic() + seconds, cancelled=threading.Event())
+def _patience(seconds: float = 10) -> Deadline:
+    return Deadline(deadline=time.monotonic() + seconds, cancelled=threading.Event())
 
 
 def _ignore(_line: str) -> None:
@@ -222,20 +222,20 @@ def _failing(times: int) -> Callable[[], str]:
 def test_an_attempt_may_fail_as_often_as_the_limit_says() -> None:
     connection = _connection(1, dialErrorLimit=1)
     told: list[str] = []
-    assert persist("Dial", connection, _patience(), told.append, _failing(1)) == "connected"
+    assert retry("Dial", connection, _patience(), told.append, _failing(1)) == "connected"
     assert told == ["Dial 1/1 failed: retrying"]
     with pytest.raises(DialError, match=r"^after 1 failed attempts: connection refused$"):
-        persist("Dial", connection, _patience(), told.append, _failing(2))
+        retry("Dial", connection, _patience(), told.append, _failing(2))
 
 
 def test_without_a_limit_only_the_deadline_ends_the_attempts() -> None:
     connection = _connection(1, dialErrorLimit=-1)
     with pytest.raises(DialError, match="deadline exceeded"):
-        persist("Dial", connection, _patience(0.15), _ignore, _failing(1000))
+        retry("Dial", connection, _patience(0.15), _ignore, _failing(1000))
 
 
 def test_the_engines_cancellation_ends_the_attempts() -> None:
     patience = _patience()
     patience.cancelled.set()
     with pytest.raises(DialError, match="canceled"):
-        persist("Dial", _connection(1, dialErrorLimit=-1), patience, _ignore, _failing(1000))
+        retry("Dial", _connection(1, dialErrorLimit=-1), patience, _ignore, _failing(1000))

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 from cloudlet.toolchain.stand_ins.docker.client import Client, filters
-from cloudlet.toolchain.stand_ins.docker.errors import EngineError, PluginError
+from cloudlet.toolchain.stand_ins.docker.errors import ApiError, PluginError
 from cloudlet.toolchain.stand_ins.docker.objects import Configs, Manager, Networks, Secrets
 from cloudlet.toolchain.stand_ins.docker.services import Services
 from cloudlet.toolchain.stand_ins.docker.transport import Address, parse_address
@@ -92,7 +92,7 @@ def test_requests_share_a_connection_and_speak_the_engine_s_version(
 def test_the_engine_s_own_error_is_passed_on(engine: _Engine, client: Client) -> None:
     message = "rpc error: code = InvalidArgument desc = secret is\n in use"
     engine.answers["/secrets/x"] = (400, {"message": message})
-    with pytest.raises(EngineError, match=r"^secret is in use$") as caught:
+    with pytest.raises(ApiError, match=r"^secret is in use$") as caught:
         client.delete("/secrets/x")
     assert caught.value.status == 400
 
@@ -147,6 +147,6 @@ def test_a_name_that_is_taken_is_refused_in_docker_s_words_and_nothing_is_touche
     engine.answers["/distribution/web/json"] = (404, {"message": "no such image"})
     task = {"containerSpec": {"image": "web"}}
     values = {"name": "n", "data": "aGFsbG8=", "taskSpec": task}
-    with pytest.raises(EngineError, match=r"^n already exists$"):
+    with pytest.raises(ApiError, match=r"^n already exists$"):
         manager.create(client, values)
     assert not [asked for asked in engine.asked if asked.startswith("DELETE")]

@@ -14,7 +14,7 @@ from cloudlet.toolchain.environment import pulumi_environment
 from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.layout import Layout
 from cloudlet.toolchain.plugins import Plugin
-from cloudlet.toolchain.progress import Progress
+from cloudlet.toolchain.progress import ProgressCounter
 
 COMMAND = Plugin(name="command", version="1.2.1")
 
@@ -278,13 +278,13 @@ touch "$GOPATH/pulumi"
     counts: list[tuple[int, int]] = []
 
     @contextmanager
-    def shown(progress: Progress) -> Iterator[Progress]:
+    def shown(progress: ProgressCounter) -> Iterator[ProgressCounter]:
         try:
             yield progress
         finally:
             counts.append((progress.done, progress.total))
 
-    monkeypatch.setattr(build, "shown", shown)
+    monkeypatch.setattr(build, "reporting", shown)
     with pytest.raises(ToolchainError):
         build.build(layout, environment)
     build.build(layout, environment)

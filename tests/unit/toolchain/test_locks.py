@@ -8,7 +8,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from cloudlet.toolchain.locks import Lock, Standing, judge, read
+from cloudlet.toolchain.locks import Lock, LockStatus, lock_status, read
 
 
 def _lock(pid: int = 7, host: str = "here") -> Lock:
@@ -16,27 +16,29 @@ def _lock(pid: int = 7, host: str = "here") -> Lock:
 
 
 def test_a_lock_of_a_dead_process_of_this_host_was_left_behind() -> None:
-    found = judge(_lock(), this_host="here", runs_pulumi=lambda _pid: False)
-    assert found is Standing.LEFT_BEHIND
+    found = lock_status(_lock(), this_host="here", runs_pulumi=lambda _pid: False)
+    assert found is LockStatus.LEFT_BEHIND
 
 
 def test_a_lock_of_a_living_pulumi_is_held() -> None:
-    assert judge(_lock(), this_host="here", runs_pulumi=lambda pid: pid == 7) is Standing.HELD
+    assert (
+        lock_status(_lock(), this_host="here", runs_pulumi=lambda pid: pid == 7) is LockStatus.HELD
+    )
 
 
 def test_a_lock_of_another_host_is_never_taken_for_dead() -> None:
-    found = judge(_lock(host="there"), this_host="here", runs_pulumi=lambda _pid: False)
-    assert found is Standing.ELSEWHERE
+    found = lock_status(_lock(host="there"), this_host="here", runs_pulumi=lambda _pid: False)
+    assert found is LockStatus.ELSEWHERE
 
 
 def test_a_process_id_that_another_program_has_now_holds_nothing() -> None:
-    assert judge(_lock(pid=os.getpid()), this_host="here") is Standing.LEFT_BEHIND
+    assert lock_status(_lock(pid=os.getpid()), this_host="here") is LockStatus.LEFT_BEHIND
 
 
 def test_a_process_that_ended_and_was_not_waited_for_holds_nothing() -> None:
     process = subprocess.Popen([sys.executable, "-c", ""])
     os.waitid(os.P_PID, process.pid, os.WEXITED | os.WNOWAIT)
-    assert judge(_lock(pid=process.pid), this_host="here") is Standing.LEFT_BEHIND
+    assert lock_status(_lock(pid=process.pid), this_host="here") is LockStatus.LEFT_BEHIND
     process.wait()
 
 
@@ -56,4 +58,4 @@ def test_a_lock_that_was_written_only_in_part_was_left_behind(tmp_path: Path) ->
     for name, text in (("a", ""), ("b", '{"pid": 1')):
         (directory / f"{name}.json").write_text(text)
     found = read(tmp_path, "cloudlet", "dev")
-    assert [judge(lock) for lock in found] == [Standing.LEFT_BEHIND] * 2
+    assert [lock_status(lock) for lock in found] == [LockStatus.LEFT_BEHIND] * 2

@@ -41,7 +41,7 @@ def run(program: str, *, at_once: bool = False) -> subprocess.CompletedProcess[s
     start = (
         "import os, sys\n"
         "from cloudlet.toolchain import output_filter\n"
-        f"output_filter.alone(at_once={at_once})\n"
+        f"output_filter.fork_and_filter_stdout(at_once={at_once})\n"
         "print('Begun', flush=True)\n"
         "os.execvp('sh', ['sh', '-c', sys.argv[1]])"
     )

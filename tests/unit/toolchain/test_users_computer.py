@@ -14,7 +14,7 @@ import grpc
 import pytest
 
 from cloudlet.toolchain import config_size, orphans
-from cloudlet.toolchain.docker_variables import without_harmful
+from cloudlet.toolchain.docker_variables import filter_environment
 from cloudlet.toolchain.ensure import ensure
 from cloudlet.toolchain.environment import pulumi_environment
 from cloudlet.toolchain.errors import ToolchainError
@@ -87,17 +87,17 @@ def test_the_users_own_exceptions_from_the_proxy_stay(tmp_path):
 def test_a_provider_of_an_older_state_does_not_see_the_docker_context():
     given = {"DOCKER_CONTEXT": "desktop", "DOCKER_HOST": "unix:///mine"}
     old = {"sshOpts": json.dumps(["-o", "ProxyCommand=python3 -IS components/dial.py"])}
-    assert without_harmful(given, [{"inputs": old}]) == {"DOCKER_HOST": "unix:///mine"}
+    assert filter_environment(given, [{"inputs": old}]) == {"DOCKER_HOST": "unix:///mine"}
     users_own = {"inputs": {"host": "unix:///mine"}}
-    assert without_harmful(given, [{"inputs": old | {"context": ""}}, users_own, {}]) == given
+    assert filter_environment(given, [{"inputs": old | {"context": ""}}, users_own, {}]) == given
 
 
 def test_certificates_stay_for_the_builder_if_the_provider_can_load_them(tmp_path):
     given = {"DOCKER_CERT_PATH": str(tmp_path)}
-    assert without_harmful(given, []) == {}
+    assert filter_environment(given, []) == {}
     for name in ("ca.pem", "cert.pem", "key.pem"):
         (tmp_path / name).touch()
-    assert without_harmful(given, []) == given
+    assert filter_environment(given, []) == given
 
 
 def test_the_stand_in_heeds_the_docker_context_like_the_official_plugin(monkeypatch):

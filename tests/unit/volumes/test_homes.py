@@ -10,11 +10,11 @@ from cloudlet.operations.volumes import move
 from components.placement.groups import Group
 from components.remote.ssh import Host, PhoneError
 from components.volumes import on_phones
-from components.volumes.locating import Holding, HomeError, Inventory
+from components.volumes.locating import HomeError, Inventory, LocalVolume
 from components.volumes.volume_homes import VolumesProvider
 
 DATA = "shop_data"
-IN_USE = Holding(users=frozenset({"shop_db"}))
+IN_USE = LocalVolume(users=frozenset({"shop_db"}))
 
 
 class Phones:
@@ -43,7 +43,7 @@ class Phones:
 
     def claim(self, host, volume, generation, labels):
         own = self.volumes[host.name]
-        own[volume] = replace(own.get(volume, Holding()), generation=generation)
+        own[volume] = replace(own.get(volume, LocalVolume()), generation=generation)
 
     def run(self, host, script, task, *arguments, seconds=0):
         if task == "bring":
@@ -112,7 +112,7 @@ def test_a_new_volume_gets_the_allowed_phone_with_most_disk_and_memory(phones, c
 
 
 def test_of_two_phones_the_one_in_use_wins_also_after_down(phones, capsys):
-    phones.volumes |= {"b": {DATA: Holding()}, "c": {DATA: IN_USE}}
+    phones.volumes |= {"b": {DATA: LocalVolume()}, "c": {DATA: IN_USE}}
     assert phones.up() == ["c"]
     assert f"b also has a volume {DATA}" in capsys.readouterr().out
     phones.outputs = {}
@@ -121,7 +121,7 @@ def test_of_two_phones_the_one_in_use_wins_also_after_down(phones, capsys):
 
 
 @pytest.mark.parametrize(
-    "pair", [(Holding(), Holding()), (IN_USE, IN_USE), (Holding(generation=1), IN_USE)]
+    "pair", [(LocalVolume(), LocalVolume()), (IN_USE, IN_USE), (LocalVolume(generation=1), IN_USE)]
 )
 def test_between_two_equal_claims_only_the_user_decides(phones, pair):
     phones.volumes |= {"a": {DATA: pair[0]}, "c": {DATA: pair[1]}}
@@ -148,7 +148,7 @@ def test_a_silent_phone_that_never_had_a_volume_does_not_stop_it(running):
 
 def test_a_home_that_is_off_stays_the_home_though_a_copy_exists(running, capsys):
     running.off, running.copy_by = {"b"}, "b"
-    running.volumes["a"][DATA] = Holding(generation=1)
+    running.volumes["a"][DATA] = LocalVolume(generation=1)
     assert (running.up(), running.restored) == (["b"], [])
     assert "shop_db must wait" in capsys.readouterr().out
 
@@ -181,7 +181,7 @@ def test_a_renamed_phone_keeps_its_volumes(running):
 
 
 def test_volumes_on_two_phones_cannot_get_one_service(running):
-    running.volumes["c"]["shop_logs"] = Holding()
+    running.volumes["c"]["shop_logs"] = LocalVolume()
     with pytest.raises(HomeError, match="shop_data is on b, shop_logs is on c"):
         running.up(volumes=[DATA, "shop_logs"])
 
@@ -202,7 +202,7 @@ def test_without_a_copy_a_dead_phone_goes_only_when_the_user_gives_up_its_data(r
     running.off = {"b"}
     with pytest.raises(HomeError, match=r"shop_db would lose the data.*NO_COPY=1"):
         running.up(names="ac")
-    running.volumes["c"][DATA] = Holding(generation=2**40, is_empty=True)
+    running.volumes["c"][DATA] = LocalVolume(generation=2**40, is_empty=True)
     assert running.up(names="ac") == ["c"]
 
 
@@ -248,12 +248,12 @@ def test_an_older_lab_whose_service_has_left_a_lost_phone_hears_of_the_copy(phon
 def test_an_impossible_move_is_refused_with_the_reason(running, volume, target, off, words):
     running.off = set(off)
     inputs = running.inputs("node.hostname != host-c")
-    census, _ = on_phones.take_census(inputs["phones"], running.outputs)
+    scan, _ = on_phones.scan_volumes(inputs["phones"], running.outputs)
 
     def check():
         group = move.group_of(volume, [Group(**inputs["groups"][0])])
-        move.check_target(group, target, census)
-        move.sources(group, volume, census, copy=True)
+        move.check_target(group, target, scan)
+        move.sources(group, volume, scan, copy=True)
 
     with pytest.raises(OperationError, match=words):
         check()

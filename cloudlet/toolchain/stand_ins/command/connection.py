@@ -10,7 +10,7 @@ from cloudlet.toolchain.stand_ins.plugin.properties import public
 
 
 @dataclass(frozen=True, kw_only=True)
-class Connection:
+class SshConnection:
     """One SSH login. Credentials are in plain and never shown."""
 
     host: str
@@ -26,15 +26,15 @@ class Connection:
     """Failed attempts after the first that are borne; -1 for no limit."""
     per_dial_seconds: float
     """The longest one attempt may take to connect; 0 for no limit."""
-    proxy: Connection | None = None
+    proxy: SshConnection | None = None
 
     @classmethod
-    def of(cls, inputs: Mapping[str, Any]) -> Connection:
+    def of(cls, inputs: Mapping[str, Any]) -> SshConnection:
         """From checked inputs, secrets still marked or not."""
         return cls._of(public(inputs["connection"]))
 
     @classmethod
-    def _of(cls, given: Mapping[str, Any]) -> Connection:
+    def _of(cls, given: Mapping[str, Any]) -> SshConnection:
         proxy = given.get("proxy")
         return cls(
             host=given["host"],

@@ -14,7 +14,7 @@ import paramiko
 from paramiko.ssh_exception import IncompatiblePeer
 
 from cloudlet.toolchain.stand_ins.command import keys
-from cloudlet.toolchain.stand_ins.command.connection import Connection
+from cloudlet.toolchain.stand_ins.command.connection import SshConnection
 
 _FIRST_WAIT_SECONDS: Final = 0.1
 _LONGEST_WAIT_SECONDS: Final = 5.0
@@ -39,7 +39,7 @@ class FinalDialError(DialError):
 
 
 @dataclass(frozen=True, kw_only=True)
-class Patience:
+class Deadline:
     """When to stop trying: `deadline` by the monotonic clock, or the engine's cancellation."""
 
     deadline: float | None
@@ -58,7 +58,7 @@ class Patience:
 
 
 def dial(
-    connection: Connection, patience: Patience, echo: Callable[[str], None]
+    connection: SshConnection, patience: Deadline, echo: Callable[[str], None]
 ) -> paramiko.Transport:
     """A logged-in connection, the proxy's behind it if there is one; raises `DialError`.
 
@@ -66,11 +66,11 @@ def dial(
     turns logins away for a while.
     """
     if connection.proxy is None:
-        return persist("Dial", connection, patience, echo, lambda: _log_in(connection, None))
+        return retry("Dial", connection, patience, echo, lambda: _log_in(connection, None))
     proxy = connection.proxy
     try:
-        outer = persist("Dial proxy", proxy, patience, echo, lambda: _log_in(proxy, None))
-        return persist(
+        outer = retry("Dial proxy", proxy, patience, echo, lambda: _log_in(proxy, None))
+        return retry(
             "Dial from proxy",
             connection,
             patience,
@@ -81,10 +81,10 @@ def dial(
         raise DialError(f"proxy: {error}") from None
 
 
-def persist(
+def retry(
     what: str,
-    connection: Connection,
-    patience: Patience,
+    connection: SshConnection,
+    patience: Deadline,
     echo: Callable[[str], None],
     attempt: Callable[[], T],
 ) -> T:
@@ -105,7 +105,7 @@ def persist(
         wait = min(wait * _WAIT_GROWTH, _LONGEST_WAIT_SECONDS)
 
 
-def _through(outer: paramiko.Transport, connection: Connection) -> Any:
+def _through(outer: paramiko.Transport, connection: SshConnection) -> Any:
     try:
         return outer.open_channel(
             "direct-tcpip",
@@ -117,7 +117,7 @@ def _through(outer: paramiko.Transport, connection: Connection) -> Any:
         raise DialError(f"dial tcp {connection.endpoint}: {error}") from None
 
 
-def _log_in(connection: Connection, channel: Any) -> paramiko.Transport:
+def _log_in(connection: SshConnection, channel: Any) -> paramiko.Transport:
     try:
         login_key = _login_key(connection)
         expected = keys.host_key(connection.host_key) if connection.host_key else None
@@ -125,7 +125,7 @@ def _log_in(connection: Connection, channel: Any) -> paramiko.Transport:
         raise FinalDialError(str(error)) from None
     transport = paramiko.Transport(channel if channel is not None else _connect(connection))
     try:
-        _shake_hands(transport, connection, expected)
+        _handshake(transport, connection, expected)
         _authenticate(transport, connection, login_key)
     except BaseException:
         transport.close()
@@ -133,13 +133,13 @@ def _log_in(connection: Connection, channel: Any) -> paramiko.Transport:
     return transport
 
 
-def _login_key(connection: Connection) -> paramiko.PKey | None:
+def _login_key(connection: SshConnection) -> paramiko.PKey | None:
     if connection.private_key is None:
         return None
     return keys.private_key(connection.private_key, connection.private_key_password)
 
 
-def _connect(connection: Connection) -> socket.socket:
+def _connect(connection: SshConnection) -> socket.socket:
     try:
         opened = socket.create_connection(
             (connection.host, connection.port), timeout=connection.per_dial_seconds or None
@@ -153,8 +153,8 @@ def _connect(connection: Connection) -> socket.socket:
     return opened
 
 
-def _shake_hands(
-    transport: paramiko.Transport, connection: Connection, expected: paramiko.PKey | None
+def _handshake(
+    transport: paramiko.Transport, connection: SshConnection, expected: paramiko.PKey | None
 ) -> None:
     bound = connection.per_dial_seconds or _SILENCE_SECONDS
     transport.banner_timeout = transport.handshake_timeout = bound
@@ -176,7 +176,7 @@ def _shake_hands(
     transport.set_keepalive(_KEEPALIVE_SECONDS)
 
 
-def _changed(connection: Connection) -> FinalDialError:
+def _changed(connection: SshConnection) -> FinalDialError:
     return FinalDialError(
         f"ssh: handshake failed: ssh: host key mismatch: {connection.endpoint} is not the host "
         "whose key is configured; if it was reinstalled, replace the configured key"
@@ -184,7 +184,7 @@ def _changed(connection: Connection) -> FinalDialError:
 
 
 def _authenticate(
-    transport: paramiko.Transport, connection: Connection, key: paramiko.PKey | None
+    transport: paramiko.Transport, connection: SshConnection, key: paramiko.PKey | None
 ) -> None:
     """Try what the connection holds, in the official plugin's order."""
     tried: list[str] = []
@@ -209,7 +209,7 @@ def _authenticate(
 
 
 def _methods(
-    transport: paramiko.Transport, connection: Connection, key: paramiko.PKey | None
+    transport: paramiko.Transport, connection: SshConnection, key: paramiko.PKey | None
 ) -> list[tuple[str, Callable[[], object]]]:
     user, password = connection.user, connection.password
     methods: list[tuple[str, Callable[[], object]]] = []

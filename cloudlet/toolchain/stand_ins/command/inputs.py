@@ -39,7 +39,7 @@ SECRET_FIELDS: Final = ("password", "privateKey", "privateKeyPassword")
 
 
 @dataclass(frozen=True, kw_only=True)
-class Failure:
+class CheckFailure:
     """One mistake in a program's inputs; `reason` holds no value, which might be secret."""
 
     property: str
@@ -47,14 +47,14 @@ class Failure:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Checked:
+class CheckedInputs:
     """The inputs for the state, or what is wrong with them."""
 
     inputs: dict[str, Any]
-    failures: list[Failure]
+    failures: list[CheckFailure]
 
 
-def check(given: Mapping[str, Any]) -> Checked:
+def check(given: Mapping[str, Any]) -> CheckedInputs:
     """Inputs with defaults and secret markers. With failures, nothing but secrets is added."""
     failures = list(_failures(given))
     inputs = dict(given)
@@ -63,7 +63,7 @@ def check(given: Mapping[str, Any]) -> Checked:
         if isinstance(connection, dict):
             connection = _complete(connection, defaults=not failures)
         inputs["connection"] = Secret(connection)
-    return Checked(inputs=inputs, failures=failures)
+    return CheckedInputs(inputs=inputs, failures=failures)
 
 
 def _complete(connection: dict[str, Any], *, defaults: bool) -> dict[str, Any]:
@@ -78,7 +78,7 @@ def _complete(connection: dict[str, Any], *, defaults: bool) -> dict[str, Any]:
     return completed
 
 
-def _failures(given: Mapping[str, Any]) -> Iterator[Failure]:
+def _failures(given: Mapping[str, Any]) -> Iterator[CheckFailure]:
     yield from _wrong(given, _COMMAND, "", needed=("connection",))
     connection = _unwrap(given.get("connection"))
     if isinstance(connection, dict):
@@ -92,22 +92,24 @@ def _failures(given: Mapping[str, Any]) -> Iterator[Failure]:
         yield from _wrong(environment, kinds, "environment.", needed=())
     logging = _unwrap(given.get("logging"))
     if isinstance(logging, str) and logging not in _LOGGING:
-        yield Failure(property="logging", reason=f"must be one of {', '.join(_LOGGING)}")
+        yield CheckFailure(property="logging", reason=f"must be one of {', '.join(_LOGGING)}")
 
 
 def _wrong(
     given: Mapping[str, Any], kinds: Mapping[str, str], prefix: str, *, needed: tuple[str, ...]
-) -> Iterator[Failure]:
+) -> Iterator[CheckFailure]:
     for name in needed:
         if name not in given:
-            yield Failure(property=prefix + name, reason="is required")
+            yield CheckFailure(property=prefix + name, reason="is required")
     for name, wrapped in given.items():
         value = _unwrap(wrapped)
         wanted = kinds.get(name)
         if wanted is None:
-            yield Failure(property=prefix + name, reason="is not known to a remote command")
+            yield CheckFailure(property=prefix + name, reason="is not known to a remote command")
         elif not isinstance(value, Unknown) and _kind(value) != wanted:
-            yield Failure(property=prefix + name, reason=f"must be {wanted}, but is {_kind(value)}")
+            yield CheckFailure(
+                property=prefix + name, reason=f"must be {wanted}, but is {_kind(value)}"
+            )
 
 
 def _kind(value: Any) -> str:

@@ -16,7 +16,7 @@ _REPLACING: Final = frozenset({"triggers"})
 OUTPUTS: Final = ("stdout", "stderr")
 
 
-class Kind(Enum):
+class ChangeKind(Enum):
     """What happens to one property."""
 
     ADD = "ADD"
@@ -25,11 +25,11 @@ class Kind(Enum):
 
 
 @dataclass(frozen=True, kw_only=True)
-class Change:
+class InputChange:
     """One property that differs; `path` as the engine writes it."""
 
     path: str
-    kind: Kind
+    kind: ChangeKind
 
     @property
     def replaces(self) -> bool:
@@ -42,7 +42,7 @@ class Change:
 
 def changes(
     old: Mapping[str, Any], new: Mapping[str, Any], state: Mapping[str, Any], ignore: Sequence[str]
-) -> list[Change]:
+) -> list[InputChange]:
     """The differences of two sets of inputs; of those in `ignore`, `state` counts as new."""
     wanted = {
         name: value
@@ -68,27 +68,27 @@ def preview_update(state: Mapping[str, Any], inputs: Mapping[str, Any]) -> dict[
     return {**inputs, **printed}
 
 
-def _differences(old: Any, new: Any, path: str) -> Iterator[Change]:
+def _differences(old: Any, new: Any, path: str) -> Iterator[InputChange]:
     if isinstance(old, dict) and isinstance(new, dict):
         for name in sorted(old.keys() | new.keys()):
             inner = _member(path, name)
             if name not in new:
-                yield Change(path=inner, kind=Kind.DELETE)
+                yield InputChange(path=inner, kind=ChangeKind.DELETE)
             elif name not in old:
-                yield Change(path=inner, kind=Kind.ADD)
+                yield InputChange(path=inner, kind=ChangeKind.ADD)
             else:
                 yield from _differences(old[name], new[name], inner)
     elif isinstance(old, list) and isinstance(new, list):
         for index in range(max(len(old), len(new))):
             inner = f"{path}[{index}]"
             if index >= len(new):
-                yield Change(path=inner, kind=Kind.DELETE)
+                yield InputChange(path=inner, kind=ChangeKind.DELETE)
             elif index >= len(old):
-                yield Change(path=inner, kind=Kind.ADD)
+                yield InputChange(path=inner, kind=ChangeKind.ADD)
             else:
                 yield from _differences(old[index], new[index], inner)
     elif has_unknown(new) or old != new:
-        yield Change(path=path, kind=Kind.UPDATE)
+        yield InputChange(path=path, kind=ChangeKind.UPDATE)
 
 
 def _member(path: str, name: str) -> str:

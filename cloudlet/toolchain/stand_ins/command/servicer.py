@@ -15,8 +15,8 @@ from pulumi.runtime.proto import plugin_pb2, provider_pb2, provider_pb2_grpc
 
 from cloudlet.toolchain.stand_ins.command import inputs as checking
 from cloudlet.toolchain.stand_ins.command import plan, running
-from cloudlet.toolchain.stand_ins.command.connection import Connection
-from cloudlet.toolchain.stand_ins.command.dialling import DialError, Patience, dial
+from cloudlet.toolchain.stand_ins.command.connection import SshConnection
+from cloudlet.toolchain.stand_ins.command.dialling import Deadline, DialError, dial
 from cloudlet.toolchain.stand_ins.command.redaction import Redaction
 from cloudlet.toolchain.stand_ins.plugin import answers
 from cloudlet.toolchain.stand_ins.plugin.engine_log import EngineLog
@@ -161,8 +161,8 @@ class CommandProvider(provider_pb2_grpc.ResourceProviderServicer):
             stderr=echo if logging in ("stderr", "stdoutAndStderr") else None,
             warning=lambda line: self._log.warning(line, urn=urn),
         )
-        patience = Patience(deadline=deadline, cancelled=self._cancelled)
-        with contextlib.closing(dial(Connection.of(plain), patience, echo)) as transport:
+        patience = Deadline(deadline=deadline, cancelled=self._cancelled)
+        with contextlib.closing(dial(SshConnection.of(plain), patience, echo)) as transport:
             return running.run(transport, job, listener, deadline=deadline)
 
 

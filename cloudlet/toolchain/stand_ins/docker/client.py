@@ -11,7 +11,7 @@ import urllib.parse
 from collections.abc import Mapping, Sequence
 from typing import Any, Final, cast
 
-from .errors import EngineError, PluginError
+from .errors import ApiError, PluginError
 from .transport import Address, Connection
 
 # The first request waits for ssh as well, which itself gives up after 30 s.
@@ -49,7 +49,7 @@ class Client:
         """Removes what is at the path; that it is gone already is fine."""
         try:
             self.request("DELETE", path)
-        except EngineError as error:
+        except ApiError as error:
             if error.status != 404:
                 raise
 
@@ -79,7 +79,7 @@ class Client:
                 raise
             self._give(connection)
         if status >= 400:
-            raise EngineError(status, _message(answer, status))
+            raise ApiError(status, _message(answer, status))
         return _parsed(answer)
 
     def close(self) -> None:
@@ -130,7 +130,7 @@ class Client:
         response = connection.getresponse()
         answer = response.read()
         if response.status != 200:
-            raise EngineError(response.status, _message(answer, response.status))
+            raise ApiError(response.status, _message(answer, response.status))
         self._version = _api_version(response.getheader("Api-Version", ""))
 
     def _give(self, connection: Connection) -> None:

@@ -7,7 +7,7 @@ class PluginError(Exception):
     """One readable sentence; no secret in it."""
 
 
-class EngineError(PluginError):
+class ApiError(PluginError):
     """The Docker Engine answered a request with an error; `status` is HTTP's."""
 
     def __init__(self, status: int, message: str) -> None:

@@ -9,7 +9,7 @@ from typing import Any, Final, Protocol
 from cloudlet.toolchain.stand_ins.plugin.properties import UNKNOWN
 
 from .client import Client
-from .errors import EngineError, PluginError
+from .errors import ApiError, PluginError
 from .schema import Resource
 from .schema_objects import CONFIG, NETWORK, SECRET
 from .state import found
@@ -73,7 +73,7 @@ class Networks(_Fixed):
             try:
                 client.delete(f"/networks/{resource_id}")
                 break
-            except EngineError as error:
+            except ApiError as error:
                 # A service may be deleted at the same time. The official plugin waits for two
                 # seconds before it tries.
                 waiting = "active endpoints" in str(error) or "in use by" in str(error)
@@ -202,7 +202,7 @@ class Configs(_Fixed):
 def _inspect(client: Client, path: str) -> Values | None:
     try:
         return client.get(path)
-    except EngineError as error:
+    except ApiError as error:
         if error.status == 404:
             return None
         raise

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from . import durations
 from .client import Client, filters
-from .errors import EngineError, PluginError
+from .errors import ApiError, PluginError
 from .images import pin, registry_auth
 from .schema_service import SERVICE
 from .service_spec import service_spec
@@ -91,7 +91,7 @@ class Services:
 def _inspect(client: Client, service_id: str) -> Values | None:
     try:
         return client.get(f"/services/{service_id}")
-    except EngineError as error:
+    except ApiError as error:
         if error.status == 404:
             return None
         raise

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 from pulumi.runtime.proto import language_pb2_grpc
 
-from cloudlet.toolchain.stand_ins.language_host.host import Host
+from cloudlet.toolchain.stand_ins.language_host.host import LanguageHost
 from cloudlet.toolchain.stand_ins.plugin import lifetime, serving
 from cloudlet.toolchain.stand_ins.plugin.engine_log import EngineLog
 
@@ -16,7 +16,7 @@ def main(arguments: Sequence[str]) -> None:
     """Serve until the engine ends this process."""
     lifetime.end_with_engine()
     address = serving.engine_address(arguments)
-    host = Host(engine=address, log=EngineLog(address))
+    host = LanguageHost(engine=address, log=EngineLog(address))
     server = serving.start(
         lambda server: language_pb2_grpc.add_LanguageRuntimeServicer_to_server(host, server),
         workers=4,

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 _LOOK_SECONDS: Final = 0.1
 
 
-class Host(language_pb2_grpc.LanguageRuntimeServicer):
+class LanguageHost(language_pb2_grpc.LanguageRuntimeServicer):
     """Runs the program inside this process, which saves starting a second Python.
 
     Requests arrive on threads; the program runs on the main thread, as programs expect

@@ -14,7 +14,7 @@ CHUNK = 64 * 1024
 
 def encrypted(content: bytes, passphrase: str = "correct horse") -> bytes:
     file = io.BytesIO()
-    writer = age_file.Writer(file, passphrase)
+    writer = age_file.AgeWriter(file, passphrase)
     for start in range(0, len(content), 50_000):
         writer.write(content[start : start + 50_000])
     writer.finish()
@@ -22,7 +22,7 @@ def encrypted(content: bytes, passphrase: str = "correct horse") -> bytes:
 
 
 def decrypted(data: bytes, passphrase: str = "correct horse") -> bytes:
-    return age_file.Reader(io.BytesIO(data), passphrase).read()
+    return age_file.AgeReader(io.BytesIO(data), passphrase).read()
 
 
 @pytest.fixture(autouse=True)

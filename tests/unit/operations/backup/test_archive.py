@@ -115,7 +115,7 @@ def test_what_is_no_backup_is_told(tmp_path: Path) -> None:
 def test_something_else_that_age_encrypted_is_told(tmp_path: Path) -> None:
     other = tmp_path / "other"
     with other.open("wb") as file:
-        writer = age_file.Writer(file, "x")
+        writer = age_file.AgeWriter(file, "x")
         writer.write(b"a letter")
         writer.finish()
     with pytest.raises(OperationError, match="not a backup that this version"):

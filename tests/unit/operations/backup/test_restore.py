@@ -42,7 +42,7 @@ class World:
         self.file = folder / "backup"
         monkeypatch.setattr(restore.archive, "read", lambda *_: self.backup)
         monkeypatch.setattr(restore, "open_lab", lambda _: self.lab)
-        monkeypatch.setattr(restore, "_shown", self._shown)
+        monkeypatch.setattr(restore, "_presented_host_key", self._shown)
         monkeypatch.setattr(restore, "_swarm_of", lambda host: self.swarms.get(host.name, ""))
         monkeypatch.setattr(restore, "first_contact", self._first_contact)
         monkeypatch.setattr(restore, "_restore_swarm", lambda _, host, *__: self.put.append(host))
@@ -235,6 +235,6 @@ def test_without_a_yes_nothing_is_done(world: World, monkeypatch: pytest.MonkeyP
 
 
 def test_what_is_replaced_is_counted() -> None:
-    found = restore.Found(shown={}, new_keys={}, silent={}, alive=False, known=72)
+    found = restore.LabBeforeRestore(shown={}, new_keys={}, silent={}, alive=False, known=72)
     backup: Backup = a_backup()
     assert "replacing the present one (72 resources)" in restore.question(backup, found)

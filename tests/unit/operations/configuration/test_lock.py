@@ -19,7 +19,7 @@ from cloudlet.operations.pulumi_cli import PulumiStack
 from components.config.lab import Lab
 from components.images import image_lock
 from components.images.image_lock import Locked
-from components.images.upstream import places
+from components.images.upstream import endpoints
 
 INDEX = "application/vnd.oci.image.index.v1+json"
 MANIFEST = "application/vnd.oci.image.manifest.v1+json"
@@ -156,11 +156,11 @@ def test_a_registry_that_is_off_is_told_from_one_that_lacks_the_image(
 def test_where_an_image_is_asked_for_follows_dockers_rules(
     image: str, place: tuple[str, str]
 ) -> None:
-    assert next(places(image, "mirror")) == place
+    assert next(endpoints(image, "mirror")) == place
 
 
 def test_the_labs_mirror_is_asked_as_its_owner_gave_it_by_its_own_name_too() -> None:
-    assert list(places("10.0.0.2:5000/web", "http://10.0.0.2:5000/")) == [
+    assert list(endpoints("10.0.0.2:5000/web", "http://10.0.0.2:5000/")) == [
         ("http://10.0.0.2:5000", "web")
     ]
 

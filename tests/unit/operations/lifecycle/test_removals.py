@@ -33,7 +33,7 @@ def state(*cleanup: str) -> dict[str, Any]:
 
 
 def test_down_names_all_that_goes_and_that_the_data_stays() -> None:
-    assert removals.of_down("school", state()).splitlines() == [
+    assert removals.removed_by_down("school", state()).splitlines() == [
         "This removes the whole lab school:",
         "- the stack my-shop: my-shop_db",
         "- the stack shop: shop_web",
@@ -44,7 +44,7 @@ def test_down_names_all_that_goes_and_that_the_data_stays() -> None:
 
 def test_volumes_that_go_with_a_phone_are_named() -> None:
     plan = {"steps": [{"op": "delete", "oldState": component("Phone", "p2")}, {"op": "same"}]}
-    assert removals.of_up("school", state("volumes"), plan).splitlines()[1:] == [
+    assert removals.removed_by_up("school", state("volumes"), plan).splitlines()[1:] == [
         "- the phone p2",
         "- all volumes on p2, with their data (cloudlet:cleanup)",
     ]
@@ -53,7 +53,7 @@ def test_volumes_that_go_with_a_phone_are_named() -> None:
 def test_a_stack_that_the_program_adds_by_itself_is_no_reason_to_ask() -> None:
     assert not removals.may_remove(state(), phones=["p1", "p2", "p3"], stacks=["shop", "my-shop"])
     assert removals.may_remove(state(), phones=["p1", "p2"], stacks=["shop"])
-    assert removals.of_up("school", state(), {"steps": [{"op": "same"}]}) == ""
+    assert removals.removed_by_up("school", state(), {"steps": [{"op": "same"}]}) == ""
 
 
 @pytest.mark.parametrize(

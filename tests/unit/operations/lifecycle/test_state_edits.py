@@ -9,8 +9,8 @@ import pytest
 
 from cloudlet.operations.lifecycle.state_edits import (
     as_workers,
-    forget,
     host_keys,
+    remove_phone,
     renew_key,
     take_over,
 )
@@ -24,7 +24,7 @@ def names(state: dict[str, Any]) -> set[str]:
 
 
 def test_the_phone_its_steps_and_its_membership_go_and_nothing_else() -> None:
-    assert names(STATE) - names(forget(STATE, "phone-1")) == {
+    assert names(STATE) - names(remove_phone(STATE, "phone-1")) == {
         "phone-1",
         "phone-1-contact",
         "phone-1-condition",
@@ -34,7 +34,7 @@ def test_the_phone_its_steps_and_its_membership_go_and_nothing_else() -> None:
 
 @pytest.mark.parametrize("phone", ["phone-1", "phone-2", "phone-10"])
 def test_what_stays_depends_on_nothing_that_went(phone: str) -> None:
-    after = forget(STATE, phone)["deployment"]["resources"]
+    after = remove_phone(STATE, phone)["deployment"]["resources"]
     there = {each["urn"] for each in after}
     for each in after:
         named = [*each.get("dependencies", []), each.get("parent"), each.get("deletedWith")]
@@ -65,7 +65,7 @@ def test_other_phones_keep_their_keys() -> None:
 
 def test_a_state_of_nothing_has_no_keys() -> None:
     assert host_keys({"deployment": {}}) == {}
-    assert forget({"deployment": {}}, "phone-1") == {"deployment": {"resources": []}}
+    assert remove_phone({"deployment": {}}, "phone-1") == {"deployment": {"resources": []}}
 
 
 def test_managers_that_the_swarm_made_workers_are_known_as_such_and_nothing_else_changes() -> None:
@@ -86,9 +86,9 @@ def test_a_registry_that_was_on_the_phone_is_made_anew_and_one_on_another_is_not
     registry |= {"inputs": {"name": "phone-1"}}
     built = {"urn": "urn:built", "type": "x", "inputs": {}, "deletedWith": registry["urn"]}
     state = {"deployment": {"resources": [registry, built]}}
-    (left,) = forget(state, "phone-1")["deployment"]["resources"]
+    (left,) = remove_phone(state, "phone-1")["deployment"]["resources"]
     assert (left["urn"], "deletedWith" in left) == ("urn:built", False)
-    assert forget(state, "phone-2") == state
+    assert remove_phone(state, "phone-2") == state
 
 
 def test_the_next_up_looks_for_volumes_of_the_old_phone_and_tells_the_others_its_new_key() -> None:

@@ -22,15 +22,15 @@ from cloudlet.operations.monitoring.health import Seen
 from cloudlet.operations.monitoring.status import Sight
 from cloudlet.operations.nodes import Node
 from cloudlet.operations.recorded import Recorded
-from cloudlet.operations.services.running import Running, Service, Task
+from cloudlet.operations.services.running import SwarmService, SwarmSnapshot, Task
 from components.phones.survey import Survey
 from components.remote.ssh import PhoneError, UnreachableError
 from tests.unit.operations_samples import lab as lab_of
 from tests.unit.operations_samples import manager, node, phone, seen
 
 CHROMIUM = shutil.which("chromium") or shutil.which("google-chrome")
-SERVICE = Service(name="shop_web", stack="shop", image="shop/web:1", running=2, wanted=2)
-RUNNING = Running(
+SERVICE = SwarmService(name="shop_web", stack="shop", image="shop/web:1", running=2, wanted=2)
+RUNNING = SwarmSnapshot(
     services=[SERVICE],
     tasks=[
         Task(service="shop_web", node="id-phone-1", state="running"),
@@ -43,10 +43,10 @@ def lab(
     phones: Mapping[str, Survey | PhoneError] | None = None,
     nodes: list[Node] | None = None,
     **changes: Any,
-) -> page.Lab:
+) -> page.PageData:
     sights = {"phone-1": seen("phone-1"), "phone-2": seen("phone-2"), **(phones or {})}
     nodes = [manager("phone-1", leader=True), node("phone-2")] if nodes is None else nodes
-    made = page.Lab(
+    made = page.PageData(
         name="school",
         phones={name: phone(name) for name in sights},
         sight=Sight(phones=sights, nodes=nodes, no_nodes=""),
@@ -127,7 +127,7 @@ def test_a_service_that_is_not_whole_stands_out() -> None:
         Task(service="shop_web", node="", state="pending"),
     ]
     text = page.html(
-        lab(running=Running(services=[replace(SERVICE, running=1, wanted=3)], tasks=tasks))
+        lab(running=SwarmSnapshot(services=[replace(SERVICE, running=1, wanted=3)], tasks=tasks))
     )
     assert '<tr class="warn"><td>shop_web<td>1 of 3<td>phone-1<td>' in text
     assert "shop_web \N{MULTIPLICATION SIGN}2 (running, starting)" in text
@@ -153,7 +153,7 @@ def test_names_from_elsewhere_are_text_and_never_part_of_the_page() -> None:
         notes=[evil],
         headline=evil,
         problems=[evil],
-        running=Running(services=[replace(SERVICE, name=evil, image=evil)], tasks=[]),
+        running=SwarmSnapshot(services=[replace(SERVICE, name=evil, image=evil)], tasks=[]),
         pages={evil: f"http://{evil}"},
     )
     tags = Tags()

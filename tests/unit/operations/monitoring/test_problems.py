@@ -10,18 +10,18 @@ from typing import Any
 import pytest
 
 from cloudlet.operations.monitoring import page_problems, task_reports
-from cloudlet.operations.monitoring.service_problems import Failure, of_services, of_stacks
+from cloudlet.operations.monitoring.service_problems import TaskFailure, of_services, of_stacks
 from cloudlet.operations.recorded import Recorded
-from cloudlet.operations.services.running import Running
+from cloudlet.operations.services.running import SwarmSnapshot
 from tests.unit.swarm_answers import NOW, service, swarm, task, time
 
 WEB, DB = service("shop_web"), service("shop_db")
 EXIT = "task: non-zero exit (1)"
 
 
-def named(found: Running, failed: Any = (), **recorded: Any) -> list[str]:
+def named(found: SwarmSnapshot, failed: Any = (), **recorded: Any) -> list[str]:
     failures = [
-        Failure(service_id="id-shop_web", phone="phone-2", at=NOW - ago, ago=ago, error=EXIT)
+        TaskFailure(service_id="id-shop_web", phone="phone-2", at=NOW - ago, ago=ago, error=EXIT)
         for ago in failed
     ]
     problems = of_services(found, Recorded(**recorded), failures)
@@ -106,7 +106,7 @@ def test_failures_are_read_from_dockers_log_and_other_formats_are_skipped() -> N
 def test_a_phone_is_asked_only_for_names_that_its_tasks_can_know() -> None:
     apart = service("wiki_web")
     found = swarm([WEB, DB, apart], [task(WEB), task(DB, 2), task(apart, 2, network="wiki")])
-    assert task_reports.questions(found, "id-phone-1") == [
+    assert task_reports.dns_queries(found, "id-phone-1") == [
         "101,shop_web-1,shop_db",
         "101,shop_web-1,shop_web",
     ]
@@ -125,7 +125,7 @@ def test_a_phone_is_asked_only_for_names_that_its_tasks_can_know() -> None:
 def test_a_name_must_give_an_address_of_its_service(answer: str, ago: int, lost: bool) -> None:
     found = swarm([WEB, DB], [task(WEB), task(DB, 2, ago=ago)])
     reports = {"phone-1": task_reports.parse("phone-1", f"now {NOW:.0f}\n{answer}\n")}
-    problems = task_reports.lost_names(found, reports)
+    problems = task_reports.unresolved_services(found, reports)
     assert [it.message.partition(";")[0] for it in problems] == lost * [
         "the name shop_db does not resolve on phone-1"
     ]

@@ -13,7 +13,7 @@ import pytest
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.nodes import Node
 from cloudlet.operations.phones import upgrade
-from cloudlet.operations.services.running import Running, Service
+from cloudlet.operations.services.running import SwarmService, SwarmSnapshot
 from cloudlet.operations.volumes.inventory import Found, Held, Used
 from components.remote.ssh import Host, PhoneError
 from tests.unit.operations_samples import lab, manager, node
@@ -59,8 +59,8 @@ class Phones:
             raise OperationError(f"{host.name} is not as it was")
 
     @contextmanager
-    def any_manager(self, *_: Any, shun: str = "") -> Generator[None]:
-        assert shun
+    def any_manager(self, *_: Any, ask_last: str = "") -> Generator[None]:
+        assert ask_last
         yield
 
     def update_node(self, _manager: Any, node_id: str, change: Callable[[Any], None]) -> None:
@@ -70,13 +70,13 @@ class Phones:
         self.nodes[name] = replace(self.nodes[name], availability=spec["Availability"])
         self.log.append(f"{name} {spec['Availability']}")
 
-    def ask(self, *_: Any) -> tuple[None, Running]:
+    def ask(self, *_: Any) -> tuple[None, SwarmSnapshot]:
         short = self.short.pop(0) if len(self.short) > 1 else self.short[0]
         services = [
-            Service(name=name, stack="", image="", running=name not in short, wanted=1)
+            SwarmService(name=name, stack="", image="", running=name not in short, wanted=1)
             for name in ("web", "database")
         ]
-        return None, Running(services=services, tasks=[])
+        return None, SwarmSnapshot(services=services, tasks=[])
 
     def upgrade(self, phone: str = "") -> list[str]:
         return upgrade.upgrade(self.lab, phone, self.told.append)
@@ -86,7 +86,7 @@ class Phones:
 def phones(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Phones:
     made = Phones(tmp_path)
     monkeypatch.setattr(upgrade, "listed", made.listed)
-    monkeypatch.setattr(upgrade.packages, "waiting", made.waiting)
+    monkeypatch.setattr(upgrade.packages, "upgradable", made.waiting)
     monkeypatch.setattr(upgrade.packages, "install", made.install)
     monkeypatch.setattr(upgrade.packages, "is_unfinished", lambda host: host.name in made.marked)
     monkeypatch.setattr(upgrade.packages, "finish", lambda host: made.marked.remove(host.name))
@@ -210,7 +210,7 @@ def test_a_service_that_could_lose_sight_of_its_volume_needs_a_yes(
     )
     found = Found(held=volumes, used={}, silent={})
     monkeypatch.setattr(upgrade.inventory, "find", lambda _: found)
-    assert upgrade.may_leave(phones.lab, found, ["phone-2"]) == ["free"]
+    assert upgrade.unpinned_volumes(phones.lab, found, ["phone-2"]) == ["free"]
     with pytest.raises(OperationError, match="YES=1"):
         phones.upgrade("phone-2")
     assert phones.log == []

@@ -159,7 +159,7 @@ def test_forward_takes_a_free_port_unless_the_user_chose_the_taken_one() -> None
 def test_up_warns_of_each_service_that_does_not_run_with_its_error(monkeypatch) -> None:
     log = f'now {NOW:.0f}\ntime="{time(3)}" error="exit (7)" service.id=id-shop_web'
     reports = {"phone-1": task_reports.parse("phone-1", log)}
-    monkeypatch.setattr(task_reports, "look", lambda *_: reports)
+    monkeypatch.setattr(task_reports, "collect", lambda *_: reports)
     lines = after_up.warnings(PulumiStack(name="lab"))
     warned = [line.split()[1] for line in lines if line.startswith("warning: ")]
     assert warned == ["shop_cache", "shop_web", "wiki_web"]

@@ -51,7 +51,9 @@ class Swarm:
         monkeypatch.setattr(recover, "swarm_state", lambda _: self.state)
         monkeypatch.setattr(recover, "listed_by", self.listed_by)
         monkeypatch.setattr(
-            recover.sole_manager, "take_over", lambda _, host: self.taken_over.append(host.name)
+            recover.sole_manager,
+            "force_new_cluster",
+            lambda _, host: self.taken_over.append(host.name),
         )
         exported = {"deployment": {"resources": state_of("phone-1", "phone-2")}}
         monkeypatch.setattr(PulumiStack, "export", lambda _: exported)

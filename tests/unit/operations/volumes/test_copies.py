@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from cloudlet.operations.volumes.copies import losses, newest, parse, problems, report
+from cloudlet.operations.volumes.copies import newest, parse, problems, report, shrink_warnings
 
 HOUR = 3600
 NOW = 100 * HOUR
@@ -25,7 +25,7 @@ def shown(every: int = 6, **phones: str) -> list[str]:
     }
     copied = newest(reports)
     wrong = [problem.message for problem in problems(every * HOUR, copied, NOW)]
-    return [*report(copied, NOW).splitlines(), *wrong, *losses(copied, NOW)]
+    return [*report(copied, NOW).splitlines(), *wrong, *shrink_warnings(copied, NOW)]
 
 
 def test_each_volume_is_shown_by_the_phone_that_copied_it_last() -> None:
@@ -71,4 +71,4 @@ def test_before_the_first_copy_it_says_so() -> None:
 def test_a_volume_that_shrank_is_named_for_a_week_with_the_copy_to_restore() -> None:
     shrank = made("a", 1, used="no") + "shrank\ta\t1970-01-04T08:00:00.5Z\t1970-01-04T14:00:00Z\n"
     assert "`make restore VOLUMES=a AT=1970-01-04T08:00:00Z`" in shown(phone_1=shrank)[2]
-    assert not list(losses(parse("phone-1", shrank).copied, NOW + 7 * 24 * HOUR))
+    assert not list(shrink_warnings(parse("phone-1", shrank).copied, NOW + 7 * 24 * HOUR))

@@ -9,7 +9,7 @@ from hypothesis import given, seed
 from hypothesis import strategies as st
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.volumes.copy_restore import parse, read_time
+from cloudlet.operations.volumes.copy_restore import parse, parse_at
 
 NOW = datetime(2026, 12, 9, 12, tzinfo=UTC)
 UNREAD = "unread phone-4: it does not answer\n"
@@ -45,7 +45,7 @@ def test_each_copy_is_listed_once_and_a_silent_place_is_named() -> None:
     ],
 )
 def test_a_time_means_the_last_copy_until_then(at: str, day: str) -> None:
-    assert parse("data", LISTED).last(read_time(at, NOW)).time.startswith(f"2026-12-{day}")
+    assert parse("data", LISTED).last(parse_at(at, NOW)).time.startswith(f"2026-12-{day}")
 
 
 @pytest.mark.parametrize(
@@ -54,14 +54,14 @@ def test_a_time_means_the_last_copy_until_then(at: str, day: str) -> None:
 )
 def test_without_a_fitting_copy_the_error_gives_the_reason(listed: str, error: str) -> None:
     with pytest.raises(OperationError, match=error):
-        parse("data", listed).last(read_time("9d", NOW))
+        parse("data", listed).last(parse_at("9d", NOW))
 
 
 @seed(1)
 @given(st.text() | st.integers().map("{}d".format) | st.datetimes().map(str))
 def test_any_text_is_a_time_or_a_mistake_in_words(text: str) -> None:
     try:
-        answer = str(read_time(text, NOW).tzinfo)
+        answer = str(parse_at(text, NOW).tzinfo)
     except OperationError as error:
         answer = str(error)
     assert answer == "UTC" or answer.startswith("AT: ")
