@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, NotRequired
 
 import pulumi
 from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
@@ -20,12 +20,21 @@ SCRIPT = "floating_address.sh"
 PROXY = "needs_proxy"
 
 
+class _Props(installed.InstalledProps):
+    address: str
+    own_address: str
+    priority: float
+    others: list[str]
+    swarm_id: str
+    needs_proxy: NotRequired[bool]
+
+
 class FloatingAddressProvider(Provider):
     """The inputs are those of :class:`FloatingAddressArgs`."""
 
     updates = ("phone", "address", "own_address", "priority", "others", "swarm_id", PROXY, DRIFT)
 
-    def reasons(self, olds: dict[str, Any], news: dict[str, Any]) -> Iterable[str]:
+    def reasons(self, olds: _Props, news: _Props) -> Iterable[str]:
         yield from super().reasons(olds, news)
         yield from plan_words.difference("floatingAddress", olds["address"], news["address"])
         if olds.get(PROXY) != news.get(PROXY):
@@ -34,14 +43,14 @@ class FloatingAddressProvider(Provider):
         if DRIFT in olds:
             yield f"{olds[DRIFT]}; {repair_hint()}"
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def create(self, props: _Props) -> CreateResult:
         _install(props)
         return CreateResult(props["phone"]["name"], dict(props))
 
-    def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
+    def read(self, id_: str, props: _Props) -> ReadResult:
         return installed.read(id_, props, lambda: installed.run(props, SCRIPT, "state"))
 
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+    def update(self, _id: str, _olds: _Props, _news: _Props) -> UpdateResult:
         try:
             _install(_news)
         except UnreachableError as error:
@@ -52,7 +61,7 @@ class FloatingAddressProvider(Provider):
             return UpdateResult(dict(_olds))
         return UpdateResult(dict(_news))
 
-    def delete(self, _id: str, _props: dict[str, Any]) -> None:
+    def delete(self, _id: str, _props: _Props) -> None:
         # A phone that is off keeps the service, but without our swarm it never takes the address.
         installed.uninstall(_props, SCRIPT)
 
@@ -85,7 +94,7 @@ class FloatingAddress(Resource, module="cloudlet", name="FloatingAddress"):
         super().__init__(FloatingAddressProvider(), name, props, opts)
 
 
-def _install(props: dict[str, Any]) -> None:
+def _install(props: _Props) -> None:
     installed.run(
         props,
         SCRIPT,

@@ -19,6 +19,19 @@ from components.remote.ssh import COMMAND_SECONDS, UnreachableError
 SCRIPT = "names.sh"
 
 
+class _Props(installed.InstalledProps):
+    own_address: str
+    address: str
+    announced: list[str]
+    routes: dict[str, str]
+    caddyfile: str
+    page: str
+    chain: str
+    key: str
+    root: str
+    expires: float
+
+
 class ProxySiteProvider(Provider):
     """Inputs: the fields of :class:`ProxySiteArgs`, and ``script``, which changes with a
     release."""
@@ -28,7 +41,7 @@ class ProxySiteProvider(Provider):
         *("chain", "key", "root", "expires", "script", DRIFT),
     )
 
-    def reasons(self, olds: dict[str, Any], news: dict[str, Any]) -> Iterable[str]:
+    def reasons(self, olds: _Props, news: _Props) -> Iterable[str]:
         yield from super().reasons(olds, news)
         yield from plan_words.differences(olds["routes"], news["routes"], "names: ")
         yield from plan_words.difference("names: address", olds["address"], news["address"])
@@ -39,17 +52,17 @@ class ProxySiteProvider(Provider):
         if DRIFT in olds:
             yield f"{olds[DRIFT]}; {repair_hint()}"
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def create(self, props: _Props) -> CreateResult:
         outs = dict(props) if _serve(props) else {**props, "script": ""}
         return CreateResult(props["phone"]["name"], outs)
 
-    def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
+    def read(self, id_: str, props: _Props) -> ReadResult:
         return installed.read(id_, props, lambda: _run("state", props))
 
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+    def update(self, _id: str, _olds: _Props, _news: _Props) -> UpdateResult:
         return UpdateResult(dict(_news if _serve(_news) else _olds))
 
-    def delete(self, _id: str, _props: dict[str, Any]) -> None:
+    def delete(self, _id: str, _props: _Props) -> None:
         installed.uninstall(_props, SCRIPT)
 
 
@@ -89,8 +102,8 @@ class ProxySite(Resource, module="cloudlet", name="ProxySite"):
         super().__init__(ProxySiteProvider(), name, props, opts)
 
 
-def _serve(props: dict[str, Any]) -> bool:
-    """False if the phone is off. It must not stop the others, and the next plan shows it again."""
+def _serve(props: _Props) -> bool:
+    """Installs the site; false if the phone is off, so that the next plan shows it again."""
     try:
         _run("serve", props, INSTALL_SECONDS)
     except UnreachableError as error:
@@ -99,7 +112,7 @@ def _serve(props: dict[str, Any]) -> bool:
     return True
 
 
-def _run(action: str, props: dict[str, Any], seconds: float = COMMAND_SECONDS) -> str:
+def _run(action: str, props: _Props, seconds: float = COMMAND_SECONDS) -> str:
     files = {
         "CADDYFILE": props["caddyfile"],
         "PAGE": props["page"],

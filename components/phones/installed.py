@@ -1,16 +1,14 @@
-"""What the resources share whose script installs packages and a service on one phone.
-
-Their property ``phone`` has a host's properties.
-"""
+"""What the resources share whose script installs packages and a service on one phone."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
-from typing import Any
+from collections.abc import Callable
+from typing import Any, NotRequired, TypedDict
 
 from pulumi.dynamic import ReadResult
 
 from components.dynamic import echo, echo_once
+from components.dynamic.props import HostProps
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, connect
 
@@ -20,24 +18,31 @@ INSTALL_SECONDS = 3600.0
 DRIFT = "amiss"
 
 
-def run(props: Mapping[str, Any], script: str, *arguments: str, **options: Any) -> str:
+class InstalledProps(TypedDict):
+    """The properties that all these resources have."""
+
+    phone: HostProps
+    amiss: NotRequired[str]
+
+
+def run(props: InstalledProps, script: str, *arguments: str, **options: Any) -> str:
     """As :func:`run_script`, on the resource's phone."""
     with connect(Host.from_inputs(props["phone"])) as session:
         return run_script(session, script, *arguments, **options)
 
 
-def read(id_: str, props: dict[str, Any], problem: Callable[[], str]) -> ReadResult:
+def read(id_: str, props: InstalledProps, problem: Callable[[], str]) -> ReadResult:
     """Records what ``problem`` returns. For a phone that is off, the state stays as it is."""
     try:
         wrong = problem().strip()
     except PhoneError as error:
         echo_once(str(error))
-        return ReadResult(id_, props)
+        return ReadResult(id_, dict(props))
     known = {key: value for key, value in props.items() if key != DRIFT}
     return ReadResult(id_, {**known, **({DRIFT: f"{id_}: {wrong}"} if wrong else {})})
 
 
-def uninstall(props: Mapping[str, Any], script: str) -> None:
+def uninstall(props: InstalledProps, script: str) -> None:
     """Prints a failure and goes on, because a phone that is off must not block its removal."""
     try:
         for line in run(props, script, "remove").splitlines():

@@ -29,6 +29,18 @@ MAX_POLL_SECONDS = 300
 _SALT = b"cloudlet's key for copies of volumes"
 
 
+class _Props(installed.InstalledProps):
+    phones: list[str]
+    every: float
+    keep: float
+    places: list[str]
+    copies: float
+    commands: list[str]
+    password: str
+    environment: dict[str, str]
+    known_hosts: list[str]
+
+
 class CopiesProvider(Provider):
     """Inputs: the fields of :class:`CopiesArgs`, and ``scripts``, which changes with a release."""
 
@@ -46,12 +58,12 @@ class CopiesProvider(Provider):
         "scripts",
     )
 
-    def reasons(self, olds: dict[str, Any], news: dict[str, Any]) -> Iterable[str]:
+    def reasons(self, olds: _Props, news: _Props) -> Iterable[str]:
         yield from super().reasons(olds, news)
         for key in ("every", "keep", "copies"):
             yield from plan_words.difference(f"backup: {key}", olds.get(key), news.get(key))
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def create(self, props: _Props) -> CreateResult:
         name = props["phone"]["name"]
         try:
             _install(props)
@@ -60,7 +72,7 @@ class CopiesProvider(Provider):
             return CreateResult(name, {**props, "scripts": ""})
         return CreateResult(name, dict(props))
 
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+    def update(self, _id: str, _olds: _Props, _news: _Props) -> UpdateResult:
         try:
             _install(_news)
         except UnreachableError as error:
@@ -68,7 +80,7 @@ class CopiesProvider(Provider):
             return UpdateResult(dict(_olds))
         return UpdateResult(dict(_news))
 
-    def delete(self, _id: str, _props: dict[str, Any]) -> None:
+    def delete(self, _id: str, _props: _Props) -> None:
         installed.uninstall(_props, SETUP)
 
 
@@ -134,7 +146,7 @@ def phone_key(password: str, phone: str) -> Ed25519PrivateKey:
 
 @functools.cache
 def _derive_key(password: str) -> bytes:
-    """Slow, so that nobody can guess the password from a public key."""
+    """A key from scrypt, so that nobody can guess the password from a public key."""
     return hashlib.scrypt(password.encode(), salt=_SALT, n=1 << 15, r=8, p=1, maxmem=1 << 26)
 
 
@@ -154,7 +166,7 @@ def _scripts() -> dict[str, str]:
     return {"COPIES_SCRIPT": shell.program("copies.sh"), "VOLUME_SCRIPT": shell.script(FILES)}
 
 
-def _install(props: Mapping[str, Any]) -> None:
+def _install(props: _Props) -> None:
     host = Host.from_inputs(props["phone"])
     every, password = int(props["every"]), props["password"]
     private = phone_key(password, host.name).private_bytes(
