@@ -49,7 +49,7 @@ def pulumi() -> None:
 def stack(
     name: str, *, create: bool = False, check: bool = True, install: bool = True
 ) -> PulumiStack:
-    """With `check`, it finds mistakes in the lab's file before the slow installation."""
+    """The Pulumi stack. ``check`` finds mistakes in the lab's file before the slow installation."""
     folder(create=create)
     if check:
         lab_files.check(name)
@@ -87,7 +87,7 @@ def reach(name: str) -> Reach:
 
 
 def load_less() -> None:
-    """For commands that spend most of their time on imports; call it before they load SSH."""
+    """Shortens the imports of a quick command; call it before the command loads SSH."""
     # Nearly all objects are modules, which never become garbage.
     gc.set_threshold(100_000)
     atexit.register(gc.freeze)

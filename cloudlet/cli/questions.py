@@ -48,7 +48,7 @@ def _may_ask(stack: PulumiStack, *, yes: bool) -> bool:
 
 
 def _plan(stack: PulumiStack) -> dict[str, Any]:
-    """Empty if the preview fails: `up` then prints the same error, and removes nothing."""
+    """The preview's plan; empty if the preview fails, because `up` then prints the same error."""
     words = ("pulumi", "preview", "--stack", stack.name, "--json", "--non-interactive")
     done = subprocess.run(
         [sys.executable, "-m", "cloudlet", *words], capture_output=True, check=False

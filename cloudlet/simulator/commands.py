@@ -32,7 +32,7 @@ def locked(lab: Lab) -> Generator[Lifecycle]:
 def up(
     lab: Lab, file: Path | None, count: int = PHONES, kind: Sequence[str] = (), blank: bool = False
 ) -> None:
-    """With a lab's `file`, the registry gets only the images that this file needs."""
+    """Starts the lab. With a lab's `file`, the registry gets only the images that it needs."""
     with locked(lab) as lifecycle:
         images = needed_by(file, FOLDER) if file else IMAGES
         lifecycle.up(count, kinds.parse_all(kind), blank=blank, images=images)

@@ -49,7 +49,7 @@ class Completed:
 
 
 class System:
-    """It only runs commands. All decisions are in other modules, where they can be tested.
+    """Runs commands. All decisions are in other modules, where they can be tested.
 
     A command may begin with `sudo`. Then this prints a sentence before sudo asks for the password.
     """
@@ -140,7 +140,7 @@ class System:
         return os.geteuid() == 0
 
     def exists(self, path: str) -> bool:
-        """Also true for what another user keeps from us."""
+        """Whether the path exists, even if a different user hides it from us."""
         try:
             return Path(path).exists()
         except PermissionError:

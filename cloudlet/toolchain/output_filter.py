@@ -44,7 +44,7 @@ _RESOURCE: Final = re.compile(rb"  %(type)s \(.+\):\n" % {b"type": _TYPE})
 
 
 def fork_and_filter_stdout(*, at_once: bool = False) -> None:
-    """Returns in a new process, whose output this process prints without repetitions.
+    """Forks. The child returns, and the parent prints the child's output without repetitions.
 
     ``at_once``: print messages as they come, not under *Diagnostics*.
 

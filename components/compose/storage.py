@@ -88,7 +88,7 @@ def _is_spread(service: Service) -> bool:
 
 
 def home_constraint(volume: str) -> str:
-    """Only the volume's home meets this."""
+    """The constraint that only the volume's home meets."""
     return f"node.labels.{VOLUME_LABEL}{volume} == true"
 
 

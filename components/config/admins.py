@@ -49,7 +49,7 @@ def _public_key(value: str) -> str:
 
 
 def _parts(encoded: str) -> list[bytes]:
-    """Each part of a key begins with its length. Empty if the lengths do not add up."""
+    """The length-prefixed parts of a key; empty if the lengths do not add up."""
     try:
         rest = base64.b64decode(encoded, validate=True)
     except ValueError:

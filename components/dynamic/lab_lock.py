@@ -60,7 +60,7 @@ _run = _Run()
 
 
 def new_id() -> str:
-    """For a run or a lineage."""
+    """A random id for a run or a lineage."""
     return secrets.token_hex(6)
 
 
@@ -118,7 +118,7 @@ def begin(revision: Revision, stamps: Sequence[Stamp]) -> None:
 
 
 def lineage() -> str:
-    """That of this run's state; empty in a preview."""
+    """The lineage of this run's state; empty in a preview."""
     return _run.stamp.lineage if _run.stamp else ""
 
 

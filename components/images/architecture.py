@@ -59,7 +59,7 @@ def platform_name(build: Mapping[str, Any]) -> str:
 
 
 def is_described(build: Mapping[str, Any]) -> bool:
-    """False for attestations, which registries list as builds for the platform "unknown"."""
+    """Whether this is a real build. Registries list attestations with the platform "unknown"."""
     return build.get("architecture") not in (None, "", UNKNOWN)
 
 

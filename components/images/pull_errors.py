@@ -21,7 +21,7 @@ _OFFLINE = re.compile(r"lookup \S+ on \S+: (?!no such host)|is unreachable|no ro
 
 
 def advice(reason: str) -> str:
-    """For Docker's ``reason``, if the image's name is not at fault; otherwise empty."""
+    """The remedy for Docker's ``reason``; empty if the image's name may be at fault."""
     if RATE_LIMITED.search(reason):
         return f"The registry {RATE_LIMIT}"
     if _OFFLINE.search(reason):

@@ -81,7 +81,7 @@ class SwarmEnd(Resource, module="cloudlet", name="SwarmEnd"):
         super().__init__(SwarmEndProvider(), name, inputs, opts)
 
     def has_taken_over(self, stack: str) -> pulumi.Output[bool]:
-        """Always known: false in a preview without a state, and for states of older releases."""
+        """Whether the stack was taken over. A preview knows it, too: false without a state."""
 
         async def decide() -> bool:
             if not await self.taken_over.is_known() and not pulumi.runtime.is_dry_run():

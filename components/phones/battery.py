@@ -16,7 +16,7 @@ def drains(below: int, above: int) -> bool:
 
 
 def warning(phone: str) -> str:
-    """For a lab whose file sets a ceiling."""
+    """The warning for a phone that cannot stop charging at the lab's ceiling."""
     return (
         f"{phone} charges its battery in full, because cloudlet finds no switch to stop at "
         "cloudlet:battery.ceiling; a newer kernel for this phone may have one"
@@ -24,7 +24,7 @@ def warning(phone: str) -> str:
 
 
 def untried_warning(phone: str, *, used: bool) -> str:
-    """For a lab whose file sets a ceiling, and a phone that has only an untried switch."""
+    """The warning for a phone that can stop charging only with an untried switch."""
     if used:
         return (
             f"{phone} stops charging with a switch that nobody has tried on a real phone "

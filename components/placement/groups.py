@@ -41,7 +41,7 @@ class Group:
 
 
 def meets(node: Node, constraints: Iterable[str]) -> bool:
-    """False only if the phone surely fails a constraint. A drained phone counts: it comes back."""
+    """Whether the phone may meet the constraints. A drained phone counts: it comes back."""
     placement = Placement(constraints=tuple(constraints))
     return candidates(placement, [replace(node, availability="active")]) != []
 

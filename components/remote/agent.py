@@ -28,7 +28,7 @@ class _Key(paramiko.AgentKey):
 
 
 def has_passphrase(path: str) -> bool:
-    """Also false if the file is missing, or is no key."""
+    """Whether the key is encrypted; false if the file is missing, or is no key."""
     try:
         paramiko.PKey.from_path(Path(path).expanduser())
     except (paramiko.PasswordRequiredException, TypeError):

@@ -16,8 +16,8 @@ from .docker_spec import Spec
 
 
 def warning(spec: Spec, declared: Iterable[str]) -> str:
-    """Empty if all is covered. A mount of a folder above does not count: Docker still makes a
-    volume of its own."""
+    """The warning about uncovered folders; empty if there are none. A mount of a folder above does
+    not count: Docker still makes a volume of its own."""
     mounts = spec["TaskTemplate"]["ContainerSpec"].get("Mounts", ())
     covered = {posixpath.normpath(mount["Target"]) for mount in mounts}
     uncovered = sorted({*map(posixpath.normpath, declared)} - covered)

@@ -42,7 +42,7 @@ def _without_networks(spec: Spec) -> None:
 
 @contextmanager
 def unless_gone() -> Generator[None]:
-    """For a removal, which goes on if the service is gone already, or if no manager can act."""
+    """Lets a removal go on if the service is gone already, or if no manager can act."""
     try:
         yield
     except PhoneError as error:

@@ -134,7 +134,7 @@ def _nodes(props: _Props) -> list[Node]:
 
 
 def _word_size_problems(props: _Props) -> Iterator[str]:
-    """This needs no image, so it also works before an image is built."""
+    """Finds mixed word sizes. This needs no image, so it also works before a build."""
     for name, service in _services(props).items():
         if service.get("same_word_size"):
             placement = Placement(constraints=tuple(service["constraints"]))

@@ -168,7 +168,7 @@ def retire(host: Host, volume: str, stack: str) -> str:
 
 
 def checksum(host: Host, volume: str, *, unpacked: bool = False) -> str:
-    """Of contents, names, owners and modes. ``unpacked``: of the files of ``volume.sh unpack``."""
+    """A checksum of contents, names, owners and modes; ``unpacked``: after ``volume.sh unpack``."""
     which = ["unpacked"] if unpacked else []
     words = run(host, HOME, "checksum", volume, *which, seconds=FILES_SECONDS).split()
     if words[0] != "complete":

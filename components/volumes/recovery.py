@@ -74,7 +74,7 @@ class Recovery:
             )
 
     def stale_data_warnings(self, volume: str, choice: Choice) -> Iterator[str]:
-        """Before a volume had a home, Swarm may have moved its service away from a lost phone."""
+        """Warns if Swarm may have moved a service off a lost phone before its volume had a home."""
         if volume in self.scan.record.homes:
             return
         for lost in sorted({*self._gone} - {*choice.home}):

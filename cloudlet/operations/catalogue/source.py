@@ -85,7 +85,7 @@ def _templates(files: Mapping[str, bytes]) -> dict[str, dict[str, str]]:
 
 
 def _files(place: str, root: Path) -> Iterator[tuple[str, bytes]]:
-    """It follows no link, because a link may lead to a file of the user."""
+    """Reads the files without following links, because a link may lead to a file of the user."""
     if place.startswith(("http://", "https://")):
         with urllib.request.urlopen(place, timeout=_SECONDS) as answer:  # noqa: S310  see above
             yield from _unpacked(answer)
@@ -100,7 +100,7 @@ def _files(place: str, root: Path) -> Iterator[tuple[str, bytes]]:
 
 
 def _unpacked(stream: IO[bytes]) -> Iterator[tuple[str, bytes]]:
-    """In memory, so that the archive's paths never reach the disk."""
+    """Unpacks in memory, so that the archive's paths never reach the disk."""
     with tarfile.open(fileobj=stream, mode="r|*") as archive:
         for member in archive:
             if member.offset_data + member.size > _LARGEST_ARCHIVE:

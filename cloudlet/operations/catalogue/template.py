@@ -215,7 +215,7 @@ def _environment(config: _Config, marks: _Marks) -> dict[str, str]:
 
 
 def _quoted(value: str) -> str:
-    """For an env file. ``${NAME}`` and ``${NAME:-default}`` stay references to the lines above."""
+    """Quotes for an env file. ``${NAME}`` and ``${NAME:-default}`` stay references."""
     if re.fullmatch(r"[\w\0@:/.,+=-]*", value):
         return value
     escaped = re.sub(r'["\\]|\$(?!\{[A-Za-z_]\w*(:?-[^${}]*)?\})', r"\\\g<0>", value)

@@ -47,7 +47,7 @@ def summary(outputs: Mapping[str, Any], stack: str) -> list[str]:
 
 
 def _login(application: Mapping[str, str], stack: str) -> str:
-    """Not the password itself, because the output of `up` is often saved in a log."""
+    """How to log in; without the password, because the output of `up` is often saved in a log."""
     if not application["secret"]:
         return (
             "cloudlet knows no login; open it now, because the first visitor may become its admin"

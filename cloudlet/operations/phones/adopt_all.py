@@ -121,7 +121,7 @@ class _Run:
         self._prompt_is_last = False
 
     def read_lab(self) -> None:
-        """For each batch again, so that the user can correct a password in between."""
+        """Reads the lab's file for each batch, so that the user can correct a password."""
         self._lines = lines = contact_settings.read(own_values(self._stack))
         if lines.wifi is None:
             raise OperationError(

@@ -52,7 +52,7 @@ def serve(
 
 
 def listen(local: int | None, port: int) -> socket.socket:
-    """Without ``local``, it takes ``port`` if that is free here, and otherwise any free port."""
+    """Opens the local port. Without ``local``, that is ``port`` if it is free, or any other."""
     try:
         return socket.create_server((LOOPBACK, local or port))
     except OSError as error:

@@ -25,7 +25,7 @@ class LogOptions:
     timestamps: bool = False
 
     def options(self) -> list[str]:
-        """For ``docker service logs``. Who asks for a time wants all lines since then."""
+        """The options of ``docker service logs``. With ``since``, the default is all lines."""
         return [
             f"--tail={self.tail or ('all' if self.since else LINES)}",
             *([f"--since={self.since}"] if self.since else []),

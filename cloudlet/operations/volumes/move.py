@@ -286,7 +286,7 @@ class _Move:
                     )
 
     def _may_start(self, manager: Engine, service: str) -> bool:
-        """By what the swarm has, which may be older than the user's files."""
+        """Whether the service may start, by the swarm's spec, which may be older than its file."""
         task = manager.get(f"/services/{service}")["Spec"]["TaskTemplate"]
         planned = self.found.scan.nodes[self.target]
         specs = [

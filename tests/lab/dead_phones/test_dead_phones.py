@@ -101,7 +101,7 @@ def test_a_dead_phone_is_taken_out_of_the_configuration_and_in_again(
     whole(cluster)
 
 
-def test_a_lost_majority_is_told_in_words_with_the_ways_out_and_ends_when_managers_are_back(
+def test_a_lost_majority_is_reported_in_words_with_the_ways_out_and_ends_when_managers_are_back(
     cluster: Lab,
 ) -> None:
     for phone in ("phone-2", "phone-3"):

@@ -109,7 +109,7 @@ def test_a_secret_of_a_build_is_seen_by_its_step_and_by_nobody_else(page: Page) 
         assert line not in told + failed.output
 
 
-def test_what_cannot_be_built_is_told_by_a_preview_with_what_to_write(page: Page) -> None:
+def test_what_cannot_be_built_is_reported_by_a_preview_with_what_to_write(page: Page) -> None:
     sound = page.text
     page.text = sound.replace("{context: page}", "{context: page, platforms: [linux/arm/v7]}")
     page.configure()
@@ -186,7 +186,7 @@ def test_a_full_phone_says_so(page: Page) -> None:
     page.up().ok()
 
 
-def test_a_registry_whose_phone_is_off_is_told_and_moves_without_stopping_a_task(
+def test_a_registry_whose_phone_is_off_is_reported_and_moves_without_stopping_a_task(
     page: Page,
 ) -> None:
     page.lab.lab("stop", HOLDER).ok()

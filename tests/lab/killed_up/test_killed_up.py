@@ -80,7 +80,7 @@ def test_a_removal_that_is_killed_while_tasks_leave_the_phone_goes_on(cluster: L
     settle(cluster)
 
 
-def test_the_second_of_two_ups_is_told_who_runs_the_first(cluster: Lab) -> None:
+def test_the_second_of_two_ups_learns_who_runs_the_first(cluster: Lab) -> None:
     make_whole(cluster)
     configure(cluster, {**USUAL, "phone-3": "worker"})
     with cluster.running_up("Membership swarm-phone-3 updating"):
@@ -95,7 +95,7 @@ def test_the_second_of_two_ups_is_told_who_runs_the_first(cluster: Lab) -> None:
     settle(cluster)
 
 
-def test_of_two_ups_at_the_same_instant_one_is_told_who_runs_the_other(cluster: Lab) -> None:
+def test_of_two_ups_at_the_same_instant_one_learns_who_runs_the_other(cluster: Lab) -> None:
     make_whole(cluster)
     with ThreadPoolExecutor(2) as pool:
         runs = list(pool.map(lambda _: cluster.up(), range(2)))

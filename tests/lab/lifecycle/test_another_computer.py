@@ -56,7 +56,9 @@ def docker(computer: VirtualPhone, *words: str) -> str:
     return computer.run(f"docker {shlex.join(words)}", PATIENCE)
 
 
-def test_it_has_cgroup_v2_and_a_docker_newer_than_the_oldest(computer: VirtualPhone) -> None:
+def test_the_computer_has_cgroup_v2_and_a_docker_newer_than_the_oldest(
+    computer: VirtualPhone,
+) -> None:
     assert computer.run("stat -f -c %T /sys/fs/cgroup").strip() == "cgroup2fs"
     version = docker(computer, "version", "--format={{.Server.Version}}")
     assert int(version.partition(".")[0]) > 20

@@ -155,7 +155,7 @@ def test_a_refresh_finds_nothing_changed(cluster: Lab) -> None:
 
 
 @pytest.mark.parametrize(("_title", "steps"), recipes.quick())
-def test_what_the_recipes_tell_to_look_at_is_there(
+def test_what_the_recipes_point_to_is_there(
     cluster: Lab, _title: str, steps: list[recipes.Step]
 ) -> None:
     runner = recipes.Runner(lab=cluster, stack="dev", file=cluster.config)

@@ -9,7 +9,7 @@ from labkit import NAME, PHONES, ROOT, Lab, own_configuration
 
 
 @pytest.mark.slow
-def test_the_way_from_blank_phones_to_a_lab_is_as_it_is_written(lab: Lab) -> None:
+def test_the_manuals_steps_turn_blank_phones_into_a_lab(lab: Lab) -> None:
     """One phone has its first contact over its cable, the others in `make up`."""
     stack = f"{NAME}-school"
     answers = {

@@ -78,11 +78,11 @@ def planned(lab: Lab) -> list[dict[str, Any]]:
     return json.loads(output[output.index("{\n") :])["steps"]
 
 
-def test_nothing_is_replaced(upgrade: Upgrade) -> None:
+def test_an_upgrade_replaces_no_resource(upgrade: Upgrade) -> None:
     assert [step["urn"] for step in upgrade.plan if "replace" in step["op"]] == []
 
 
-def test_no_task_restarts(upgrade: Upgrade) -> None:
+def test_an_upgrade_restarts_no_task(upgrade: Upgrade) -> None:
     assert upgrade.after["tasks"] == upgrade.before["tasks"]
 
 

@@ -153,7 +153,7 @@ def test_after_all_changes_a_refresh_finds_nothing(changing: Changing) -> None:
 # What goes wrong
 
 
-def test_an_update_that_fails_is_told_with_its_log_and_taken_back(changing: Changing) -> None:
+def test_an_update_that_fails_is_reported_with_its_log_and_rolled_back(changing: Changing) -> None:
     before = changing.tasks()
     changing.edit("ten", 'VERSION: "1"', 'VERSION: "2", FAIL: no database')
     done = changing.up()
@@ -230,7 +230,7 @@ def refused(lab: Lab, folder: Path, text: str) -> str:
     return done.output
 
 
-def test_what_cannot_run_or_is_not_there_is_told_before_anything_of_the_stack_is_made(
+def test_what_cannot_run_or_is_not_there_is_reported_before_anything_of_the_stack_is_made(
     swarm: Lab, tiny: TinyImages, tmp_path: Path
 ) -> None:
     tiny.push("shop/old:1", architecture="arm")
@@ -255,7 +255,7 @@ services:
 """
 
 
-def test_a_health_check_that_fails_is_told_with_what_it_printed_on_its_phone(
+def test_a_health_check_that_fails_is_reported_with_what_it_printed_on_its_phone(
     swarm: Lab, tmp_path: Path
 ) -> None:
     (tmp_path / "unwell.yml").write_text(UNWELL)
@@ -376,7 +376,7 @@ def test_an_image_update_of_two_replicas_is_hardly_noticed_by_who_asks_them(
 
 
 @pytest.mark.parametrize("order", ["start-first", "stop-first"])
-def test_no_request_fails_while_an_update_that_cannot_start_is_taken_back(
+def test_no_request_fails_while_an_update_that_cannot_start_is_rolled_back(
     swarm: Lab, tiny: TinyImages, tmp_path: Path, order: str
 ) -> None:
     tiny.push("shop/web:1", {"VERSION": "1"})

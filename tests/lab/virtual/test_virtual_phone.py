@@ -92,7 +92,7 @@ def test_the_password_logs_in_over_the_cable_and_not_over_the_wifi(phone: Lab) -
     assert [logs_in(CABLE_PORT), logs_in(WIFI_PORT)] == [True, False]
 
 
-def test_a_wifi_that_gives_no_address_is_told_and_left(phone: Lab) -> None:
+def test_a_wifi_that_gives_no_address_is_reported_and_left(phone: Lab) -> None:
     phone.lab("virtual", "air", "no-dhcp", "on").ok()
     settings = wifi.Wifi(ssid="no-dhcp", password="").to_inputs()
     with pytest.raises(PhoneError, match=r"got no address; .* is on wifi 'cloudlet'"):

@@ -94,7 +94,7 @@ def test_a_command_is_measured_with_what_it_starts(tmp_path: Path) -> None:
     assert done.peak_mb > 60
 
 
-def test_a_life_ends_with_what_it_began() -> None:
+def test_a_benchmark_cycle_ends_as_it_began() -> None:
     assert [step.arguments[0] for step in STEPS] == ["up", "up", "preview", "refresh", "destroy"]
 
 
@@ -130,7 +130,7 @@ def test_a_playbooks_recap_says_whether_it_changed_anything(count: int, did: boo
     assert ansible.changed(done) is did
 
 
-def test_a_hundred_phones_that_do_not_exist_make_a_sound_configuration(tmp_path: Path) -> None:
+def test_a_hundred_phones_that_do_not_exist_make_a_valid_configuration(tmp_path: Path) -> None:
     cluster = Cluster(name="nowhere", folder=tmp_path)
     cluster.nowhere(100)
     cluster.deploy(50)

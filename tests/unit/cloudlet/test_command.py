@@ -57,7 +57,7 @@ def test_the_reference_is_up_to_date() -> None:
     )
 
 
-def test_a_checkout_tells_where_it_is_instead_of_a_version(capsys) -> None:
+def test_a_checkout_says_where_it_is_instead_of_a_version(capsys) -> None:
     assert cli.main(["--version"]) == 0
     assert capsys.readouterr().out == f"cloudlet from the checkout in {ROOT}\n"
 
@@ -144,7 +144,7 @@ def test_elsewhere_it_asks_for_the_folder_of_a_lab_and_writes_nothing(
     ],
     ids=["no such lab", "a tab", "another project"],
 )
-def test_a_mistake_in_a_labs_files_is_told_before_anything_is_installed(
+def test_a_mistake_in_a_labs_files_is_reported_before_anything_is_installed(
     installed: Path,
     monkeypatch: pytest.MonkeyPatch,
     capsys: pytest.CaptureFixture[str],
@@ -169,7 +169,7 @@ def test_a_lab_can_be_restored_where_its_file_is_lost(
     assert "lost.age" in capsys.readouterr().err
 
 
-def test_an_unknown_command_is_told_with_the_one_that_was_meant(
+def test_an_unknown_command_is_reported_with_the_one_that_was_meant(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     assert cli.main(["upp"]) == 2

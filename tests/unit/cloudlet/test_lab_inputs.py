@@ -97,7 +97,7 @@ def test_a_wrong_variable_is_shown_unless_pulumi_keeps_it_secret(
         lab_inputs.read(values, encrypted=keys, project="cloudlet", root=root)
 
 
-def test_a_misspelt_secret_is_told_with_the_variable_that_lacks_a_value(root: Path) -> None:
+def test_a_misspelt_secret_is_reported_with_the_variable_that_lacks_a_value(root: Path) -> None:
     line = "secrets.TOKN: no compose file uses it; did you mean TOKEN?"
     assert line in read(root, secrets='{"TOKN": "hunter2"}').warnings
     (root / "stacks" / "shop.yml").write_text("services: {web: {image: 'a:${TOKEN:?}'}}")
@@ -116,7 +116,7 @@ def test_a_missing_key_stops_an_up_but_not_a_preview(
     assert read(root).phones["phone-1"].private_key is None
 
 
-def test_a_key_that_is_none_is_one_error_for_all_phones(root: Path) -> None:
+def test_an_invalid_key_is_one_error_for_all_phones(root: Path) -> None:
     (root / "keys" / "id").write_text("hello")
     with pytest.raises(
         pulumi.RunError, match=r"ssh\.privateKeyFile: .* is not a readable private key"
@@ -216,7 +216,7 @@ def test_a_stacks_network_is_not_laid_over_the_phones(root: Path) -> None:
 @pytest.mark.parametrize(
     "key", ["cloudlt:swarm", "Cloudlet:swarm", "cloud-let:engine", "lab:phones", "dev:wifi"]
 )
-def test_a_key_under_a_name_that_nobody_reads_is_told_with_the_one_to_write(
+def test_a_key_under_a_name_that_nobody_reads_is_reported_with_the_one_to_write(
     root: Path, key: str
 ) -> None:
     values = {**VALUES, key: "{}", "cloudlet:routing": "mehs"}
@@ -353,7 +353,7 @@ def test_a_secret_in_an_argument_of_a_build_is_a_warning(root: Path) -> None:
         read(root, registry=REGISTRY)
 
 
-def test_a_dockerfile_that_is_missing_is_told_with_its_place(root: Path) -> None:
+def test_a_dockerfile_that_is_missing_is_reported_with_its_place(root: Path) -> None:
     hello(root)
     with pytest.raises(pulumi.RunError) as caught:
         read(root, registry=REGISTRY)

@@ -152,6 +152,6 @@ def test_ctrl_c_waits_until_pulumi_has_ended_in_order(
     assert mark.exists()
 
 
-def test_who_ends_cloudlet_ends_pulumi(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_ending_cloudlet_ends_pulumi(monkeypatch: pytest.MonkeyPatch) -> None:
     program = f"import os, signal, time; os.kill({os.getpid()}, signal.SIGTERM); time.sleep(30)"
     assert ending(monkeypatch, program)() == 128 + signal.SIGTERM

@@ -32,5 +32,5 @@ def test_facts_carry_their_units_in_their_names() -> None:
     }
 
 
-def test_what_a_phone_does_not_tell_is_left_out() -> None:
+def test_what_a_phone_does_not_report_is_left_out() -> None:
     assert outputs.facts({"model": "x", "battery_percent": ""}) == {"model": "x"}

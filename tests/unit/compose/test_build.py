@@ -158,7 +158,7 @@ def test_a_later_file_goes_over_a_build_key_by_key() -> None:
         ),
     ],
 )
-def test_a_mistake_is_told_with_its_place(build: Any, told: str) -> None:
+def test_a_mistake_is_reported_with_its_place(build: Any, told: str) -> None:
     assert problems({"build": build}) == [f"0.yml: {told}"]
 
 
@@ -218,13 +218,13 @@ def test_a_secret_that_only_builds_need_comes_to_no_phone() -> None:
         ),
     ],
 )
-def test_a_secret_that_a_build_cannot_have_is_told(secret: str, told: str) -> None:
+def test_a_secret_that_a_build_cannot_have_is_reported(secret: str, told: str) -> None:
     assert problems({"build": {"secrets": [secret]}}, secrets=SECRETS) == [
         f"0.yml: services.web.build.secrets[0]: {told}"
     ]
 
 
-def test_an_id_that_a_builder_would_read_otherwise_is_told() -> None:
+def test_an_id_that_a_builder_would_read_otherwise_is_reported() -> None:
     secrets = [{"source": "npm", "target": "a,b"}, {"target": "npm"}]
     assert problems({"build": {"secrets": secrets}}, secrets=SECRETS) == [
         '0.yml: services.web.build.secrets[0].target: "a,b" is not an id; write letters, digits, '

@@ -45,7 +45,7 @@ def test_every_expectation_belongs_to_a_compose_file() -> None:
 
 
 @pytest.mark.parametrize("mistake", MISTAKEN)
-def test_a_mistake_is_told_with_its_place_and_its_remedy(mistake: Mistake) -> None:
+def test_a_mistake_is_reported_with_its_place_and_its_remedy(mistake: Mistake) -> None:
     told = problems(mistake)
     assert told == mistake["problems"]
     assert told, "a file that is refused needs a reason"

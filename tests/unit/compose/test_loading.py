@@ -97,7 +97,7 @@ def told(service: str, **values: str) -> str:
     return line.removeprefix("shop.yml: services.web.")
 
 
-def test_a_wrong_value_of_a_variable_is_told_with_the_key_that_has_it() -> None:
+def test_a_wrong_value_of_a_variable_is_reported_with_the_key_that_has_it() -> None:
     replicas, plain = 'deploy: {replicas: "${PLAIN:-1}"}', "stacks.shop.variables.PLAIN"
     assert told(replicas, PLAIN="two") == (
         f'deploy.replicas: "two" from {plain} is not a whole number; write one, such as 1'
@@ -108,7 +108,7 @@ def test_a_wrong_value_of_a_variable_is_told_with_the_key_that_has_it() -> None:
     )
 
 
-def test_a_wrong_value_with_a_secret_is_told_with_its_keys_only() -> None:
+def test_a_wrong_value_with_a_secret_is_reported_with_its_keys_only() -> None:
     assert told('read_only: "${PLAIN}${S:-}"', PLAIN="on", S="hunter2") == (
         'read_only: "${PLAIN}${S:-}" from stacks.shop.variables.PLAIN and secrets.S is neither '
         "true nor false; write true or false"
@@ -122,7 +122,7 @@ def test_a_wrong_value_with_a_secret_is_told_with_its_keys_only() -> None:
     assert "hunter2" not in str(caught.value)
 
 
-def test_a_default_that_is_wrong_is_told_as_the_file_has_it() -> None:
+def test_a_default_that_is_wrong_is_reported_as_the_file_has_it() -> None:
     assert told('read_only: "${PLAIN:-maybe}"', PLAIN="").startswith(
         'read_only: "${PLAIN:-maybe}" is neither true nor false'
     )
@@ -198,7 +198,7 @@ def test_a_mount_with_an_option_that_docker_ignores_is_a_mount() -> None:
         ("[shelf=top, cloudlet.leaves-volume=yes]", "labels[1]"),
     ],
 )
-def test_a_label_for_cloudlet_in_the_wrong_place_is_told_with_the_right_one(
+def test_a_label_for_cloudlet_in_the_wrong_place_is_reported_with_the_right_one(
     labels: str, place: str
 ) -> None:
     wrong = f"services: {{web: {{image: shop, labels: {labels}}}}}"
@@ -231,7 +231,7 @@ def test_a_variable_may_name_a_service_that_replaces_one_of_the_file(needed: str
         assert (web.depends_on, web.depends_on_outside) == (inside, outside)
 
 
-def test_quotes_in_an_env_file_stay_and_are_told() -> None:
+def test_quotes_in_an_env_file_stay_and_are_reported() -> None:
     spec = stack(
         "services: {web: {image: shop, env_file: a.env}}",
         files={"a.env": b"A=\"x\"\nB='y'\nC=\"\nD=it's\n"},
@@ -258,7 +258,7 @@ def test_a_secret_file_may_hold_any_bytes() -> None:
 SET = "make secret SET"
 
 
-def test_a_missing_variable_is_told_with_the_command_that_sets_a_secret() -> None:
+def test_a_missing_variable_is_reported_with_the_command_that_sets_a_secret() -> None:
     text = "services: {web: {image: shop, user: '${WHO:?}'}}\nsecrets: {key: {environment: TLS}}"
     with pytest.raises(ComposeError) as caught:
         stack(text)

@@ -37,7 +37,7 @@ def stack(service: str, *, builds: bool = False) -> StackSpec:
         ("build: {secrets: [alrts_to]}", "build.secrets[0]", "secret", "did you mean alerts_to?"),
     ],
 )
-def test_a_name_that_the_file_does_not_define_is_told_with_the_one_it_has(
+def test_a_name_that_the_file_does_not_define_is_reported_with_the_one_it_has(
     service: str, place: str, kind: str, hint: str
 ) -> None:
     with pytest.raises(ComposeError) as caught:

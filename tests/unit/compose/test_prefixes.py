@@ -55,7 +55,7 @@ def test_a_secret_may_begin_in_each_of_the_forms(address: str) -> None:
 @pytest.mark.parametrize(
     ("origin", "remedy"), [("", f"write it again with `{SET}`"), (KEY, f"correct {KEY}")]
 )
-def test_a_secret_with_a_wrong_start_is_told_without_its_value(
+def test_a_secret_with_a_wrong_start_is_reported_without_its_value(
     address: str, origin: str, remedy: str
 ) -> None:
     assert told(SECRET, origin=origin, TO=address) == (
@@ -64,7 +64,7 @@ def test_a_secret_with_a_wrong_start_is_told_without_its_value(
     )
 
 
-def test_an_empty_secret_is_told_with_the_key_that_has_it() -> None:
+def test_an_empty_secret_is_reported_with_the_key_that_has_it() -> None:
     line = "shop.yml: secrets.to.x-cloudlet-environment: the secret is empty, which Swarm refuses; "
     assert told(SECRET, origin=KEY, TO="") == f"{line}correct {KEY}"
     assert told(SECRET, origin="secrets.TO", TO="") == f"{line}write it again with `{SET}`"
@@ -96,7 +96,7 @@ def test_a_variable_of_a_service_has_a_demanded_start_or_is_empty(
 @pytest.mark.parametrize(
     ("variable", "value"), [("ALERTS_TO", "smtp://me@example.org:x@y"), ("LIFE_SIGNS_TO", "hc.org")]
 )
-def test_a_wrong_address_for_alerts_is_told_before_alertmanager_stops_at_it(
+def test_a_wrong_address_for_alerts_is_reported_before_alertmanager_stops_at_it(
     variable: str, value: str
 ) -> None:
     file = STACKS / "monitoring.yml"

@@ -104,13 +104,13 @@ def test_what_swarm_ignores_may_have_any_form(key: str) -> None:
         ({"environment": None, "networks": None, "ports": None, "command": None}, None),
     ],
 )
-def test_a_form_outside_the_specification_is_told_once(
+def test_a_form_outside_the_specification_is_reported_once(
     keys_: dict[str, Any], line: str | None
 ) -> None:
     assert told(service(**keys_)) == ([] if line is None else [f"shop.yml: {line}"])
 
 
-def test_a_missing_variable_is_told_once_and_not_as_a_wrong_form() -> None:
+def test_a_missing_variable_is_reported_once_and_not_as_a_wrong_form() -> None:
     lines = told(service(cap_add=["${GONE}", "${GONE}"], stop_signal="${GONE}"))
     assert len(lines) == 1
     assert "cap_add: variable GONE is not defined; write it" in lines[0]

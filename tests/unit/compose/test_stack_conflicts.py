@@ -20,7 +20,7 @@ def stacks(**files: str) -> dict[str, StackSpec]:
 WEB = "services: {web: {image: shop}}"
 
 
-def test_stacks_of_one_file_do_not_meet() -> None:
+def test_stacks_of_one_file_do_not_conflict() -> None:
     text = """
         services: {web: {image: shop, volumes: ['data:/data'], networks: [front], secrets: [s]}}
         networks: {front: {}}
@@ -72,7 +72,7 @@ def test_stacks_of_one_file_do_not_meet() -> None:
     ],
     ids=["pulumi", "swarm", "secret", "config", "network", "volume"],
 )
-def test_two_things_of_one_name_are_refused(
+def test_two_objects_of_one_name_are_refused(
     first: dict[str, str], second: dict[str, str], told: str
 ) -> None:
     assert conflicts(stacks(**first, **second)) == [told]

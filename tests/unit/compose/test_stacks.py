@@ -101,7 +101,7 @@ def test_the_database_stays_where_its_volume_is() -> None:
     assert postgres.placement.constraints == ("node.labels.storage == true",)
 
 
-def test_coffee_waits_for_database_and_broker_whose_health_is_told() -> None:
+def test_coffee_waits_for_database_and_broker_whose_health_is_reported() -> None:
     services = stack("go_coffee").services
     assert set(services) == COFFEE | {"postgres", "rabbitmq"}
     for name in ("counter", "barista", "kitchen"):

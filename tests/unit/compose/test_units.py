@@ -154,6 +154,6 @@ def test_the_values_of_variables_are_not_filled_in_again() -> None:
 @pytest.mark.parametrize(
     "template", ["$", "a$", "$1", "${", "${}", "${1}", "${A", "${A:x}", "$A-b"]
 )
-def test_a_template_that_is_none_is_refused(template: str) -> None:
+def test_an_invalid_template_is_refused(template: str) -> None:
     with pytest.raises(TemplateError, match=r"write|needs"):
         substitute(template, {"A": "1"})

@@ -14,7 +14,7 @@ def test_what_the_file_names_is_used(name: str) -> None:
     assert unused_variables("shop", [FILE], [name]) == []
 
 
-def test_what_it_does_not_is_told_with_what_may_be_meant() -> None:
+def test_what_it_does_not_is_reported_with_what_may_be_meant() -> None:
     assert unused_variables("shop", ["services:", FILE], ["REPLICA", "COLOUR"]) == [
         "stacks.shop.variables.REPLICA: the compose file has none; did you mean REPLICAS?",
         "stacks.shop.variables.COLOUR: the compose file has none; remove it",
@@ -34,11 +34,11 @@ def test_a_variable_that_only_a_secret_names_may_be_meant(source: str) -> None:
     ]
 
 
-def test_a_secret_for_something_else_is_not_doubted() -> None:
+def test_a_secret_for_something_else_gets_no_warning() -> None:
     both = ["REPLICAS", "REPLICAS_OLD"]
     assert misspelt_secrets(both, [(FILE, both)]) == []
     assert misspelt_secrets(["AWS_ACCESS_KEY_ID"], [(FILE, [])]) == []
 
 
-def test_what_an_env_file_may_name_is_not_doubted() -> None:
+def test_what_an_env_file_may_name_gets_no_warning() -> None:
     assert unused_variables("shop", [FILE, "env_file: web.env"], ["COLOUR"]) == []

@@ -30,7 +30,7 @@ def test_a_mistake_is_one_line_that_names_the_key(
     assert problems(changes, root) == [line]
 
 
-def test_all_mistakes_are_told_at_once_in_the_order_of_the_keys(root: Path) -> None:
+def test_all_mistakes_are_reported_at_once_in_the_order_of_the_keys(root: Path) -> None:
     told = problems(
         {
             "zzz": "x",
@@ -169,7 +169,7 @@ def test_a_number_as_first_password_is_text_as_pulumi_hands_it(root: Path) -> No
     assert lab.password.get_secret_value() == "1234"
 
 
-def test_a_lab_without_wifi_password_stacks_and_secrets_is_sound(root: Path) -> None:
+def test_a_lab_without_wifi_password_stacks_and_secrets_is_valid(root: Path) -> None:
     lab = sound(root, wifi=GONE, wifiPassword=GONE, password=GONE, stacks=GONE, secrets=GONE)
     assert (lab.wifi, lab.password, dict(lab.stacks), dict(lab.secrets)) == (None, None, {}, {})
 
@@ -257,7 +257,7 @@ def test_a_bucket_without_its_login_is_a_warning(root: Path) -> None:
         ("wbe.yml", "web.yml"),
     ],
 )
-def test_a_stack_file_that_is_not_there_is_told_with_a_similar_one(
+def test_a_stack_file_that_is_not_there_is_reported_with_a_similar_one(
     root: Path, written: str, meant: str
 ) -> None:
     (root / "stacks").mkdir()
@@ -275,7 +275,7 @@ def test_a_lab_cannot_be_changed(root: Path) -> None:
         cast("dict[str, Any]", lab.phones)["phone-3"] = lab.phones["phone-2"]
 
 
-def test_the_simulated_labs_own_file_is_sound() -> None:
+def test_the_simulated_labs_own_file_is_valid() -> None:
     config = yaml.safe_load((CHECKOUT / "Pulumi.dev.yaml").read_text())["config"]
     values = {key.removeprefix("cloudlet:"): _decrypted(value) for key, value in config.items()}
     lab = load(handed(values), root=CHECKOUT, encrypted={"password", "wifiPassword", "secrets"})

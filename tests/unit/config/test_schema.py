@@ -51,7 +51,7 @@ def test_pulumi_demands_the_keys_that_are_required_and_names_all_others() -> Non
 
 
 @pytest.mark.parametrize("name", ["Pulumi.dev.yaml", "Pulumi.lab.yaml"])
-def test_a_labs_file_tells_the_editor_its_schema_and_keeps_to_it(name: str) -> None:
+def test_a_labs_file_gives_the_editor_its_schema_and_keeps_to_it(name: str) -> None:
     text = (CHECKOUT / name).read_text(encoding="utf-8")
     assert text.splitlines()[0] == (
         f"# yaml-language-server: $schema={schema.FILE.relative_to(CHECKOUT)}"

@@ -38,7 +38,7 @@ def test_the_tables_are_those_of_the_program() -> None:
     assert page(TEXT, schema()) == TEXT, "run python -m components.config.reference"
 
 
-def test_the_example_on_the_page_is_sound_and_has_every_key() -> None:
+def test_the_example_on_the_page_is_valid_and_has_every_key() -> None:
     (text,) = re.findall(r"^```yaml\n(.*?)^```$", TEXT, re.MULTILINE | re.DOTALL)
     example = yaml.safe_load(text)
     jsonschema.validate(example, schema())

@@ -49,6 +49,6 @@ def test_a_secret_in_a_part_cannot_be_tried_out_fast_nor_read() -> None:
     assert "hun" not in spec_parts(named, [], SECRETS)["image"]
 
 
-def test_a_digest_is_told_from_what_a_refresh_writes_in_its_place() -> None:
+def test_a_digest_is_reported_from_what_a_refresh_writes_in_its_place() -> None:
     assert is_digest(spec_digest(WEB, []))
     assert not is_digest("shop_web: 1 of 2 tasks run")

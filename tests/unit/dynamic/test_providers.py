@@ -45,7 +45,7 @@ Smaller: Any = type("Smaller", (Phone,), {})
 
 
 @pytest.mark.parametrize("method", METHODS)
-def test_a_providers_error_is_shown_in_its_own_words(method: str) -> None:
+def test_a_providers_error_is_shown_without_a_grpc_prefix(method: str) -> None:
     def serve(_request: bytes, context: grpc.ServicerContext) -> bytes:
         """Calls a provider as the SDK does."""
         getattr(Smaller(), method)({})
@@ -114,7 +114,7 @@ class Reporting(Provider):
     delete = read
 
 
-def test_read_and_delete_get_the_recorded_inputs_and_fail_in_their_own_words(stub):
+def test_read_and_delete_get_the_recorded_inputs_and_fail_without_a_grpc_prefix(stub):
     outputs, inputs = Struct(), Struct()
     outputs["__provider"], inputs["asked"] = serialized(Reporting()), "two replicas"
     for call, request in (
@@ -143,7 +143,7 @@ def run_in_a_process(*arguments: str) -> str:
     return subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout
 
 
-def test_what_passes_is_shown_by_the_engine_and_not_repeated_under_diagnostics() -> None:
+def test_progress_is_shown_by_the_engine_and_not_repeated_under_diagnostics() -> None:
     engine, server = Engine(), grpc.server(futures.ThreadPoolExecutor(max_workers=1))
     add_EngineServicer_to_server(engine, server)
     port = server.add_insecure_port("127.0.0.1:0")
@@ -156,7 +156,7 @@ def test_what_passes_is_shown_by_the_engine_and_not_repeated_under_diagnostics()
 
 
 @pytest.mark.parametrize("arguments", [[], ["tests/unit"], ["127.0.0.1:9"]])
-def test_where_no_engine_listens_it_is_printed(arguments: list[str]) -> None:
+def test_progress_is_printed_if_no_engine_listens(arguments: list[str]) -> None:
     assert run_in_a_process(*arguments) == "page: web: STEP 1/2\n"
 
 

@@ -86,7 +86,7 @@ def outputs(monkeypatch: pytest.MonkeyPatch) -> set[Any]:
     return known
 
 
-def test_it_waits_until_every_output_is_ready(outputs: set[Any]) -> None:
+def test_the_patch_waits_until_every_output_is_ready(outputs: set[Any]) -> None:
     ready: list[str] = []
 
     async def later(name: str, steps: int) -> None:
@@ -109,7 +109,7 @@ def test_it_waits_until_every_output_is_ready(outputs: set[Any]) -> None:
     assert ready == ["first", "made by first", "last"]
 
 
-def test_one_that_fails_ends_the_wait_though_others_are_never_ready(outputs: set[Any]) -> None:
+def test_a_failed_output_ends_the_wait_though_others_are_never_ready(outputs: set[Any]) -> None:
     async def fails() -> None:
         raise ValueError
 

@@ -63,7 +63,7 @@ def test_an_image_without_a_build_for_a_phone_names_image_phone_and_architecture
     )
 
 
-def test_a_build_that_leaves_a_phone_out_is_told_what_to_add() -> None:
+def test_a_build_that_leaves_a_phone_out_gets_advice_what_to_add() -> None:
     assert incompatibility("shop-web", ["linux/arm64"], Placement(), [OLD, NEW], built=True) == (
         "image shop-web is built for linux/arm64 only, but the service may run on old (armv7l); "
         "add linux/arm/v7 to build.platforms, or remove platforms"
@@ -120,7 +120,7 @@ def test_a_plan_is_refused_with_the_place_in_the_stack_first() -> None:
 
 
 @pytest.mark.parametrize("platforms", [Unknown(), None, [], ["linux/arm64"]])
-def test_a_plan_that_knows_of_no_misfit_goes_on(platforms: object) -> None:
+def test_a_plan_without_an_incompatible_image_goes_on(platforms: object) -> None:
     check = CompatibilityProvider().check
     for news in (inputs(platforms=platforms), inputs() | {"nodes": Unknown()}):
         assert (check({}, news).inputs, check({}, news).failures) == (news, [])
@@ -152,7 +152,7 @@ def test_an_image_is_built_for_exactly_the_phones_on_which_it_may_run(
     assert platforms_to_build(Build(context="."), placement, PHONES) == (platforms, [])
 
 
-def test_what_its_author_insists_on_is_built_and_what_no_phone_runs_is_told() -> None:
+def test_what_its_author_insists_on_is_built_and_what_no_phone_runs_is_reported() -> None:
     build = Build(context=".", platforms=("linux/riscv64", "linux/arm/v6", "linux/arm64"))
     assert platforms_to_build(build, Placement(), PHONES) == (
         list(build.platforms),

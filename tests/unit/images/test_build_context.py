@@ -75,7 +75,7 @@ def test_whatever_may_change_the_image_changes_the_digest(change: object, beside
         Build(context="page", secrets={"npm": Content(name="npm", data=b"1")}),
     ],
 )
-def test_how_it_is_built_changes_the_digest(build: Build, beside: Path) -> None:
+def test_build_options_change_the_digest(build: Build, beside: Path) -> None:
     (beside / "page" / "other").write_text("FROM busybox\n")
     others = [PAGE, Build(context="page", args={"A": "3"})]
     assert digest(beside, build) not in {digest(beside, other) for other in others}
@@ -130,14 +130,14 @@ def test_what_an_exception_brings_back_counts_and_nothing_beside_it(beside: Path
     assert digest(beside) != before
 
 
-def test_a_folder_that_is_not_there_is_told(beside: Path) -> None:
+def test_a_folder_that_is_not_there_is_reported(beside: Path) -> None:
     with pytest.raises(
         ContextError, match='there is no folder "pgae"; write a path that starts at the comp'
     ):
         find(Build(context="pgae"), beside)
 
 
-def test_a_dockerfile_that_is_not_there_is_told(beside: Path) -> None:
+def test_a_dockerfile_that_is_not_there_is_reported(beside: Path) -> None:
     with pytest.raises(ContextError) as caught:
         find(Build(context="page", dockerfile="arm.Dockerfile"), beside)
     assert str(caught.value) == (
@@ -156,7 +156,7 @@ def test_a_dockerfile_that_is_not_there_is_told(beside: Path) -> None:
         ),
     ],
 )
-def test_an_ignore_file_that_cannot_be_read_is_told(
+def test_an_ignore_file_that_cannot_be_read_is_reported(
     content: bytes, told: str, beside: Path
 ) -> None:
     (beside / "page" / ".dockerignore").write_bytes(content)
@@ -165,7 +165,7 @@ def test_an_ignore_file_that_cannot_be_read_is_told(
     assert str(caught.value) == told
 
 
-def test_what_cannot_be_read_is_told_by_its_place_in_the_context(
+def test_what_cannot_be_read_is_reported_by_its_place_in_the_context(
     beside: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     page = beside / "page"
@@ -187,13 +187,13 @@ def test_what_cannot_be_read_is_told_by_its_place_in_the_context(
         ("FROM busybox AS web\n", 'has no stage "page" for target; write web'),
     ],
 )
-def test_a_dockerfile_that_cannot_be_built_is_told(text: str, told: str, beside: Path) -> None:
+def test_a_dockerfile_that_cannot_be_built_is_reported(text: str, told: str, beside: Path) -> None:
     (beside / "page" / "Dockerfile").write_text(text)
     with pytest.raises(ContextError) as caught:
         find(Build(context="page", target="page"), beside)
     assert str(caught.value) == f'"Dockerfile" in "page" {told}'
 
 
-def test_what_buildah_first_makes_a_dockerfile_of_is_not_looked_at(beside: Path) -> None:
+def test_a_dockerfile_that_buildah_preprocesses_is_not_checked(beside: Path) -> None:
     (beside / "page" / "Containerfile.in").write_text("#include common\n")
     assert find(Build(context="page", dockerfile="Containerfile.in"), beside).digest

@@ -16,7 +16,7 @@ def stack(**args: str) -> StackSpec:
     return StackSpec(name="shop", services={"web": web, "db": plain})
 
 
-def test_a_secret_in_an_argument_is_told_to_be_readable_in_the_image() -> None:
+def test_a_secret_in_an_argument_is_reported_as_readable_in_the_image() -> None:
     assert warnings(stack(URL="https://me:secret-token@host", VERSION="1"), SECRETS) == [
         "stacks.shop: services.web.build.args.URL contains a secret, and everyone on the lab's "
         "network can read an image's arguments; use build.secrets instead"

@@ -178,7 +178,7 @@ def test_where_buildx_cannot_have_its_builder_buildah_builds(
         (False, "make this image available to Docker, or install buildah"),
     ],
 )
-def test_where_there_is_no_buildah_either_it_is_told_what_to_do(
+def test_where_there_is_no_buildah_either_the_error_says_what_to_do(
     machine: Machine, has_apt: bool, how: str
 ) -> None:
     machine.has("docker", _WITHOUT_BUILDKIT)
@@ -259,7 +259,7 @@ def test_no_line_of_a_secret_is_in_what_a_builder_says(
     ]
 
 
-def test_a_failing_build_is_told_in_the_builders_last_lines(
+def test_a_failing_build_is_reported_in_the_builders_last_lines(
     machine: Machine, tmp_path: Path
 ) -> None:
     machine.has(
@@ -275,7 +275,7 @@ def test_a_failing_build_is_told_in_the_builders_last_lines(
     assert lines[1:] == [*(f"  line {number}" for number in range(3, 14)), "  make: no rule"]
 
 
-def test_steps_are_told_and_nothing_else(
+def test_steps_are_reported_and_nothing_else(
     machine: Machine, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     machine.has(

@@ -147,7 +147,7 @@ def test_what_changes_the_image_or_where_it_is_builds_anew(change: dict[str, Any
         {"storage": Unknown()},
     ],
 )
-def test_nothing_else_does(change: dict[str, Any]) -> None:
+def test_other_inputs_do_not_rebuild_the_image(change: dict[str, Any]) -> None:
     assert not BuiltImageProvider().diff("", PROPS, PROPS | change).changes
 
 
@@ -220,7 +220,7 @@ def test_where_a_version_runs_already_a_failing_build_says_that_it_runs_on(made:
     )
 
 
-def test_steps_pass_and_what_was_built_for_whom_is_told(
+def test_steps_pass_and_what_was_built_for_whom_is_reported(
     made: Made, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     shown: list[str] = []
@@ -277,7 +277,7 @@ def test_a_registry_that_stops_while_an_image_is_pushed_is_named(made: Made) -> 
     )
 
 
-def test_a_registry_whose_phone_is_off_is_told_and_stops_no_refresh_and_no_destroy(
+def test_a_registry_whose_phone_is_off_is_reported_and_stops_no_refresh_and_no_destroy(
     made: Made, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     outs = created()

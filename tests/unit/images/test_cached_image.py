@@ -89,7 +89,7 @@ def test_just_what_the_phones_will_pull_is_fetched_and_waited_for(cache: Cache) 
     assert cache.begun() == {"amd-config", "amd-layer"}, "the rest is there"
 
 
-def test_a_phone_for_which_there_is_no_build_is_somebody_elses_to_tell(cache: Cache) -> None:
+def test_a_phone_for_which_there_is_no_build_is_reported_elsewhere(cache: Cache) -> None:
     fetch(cache, "shop/web:1", "linux/riscv64")
     assert cache.begun() == set()
 
@@ -100,7 +100,7 @@ def test_what_the_cache_cannot_have_is_left_to_the_phones(cache: Cache, image: s
     assert cache.registry.log == []
 
 
-def test_where_nothing_comes_it_is_told_and_the_phones_fetch_it(
+def test_where_nothing_comes_it_is_reported_and_the_phones_fetch_it(
     cache: Cache, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     cache.comes_after = 1000

@@ -10,19 +10,19 @@ TWO = "FROM busybox AS Tools\nRUN make\nfrom busybox as page\nCOPY --from=Tools 
 
 
 @pytest.mark.parametrize("text", ["", "\n \n", "# a page\n\n#\n", "\ufeff# a page\r\n"])
-def test_one_without_an_instruction_is_empty(text: str) -> None:
+def test_a_dockerfile_without_an_instruction_is_empty(text: str) -> None:
     assert mistake(text, "") == "is empty; start it with FROM and an image"
 
 
-def test_one_without_a_base_is_told() -> None:
+def test_one_without_a_base_is_reported() -> None:
     assert mistake("ARG X=1\nRUN make\n", "") == "has no FROM; start it with FROM and an image"
 
 
-def test_a_target_that_is_no_stage_is_told_with_those_that_are() -> None:
+def test_a_target_that_is_no_stage_is_reported_with_those_that_are() -> None:
     assert mistake(TWO, "pgae") == 'has no stage "pgae" for target; write tools or page'
 
 
-def test_where_no_stage_has_a_name_it_is_told_how_to_give_one() -> None:
+def test_where_no_stage_has_a_name_the_message_says_how_to_give_one() -> None:
     told = 'has no stage "page" for target; write FROM … AS page, or remove target'
     assert mistake("FROM busybox\n", "page") == told
 
@@ -32,7 +32,7 @@ def test_a_stage_is_named_in_any_case_or_by_its_number(target: str) -> None:
     assert mistake(TWO, target) == ""
 
 
-def test_a_number_beyond_the_last_stage_is_told() -> None:
+def test_a_number_beyond_the_last_stage_is_reported() -> None:
     assert mistake(TWO, "2") == 'has no stage "2" for target; write tools or page'
 
 
@@ -54,7 +54,7 @@ def test_a_number_beyond_the_last_stage_is_told() -> None:
         "# syntax = docker/dockerfile:1\n# check=skip=all\nFROM busybox AS page\n",
     ],
 )
-def test_where_it_is_not_sure_nothing_is_told(text: str) -> None:
+def test_where_it_is_not_sure_nothing_is_reported(text: str) -> None:
     assert mistake(text, "page") == ""
 
 

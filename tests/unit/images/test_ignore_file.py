@@ -114,7 +114,7 @@ def test_patterns_mean_what_they_mean_to_docker(patterns: str, path: str, is_ign
         ("![z-a]", 'line 1: "![z-a]" has a range of letters in the wrong order'),
     ],
 )
-def test_a_line_that_docker_refuses_is_told(text: str, told: str) -> None:
+def test_a_line_that_docker_refuses_is_reported(text: str, told: str) -> None:
     with pytest.raises(IgnoreError) as caught:
         parse(text)
     assert str(caught.value) == told

@@ -146,7 +146,7 @@ def test_only_reading_is_open_to_the_network() -> None:
     }
 
 
-def test_it_starts_with_the_phone() -> None:
+def test_the_registry_starts_with_the_phone() -> None:
     assert container(PROPS)["HostConfig"]["RestartPolicy"] == {"Name": "always"}
 
 
@@ -183,7 +183,7 @@ def test_another_phone_is_another_registry(capsys: pytest.CaptureFixture[str]) -
         ),
     ],
 )
-def test_what_happened_to_it_is_a_change_in_a_plan(
+def test_drift_of_the_registry_is_a_change_in_a_plan(
     docker: Docker, happened: Any, words: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     outs = created(docker)
@@ -197,7 +197,7 @@ def test_what_happened_to_it_is_a_change_in_a_plan(
     assert docker.container["running"]
 
 
-def test_it_asks_the_name_servers_of_the_phones_network(docker: Docker) -> None:
+def test_the_registry_asks_the_name_servers_of_the_phones_network(docker: Docker) -> None:
     """Docker would give it public ones, which a school may block."""
     docker.name_servers = "192.168.8.1\n1.1.1.1\n"
     created(docker)
@@ -255,7 +255,7 @@ def test_a_volume_that_is_gone_is_another_storage(docker: Docker) -> None:
         ),
     ],
 )
-def test_an_image_that_cannot_be_pulled_is_told_unless_it_is_there(
+def test_an_image_that_cannot_be_pulled_is_reported_unless_it_is_there(
     docker: Docker, reason: str, how: str
 ) -> None:
     docker.pulls = b'{"status": "Pulling"}\n{"error": "%s"}\n' % reason.encode()
@@ -270,7 +270,7 @@ def test_an_image_that_cannot_be_pulled_is_told_unless_it_is_there(
     )
 
 
-def test_a_port_that_is_taken_is_told_with_the_key(docker: Docker) -> None:
+def test_a_port_that_is_taken_is_reported_with_the_key(docker: Docker) -> None:
     docker.start_fails = "Bind for 0.0.0.0:5080 failed: port is already allocated"
     with pytest.raises(PhoneError) as caught:
         created(docker)
@@ -282,7 +282,7 @@ def test_a_port_that_is_taken_is_told_with_the_key(docker: Docker) -> None:
     assert docker.container is None, "the next try would take it for the registry"
 
 
-def test_a_phone_too_full_for_a_registry_is_told_what_to_do(docker: Docker) -> None:
+def test_a_phone_too_full_for_a_registry_gets_advice_what_to_do(docker: Docker) -> None:
     docker.start_fails = "mkdir /var/lib/docker/x: no space left on device"
     with pytest.raises(PhoneError) as caught:
         created(docker)
@@ -292,7 +292,7 @@ def test_a_phone_too_full_for_a_registry_is_told_what_to_do(docker: Docker) -> N
     )
 
 
-def test_what_is_swept_is_what_no_image_has_and_what_came_of_one_that_broke_off() -> None:
+def test_garbage_collection_removes_unreferenced_blobs_and_broken_uploads() -> None:
     sent: list[tuple[str, str]] = []
 
     def run(command: str, *, stdin: str, seconds: float) -> Result:
@@ -308,7 +308,7 @@ def test_what_is_swept_is_what_no_image_has_and_what_came_of_one_that_broke_off(
     assert script.index("/_uploads/") < script.index("garbage-collect")
 
 
-def test_a_registry_that_never_answers_is_told_with_its_last_words(
+def test_a_registry_that_never_answers_is_reported_with_its_last_words(
     docker: Docker, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def ping() -> None:
@@ -357,7 +357,7 @@ def test_a_name_that_docker_would_not_take_is_written_otherwise_and_shared_with_
     assert all(name.startswith("hello/web/") for name in names[:2])
 
 
-def test_a_place_is_three_ports() -> None:
+def test_a_registry_uses_three_consecutive_ports() -> None:
     place = RegistryPlace(phone="phone-1", address="192.168.8.11", port=5080)
     assert (place.images, place.push_port, place.cache) == (
         "192.168.8.11:5080",
@@ -367,7 +367,7 @@ def test_a_place_is_three_ports() -> None:
 
 
 @pytest.mark.parametrize("interpreter", [["dash"], ["busybox", "sh"]], ids=" ".join)
-def test_the_cache_gives_its_oldest_up_and_stays_below_its_size(
+def test_the_cache_evicts_its_oldest_data_and_stays_below_its_size(
     interpreter: list[str], tmp_path: Path
 ) -> None:
     program = needed(interpreter[0])

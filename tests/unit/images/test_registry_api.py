@@ -87,7 +87,7 @@ def test_what_is_kept_stays_whole_and_the_rest_goes() -> None:
         api.close()
 
 
-def test_a_tag_that_means_what_a_kept_one_means_keeps_it() -> None:
+def test_a_digest_that_a_kept_tag_shares_is_not_deleted() -> None:
     registry = Registry()
     kept = registry.put("hello/web", "new", "arm")
     registry.tags["hello/web"]["old"] = kept[0]
@@ -98,7 +98,7 @@ def test_a_tag_that_means_what_a_kept_one_means_keeps_it() -> None:
         api.close()
 
 
-def test_what_is_not_there_is_none() -> None:
+def test_a_missing_tag_has_no_digest() -> None:
     with Registry().serving() as session:
         api = RegistryApi(session, 5081)
         assert api.digest("hello/web", "one") is None
@@ -106,7 +106,7 @@ def test_what_is_not_there_is_none() -> None:
         api.close()
 
 
-def test_a_refusal_is_told_in_the_registrys_words(tmp_path: Path) -> None:
+def test_a_refusal_is_reported_in_the_registrys_words(tmp_path: Path) -> None:
     registry = Registry()
     registry.refuses = "no space left on device"
     with registry.serving() as session:
@@ -117,7 +117,7 @@ def test_a_refusal_is_told_in_the_registrys_words(tmp_path: Path) -> None:
     assert str(caught.value) == "phone-1: the lab's registry says: no space left on device"
 
 
-def test_a_registry_that_does_not_answer_is_told() -> None:
+def test_a_registry_that_does_not_answer_is_reported() -> None:
     session = cast(Session, SimpleNamespace(host=HOST, open_port=nobody))
     with pytest.raises(PhoneError, match="phone-1: the lab's registry does not answer"):
         RegistryApi(session, 5081).ping()

@@ -70,7 +70,7 @@ def wants(kind: str, authorization: str) -> Any:
     return answer
 
 
-def test_a_registry_hears_who_asks_by_a_name_of_our_own() -> None:
+def test_requests_to_a_registry_have_our_user_agent() -> None:
     with serving(lambda *_: (200, {}, b"{}")) as server:
         Upstream(server.base, "library/a").get("manifests/1")
     assert server.sent("User-Agent") == ["cloudlet"]
@@ -82,7 +82,7 @@ def test_a_login_is_sent_to_a_registry_that_wants_it_with_each_request() -> None
     assert server.sent("Authorization") == ["", BASIC]
 
 
-def test_a_login_buys_the_token_that_a_registry_wants() -> None:
+def test_a_login_fetches_the_token_that_a_registry_wants() -> None:
     with serving(lambda *_: None) as server:
         server.answer = wants(f'Bearer realm="{server.base}/token",service="s"', "Bearer t")
         upstream = Upstream(server.base, "a", ("ada", "a pass"))
@@ -113,7 +113,7 @@ def test_a_login_never_goes_on_to_another_host() -> None:
         ('Bearer realm="{base}/token"', None, "needs a login for this image"),
     ],
 )
-def test_a_refused_login_is_told_with_what_to_write(
+def test_a_refused_login_is_reported_with_what_to_write(
     kind: str, login: tuple[str, str] | None, reason: str
 ) -> None:
     with serving(lambda *_: None) as server:

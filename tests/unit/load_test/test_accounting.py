@@ -16,7 +16,7 @@ def exactly(count: int) -> Depth:
     return Depth(least=count, most=count)
 
 
-def test_an_confirmed_order_that_the_database_lacks_is_lost() -> None:
+def test_a_confirmed_order_that_the_database_lacks_is_lost() -> None:
     found = book([order("a", 2), order("c", 2)])
     account = judge({"a", "b"}, found, before=NONE, after=NONE)
     assert account.orders_lost == {"b"}
@@ -58,13 +58,13 @@ def test_what_was_lost_in_an_earlier_run_is_not_lost_again() -> None:
     assert account.whole
 
 
-def test_messages_sent_twice_after_a_fault_are_told() -> None:
+def test_messages_sent_twice_after_a_fault_are_reported() -> None:
     account = judge({"a"}, book([order("a", 1)]), before=exactly(3), after=exactly(3))
     assert account.surplus == 2
     assert "2 messages too many" in str(account)
 
 
-def test_every_hand_is_full_while_messages_wait() -> None:
+def test_all_consumers_have_a_message_in_flight_while_messages_wait() -> None:
     assert depth(7, hands=5) == exactly(12)
     assert depth(0, hands=5) == Depth(least=0, most=5)
     assert depth(7, hands=5) + depth(0, hands=5) == Depth(least=12, most=17)
@@ -75,7 +75,7 @@ def account_of(missing: int, lost: str = "") -> Account:
     return judge({"a", lost} if lost else {"a"}, waiting, before=exactly(0), after=exactly(0))
 
 
-def test_it_looks_again_until_nothing_is_missing() -> None:
+def test_the_accounting_polls_until_nothing_is_missing() -> None:
     looks: Iterator[Account] = iter([account_of(3), account_of(1), account_of(0), account_of(9)])
     assert settle(lambda: next(looks), lambda: True).whole
 

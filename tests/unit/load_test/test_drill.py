@@ -138,7 +138,7 @@ def test_the_table_for_the_docs_has_a_cell_for_each_column() -> None:
         (["--climb", "nan"], "'--climb': 'nan' is not a number of seconds up to 3600"),
     ],
 )
-def test_a_wrong_number_is_told_with_what_to_write(
+def test_a_wrong_number_is_reported_with_what_to_write(
     given: list[str], sentence: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert cli.main(["load", *given]) == 2

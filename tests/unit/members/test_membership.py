@@ -164,7 +164,7 @@ def test_a_worker_that_is_off_is_where_it_was(
     assert capsys.readouterr().out == ""
 
 
-def test_a_worker_that_only_the_managers_hear_is_told_of_with_its_new_address(
+def test_a_worker_that_only_the_managers_hear_is_reported_with_its_new_address(
     swarm: Swarm, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr(membership, "cached_survey", lambda _host: None)
@@ -208,7 +208,7 @@ def test_a_manager_that_was_removed_and_leaves_the_lab_has_no_vote_either(swarm:
     assert swarm.unlisted == []
 
 
-def test_a_vote_that_nobody_can_end_now_is_told_of(
+def test_a_vote_that_nobody_can_end_now_is_reported(
     swarm: Swarm, capsys: pytest.CaptureFixture[str]
 ) -> None:
     swarm.nodes["a"].leads = True
@@ -268,7 +268,7 @@ def test_a_phone_that_the_phones_drained_stays_so_and_nobody_is_to_repair_it(swa
     assert (node.labels, node.availability) == (wanted["labels"], "drain")
 
 
-def test_a_plan_tells_what_changes_of_a_member_and_from_what_to_what(
+def test_a_plan_says_what_changes_of_a_member_and_from_what_to_what(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     memo._answers.clear()

@@ -79,7 +79,9 @@ def test_a_dead_manager_that_is_to_go_goes_first_where_a_demotion_needs_it(swarm
     assert {key for key, node in swarm.nodes.items() if node.role == "manager"} == {"a"}
 
 
-def test_demotion_that_would_lose_the_majority_is_refused_with_the_sum(swarm: Swarm) -> None:
+def test_demotion_that_would_lose_the_majority_is_refused_with_the_count_of_managers(
+    swarm: Swarm,
+) -> None:
     del swarm.nodes["c"]
     swarm.nodes["b"].on = False
     with pytest.raises(PhoneError, match=r"m1 stays a manager: .*majority"):

@@ -19,11 +19,11 @@ def test_majority_and_tolerance(managers: int, majority: int, tolerance: int) ->
 
 
 @pytest.mark.parametrize("managers", [0, 1, 3, 5])
-def test_a_number_that_is_not_even_costs_nothing(managers: int) -> None:
+def test_an_odd_number_of_managers_gets_no_warning(managers: int) -> None:
     assert quorum.cost_of_even(managers) is None
 
 
-def test_an_even_number_costs_a_phone_that_adds_no_safety() -> None:
+def test_an_even_number_of_managers_gets_a_warning() -> None:
     assert quorum.cost_of_even(2) == (
         "2 managers survive the loss of 0, and 1 does the same; choose 1, or 3 to survive the loss "
         "of 1"

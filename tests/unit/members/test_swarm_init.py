@@ -77,7 +77,7 @@ def test_the_swarm_is_made_on_the_first_manager_at_its_address(
     assert swarm.bodies[0]["DataPathPort"] == 4789
 
 
-def test_a_swarm_that_can_lose_no_manager_has_one_that_may_be_put_away_for_long(
+def test_a_swarm_with_few_managers_renews_the_first_certificate_for_its_full_expiry(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """Docker gives the first manager a certificate for 90 days, whatever it is told."""
@@ -193,7 +193,7 @@ def test_a_preview_does_not_know_ports_that_older_labs_did_not_record() -> None:
     assert PROVIDER.diff(SWARM, props(settings=older), props()).changes
 
 
-def test_a_plan_tells_what_changes_of_the_swarm(capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_plan_says_what_changes_of_the_swarm(capsys: pytest.CaptureFixture[str]) -> None:
     slower = {**SETTINGS, "heartbeat": "5000000000"}
     assert PROVIDER.diff(SWARM, props(), props(settings=slower, token_epoch=7)).changes
     assert capsys.readouterr().out == (

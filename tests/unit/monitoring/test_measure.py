@@ -120,7 +120,7 @@ def test_a_battery_value_that_cannot_be_read_hides_no_other(container: Container
     ]
 
 
-def test_a_phone_tells_what_node_exporter_cannot_see(container: Container) -> None:
+def test_a_phone_reports_what_node_exporter_cannot_see(container: Container) -> None:
     container.program("nmcli", "printf '%s\\n' ' :71' '*:48'")
     container.program("date", "echo 1012")
     container.program(
@@ -152,7 +152,7 @@ def test_a_phone_tells_what_node_exporter_cannot_see(container: Container) -> No
     ]
 
 
-def test_a_phone_without_wifi_flash_figures_copies_and_prometheus_tells_the_rest(
+def test_a_phone_without_wifi_flash_figures_copies_and_prometheus_reports_the_rest(
     container: Container,
 ) -> None:
     for name in ("nmcli", "wget", "nslookup"):

@@ -22,7 +22,7 @@ def promtool(*arguments: str | Path) -> None:
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-def test_each_alert_tells_what_is_wrong_and_only_then() -> None:
+def test_each_alert_reports_what_is_wrong_and_only_then() -> None:
     rules = {
         rule["alert"]
         for group in yaml.safe_load((FILES / "rules.yml").read_text())["groups"]

@@ -41,7 +41,7 @@ from cloudlet.operations.pulumi_cli import PulumiStack
         (["status", "--stack", ""], "--stack is empty"),
     ],
 )
-def test_what_make_was_not_told_is_asked_for(
+def test_what_make_was_not_given_is_asked_for(
     arguments: Sequence[str], message: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert cli.main(arguments) == 1
@@ -94,7 +94,7 @@ def lab_file(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Path:
     return file
 
 
-def test_a_mistake_in_the_file_is_told_by_its_key(
+def test_a_mistake_in_the_file_is_reported_by_its_key(
     pulumi: Pulumi, capsys: pytest.CaptureFixture[str], lab_file: Path
 ) -> None:
     lab_file.write_text("config: {cloudlet:phonez: {}}")
@@ -104,7 +104,7 @@ def test_a_mistake_in_the_file_is_told_by_its_key(
 
 
 @pytest.mark.parametrize("command", [("status",), ("shell", "phone-1"), ("logs", "shop_web")])
-def test_a_simulated_lab_that_does_not_run_is_told_with_the_command_that_starts_it(
+def test_a_simulated_lab_that_does_not_run_is_reported_with_the_command_that_starts_it(
     pulumi: Pulumi, capsys: pytest.CaptureFixture[str], command: tuple[str, ...], lab_file: Path
 ) -> None:
     values = {
@@ -185,14 +185,14 @@ def test_ctrl_d_and_ctrl_c_at_a_question_stop_the_command_with_a_line_of_its_own
     assert capsys.readouterr().err == "\nstopped; you can run the same command again\n"
 
 
-def test_a_lab_without_its_file_is_told_so(pulumi: Pulumi, tmp_path: Path) -> None:
+def test_a_lab_without_its_file_is_reported(pulumi: Pulumi, tmp_path: Path) -> None:
     with pytest.raises(OperationError) as caught:
         PulumiStack(name="lab", config_file=tmp_path / "Pulumi.lab.yaml").configuration()
     assert str(caught.value).startswith("there is no Pulumi.lab.yaml: write one with")
     assert not pulumi.calls
 
 
-def test_how_much_a_stack_has_is_none_where_there_is_no_such_stack(pulumi: Pulumi) -> None:
+def test_a_missing_stack_has_no_resource_count(pulumi: Pulumi) -> None:
     pulumi.stdout = '[{"name": "lab", "resourceCount": 70}, {"name": "new", "resourceCount": 0}]'
     sizes = [PulumiStack(name=name).size() for name in ("lab", "new", "other")]
     assert sizes == [70, 0, None]

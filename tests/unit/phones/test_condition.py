@@ -56,7 +56,7 @@ def wifi(**changes: Any) -> Survey:
     return replace(SOUND, wifi=replace(SOUND.wifi, **changes))
 
 
-def test_a_sound_phone_differs_in_nothing() -> None:
+def test_a_healthy_phone_differs_in_nothing() -> None:
     assert seen(SOUND) == WANTED
     assert not ConditionProvider().diff("phone-7", PROPS, PROPS).changes
 
@@ -243,7 +243,7 @@ MOVED = {**OURS, "registry-mirrors": ["http://moved:5082"]}
 NEWS = {**PROPS, "daemon_json": MOVED, "daemon_keys": MOVED}
 
 
-def test_what_was_seen_before_does_not_colour_what_is_seen_now(
+def test_an_earlier_refresh_does_not_affect_the_next_one(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """A refresh is handed what the last one saw, also where that was no JSON at all."""

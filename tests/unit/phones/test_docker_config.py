@@ -80,7 +80,7 @@ def test_a_phone_that_comes_back_gives_up_the_registry_that_has_moved_from_it(
 
 
 @pytest.mark.parametrize("earlier", [True, False])
-def test_a_phone_that_comes_anew_keeps_no_registry_of_its_life_before(
+def test_a_phone_that_is_added_again_keeps_no_old_registry(
     earlier: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     docker, written = Docker(), [""]

@@ -60,7 +60,7 @@ def told(**changes: object) -> list[str]:
     return warnings(StackSpec(name="shop", services={"db": service}), Ingress(), NODES)
 
 
-def test_a_service_that_no_phone_takes_is_told_before_it_is_waited_for() -> None:
+def test_a_service_that_no_phone_takes_is_reported_before_it_is_waited_for() -> None:
     nowhere = Placement(constraints=("node.labels.gpu == true",))
     (line,) = told(placement=nowhere)
     assert "no phone meets the service's constraints (node.labels.gpu == true)" in line
@@ -101,7 +101,7 @@ def test_more_tasks_than_the_phones_may_run_are_a_warning() -> None:
 
 
 @pytest.mark.parametrize("word", ["node.labels.shef != top", "node.labels.shef"])
-def test_a_misspelt_label_that_changes_only_where_tasks_run_is_told(word: str) -> None:
+def test_a_misspelt_label_that_changes_only_where_tasks_run_is_reported(word: str) -> None:
     def told_of(label: str) -> list[str]:
         written = word.replace("shef", label)
         excluded = Placement(constraints=(written,))

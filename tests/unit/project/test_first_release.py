@@ -73,7 +73,7 @@ def test_every_resource_keeps_its_type_and_name(
     assert gone == set()
 
 
-def test_nothing_that_runs_is_asked_for_in_other_words(
+def test_the_inputs_of_running_resources_do_not_change(
     registered: tuple[dict[str, Any], dict[str, Any]],
 ) -> None:
     """One would restart a service, or make a network anew under its tasks."""

@@ -246,7 +246,7 @@ def test_a_service_is_named_and_labelled_as_docker_stack_deploy_does(made: Recor
     assert labels["com.docker.stack.namespace"] == "shop"
 
 
-def test_every_service_has_a_companion_that_waits_for_it(made: Recorder) -> None:
+def test_every_service_has_a_rollout_that_waits_for_it(made: Recorder) -> None:
     assert [item.name for item in made.of("Rollout")] == ["shop-db-rollout", "shop-web-rollout"]
     assert made.one("shop-web-rollout").inputs["service_id"] == "shop-web-id"
 

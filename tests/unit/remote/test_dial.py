@@ -138,7 +138,7 @@ def test_a_recommended_manager_is_used_without_a_question(lab: Lab) -> None:
     assert not lab.asked()
 
 
-def test_the_first_manager_is_joined_both_ways(lab: Lab) -> None:
+def test_data_is_relayed_in_both_directions_to_the_first_manager(lab: Lab) -> None:
     assert lab.dial() == ("one\nhello", "")
 
 
@@ -238,7 +238,7 @@ def test_where_none_answers_each_ones_reason_is_given(lab: Lab) -> None:
     )
 
 
-def test_a_lost_majority_is_told_to_all_who_wait_with_the_two_ways_out(
+def test_a_lost_majority_is_reported_to_all_who_wait_with_the_two_ways_out(
     lab: Lab, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     first, second = lab.phones

@@ -96,13 +96,13 @@ def ask(host: Host = HOST) -> None:
         assert client.get("/info") == {}
 
 
-def test_one_after_the_other_goes_on_with_the_same_connection(phone: Phone) -> None:
+def test_consecutive_requests_reuse_the_connection(phone: Phone) -> None:
     ask()
     ask()
     assert (phone.logins, phone.ended) == (1, 0)
 
 
-def test_two_at_once_share_a_login(phone: Phone) -> None:
+def test_concurrent_requests_share_a_login(phone: Phone) -> None:
     with engine(HOST):
         ask()
     ask()
@@ -150,7 +150,7 @@ def test_docker_that_was_restarted_is_asked_again_over_the_same_login(phone: Pho
     assert (phone.logins, phone.ended) == (1, 0)
 
 
-def test_what_the_asker_fails_at_harms_no_one_after_it(phone: Phone) -> None:
+def test_an_error_of_one_caller_does_not_break_the_pooled_connection(phone: Phone) -> None:
     with pytest.raises(PhoneError, match="not today"):
         with engine(HOST):
             raise PhoneError("not today")

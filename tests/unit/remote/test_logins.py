@@ -60,13 +60,13 @@ def test_scripts_one_after_the_other_need_one_login(phone: ssh_server.Phone, hos
     assert phone.commands == ["true"] * 3
 
 
-def test_those_who_ask_at_the_same_time_share_a_login(phone: ssh_server.Phone, host: Host) -> None:
+def test_concurrent_callers_share_a_login(phone: ssh_server.Phone, host: Host) -> None:
     phone.login_seconds = 0.3
     three_times_at_once(lambda: run(host))
     assert phone.logins == 1
 
 
-def test_those_who_ask_a_phone_that_is_off_at_the_same_time_wait_once(
+def test_concurrent_callers_of_a_phone_that_is_off_wait_once(
     host: Host, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     dialled: list[str] = []
@@ -88,7 +88,7 @@ def test_those_who_ask_a_phone_that_is_off_at_the_same_time_wait_once(
     assert dialled == ["phone-7"]
 
 
-def test_who_needs_a_new_connection_gets_one(phone: ssh_server.Phone, host: Host) -> None:
+def test_a_caller_can_demand_a_new_connection(phone: ssh_server.Phone, host: Host) -> None:
     run(host)
     run(host, anew=True)
     run(host)
@@ -124,7 +124,9 @@ def test_a_connection_that_cannot_be_used_any_more_is_replaced(
     assert phone.logins == 2
 
 
-def test_what_fails_in_one_block_harms_no_one_after_it(phone: ssh_server.Phone, host: Host) -> None:
+def test_an_error_of_one_caller_does_not_break_the_shared_login(
+    phone: ssh_server.Phone, host: Host
+) -> None:
     with pytest.raises(PhoneError, match="not today"), logins.connect(host, PASSWORD):
         raise PhoneError("not today")
     run(host)

@@ -35,7 +35,7 @@ def test_a_secret_stands_in_no_command_line() -> None:
     assert shlex.split(shell.command("cloudlet", root=True))[-3:] == ["-s", "--", "cloudlet"]
 
 
-def test_comments_stay_at_home_but_for_those_of_a_file_that_a_script_writes() -> None:
+def test_comments_are_stripped_except_those_of_a_file_that_a_script_writes() -> None:
     text = """# What it is for.
 main() {
 	# Why.

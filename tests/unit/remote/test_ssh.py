@@ -160,7 +160,7 @@ def greeting(words: bytes) -> Iterator[int]:
         thread.join()
 
 
-def test_something_else_on_the_port_is_told_apart(host: Host) -> None:
+def test_something_else_on_the_port_is_distinguished(host: Host) -> None:
     with (
         greeting(b"220 mail\r\n") as port,
         pytest.raises(UnreachableError, match="is not an SSH server"),

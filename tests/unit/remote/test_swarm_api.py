@@ -75,12 +75,12 @@ class Engine:
         }
 
 
-def test_the_first_that_manages_the_swarm_is_chosen(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_first_phone_that_manages_the_swarm_is_chosen(monkeypatch: pytest.MonkeyPatch) -> None:
     phones = Phones(monkeypatch, a="worker", b=THEIRS, c=OURS)
     assert phones.found() == "c"
 
 
-def test_the_one_that_answered_last_is_asked_first(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_manager_that_answered_last_is_asked_first(monkeypatch: pytest.MonkeyPatch) -> None:
     phones = Phones(monkeypatch, a="worker", b=THEIRS, c=OURS)
     phones.found()
     assert phones.found() == "c"
@@ -108,7 +108,7 @@ def test_a_silent_phone_is_asked_all_the_same_where_it_is_the_only_way(
     assert phones.found() == "b"
 
 
-def test_who_is_to_cease_managing_is_asked_last(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_manager_that_is_being_demoted_is_asked_last(monkeypatch: pytest.MonkeyPatch) -> None:
     phones = Phones(monkeypatch, a=OURS, b="off", c=OURS)
     assert phones.found() == "a"
     assert phones.found(ask_last="a") == "c"

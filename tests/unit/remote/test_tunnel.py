@@ -89,7 +89,7 @@ def received(port: int, data: bytes) -> bytes:
         return found
 
 
-def test_what_is_sent_comes_out_there_and_back_again(phone: Phone) -> None:
+def test_a_tunnel_carries_data_in_both_directions(phone: Phone) -> None:
     with tunnel(HOST, 5081) as way:
         for data in (b"a little", b"much" * 100_000):
             assert received(way.port, data) == data
@@ -107,7 +107,7 @@ def test_more_connections_than_sshd_grants_on_one_are_taken(phone: Phone) -> Non
     assert phone.open == 0
 
 
-def test_why_the_phone_takes_no_more_is_told(phone: Phone) -> None:
+def test_why_the_phone_takes_no_more_is_reported(phone: Phone) -> None:
     phone.connections = 0
     with tunnel(HOST, 5081) as way:
         with suppress(ConnectionResetError):
@@ -115,7 +115,7 @@ def test_why_the_phone_takes_no_more_is_told(phone: Phone) -> None:
         assert way.refused == "phone-1 does not answer"
 
 
-def test_nothing_listens_when_it_is_over(phone: Phone) -> None:
+def test_nothing_listens_after_the_tunnel_is_closed(phone: Phone) -> None:
     with tunnel(HOST, 5081) as way:
         pass
     with pytest.raises(ConnectionRefusedError):

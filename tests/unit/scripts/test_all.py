@@ -91,7 +91,7 @@ esac
     [("127.0.0.1", "192.168.8.1\n1.1.1.1\n"), ("192.168.8.1", "")],
     ids=["itself", "the network"],
 )
-def test_name_servers_are_told_where_docker_could_not_use_the_phones_own(
+def test_name_servers_are_reported_where_docker_could_not_use_the_phones_own(
     phone: FakePhone, asked: str, told: str
 ) -> None:
     phone.program("nmcli", 'echo "192.168.8.1 | 1.1.1.1"; echo; echo 127.0.0.1; echo 1.1.1.1\n')
@@ -144,7 +144,7 @@ def test_a_clock_that_cannot_be_set_says_what_fails_then(phone: FakePhone, statu
     )
 
 
-def test_a_survey_tells_of_a_phone_whose_docker_is_off_and_changes_nothing(
+def test_a_survey_reports_a_phone_whose_docker_is_off_and_changes_nothing(
     phone: FakePhone,
 ) -> None:
     phone.with_firewall()
@@ -156,7 +156,7 @@ def test_a_survey_tells_of_a_phone_whose_docker_is_off_and_changes_nothing(
     assert phone.files() == before
 
 
-def test_a_survey_tells_of_a_phone_that_was_made_ready(phone: FakePhone) -> None:
+def test_a_survey_reports_a_phone_that_was_made_ready(phone: FakePhone) -> None:
     phone.with_wifi()
     phone.with_firewall()
     phone.write("etc/docker/daemon.json", "{}")
@@ -228,7 +228,7 @@ def test_a_kernel_that_was_upgraded_needs_a_reboot_and_nothing_else(phone: FakeP
     assert "(CONFIG_OVERLAY_FS)" in phone.fails("preflight.sh", "mesh")
 
 
-def test_a_kernel_without_what_containers_need_is_told_before_docker_is_there(
+def test_a_kernel_without_what_containers_need_is_reported_before_docker_is_there(
     phone: FakePhone,
 ) -> None:
     config = phone.root / "proc/config.gz"

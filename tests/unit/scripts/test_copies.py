@@ -112,7 +112,7 @@ def test_a_phone_that_is_off_is_named_and_replaced_by_the_next(phone: FakePhone)
     assert report(phone)[DATABASE] == ["phone-3 phone-4", "phone-2: it does not answer"]
 
 
-def test_too_few_copies_are_told_with_the_reason(phone: FakePhone) -> None:
+def test_too_few_copies_are_reported_with_the_reason(phone: FakePhone) -> None:
     (phone.state / "off").write_text("10.0.0.2 10.0.0.4")
     phone.succeeds(PROGRAM, "now")
     assert report(phone)[DATABASE] == [
@@ -128,7 +128,7 @@ def test_too_few_copies_are_told_with_the_reason(phone: FakePhone) -> None:
         ("full", "its disk is full"),
     ],
 )
-def test_what_failed_is_told_and_the_last_copy_counts(
+def test_what_failed_is_reported_and_the_last_copy_counts(
     phone: FakePhone, fault: str, reason: str
 ) -> None:
     phone.succeeds(PROGRAM, "now")
@@ -158,7 +158,7 @@ def test_a_copy_is_made_when_it_is_due(phone: FakePhone) -> None:
     assert [call for call in phone.calls() if "backup" in call]
 
 
-def test_a_phone_tells_how_old_the_copies_are_that_it_keeps(phone: FakePhone) -> None:
+def test_a_phone_reports_how_old_the_copies_are_that_it_keeps(phone: FakePhone) -> None:
     phone.write("var/lib/cloudlet-copies/volumes/other_data/snapshots/abc", "")
     phone.write("var/lib/cloudlet-copies/volumes/empty/config", "")
     lines = [line.split("\t") for line in phone.succeeds(SCRIPT, "report").splitlines()]

@@ -69,18 +69,18 @@ def updates(asked: list[str]) -> list[str]:
         ([0, 0, 0], ["none", "none", "none"]),
     ],
 )
-def test_a_phone_tells_the_others_that_its_charge_falls_below_the_limit(
+def test_a_phone_notifies_the_others_that_its_charge_falls_below_the_limit(
     phone: FakePhone, charges: list[int], needs: list[str]
 ) -> None:
     assert told(looks(phone, *charges)) == needs
 
 
-def test_a_hot_phone_tells_it_until_it_has_cooled_down(phone: FakePhone) -> None:
+def test_a_hot_phone_reports_it_until_it_has_cooled_down(phone: FakePhone) -> None:
     assert told(looks(phone, 50, celsius=55)) == ["none"]
     assert told(looks(phone, 50, celsius=56)) == ["hot"]
 
 
-def test_a_phone_that_is_well_tells_it_for_a_while_only(phone: FakePhone) -> None:
+def test_a_phone_that_is_well_reports_it_for_a_while_only(phone: FakePhone) -> None:
     assert len(told(looks(phone, *[50] * 30))) == 20
 
 

@@ -73,7 +73,7 @@ def test_a_phone_that_reaches_no_packages_says_so(phone: FakePhone) -> None:
     assert phone.fails("upgrade.sh", "waiting") == "ERROR: no such host"
 
 
-def test_an_upgrade_tells_how_it_ended(phone: FakePhone) -> None:
+def test_an_upgrade_reports_how_it_ended(phone: FakePhone) -> None:
     phone.program("apk", _APK)
     phone.succeeds("upgrade.sh", "start")
     assert result(phone) == ["done"]

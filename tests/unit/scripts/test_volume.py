@@ -74,7 +74,7 @@ def packed(**files: str) -> bytes:
     return data.getvalue()
 
 
-def test_containers_rest_while_their_files_are_copied(filled: FakePhone) -> None:
+def test_containers_are_paused_while_their_files_are_copied(filled: FakePhone) -> None:
     copied = filled.succeeds(SCRIPT, "take", VOLUME, "one", "two")
     with tarfile.open(fileobj=io.BytesIO(copied.encode())) as tar:
         content = tar.extractfile("./orders")

@@ -84,7 +84,7 @@ def test_a_rolled_back_update_is_a_failure_although_all_tasks_run() -> None:
     assert "rolled back (because)" in explain("web", progress, [])
 
 
-def test_a_rolled_back_update_is_told_with_the_error_of_what_was_taken_back() -> None:
+def test_a_rolled_back_update_is_reported_with_the_error_of_what_was_taken_back() -> None:
     def failed(key: str, image: str, error: str, made: str) -> dict[str, Any]:
         return task(key, "failed", image=image, desired="shutdown", error=error, made=made)
 
@@ -110,7 +110,7 @@ def test_a_global_service_runs_where_swarm_says_it_should() -> None:
     assert not judge(found, [task("a", "running")]).converged
 
 
-def test_of_an_update_it_is_told_that_the_new_version_is_counted() -> None:
+def test_of_an_update_the_message_says_that_the_new_version_is_counted() -> None:
     tasks = [task("a", "running", image="web:1"), task("b", "failed", desired="shutdown")]
     for state in ("updating", "paused"):
         text = explain("web", judge(service(update=state), tasks), [])
@@ -119,7 +119,7 @@ def test_of_an_update_it_is_told_that_the_new_version_is_counted() -> None:
     assert text.startswith("web: 0 of 2 tasks run; ")
 
 
-def test_of_an_update_that_was_rolled_back_it_is_told_that_the_version_before_is_counted() -> None:
+def test_after_a_rollback_the_message_says_that_the_old_version_is_counted() -> None:
     progress = judge(service(update="rollback_completed"), [task("a", "running")] * 2)
     assert explain("web", progress, []).startswith("web: 2 of 2 tasks run the old version; ")
 
@@ -189,7 +189,7 @@ def test_what_docker_says_of_a_log_that_it_cannot_get_is_no_line_of_it() -> None
     assert log_lines(frame(1, b"one\n") + frame(3, trouble) + frame(2, b"two\n")) == ["one", "two"]
 
 
-def test_of_an_interface_that_docker_left_over_it_is_told_what_removes_it() -> None:
+def test_of_an_interface_that_docker_left_over_the_message_says_what_removes_it() -> None:
     error = "subnet sandbox join failed: error creating vxlan interface: file exists"
     failed = task("a", "failed", desired="shutdown", error=error)
     text = explain("web", judge(service(replicas=1), [failed]), [])
@@ -212,7 +212,7 @@ def test_an_update_to_a_task_that_ends_well_is_done_though_swarm_pauses_it() -> 
     assert not judge(updated, [once("failed")]).converged
 
 
-def test_a_service_that_ends_by_itself_and_is_started_again_is_told_what_to_write() -> None:
+def test_a_service_that_ends_by_itself_and_is_started_again_gets_advice_what_to_write() -> None:
     tasks = [task("a", "complete", desired="shutdown"), task("b", "starting")]
     progress = judge(service(replicas=1), tasks)
     assert progress.failed.keys() == {"a"}

@@ -96,7 +96,7 @@ def test_what_the_first_release_made_of_the_same_file_is_no_change() -> None:
     assert changed_since_first_release(asked, made) == ["environment"]
 
 
-def test_only_what_a_change_stands_in_is_sent_anew() -> None:
+def test_only_the_changed_part_of_a_spec_is_sent_again() -> None:
     assert touches(["ports"], "EndpointSpec")
     assert not touches(["ports", "deploy.labels"], "TaskTemplate")
     assert touches(["content of its secrets and configs"], "TaskTemplate")

@@ -80,7 +80,7 @@ def test_what_a_killed_up_left_goes_and_nobody_elses(remove: Any) -> None:
     ("users", "words"),
     [(("blog_web", "shop_web"), "blog_web, shop_web use"), (("web",), "web uses")],
 )
-def test_a_network_in_use_is_told_with_the_services_that_use_it(
+def test_a_network_in_use_is_reported_with_the_services_that_use_it(
     remove: Any, users: tuple[str, ...], words: str
 ) -> None:
     with pytest.raises(PhoneError) as caught:

@@ -39,7 +39,7 @@ def test_a_stack_comes_after_the_one_whose_secret_or_config_it_uses(kind: str) -
     assert arrange(lab(user, maker)).makers == {(kind, "key"): "vault"}
 
 
-def test_what_no_other_stack_uses_or_makes_is_nobodys_to_order() -> None:
+def test_what_no_other_stack_uses_or_makes_does_not_affect_the_order() -> None:
     plan = arrange(lab(stack("app", "by-hand"), stack("edge", makes="proxy")))
     assert plan.order == ("app", "edge")
     assert plan.makers == {}
@@ -56,7 +56,7 @@ def test_what_no_other_stack_uses_or_makes_is_nobodys_to_order() -> None:
         ("database", ""),
     ],
 )
-def test_a_name_that_nobody_makes_may_be_a_slip_for_one_that_a_stack_makes(
+def test_a_name_that_nobody_makes_may_be_a_typo_for_one_that_a_stack_makes(
     written: str, meant: str
 ) -> None:
     assert closest_name(written, ("edge_proxy", "traefik-public", "app1_default")) == meant
@@ -101,7 +101,7 @@ def test_a_dependency_that_the_lab_lacks_or_has_twice_is_one_warning(name: str, 
     )
 
 
-def test_a_dependency_that_would_close_a_circle_is_left_out_with_a_warning() -> None:
+def test_a_dependency_that_would_close_a_cycle_is_left_out_with_a_warning() -> None:
     plan = arrange(lab(stack("app", "proxy"), stack("edge", makes="proxy", waits_for="app_web")))
     assert plan.order == ("edge", "app")
     assert plan.awaited == {}

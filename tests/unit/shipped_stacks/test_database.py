@@ -72,7 +72,7 @@ def test_a_phone_with_data_starts_whoever_is_there() -> None:
     assert found == cluster.Start(state="existing", members="phone-2=http://phone-2:2380")
 
 
-def test_two_phones_with_one_hostname_are_told() -> None:
+def test_two_phones_with_one_hostname_are_reported() -> None:
     others = [replica("phone-1"), replica("phone-2")]
     told = cluster.decide("phone-1", blank=True, others=others)
     assert told == "two phones have the hostname phone-1; give each phone its own"

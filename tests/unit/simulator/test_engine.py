@@ -198,7 +198,7 @@ def test_a_user_without_rights_to_a_running_engine_goes_through_sudo(tmp_path: P
 
 
 @pytest.mark.parametrize("programs", [{"docker"}, {"docker", "sudo"}])
-def test_who_can_have_neither_docker_nor_sudo_hears_of_the_group(
+def test_the_error_without_docker_and_sudo_names_the_group(
     tmp_path: Path, programs: set[str]
 ) -> None:
     machine = Machine(programs=programs, answer=lambda _: REFUSED, root=False)

@@ -212,7 +212,7 @@ def test_a_kind_for_a_phone_that_the_lab_will_not_have_is_a_mistake(tmp_path: Pa
 
 
 @pytest.mark.parametrize(("asked", "got"), [(None, ["doas"]), ("firewall", ["sudo", "firewall"])])
-def test_a_replaced_phone_is_of_the_old_ones_kind_unless_told(
+def test_a_replaced_phone_is_of_the_old_ones_kind_by_default(
     tmp_path: Path, asked: str | None, got: list[str]
 ) -> None:
     host = Host(running(2), {LAB.network: LAB.subnet})

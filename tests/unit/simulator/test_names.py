@@ -96,7 +96,7 @@ def test_a_phone_can_load_this_machines_kernel_modules_where_there_are_any() -> 
     assert volume not in arguments.phone(DEV, phone, Kind(), "image", [], modules=False)
 
 
-def test_systemd_is_told_to_shut_down_in_its_own_way() -> None:
+def test_systemd_is_asked_to_shut_down_in_its_own_way() -> None:
     made = {
         kind: arguments.phone(DEV, DEV.phone(1), kinds.parse(kind), "image", [])
         for kind in ("sudo", "systemd")

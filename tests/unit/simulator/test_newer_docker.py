@@ -50,7 +50,7 @@ def test_the_engine_is_built_for_the_machine_of_the_phones_and_once_only(
     assert newer_docker.ensure(Docker(system=compiler), lambda _: None) == made
 
 
-def test_a_build_that_fails_is_told_in_gos_words_and_tried_again(compiler: Compiler) -> None:
+def test_a_build_that_fails_is_reported_in_gos_words_and_tried_again(compiler: Compiler) -> None:
     compiler.trouble = "go: module lookup disabled"
     with pytest.raises(LabError, match="Docker 29 could not be built: go: module lookup disabled"):
         newer_docker.ensure(Docker(system=compiler), lambda _: None)

@@ -63,7 +63,7 @@ def test_one_sentence_comes_before_sudo_asks_for_a_password(
     assert said == "lab: true needs root here, so sudo may ask for your password\n"
 
 
-def test_a_sudo_without_password_goes_without_saying(
+def test_a_sudo_without_password_prints_no_notice(
     computer: Computer, capsys: pytest.CaptureFixture[str]
 ) -> None:
     (computer.folder / "no-password").touch()
@@ -141,6 +141,6 @@ def test_a_phone_of_a_kind_that_only_a_newer_checkout_knows_is_listed(computer: 
 
 
 @pytest.mark.parametrize("hint", ["See 'docker run --help'.", "Run 'docker run --help' for more"])
-def test_dockers_error_is_told_without_the_hint_below_it(hint: str) -> None:
+def test_dockers_error_is_reported_without_the_hint_below_it(hint: str) -> None:
     error = f"docker: Error response from daemon: no space left\n\n{hint}\n"
     assert Completed(code=125, error=error).last_line == "no space left"

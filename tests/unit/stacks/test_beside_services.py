@@ -90,7 +90,7 @@ def denied(_manager: Manager) -> Any:
         ("c2VjcmV0", "if both are right, correct the login for ghcr.io under cloudlet:logins"),
     ],
 )
-def test_of_an_image_that_may_be_private_it_is_told_where_a_login_is_written(
+def test_of_an_image_that_may_be_private_it_is_reported_where_a_login_is_written(
     talk: Any, auth: str, advice: str
 ) -> None:
     talk(Manager(**{"distribution__ghcr.io__shop__web:1__json": denied}))
@@ -167,7 +167,7 @@ def test_what_the_first_release_had_for_the_replicas_goes_without_a_phone() -> N
 # What a plan says of a service
 
 
-def test_a_plan_tells_from_how_many_replicas_to_how_many(
+def test_a_plan_says_from_how_many_replicas_to_how_many(
     talk: Any, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """Pulumi's own line of a plan names what changes and no number."""
@@ -182,7 +182,7 @@ def test_a_plan_tells_from_how_many_replicas_to_how_many(
     assert capsys.readouterr().out == ""
 
 
-def test_a_plan_tells_what_of_a_service_changes(
+def test_a_plan_says_what_of_a_service_changes(
     talk: Any, capsys: pytest.CaptureFixture[str]
 ) -> None:
     talk(Manager())
@@ -199,7 +199,7 @@ def test_a_plan_tells_what_of_a_service_changes(
     assert capsys.readouterr().out == "shop_web: its image is a different version\n"
 
 
-def test_a_plan_tells_what_a_refresh_has_found_of_a_service(
+def test_a_plan_says_what_a_refresh_has_found_of_a_service(
     talk: Any, capsys: pytest.CaptureFixture[str]
 ) -> None:
     talk(Manager())

@@ -66,7 +66,7 @@ def no_waiting(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(converging, "REASON_SECONDS", 0.0)
 
 
-def test_an_update_that_fails_is_taken_back_and_says_so(talk: Any) -> None:
+def test_an_update_that_fails_is_rolled_back_and_says_so(talk: Any) -> None:
     manager = talk(failing(Manager()))
     with pytest.raises(PhoneError) as caught:
         update("b", takes_back=True)
@@ -75,7 +75,7 @@ def test_an_update_that_fails_is_taken_back_and_says_so(talk: Any) -> None:
     assert [query["rollback"] for _, _, query in rollbacks(manager)] == ["previous"]
 
 
-def test_an_update_that_has_failed_before_it_is_looked_at_is_still_taken_back_to_what_ran(
+def test_an_update_that_has_failed_before_it_is_looked_at_is_still_rolled_back_to_what_ran(
     talk: Any,
 ) -> None:
     """Swarm keeps one spec to go back to: to order the same again puts the failed one there."""
@@ -100,7 +100,7 @@ FAILURE = {
 }
 
 
-def test_the_log_of_a_task_that_swarm_has_put_away_is_told_all_the_same(talk: Any) -> None:
+def test_the_log_of_a_task_that_swarm_has_pruned_is_reported_all_the_same(talk: Any) -> None:
     manager = talk(failing(Manager()))
     looks = iter([([FAILURE], "updating", b"no database\n"), ([], "paused", b"")])
 
@@ -128,7 +128,7 @@ def test_a_log_that_a_busy_phone_sends_late_is_printed(talk: Any) -> None:
         update("b", takes_back=False)
 
 
-def test_the_reason_why_an_update_was_called_off_may_come_a_moment_later(
+def test_the_reason_why_an_update_was_cancelled_may_come_a_moment_later(
     talk: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(converging, "REASON_SECONDS", 60.0)
@@ -139,7 +139,7 @@ def test_the_reason_why_an_update_was_called_off_may_come_a_moment_later(
         update("b", takes_back=False)
 
 
-def test_a_failed_task_that_swarm_has_put_away_unseen_leaves_its_reason_to_the_next(
+def test_a_failed_task_that_swarm_has_pruned_unseen_leaves_its_reason_to_the_next(
     talk: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(converging, "REASON_SECONDS", 60.0)
@@ -152,7 +152,7 @@ def test_a_failed_task_that_swarm_has_put_away_unseen_leaves_its_reason_to_the_n
 
 
 @pytest.mark.parametrize(("digest", "takes_back"), [("b", False), ("a", True)])
-def test_what_the_file_wants_paused_or_nobody_changed_is_not_taken_back(
+def test_what_the_file_wants_paused_or_nobody_changed_is_not_rolled_back(
     talk: Any, digest: str, takes_back: bool
 ) -> None:
     manager = talk(failing(Manager()))
@@ -183,7 +183,7 @@ def read(manager: Manager, **state: Any) -> dict[str, Any]:
     return outs
 
 
-def test_a_refresh_says_what_is_amiss_only_for_as_long_as_it_is(talk: Any) -> None:
+def test_a_refresh_reports_drift_only_while_it_exists(talk: Any) -> None:
     manager = talk(Manager(services__s=service(""), services=[service("")], tasks=[]))
     seen = read(manager)
     assert "s: 0 of 1 tasks run; `up` waits" in seen["amiss"]
@@ -192,7 +192,7 @@ def test_a_refresh_says_what_is_amiss_only_for_as_long_as_it_is(talk: Any) -> No
     assert "amiss" not in read(manager, **seen)
 
 
-def test_a_service_that_was_taken_back_to_what_the_state_knows_is_whole(talk: Any) -> None:
+def test_a_service_that_was_rolled_back_to_what_the_state_knows_has_no_drift(talk: Any) -> None:
     back = service("rollback_completed")
     manager = talk(Manager(services__s=back, services=[back], tasks=[TASK]))
     assert "amiss" not in read(manager)

@@ -36,7 +36,7 @@ ONE = {"Replicated": {"Replicas": 1}}
 
 
 @pytest.mark.parametrize("condition", ["none", "on-failure"])
-def test_a_service_that_ended_well_is_as_it_should_be(condition: str) -> None:
+def test_a_service_that_ended_well_is_converged(condition: str) -> None:
     progress = judge(service(ONE, condition), [task("t1", "complete", condition)])
     assert progress.converged
     assert progress.done
@@ -48,7 +48,7 @@ def test_what_swarm_starts_again_has_not_done_its_work() -> None:
     assert not progress.converged
 
 
-def test_a_replica_that_is_still_at_work_is_as_it_should_be_and_not_done() -> None:
+def test_a_replica_that_is_still_at_work_is_converged_and_not_done() -> None:
     tasks = [task("t1", "complete", Slot=1), task("t2", "running", Slot=2)]
     progress = judge(service({"Replicated": {"Replicas": 2}}), tasks)
     assert progress.converged
@@ -62,7 +62,7 @@ def test_a_service_that_ended_well_and_was_asked_to_work_again_has_not_done_it()
     assert not judge(service(ONE), tasks).converged
 
 
-def test_on_every_phone_it_ends_for_itself() -> None:
+def test_a_global_one_time_service_ends_on_each_phone_separately() -> None:
     tasks = [task("t1", "complete", NodeID="a"), task("t2", "running", NodeID="b")]
     found = service({"Global": {}}, ServiceStatus={"DesiredTasks": 1})
     assert judge(found, tasks).converged
@@ -89,7 +89,7 @@ def ended(key: str, iteration: int, **place: Any) -> dict[str, Any]:
     return {**task(key, "complete", "on-failure"), **run, **place}
 
 
-def test_a_job_is_as_it_should_be_when_its_present_run_has_ended() -> None:
+def test_a_job_is_converged_when_its_present_run_has_ended() -> None:
     mode = {"ReplicatedJob": {"MaxConcurrent": 1, "TotalCompletions": 2}}
     job = service(mode, "on-failure", JobStatus=RUN)
     assert judge(job, [ended("t1", 7), ended("t2", 7, Slot=1)]).converged
@@ -100,7 +100,7 @@ def test_a_job_is_as_it_should_be_when_its_present_run_has_ended() -> None:
     assert explain("job", progress, []) == "job: 1 of 2 tasks have ended well"
 
 
-def test_a_job_on_every_phone_is_as_it_should_be_when_all_phones_have_done_it() -> None:
+def test_a_job_on_every_phone_is_converged_when_all_phones_have_done_it() -> None:
     job = service({"GlobalJob": {}}, "on-failure", JobStatus=RUN)
     done = [ended("t1", 7, NodeID="a"), ended("t2", 7, NodeID="b")]
     assert judge(job, done).converged

@@ -81,7 +81,7 @@ def test_a_network_outlives_its_stack_for_as_long_as_another_uses_it(swarm: Swar
     assert not swarm.networks
 
 
-def test_a_stack_that_goes_leaves_the_thing_to_the_one_that_makes_it(swarm: Swarm) -> None:
+def test_a_stack_that_goes_leaves_the_object_to_the_stack_that_makes_it(swarm: Swarm) -> None:
     external.ExternalProvider().delete("edge_key-00000001", SECRET)
     shared_object.SharedObjectProvider().delete("s1", SECRET)
     assert swarm.secrets
@@ -154,7 +154,7 @@ def test_a_preview_names_what_must_be_there_with_a_command_for_this_machine(
     assert "To make it, after `make up` has made the swarm, run make shell" in before_the_swarm
 
 
-def test_a_preview_tells_once_of_a_network_that_up_will_make(
+def test_a_preview_once_reports_a_network_that_up_will_make(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     assert told(capsys, object="front", __preview=True) == (

@@ -70,7 +70,7 @@ def built(recorder: Recorder) -> dict[str, Any]:
     return recorder.one("hello-web-build").inputs
 
 
-def test_it_is_built_for_the_phones_there_are_and_deployed_as_it_was_pushed() -> None:
+def test_an_image_is_built_for_the_labs_phones_and_deployed_as_it_was_pushed() -> None:
     recorder = lab()
     assert built(recorder)["platforms"] == ["linux/arm64"]
     assert built(recorder)["place"] == {"name": "one", "address": "10.0.0.1", "port": 5080}

@@ -31,7 +31,7 @@ def test_a_mistake_in_a_labs_file_is_logged_once(logged: list[str], tmp_path: Pa
     assert logged == ["phones: unknown key"]
 
 
-def test_a_program_that_ends_with_a_status_of_its_own_is_told(
+def test_a_program_that_ends_with_a_status_of_its_own_is_reported(
     logged: list[str], tmp_path: Path
 ) -> None:
     outcome = _judge(SystemExit(3), tmp_path)

@@ -110,7 +110,7 @@ def test_a_downloaded_release_is_ready_to_run(sources: list[Source], layout: Lay
     assert sources[1].agents == []
 
 
-def test_servers_hear_a_name_of_our_own(sources: list[Source], layout: Layout) -> None:
+def test_downloads_have_our_user_agent(sources: list[Source], layout: Layout) -> None:
     """Cloudflare may refuse the one that Python gives itself."""
     assert download.reachable(layout, addresses(sources))
     download.download(layout, addresses(sources))
@@ -147,7 +147,7 @@ def test_a_server_that_refuses_once_is_asked_again(sources: list[Source], layout
     assert [len(each.agents) for each in sources] == [2, 1]
 
 
-def test_a_no_is_told_with_its_reason_and_holds_for_an_hour(
+def test_a_no_is_reported_with_its_reason_and_holds_for_an_hour(
     sources: list[Source], layout: Layout, capsys: pytest.CaptureFixture[str]
 ) -> None:
     for each in sources:
@@ -166,7 +166,7 @@ def test_a_no_is_told_with_its_reason_and_holds_for_an_hour(
     assert not stamp.exists()
 
 
-def test_a_slow_no_is_not_asked_for_twice(
+def test_a_server_that_timed_out_is_not_asked_twice(
     sources: list[Source], layout: Layout, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Without internet the look-up of each name can take ten seconds."""

@@ -256,7 +256,7 @@ def _with_compiler(root: Path, script: str) -> tuple[Layout, dict[str, str]]:
     return layout, {"PATH": f"{go.parent}:/usr/bin:/bin"}
 
 
-def test_a_failed_build_tells_the_compilers_last_words(tmp_path: Path) -> None:
+def test_a_failed_build_reports_the_compilers_last_words(tmp_path: Path) -> None:
     layout, environment = _with_compiler(tmp_path, "echo no disk >&2; exit 1\n")
     with pytest.raises(ToolchainError, match="no disk"):
         build.build(layout, environment)

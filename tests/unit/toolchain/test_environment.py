@@ -62,7 +62,7 @@ def test_only_what_differs_is_printed_for_a_shell(layout: Layout) -> None:
     assert "HOME" not in difference(layout, {"PATH": "/a", "HOME": "/h"})
 
 
-def test_a_shell_is_told_which_lab_it_is_about_and_gets_no_passphrase_but_the_simulated_ones(
+def test_a_shell_gets_the_name_of_its_lab_and_gets_no_passphrase_but_the_simulated_ones(
     layout: Layout,
 ) -> None:
     passphrase = "PULUMI_CONFIG_PASSPHRASE_FILE"

@@ -42,7 +42,7 @@ def end(*processes: subprocess.Popen[str]) -> None:
         process.communicate(timeout=10)
 
 
-def test_the_second_looks_when_the_first_has_its_lock(tmp_path: Path) -> None:
+def test_a_second_run_checks_the_lock_only_after_the_first_has_taken_it(tmp_path: Path) -> None:
     first = run(tmp_path)
     assert first_line(first) == "free"
     second = run(tmp_path)
@@ -53,7 +53,7 @@ def test_the_second_looks_when_the_first_has_its_lock(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("how", [signal.SIGKILL, signal.SIGTERM])
-def test_a_first_one_that_ends_without_a_lock_is_not_waited_for(
+def test_a_first_run_that_ends_without_a_lock_is_not_waited_for(
     tmp_path: Path, how: signal.Signals
 ) -> None:
     first = run(tmp_path)

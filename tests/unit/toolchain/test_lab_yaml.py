@@ -20,7 +20,7 @@ from cloudlet.toolchain import lab_yaml
         ),
     ],
 )
-def test_a_setting_beside_config_is_told_instead_of_ignored(
+def test_a_setting_beside_config_is_reported_instead_of_ignored(
     tmp_path: Path, text: str, told: str
 ) -> None:
     file = tmp_path / "Pulumi.dev.yaml"

@@ -21,7 +21,9 @@ FILES = {
 
 
 @pytest.mark.parametrize("reason", FILES)
-def test_such_a_file_gets_one_line_with_the_reason(reason: str, tmp_path: Path) -> None:
+def test_a_file_with_a_yaml_mistake_gets_one_line_with_the_reason(
+    reason: str, tmp_path: Path
+) -> None:
     file = tmp_path / "Pulumi.school.yaml"
     file.write_bytes(FILES[reason])
     (line,) = mistake(file).splitlines()

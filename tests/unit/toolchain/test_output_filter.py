@@ -160,7 +160,7 @@ def test_ctrl_c_is_the_programs_alone_and_its_last_words_are_printed() -> None:
     assert done.returncode == 7
 
 
-def test_who_ends_the_one_ends_the_other() -> None:
+def test_ending_the_filter_ends_the_program() -> None:
     done = run(
         "trap 'echo Ends in order; exit 8' TERM; kill -TERM $PPID; "
         "sleep 5 >/dev/null 2>&1 & wait $!"

@@ -24,7 +24,9 @@ def state(folder: Path, **operations: str) -> Path:
     return folder
 
 
-def test_what_was_being_created_is_told_apart_from_what_was_being_deleted(tmp_path: Path) -> None:
+def test_what_was_being_created_is_distinguished_from_what_was_being_deleted(
+    tmp_path: Path,
+) -> None:
     folder = state(tmp_path, web="creating", db="deleting", proxy="updating")
     assert _unfinished(folder, "cloudlet", "dev", ("creating",)) == ["web"]
     assert _unfinished(folder, "cloudlet", "dev", ("updating", "deleting")) == ["db", "proxy"]
@@ -36,7 +38,7 @@ def test_a_stack_that_was_never_deployed_has_nothing_unfinished(tmp_path: Path) 
     assert _unfinished(tmp_path, "cloudlet", "dev", ("creating",)) == []
 
 
-def test_a_stack_whose_file_is_gone_is_told_so_before_pulumi_misses_its_keys(
+def test_a_stack_whose_file_is_gone_is_reported_before_pulumi_misses_its_keys(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     (tmp_path / "Pulumi.yaml").write_text("name: cloudlet")
@@ -67,7 +69,7 @@ def test_a_stack_whose_file_is_gone_is_told_so_before_pulumi_misses_its_keys(
         ("config:\n  a:b: 1\n  a:b: 2\n", "line 3, column 3: .* the key a:b is given twice"),
     ],
 )
-def test_a_labs_file_that_is_no_yaml_is_told_the_line_and_the_remedy(
+def test_a_labs_file_that_is_no_yaml_gets_the_line_and_the_remedy(
     tmp_path: Path, text: str, told: str
 ) -> None:
     (tmp_path / "Pulumi.yaml").write_text("name: cloudlet\n")
@@ -81,7 +83,7 @@ def test_a_labs_file_that_is_no_yaml_is_told_the_line_and_the_remedy(
 
 
 @pytest.mark.parametrize("key", ["cloudlet:phones", '"cloudlet:phones"'])
-def test_a_project_with_another_name_is_told_which_name_its_labs_need(
+def test_a_project_with_another_name_learns_which_name_its_labs_need(
     tmp_path: Path, key: str
 ) -> None:
     """Pulumi itself only says that the keys `phones` and `ssh` are missing."""

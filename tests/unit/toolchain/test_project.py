@@ -95,7 +95,7 @@ def test_pulumi_from_3_230_up_to_4_will_do(text: str, works: bool) -> None:
     assert compatible(version) is works
 
 
-def test_a_program_that_tells_no_version_is_not_pulumi() -> None:
+def test_a_program_that_reports_no_version_is_not_pulumi() -> None:
     assert parse("command not found") is None
 
 

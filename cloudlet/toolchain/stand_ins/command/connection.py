@@ -30,7 +30,7 @@ class SshConnection:
 
     @classmethod
     def of(cls, inputs: Mapping[str, Any]) -> SshConnection:
-        """From checked inputs, secrets still marked or not."""
+        """The connection in checked inputs, with or without markers of secrets."""
         return cls._of(public(inputs["connection"]))
 
     @classmethod

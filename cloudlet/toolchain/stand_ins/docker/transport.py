@@ -98,7 +98,7 @@ class Connection(http.client.HTTPConnection):
         self.sock = ours
 
     def set_timeout(self, seconds: float) -> None:
-        """For the next requests, on an open connection too."""
+        """Sets the timeout of the next requests, on an open connection too."""
         self.timeout = seconds
         if self.sock is not None:
             self.sock.settimeout(seconds)

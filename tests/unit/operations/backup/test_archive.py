@@ -41,13 +41,13 @@ def test_what_was_written_is_read(written: Path) -> None:
     assert archive.read(written, lambda: "correct horse") == a_backup()
 
 
-def test_its_name_says_which_lab_and_when() -> None:
+def test_a_backups_file_name_has_the_lab_and_the_time() -> None:
     name = archive.file_name("lab", a_backup().made)
     assert name == "lab-2026-11-23T09-30-00Z.tar.gz.age"
     assert a_backup().day == "2026-11-23 09:30 UTC"
 
 
-def test_only_its_owner_reads_it_and_nothing_in_it_is_plain(written: Path) -> None:
+def test_a_backup_is_encrypted_and_readable_only_by_its_owner(written: Path) -> None:
     assert stat.S_IMODE(written.stat().st_mode) == 0o600
     content = written.read_bytes()
     assert content.startswith(b"age-encryption.org/v1")
@@ -78,7 +78,7 @@ def test_another_backup_is_never_overwritten(tmp_path: Path) -> None:
     assert [each.name for each in tmp_path.iterdir()] == ["backup"]
 
 
-def test_where_no_backup_came_of_it_no_file_stays(tmp_path: Path) -> None:
+def test_a_failed_backup_leaves_no_file(tmp_path: Path) -> None:
     with pytest.raises(KeyboardInterrupt):
         with archive.reserved(tmp_path / "backup"):
             raise KeyboardInterrupt
@@ -98,12 +98,12 @@ def test_a_stick_whose_file_system_knows_no_links_takes_a_backup(
     assert archive.read(tmp_path / "backup", lambda: "x") == a_backup()
 
 
-def test_a_wrong_passphrase_is_told(written: Path) -> None:
+def test_a_wrong_passphrase_is_reported(written: Path) -> None:
     with pytest.raises(OperationError, match="the passphrase is wrong, or the file is damaged"):
         archive.read(written, lambda: "battery staple")
 
 
-def test_what_is_no_backup_is_told(tmp_path: Path) -> None:
+def test_what_is_no_backup_is_reported(tmp_path: Path) -> None:
     with pytest.raises(OperationError, match="cannot be read: No such file"):
         archive.read(tmp_path / "none", lambda: pytest.fail("it asks for its passphrase"))
     text = tmp_path / "text"
@@ -112,7 +112,7 @@ def test_what_is_no_backup_is_told(tmp_path: Path) -> None:
         archive.read(text, lambda: "x")
 
 
-def test_something_else_that_age_encrypted_is_told(tmp_path: Path) -> None:
+def test_something_else_that_age_encrypted_is_reported(tmp_path: Path) -> None:
     other = tmp_path / "other"
     with other.open("wb") as file:
         writer = age_file.AgeWriter(file, "x")
@@ -132,7 +132,7 @@ def test_a_backup_of_a_newer_cloudlet_is_not_guessed_at(
         archive.read(tmp_path / "backup", lambda: "x")
 
 
-def test_the_moment_is_kept_to_the_second(tmp_path: Path) -> None:
+def test_a_backups_time_is_kept_to_the_second(tmp_path: Path) -> None:
     moment = datetime(2026, 1, 2, 3, 4, 5, tzinfo=UTC)
     archive.write(replace(a_backup(), made=moment), tmp_path / "backup", "x")
     assert archive.read(tmp_path / "backup", lambda: "x").made == moment

@@ -129,7 +129,7 @@ def test_a_file_that_is_there_stays_as_it_is(world: World) -> None:
     )
 
 
-def test_replaced_phones_are_told_and_made_anew_by_up(
+def test_replaced_phones_are_reported_and_made_anew_by_up(
     world: World, capsys: pytest.CaptureFixture[str]
 ) -> None:
     world.shown = {"phone-1": NEW, "phone-2": "ssh-ed25519 AAAA-other"}
@@ -170,7 +170,7 @@ def test_a_swarm_that_lives_stays_as_it_is_and_only_the_state_comes_back(
     assert "- its swarm still runs and stays as it is" in capsys.readouterr().out
 
 
-def test_a_phone_that_is_off_is_told_and_keeps_nobody_waiting(
+def test_a_phone_that_is_off_is_reported_and_keeps_nobody_waiting(
     world: World, capsys: pytest.CaptureFixture[str]
 ) -> None:
     world.shown["phone-2"] = UnreachableError("phone-2 does not answer")
@@ -217,7 +217,7 @@ def _target_is_gone(world: World) -> None:
         (_target_is_gone, "Pulumi.lab.yaml has no phone 'phone-7'; it has phone-1, phone-2"),
     ],
 )
-def test_where_a_backup_is_not_the_way_nothing_is_done(
+def test_a_backup_that_does_not_apply_changes_nothing(
     make: Any, message: str, world: World
 ) -> None:
     make(world)

@@ -100,7 +100,7 @@ def test_a_tag_is_its_indexs_digest_with_the_builds_that_are_there(served: Regis
     assert found == Locked(digest=DIGEST, platforms=("linux/arm/v7", "linux/arm64"))
 
 
-def test_an_image_of_one_build_tells_it_in_its_configuration(served: Registry) -> None:
+def test_an_image_of_one_build_reports_it_in_its_configuration(served: Registry) -> None:
     served.answers["/v2/shop/web/manifests/latest"] = (MANIFEST, {"config": {"digest": "sha256:c"}})
     served.answers["/v2/shop/web/blobs/sha256:c"] = ("application/octet-stream", CONFIG)
     assert image_tags.resolve("docker.io/shop/web").platforms == ("linux/arm/v7",)
@@ -135,7 +135,7 @@ def test_the_mirror_is_asked_first_and_docker_hub_after_it(served: Registry) -> 
     assert text.count("does not have this image") == 2
 
 
-def test_a_registry_that_is_off_is_told_from_one_that_lacks_the_image(
+def test_a_registry_that_is_off_is_reported_from_one_that_lacks_the_image(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(image_tags, "HUB", "http://127.0.0.1:1")

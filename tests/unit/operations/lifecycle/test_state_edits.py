@@ -63,7 +63,7 @@ def test_other_phones_keep_their_keys() -> None:
     assert host_keys(after)["phone-2"] == host_key("phone-2")
 
 
-def test_a_state_of_nothing_has_no_keys() -> None:
+def test_an_empty_state_has_no_host_keys() -> None:
     assert host_keys({"deployment": {}}) == {}
     assert remove_phone({"deployment": {}}, "phone-1") == {"deployment": {"resources": []}}
 
@@ -91,7 +91,7 @@ def test_a_registry_that_was_on_the_phone_is_made_anew_and_one_on_another_is_not
     assert remove_phone(state, "phone-2") == state
 
 
-def test_the_next_up_looks_for_volumes_of_the_old_phone_and_tells_the_others_its_new_key() -> None:
+def test_the_next_up_looks_for_volumes_of_the_old_phone_and_gives_the_others_its_new_key() -> None:
     kind = "pulumi-python:dynamic/cloudlet"
 
     def resource(name: str, word: str, **inputs: Any) -> dict[str, Any]:

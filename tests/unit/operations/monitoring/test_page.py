@@ -106,7 +106,7 @@ def test_a_battery_without_a_temperature_says_that_no_warning_can_come() -> None
     assert "battery 80 %, temperature unknown" in card(text, "phone-2")
 
 
-def test_a_phone_that_tells_little_has_a_card_all_the_same() -> None:
+def test_a_phone_that_reports_little_has_a_card_all_the_same() -> None:
     bare = seen("phone-2", facts={}, battery_percent=None, battery_celsius=None, wifi=None)
     text = page.html(lab({"phone-2": replace(bare, free_memory_mb=None)}, running=None))
     assert card(text, "phone-2") == "good: phone-2 worker ready 192.168.8.12"
@@ -120,7 +120,7 @@ def test_where_no_manager_answers_the_page_says_so() -> None:
     assert "<li>no manager says who is in the swarm</li>" in text
 
 
-def test_a_service_that_is_not_whole_stands_out() -> None:
+def test_a_service_with_missing_tasks_stands_out() -> None:
     tasks = [
         Task(service="shop_web", node="id-phone-1", state="running"),
         Task(service="shop_web", node="id-phone-1", state="starting"),

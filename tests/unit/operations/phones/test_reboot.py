@@ -126,7 +126,7 @@ def test_a_phone_that_never_went_down_is_not_back(story: Echo) -> None:
         story(Moment()).drill()
 
 
-def test_a_phone_that_stays_off_is_told_as_such(story: Echo) -> None:
+def test_a_phone_that_stays_off_is_reported_as_such(story: Echo) -> None:
     with pytest.raises(OperationError, match=r"does not answer at 192\.168\.8\.12:22"):
         story(Moment(), Moment(boot=None)).drill()
 

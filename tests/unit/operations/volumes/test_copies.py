@@ -62,7 +62,7 @@ def test_copies_of_a_phone_that_is_off_are_known_by_the_others() -> None:
     ]
 
 
-def test_before_the_first_copy_it_says_so() -> None:
+def test_status_says_that_there_is_no_copy_yet() -> None:
     assert shown(phone_1="") == [
         "No volume has been copied yet; the first copies are made soon after `up`."
     ]

@@ -69,7 +69,7 @@ def test_volumes_are_chosen_by_their_names_or_their_stacks(words: str, names: se
     assert chosen(words, KNOWN) == names
 
 
-def test_a_name_that_is_wrong_is_told_with_those_that_are_right() -> None:
+def test_a_name_that_is_wrong_is_reported_with_those_that_are_right() -> None:
     with pytest.raises(OperationError) as caught:
         chosen("shop shpo", KNOWN)
     assert str(caught.value) == (
@@ -118,7 +118,7 @@ def test_a_volume_that_a_phone_still_has_is_newer_and_stays(
     assert plan(lab(tmp_path, PHONES), backup, "none", set(PHONES)) == Plan()
 
 
-def test_sizes_are_for_people() -> None:
+def test_sizes_are_human_readable() -> None:
     assert [inventory.size(count) for count in (0, 999, 45_678_901, 2_340_000_000)] == [
         "0 bytes",
         "999 bytes",
