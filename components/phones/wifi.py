@@ -112,7 +112,7 @@ class WifiProvider(Provider):
         _confirm(host, props, props["password"], props["ordered"])
         return CreateResult(host.name, dict(props))
 
-    def update(self, _id: str, _olds: _Props, _news: _Props) -> UpdateResult:
+    def update(self, _id: str, _olds: object, _news: _Props) -> UpdateResult:
         return UpdateResult(self.create(_news).outs)
 
 

@@ -58,12 +58,14 @@ def test_the_program_sends_every_required_input():
         [sys.executable, "-c", PRINT_INPUTS], cwd=ROOT, env=environment
     )
     sent = [(name.split()[0], keys) for name, keys in json.loads(printed).items()]
-    # The mocks do not call `check`, which adds this one.
-    assert missing(sent, "create.props") == [("Rollout", "spec_digest")]
+    # The mocks do not call `check`, which adds these.
+    assert missing(sent, "create.props") == [("RollCall", "revision"), ("Rollout", "spec_digest")]
 
 
 def test_the_first_release_stored_every_required_output():
     file = ROOT / "tests/upgrade/recorded/backup.tar.gz.age"
     state = archive.read(file, lambda: "drawer-of-old-phones").state
     stored = [(each["type"], each.get("outputs", {})) for each in state["deployment"]["resources"]]
-    assert missing(stored, "read.props", "update._olds", "delete._props", "diff._olds") == []
+    # The roll call has one type for inputs and outputs, and reads only `phones` of the outputs.
+    unread = [("RollCall", "keepers"), ("RollCall", "revision")]
+    assert missing(stored, "read.props", "update._olds", "delete._props", "diff._olds") == unread
