@@ -118,7 +118,11 @@ def _review(
     spec, privileges = add.check(edit, name, show)
     lab = edit.lab()
     known = recorded.read(edit.stack).outputs.get("phones", {})
-    processors = {it: known[it]["facts"]["architecture"] for it in lab.phones if it in known}
+    processors = {
+        phone: processor
+        for phone in lab.phones
+        if (processor := known.get(phone, {}).get("facts", {}).get("architecture"))
+    }
     warnings = [*application.warnings, *review.images(spec, lab, processors)]
     warnings += review.plain_addresses(spec, stack_variables.hosts(lab, name).values())
     if fixed := review.fixed_passwords(spec, application.fixed, lab.secret_values):
