@@ -23,6 +23,8 @@ from .project.arguments import check_choice, check_range
 from .remote import shell
 from .remote.ssh import Host
 
+__all__ = ["Phone", "PhoneArgs", "Wifi"]
+
 
 @dataclass(frozen=True, kw_only=True)
 class PhoneArgs:

@@ -36,30 +36,37 @@ from .swarm import Swarm
 
 @dataclass(frozen=True, kw_only=True)
 class StackArgs:
-    """``spec`` is the compose file, after :func:`pipeline.place`.
-
-    ``secret_values`` are the lab's secrets as plain text; every text that contains one becomes a
-    Pulumi secret. ``lock`` has the digests of images from the lock file. ``contexts`` has the
-    folders of services with ``build``, whose images go into ``registry``. ``registry_auth`` has a
-    header ``X-Registry-Auth`` for each private registry from which the phones pull. ``links`` is
-    common to all stacks of a lab, for objects that several of them use. ``sent_images`` is the
-    resource that sends images to the phones, if the lab has one. Services with volumes wait for
-    ``volume_labels``.
-    """
+    """The arguments of :class:`Stack`. Raises ValueError if a ``build`` cannot be built."""
 
     spec: StackSpec
+    """The compose file, from :func:`compose.load`."""
     swarm: Swarm
-    docker_provider: docker.Provider
-    secret_values: frozenset[str]
+    """The stack starts when all its phones are members."""
+    docker_provider: docker.Provider | None = None
+    """By default, ``swarm.docker_provider``."""
+    secret_values: frozenset[str] = frozenset()
+    """Secrets as plain text. Every text that contains one becomes a Pulumi secret."""
     lock: Lock = field(default_factory=dict[str, image_lock.Locked])
+    """The digests of a lock file. A manager looks up those of other images."""
     registry: Registry | None = None
+    """Stores built images, and caches those of Docker Hub."""
     contexts: Mapping[str, Context] = field(default_factory=dict[str, Context])
+    """The build context of each service with ``build``."""
     registry_auth: Mapping[str, pulumi.Input[str]] = field(
         default_factory=dict[str, pulumi.Input[str]]
     )
+    """The header ``X-Registry-Auth`` for each private registry, by its host."""
     links: StackLinks = field(default_factory=StackLinks)
+    """Common to all stacks that share networks, secrets or configs."""
     sent_images: pulumi.CustomResource | None = None
+    """The resource that sends images to the phones. Without it, each phone pulls them."""
     volume_labels: pulumi.Resource | None = None
+    """The resource that labels each volume's home. Without it, no service is pinned to a home."""
+
+    def __post_init__(self) -> None:
+        for key, service in self.spec.services.items():
+            if service.build and (self.registry is None or key not in self.contexts):
+                raise ValueError(f"services.{key} has build; give StackArgs registry and contexts")
 
 
 class Stack(pulumi.ComponentResource):
@@ -69,12 +76,19 @@ class Stack(pulumi.ComponentResource):
     secrets and configs, and images with a build for each phone that may run them.
     """
 
+    service_ids: pulumi.Output[dict[str, str]]
+    """Docker's id of each service, by its key in the file; known when all services run."""
+    ports: pulumi.Output[dict[str, list[int]]]
+    """The published ports of each service, without those whose number Swarm chooses."""
+
     def __init__(
         self, name: str, args: StackArgs, opts: pulumi.ResourceOptions | None = None
     ) -> None:
         super().__init__("cloudlet:index:Stack", name, None, opts)
         # For a program of the user's own. The stacks of a lab's file already have their guards.
         spec = add_guards({name: args.spec})[name]
+        if args.volume_labels is None:
+            spec = _unpinned(spec)
         args = replace(args, spec=spec, secret_values=args.secret_values | spec.secret_values)
         self._args = args
         self._is_taken_over = args.swarm.end.has_taken_over(spec.name)
@@ -155,6 +169,14 @@ class Stack(pulumi.ComponentResource):
             ]
             rollouts[service.name] = self._service(full, service, reference, platforms, after)
             args.links.runs(f"{spec.name}_{service.name}", rollouts[service.name])
+        ids: dict[str, Any] = {key: rollout.running_id for key, rollout in rollouts.items()}
+        self.service_ids = pulumi.Output.from_input(ids)
+        ports = {
+            key: sorted({port.published for port in service.ports if port.published})
+            for key, service in spec.services.items()
+        }
+        self.ports = self.service_ids.apply(lambda _: ports)
+        # The state has both outputs already, in the rollouts.
         self.register_outputs({})
 
     def _options(
@@ -163,7 +185,7 @@ class Stack(pulumi.ComponentResource):
         args = self._args
         return pulumi.ResourceOptions(
             parent=self,
-            provider=args.docker_provider,
+            provider=args.docker_provider or args.swarm.docker_provider,
             depends_on=[*self._before],
             hooks=remove_leftover(
                 kind, docker_name, args.spec.name, args.swarm.access, when_cleared
@@ -266,6 +288,18 @@ class Stack(pulumi.ComponentResource):
         if any(value in text for value in self._args.secret_values if value):
             return pulumi.Output.secret(text)
         return text
+
+
+def _unpinned(spec: StackSpec) -> StackSpec:
+    """The stack without constraints for homes, which no phone meets if nothing labels it."""
+    for key, service in spec.services.items():
+        if service.pinned_volumes and not service.placement.constraints:
+            pulumi.warn(
+                f"stacks.{spec.name}: services.{key}: without StackArgs.volume_labels, Swarm may "
+                "move the service away from its volume; write a constraint for its phone"
+            )
+    services = {key: replace(each, pinned_volumes=()) for key, each in spec.services.items()}
+    return replace(spec, services=services)
 
 
 def _set_when_known(event: Event, value: pulumi.Input[str]) -> None:

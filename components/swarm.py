@@ -3,17 +3,22 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from functools import cached_property
 from typing import Any
 
 import pulumi
+import pulumi_docker as docker
 
 from .compose.names import ARCHITECTURE_LABEL, PHONE_LABEL
+from .config.model import Availability, Role
+from .members.docker_host import provider
 from .members.known_managers import KnownManagers
 from .members.membership import Membership, MembershipArgs
 from .members.swarm_end import SwarmEnd
 from .members.swarm_init import SwarmInit, SwarmSettings
 from .phone import Phone
+from .project.arguments import check_choice
 from .remote.swarm_api import Access
 
 # cloudlet remembers so many phones, managers first. A worker of today may manage the swarm when
@@ -23,57 +28,68 @@ MAX_KNOWN_PHONES = 5
 
 @dataclass(frozen=True, kw_only=True)
 class Member:
-    """A phone and its role, manager or worker. ``labels`` are those of the lab's file.
-
-    ``availability`` is active, pause (no new tasks) or drain (no tasks).
-    """
+    """One phone of a swarm. Raises ValueError for an unknown role or availability."""
 
     phone: Phone
+    """The phone joins when it is ready."""
     role: str
-    labels: Mapping[str, str]
+    """Managers decide by majority, so an odd number is best. They run tasks, too."""
+    labels: Mapping[str, str] = field(default_factory=dict[str, str])
+    """The node's labels, for constraints. cloudlet adds ``cloudlet.phone`` and ``.arch``."""
     availability: str = "active"
+    """``pause`` starts no new task on the phone; ``drain`` also moves its tasks away."""
+
+    def __post_init__(self) -> None:
+        check_choice("Member.role", self.role, Role)
+        check_choice("Member.availability", self.availability, Availability)
 
 
 @dataclass(frozen=True, kw_only=True)
 class SwarmArgs:
-    """``members`` by phone name; the swarm starts on the first manager.
-
-    No phone becomes a member, or gets another role or label, before ``after``. ``services`` are the
-    names of the lab's services; if the swarm runs already, `up` names its other ones.
-    """
+    """The arguments of :class:`Swarm`. Raises ValueError if no member is a manager."""
 
     members: Mapping[str, Member]
-    settings: SwarmSettings
+    """By the phone's name. The swarm starts on the first manager."""
+    settings: SwarmSettings = field(default_factory=SwarmSettings)
+    """The defaults are those of a lab's file."""
     after: tuple[pulumi.Resource, ...] = ()
+    """No phone joins, or gets a different role or label, before these resources exist."""
     services: Sequence[str] | None = None
+    """The program's services. When `up` takes over a running swarm, it lists the other ones."""
+
+    def __post_init__(self) -> None:
+        if not any(member.role == "manager" for member in self.members.values()):
+            raise ValueError("SwarmArgs.members has no manager; write role='manager' for one")
 
 
 class Swarm(pulumi.ComponentResource):
     """The swarm and the membership of each phone.
 
-    ``worker_token`` and ``manager_token`` are secret. Resources that depend on this component start
-    when every phone is a member, and are deleted before the first one leaves.
+    Resources that depend on this component start when every phone is a member, and are deleted
+    before the first one leaves.
     """
 
     access: Access
+    """The swarm's id, and the phones through which resources reach the swarm."""
     init: SwarmInit
     """If this is deleted, so is everything in the swarm: for Pulumi's ``deleted_with``."""
     end: SwarmEnd
     """If this is deleted, it stops all tasks, and all phones leave: for ``deleted_with``, too."""
     worker_token: pulumi.Output[str]
     manager_token: pulumi.Output[str]
+    """Both join tokens are secret."""
     nodes: list[dict[str, pulumi.Input[Any]]]
     """Each phone's properties of a :class:`constraints.Node`."""
     hosts: dict[str, pulumi.Output[dict[str, Any]]]
     """How each phone is reached."""
     node_ids: dict[str, pulumi.Output[str]]
-    """The node of each phone."""
+    """The node id of each phone."""
 
     def __init__(
         self, name: str, args: SwarmArgs, opts: pulumi.ResourceOptions | None = None
     ) -> None:
         super().__init__("cloudlet:index:Swarm", name, None, opts)
-        self._after = args.after
+        self._swarm_name, self._after = name, args.after
         self.node_ids = {}
         self._managers = [key for key, member in args.members.items() if member.role == "manager"]
         managing = [args.members[key].phone for key in self._managers]
@@ -137,6 +153,11 @@ class Swarm(pulumi.ComponentResource):
             if member.role != "manager":
                 self._membership(name, phone_name, member, managers)
         self.register_outputs({"swarm_id": self.init.id})
+
+    @cached_property
+    def docker_provider(self) -> docker.Provider:
+        """A provider for pulumi-docker's resources on this swarm; made at its first use."""
+        return provider(f"{self._swarm_name}-docker", access=self.access, after=self)
 
     def _membership(
         self, name: str, phone_name: str, member: Member, after: list[pulumi.Resource]
