@@ -52,11 +52,9 @@ def back_up(
         host = lab.hosts[node.phone]
         held = _chosen(lab, wanted, yes=yes)
         if reason := costs_majority(nodes, node):
-            confirm(
-                f"Docker on {host.name} stops for some seconds, with all its containers. Meanwhile "
-                f"nothing in the swarm can change: {reason}.",
-                yes=yes,
-            )
+            stops = f"Docker on {host.name} stops for some seconds, with all its containers."
+            others = f" Meanwhile nothing in the swarm can change: {reason}."
+            confirm(stops + (others if len(nodes) > 1 else ""), yes=yes)
         secret = passphrase("for the backup", twice=True)
         with engine(host) as client:
             swarm_id = cluster_id(swarm_state(client))

@@ -21,6 +21,7 @@ _MANAGERS = 3
 # The phone that has a volume, and two that keep its copies.
 _FOR_COPIES = 3
 SHOPS = {"original": "stacks/go_coffee.yml", "cloudlet": "stacks/shop/stack.yml"}
+NO_SHOP = "none"
 _EXAMPLE = """\
 # An example to copy: a lab of four phones on their own wifi. `make new-lab NAME=<lab>` asks a few
 # questions and writes such a file with your answers and secrets."""
@@ -74,9 +75,9 @@ QUESTIONS = {
     "user": ("User on the phones?", "cloudlet"),
     "key_file": ("Your SSH key?", "~/.ssh/id_ed25519"),
     "shop": (
-        "Which coffee shop: original (32-bit ARM only, loses items) or cloudlet (your computer "
-        "builds it, with buildx or buildah)?",
-        "original or cloudlet",
+        "Which coffee shop: original (32-bit ARM only, loses items), cloudlet (your computer "
+        "builds it, with buildx or buildah), or none?",
+        "original, cloudlet or none",
     ),
 }
 EXAMPLE = Answers(forget=("ut-public",))
@@ -93,7 +94,7 @@ def text(answers: Answers, name: str = "") -> str:
     managers = _MANAGERS if answers.phones >= _MANAGERS else 1
     for number, address in enumerate(addresses(answers), 1):
         entry = f"address: {address}, role: {'manager' if number <= managers else 'worker'}"
-        if number == answers.phones:
+        if number == answers.phones and answers.shop != NO_SHOP:
             lines.append("    # The database's volume stays on the phone with this label.")
             entry += ', labels: {storage: "true"}'
         lines.append(f"    phone-{number}: {{{entry}}}")
@@ -115,11 +116,22 @@ def text(answers: Answers, name: str = "") -> str:
         f"  cloudlet:wifi: {{{wifi}}}",
         "  cloudlet:stacks:",
         "    portainer: {file: stacks/portainer.yml}",
-        f"    # The original shop is {SHOPS['original']}. cloudlet's shop is {SHOPS['cloudlet']},",
-        "    # and needs the registry.",
-        f"    go_coffee: {{file: {SHOPS[answers.shop]}}}",
-        "  # Phones copy each volume to other phones, encrypted with the secret backupPassword.",
-        f"  {'' if name and answers.has_copies else '# '}cloudlet:backup: {{every: 6h, keep: 14}}",
+    ]
+    if answers.shop != NO_SHOP:
+        lines += [
+            f"    # The original shop is {SHOPS['original']}. cloudlet's shop is "
+            f"{SHOPS['cloudlet']},",
+            "    # and needs the registry.",
+            f"    go_coffee: {{file: {SHOPS[answers.shop]}}}",
+        ]
+    if answers.phones > 1:
+        off = "" if name and answers.has_copies else "# "
+        lines += [
+            "  # Phones copy each volume to other phones, encrypted with the secret "
+            "backupPassword.",
+            f"  {off}cloudlet:backup: {{every: 6h, keep: 14}}",
+        ]
+    lines += [
         "  # With a registry on a phone, stacks may have build:, and the lab downloads each image",
         "  # of Docker Hub once for all phones.",
         f"  {'' if answers.shop == 'cloudlet' else '# '}cloudlet:registry: {{phone: phone-1}}",

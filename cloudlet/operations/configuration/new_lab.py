@@ -24,19 +24,14 @@ from components import config
 from components.project.hints import hint
 
 from . import lab_file
-from .lab_file import QUESTIONS, Answers
+from .lab_file import NO_SHOP, QUESTIONS, Answers
 
 PHONE_PASSWORD = "CLOUDLET_PHONE_PASSWORD"
 WIFI_PASSWORD = "CLOUDLET_WIFI_PASSWORD"
 PASSPHRASES = ("PULUMI_CONFIG_PASSPHRASE", "PULUMI_CONFIG_PASSPHRASE_FILE")
-# The stacks of every new lab need these passwords. Nobody has to know them, so cloudlet makes them
-# up.
-MADE_UP = (
-    "PORTAINER_ADMIN_PASSWORD",
-    "PORTAINER_AGENT_SECRET",
-    "POSTGRES_PASSWORD",
-    "RABBITMQ_PASSWORD",
-)
+# The stacks of a new lab need these passwords. Nobody has to know them, so cloudlet makes them up.
+FOR_PORTAINER = ("PORTAINER_ADMIN_PASSWORD", "PORTAINER_AGENT_SECRET")
+MADE_UP = (*FOR_PORTAINER, "POSTGRES_PASSWORD", "RABBITMQ_PASSWORD")
 _LETTERS = string.ascii_letters + string.digits
 _LENGTH = 24
 
@@ -82,8 +77,11 @@ def new_lab(stack: PulumiStack, given: Mapping[str, str], echo: Callable[[str], 
         with contextlib.suppress(OperationError):
             stack.remove()
         raise
-    echo(f"wrote {stack.file.name}: {answers.phones} phones, the first at {answers.address}")
-    echo("It also has new random passwords for Portainer, the database and the message broker.")
+    one = answers.phones == 1
+    phones = "1 phone" if one else f"{answers.phones} phones, the first"
+    echo(f"wrote {stack.file.name}: {phones} at {answers.address}")
+    shop = "" if answers.shop == NO_SHOP else ", the database and the message broker"
+    echo(f"It also has new random passwords for Portainer{shop}.")
     if answers.has_copies:
         echo(
             f"The phones will copy each volume to two other phones. Keep {stack.file.name} in a "
@@ -95,8 +93,9 @@ def new_lab(stack: PulumiStack, given: Mapping[str, str], echo: Callable[[str], 
             f"{answers.key_file}"
         )
     echo(
-        f"Keep the passphrase, and set {PASSPHRASES[0]} to it. Then connect each phone by cable "
-        f"and run `{hint('adopt', phone='phone-1', stack=stack.name)}`. At the end, run "
+        f"Keep the passphrase, and set {PASSPHRASES[0]} to it. Then connect "
+        f"{'the' if one else 'each'} phone by cable and run "
+        f"`{hint('adopt', phone='phone-1', stack=stack.name)}`. At the end, run "
         f"`{hint('up', stack=stack.name)}`"
     )
 
@@ -104,13 +103,15 @@ def new_lab(stack: PulumiStack, given: Mapping[str, str], echo: Callable[[str], 
 def _answers(given: Mapping[str, str]) -> Answers:
     answers = Answers()
     for field, (question, _) in QUESTIONS.items():
+        alone = field == "address" and answers.phones == 1
+        asked = "Address of the phone?" if alone else question
         default = getattr(answers, field)
         shown = ", ".join(default) if field == "forget" else str(default)
         if field in given:
             answers = _with(answers, field, given[field])
         else:
             answers = prompts.again(
-                lambda asked=question, shown=shown: prompts.answer(asked, shown),
+                partial(prompts.answer, asked, shown),
                 partial(_with, answers, field),
             )
     return answers
@@ -131,15 +132,15 @@ def _value(field: str, said: str) -> Any:
             return int(said)
         case "forget":
             return tuple(name.strip() for name in said.split(",") if name.strip())
-        case "shop" if said not in lab_file.SHOPS:
-            raise OperationError(f"{said!r} is not a shop; write {' or '.join(lab_file.SHOPS)}")
+        case "shop" if said not in (*lab_file.SHOPS, NO_SHOP):
+            raise OperationError(f"{said!r} is not a shop; write {QUESTIONS['shop'][1]}")
         case _:
             return said
 
 
 def _secrets(answers: Answers) -> dict[str, str]:
     """Every secret as plain text, by its path in the configuration."""
-    paths = [f"secrets.{name}" for name in MADE_UP]
+    paths = [f"secrets.{name}" for name in (FOR_PORTAINER if answers.shop == NO_SHOP else MADE_UP)]
     if answers.has_copies:
         paths.append("backupPassword")
     made_up = {path: "".join(secrets.choice(_LETTERS) for _ in range(_LENGTH)) for path in paths}

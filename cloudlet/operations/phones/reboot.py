@@ -94,7 +94,9 @@ def _entry(managers: list[Host], node_id: str) -> Node | None:
 def _warn(nodes: list[Node], going: Node, echo: Callable[[str], None]) -> None:
     managers = {node.id for node in nodes if node.role == "manager"}
     answering = {node.id for node in nodes if node.reachable} - {going.id}
-    if going.id in managers and len(answering) < quorum.majority(len(managers)):
+    if len(nodes) == 1:
+        echo("Meanwhile no service runs, because the lab has only this phone")
+    elif going.id in managers and len(answering) < quorum.majority(len(managers)):
         echo(
             f"Meanwhile nothing in the swarm can change, because {quorum.majority(len(managers))} "
             f"of {len(managers)} managers must answer. Running services continue"

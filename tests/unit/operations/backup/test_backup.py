@@ -139,8 +139,7 @@ def test_the_only_manager_is_not_stopped_without_a_yes(
     assert phones.taken == []
     assert list(tmp_path.iterdir()) == []
     assert capsys.readouterr().out.splitlines()[0] == (
-        "Docker on phone-1 stops for some seconds, with all its containers. Meanwhile nothing in "
-        "the swarm can change: phone-1 is the only manager."
+        "Docker on phone-1 stops for some seconds, with all its containers."
     )
 
 

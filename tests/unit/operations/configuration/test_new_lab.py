@@ -263,8 +263,19 @@ def test_a_new_lab_with_cloudlets_shop_builds_it(stack: Stack) -> None:
     assert list(lab.stacks["go_coffee"].files) == [ROOT / "stacks" / "shop" / "stack.yml"]
 
 
-@pytest.mark.parametrize("shop", ["tea", "none"])
+def test_a_lab_without_the_shop_has_nothing_of_it(stack: Stack) -> None:
+    make(stack, {"shop": "none", "phones": "1"})
+    text = stack.file.read_text()
+    assert not [
+        word for word in ("coffee", "shop", "storage", "database", "backup") if word in text
+    ]
+    assert "portainer: {file:" in text
+
+
+@pytest.mark.parametrize("shop", ["tea", ""])
 def test_an_unknown_shop_is_refused_with_the_choices(stack: Stack, shop: str) -> None:
-    with pytest.raises(OperationError, match=f"'{shop}' is not a shop; write original or cloudlet"):
+    with pytest.raises(
+        OperationError, match=f"'{shop}' is not a shop; write original, cloudlet or none"
+    ):
         make(stack, {"shop": shop})
     assert not stack.file.exists()
