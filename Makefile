@@ -15,6 +15,10 @@ flag = $(if $(filter-out 0 n N no No NO false False FALSE off Off OFF,$($(1))),$
 COMMAND_LINE = $(if $(filter command,$(origin COMMAND)),$(error `make $@` has no COMMAND; write CMD))$(if $(value CMD),-- sh -c '$(subst ','\'',$(value CMD))')
 # Without VOLUMES, the command would take all volumes.
 NO_VOLUME = $(if $(filter command,$(origin VOLUME)),$(error `make $@` has no VOLUME; write VOLUMES=$(VOLUME)))
+# Only from the command line, because other programs use DEBUG in the environment.
+ifeq ($(origin DEBUG),command line)
+export CLOUDLET_DEBUG := $(call flag,DEBUG,1)
+endif
 
 .DEFAULT_GOAL := help
 .PHONY: $(shell sed -n 's/^\([a-z-]*\):.*/\1/p' Makefile)
@@ -66,6 +70,10 @@ remove: ready ## take APP=... out of the lab's file; its data stays
 
 status: ready ## say whether the lab is well; HTML=FILE also writes a web page
 	$(FORWARD) $(call flag,CHECK,--check) $(call flag,JSON,--json) $(call option,HTML,--html)
+
+# A failed installation of Pulumi must not prevent a report.
+report: $(if $(wildcard .cloudlet/toolchain.lock),,ready) ## write one file for a bug report; SELF_TEST=1 tests the phones
+	$(FORWARD) $(call flag,SELF_TEST,--self-test) $(call option,FILE,--file)
 
 ps: ready ## list the services, or the tasks of SERVICE=...
 	$(FORWARD) $(if $(SERVICE),"$$SERVICE") $(call flag,JSON,--json)

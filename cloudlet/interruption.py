@@ -17,6 +17,8 @@ from types import FrameType
 
 import pulumi
 
+from components.project import run_log
+
 # With this exit code, Pulumi's language host knows that the message is already printed.
 ALREADY_REPORTED = 32
 # The language host kills the program five seconds after the interrupt.
@@ -70,5 +72,6 @@ def report_run_error() -> Generator[None]:
     try:
         yield
     except pulumi.RunError as error:
+        run_log.failure_in_pulumi("program", error)
         pulumi.log.error(str(error))
         raise SystemExit(ALREADY_REPORTED) from None

@@ -17,6 +17,7 @@ from cloudlet.simulator.names import Lab
 from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.layout import Layout
 from cloudlet.toolchain.project import state_files
+from components.project import run_log
 from components.project.folder import lab_folder
 from components.project.hints import DEFAULT_STACK, hint
 
@@ -33,6 +34,8 @@ def up(stack: str) -> int:
         simulator.up(Lab(name=stack), _lab_file(stack))
     status = pulumi("up", "--stack", stack, *_AT_ONCE, *_QUIETLY)
     if status:
+        if status < _SIGNALLED:
+            print(f"Is the cause unclear? {run_log.advice()}", file=sys.stderr)
         return status
     from cloudlet.operations.lifecycle import after_up  # noqa: PLC0415  SSH loads slowly
 

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 import pulumi
+from pulumi.runtime import config
 
 from components import pulumi_compat
+from components.project import run_log
 
 from . import interruption
 
@@ -35,8 +38,19 @@ def deploy() -> Deployed:
     pulumi.require_pulumi_version(">=3.230.0 <4.0.0")
     interruption.end_quietly()
     pulumi_compat.speed_up_program()
+    _start_log()
     with pulumi_compat.starting_provider():
         from . import resources
-    with pulumi_compat.without_source_positions():
-        phones, swarm, stacks, docker = resources.make()
+    try:
+        with run_log.span("program", "deploy"), pulumi_compat.without_source_positions():
+            phones, swarm, stacks, docker = resources.make()
+    except Exception as error:
+        error.add_note(run_log.crash("program", error))
+        raise
     return Deployed(phones=phones, swarm=swarm, stacks=stacks, docker=docker)
+
+
+def _start_log() -> None:
+    run_log.start_in_pulumi(pulumi.get_stack(), {**config.get_config_env(), **config.CONFIG.get()})
+    if run_log.is_debug() and run_log.READS_EVENTS not in os.environ:
+        pulumi_compat.log_registrations()

@@ -19,6 +19,8 @@ import pulumi
 from pulumi.runtime import resource, rpc, settings
 from pulumi.runtime.proto import engine_pb2, engine_pb2_grpc, resource_pb2, source_pb2
 
+from components.project import run_log
+
 # More than the engine asks for at once, which is its `--parallel`.
 THREADS = 128
 _debug = pulumi.log.debug
@@ -55,6 +57,20 @@ async def _await_outputs() -> None:
 def _outputs() -> set[asyncio.Future[Any]]:
     """An output that is ready without an error leaves this set."""
     return _settings.SETTINGS.outputs
+
+
+def log_registrations() -> None:
+    """Logs how long the engine works on each resource, which includes the work of its plugin."""
+    monitor: Any = settings.get_monitor()
+    register = monitor.RegisterResource
+
+    def logged(request: Any) -> Any:
+        if not request.custom:
+            return register(request)
+        with run_log.span(request.name, f"register {request.type}"):
+            return register(request)
+
+    monitor.RegisterResource = logged
 
 
 @contextmanager
@@ -103,6 +119,11 @@ def current_call() -> tuple[grpc.ServicerContext | None, Any]:
             return context, frame.f_locals.get("request")
         frame = frame.f_back
     return None, None
+
+
+def whole_configuration(request: Any) -> dict[str, Any]:
+    """The SDK lets a provider ask only for single keys."""
+    return request.config._props
 
 
 def recorded_inputs() -> dict[str, Any]:

@@ -8,6 +8,8 @@ from typing import Any, Final
 import click
 
 from cloudlet.operations.errors import OperationError
+from cloudlet.operations.pulumi_cli import PulumiStack
+from components.project import run_log
 from components.project.hints import DEFAULT_STACK, LAB, hint
 
 from . import names
@@ -34,6 +36,9 @@ def _choose_lab(_context: click.Context, _parameter: click.Parameter, name: str)
     if not name:
         raise OperationError("--stack is empty; write the name of a lab, as in Pulumi.<lab>.yaml")
     os.environ[LAB] = name
+    file = os.environ.get(run_log.CONFIG_FILE)
+    lab = PulumiStack(name=name, config_file=Path(file) if file else None)
+    run_log.start(run_log.Log(name, lab.decrypted, lab.file))
     return name
 
 

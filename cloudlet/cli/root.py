@@ -4,6 +4,7 @@ import os
 import pkgutil
 import select
 import sys
+import time
 from collections.abc import Callable, Sequence
 from enum import Enum
 from functools import partial
@@ -15,6 +16,7 @@ import click
 from cloudlet.operations.errors import OperationError
 from cloudlet.simulator.errors import LabError
 from cloudlet.toolchain.errors import ToolchainError
+from components.project import run_log
 from components.project.folder import SOURCE, is_checkout
 
 from . import commands
@@ -39,6 +41,20 @@ class Section(Enum):
 _SECTIONS: dict[click.Command, Section] = {}
 
 
+def _debug(_context: click.Context, _parameter: click.Parameter, given: bool) -> None:
+    if given:
+        os.environ[run_log.DEBUG] = "1"
+
+
+_debug_option = click.option(
+    "--debug",
+    is_flag=True,
+    expose_value=False,
+    callback=_debug,
+    help="Log each step in .cloudlet/logs/LAB.debug.log.",
+)
+
+
 def command(section: Section, **settings: Any) -> Callable[[Callable[..., int | None]], Any]:
     """Click's decorator for a command. The handler may return an exit code."""
 
@@ -46,6 +62,9 @@ def command(section: Section, **settings: Any) -> Callable[[Callable[..., int | 
         name = handler.__module__.rpartition(".")[2].replace("_", "-")
         made = click.command(name, **settings)(handler)
         _SECTIONS[made] = section
+        # Pulumi has an option with this name.
+        if name != "pulumi":
+            _debug_option(made)
         return made
 
     return decorate
@@ -79,6 +98,7 @@ class Commands(click.Group):
     package_name="cloudlet",
     message="cloudlet %(version)s",
 )
+@_debug_option
 @click.pass_context
 def cloudlet(context: click.Context) -> None:
     """A Docker Swarm out of old phones. `cloudlet COMMAND --help` has the options."""
@@ -92,9 +112,12 @@ def run(group: click.Command, words: Sequence[str]) -> int:
         from click.shell_completion import shell_complete
 
         return shell_complete(group, {}, "cloudlet", COMPLETE, asked)
+    name = " ".join(["cloudlet", *[word for word in words if word != "--debug"][:1]])
     try:
         with group.make_context(group.name, [*words], help_option_names=HELP) as made:
-            return group.invoke(made) or 0
+            began, status = time.monotonic(), group.invoke(made) or 0
+            run_log.write(name, f"{time.monotonic() - began:.3f} s  exit {status}")
+            return status
     except click.exceptions.Exit as end:
         return end.exit_code
     except click.ClickException as error:
@@ -107,15 +130,19 @@ def run(group: click.Command, words: Sequence[str]) -> int:
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
     except LabError as error:
         print(indent(str(error), "lab: "), file=sys.stderr)
+        run_log.failure(name, error)
     except (OperationError, ToolchainError) as error:
         print(error, file=sys.stderr)
+        run_log.failure(name, error)
     except Exception as error:
         # Not at the top, because SSH loads slowly and many commands do not need it.
         from components.remote.ssh import PhoneError
 
         if not isinstance(error, PhoneError):
+            error.add_note(run_log.crash(name, error))
             raise
         print(error, file=sys.stderr)
+        run_log.failure(name, error)
     return 1
 
 

@@ -42,6 +42,13 @@ class PulumiStack:
             raise OperationError(missing_file(self.file, self.name))
         return json.loads(self._call("config", "--json", "--show-secrets", *self._from_file()))
 
+    def decrypted(self) -> dict[str, Any] | None:
+        """The value of each key, for :class:`run_log.Log`; None if Pulumi cannot decrypt them."""
+        try:
+            return {key: it.get("value") for key, it in self.configuration().items()}
+        except OperationError:
+            return None
+
     def set(self, path: str, value: str) -> None:
         """Writes one plain value into the lab's file, and keeps the comments there."""
         self._call("config", "set", "--plaintext", "--path", path, value, *self._from_file())

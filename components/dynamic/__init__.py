@@ -12,9 +12,10 @@ import sys
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, ClassVar
 
-from pulumi.dynamic import DiffResult, ResourceProvider
+from pulumi.dynamic import ConfigureRequest, DiffResult, ResourceProvider
 
 from components import moved, pulumi_compat
+from components.project import run_log
 from components.project.hints import hint
 from components.remote import scripts
 
@@ -55,6 +56,11 @@ class Provider(ResourceProvider):
         def update(self, _id: str, _olds: Any, _news: Any) -> Any: ...
         def delete(self, _id: str, _props: Any) -> None: ...
 
+    def configure(self, req: ConfigureRequest) -> None:
+        if urn := getattr(pulumi_compat.current_call()[1], "urn", ""):
+            lab = urn.removeprefix("urn:pulumi:").partition("::")[0]
+            run_log.start_in_pulumi(lab, pulumi_compat.whole_configuration(req))
+
     def diff(self, _id: str, _olds: Any, _news: Any) -> DiffResult:
         changed = changed_keys(_olds, _news, [*self.updates, *self.replaces])
         replaces = [key for key in changed if key in self.replaces]
@@ -70,7 +76,7 @@ class Provider(ResourceProvider):
 
 
 def _in_its_own_words(method: Callable[..., Any]) -> Callable[..., Any]:
-    """Makes Pulumi show the method's errors without a prefix.
+    """Makes Pulumi show the method's errors without a prefix, and logs the call.
 
     gRPC puts "Exception calling application:" before an exception's text, unless the call already
     has a text for its error.
@@ -78,14 +84,22 @@ def _in_its_own_words(method: Callable[..., Any]) -> Callable[..., Any]:
 
     @functools.wraps(method)
     def call(*arguments: Any, **named: Any) -> Any:
+        served, request = pulumi_compat.current_call()
+        name = getattr(request, "urn", "").rpartition("::")[2]
         try:
-            if method.__name__ in ("create", "update", "delete") and arguments[0].changes_lab:
-                lab_lock.stamp()
-            return method(*arguments, **named)
+            with run_log.span(name, f"{type(arguments[0]).__name__}.{method.__name__}"):
+                if method.__name__ in ("create", "update", "delete") and arguments[0].changes_lab:
+                    lab_lock.stamp()
+                return method(*arguments, **named)
         except Exception as error:
-            served = pulumi_compat.current_call()[0]
+            details = str(error)
+            # Our own errors have a message for the user.
+            if type(error).__module__.startswith("components."):
+                run_log.failure_in_pulumi(name, error)
+            else:
+                details = f"{type(error).__name__}: {error}\n{run_log.crash(name, error)}"
             if served is not None:
-                served.set_details(str(error))
+                served.set_details(details)
             raise
 
     return call

@@ -19,7 +19,7 @@ _WITHOUT_LAB: Final = ("init", "new-lab", "ready", "clean")
 # options with the variable's name.
 _ARGUMENTS: Final = {
     "app": (),
-    "file": ("backup",),
+    "file": ("backup", "report"),
     "name": ("add",),
     "phone": ("restore", "drill"),
     "port": (),

@@ -17,6 +17,7 @@ from typing import Any, cast
 from urllib.parse import quote, urlencode
 
 from components.dial import WAYS_OUT
+from components.project import run_log
 
 from . import logins
 from .reasons import reason
@@ -163,9 +164,11 @@ class Engine:
         headers: Mapping[str, str],
     ) -> tuple[http.client.HTTPMessage, bytes]:
         try:
-            self._http.request(method, target, body=data, headers={**headers, "Host": "docker"})
-            response = self._http.getresponse()
-            payload = response.read()
+            with run_log.span(self.phone, f"{method} {target.partition('?')[0]}") as span:
+                self._http.request(method, target, body=data, headers={**headers, "Host": "docker"})
+                response = self._http.getresponse()
+                payload = response.read()
+                span.result = f"HTTP {response.status}"
         except (OSError, http.client.HTTPException) as error:
             self._http.close()
             raise PhoneError(

@@ -23,6 +23,8 @@ _WORD = re.compile(r"\w+")
 _DEFINITION = re.compile(
     r"^((?:([A-Z_]+)=.*|([a-z_]+)\(\) \{(?:.* \}$|\n(?:.*\n)*?\}$)|.*)\n)", re.MULTILINE
 )
+# The texts that `script` has made, for `describe`.
+_NAMES: dict[str, str] = {}
 # Both doas and sudo have the option -n (never ask). On some phones, sudo is a wrapper around doas.
 AS_ROOT = '"$(command -v sudo || command -v doas)" -n '
 
@@ -49,7 +51,20 @@ def script(name: str, secrets: Mapping[str, str] | None = None) -> str:
     script needs, because Pulumi writes the whole state again at each step.
     """
     own = text(name)
+    _NAMES[own] = name
     return assignments(secrets or {}) + needed_parts(text("lib.sh"), own) + own
+
+
+def describe(line: str, stdin: str = "") -> str:
+    """For the log: the script and its task, or the command's first words. Never their values."""
+    words = line.removeprefix(AS_ROOT).split()
+    for own, name in _NAMES.copy().items():
+        if f"count={len(script(name).encode())} " in line:
+            return name
+        if stdin.endswith(own):
+            tasks = (word for word in words[3:4] if f"{word})" in own or f"\n{word}()" in own)
+            return " ".join([name, *tasks]) if "-s" in words else f"upload {name}"
+    return " ".join(words[:3])
 
 
 def assignments(values: Mapping[str, str]) -> str:

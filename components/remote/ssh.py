@@ -10,16 +10,17 @@ import logging
 import socket
 import time
 from collections.abc import Callable, Generator, Mapping
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
 import paramiko
 
+from components.project import run_log
 from components.project.hints import hint, set_secret
 
-from . import agent
+from . import agent, shell
 from .channels import open_session
 from .only_keys import only_keys, takes_only_keys
 from .reasons import reason
@@ -165,6 +166,12 @@ class Session:
         Raises:
             PhoneError: where the command has not ended after ``seconds`` or the link broke.
         """
+        with run_log.span(self.host.name, shell.describe(command, stdin)) as span:
+            result = self._run(command, stdin, seconds)
+            span.result = f"exit {result.status}"
+        return result
+
+    def _run(self, command: str, stdin: str, seconds: float) -> Result:
         channel = self.open_channel(command)
         deadline = time.monotonic() + seconds
         try:
@@ -249,6 +256,13 @@ def connect(host: Host, password: str | None = None) -> Generator[Session]:
         AuthenticationError: neither key nor password was accepted.
         HostKeyError: the host key is not the one that is known.
     """
+    with run_log.span(host.name, f"ssh {host.user}@{host.host}:{host.port}"):
+        session = _logged_in(host, password)
+    with closing(session):
+        yield session
+
+
+def _logged_in(host: Host, password: str | None) -> Session:
     key = load_key(host.key_file)
     transport, session = _handshake(host)
     try:
@@ -263,9 +277,10 @@ def connect(host: Host, password: str | None = None) -> Generator[Session]:
                 transport.close()
                 transport, session = _handshake(host)
             _log_in(transport, host, password)
-        yield session
-    finally:
+    except BaseException:
         transport.close()
+        raise
+    return session
 
 
 def load_key(path: str) -> paramiko.PKey:

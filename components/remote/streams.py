@@ -6,6 +6,9 @@ from collections.abc import Generator, Iterable
 
 import paramiko
 
+from components.project import run_log
+
+from . import shell
 from .reasons import reason
 from .ssh import PhoneError, Session
 
@@ -22,6 +25,11 @@ def received(session: Session, command: str, stdin: str = "") -> Generator[bytes
         PhoneError: the command failed, the connection broke, or nothing came for
             :data:`STALL_SECONDS`. What came until then is incomplete.
     """
+    with run_log.span(session.host.name, shell.describe(command, stdin)):
+        yield from _received(session, command, stdin)
+
+
+def _received(session: Session, command: str, stdin: str) -> Generator[bytes]:
     channel = session.open_channel(command)
     errors = bytearray()
     try:
@@ -45,6 +53,11 @@ def send(session: Session, command: str, pieces: Iterable[bytes]) -> None:
         PhoneError: the command failed, the connection broke, or the command took nothing for
             :data:`STALL_SECONDS`.
     """
+    with run_log.span(session.host.name, shell.describe(command)):
+        _send(session, command, pieces)
+
+
+def _send(session: Session, command: str, pieces: Iterable[bytes]) -> None:
     channel = session.open_channel(command)
     errors = bytearray()
     try:

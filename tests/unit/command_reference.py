@@ -25,6 +25,8 @@ variable, a checkout has `.venv/bin/python -m cloudlet`.
 `--stack LAB` (make: `STACK=LAB`) chooses the lab of `Pulumi.LAB.yaml`. The default is the
 environment's `STACK`, or `dev`, the simulated lab.
 
+`--debug` (make: `DEBUG=1`) [logs each step](troubleshooting.md#trace-a-run) of any command.
+
 | exit code | meaning |
 |---|---|
 | 0 | done |
@@ -65,7 +67,7 @@ def describe(command, parent):
     rows = [
         f"| `{record[0]}` | {variables.get(max(one.opts, key=len), '')} | {record[1]} |\n"
         for one in command.params
-        if isinstance(one, click.Option) and one.name != "stack"
+        if isinstance(one, click.Option) and one.name not in ("stack", "debug")
         if (record := one.get_help_record(context))
     ]
     if rows:

@@ -10,14 +10,17 @@ import pytest
 from fake_phone import SHELLS, FakePhone
 
 from components.images import arrivals
+from components.project import run_log
 from components.project.hints import LAB
 
 
 @pytest.fixture(autouse=True)
 def no_lab(monkeypatch: pytest.MonkeyPatch) -> None:
     """A command that a test runs in this process leaves its lab in the environment."""
-    monkeypatch.setenv(LAB, "")
-    monkeypatch.delenv(LAB)
+    for name in (LAB, run_log.DEBUG, run_log.READS_EVENTS):
+        monkeypatch.setenv(name, "")
+        monkeypatch.delenv(name)
+    monkeypatch.setattr(run_log, "_log", None)
 
 
 @pytest.fixture(autouse=True)

@@ -2,6 +2,7 @@ import click
 
 from cloudlet.cli import options, prepare
 from cloudlet.cli.root import Section, command
+from cloudlet.operations.report import event_log
 from cloudlet.toolchain.layout import here
 from cloudlet.toolchain.run import pulumi
 
@@ -13,4 +14,4 @@ def run(arguments: tuple[str, ...]) -> None:
     prepare.folder()
     if not here().report.is_file():
         prepare.pulumi()
-    pulumi(here(), arguments)
+    pulumi(here(), event_log.logged(arguments))

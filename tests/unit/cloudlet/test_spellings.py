@@ -71,7 +71,9 @@ def read(line):
         return {}
     values = [parse("cloudlet", *command) for command in forwarded(*words)][-1]
     for name, _, value in (word.partition("=") for word in words if "=" in word):
-        check(values, name.lower(), value, line)
+        # DEBUG travels in the environment; test_makefile.py checks that.
+        if name != "DEBUG":
+            check(values, name.lower(), value, line)
     return values
 
 

@@ -136,3 +136,9 @@ def test_a_mistake_with_a_part_fails_before_anything_is_installed(
     done = checkout.make(*goals)
     assert (done.returncode, checkout.asked) == (2, [])
     assert error in done.stderr
+
+
+@pytest.mark.parametrize(("typed", "value"), [("DEBUG=1", "1"), ("DEBUG=0", "")])
+def test_debug_reaches_every_command(checkout: Checkout, typed: str, value: str) -> None:
+    (checkout.folder / ".venv/bin/python").write_text('#!/bin/sh\necho "$CLOUDLET_DEBUG"\n')
+    assert checkout.make("-s", "up", typed).stdout == f"{value}\n"

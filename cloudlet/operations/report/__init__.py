@@ -1,0 +1,1 @@
+"""Records runs of Pulumi, and writes the file for a bug report."""

@@ -1,0 +1,105 @@
+"""Copies Pulumi's events into the lab's logs. Only they have the errors of official plugins.
+
+Pulumi's Automation API reads the same option, ``--event-log``.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import select
+import signal
+import time
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from pathlib import Path
+from typing import Any, Final
+
+from cloudlet.operations.pulumi_cli import PulumiStack
+from cloudlet.toolchain import project
+from components.project import run_log
+
+_WITH_EVENTS: Final = ("up", "update", "preview", "refresh", "destroy")
+_COLOUR: Final = re.compile(r"<\{%.*?%\}>|\x1b\[[0-9;]*m")
+_ENDS: Final = {"resOutputsEvent": "ok", "resOpFailedEvent": "failed"}
+
+
+def logged(arguments: Sequence[str]) -> Sequence[str]:
+    """Pulumi's arguments with ``--event-log``. A child reads it until this process has ended."""
+    about = project.target(arguments, Path.cwd())
+    if about.command not in _WITH_EVENTS or project.value_of(arguments, "--event-log"):
+        return arguments
+    file = project.value_of(arguments, "--config-file") or os.environ.get(run_log.CONFIG_FILE)
+    lab = PulumiStack(name=about.stack or "", config_file=Path(file).absolute() if file else None)
+    run_log.start(run_log.Log(lab.name, lab.decrypted, lab.file))
+    if file:
+        # The program and the providers find the lab's file, and so its logs, only in this way.
+        os.environ[run_log.CONFIG_FILE] = str(lab.file)
+    # Without the first variable, Pulumi does not have the option.
+    os.environ |= {"PULUMI_DEBUG_COMMANDS": "true", run_log.READS_EVENTS: "true"}
+    return [*arguments, f"--event-log=/dev/fd/{_fork_reader(f'pulumi {about.command}')}"]
+
+
+def _fork_reader(command: str) -> int:
+    source, target = os.pipe()
+    pulumi = os.getpid()
+    if os.fork():
+        os.close(source)
+        os.set_inheritable(target, True)
+        return target
+    try:
+        os.close(target)
+        # An interrupted run is worth a record, too.
+        for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+            signal.signal(number, signal.SIG_IGN)
+        record(command, map(json.loads, _lines(source, pulumi)))
+    finally:
+        os._exit(0)
+
+
+def record(command: str, events: Iterable[Mapping[str, Any]]) -> None:
+    """Logs errors, the result and unfinished steps; with --debug, also each step and warning."""
+    in_flight: dict[tuple[str, str], float] = {}
+    for event in events:
+        if said := event.get("diagnosticEvent"):
+            is_error = said["severity"] == "error"
+            if is_error or (said["severity"] == "warning" and run_log.is_debug()):
+                text = f"{said['severity']}: {run_log.guarded(_COLOUR.sub('', said['message']))}"
+                run_log.write(_name(said.get("urn") or command), text, always=is_error)
+        elif summary := event.get("summaryEvent"):
+            result = f"{summary['durationSeconds']} s  {summary.get('result', 'ended')}"
+            run_log.write(command, result, always=True)
+        for kind in event.keys() & {"resourcePreEvent", *_ENDS}:
+            step = event[kind]["metadata"]
+            key = (_name(step["urn"]), f"{step['op']} {step['type']}")
+            if kind in _ENDS and key in in_flight:
+                seconds = time.monotonic() - in_flight.pop(key)
+                run_log.write(key[0], f"{key[1]}  {seconds:.3f} s  {_ENDS[kind]}")
+            elif kind not in _ENDS and _is_work(step) and not event[kind].get("planning"):
+                in_flight[key] = time.monotonic()
+                run_log.write(key[0], f"{key[1]}  started")
+    for (name, action), began in in_flight.items():
+        run_log.write(name, f"{action}  {time.monotonic() - began:.0f} s  did not end", always=True)
+
+
+def _is_work(step: Mapping[str, Any]) -> bool:
+    """A component only groups resources."""
+    state: Mapping[str, Any] = step.get("new") or step.get("old") or {}
+    return step["op"] != "same" and bool(state.get("custom"))
+
+
+def _name(urn: str) -> str:
+    return urn.rpartition("::")[2]
+
+
+def _lines(source: int, pulumi: int) -> Iterator[bytes]:
+    """A daemon that a plugin starts inherits the pipe, so its end may never come."""
+    rest = b""
+    while True:
+        if select.select([source], [], [], 1)[0]:
+            if not (data := os.read(source, 1 << 20)):
+                return
+            *lines, rest = (rest + data).split(b"\n")
+            yield from lines
+        elif os.getppid() != pulumi:
+            return

@@ -1,0 +1,171 @@
+"""Collects the text of a report. Each section stands alone, because anything may be broken."""
+
+from __future__ import annotations
+
+import os
+import platform
+import re
+import shutil
+import subprocess
+import traceback
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import asdict, replace
+from datetime import UTC, datetime
+from functools import cached_property, partial
+from importlib import metadata
+from pathlib import Path
+
+from cloudlet import lab_files
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import open_without_secrets
+from cloudlet.operations.monitoring import health, health_report
+from cloudlet.operations.parallel import gather
+from cloudlet.operations.pulumi_cli import PulumiStack
+from cloudlet.toolchain.environment import pulumi_environment
+from cloudlet.toolchain.errors import ToolchainError
+from cloudlet.toolchain.layout import here
+from components.phones.survey import Survey
+from components.project import run_log
+from components.project.folder import SOURCE, is_checkout
+from components.project.redaction import WIFI
+from components.remote import shell
+from components.remote.logins import connect
+from components.remote.ssh import Host, PhoneError
+
+from . import self_test
+
+SECONDS = 45.0
+ERROR_LINES = 300
+DEBUG_LINES = 1000
+_PACKAGES = ("pulumi", "pulumi-command", "pulumi-docker", "paramiko")
+_VARIABLES = re.compile(r"^(CLOUDLET|DOCKER|PULUMI)_|_proxy$", re.IGNORECASE)
+
+
+class Report:
+    """It changes nothing, except for the time of the self-test."""
+
+    def __init__(self, stack: PulumiStack) -> None:
+        self._stack = stack
+        self._log = run_log.Log(stack.name, stack.decrypted, stack.file)
+        self._wifis: set[str] = set()
+
+    def text(self, *, with_self_test: bool) -> str:
+        """The whole file, without secrets."""
+        # The logs first, before this command's own lines push the failed run out.
+        errors, steps = _tail(self._log.errors, ERROR_LINES), _tail(self._log.debug, DEBUG_LINES)
+        sections: dict[str, Callable[[], Iterable[str]]] = {
+            "Last errors and runs": lambda: errors or ["none"],
+            "Versions": _versions,
+            "The lab now": self._status,
+            "Phones": self._phones,
+            **({"Self-test": self._self_test} if with_self_test else {}),
+            "Debug log": lambda: steps or ["none"],
+        }
+        parts = [f"# Report of the lab {self._stack.name}, {datetime.now(UTC):%F %T} UTC"]
+        parts += ["\n".join([f"## {title}", *_lines(it)]) for title, it in sections.items()]
+        self._log.knows_secrets()
+        redact = self._log.redactor()
+        redact.hide(self._wifis, WIFI)
+        return redact("\n\n".join(parts)).replace(f"{Path.home()}/", "~/") + "\n"
+
+    @cached_property
+    def _seen(self) -> health.Seen:
+        lab_files.check(self._stack.name)
+        seen = health.look(*open_without_secrets(self._stack))
+        # A phone may still be on its owner's wifi, which the lab's file does not name.
+        surveys = (it for it in seen.sight.phones.values() if isinstance(it, Survey))
+        self._wifis = {it.wifi.ssid for it in surveys if it.wifi}
+        return seen
+
+    def _status(self) -> Iterator[str]:
+        problems = health.problems(self._seen)
+        if not self._log.knows_secrets():
+            # These messages quote services, which may print their secrets.
+            problems = [
+                replace(it, message=f"{it.subject}: {it.kind} {run_log.WITHHELD}")
+                if it.kind.startswith("service-")
+                else it
+                for it in problems
+            ]
+        yield health_report.text(self._seen, problems)
+        lab = self._seen.lab.configured
+        yield f"\nrouting: {lab.routing}; stacks: {', '.join(lab.stacks) or 'none'}"
+        yield from (f"{key}: {getattr(lab, key)}" for key in ("engine", "battery", "swarm"))
+
+    def _phones(self) -> Iterator[str]:
+        seen = self._seen
+        tasks = ("facts", "log") if self._log.knows_secrets() else ("facts",)
+        jobs = {
+            name: partial(_details, seen.lab.hosts[name], tasks)
+            for name, survey in seen.sight.phones.items()
+            if isinstance(survey, Survey)
+        }
+        details = gather(jobs, SECONDS)
+        for name, survey in seen.sight.phones.items():
+            yield f"\n### {name}"
+            if isinstance(survey, PhoneError):
+                yield str(survey)
+                continue
+            # The owner's daemon.json may have the login of a proxy.
+            known = asdict(replace(survey, docker=replace(survey.docker, daemon_json="")))
+            yield from (f"{key}: {value}" for key, value in (known.pop("facts") | known).items())
+            yield str(details.get(name, f"no details within {SECONDS:.0f} s"))
+
+    def _self_test(self) -> Iterator[str]:
+        hosts = [
+            self._seen.lab.hosts[name]
+            for name, survey in self._seen.sight.phones.items()
+            if isinstance(survey, Survey) and survey.docker.state == "running"
+        ]
+        return self_test.run(self._seen.lab, hosts)
+
+
+def _lines(section: Callable[[], Iterable[str]]) -> Iterator[str]:
+    try:
+        yield from section()
+    except (OperationError, ToolchainError, PhoneError) as error:
+        yield str(error)
+    except Exception:  # noqa: BLE001  the fault to report may be in the code that looks
+        yield traceback.format_exc()
+
+
+def _tail(file: Path, lines: int) -> list[str]:
+    return file.read_text("utf-8", "replace").splitlines()[-lines:] if file.is_file() else []
+
+
+def _details(host: Host, tasks: Iterable[str]) -> str:
+    printed: list[str] = []
+    with connect(host) as session:
+        for task in tasks:
+            line = f"{shell.command(task, root=True)} || {shell.command(task)}"
+            printed.append(session.run(line, shell.script("report.sh"), SECONDS).stdout)
+    return "Docker's last warnings:\n".join(printed).strip()
+
+
+def _versions() -> Iterator[str]:
+    layout = here()
+    if is_checkout(SOURCE):
+        yield f"cloudlet: {_printed('git', '-C', str(SOURCE), 'describe', '--always', '--dirty')}"
+    else:
+        yield f"cloudlet: {metadata.version('cloudlet')}"
+    yield f"computer: {platform.platform()}, Python {platform.python_version()}"
+    yield f"packages: {', '.join(f'{name} {metadata.version(name)}' for name in _PACKAGES)}"
+    yield f"ssh: {_printed('ssh', '-V')}"
+    yield f"variables that are set: {', '.join(sorted(filter(_VARIABLES.search, os.environ)))}"
+    environment = pulumi_environment(layout)
+    if not layout.report.is_file() or not shutil.which("pulumi", path=environment["PATH"]):
+        yield "Pulumi is not installed."
+        return
+    yield f"pulumi: {_printed('pulumi', 'version', environment=environment)}"
+    installed = layout.report.read_text("utf-8")
+    yield installed if "Stand-ins" in installed else f"{installed}\nAll plugins are official."
+
+
+def _printed(*command: str, environment: dict[str, str] | None = None) -> str:
+    try:
+        done = subprocess.run(
+            command, env=environment, capture_output=True, text=True, timeout=SECONDS, check=False
+        )
+    except (OSError, subprocess.TimeoutExpired) as error:
+        return str(error)
+    return (done.stdout or done.stderr).strip()

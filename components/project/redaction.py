@@ -1,0 +1,113 @@
+"""Takes a lab's secrets, keys and wifi names out of text that may leave the computer. Pure."""
+
+from __future__ import annotations
+
+import base64
+import html
+import json
+import re
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
+from itertools import product
+from typing import Any, Final, cast
+from urllib.parse import quote, quote_plus
+
+SECRET: Final = "[secret]"
+WIFI: Final = "[wifi]"
+# Also a secret if somebody forgot to encrypt it.
+SECRET_NAME: Final = re.compile(r"(?i)((?<!allow)passwords?|passphrase|secrets?|token|access_key)$")
+_WIFI_KEYS: Final = ("ssid", "forget")
+# The default name of the wifi is public, and nearly every line has this word.
+_DEFAULT_WIFI: Final = "cloudlet"
+# A shorter text is hidden only as a whole word, because it is a part of many others by chance.
+_SHORT: Final = 6
+_PIECE: Final = 12
+# Secrets that the configuration does not have, and hardware addresses, which locate a wifi.
+_BY_SHAPE: Final = re.compile(
+    r"-----BEGIN [A-Z ]*PRIVATE KEY-----.*?(?:-----END [A-Z ]*-----|\Z)"
+    r"|SWM(?:TKN|KEY)-[\w+/-]+|\bAAAA[BCE][\w+/]{40,}=*|(?<=://)[^\s/@]+(?=@)"
+    r"|\b(?:[0-9a-fA-F]{2}:){5}[0-9a-fA-F]{2}\b",
+    re.DOTALL,
+)
+# Our messages also quote a wifi that the configuration does not have, such as the phone's old one.
+_QUOTED_WIFI: Final = re.compile(r"""(?<=wifi )(['"]).+?\1(?!\w)""")
+
+
+class Redactor:
+    """``configuration`` is Pulumi's, decrypted. ``written`` is ``config`` of the lab's file.
+
+    Each value that the file does not show in the same place is a secret, so a new kind of secret
+    needs no change here.
+    """
+
+    def __init__(self, configuration: Mapping[str, Any], written: object = None) -> None:
+        self._masks: dict[str, str] = {}
+        self._collect(dict(configuration), written, "")
+
+    def hide(self, values: Iterable[str], mask: str = SECRET) -> None:
+        """Adds values, with their usual encodings."""
+        for value in values:
+            if value.strip() and (value, mask) != (_DEFAULT_WIFI, WIFI):
+                self._masks |= dict.fromkeys(_spellings(value), mask)
+
+    def __call__(self, text: str) -> str:
+        text = _BY_SHAPE.sub(SECRET, text)
+        # The longest first, because one secret may contain a different one.
+        for spelling in sorted(self._masks, key=len, reverse=True):
+            if len(spelling) >= _SHORT:
+                text = text.replace(spelling, self._masks[spelling])
+            else:
+                word = rf"(?<![^\W_]){re.escape(spelling)}(?![^\W_])"
+                text = re.sub(word, self._masks[spelling], text)
+        return _QUOTED_WIFI.sub(f"'{WIFI}'", text)
+
+    def _collect(self, value: object, written: object, mask: str) -> None:
+        if isinstance(value, dict):
+            shown = cast("dict[str, object]", written if isinstance(written, dict) else {})
+            for key, inner in cast("dict[str, object]", value).items():
+                own = WIFI if key in _WIFI_KEYS else SECRET if SECRET_NAME.search(str(key)) else ""
+                self._collect(inner, shown.get(key), mask or own)
+        elif isinstance(value, list):
+            items = iter(cast("list[object]", written if isinstance(written, list) else []))
+            for inner in cast("list[object]", value):
+                # A list of secrets has only their names.
+                self._collect(inner, next(items, None), mask if mask == WIFI else "")
+        elif value is not None and not isinstance(value, bool):
+            text = str(value)
+            # Pulumi passes on a map or list as JSON.
+            if text.startswith(("{", "[")):
+                with suppress(ValueError):
+                    self._collect(json.loads(text), written, mask)
+                    if isinstance(written, dict | list) and "secure" not in written:
+                        return
+            if mask or text.casefold() != f"{written}".casefold():
+                self.hide([text], mask or SECRET)
+
+
+def _spellings(value: str) -> Iterator[str]:
+    data = value.encode(errors="replace")
+    yield from (value, value.strip(), html.escape(value))
+    yield from (quote(data), quote(data, safe=""), quote_plus(data), repr(value)[1:-1])
+    for_shell = value.replace("'", "'\"'\"'")
+    yield from (value.replace("$", "$$"), for_shell)
+    # The command plugin quotes a command line, and Docker's log a message that is quoted already.
+    for text, only_ascii in product((value, for_shell), (True, False)):
+        once = json.dumps(text, ensure_ascii=only_ascii)[1:-1]
+        yield from (once, json.dumps(once, ensure_ascii=False)[1:-1])
+    yield from (line.strip() for line in value.splitlines() if len(line.strip()) >= _SHORT)
+    for digits in _digits(data):
+        yield digits
+        # Programs such as base64 and xxd break long lines.
+        yield from (digits[at : at + _PIECE] for at in range(0, len(digits) - _PIECE + 1, _PIECE))
+
+
+def _digits(data: bytes) -> Iterator[str]:
+    yield from (data.hex(), data.hex().upper())
+    for encode in (base64.b64encode, base64.urlsafe_b64encode):
+        yield encode(data).decode()
+        # Inside a longer text, such as user:password, the value may start at each byte of a group
+        # of three. The letters at its ends also depend on its neighbours.
+        for start in range(3):
+            inner = encode(bytes(start) + data)[(0, 2, 3)[start] : (start + len(data)) * 4 // 3]
+            if len(inner) >= _SHORT:
+                yield inner.decode()

@@ -1,0 +1,173 @@
+"""The two logs of a lab, to which all processes of a run append.
+
+``<lab>.log`` always gets errors, so that a report can explain a run that nobody traced.
+``<lab>.debug.log`` also gets each script and request, if :data:`DEBUG` is set.
+"""
+
+from __future__ import annotations
+
+import os
+import time
+import traceback
+from collections.abc import Callable, Generator, Mapping
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from pathlib import Path
+from threading import Lock
+from typing import Any, Final
+
+import yaml
+
+from .folder import lab_folder
+from .hints import hint, option_hint
+from .redaction import SECRET_NAME, Redactor
+
+DEBUG: Final = "CLOUDLET_DEBUG"
+# Set if `cloudlet` reads Pulumi's events, which have every error of the program and the providers.
+READS_EVENTS: Final = "CLOUDLET_READS_EVENTS"
+CONFIG_FILE: Final = "PULUMI_OPTION_CONFIG_FILE"
+WITHHELD: Final = "(left out: without the lab's passphrase, cloudlet cannot take secrets out of it)"
+# A larger log loses its older half.
+MAX_BYTES: Final = 4_000_000
+
+# Returns the lab's decrypted configuration, or None if that is impossible.
+Decrypt = Callable[[], Mapping[str, Any] | None]
+
+
+class Log:
+    """The logs are beside the lab's file. Secrets are decrypted only if a line needs that."""
+
+    def __init__(self, lab: str, decrypt: Decrypt, file: Path | None = None) -> None:
+        self.file = file or Path(os.environ.get(CONFIG_FILE) or lab_folder() / f"Pulumi.{lab}.yaml")
+        self.errors = self.file.parent / ".cloudlet" / "logs" / f"{lab}.log"
+        self.debug = self.errors.with_suffix(".debug.log")
+        # Until a span begins, an error cannot quote a phone or a secret.
+        self.has_spans = False
+        self._decrypt: Decrypt | None = decrypt
+        self._configuration: Mapping[str, Any] | None = None
+        self._redactor: Redactor | None = None
+        self._mutex = Lock()
+
+    def knows_secrets(self) -> bool:
+        """Decrypts at the first call."""
+        with self._mutex:
+            if self._decrypt:
+                self._configuration = self._decrypt()
+                self._decrypt = self._redactor = None
+        return self._configuration is not None
+
+    def redactor(self) -> Redactor:
+        """Before :meth:`knows_secrets`, it knows only what the file and the environment show."""
+        with self._mutex:
+            if self._redactor is None:
+                written: dict[str, Any] = {}
+                with suppress(OSError, ValueError, yaml.YAMLError, LookupError, TypeError):
+                    written = dict(yaml.safe_load(self.file.read_bytes())["config"])
+                self._redactor = Redactor(self._configuration or written, written)
+                self._redactor.hide(it for key, it in os.environ.items() if SECRET_NAME.search(key))
+            return self._redactor
+
+    def write(self, subject: str, text: str, *, always: bool) -> None:
+        """A log that cannot be written never fails a run."""
+        files = [*([self.errors] if always else []), *([self.debug] if is_debug() else [])]
+        if not files or not self.file.is_file():
+            return
+        now = datetime.now(UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
+        if is_debug():
+            self.knows_secrets()
+        words = self.redactor()(f"{subject}  {text.strip()}").replace("\n", "\n    ")
+        for file in files:
+            with suppress(OSError):
+                _append(file, f"{now}  [{os.getpid()}]  {words}\n".encode(errors="replace"))
+
+
+@dataclass
+class Span:
+    """Set ``result`` inside the block."""
+
+    result: str = "ok"
+
+
+_log: Log | None = None
+
+
+def start(log: Log) -> None:
+    """Until this call, a process logs nothing."""
+    global _log  # noqa: PLW0603  one process works for one lab
+    _log = log
+
+
+def start_in_pulumi(lab: str, configuration: Mapping[str, Any]) -> None:
+    """For the program and the providers, which have the secrets already."""
+    log = Log(lab, lambda: configuration)
+    log.knows_secrets()
+    start(log)
+
+
+def is_debug() -> bool:
+    """Whether this run writes the debug log."""
+    return os.environ.get(DEBUG, "").lower() not in ("", "0", "n", "no", "false", "off")
+
+
+def write(subject: str, text: str, *, always: bool = False) -> None:
+    """For our own words. Text from a phone or a plugin must pass :func:`guarded` first."""
+    if _log:
+        _log.write(subject, text, always=always)
+
+
+def guarded(text: str) -> str:
+    """``text``, if :func:`write` can take the secrets out of it."""
+    return text if _log and _log.knows_secrets() else WITHHELD
+
+
+@contextmanager
+def span(subject: str, action: str) -> Generator[Span]:
+    """Logs the start, too, so that the log shows what hangs."""
+    made, began = Span(), time.monotonic()
+    if _log:
+        _log.has_spans = True
+    write(subject, f"{action}  started")
+    try:
+        yield made
+    except BaseException as error:
+        made.result = f"{type(error).__name__}: {guarded(str(error)) if is_debug() else ''}"
+        raise
+    finally:
+        write(subject, f"{action}  {time.monotonic() - began:.3f} s  {made.result}")
+
+
+def failure(subject: str, error: BaseException) -> None:
+    """Logs an error whose text is a message for the user."""
+    text = guarded(str(error)) if _log and _log.has_spans else str(error)
+    write(subject, f"error: {text}", always=True)
+
+
+def failure_in_pulumi(subject: str, error: BaseException) -> None:
+    """As :func:`failure`, unless the error reaches the log as an event."""
+    if READS_EVENTS not in os.environ:
+        failure(subject, error)
+
+
+def crash(subject: str, error: BaseException) -> str:
+    """Logs an error that cloudlet does not expect. Returns the advice for the user."""
+    frames = "".join(traceback.format_tb(error.__traceback__))
+    write(subject, f"error: {type(error).__name__}: {guarded(str(error))}\n{frames}", always=True)
+    return f"cloudlet did not expect this error. {advice()}"
+
+
+def advice() -> str:
+    """Names the switch and the report."""
+    report = f"`{hint('report')}` writes a file for a bug report"
+    if is_debug():
+        return f"{report}, with this run's log"
+    return f"To log each step, run again with {option_hint('debug')} (pulumi: {DEBUG}=1); {report}"
+
+
+def _append(file: Path, line: bytes) -> None:
+    file.parent.mkdir(parents=True, exist_ok=True)
+    file.touch(0o600)
+    if file.stat().st_size > MAX_BYTES:
+        file.write_bytes(file.read_bytes()[-MAX_BYTES // 2 :].partition(b"\n")[2])
+    with file.open("ab", buffering=0) as log:
+        log.write(line)

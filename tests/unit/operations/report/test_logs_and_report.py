@@ -1,0 +1,128 @@
+"""What reaches the logs, and what a report still has if little works."""
+
+import shutil
+import socket
+from pathlib import Path
+
+import pytest
+
+from cloudlet import cli
+from cloudlet.cli import prepare
+from cloudlet.operations.pulumi_cli import PulumiStack
+from cloudlet.operations.report import event_log
+from components.dynamic import Provider
+from components.project import run_log
+from components.remote import shell
+
+ROOT = Path(__file__).parents[4]
+
+
+@pytest.fixture
+def file(tmp_path, monkeypatch):
+    made = Path(shutil.copy(ROOT / "Pulumi.dev.yaml", tmp_path))
+    monkeypatch.setenv(run_log.CONFIG_FILE, str(made))
+    monkeypatch.setattr(PulumiStack, "decrypted", lambda _: {"cloudlet:password": "hunter-22"})
+    return made
+
+
+@pytest.fixture
+def log(file):
+    made = run_log.Log("dev", PulumiStack(name="dev").decrypted)
+    run_log.start(made)
+    return made
+
+
+def step(kind, name, op="create"):
+    metadata = {"urn": f"urn::{name}", "op": op, "type": "a:b:C", "new": {"custom": True}}
+    return {kind: {"metadata": metadata}}
+
+
+def error(text):
+    return {"diagnosticEvent": {"severity": "error", "urn": "urn::web", "message": text}}
+
+
+def test_without_the_switch_only_errors_and_unfinished_steps_are_logged(log):
+    events = [step("resourcePreEvent", name) for name in ("done", "hangs")]
+    events += [step("resOutputsEvent", "done"), error("<{%reset%}>no hunter-22\nhere\n")]
+    event_log.record("pulumi up", events)
+    assert [line.rpartition("]  ")[2] for line in log.errors.read_text().splitlines()] == [
+        "web  error: no [secret]",
+        "    here",
+        "hangs  create a:b:C  0 s  did not end",
+    ]
+    assert not log.debug.exists()
+    assert log.errors.stat().st_mode & 0o077 == 0
+
+
+def test_foreign_text_is_left_out_if_the_secrets_cannot_be_decrypted(file):
+    run_log.start(log := run_log.Log("dev", lambda: None))
+    event_log.record("pulumi up", [error("hunter-22")])
+    assert log.errors.read_text().endswith(f"web  error: {run_log.WITHHELD}\n")
+
+
+def test_a_full_log_keeps_its_newest_lines(log, monkeypatch):
+    monkeypatch.setattr(run_log, "MAX_BYTES", 1000)
+    for number in range(100):
+        run_log.write("line", str(number), always=True)
+    assert log.errors.stat().st_size < 1100
+    assert log.errors.read_text().endswith("line  99\n")
+
+
+def test_a_log_that_cannot_be_written_fails_nothing(log):
+    log.errors.parents[1].touch()
+    run_log.write("phone-1", "text", always=True)
+    assert not log.errors.exists()
+
+
+def test_a_script_is_named_without_its_values():
+    text = shell.script("wifi.sh", {"WIFI_PASSWORD": "hunter-22"})
+    assert shell.describe(shell.command("watch", "Attic", root=True), text) == "wifi.sh watch"
+    assert shell.describe(shell.command("Attic"), text) == "wifi.sh"
+    assert shell.describe(shell.command_for_data(shell.script("volume.sh"), "x")) == "volume.sh"
+
+
+@pytest.mark.parametrize("words", [["--debug", "ps"], ["ps", "--debug"], ["ps"]])
+def test_an_unexpected_error_is_logged_and_names_the_switch(log, monkeypatch, words):
+    monkeypatch.setattr(prepare, "load_less", lambda: None)
+    monkeypatch.setattr(prepare, "reach", lambda _: int("hunter" + "-22"))
+    with pytest.raises(ValueError, match="invalid literal") as caught:
+        cli.main(words)
+    (note,) = caught.value.__notes__
+    assert "`make report`" in note
+    assert ("DEBUG=1" in note) != ("--debug" in words)
+    assert log.debug.exists() == ("--debug" in words)
+    assert "cloudlet ps  error: ValueError: " in log.errors.read_text()
+    assert "hunter-22" not in log.errors.read_text()
+
+
+def test_a_providers_crash_is_logged_with_its_place(log):
+    class Broken(Provider):
+        def read(self, _id, props):
+            return props["missing"]
+
+    with pytest.raises(KeyError):
+        Broken().read("id", {})
+    assert 'return props["missing"]' in log.errors.read_text()
+
+
+def report(file):
+    written = file.with_name("report.txt")
+    assert cli.main(["report", "--file", str(written)]) == 0
+    return written.read_text()
+
+
+def test_a_report_survives_a_fault_in_its_own_code(file, monkeypatch):
+    monkeypatch.setattr("cloudlet.lab_files.check", lambda _: socket.no_such_name)
+    text = report(file)
+    assert "AttributeError: module 'socket'" in text
+    assert "packages: pulumi 3." in text
+
+
+def test_a_report_names_a_mistake_in_the_labs_file(file):
+    file.write_text("config:\n  cloudlet:phones: {\n")
+    assert "Pulumi.dev.yaml" in report(file).partition("## The lab now")[2]
+
+
+def test_a_report_overwrites_no_other_file(file, capsys):
+    assert cli.main(["report", "--file", str(file)]) == 1
+    assert "exists and is no report" in capsys.readouterr().err
