@@ -49,12 +49,18 @@ listen() {
 # reach ADDRESS
 reach() { container "$NAME" ping -q -c 3 -w 10 "$1" | grep transmitted; }
 
+# Docker refuses to remove the image until the container is gone.
+remove_image() {
+	docker rm --force "$NAME"
+	docker image rm "$NAME"
+	! docker image inspect "$NAME"
+}
+
 # clean [network]
 clean() {
-	docker rm --force "$NAME" >/dev/null 2>&1 || true
-	docker image rm "$NAME" >/dev/null 2>&1 || true
+	wait_for 20 remove_image || die "cannot remove the container and the image $NAME"
 	# identify.sh leaves its text on the console.
-	[ ! -c /dev/tty1 ] || printf '\033[H\033[2J' >/dev/tty1 || true
+	[ ! -w /dev/tty1 ] || printf '\033[H\033[2J' >/dev/tty1 || true
 	[ $# = 0 ] || ! docker network inspect "$NAME" >/dev/null 2>&1 || wait_for 20 docker network rm "$NAME" ||
 		die "cannot remove the network $NAME; run docker network rm $NAME"
 	echo ok

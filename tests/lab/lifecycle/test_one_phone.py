@@ -29,8 +29,8 @@ def test_a_lab_of_one_phone_lives_without_a_warning(lab):
         written["config"] |= own | {"cloudlet:routing": "host"}
         file.write_text(yaml.safe_dump(written))
         backup = ("backup", "--file", str(lab.folder / "backup.age"), "--yes")
-        for words in (["preview"], ["up"], ["status", "--check"], ["volumes"], backup, ["down"]):
-            printed.append(run(*words))
+        life = (["preview"], ["up"], ["status", "--check"], ["volumes"], backup, ["down"])
+        printed += [run(*words) for words in life]
     finally:
         for made in (file, ROOT / ".cloudlet" / "logs" / f"{stack}.log"):
             made.unlink(missing_ok=True)

@@ -80,3 +80,9 @@ def test_no_encoding_of_a_secret_survives(seed):
         before = chance.randbytes(chance.randint(0, 5))
         left = redact(encode(before + data + b"\n").decode()).replace("[secret]", "")
         assert len(left) <= len(before) * 4 / 3 + 7
+
+
+def test_secrets_of_single_stacks_and_phones_are_hidden():
+    decrypted = {"stackSecrets": '{"a": {"B": "one-stack"}}', "phonePasswords": '{"p": "its-own"}'}
+    written = {"stackSecrets": {"a": {"B": SECURE}}, "phonePasswords": {"p": SECURE}}
+    assert Redactor(decrypted, written)("one-stack its-own") == "[secret] [secret]"
