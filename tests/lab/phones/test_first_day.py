@@ -10,7 +10,7 @@ import swarmkit
 from httpskit import make_authority
 from labkit import ROOT, http
 
-pytestmark = [pytest.mark.phones(1), pytest.mark.slow]
+pytestmark = [pytest.mark.phones(2), pytest.mark.slow]
 
 PHONE = "phone-1"
 
@@ -19,13 +19,13 @@ PHONE = "phone-1"
 def first_day(lab):
     swarmkit.configure(
         lab,
-        {PHONE: "manager"},
+        {PHONE: "manager", "phone-2": "worker"},
         stacks={"portainer": {"file": "stacks/portainer.yml"}},
         names={"portainer": "portainer_portainer:9000"},
         backup={"every": "12h"},
     )
     lab.pulumi("config", "set", "--secret", "cloudlet:backupPassword", "a-second-drawer").ok()
-    lab.lab("up", "1", "--blank", f"--kind={PHONE}=nura", f"--images-for={lab.config}").ok()
+    lab.lab("up", "2", "--blank", f"--kind={PHONE}=nura", f"--images-for={lab.config}").ok()
     make_authority(lab)
     lab.up().ok()
     return lab
