@@ -55,11 +55,17 @@ configuration() {
 	END
 }
 
+# A line for the check. Without Docker's firewall rules, a published port answers only on the phone itself.
+rules_check() {
+	if docker_uses_iptables; then echo "$(command -v iptables) -w -t nat -n -L DOCKER >/dev/null 2>&1 || exit 1"; fi
+}
+
 # proxy_check PEER...: lines for the check, in a lab with names. If no proxy answers at all, the address must stay, because
 # other services use it, too.
 proxy_check() {
 	[ -n "${NEEDS_PROXY-}" ] || return 0
-	fetch='wget -q -O'
+	fetch='busybox wget -q -O'
+	if have wget; then fetch='wget -q -O'; fi
 	if have curl; then fetch='curl -fs -o'; fi
 	cat <<-END
 		 || exit
@@ -80,6 +86,7 @@ hold() {
 	# do not know its id or do not answer, but the applications run all the same.
 	if put_file "$PLACE/healthy" 755 "#!/bin/sh
 # Made by cloudlet.
+$(rules_check)
 case \$(timeout 5 docker info --format '{{.Swarm.ControlAvailable}} {{with .Swarm.Cluster}}{{.ID}}{{end}}' 2>/dev/null) in
 'true $swarm' | 'true ') ;;
 '') timeout 10 docker version >/dev/null 2>&1 ;;

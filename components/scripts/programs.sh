@@ -15,8 +15,15 @@ keep() {
 	programs="$programs $1:$how"
 }
 
+need_http_client() {
+	have wget || have curl || have busybox || install_package wget
+	have wget || have curl || have busybox || die "the phone has none of wget, curl and busybox; install one of them"
+}
+
 main() {
 	programs=''
+	# These programs talk to Docker's diagnostic port.
+	if [ -n "${EXCHANGE_NAMES-}${WATCHDOG-}${DRAIN_PHONES-}" ]; then need_http_client; fi
 	keep exchange-names "${EXCHANGE_NAMES-}" "Exchanges the names of services with phones that are back on the wifi"
 	keep watchdog "${WATCHDOG-}" "Restarts a Docker that cannot return to the swarm"
 	keep limit-charging "${LIMIT_CHARGING-}" "Stops charging the battery at $1 percent" "$1${UNTRIED_SWITCHES:+ untried}"

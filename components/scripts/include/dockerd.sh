@@ -9,7 +9,16 @@ docker_log() {
 	fi
 }
 
-ask() { wget -q -T 60 -O - "http://127.0.0.1:$port/$1" 2>/dev/null || curl -s -m 60 "http://127.0.0.1:$port/$1"; }
+ask() {
+	set -- "http://127.0.0.1:$port/$1"
+	if have wget; then
+		wget -q -T 60 -O - "$1"
+	elif have curl; then
+		curl -s -m 60 "$1"
+	else
+		timeout 60 busybox wget -q -O - "$1"
+	fi 2>/dev/null
+}
 
 # Docker opens the port when it reads its settings again. The signal for that would end a Docker that starts and
 # does not answer yet.

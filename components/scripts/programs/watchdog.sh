@@ -10,6 +10,12 @@
 #
 # If one handshake with the router breaks, NetworkManager takes the wifi's password for wrong, and never retries. So
 # a phone that is on no wifi makes NetworkManager try again.
+#
+# A restart of the firewall deletes Docker's rules, which closes all published ports. Only a restart of Docker makes
+# the rules again, so the phone restarts its Docker.
+#
+# Docker's load balancers forget a connection that is idle, or that a wifi drop interrupts. So the phone lets them
+# continue such a connection.
 set +e
 . include/dockerd.sh
 
@@ -85,10 +91,52 @@ keep_retrying_wifi() {
 	done
 }
 
+# Only after two checks in a row, because a Docker that starts has no rules yet. If a restart does not help, no second
+# one follows. Without pidof, a request would start a Docker that the owner has stopped.
+keep_firewall_rules() {
+	missed=0
+	while sleep 10; do
+		if pidof dockerd >/dev/null && docker_rules_are_gone && about_docker '{{.ID}}' >/dev/null; then
+			[ "$((missed += 1))" -eq 2 ] || continue
+			logger -t cloudlet "Docker's firewall rules are gone, so Docker restarts"
+			docker_restart
+			docker_rules_are_gone && continue
+		fi
+		missed=0
+	done
+}
+
+# continue_connections NAMESPACE. With sloppy_tcp, the client's next packet makes IPVS's entry anew. Until then, two
+# rules drop the connection's packets, and both sides repeat them. The server's packets, which Docker does not mark,
+# would get a reset. While the virtual IP is missing, the client's would leave a wrong entry in conntrack.
+continue_connections() {
+	for rule in 'INPUT -m mark --mark 0' 'FORWARD -m conntrack --ctstate NEW'; do
+		rule="$rule -p tcp ! --syn -j DROP"
+		nsenter "-n$1" sh -c "iptables -w -C $rule || iptables -w -A $rule" || return
+	done
+	nsenter "-n$1" sh -c 'cd /proc/sys/net/ipv4/vs && echo 1 >sloppy_tcp && echo 1 >expire_nodest_conn'
+}
+
+# Docker makes a network's namespace anew when the phone gets its first task in that network.
+keep_connections() {
+	known=''
+	while sleep 5; do
+		[ -e /proc/net/ip_vs ] || continue
+		now=$(stat -c '%n %i %Z' /run/docker/netns/lb_* /run/docker/netns/ingress_sbox 2>/dev/null)
+		[ "$now" != "$known" ] || continue
+		known=$now
+		for namespace in $(printf '%s\n' "$now" | cut -d ' ' -f 1); do
+			continue_connections "$namespace" 2>/dev/null || known=''
+		done
+	done
+}
+
 main() {
 	stop_children_at_end
 	touch "$marks.join" "$marks.registers"
 	restart_if_clock_was_behind &
+	keep_firewall_rules &
+	keep_connections &
 	keep_retrying_wifi &
 	keep_checking &
 	watch &

@@ -150,7 +150,8 @@ def test_drift_is_shown_in_words_and_only_that_is_repaired(
     switch(phones, "phone-2", "stop", "docker")
     phones.on("phone-3", "nmcli connection modify cloudlet connection.autoconnect-priority 3")
     phones.on("phone-3", 'sed -i \'s/"5m"/"9m"/\' /etc/docker/daemon.json')
-    # A firewall that starts anew flushes all rules, Docker's too.
+    # A firewall that starts anew flushes all rules, Docker's too. The watchdog would repair those.
+    switch(phones, "phone-4", "stop", "cloudlet-watchdog")
     phones.on("phone-4", "rm /etc/nftables.d/60_cloudlet.nft; rc-service nftables restart 2>&1")
     shown = phones.pulumi("preview", "--refresh").ok()
     for line in (
@@ -173,6 +174,7 @@ def test_drift_is_shown_in_words_and_only_that_is_repaired(
     assert changed(shown) == {*conditions, "swarm-phone-2"}
     phones.pulumi("up", "--refresh", "--yes", "--skip-preview").ok()
     assert phones.on("phone-4", "iptables -w -t nat -n -L DOCKER")
+    switch(phones, "phone-4", "start", "cloudlet-watchdog")
     phones.pulumi("preview", "--refresh", "--expect-no-changes").ok()
     assert all(wait_for(lambda p=p: ready(phones, p), 30) for p in PHONES)
 

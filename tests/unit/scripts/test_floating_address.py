@@ -66,6 +66,15 @@ def test_the_address_leaves_a_dead_proxy_only_for_one_that_answers(
     assert manager.sh(check).returncode == 1
 
 
+def test_the_address_leaves_a_phone_whose_docker_has_lost_its_rules(manager: FakePhone) -> None:
+    manager.succeeds(*HOLD)
+    check = manager.read("var/lib/cloudlet/floating-address/healthy")
+    manager.program("docker", "echo true swarm-id\n")
+    assert manager.sh(check).returncode == 0
+    (manager.state / "flushed").touch()
+    assert manager.sh(check).returncode == 1
+
+
 def test_the_firewall_lets_managers_ask_each_other(manager: FakePhone) -> None:
     manager.with_firewall()
     manager.is_right_for_good(*HOLD)

@@ -61,9 +61,7 @@ def orders(
 def watchdog_orders(phone: FakePhone, *log: str, wget: str = _WGET) -> list[str]:
     """Only the log makes it check, and its loops end after two rounds."""
     text = WATCHDOG.replace('\ttouch "$marks.join" "$marks.registers"\n', "checks=0\n")
-    text = text.replace(
-        "keep_retrying_wifi &\n\tkeep_checking &\n\twatch &", "watch; keep_checking"
-    )
+    text = re.sub(r"keep_firewall_rules &[^}]*watch &", "watch; keep_checking", text)
     text = text.replace("while sleep 10", 'round=0; while [ "$((round += 1))" -le 2 ]')
     return orders(phone, *log, wget=wget, program=text)
 
@@ -213,6 +211,53 @@ def test_only_a_phone_on_no_wifi_makes_networkmanager_try_again(
     done = phone.sh(once.replace('main "$@"', "keep_retrying_wifi"))
     assert done.stdout + done.stderr == "", "the real nmcli prints the wifi's password"
     assert (["nmcli", "agent", "secret"] in phone.calls()) == retries
+
+
+@pytest.mark.parametrize(
+    ("runs", "flushes", "helps", "restarts"),
+    [
+        (True, "", True, 0),
+        (True, "1", True, 1),
+        (True, "1 3", True, 2),
+        (True, "1", False, 1),
+        (False, "1", True, 0),
+    ],
+    ids=["rules are there", "gone", "gone twice", "a restart does not help", "Docker is stopped"],
+)
+def test_docker_restarts_once_for_each_loss_of_its_firewall_rules(
+    phone: FakePhone, runs: bool, flushes: str, helps: bool, restarts: int
+) -> None:
+    flushed = phone.state / "flushed"
+    phone.write("asked", "")
+    phone.program("docker", "")
+    phone.program("logger", "")
+    phone.program("pidof", "echo $PPID\n" if runs else "exit 1\n")
+    repair = f"rm -f {flushed}" if helps else ":"
+    phone.program("rc-service", f"echo $2 >>{phone.root}/asked; {repair}\n")
+    rounds = f"""
+        next_round() {{
+            round=$((${{round-0}} + 1))
+            case ' {flushes} ' in *" $round "*) touch {flushed} ;; esac
+            [ $round -le 6 ]
+        }}
+        keep_firewall_rules"""
+    text = phone.text(WATCHDOG).replace("while sleep 10", "while next_round")
+    phone.sh(text.replace('main "$@"', rounds))
+    assert phone.read("asked").split() == ["stop", "start"] * restarts
+
+
+@pytest.mark.parametrize(("fails", "times"), [(False, 1), (True, 3)])
+def test_each_load_balancer_is_set_to_continue_connections_until_that_works(
+    phone: FakePhone, fails: bool, times: int
+) -> None:
+    for file in ("proc/net/ip_vs", "run/docker/netns/lb_abc", "run/docker/netns/1-abc", "asked"):
+        phone.write(file, "")
+    phone.program(
+        "enter", f"case $4 in *sloppy*) echo $1 >>{phone.root}/asked; exit {int(fails)} ;; esac\n"
+    )
+    text = phone.text(WATCHDOG).replace("while sleep 5", "for round in 1 2 3")
+    phone.sh(text.replace("nsenter", "enter").replace('main "$@"', "keep_connections"))
+    assert phone.read("asked").split() == [f"-n{phone.root}/run/docker/netns/lb_abc"] * times
 
 
 @pytest.mark.parametrize("text", [PROGRAM, WATCHDOG], ids=["names", "watchdog"])
