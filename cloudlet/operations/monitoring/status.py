@@ -33,6 +33,10 @@ EMPTY_PERCENT = 20
 FULL_DISK_MB = 200
 
 
+class SlowError(PhoneError):
+    """The phone is on, but its survey did not end in time."""
+
+
 @dataclass(frozen=True, kw_only=True)
 class Sight:
     """A lab at one moment: each phone or the reason why not, and the managers' list.
@@ -224,7 +228,8 @@ def _too_few(sight: Sight) -> str:
     """A sentence if too few managers answer. A leader still gives its list for a moment."""
     managers = [node for node in sight.nodes or () if node.role == "manager"]
     silent = {name for name, seen in sight.phones.items() if isinstance(seen, PhoneError)}
-    off = silent - sight.listing
+    slow = {name for name, seen in sight.phones.items() if isinstance(seen, SlowError)}
+    off = silent - slow - sight.listing
     verdict = quorum.standing(
         managers={node.id for node in managers},
         reachable={node.id for node in managers if node.reachable and node.phone not in off},
@@ -238,7 +243,7 @@ def _answer(
     answer = answers.get(("phone", phone))
     if isinstance(answer, Survey | PhoneError):
         return answer
-    return PhoneError(f"{phone} did not answer within {seconds:.0f} s")
+    return SlowError(f"{phone} did not answer within {seconds:.0f} s; it is on, but slow")
 
 
 def _lists(

@@ -149,6 +149,12 @@ def test_a_majority_that_is_lost_is_told_while_a_leader_still_gives_its_list() -
     ]
 
 
+def test_a_slow_manager_is_no_lost_majority() -> None:
+    slow = status.SlowError("phone-2 is slow")
+    what = sight(manager("phone-1", leader=True), manager("phone-2"), phone_2=slow)
+    assert notes({**PHONES, "phone-2": phone("phone-2", "manager")}, what) == ["phone-2 is slow"]
+
+
 def test_without_a_list_no_state_is_claimed_and_the_reason_is_told() -> None:
     what = Sight(phones={name: seen(name) for name in PHONES}, nodes=None, no_nodes="none told")
     assert table(what)["phone-1"]["state"] == "unknown"
@@ -242,7 +248,7 @@ def test_a_phone_that_hangs_does_not_keep_the_others_waiting_for_ever(
     what = look(hosts, hosts, seconds=0.1, slow=0.2)
     assert time.monotonic() - started < 5
     assert what.nodes == [manager("phone-1")]
-    assert str(what.phones["phone-2"]) == "phone-2 did not answer within 0 s"
+    assert str(what.phones["phone-2"]) == "phone-2 did not answer within 0 s; it is on, but slow"
 
 
 def test_a_slow_phone_is_waited_for_after_the_rest_has_answered(
