@@ -19,6 +19,9 @@ load_modules() {
 	for module in overlay br_netfilter vxlan ip_vs; do
 		[ -e "/sys/module/$module" ] || modprobe "$module" 2>/dev/null || true
 	done
+	# Docker loads ip_vs only after it has tried to configure it, so its first networks would lack their settings.
+	if [ -e /proc/net/ip_vs ] && put_file "$MODULES_FILE" 644 '# Made by cloudlet.
+ip_vs'; then echo "ip_vs loads at each boot"; fi
 }
 
 # At boot, Docker fails while the wifi is not up, because a node must find its own address. After a few

@@ -17,6 +17,9 @@ OOMD_ROOT=/etc/systemd/system/-.slice.d/20-cloudlet.conf
 SETTINGS_BEGIN='# Set by cloudlet:'
 SETTINGS_END='# End of what cloudlet set.'
 
+# Both init systems load the modules in this file at boot, before Docker.
+MODULES_FILE=/etc/modules-load.d/cloudlet.conf
+
 # Files that keep a phone awake, one for each program that sends phones to sleep.
 AWAKE_SYSTEMD=/etc/systemd/sleep.conf.d/90-cloudlet.conf
 AWAKE_ELOGIND=/etc/elogind/sleep.conf.d/90-cloudlet.conf

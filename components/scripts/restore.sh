@@ -38,8 +38,8 @@ close_firewall() {
 	rm -f "$FIREWALL_FILE"
 }
 
-# Removes our settings, which made Docker wait for the wifi, protected its containers and kept the phone
-# awake. Settings of others stay.
+# Removes our settings, which made Docker wait for the wifi, loaded ip_vs, protected its containers and kept the
+# phone awake. Settings of others stay.
 remove_settings() {
 	if [ -e "$WIFI_ONLINE" ]; then
 		# Stopping it would stop a Docker that was running before cloudlet came.
@@ -56,6 +56,7 @@ remove_settings() {
 			rmdir "${file%/*}" 2>/dev/null || true
 		fi
 	done
+	rm -f "$MODULES_FILE"
 	if booted_with_systemd; then systemctl daemon-reload; else rc-update -u >/dev/null 2>&1 || true; fi
 }
 

@@ -22,6 +22,17 @@ CHANGES_DOCKER = {
 }
 
 
+def test_ip_vs_loads_at_each_boot_if_the_kernel_has_it(phone: FakePhone) -> None:
+    file = phone.root / "etc/modules-load.d/cloudlet.conf"
+    phone.succeeds(*ENGINE)
+    assert not file.exists()
+    phone.write("proc/net/ip_vs", "")
+    phone.is_right_for_good(*ENGINE)
+    assert file.read_text().splitlines()[-1] == "ip_vs"
+    phone.succeeds("restore.sh", "phone-2", "cloudlet", "yes", "yes", "yes")
+    assert not file.exists()
+
+
 def test_docker_waits_for_the_wifi_at_boot_with_openrc(phone: FakePhone) -> None:
     phone.with_wifi()
     phone.write("etc/conf.d/docker", 'DOCKER_OPTS="--debug"\nrc_need="mine"\n')
