@@ -193,7 +193,7 @@ class Service:
     ``depends_on_done`` are those of ``depends_on`` that must have ended well.
     ``depends_on_outside`` are names that the file does not have; another stack may have them.
 
-    No file sets ``guard_port`` and ``pinned_volumes``; ``placement/pipeline.py`` does.
+    No file sets ``guard_port``, ``pinned_volumes`` and ``default_sysctls``; ``placement/`` does.
     """
 
     name: str
@@ -244,6 +244,7 @@ class Service:
     group_add: tuple[str, ...] = ()
     guard_port: int = 0
     pinned_volumes: tuple[str, ...] = ()
+    default_sysctls: Mapping[str, str] = field(default_factory=dict[str, str])
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -20,6 +20,7 @@ NOTHING = "none"
 _ADDED = {
     "guard_port": "restarts once to get a guard against two tasks on its data",
     "pinned_volumes": "stays on the phone that has its volumes",
+    "default_sysctls": "restarts once to keep idle or interrupted database connections open",
 }
 
 

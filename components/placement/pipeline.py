@@ -22,6 +22,8 @@ from components.compose.names import (
 )
 from components.config.model import Routing
 
+from .connections import keep_connections
+
 
 @dataclass(frozen=True, kw_only=True)
 class Ingress:
@@ -48,6 +50,8 @@ def place(
         proxied: the services, by Swarm's name, whose ports have all moved to the HTTPS proxy.
         reserved_ports: ports of the phones that no guard may take.
     """
+    if ingress.routing == "mesh":
+        stacks = {name: keep_connections(stack) for name, stack in stacks.items()}
     services = _by_swarm_name(stacks)
     for name, service in services.items():
         placed = service

@@ -130,7 +130,7 @@ def _container(service: Service, image: Any, around: Surroundings) -> Spec:
         Secrets=_files("Secret", service.secrets, around.secrets),
         Configs=_files("Config", service.configs, around.configs),
         Isolation=service.isolation,
-        Sysctls=_texts(service.sysctls, around),
+        Sysctls=_texts({**service.default_sysctls, **service.sysctls}, around),
         CapabilityAdd=list(service.cap_add),
         CapabilityDrop=list(service.cap_drop),
         Ulimits=[

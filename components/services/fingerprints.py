@@ -100,10 +100,10 @@ def first_spec_digest(service: Service, contents: Iterable[str]) -> str:
     """The digest that the first release computed for the same lines of a file.
 
     That release read fewer keys, used json-file for log options without a driver, and kept one
-    decimal of ``max_failure_ratio``. It protected no data, so a service that needs protection
-    counts as changed.
+    decimal of ``max_failure_ratio``. It protected no data and no connections, so a service that
+    needs protection counts as changed.
     """
-    if service.guard_port or service.pinned_volumes:
+    if service.guard_port or service.pinned_volumes or service.default_sysctls:
         return spec_digest(service, contents)
     return _spec_digest(service, contents, _first_fields)
 

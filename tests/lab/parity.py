@@ -60,6 +60,19 @@ REASONS = (
         ours=2_000_000_000,
         why="of two tasks, Swarm stops the second before it notices that the new first one failed",
     ),
+    *(
+        Reason(
+            path=rf"service\.Spec\.{path}",
+            docker=docker,
+            ours=ours,
+            why="connections to a database outlast idle times and wifi drops; see tests/lab/mesh",
+        )
+        for path, docker, ours in (
+            (r"EndpointSpec\.Mode", "vip", "dnsrr"),
+            (r"TaskTemplate\.ContainerSpec\.Sysctls\.net\.ipv4\.tcp_keepalive_time", ABSENT, "30"),
+            (r"TaskTemplate\.ContainerSpec\.Sysctls\.net\.ipv4\.tcp_retries2", ABSENT, "8"),
+        )
+    ),
 )
 
 
