@@ -18,6 +18,7 @@ from urllib.parse import quote, urlencode
 
 from components.dial import WAYS_OUT
 from components.project import run_log
+from components.project.hints import hint
 
 from . import logins
 from .reasons import reason
@@ -50,6 +51,13 @@ class NoLeaderError(EngineError):
     """The request needs a majority of the managers, and there is none now."""
 
     def __str__(self) -> str:
+        # Docker gives this answer on a slow phone, too, so it proves no lost majority.
+        if "DeadlineExceeded" in self.reason:
+            return (
+                f"{self.phone}: Swarm did not finish the request in time. The phone is slow, or "
+                "waits for other managers. Try again in a minute; if that fails, too, "
+                f"`{hint('status')}` shows which phones answer"
+            )
         return (
             f"{self.phone}: the swarm has no leader now. Its managers are electing one, or have "
             f"lost their majority. First try again in a minute. {WAYS_OUT}"

@@ -59,7 +59,6 @@ def answering(status: int, message: str, monkeypatch: pytest.MonkeyPatch) -> Eng
         "rpc error: code = Unknown desc = raft: failed to process the request: node lost leader "
         "status",
         "rpc error: code = Unknown desc = raft proposal dropped",
-        "rpc error: code = DeadlineExceeded desc = context deadline exceeded",
         "rpc error: code = Unavailable desc = connection error: transport: Error while dialing",
     ],
 )
@@ -74,6 +73,13 @@ def test_a_lost_majority_is_told_with_the_two_ways_out(
         "impossible, `make recover PHONE=…` lets one manager continue alone"
     )
     assert caught.value.reason == words
+
+
+def test_a_slow_phone_gets_no_advice_to_recover(monkeypatch: pytest.MonkeyPatch) -> None:
+    words = "rpc error: code = DeadlineExceeded desc = context deadline exceeded"
+    with pytest.raises(NoLeaderError, match="The phone is slow") as caught:
+        answering(500, words, monkeypatch).post("/swarm/init")
+    assert "recover" not in str(caught.value)
 
 
 def test_any_other_refusal_is_told_in_dockers_words(monkeypatch: pytest.MonkeyPatch) -> None:
