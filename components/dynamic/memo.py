@@ -25,7 +25,7 @@ class _Entry:
 
 
 _answers: dict[Hashable, _Entry] = {}
-_book = Lock()
+_mutex = Lock()
 
 
 def once(key: Hashable, make: Callable[[], T], seconds: float) -> T:
@@ -35,7 +35,7 @@ def once(key: Hashable, make: Callable[[], T], seconds: float) -> T:
     Threads that ask at the same time wait for one call. ``key`` must contain everything that
     changes the answer.
     """
-    with _book:
+    with _mutex:
         answer = _answers.setdefault(key, _Entry())
     with answer.lock:
         if time.monotonic() >= answer.expires:
@@ -52,5 +52,5 @@ def once(key: Hashable, make: Callable[[], T], seconds: float) -> T:
 
 def invalidate(key: Hashable) -> None:
     """Forgets the answer for ``key``. Call this after you changed what it depends on."""
-    with _book:
+    with _mutex:
         _answers.pop(key, None)

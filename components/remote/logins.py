@@ -50,8 +50,8 @@ class Login:
 
 
 _open: dict[Host, list[Login]] = {}
-_coming: dict[tuple[Host, str | None], Future[None]] = {}
-_book = Lock()
+_in_flight: dict[tuple[Host, str | None], Future[None]] = {}
+_mutex = Lock()
 
 
 @contextmanager
@@ -73,9 +73,9 @@ def get(host: Host, password: str | None = None, *, for_docker: bool = False) ->
         if login is not None:
             return login
         key = (_pool_key(host), password)
-        with _book:
-            coming = _coming.get(key)
-            mine = None if coming else _coming.setdefault(key, Future())
+        with _mutex:
+            coming = _in_flight.get(key)
+            mine = None if coming else _in_flight.setdefault(key, Future())
         if coming is not None:
             coming.result()
             continue
@@ -89,13 +89,13 @@ def get(host: Host, password: str | None = None, *, for_docker: bool = False) ->
             mine.set_result(None)
             return login
         finally:
-            with _book:
-                del _coming[key]
+            with _mutex:
+                del _in_flight[key]
 
 
 def leave(login: Login) -> None:
     """One user less; the next one may come soon."""
-    with _book:
+    with _mutex:
         login.users -= 1
         login.since = time.monotonic()
 
@@ -105,7 +105,7 @@ def _log_in(host: Host, password: str | None) -> Login:
     with ExitStack() as opened:
         session = opened.enter_context(ssh.connect(host, password))
         login = Login(session=session, closing=opened.pop_all())
-    with _book:
+    with _mutex:
         logins = _open.setdefault(_pool_key(host), [])
         idle = [each for each in logins if each.users == 0]
         logins[:] = [*(each for each in logins if each not in idle), login]
@@ -117,7 +117,7 @@ def _log_in(host: Host, password: str | None) -> Login:
 def _reusable(host: Host, *, for_docker: bool) -> Login | None:
     """The newest login that still works and has room for one more; closes those that are over."""
     while True:
-        with _book:
+        with _mutex:
             logins = _open.get(_pool_key(host), [])
             over = [login for login in logins if login.is_over()]
             logins[:] = [login for login in logins if login not in over]
