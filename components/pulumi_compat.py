@@ -36,7 +36,10 @@ def speed_up_program() -> None:
 
 
 def _debug_unless_from_sdk(*line: Any, **more: Any) -> None:
-    """The SDK waits for the engine after each of its five debug lines for every resource."""
+    """The SDK waits for the engine after each of its five debug lines for every resource.
+
+    https://github.com/pulumi/pulumi/issues/7292 removed only some of them.
+    """
     caller: Any = inspect.currentframe()
     if not caller.f_back.f_globals.get("__name__", "").startswith("pulumi."):
         _debug(*line, **more)
@@ -75,7 +78,7 @@ def log_registrations() -> None:
 
 @contextmanager
 def without_source_positions() -> Generator[None]:
-    """For cloudlet's own resources: the SDK would read and store a stack trace for each one."""
+    """Keeps the SDK from reading and storing a stack trace for each of cloudlet's resources."""
     original, _resource._get_stack_trace = _resource._get_stack_trace, source_pb2.StackTrace
     try:
         yield
@@ -127,7 +130,10 @@ def whole_configuration(request: Any) -> dict[str, Any]:
 
 
 def recorded_inputs() -> dict[str, Any]:
-    """For ``read`` and ``delete``: the inputs from the state. The SDK passes on only outputs."""
+    """For ``read`` and ``delete``: the inputs from the state. The SDK passes on only outputs.
+
+    https://github.com/pulumi/pulumi/issues/9086
+    """
     if not _provider_process():
         return {}
     if (request := current_call()[1]) is None:
@@ -137,12 +143,15 @@ def recorded_inputs() -> dict[str, Any]:
 
 
 def engine_address() -> str:
-    """Empty outside of a plugin. The SDK does not pass it on, but it is the first argument."""
+    """The engine's address, which is a plugin's first argument; empty outside of a plugin."""
     return sys.argv[1] if len(sys.argv) > 1 and re.fullmatch(r"[0-9.]+:[0-9]+", sys.argv[1]) else ""
 
 
 def log_progress(message: str) -> bool:
-    """Whether the engine shows the line. The SDK gives a provider no way to log."""
+    """Whether the engine shows the line. The SDK gives a provider no way to log.
+
+    https://github.com/pulumi/pulumi/issues/6065
+    """
     if not (address := engine_address()):
         return False
     line = engine_pb2.LogRequest(severity=engine_pb2.INFO, message=message, ephemeral=True)
