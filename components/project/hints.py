@@ -73,8 +73,8 @@ def set_secret(key: str) -> str:
 
 
 def _quoted(value: str) -> str:
-    """In quotes only if a shell needs them. People replace ``<lab>`` and ``…``, so these get
-    none."""
+    """Quotes a word if a shell needs that. People replace ``<lab>`` and ``…``, so these stay
+    bare."""
     return shlex.quote(value) if re.search(r"[\s'\"$`\\;&|]", value) else value
 
 

@@ -105,7 +105,9 @@ def test_the_service_of_an_older_release_is_replaced_without_a_restart(manager: 
 
 
 @pytest.mark.parametrize("init", ["openrc", "systemd"])
-def test_nothing_of_it_stays_after_its_removal(manager: FakePhone, init: str) -> None:
+def test_nothing_of_the_floating_address_stays_after_its_removal(
+    manager: FakePhone, init: str
+) -> None:
     manager.with_firewall()
     if init == "systemd":
         manager.with_systemd()

@@ -83,13 +83,13 @@ def test_a_phone_that_was_away_or_is_new_exchanges_lists_with_all_others_twice(
 
 
 @pytest.mark.parametrize("log", [[], [FOUND], [SUSPECTS[0], SUSPECTS[0], MISSED, FOUND]])
-def test_the_others_leave_it_to_that_phone(phone: FakePhone, log: list[str]) -> None:
+def test_only_the_returning_phone_starts_the_exchange(phone: FakePhone, log: list[str]) -> None:
     """What is left is the exchange at the program's own start."""
     assert orders(phone, OTHER, *log, OTHER) == EXCHANGED
 
 
 @pytest.mark.parametrize("answers", [True, False])
-def test_a_docker_that_answers_is_told_to_open_its_port_and_one_that_starts_is_let_be(
+def test_a_docker_that_answers_is_asked_to_open_its_port_and_one_that_starts_is_let_be(
     phone: FakePhone, *, answers: bool
 ) -> None:
     """The signal would end a Docker that does not handle it yet."""
@@ -356,7 +356,7 @@ def test_a_kernel_that_knows_a_limit_is_given_it(phone: FakePhone) -> None:
     assert phone.read(f"{BATTERY}/charge_control_end_threshold") == "80\n"
 
 
-def test_other_kernels_are_told_to_stop_at_the_ceiling_and_to_go_on_well_below(
+def test_other_kernels_are_asked_to_stop_at_the_ceiling_and_to_go_on_well_below(
     phone: FakePhone,
 ) -> None:
     stop, go = "inhibit-charge\n", "auto\n"
@@ -373,7 +373,7 @@ def test_other_kernels_are_told_to_stop_at_the_ceiling_and_to_go_on_well_below(
     assert phone.read(f"{BATTERY}/charge_behaviour") == go
 
 
-def test_a_kernel_that_cannot_is_left_alone(phone: FakePhone) -> None:
+def test_a_kernel_without_a_charge_limit_is_left_alone(phone: FakePhone) -> None:
     before = phone.files()
     charge(phone, 90)
     changed = phone.files()

@@ -68,7 +68,7 @@ def test_a_worker_a_dead_manager_and_a_stranger_are_never_taken() -> None:
         ),
     ],
 )
-def test_what_stopping_one_costs_is_a_sum(nodes: list[Node], cost: str) -> None:
+def test_the_cost_of_stopping_a_manager_names_the_majority(nodes: list[Node], cost: str) -> None:
     assert costs_majority(nodes, manager("phone-2")) == cost
 
 
@@ -181,7 +181,7 @@ def saving(monkeypatch: pytest.MonkeyPatch, folder: Path, silent: dict[str, str]
     return made
 
 
-def test_it_says_which_volumes_it_saved_from_where_and_how_large(
+def test_backup_prints_which_volumes_it_saved_from_where_and_how_large(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     made = saving(monkeypatch, tmp_path, {})

@@ -199,7 +199,7 @@ def test_a_person_who_answers_wrongly_is_asked_just_that_again(
         ({"gateway": "192.168.9.1"}, "192.168.8.11"),
     ],
 )
-def test_a_wrong_answer_is_told_and_nothing_is_written(
+def test_a_wrong_answer_is_reported_and_nothing_is_written(
     stack: Stack, given: Mapping[str, str], sentence: str
 ) -> None:
     with pytest.raises(OperationError) as caught:

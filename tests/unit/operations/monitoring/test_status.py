@@ -35,7 +35,7 @@ def sight(*nodes: Node, **changes: Survey | PhoneError) -> Sight:
     return Sight(phones=phones, nodes=nodes, no_nodes="")
 
 
-def test_a_member_is_shown_as_the_managers_and_the_phone_tell() -> None:
+def test_a_member_is_shown_as_the_managers_and_the_phone_report() -> None:
     shown = table(sight(manager("phone-1", leader=True), node("phone-2", availability="drain")))
     assert shown["phone-1"]["state"] == "ready, leader"
     assert shown["phone-2"] == {
@@ -61,7 +61,7 @@ def test_a_phone_that_is_off_stands_in_the_table_with_the_reason_below() -> None
     assert notes(PHONES, what) == [str(off)]
 
 
-def test_a_registry_whose_phone_is_off_is_told_with_what_is_lost_and_what_to_write() -> None:
+def test_a_registry_whose_phone_is_off_is_reported_with_what_is_lost_and_what_to_write() -> None:
     off = UnreachableError("phone-2 does not answer at 192.168.8.12:22: no route to host")
     what = sight(manager("phone-1"), node("phone-2", state="down"), phone_2=off)
     assert notes(PHONES, what, "phone-2") == [
@@ -80,7 +80,7 @@ def test_a_phone_without_battery_and_wifi_has_dashes_there() -> None:
     assert (shown["battery"], shown["temperature"], shown["wifi signal"]) == ("-", "-", "-")
 
 
-def test_a_phone_that_cannot_stop_charging_is_told_if_it_should() -> None:
+def test_a_phone_that_cannot_stop_charging_is_reported_if_it_should() -> None:
     there = {
         f"phone-{number}": seen(f"phone-{number}", battery_can_stop=can)
         for number, can in enumerate((True, False), start=1)
@@ -127,7 +127,7 @@ def test_a_phone_that_left_is_no_member_whatever_the_list_still_says() -> None:
         ),
     ],
 )
-def test_a_member_whose_docker_is_off_has_not_left_and_it_is_told_what_to_run(
+def test_a_member_whose_docker_is_off_has_not_left_and_the_message_says_what_to_run(
     state: Any, words: str
 ) -> None:
     stopped = replace(seen("phone-2").docker, state=state, containers=None)
@@ -137,7 +137,7 @@ def test_a_member_whose_docker_is_off_has_not_left_and_it_is_told_what_to_run(
     assert notes(PHONES, what) == [f"phone-2: {words}"]
 
 
-def test_a_majority_that_is_lost_is_told_while_a_leader_still_gives_its_list() -> None:
+def test_a_majority_that_is_lost_is_reported_while_a_leader_still_gives_its_list() -> None:
     off = UnreachableError("phone-2 does not answer")
     what = sight(manager("phone-1", leader=True), manager("phone-2"), phone_2=off)
     phones = {**PHONES, "phone-2": phone("phone-2", "manager")}
@@ -155,20 +155,20 @@ def test_a_slow_manager_is_no_lost_majority() -> None:
     assert notes({**PHONES, "phone-2": phone("phone-2", "manager")}, what) == ["phone-2 is slow"]
 
 
-def test_without_a_list_no_state_is_claimed_and_the_reason_is_told() -> None:
+def test_without_a_list_no_state_is_claimed_and_the_reason_is_reported() -> None:
     what = Sight(phones={name: seen(name) for name in PHONES}, nodes=None, no_nodes="none told")
     assert table(what)["phone-1"]["state"] == "unknown"
     assert notes(PHONES, what) == ["none told"]
 
 
-def test_what_keeps_us_from_all_phones_alike_is_told_once() -> None:
+def test_what_keeps_us_from_all_phones_alike_is_reported_once() -> None:
     missing = "ssh.privateKeyFile: key does not exist; make one with ssh-keygen -t ed25519"
     phones = {name: PhoneError(missing) for name in PHONES}
     what = Sight(phones=phones, nodes=None, no_nodes="none told")
     assert notes(PHONES, what) == [missing, "none told"]
 
 
-def test_a_role_other_than_configured_and_a_stranger_are_told() -> None:
+def test_a_role_other_than_configured_and_a_stranger_are_reported() -> None:
     what = sight(manager("phone-1"), manager("phone-2"), node("phone-9", state="down"))
     assert notes(PHONES, what) == [
         "phone-2 must be a worker; `make refresh up` changes its role",

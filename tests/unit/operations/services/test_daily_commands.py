@@ -58,7 +58,7 @@ def sent(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> list[Any]:
     monkeypatch.setattr(after_up, "open_reach", lambda _: reach)
     monkeypatch.setattr(running, "read_from", lambda *_: SWARM)
     monkeypatch.setattr(logs.os, "dup2", lambda *_: None)
-    for name in ("become", "watch"):
+    for name in ("exec_ssh", "stream_output"):
         monkeypatch.setattr(
             ssh_command, name, lambda host, line, **_: commands.append((host.name, line))
         )

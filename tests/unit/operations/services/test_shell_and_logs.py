@@ -56,7 +56,7 @@ def test_a_log_that_is_left_by_ctrl_c_ends_without_a_word_of_failure(tmp_path: P
         "from cloudlet.operations.phones import ssh_command; "
         "from components.remote.ssh import Host; "
         f"host = Host(**{vars(PHONE)}); "
-        "sys.exit(ssh_command.watch(host, ['docker']))"
+        "sys.exit(ssh_command.stream_output(host, ['docker']))"
     )
     with subprocess.Popen(
         [sys.executable, "-c", code],
