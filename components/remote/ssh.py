@@ -37,6 +37,8 @@ COMMAND_SECONDS = 120.0
 HOST_KEY_TYPE = "ssh-ed25519"
 # The status of a command whose connection ended first.
 LOST = 255
+# After a command, this keeps its channel open until our side ends; `Session.open_port` says why.
+ENDS_LAST = "; exec >/dev/null 2>&1; exec cat"
 # For about 15 s after several failed logins, sshd sends this instead of its greeting. A login with
 # an unknown key counts as failed, too.
 _REFUSAL = b"Not allowed at this time"
@@ -110,24 +112,6 @@ class Result:
     status: int
     stdout: str
     stderr: str
-
-
-def read_banner(host: Host, seconds: float = CONNECT_SECONDS) -> str:
-    """The phone's SSH greeting.
-
-    Raises:
-        UnreachableError: where none came within ``seconds`` for each of dialling and reading.
-    """
-    try:
-        with dial(host.host, host.port, seconds) as connection:
-            connection.settimeout(seconds)
-            banner = connection.recv(255)
-    except (OSError, UnicodeError) as error:
-        raise _unreachable(host, _reason(error, seconds)) from None
-    _check_refusal(host, banner)
-    if not banner.startswith(b"SSH-"):
-        raise _unreachable(host, "the program that answers there is not an SSH server")
-    return banner.decode("ascii", "replace").strip()
 
 
 def read_host_key(host: Host) -> str:
@@ -230,7 +214,7 @@ class Session:
         The program on the phone ends after this side. If both ended at the same time, sshd could
         receive a message about a closed channel, and would then close the whole connection.
         """
-        return self.open_channel(f"busybox nc 127.0.0.1 {port}; exec >/dev/null 2>&1; exec cat")
+        return self.open_channel(f"busybox nc 127.0.0.1 {port}{ENDS_LAST}")
 
     def close(self) -> None:
         self._transport.close()
@@ -317,7 +301,8 @@ def _handshake(host: Host) -> tuple[paramiko.Transport, Session]:
     raw.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     try:
         raw.settimeout(BANNER_SECONDS)
-        _check_refusal(host, raw.recv(255, socket.MSG_PEEK))
+        greeting = raw.recv(255, socket.MSG_PEEK)
+        _check_refusal(host, greeting)
     except OSError as error:
         raw.close()
         raise _unreachable(host, f"SSH to it failed ({reason(error)})") from None
@@ -334,6 +319,10 @@ def _handshake(host: Host) -> tuple[paramiko.Transport, Session]:
         key = transport.get_remote_server_key()
     except (paramiko.SSHException, OSError, EOFError) as error:
         transport.close()
+        if greeting and b"SSH-" not in greeting:
+            raise _unreachable(
+                host, "the program that answers there is not an SSH server"
+            ) from None
         raise _unreachable(host, f"SSH to it failed ({_ending(error)})") from None
     shown = f"{key.get_name()} {key.get_base64()}"
     if host.host_key and shown != host.host_key:

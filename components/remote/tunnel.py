@@ -12,8 +12,6 @@ from typing import Any
 from .ssh import Host, PhoneError, Session, connect
 
 _BLOCK = 65536
-# After a command, this keeps its channel open until our side ends; `Session.open_port` says why.
-ENDS_LAST = "; exec >/dev/null 2>&1; exec cat"
 
 
 @contextmanager

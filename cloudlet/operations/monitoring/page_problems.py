@@ -19,8 +19,8 @@ from cloudlet.operations.services.running import SwarmSnapshot
 from components.project.hints import hint
 from components.remote import logins
 from components.remote.reasons import reason
-from components.remote.ssh import Host
-from components.remote.tunnel import ENDS_LAST, copy
+from components.remote.ssh import ENDS_LAST, Host
+from components.remote.tunnel import copy
 
 from .https_status import address_to_ask
 

@@ -8,10 +8,10 @@ from collections.abc import Callable
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import Lab
 from cloudlet.operations.nodes import Node, listed
-from components.dynamic import run_script
 from components.members import quorum
 from components.project.hints import hint
 from components.remote.engine_api import Engine
+from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, UnreachableError, connect
 from components.remote.swarm_api import swarm_state
 

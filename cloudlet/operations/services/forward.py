@@ -12,8 +12,8 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.monitoring.task_reports import SCRIPT
 from cloudlet.operations.reach import Reach
 from components.remote import logins, shell
-from components.remote.ssh import Host, PhoneError
-from components.remote.tunnel import ENDS_LAST, copy
+from components.remote.ssh import ENDS_LAST, Host, PhoneError
+from components.remote.tunnel import copy
 
 from . import task_exec
 from .running import Task

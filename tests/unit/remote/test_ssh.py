@@ -122,7 +122,7 @@ def _open(host: Host) -> None:
         pass
 
 
-@pytest.mark.parametrize("contact", [lambda host: ssh.read_banner(host, 0.2), _open])
+@pytest.mark.parametrize("contact", [ssh.read_host_key, _open])
 def test_a_phone_that_accepts_and_stays_silent_is_given_up(
     host: Host, contact: Callable[[Host], object], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -137,7 +137,7 @@ def test_a_port_where_nothing_listens_is_named(host: Host) -> None:
     with silent() as server:
         port = server.getsockname()[1]
     with pytest.raises(UnreachableError) as caught:
-        ssh.read_banner(replace(host, port=port))
+        ssh.read_host_key(replace(host, port=port))
     assert str(caught.value) == (
         f"phone-7 does not answer at 127.0.0.1:{port}: connection refused. Check that the phone "
         "is on, is in this network, and runs sshd."
@@ -165,10 +165,10 @@ def test_something_else_on_the_port_is_distinguished(host: Host) -> None:
         greeting(b"220 mail\r\n") as port,
         pytest.raises(UnreachableError, match="is not an SSH server"),
     ):
-        ssh.read_banner(replace(host, port=port))
+        ssh.read_host_key(replace(host, port=port))
 
 
-@pytest.mark.parametrize("contact", [ssh.read_banner, _open])
+@pytest.mark.parametrize("contact", [ssh.read_host_key, _open])
 def test_a_phone_that_refuses_us_after_failed_logins_is_not_called_off(
     host: Host, contact: Callable[[Host], object]
 ) -> None:
@@ -200,7 +200,7 @@ def test_a_host_survives_pulumis_numbers(host: Host) -> None:
     assert Host.from_inputs(properties) == host
 
 
-@pytest.mark.parametrize("attempt", [ssh.read_banner, _open])
+@pytest.mark.parametrize("attempt", [ssh.read_host_key, _open])
 def test_a_name_that_no_host_can_have_is_said_to_be_none(
     host: Host, attempt: Callable[[Host], object]
 ) -> None:
