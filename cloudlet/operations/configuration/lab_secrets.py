@@ -103,7 +103,7 @@ def store(stack: PulumiStack, name: str) -> str:
         stack.set_secret(path, value)
     if _is_among(name, known):
         return f"changed {name} in {stack.file.name}{remark}"
-    near = misspelt(name, {*known, *SETTINGS} - {name})
+    near = None if name in SETTINGS else misspelt(name, {*known, *SETTINGS})
     return f"added {name} to {stack.file.name}" + (
         remark or (f" (did you mean {near}?)" if near else "")
     )

@@ -145,3 +145,7 @@ def test_remove_leaves_the_names_of_a_stack_that_begins_alike(lab):
     assert "make volumes" in lines[1]
     with pytest.raises(OperationError, match="did you mean shop_old"):
         remove(lab, "shopold", lab.root, lines.append)
+
+
+def test_a_known_setting_gets_no_hint_at_a_similar_one(lab, set_secret):
+    assert set_secret("password", "1234") == f"added password to {lab.file.name}"
