@@ -8,7 +8,7 @@ from collections.abc import Callable, Mapping
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
-from cloudlet import stack_variables
+from cloudlet import sandbox, stack_variables
 from cloudlet.lab_stacks import text_of
 from cloudlet.operations import recorded
 from cloudlet.operations.configuration import add
@@ -108,6 +108,10 @@ def _write(folder: Path, files: Mapping[str, str], undo: ExitStack) -> None:
         for path, text in files.items():
             (folder / path).parent.mkdir(parents=True, exist_ok=True)
             (folder / path).write_text(text, encoding="utf-8", newline="")
+        # A mount keeps the mode, and a service may run as any user, whatever the umask is here.
+        for each in (folder / sandbox.FILES, *(folder / sandbox.FILES).rglob("*")):
+            with suppress(FileNotFoundError):
+                each.chmod(0o755 if each.is_dir() else 0o644)
     except OSError as error:
         raise OperationError(f"{error.filename} cannot be written: {error.strerror}") from None
 

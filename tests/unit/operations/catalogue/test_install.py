@@ -3,6 +3,7 @@
 import base64
 import hmac
 import json
+import os
 import random
 
 import pytest
@@ -92,6 +93,16 @@ def test_the_applications_address_has_https_and_follows_the_labs_domain(lab):
     environment = lab.environment("notes")
     assert environment["LINK"] == "https://notes.school.internal/a"
     assert environment["DIRECT"] == "https://notes.school.internal"
+
+
+def test_a_service_can_read_its_files_whatever_the_umask_is(lab):
+    before = os.umask(0o077)
+    try:
+        lab.add("notes")
+    finally:
+        os.umask(before)
+    file = lab.root / "apps" / "notes" / "files" / "etc" / "notes.conf"
+    assert [each.stat().st_mode & 0o777 for each in (file, file.parent)] == [0o644, 0o755]
 
 
 def test_up_says_how_to_log_in(lab):
