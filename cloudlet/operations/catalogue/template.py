@@ -18,6 +18,8 @@ from typing import Any
 from pydantic import BaseModel, Field, ValidationError
 
 from cloudlet import sandbox, stack_variables
+from components.compose.names import LONGEST_SERVICE
+from components.compose.translation.renaming import swarm_name
 
 from . import helpers, source
 
@@ -244,7 +246,8 @@ def _names(
     targets: dict[str, str] = {}
     warnings: list[str] = []
     for domain in sorted(config.domains, key=lambda it: it.path not in ("", "/")):
-        host, target = marks.fill(domain.host, "host"), f"{stack}_{domain.service}:{domain.port}"
+        service = swarm_name(domain.service, LONGEST_SERVICE - len(f"{stack}_"))
+        host, target = marks.fill(domain.host, "host"), f"{stack}_{service}:{domain.port}"
         if not domain.service or targets.get(host) == target:
             continue
         if host in targets:

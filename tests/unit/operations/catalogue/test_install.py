@@ -167,6 +167,11 @@ def test_each_host_gets_a_name_and_a_path_gets_a_warning(lab):
     assert "sends the path /api to app_api:2" in printed
 
 
+def test_a_name_leads_to_a_service_that_swarm_renames(lab):
+    added(lab, 'config.domains = [{serviceName = "my.web"}]', "services: {my.web: {image: a}}")
+    assert lab.written["names"] == {"app": "app_my-web:80"}
+
+
 def test_a_secret_never_replaces_a_variable_that_only_has_its_name(lab):
     added(lab, 'variables = {key = "${password}"}\nconfig.env = {KEY = "base:${key}"}')
     assert lab.environment("app") == {"KEY": "base:" + lab_secrets.get(lab, "app.KEY_2")}

@@ -42,7 +42,7 @@ def test_95_of_100_templates_are_added_and_the_others_leave_nothing(catalogue, t
         assert "\0" not in files, name
         described = applications.describe(configured, lab.stacks())
         asking += any(stack.allow for stack in configured.stacks.values())
-        logins += any("secret" in each for each in described.values())
+        logins += any(each.get("secret") for each in described.values())
     total = len(catalogue.templates)
     print(*(f"\n{name}: {cause}" for name, cause in refused.items()), sep="")
     print(f"{total - len(refused)} of {total} pass; {asking} ask first; {logins} print a login")
