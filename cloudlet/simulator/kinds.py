@@ -11,7 +11,7 @@ DEFAULT = "sudo"
 # How a user becomes root; a phone has one of these.
 _ROOT = (DEFAULT, "sudo-rs", "doas")
 _NEWER_DOCKER = "docker-29"
-_ADDITIONS = ("systemd", "firewall", "apk", "wrong-clock", _NEWER_DOCKER)
+_ADDITIONS = ("systemd", "firewall", "apk", "wrong-clock", _NEWER_DOCKER, "wired")
 # One word for everything that a release of postmarketOS has.
 _RELEASES = {"nura": ("sudo-rs", "systemd", "firewall", "apk")}
 WORDS = (*_ROOT, *_ADDITIONS, *_RELEASES)
@@ -43,6 +43,10 @@ def parse(text: str) -> Kind:
         if word not in WORDS:
             raise LabError(f"there is no kind {word!r}; write one of {', '.join(WORDS)}")
     words = [each for word in words for each in _RELEASES.get(word, (word,))]
+    if "wired" in words:
+        if "apk" in words:
+            raise LabError(f"kind {text!r}: a wired machine has apt-get; remove apk or nura")
+        words.append("systemd")
     roots = [word for word in _ROOT if word in words]
     if len(roots) > 1:
         raise LabError(

@@ -18,6 +18,7 @@ from cloudlet.simulator.kinds import Kind
         ("firewall,sudo-rs", ("sudo-rs", "firewall")),
         ("wrong-clock,nura", ("sudo-rs", "systemd", "firewall", "apk", "wrong-clock")),
         ("docker-29", ("sudo", "docker-29")),
+        ("wired", ("sudo", "systemd", "wired")),
     ],
 )
 def test_a_kind_says_how_one_becomes_root_first(text: str, words: tuple[str, ...]) -> None:
@@ -33,6 +34,7 @@ def test_a_kind_says_how_one_becomes_root_first(text: str, words: tuple[str, ...
         ("phone-2=android", "there is no kind 'android'"),
         ("phone-2=doas,sudo", "only one of sudo, doas; remove the others"),
         ("phone-2=doas,nura", "only one of sudo-rs, doas; remove the others"),
+        ("phone-2=wired,nura", "a wired machine has apt-get; remove apk or nura"),
     ],
 )
 def test_a_wrong_kind_is_an_error_with_what_to_write(option: str, message: str) -> None:
