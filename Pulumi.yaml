@@ -13,13 +13,14 @@ config:
   phones:
     type: object
     description: >-
-      the phones, by name: {address, role: manager or worker, hostKey, labels, ssh: {host, port},
-      availability: active, pause or drain}
+      the phones, by name: {address, role: manager or worker, hostKey, labels, ssh: {host, port, user},
+      wifi: false or {ssid}, availability: active, pause or drain}
   ssh:
     type: object
     description: >-
       how cloudlet logs in to the phones, as in {user: cloudlet, privateKeyFile: ~/.ssh/id_ed25519}
   # password      the phones' password (secret), for first contact and if root asks for it again
+  # phonePasswords  the passwords (secret) of those phones that have a different one, by phone
   # wifi          the wifi that the phones join: {ssid, forget: [networks]}
   # wifiPassword  the wifi's password (secret)
   # stacks        the applications, by name: {file: compose file, variables: {NAME: value}}; or

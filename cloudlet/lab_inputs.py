@@ -101,7 +101,7 @@ def read(
         raise pulumi.RunError(str(error)) from None
     return LabArgs(
         phones=_phones(lab, root),
-        password=_password(lab),
+        password=_password(lab.password),
         roles={name: phone.role for name, phone in lab.phones.items()},
         labels={name: dict(phone.labels) for name, phone in lab.phones.items()},
         availability={name: phone.availability for name, phone in lab.phones.items()},
@@ -171,12 +171,12 @@ def _phones(lab: config.Lab, root: Path) -> dict[str, PhoneArgs]:
                 name=name,
                 host=phone.ssh_host,
                 port=phone.ssh_port,
-                user=lab.ssh.user,
+                user=phone.user,
                 key_file=portable(key_file, root),
                 host_key=phone.host_key or "",
             ),
             address=phone.address,
-            password=_password(lab),
+            password=_password(phone.password),
             private_key=login.private_key,
             key_in_agent=login.key_in_agent,
             admission=login.admission,
@@ -188,7 +188,7 @@ def _phones(lab: config.Lab, root: Path) -> dict[str, PhoneArgs]:
             untried_switches=lab.battery.untried_switches,
             drain_below=lab.battery.drain_below,
             drain_above=lab.battery.drain_above,
-            wifi=_wifi(lab.wifi, phone.address),
+            wifi=_wifi(phone.wifi, phone.address),
             cleanup=tuple(sorted(lab.cleanup)),
         )
         for name, phone in lab.phones.items()
@@ -247,8 +247,8 @@ def _lock(lab: config.Lab, stacks: Mapping[str, StackSpec], root: Path) -> tuple
     return lock, []
 
 
-def _password(lab: config.Lab) -> pulumi.Output[str]:
-    return _secret(lab.password) if lab.password else pulumi.Output.secret("")
+def _password(password: SecretStr | None) -> pulumi.Output[str]:
+    return _secret(password) if password else pulumi.Output.secret("")
 
 
 def _secret(value: SecretStr) -> pulumi.Output[str]:

@@ -50,6 +50,7 @@ def make() -> tuple[dict[str, Phone], Swarm, dict[str, Stack], docker.Provider]:
         "roll-call",
         hosts=[args.host for args in lab.phones.values()],
         password=lab.password,
+        passwords={name: args.password for name, args in lab.phones.items()},
         managers=[name for name, role in lab.roles.items() if role == "manager"],
     )
     phones = {

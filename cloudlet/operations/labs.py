@@ -108,7 +108,7 @@ def hosts(configured: Configured, known: Mapping[str, Any]) -> dict[str, Host]:
             name=name,
             host=phone.ssh_host,
             port=phone.ssh_port,
-            user=configured.ssh.user,
+            user=phone.user,
             key_file=str(configured.ssh.private_key_file),
             host_key=phone.host_key or known.get(name, {}).get("hostKey") or "",
         )

@@ -56,15 +56,17 @@ def usual_hosts(written: Mapping[str, Any], known: Mapping[str, Any]) -> dict[st
         if not isinstance(phone, dict):
             return {}
         given = cast("dict[str, Any]", phone)
-        place = given.get("ssh") or {"host": given.get("address"), "port": 22}
+        own: object = given.get("ssh", dict[str, Any]())
+        defaults = {"host": given.get("address"), "port": 22, "user": user}
+        place = defaults | cast("dict[str, Any]", own) if isinstance(own, dict) else None
         host_key = given.get("hostKey") or known.get(name, {}).get("hostKey") or ""
-        match place, host_key, given.get("role"):
-            case {"host": str(host), "port": int(port)}, str(), "manager" | "worker":
+        match place, host_key, given.get("role") in ("manager", "worker"):
+            case {"host": str(host), "port": int(port), "user": str(login)}, str(), True:
                 found[name] = Host(
                     name=name,
                     host=host,
                     port=port,
-                    user=user,
+                    user=login,
                     key_file=str(ROOT / Path(key).expanduser()),
                     host_key=" ".join(host_key.split()[:2]),
                 )

@@ -28,6 +28,7 @@ PORTAINER_PASSWORD = "PORTAINER_ADMIN_PASSWORD"
 _AS_PATHS = {
     "secrets": "cloudlet:secrets.NAME",
     "stackSecrets": "cloudlet:STACK.NAME",
+    "phonePasswords": "cloudlet:phonePasswords.PHONE",
     "logins": 'cloudlet:logins["REGISTRY"].password',
 }
 
@@ -117,7 +118,7 @@ def _doubled_ssh(written: Written) -> Iterator[Problem]:
         port = written.at("phones", phone, "ssh", "port")
         if not written.sound("phones", phone, "ssh", "port"):
             return None
-        if written.at("phones", phone, "ssh") is None:
+        if written.sound("phones", phone, "ssh", "host") and host is None:
             # If two phones have the same address, one message is enough.
             host = _first_with(written, phone)
         return None if host is None else f"{host.lower()}:{port or 22}"
@@ -186,6 +187,12 @@ def _pool(written: Written) -> Iterator[Problem]:
 
 def _wifi(written: Written) -> Iterator[Problem]:
     if written.at("wifi") is None:
+        for name in written.names("phones"):
+            if written.sound("wifi") and written.text("phones", name, "wifi", "ssid"):
+                yield Problem(
+                    path=("phones", name, "wifi"),
+                    text="needs the lab's wifi for its password; write cloudlet:wifi: {ssid: …}",
+                )
         return
     ssid = written.text("wifi", "ssid")
     if written.sound("wifiPassword") and written.at("wifiPassword") is None:

@@ -20,6 +20,7 @@ class Phone:
 
     This computer reaches its SSH server at ``ssh_host`` and ``ssh_port``. ``host_key`` is
     ``ssh-ed25519 AAAA…`` without a comment, or ``None`` if the first contact must record it.
+    ``user``, ``password`` and ``wifi`` are the phone's own, or else the lab's.
     """
 
     name: str
@@ -30,6 +31,9 @@ class Phone:
     host_key: str | None
     labels: Mapping[str, str]
     availability: Availability
+    user: str
+    password: SecretStr | None = None
+    wifi: LabWifi | None = None
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -25,7 +25,7 @@ from .model import (
     SECRET_KEYS,
     TEXT_KEYS,
     Configuration,
-    WrittenPhone,
+    PhoneSsh,
     WrittenRegistry,
     WrittenStack,
     WrittenStatic,
@@ -153,10 +153,6 @@ def _place(problem: Problem) -> int:
 
 
 def _lab(written: Configuration, root: Path, *, plain_stacks: bool) -> Lab:
-    phones = {
-        name: _phone(name, written.phones[name]) for name in sorted(written.phones, key=_natural)
-    }
-    managers = [phone for phone in phones.values() if phone.role == "manager"]
     wifi = None
     if written.wifi is not None and written.wifi_password is not None:
         wifi = LabWifi(
@@ -165,6 +161,8 @@ def _lab(written: Configuration, root: Path, *, plain_stacks: bool) -> Lab:
             forget=tuple(written.wifi.forget),
             static=_static(written.wifi.static),
         )
+    phones = {name: _phone(name, written, wifi) for name in sorted(written.phones, key=_natural)}
+    managers = [phone for phone in phones.values() if phone.role == "manager"]
     return Lab(
         phones=MappingProxyType(phones),
         ssh=Ssh(
@@ -209,7 +207,7 @@ def _lab(written: Configuration, root: Path, *, plain_stacks: bool) -> Lab:
         swarm=written.swarm,
         token_epoch=written.token_epoch,
         cleanup=frozenset(written.cleanup),
-        warnings=_warnings(written, len(managers)),
+        warnings=_warnings(written, managers),
         names=_names(written),
     )
 
@@ -273,22 +271,41 @@ def _files(written: WrittenStack, root: Path) -> Sequence[Path]:
     return [from_root(root, path) for path in paths]
 
 
-def _phone(name: str, written: WrittenPhone) -> Phone:
+def _phone(name: str, lab: Configuration, wifi: LabWifi | None) -> Phone:
+    written = lab.phones[name]
+    ssh = written.ssh or PhoneSsh()
+    if wifi and written.wifi:
+        ssid = written.wifi.ssid
+        forget = tuple(other for other in wifi.forget if other != ssid)
+        wifi = replace(wifi, ssid=ssid, forget=forget) if ssid else None
     return Phone(
         name=name,
         address=written.address,
         role=written.role,
-        ssh_host=written.address if written.ssh is None else written.ssh.host,
-        ssh_port=22 if written.ssh is None else written.ssh.port,
+        ssh_host=ssh.host or written.address,
+        ssh_port=ssh.port,
+        user=ssh.user or lab.ssh.user,
+        password=lab.phone_passwords.get(name, lab.password),
+        wifi=wifi,
         host_key=written.host_key,
         labels=MappingProxyType(dict(sorted(written.labels.items()))),
         availability=written.availability,
     )
 
 
-def _warnings(written: Configuration, managers: int) -> tuple[str, ...]:
-    cost = quorum.cost_of_even(managers)
+def _warnings(written: Configuration, managers: Sequence[Phone]) -> tuple[str, ...]:
+    cost = quorum.cost_of_even(len(managers))
     warnings = [] if cost is None else [f"phones: {cost}"]
+    users = [phone.user for phone in managers]
+    if 2 * max(map(users.count, users)) < len(users):
+        warnings.append(
+            "phones: fewer than half of the managers have the same SSH user, so `up` may fail "
+            "while one of them is off; give more managers the same user"
+        )
+    warnings += [
+        f"phonePasswords.{name}: is not used, because phones has no {name}"
+        for name in sorted(written.phone_passwords.keys() - written.phones.keys())
+    ]
     ready = [phone for phone in written.phones.values() if phone.availability != "drain"]
     if written.floating_address and len([each for each in ready if each.role == "manager"]) < 2:
         warnings.append(

@@ -5,9 +5,9 @@ Users see every description: in the editor (JSON Schema), and in messages about 
 
 from __future__ import annotations
 
-from typing import Annotated, Literal
+from typing import Annotated, Literal, cast
 
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, WithJsonSchema
 from pydantic.alias_generators import to_camel
 
 from . import addresses, fields
@@ -32,10 +32,44 @@ class _Written(BaseModel):
 
 
 class PhoneSsh(_Written):
-    """Where this computer reaches the phone's SSH server, if that is not its address."""
+    """How this computer logs in to one phone."""
 
-    host: addresses.Host = Field(description="the host or address, for example 127.0.0.1")
+    host: addresses.Host | None = Field(
+        default=None, description="the host, if it is not the phone's address, such as 127.0.0.1"
+    )
     port: addresses.PortNumber = Field(default=22, description="the port")
+    user: fields.User | None = Field(
+        default=None, description="the user, if it is not the one under cloudlet:ssh"
+    )
+
+
+class WrittenPhoneWifi(_Written):
+    """One phone's ``wifi``. ``false`` becomes an empty ``ssid``."""
+
+    ssid: fields.Ssid = Field(description="the name of the wifi network that this phone joins")
+
+
+def _phone_wifi(value: object) -> object:
+    if value is False:
+        return WrittenPhoneWifi.model_construct(ssid="")
+    if not isinstance(value, dict):
+        raise ValueError("must be false for a cable, or a map; write one like {ssid: lab}")
+    return cast("object", value)
+
+
+PhoneWifi = Annotated[
+    WrittenPhoneWifi,
+    BeforeValidator(_phone_wifi),
+    WithJsonSchema(
+        {
+            "type": ["object", "boolean"],
+            "not": {"const": True},
+            "properties": {"ssid": {"type": "string"}},
+            "required": ["ssid"],
+            "additionalProperties": False,
+        }
+    ),
+]
 
 
 class WrittenPhone(_Written):
@@ -74,16 +108,21 @@ class WrittenPhone(_Written):
     ssh: PhoneSsh | None = Field(
         default=None,
         description=(
-            "the host and port at which SSH reaches the phone. If this setting is missing, SSH "
-            "uses the phone's address and port 22"
+            "how SSH logs in to this phone, as in {user: pi}. If this setting is missing, SSH "
+            "uses the phone's address, port 22 and the lab's user"
         ),
+    )
+    wifi: PhoneWifi | None = Field(
+        default=None,
+        description="false for a machine on a cable, or {ssid: NAME} for a different network with "
+        "the same password. If this setting is missing, the phone joins the lab's wifi",
     )
 
 
 class WrittenSsh(_Written):
-    """``ssh``: the login, which is the same on every phone."""
+    """``ssh``: the login. A phone may have its own user."""
 
-    user: fields.User = Field(description="the user on every phone, for example cloudlet")
+    user: fields.User = Field(description="the user on the phones, for example cloudlet")
     private_key_file: fields.KeyFile = Field(
         description="the path of the private key, for example ~/.ssh/id_ed25519"
     )
@@ -318,6 +357,10 @@ class Configuration(_Written):
         default=None,
         description=("the phones' password (secret), for first contact"),
     )
+    phone_passwords: dict[fields.PhoneName, fields.Secret] = Field(
+        default_factory=dict[str, fields.Secret],
+        description="the passwords (secret) of those phones that have a different one, by phone",
+    )
     wifi: WrittenWifi | None = Field(default=None, description="the wifi that the phones join")
     wifi_password: fields.WifiPassword | None = Field(
         default=None, description="the wifi's password (secret)"
@@ -454,5 +497,5 @@ TEXT_KEYS = frozenset(
 )
 SECRET_KEYS = (
     *("password", "wifiPassword", "backupPassword", "secrets", "stackSecrets", "logins"),
-    *("authority", "certificate"),
+    *("authority", "certificate", "phonePasswords"),
 )

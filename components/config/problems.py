@@ -259,7 +259,8 @@ def _elsewhere(path: Path, model: type[BaseModel]) -> tuple[str, ...]:
         found = [place for place in places if nearest(name, place[-1:], alike=1)]
         beside = [place for place in found if place[:1] == tuple(around[:1])]
         top = [place for place in found if len(place) == 1]
-        if alone := next((each for each in (beside, top, found) if len(each) == 1), None):
+        shared = [place for place in found if _ANY not in place]
+        if alone := next((it for it in (beside, top, shared, found) if len(it) == 1), None):
             return alone[0]
     return ()
 

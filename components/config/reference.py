@@ -73,6 +73,8 @@ def _kind(value: Mapping[str, Any]) -> str:
         return "text, or a list of text"
     if value.get("type") == ["array", "boolean"]:
         return "a list of text, or `false`"
+    if value.get("type") == ["object", "boolean"]:
+        return "a map, or `false`"
     if "$ref" in value:
         return "a map"
     if _by_name(value):

@@ -48,7 +48,8 @@ def address(phone: Mapping[str, Any]) -> str:
 
 def ssh_options(swarm_id: str, phones: Sequence[Mapping[str, Any]]) -> list[str]:
     """Options that make ``ssh`` connect through :mod:`dial`, and ignore the user's own settings."""
-    hosts = [Host.from_inputs(phone) for phone in phones]
+    # ssh has its user before dial.py chooses a phone.
+    hosts = [Host.from_inputs(phone) for phone in phones if phone["user"] == phones[0]["user"]]
     keys = [host.host_key.split()[1] for host in hosts]
     places = [dial.entry(host.host, host.port, host.host_key) for host in hosts]
     # Pulumi starts its plugins in the folder of Pulumi.yaml. A path from there is the same on every

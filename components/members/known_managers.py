@@ -7,6 +7,7 @@ phones that are not managers yet, and is renewed only when few managers are left
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Collection, Sequence
 from typing import Any, TypedDict
 
@@ -31,7 +32,7 @@ class KnownManagersProvider(Provider):
     """Renews the record only when it is outdated."""
 
     def create(self, props: _Props) -> CreateResult:
-        return CreateResult("managers", dict(props))
+        return CreateResult("managers", {**props, "hosts": common_user_first(props)})
 
     def diff(self, _id: str, _olds: _Props, _news: _Props) -> DiffResult:
         set_known_managers(_olds["hosts"])
@@ -44,7 +45,7 @@ class KnownManagersProvider(Provider):
         return DiffResult(changes=worn)
 
     def update(self, _id: str, _olds: _Props, _news: _Props) -> UpdateResult:
-        hosts = renewed(_olds["hosts"], _news["hosts"])
+        hosts = renewed(_olds["hosts"], common_user_first(_news))
         set_known_managers(hosts)
         return UpdateResult({**_news, "hosts": hosts})
 
@@ -73,15 +74,34 @@ class KnownManagers(Resource, module="cloudlet", name="KnownManagers"):
 def is_outdated(
     recorded: Sequence[ManagerProps], configured: Sequence[Any], managers: Collection[str]
 ) -> bool:
-    """Whether too few of the recorded phones are still managers at their recorded address.
+    """Whether too few of the recorded phones are still managers at their recorded address,
+    or too few managers have the user of the first one (:func:`common_user_first`).
 
     A preview does not know a phone before its first contact. In that case the record does not
     change, so that the rest of the plan can use it.
     """
     if any(isinstance(host, Unknown) for host in configured):
         return False
+    managing = [host for host in configured if host["name"] in managers]
+    users = Counter(host["user"] for host in managing)
+    user, most = recorded[0]["user"], max(users.values(), default=0)
+    usable = sum(host in managing and host["user"] == user for host in recorded)
+    if users[user] < most or usable < min(ENOUGH, most):
+        return True
     standing = sum(host["name"] in managers and host in configured for host in recorded)
     return standing < min(ENOUGH, len(managers))
+
+
+def common_user_first(props: _Props) -> list[ManagerProps]:
+    """The hosts, but first a manager with the SSH user that most managers have.
+
+    The docker provider logs in to every phone as the user of the first host. If half of the
+    managers have this user, each majority has one of them.
+    """
+    managing = [host for host in props["hosts"] if host["name"] in props["managers"]]
+    users = Counter(host["user"] for host in managing)
+    first = max(managing, key=lambda host: users[host["user"]])
+    return [first, *(host for host in props["hosts"] if host is not first)]
 
 
 def renewed(

@@ -6,7 +6,7 @@ from __future__ import annotations
 import time
 from collections.abc import Container, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any, TypedDict
+from typing import Any, NotRequired, TypedDict
 
 import pulumi
 from pulumi.dynamic import CheckResult, CreateResult, DiffResult, Resource, UpdateResult
@@ -32,6 +32,7 @@ _PREVIEW = "__preview"
 class _Props(TypedDict):
     phones: dict[str, HostProps]
     password: str  # secret, may be empty
+    passwords: NotRequired[dict[str, str]]  # secret; by phone, in place of `password`
     keepers: list[str]  # the phones that keep the lab's lock
     revision: dict[str, Any]  # `check` adds it
 
@@ -66,7 +67,7 @@ class RollCallProvider(Provider):
         return DiffResult(changes=bool(_added_or_changed(_olds["phones"], _news["phones"])))
 
     def create(self, props: _Props) -> CreateResult:
-        _check_phones(props["phones"], props["password"], is_first=True)
+        _check_phones(props["phones"], props, is_first=True)
         stamps = lab_lock.hold(keepers(props, among=props["phones"]))
         if last := newest(stamps):
             echo(f"{last.who} changed this lab last, at {last.when}")
@@ -75,14 +76,15 @@ class RollCallProvider(Provider):
 
     def update(self, _id: str, _olds: _Props, _news: _Props) -> UpdateResult:
         # An old phone may be off; that must not stop a new one from joining.
-        _check_phones(_added_or_changed(_olds["phones"], _news["phones"]), _news["password"])
+        _check_phones(_added_or_changed(_olds["phones"], _news["phones"]), _news)
         return UpdateResult(dict(_news))
 
 
 class RollCall(Resource, module="cloudlet", name="RollCall"):
     """Fails with one line for each phone that cannot be prepared, for all of them at once.
 
-    The ``managers`` keep the lab's lock; by default, the first phones do.
+    The ``managers`` keep the lab's lock; by default, the first phones do. A phone in
+    ``passwords`` has that one in place of ``password``.
     """
 
     def __init__(
@@ -91,6 +93,7 @@ class RollCall(Resource, module="cloudlet", name="RollCall"):
         *,
         hosts: Sequence[Host],
         password: pulumi.Input[str],
+        passwords: Mapping[str, pulumi.Input[str]] | None = None,
         managers: Sequence[str] = (),
         opts: pulumi.ResourceOptions | None = None,
     ) -> None:
@@ -100,6 +103,7 @@ class RollCall(Resource, module="cloudlet", name="RollCall"):
             {
                 "phones": {host.name: host.to_inputs() for host in hosts},
                 "password": password,
+                "passwords": pulumi.Output.secret(dict(passwords or {})),
                 "keepers": sorted(managers or (host.name for host in hosts))[: lab_lock.KEEPERS],
                 _PREVIEW: pulumi.runtime.is_dry_run(),
             },
@@ -127,11 +131,12 @@ def _without_host_key(phone: Mapping[str, Any] | None) -> Mapping[str, Any] | No
 
 
 def _check_phones(
-    phones: Mapping[str, HostProps], password: str, *, is_first: bool = False
+    phones: Mapping[str, HostProps], props: _Props, *, is_first: bool = False
 ) -> None:
     hosts = [Host.from_inputs(phone) for phone in phones.values()]
+    passwords = [props.get("passwords", {}).get(name, props["password"]) for name in phones]
     with ThreadPoolExecutor(PARALLEL) as pool:
-        answers = pool.map(_check_phone, hosts, [password] * len(hosts))
+        answers = pool.map(_check_phone, hosts, passwords)
         problems = [problem for problem in answers if problem]
     lines = [str(problem) for problem in problems]
     unreachable = any(isinstance(problem, UnreachableError) for problem in problems)

@@ -86,7 +86,7 @@ RestartSec=10"; then changed=yes; fi
 
 await_wifi() {
 	if booted_with_systemd; then await_wifi_with_systemd; else await_wifi_with_openrc; fi
-	[ -z "$changed" ] || echo "Docker waits for the wifi at boot"
+	[ -z "$changed" ] || echo "Docker waits for the network at boot"
 }
 
 # postmarketOS lets systemd-oomd kill programs in Docker's slice and in its parent. A phone with 2 GB
@@ -183,10 +183,12 @@ join_docker_group() {
 
 main() {
 	if ! have dockerd || ! have docker; then install_docker; fi
+	have busybox || install_package busybox || echo "without BusyBox, forward and the lab's registry cannot use this phone"
 	load_modules
 	join_docker_group "$1"
 	changed=''
-	if wifi_device >/dev/null; then await_wifi; fi
+	# A cable has no address either while the router boots after a power cut.
+	await_wifi
 	if booted_with_systemd; then
 		exempt_from_oomd
 		find_containerd

@@ -16,7 +16,8 @@ NAME_OF_VARIABLE = (
 )
 KEYS = (
     "authority, backup, backupPassword, battery, catalogue, certificate, cleanup, domain, engine, "
-    "entryAddress, floatingAddress, lock, logins, names, password, phones, registry, routing, "
+    "entryAddress, floatingAddress, lock, logins, names, password, phonePasswords, phones, "
+    "registry, routing, "
     "secrets, ssh, stackSecrets, stacks, swarm, tokenEpoch, wifi, wifiPassword"
 )
 BLANKS = (
@@ -221,7 +222,7 @@ LAB: dict[str, tuple[dict[str, Any], str]] = {
     "label that is not under labels": (
         {"phones/phone-1/storage": "true"},
         "phones.phone-1.storage: unknown key; the keys here are address, availability, hostKey, "
-        "labels, role, ssh; for a name of your own, write labels: {storage: …}",
+        "labels, role, ssh, wifi; for a name of your own, write labels: {storage: …}",
     ),
     "variable that is not under variables": (
         {"stacks/web/REPLICAS": 2},

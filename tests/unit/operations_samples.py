@@ -23,6 +23,7 @@ def phone(name: str, role: Any = "worker") -> Phone:
     number = name.rpartition("-")[2]
     return Phone(
         name=name,
+        user="cloudlet",
         address=f"192.168.8.1{number}",
         role=role,
         ssh_host=f"192.168.8.1{number}",

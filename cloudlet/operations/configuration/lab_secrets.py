@@ -20,6 +20,7 @@ _VARIABLE = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
 _OF_STACK = re.compile(
     rf"(?:stackSecrets\.)?([A-Za-z0-9][A-Za-z0-9_-]{{0,60}})\.({_VARIABLE.pattern})"
 )
+_OF_PHONE = re.compile(r"phonePasswords\.([a-z0-9-]+)")
 _LOGIN = re.compile(r"logins\.([\w.:-]+)\.password")
 
 
@@ -29,6 +30,8 @@ def path_of(name: str) -> str:
         return NAMESPACE + name
     if _VARIABLE.fullmatch(name.removeprefix("secrets.")):
         return f"{NAMESPACE}secrets.{name.removeprefix('secrets.')}"
+    if phone := _OF_PHONE.fullmatch(name):
+        return f'{NAMESPACE}phonePasswords["{phone[1]}"]'
     if own := _OF_STACK.fullmatch(name):
         return f'{NAMESPACE}stackSecrets["{own[1]}"].{own[2]}'
     if login := _LOGIN.fullmatch(name):
@@ -46,6 +49,7 @@ def names(written: Mapping[str, Any]) -> list[str]:
     return [
         *(name for name in SETTINGS if name in written),
         *(f"secrets.{name}" if name in SETTINGS else name for name in under("secrets")),
+        *(f"phonePasswords.{phone}" for phone in under("phonePasswords")),
         *(f"logins.{registry}.password" for registry in under("logins")),
         *(
             f"{'stackSecrets.' * (stack == 'secrets')}{stack}.{name}"
@@ -94,7 +98,7 @@ def store(stack: PulumiStack, name: str) -> str:
     if not value.rstrip("\r\n"):
         raise OperationError(f"{name} would be empty; type its value, or send it through a pipe")
     remark = _remark(name, written)
-    if (own := _OF_STACK.fullmatch(name)) and not name.startswith("secrets."):
+    if (own := _OF_STACK.fullmatch(name)) and not name.startswith(("secrets.", "phonePasswords.")):
         # Not at the top, because the loader is slow to import, and TAB needs this module.
         from .stack_secrets import set_own  # noqa: PLC0415
 
@@ -125,7 +129,7 @@ def _remark(name: str, written: Mapping[str, Any]) -> str:
         )
         and variable not in (written["stacks"][stack].get("labSecrets") or ())
     ]
-    if not blind or name in SETTINGS or _LOGIN.fullmatch(name):
+    if not blind or name in SETTINGS or _LOGIN.fullmatch(name) or _OF_PHONE.fullmatch(name):
         return ""
     return f" (not for {', '.join(blind)}; for such a stack, set {blind[0]}.{variable})"
 

@@ -22,7 +22,7 @@ from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, connect
 
 from . import cables, contact_settings
-from .contact_settings import FirstLines
+from .contact_settings import FirstLines, KnownPhone
 
 CABLE = cables.PHONE
 _NAME = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
@@ -47,7 +47,7 @@ def adopt(
             "hyphens, with no hyphen at the start or end"
         )
     _require_one_phone(phone, cable)
-    lines = contact_settings.read(own_values(stack))
+    lines = contact_settings.read(own_values(stack)).for_phone(phone)
     fixed = _fixed_address(lines, phone)
     host = host_on_cable(lines, phone, cable)
     password = lines.phone_password
@@ -191,10 +191,8 @@ def path(phone: str, key: str) -> str:
 
 def host_on_wifi(lines: FirstLines, host: Host, address: str) -> Host:
     """The phone as `up` will reach it, without the cable."""
-    known = lines.phones.get(host.name)
-    if known is not None and known.ssh is not None:
-        return replace(host, host=known.ssh.host, port=known.ssh.port)
-    return replace(host, host=address, port=22)
+    ssh = lines.phones.get(host.name, KnownPhone()).ssh
+    return replace(host, host=ssh.host or address, port=ssh.port)
 
 
 def wifi_problem(host: Host) -> str | None:

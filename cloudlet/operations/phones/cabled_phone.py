@@ -45,7 +45,10 @@ def look(cable: Cable, lines: FirstLines, keys: Mapping[str, str]) -> Found:
     name = next((name for name, key in keys.items() if key == host.host_key), None)
     if name is None:
         return Found(host=host)
-    host = replace(host, name=name)
+    lines = lines.for_phone(name)
+    host = replace(host, name=name, user=lines.ssh.user)
+    if lines.wifi is None:
+        return Found(host=host, known=True, finished=True)
     try:
         with connect(host) as session:
             now = parse_facts(run_script(session, "wifi_now.sh", root=False))
@@ -53,7 +56,7 @@ def look(cable: Cable, lines: FirstLines, keys: Mapping[str, str]) -> Found:
         now = {}
     address = lines.address_of(name)
     if address in now.get("addresses", "").split():
-        on_wifi = lines.wifi is not None and now.get("ssid") == lines.wifi.ssid.strip()
+        on_wifi = now.get("ssid") == lines.wifi.ssid.strip()
         return Found(host=host, known=True, finished=on_wifi)
     if address and adopt.wifi_problem(adopt.host_on_wifi(lines, host, address)) is None:
         raise PhoneError(
@@ -74,7 +77,8 @@ def take(
 
     ``step`` gets the words for each step. ``record`` gets the address, for the lab's file.
     """
-    host = found.host
+    lines = lines.for_phone(found.host.name)
+    host = replace(found.host, user=lines.ssh.user)
     step("installing your SSH key")
     first_contact(host, lines.phone_password)
     if not found.known:

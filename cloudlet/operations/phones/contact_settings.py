@@ -13,7 +13,7 @@ from pydantic.alias_generators import to_camel
 
 from cloudlet.operations.errors import OperationError
 from components.config import addresses, fields
-from components.config.model import PhoneSsh, WrittenSsh, WrittenWifi
+from components.config.model import PhoneSsh, PhoneWifi, WrittenSsh, WrittenWifi
 from components.config.problems import Problem, describe
 from components.project.hints import set_secret
 
@@ -29,7 +29,8 @@ class KnownPhone(_Part):
 
     address: addresses.PhoneAddress | None = None
     host_key: fields.HostKey | None = None
-    ssh: PhoneSsh | None = None
+    ssh: PhoneSsh = Field(default_factory=PhoneSsh)
+    wifi: PhoneWifi | None = None
 
 
 class FirstLines(_Part):
@@ -40,6 +41,7 @@ class FirstLines(_Part):
         "~/.ssh/id_ed25519}"
     )
     password: fields.Secret | None = None
+    phone_passwords: dict[str, fields.Secret] = Field(default_factory=dict[str, fields.Secret])
     wifi: WrittenWifi | None = None
     wifi_password: fields.WifiPassword | None = None
     phones: dict[fields.PhoneName, KnownPhone] = Field(default_factory=dict[str, KnownPhone])
@@ -56,6 +58,17 @@ class FirstLines(_Part):
 
     def address_of(self, phone: str) -> str | None:
         return self.phones.get(phone, KnownPhone()).address
+
+    def for_phone(self, name: str) -> FirstLines:
+        """These settings with the phone's own user, password and wifi in place of the lab's."""
+        phone, wifi = self.phones.get(name, KnownPhone()), self.wifi
+        if wifi and phone.wifi:
+            ssid = phone.wifi.ssid
+            forget = [other for other in wifi.forget if other != ssid]
+            wifi = wifi.model_copy(update={"ssid": ssid, "forget": forget}) if ssid else None
+        ssh = self.ssh.model_copy(update={"user": phone.ssh.user or self.ssh.user})
+        password = self.phone_passwords.get(name, self.password)
+        return self.model_copy(update={"ssh": ssh, "password": password, "wifi": wifi})
 
 
 def read(values: Mapping[str, Mapping[str, Any]]) -> FirstLines:

@@ -1,10 +1,11 @@
 """A Debian machine on a cable, with its own user and password, in a lab of phones."""
 
 import json
+import subprocess
 
 import pytest
 import swarmkit
-from labkit import NAME, Lab, LabNames, wait_for
+from labkit import NAME, ROOT, Lab, LabNames, wait_for
 from phonekit import runs
 
 pytestmark = pytest.mark.slow
@@ -29,7 +30,8 @@ def configure(lab, roles, text):
     phones = lab.value("phones")
     phones[WIRED] |= {"wifi": False, "ssh": {**phones[WIRED]["ssh"], "user": "pi"}}
     lab.configure(phones=phones, stacks=stacks, secrets=None)
-    lab.pulumi("config", "set", "--secret", "--path", f"phonePasswords.{WIRED}", "raspberry").ok()
+    command = lab.command("secret", "set", f"phonePasswords.{WIRED}")
+    subprocess.run(command, input=b"raspberry", cwd=ROOT, env=lab.environment, check=True)
 
 
 def page_of(lab, asked, by):

@@ -8,12 +8,20 @@ from typing import Any
 import pytest
 from pulumi.output import Unknown
 
+from components.members.docker_host import ssh_options
 from components.members.known_managers import KnownManagersProvider, is_outdated, renewed
 from components.remote.swarm_api import set_known_managers
 
 
 def host(name: str, **changes: Any) -> dict[str, Any]:
-    return {"name": name, "host": name, "port": 22.0, "host_key": "k", **changes}
+    return {
+        "name": name,
+        "host": name,
+        "port": 22.0,
+        "host_key": "k",
+        "user": "cloudlet",
+        **changes,
+    }
 
 
 A, B, C, D, E = (host(name) for name in "abcde")
@@ -85,3 +93,36 @@ def test_a_plan_tells_why_so_much_of_it_says_managers(capsys: pytest.CaptureFixt
     )
     assert not provider.diff("managers", {"hosts": [D, E]}, news).changes
     assert capsys.readouterr().out == ""
+
+
+PI = host("p", user="pi")
+
+
+@pytest.mark.parametrize(
+    ("configured", "managers", "record"),
+    [
+        ([PI, A, B], "pab", [A, PI, B]),
+        ([PI, A, B], "p", [PI, A, B]),
+        ([A, B, PI], "abp", [A, B, PI]),
+    ],
+)
+def test_the_first_host_has_the_user_of_most_managers(configured, managers, record):
+    made = KnownManagersProvider().create({"hosts": configured, "managers": list(managers)})
+    assert made.outs["hosts"] == record
+    assert not is_outdated(record, configured, list(managers))
+
+
+@pytest.mark.parametrize(
+    ("recorded", "configured", "managers"),
+    [([PI, A], [A, PI], "a"), ([PI, A, B], [PI, A, B], "pab"), ([A, PI], [A, PI, B], "apb")],
+)
+def test_the_record_is_renewed_when_its_user_reaches_too_few_managers(
+    recorded, configured, managers
+):
+    assert is_outdated(recorded, configured, list(managers))
+
+
+def test_the_docker_provider_dials_only_phones_that_have_its_user():
+    more = {"key_file": "id", "host_key": "ssh-ed25519 KEY"}
+    options = ssh_options("swarm", [each | more for each in (A, PI, B)])
+    assert options[1].endswith(" swarm cloudlet id a,22,KEY b,22,KEY")

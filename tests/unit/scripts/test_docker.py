@@ -37,7 +37,7 @@ def test_docker_waits_for_the_wifi_at_boot_with_openrc(phone: FakePhone) -> None
     phone.with_wifi()
     phone.write("etc/conf.d/docker", 'DOCKER_OPTS="--debug"\nrc_need="mine"\n')
     said = phone.is_right_for_good(*ENGINE)
-    assert "Docker waits for the wifi at boot" in said
+    assert "Docker waits for the network at boot" in said
     settings = phone.read("etc/conf.d/docker")
     assert settings.startswith('DOCKER_OPTS="--debug"\nrc_need="mine"\n')
     assert 'rc_need="${rc_need-} wifi-online"' in settings
@@ -77,6 +77,7 @@ def test_docker_is_installed_where_it_is_missing_and_then_no_more(
 ) -> None:
     phone = FakePhone(tmp_path, "dash")
     phone.without_docker(*manager)
+    phone.program("busybox", "true")
     assert "installing docker" in phone.is_right_for_good(*ENGINE)
     assert [call for call in phone.calls() if call[0] == manager[0]] == calls
 
@@ -174,10 +175,10 @@ def test_a_kernel_that_takes_no_rule_of_dockers_is_reported_before_docker_is_sta
     phone.succeeds(*ENGINE)
 
 
-def test_a_phone_without_a_wifi_of_network_managers_waits_for_none(phone: FakePhone) -> None:
+def test_a_phone_without_a_wifi_waits_for_its_network_too(phone: FakePhone) -> None:
     phone.program("nmcli", 'case $* in *"device status"*) echo wlan0:wifi:unmanaged: ;; esac\n')
     phone.is_right_for_good(*ENGINE)
-    assert not (phone.root / "etc/conf.d/docker").exists()
+    assert "wifi-online" in phone.read("etc/conf.d/docker")
     assert (phone.state / "docker.enabled").exists()
     assert (phone.state / "docker.on").exists()
     assert (phone.state / "groups").read_text().strip() == "docker"
@@ -389,3 +390,11 @@ def test_a_docker_that_makes_no_rules_lacks_none(phone: FakePhone) -> None:
     (phone.state / "flushed").touch()
     phone.succeeds(*ENGINE)
     assert "docker_rules" not in phone.succeeds("survey.sh", "cloudlet")
+
+
+def test_busybox_is_installed_where_it_is_missing_and_a_failure_stops_nothing(tmp_path):
+    phone = FakePhone(tmp_path, "dash")
+    phone.program("apk", "false")
+    assert "without BusyBox" in phone.succeeds(*ENGINE)
+    assert [call[-1] for call in phone.calls() if call[0] == "apk"] == ["busybox"]
+    assert (phone.state / "docker.on").exists()

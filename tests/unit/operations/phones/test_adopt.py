@@ -40,6 +40,7 @@ class Cable:
         self.written: dict[str, str] = {}
         self.state: dict[str, Any] = {}
         self.did: list[str] = []
+        self.users: set[str] = set()
         self.dialled: list[tuple[str, int]] = []
         self.joined: dict[str, Any] = {}
         self.stack = PulumiStack(name="lab", config_file=folder / "Pulumi.lab.yaml")
@@ -58,6 +59,7 @@ class Cable:
 
     @contextmanager
     def connect(self, host: Host, _password: str | None = None) -> Generator[Any]:
+        self.users.add(host.user)
         self.dialled.append((host.host, host.port))
         if self.off_the_cable and host.host != "172.16.42.1":
             raise UnreachableError(f"{host.name} does not answer at {host.host}: no answer.")
@@ -131,6 +133,17 @@ def test_a_fixed_address_is_what_the_file_gives_the_phone(cable: Cable) -> None:
     cable.phones = {"phone-3": {"address": "192.168.8.13"}}
     cable.adopt()
     assert cable.joined["static"] == "192.168.8.13/24 192.168.8.1 192.168.8.1"
+
+
+def test_a_wired_machine_keeps_its_network_and_a_phone_joins_its_own_wifi(cable: Cable) -> None:
+    cable.phones = {"phone-3": {"address": "192.168.8.20", "wifi": False, "ssh": {"user": "pi"}}}
+    cable.adopt()
+    assert cable.did == ["contact"]
+    assert cable.written == {'cloudlet:phones["phone-3"].hostKey': KEY}
+    assert cable.users == {"pi"}
+    cable.phones = {"phone-3": {"wifi": {"ssid": "ut-public"}}}
+    cable.adopt()
+    assert (cable.joined["ssid"], cable.joined["forget"]) == ("ut-public", [])
 
 
 def test_the_wrong_phone_on_the_cable_is_left_as_it_is(cable: Cable) -> None:

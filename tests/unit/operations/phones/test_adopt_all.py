@@ -110,6 +110,13 @@ def test_the_files_free_names_come_first_then_new_numbers() -> None:
     assert list(islice(names, 3)) == ["phone-2", "phone-10", "phone-12"]
 
 
+def test_no_phone_gets_the_name_of_a_wired_machine() -> None:
+    known = FirstLines.model_validate(
+        {"ssh": {"user": "a", "privateKeyFile": "id"}, "phones": {"laptop": {"wifi": False}}}
+    )
+    assert next(free_places.names(known, ())) == "phone-1"
+
+
 def test_a_new_address_is_neither_the_routers_nor_the_floating_one_nor_the_broadcast() -> None:
     wifi = {"ssid": "a", "static": {"gateway": "192.168.8.254"}}
     known = lines({"a": "192.168.8.250"}, wifi=wifi, floatingAddress="192.168.8.252")
