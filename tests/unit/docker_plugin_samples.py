@@ -5,10 +5,9 @@ from __future__ import annotations
 from typing import Any
 
 from cloudlet.toolchain.stand_ins.docker.check import Naming, check
+from cloudlet.toolchain.stand_ins.docker.engine_form import service_spec, service_state
 from cloudlet.toolchain.stand_ins.docker.plan import plan, settle
 from cloudlet.toolchain.stand_ins.docker.schema_service import SERVICE
-from cloudlet.toolchain.stand_ins.docker.service_spec import service_spec
-from cloudlet.toolchain.stand_ins.docker.service_state import service_state
 from cloudlet.toolchain.stand_ins.docker.state import stored
 from cloudlet.toolchain.stand_ins.plugin.properties import public
 

@@ -9,7 +9,7 @@ from docker_plugin_samples import checked_service, stored_service
 
 from cloudlet.toolchain.stand_ins.docker.check import Naming, check
 from cloudlet.toolchain.stand_ins.docker.diff import Change, diff
-from cloudlet.toolchain.stand_ins.docker.objects import network_state
+from cloudlet.toolchain.stand_ins.docker.engine_form import network_state
 from cloudlet.toolchain.stand_ins.docker.paths import keep, parse, show
 from cloudlet.toolchain.stand_ins.docker.schema_objects import NETWORK, SECRET
 from cloudlet.toolchain.stand_ins.docker.schema_service import SERVICE

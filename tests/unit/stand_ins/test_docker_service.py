@@ -8,10 +8,9 @@ import pytest
 from docker_plugin_samples import checked_service, described_service, stored_service
 
 from cloudlet.toolchain.stand_ins.docker import images
+from cloudlet.toolchain.stand_ins.docker.engine_form import service_spec, service_state
 from cloudlet.toolchain.stand_ins.docker.plan import plan, settle
 from cloudlet.toolchain.stand_ins.docker.schema_service import SERVICE
-from cloudlet.toolchain.stand_ins.docker.service_spec import service_spec
-from cloudlet.toolchain.stand_ins.docker.service_state import service_state
 from cloudlet.toolchain.stand_ins.docker.state import imported_inputs, refreshed_inputs, stored
 from cloudlet.toolchain.stand_ins.plugin.properties import UNKNOWN, Secret
 

@@ -40,6 +40,15 @@ class Client:
     def get(self, path: str, query: Mapping[str, Any] | None = None, **options: Any) -> Any:
         return self.request("GET", path, query=query, **options)
 
+    def inspect(self, path: str) -> Any:
+        """The object at `path`, or None if there is none."""
+        try:
+            return self.get(path)
+        except ApiError as error:
+            if error.status == 404:
+                return None
+            raise
+
     def post(
         self, path: str, body: Any, query: Mapping[str, Any] | None = None, **options: Any
     ) -> Any:

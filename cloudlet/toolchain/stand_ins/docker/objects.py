@@ -6,13 +6,12 @@ import base64
 import time
 from typing import Any, Final, Protocol
 
-from cloudlet.toolchain.stand_ins.plugin.properties import UNKNOWN
-
 from .client import Client
+from .conversions import LABELS
+from .engine_form import network_request, network_state
 from .errors import ApiError, PluginError
 from .schema import Resource
 from .schema_objects import CONFIG, NETWORK, SECRET
-from .state import found
 
 Values = dict[str, Any]
 
@@ -61,7 +60,7 @@ class Networks(_Fixed):
     def read(self, client: Client, resource_id: str, _values: Values) -> Values | None:
         deadline = time.monotonic() + _ALLOCATION_LIMIT
         while True:
-            network = _inspect(client, f"/networks/{resource_id}")
+            network = client.inspect(f"/networks/{resource_id}")
             # Swarm gives a new network its driver and addresses a moment after it exists.
             if network is None or network.get("Driver") or time.monotonic() > deadline:
                 return None if network is None else network_state(network)
@@ -81,68 +80,8 @@ class Networks(_Fixed):
                     raise
             time.sleep(_RELEASE_PAUSE)
         # Swarm forgets the network at once, but the name is free only when this node lets go too.
-        while _inspect(client, f"/networks/{resource_id}") and time.monotonic() < deadline:
+        while client.inspect(f"/networks/{resource_id}") and time.monotonic() < deadline:
             time.sleep(_RELEASE_PAUSE)
-
-
-def network_request(values: Values) -> Values:
-    """The Engine's request for a network. Pure."""
-    known = {k: v for k, v in values.items() if v not in (None, UNKNOWN)}
-    request: Values = {
-        "Name": known["name"],
-        "Labels": _labels(known.get("labels")),
-        "Driver": known.get("driver", ""),
-        "Options": known.get("options") or {},
-        "Internal": known.get("internal", False),
-        "Attachable": known.get("attachable", False),
-        "Ingress": known.get("ingress", False),
-        "IPAM": {
-            "Driver": known.get("ipamDriver", ""),
-            "Options": known.get("ipamOptions") or None,
-            "Config": [_ipam(config) for config in known.get("ipamConfigs") or []],
-        },
-    }
-    return request | ({"EnableIPv6": True} if known.get("ipv6") else {})
-
-
-def _ipam(config: Values) -> Values:
-    names = (("subnet", "Subnet"), ("ipRange", "IPRange"), ("gateway", "Gateway"))
-    result = {name: config[key] for key, name in names if config.get(key)}
-    return result | ({"AuxAddress": config["auxAddress"]} if config.get("auxAddress") else {})
-
-
-def network_state(network: Values) -> Values:
-    """The state of an inspected network. Pure."""
-    ipam: Values = network.get("IPAM") or {}
-    block = NETWORK.attrs["ipamConfigs"].block or {}
-    configs = [
-        {
-            key: config[name]
-            for key, name in (
-                ("subnet", "Subnet"),
-                ("ipRange", "IPRange"),
-                ("gateway", "Gateway"),
-                ("auxAddress", "AuxAddress"),
-            )
-            if config.get(name)
-        }
-        for config in ipam.get("Config") or []
-    ]
-    return {
-        "id": network["Id"],
-        "attachable": network.get("Attachable", False),
-        "driver": network.get("Driver", ""),
-        "ingress": network.get("Ingress", False),
-        "internal": network.get("Internal", False),
-        "ipamConfigs": [found(block, config) for config in configs],
-        "ipamDriver": ipam.get("Driver", ""),
-        "ipamOptions": ipam.get("Options") or {},
-        "ipv6": network.get("EnableIPv6", False),
-        "labels": _label_list(network.get("Labels")),
-        "name": network["Name"],
-        "options": network.get("Options") or {},
-        "scope": network.get("Scope", ""),
-    }
 
 
 class Secrets(_Fixed):
@@ -151,13 +90,13 @@ class Secrets(_Fixed):
     resource = SECRET
 
     def create(self, client: Client, values: Values) -> Values:
-        labels = _labels(values.get("labels"))
+        labels = LABELS.send(values.get("labels"))
         body = {"Name": values["name"], "Data": values["data"], "Labels": labels}
         secret_id = client.post("/secrets/create", body)["ID"]
         return _required(self.read(client, secret_id, values), "secret", values)
 
     def read(self, client: Client, resource_id: str, values: Values) -> Values | None:
-        secret = _inspect(client, f"/secrets/{resource_id}")
+        secret = client.inspect(f"/secrets/{resource_id}")
         if secret is None:
             return None
         # The Engine never shows a secret's data; its labels upstream does not read either.
@@ -177,13 +116,13 @@ class Configs(_Fixed):
         data = values.get("data")
         if values.get("dataRaw") is not None:
             data = base64.b64encode(values["dataRaw"].encode()).decode()
-        labels = _labels(values.get("labels"))
+        labels = LABELS.send(values.get("labels"))
         body = {"Name": values["name"], "Data": data, "Labels": labels}
         config_id = client.post("/configs/create", body)["ID"]
         return _required(self.read(client, config_id, values), "config", values)
 
     def read(self, client: Client, resource_id: str, values: Values) -> Values | None:
-        config = _inspect(client, f"/configs/{resource_id}")
+        config = client.inspect(f"/configs/{resource_id}")
         if config is None:
             return None
         spec = config["Spec"]
@@ -192,20 +131,11 @@ class Configs(_Fixed):
         if values.get("dataRaw"):
             raw = base64.b64decode(data).decode(errors="replace")
             result = {"data": values.get("data"), "dataRaw": raw}
-        labels = _label_list(spec.get("Labels"))
+        labels = LABELS.read(spec.get("Labels") or {})
         return {"id": config["ID"], "name": spec["Name"], "labels": labels, **result}
 
     def delete(self, client: Client, resource_id: str, _values: Values) -> None:
         client.delete(f"/configs/{resource_id}")
-
-
-def _inspect(client: Client, path: str) -> Values | None:
-    try:
-        return client.get(path)
-    except ApiError as error:
-        if error.status == 404:
-            return None
-        raise
 
 
 def _required(values: Values | None, title: str, planned: Values) -> Values:
@@ -214,17 +144,9 @@ def _required(values: Values | None, title: str, planned: Values) -> Values:
     return values
 
 
-def _labels(labels: list[Values] | None) -> dict[str, str]:
-    return {label["label"]: label["value"] for label in labels or []}
-
-
-def _label_list(labels: dict[str, str] | None) -> list[Values]:
-    return [{"label": key, "value": value} for key, value in sorted((labels or {}).items())]
-
-
 def network_by_name(client: Client, name: str) -> Values:
     """What the program's function getNetwork returns. Raises PluginError if there is none."""
-    network = _inspect(client, f"/networks/{name}")
+    network = client.inspect(f"/networks/{name}")
     if network is None:
         raise PluginError(f"getNetwork: there is no network {name}")
     state = network_state(network)

@@ -5,11 +5,18 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from typing import Any, Literal
+from typing import Any, Literal, NamedTuple
 
 Kind = Literal["string", "int", "bool", "map", "list", "set"]
 Validator = Callable[[Any], str | None]
 Block = Mapping[str, "Attr"]
+
+
+class Conversion(NamedTuple):
+    """Turns a property's value into the Engine's, and back. None is not sent."""
+
+    send: Callable[[Any], Any]
+    read: Callable[[Any], Any]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -21,6 +28,11 @@ class Attr:
     `plain_hash`: a set of strings that hashes the bare string (no terminator).
     `ratio`: a string that equals another one if both are the same number.
     `output`: the Engine alone sets it; it is no input.
+    `api`: the Engine's name where it is not just Pulumi's with a capital; None if it has none.
+    `always`: the official plugin sends it even when it is empty; so both make one spec.
+    `reads_zero`: the Engine leaves it out when it is zero, and upstream then reads a zero.
+    `keeps_order`: a set that is sent in the order of the plan.
+    `write_only`: it is sent, and not read back.
     """
 
     kind: Kind
@@ -36,6 +48,12 @@ class Attr:
     ratio: bool = False
     output: bool = False
     validate: Validator | None = None
+    api: str | None = ""
+    always: bool = False
+    reads_zero: bool = False
+    keeps_order: bool = False
+    write_only: bool = False
+    convert: Conversion | None = None
 
     @property
     def scalar(self) -> bool:
@@ -72,6 +90,11 @@ class Resource:
 def tf_name(key: str, attr: Attr) -> str:
     """The upstream name of a property."""
     return attr.tf or snake(key)
+
+
+def api_path(key: str, attr: Attr) -> list[str]:
+    """The keys that lead to a property in the Engine's object."""
+    return (attr.api or key[0].upper() + key[1:]).split(".")
 
 
 def snake(key: str) -> str:

@@ -2,28 +2,32 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Any, Final
 
-from .schema import Attr, Block, Resource
+from .conversions import LABELS
+from .schema import Attr, Block, Kind, Resource
 from .validators import standard_base64
 
 
-def labels_block(force_new: bool) -> Block:
-    """A label and its value; `force_new` where a change of either needs a new resource."""
-    return {
-        "label": Attr(kind="string", required=True, force_new=force_new),
-        "value": Attr(kind="string", required=True, force_new=force_new),
-    }
+def labels(*, fixed: bool, **options: Any) -> Attr:
+    """A set of labels; `fixed` where a change of a label or its value needs a new resource."""
+    text = Attr(kind="string", required=True, force_new=fixed)
+    block = {"label": text, "value": text}
+    return Attr(kind="set", block=block, convert=LABELS, keeps_order=True, **options)
 
 
-_FIXED_LABELS: Final = Attr(kind="set", force_new=True, block=labels_block(True))
-_NAME: Final = Attr(kind="string", required=True, force_new=True)
+def _fixed(kind: Kind, **options: Any) -> Attr:
+    return Attr(kind=kind, force_new=True, **options)
+
+
+_FIXED_LABELS: Final = labels(fixed=True, force_new=True, always=True)
+_NAME: Final = _fixed("string", required=True)
 
 _IPAM_CONFIG: Final[Block] = {
-    "auxAddress": Attr(kind="map", force_new=True),
-    "gateway": Attr(kind="string", force_new=True),
-    "ipRange": Attr(kind="string", force_new=True),
-    "subnet": Attr(kind="string", force_new=True),
+    "auxAddress": _fixed("map"),
+    "gateway": _fixed("string"),
+    "ipRange": _fixed("string", api="IPRange"),
+    "subnet": _fixed("string"),
 }
 
 NETWORK: Final = Resource(
@@ -31,19 +35,25 @@ NETWORK: Final = Resource(
     title="network",
     schema_version=1,
     attrs={
-        "attachable": Attr(kind="bool", force_new=True),
-        "driver": Attr(kind="string", computed=True, force_new=True),
-        "ingress": Attr(kind="bool", force_new=True),
-        "internal": Attr(kind="bool", computed=True, force_new=True),
-        "ipamConfigs": Attr(
-            kind="set", computed=True, force_new=True, block=_IPAM_CONFIG, tf="ipam_config"
+        "attachable": _fixed("bool", always=True),
+        "driver": _fixed("string", computed=True, always=True),
+        "ingress": _fixed("bool", always=True),
+        "internal": _fixed("bool", computed=True, always=True),
+        "ipamConfigs": _fixed(
+            "set",
+            computed=True,
+            block=_IPAM_CONFIG,
+            tf="ipam_config",
+            api="IPAM.Config",
+            always=True,
+            keeps_order=True,
         ),
-        "ipamDriver": Attr(kind="string", force_new=True, default="default"),
-        "ipamOptions": Attr(kind="map", force_new=True),
-        "ipv6": Attr(kind="bool", force_new=True),
+        "ipamDriver": _fixed("string", default="default", api="IPAM.Driver", always=True),
+        "ipamOptions": _fixed("map", api="IPAM.Options"),
+        "ipv6": _fixed("bool", api="EnableIPv6"),
         "labels": _FIXED_LABELS,
         "name": _NAME,
-        "options": Attr(kind="map", computed=True, force_new=True),
+        "options": _fixed("map", computed=True, always=True),
         "scope": Attr(kind="string", computed=True, output=True),
     },
 )
@@ -53,9 +63,7 @@ SECRET: Final = Resource(
     title="secret",
     schema_version=1,
     attrs={
-        "data": Attr(
-            kind="string", required=True, force_new=True, sensitive=True, validate=standard_base64
-        ),
+        "data": _fixed("string", required=True, sensitive=True, validate=standard_base64),
         "labels": _FIXED_LABELS,
         "name": _NAME,
     },
@@ -66,8 +74,8 @@ CONFIG: Final = Resource(
     title="config",
     exactly_one_of=("data", "dataRaw"),
     attrs={
-        "data": Attr(kind="string", force_new=True, validate=standard_base64),
-        "dataRaw": Attr(kind="string", force_new=True),
+        "data": _fixed("string", validate=standard_base64),
+        "dataRaw": _fixed("string"),
         "labels": _FIXED_LABELS,
         "name": _NAME,
     },

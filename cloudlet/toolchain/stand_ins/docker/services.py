@@ -9,11 +9,10 @@ from typing import Any, Final
 
 from . import durations
 from .client import Client, filters
-from .errors import ApiError, PluginError
+from .engine_form import service_spec, service_state
+from .errors import PluginError
 from .images import pin, registry_auth
 from .schema_service import SERVICE
-from .service_spec import service_spec
-from .service_state import endpoint_known, service_state
 
 Values = dict[str, Any]
 
@@ -77,8 +76,8 @@ class Services:
     def _find(self, client: Client, service_id: str, name: str) -> Values | None:
         deadline = time.monotonic() + _SETTLE_LIMIT
         while True:
-            service = _inspect(client, service_id) or _named(client, name)
-            if service is None or endpoint_known(service):
+            service = client.inspect(f"/services/{service_id}") or _named(client, name)
+            if service is None or _endpoint_known(service):
                 return service
             if time.monotonic() > deadline:
                 raise PluginError(
@@ -88,13 +87,10 @@ class Services:
             time.sleep(0.2)
 
 
-def _inspect(client: Client, service_id: str) -> Values | None:
-    try:
-        return client.get(f"/services/{service_id}")
-    except ApiError as error:
-        if error.status == 404:
-            return None
-        raise
+def _endpoint_known(service: Values) -> bool:
+    """Whether Swarm has decided how the service is reached, which takes it a moment."""
+    endpoint = (service.get("Endpoint") or {}).get("Spec") or {}
+    return bool(endpoint.get("Mode") or (service["Spec"].get("EndpointSpec") or {}).get("Mode"))
 
 
 def _named(client: Client, name: str) -> Values | None:

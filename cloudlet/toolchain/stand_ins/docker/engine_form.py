@@ -1,0 +1,104 @@
+"""Converts between a resource's properties and the Engine's objects, by the schema. Pure.
+
+Field by field, the result is what the official plugin sends and reads.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from cloudlet.toolchain.stand_ins.plugin.properties import UNKNOWN
+
+from .hashing import in_hash_order
+from .schema import Attr, Block, api_path
+from .schema_objects import NETWORK
+from .schema_service import SERVICE
+from .state import found
+
+Values = dict[str, Any]
+
+
+def service_spec(state: Values) -> Values:
+    """The Engine's spec of a service. `state` is what a plan gave."""
+    return _request(SERVICE.attrs, state)
+
+
+def service_state(service: Values) -> Values:
+    """All properties and the id, as upstream reads them from an inspected service."""
+    spec = service["Spec"]
+    endpoint: Values = spec.get("EndpointSpec") or {}
+    if mode := ((service.get("Endpoint") or {}).get("Spec") or {}).get("Mode"):
+        # Only here are the ports that Swarm chose.
+        endpoint = {**service["Endpoint"], "Mode": mode}
+    spec = {"Mode": {}, **spec, "EndpointSpec": {"Mode": "", **endpoint}}
+    return {"id": service["ID"], **found(SERVICE.attrs, _read(SERVICE.attrs, spec))}
+
+
+def network_request(state: Values) -> Values:
+    """The Engine's request for a network."""
+    request = _request(NETWORK.attrs, state)
+    request["IPAM"].setdefault("Options", None)
+    return request
+
+
+def network_state(network: Values) -> Values:
+    """The state of an inspected network."""
+    return {"id": network["Id"], **found(NETWORK.attrs, _read(NETWORK.attrs, network))}
+
+
+def _request(block: Block, values: Values) -> Values:
+    """The Engine's object for these properties; unknown values count as absent."""
+    result: Values = {}
+    for key, attr in block.items():
+        if attr.api is None or attr.output:
+            continue
+        *parents, name = api_path(key, attr)
+        place = result
+        for parent in parents:
+            place = place.setdefault(parent, {})
+        value = None if values.get(key) == UNKNOWN else values.get(key)
+        if place.get(name) or (value is None and not attr.always):
+            continue
+        sent = _sent(attr, value)
+        # Go's `omitempty`, which leaves an empty object in.
+        if sent or (sent is not None and (attr.always or attr.one)):
+            place[name] = sent
+    return result
+
+
+def _sent(attr: Attr, value: Any) -> Any:
+    if value and attr.kind == "set" and not attr.keeps_order:
+        value = in_hash_order(attr, value)
+    if attr.convert is not None:
+        return attr.convert.send(value)
+    if value is None:
+        return {} if attr.one else attr.zero()
+    if attr.block is None:
+        return value
+    return _request(attr.block, value) if attr.one else [_request(attr.block, v) for v in value]
+
+
+def _read(block: Block, source: Values) -> Values:
+    """The properties that are set in an object of the Engine."""
+    result: Values = {}
+    for key, attr in block.items():
+        if attr.api is None or attr.write_only:
+            continue
+        value: Any = source
+        for name in api_path(key, attr):
+            value = value.get(name) if value else None
+        if value is None and attr.reads_zero:
+            value = 0
+        if value is not None:
+            result[key] = _property(attr, value)
+    return result
+
+
+def _property(attr: Attr, value: Any) -> Any:
+    if attr.convert is not None:
+        value = attr.convert.read(value)
+    elif attr.block is not None:
+        return _read(attr.block, value) if attr.one else [_read(attr.block, v) for v in value]
+    elif not value:
+        return attr.zero()
+    return sorted(value) if attr.kind == "set" and attr.block is None else value
