@@ -83,7 +83,10 @@ def at_work(folder: Path) -> Iterator[None]:
             lab.config.write_text(yaml.safe_dump(written, sort_keys=False))
         # A release does not decode this URL.
         lab.environment["PULUMI_BACKEND_URL"] = f"file://{lab.folder}/state"
-        return run(lab, *arguments)
+        # Its docker provider would use that context instead of the phones.
+        with patch.dict(lab.environment):
+            lab.environment.pop("DOCKER_CONTEXT", None)
+            return run(lab, *arguments)
 
     with patch.object(labkit, "ROOT", folder), patch.object(Lab, "_run", run_as_released):
         yield
