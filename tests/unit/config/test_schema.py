@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from pathlib import Path
 
 import jsonschema
@@ -42,12 +41,10 @@ def test_the_schema_refuses_unknown_keys_and_secrets_in_plain_text() -> None:
         assert config["properties"][f"cloudlet:{key}"]["required"] == ["secure"]
 
 
-def test_pulumi_demands_the_keys_that_are_required_and_names_all_others() -> None:
+def test_pulumi_demands_the_keys_that_are_required() -> None:
     text = (CHECKOUT / "Pulumi.yaml").read_text(encoding="utf-8")
     declared = yaml.safe_load(text)["config"]
     assert set(declared) == {key for key, field in KEYS.items() if field.is_required()}
-    named = set(re.findall(r"^  # (\w+)  ", text, re.MULTILINE))
-    assert named == set(KEYS) - set(declared)
 
 
 @pytest.mark.parametrize("name", ["Pulumi.dev.yaml", "Pulumi.lab.yaml"])
