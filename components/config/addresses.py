@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import re
 from ipaddress import IPv4Address, IPv4Network
 from typing import Annotated
 
 from pydantic import AfterValidator, Field, JsonValue, WithJsonSchema
 
-from .fields import quoted, text_like
+from .fields import matching, quoted, text_like
 
 _HOST = r"^[A-Za-z0-9]([A-Za-z0-9.:_-]{0,251}[A-Za-z0-9])?$"
 # Addresses for one machine itself, for multicast, or reserved.
@@ -74,18 +73,13 @@ def _data_path_port(value: int) -> int:
     return value
 
 
-def _host(value: str) -> str:
-    if not re.fullmatch(_HOST, value):
-        raise ValueError(f"{quoted(value)} is neither a host name nor an address")
-    return value
-
-
+_host = matching(_HOST, "{} is neither a host name nor an address")
 _IPV4 = WithJsonSchema({"type": "string", "format": "ipv4"})
 
 Address = Annotated[str, AfterValidator(_address), _IPV4]
 PhoneAddress = Annotated[str, AfterValidator(_phone_address), _IPV4]
 Network = Annotated[str, AfterValidator(_network), text_like(r"^[0-9]+(\.[0-9]+){3}/[0-9]+$")]
-Host = Annotated[str, AfterValidator(_host), text_like(_HOST)]
+Host = Annotated[str, _host, text_like(_HOST)]
 PortNumber = Annotated[int, Field(ge=1, le=65535)]
 # The registry uses this port and the next two.
 RegistryPort = Annotated[int, Field(ge=1024, le=65533)]

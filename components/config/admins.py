@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import base64
-import re
 from typing import Annotated
 
 from pydantic import AfterValidator
 
-from .fields import quoted, text_like
+from .fields import matching, quoted, text_like
 
 _NAME = r"^[A-Za-z0-9][A-Za-z0-9._@-]{0,62}$"
 # How many parts a key of each type has, the type itself included.
@@ -22,15 +21,11 @@ _PARTS = {
     "sk-ecdsa-sha2-nistp256@openssh.com": 4,
 }
 _ADVICE = "write the one line of the admin's file ~/.ssh/id_ed25519.pub"
-
-
-def _name(name: str) -> str:
-    if not re.fullmatch(_NAME, name):
-        raise ValueError(
-            "cannot be an admin's name; use at most 63 letters, digits and . _ @ -, and start with "
-            "a letter or digit"
-        )
-    return name
+_name = matching(
+    _NAME,
+    "cannot be an admin's name; use at most 63 letters, digits and . _ @ -, and start with "
+    "a letter or digit",
+)
 
 
 def _public_key(value: str) -> str:
@@ -64,5 +59,5 @@ def _parts(encoded: str) -> list[bytes]:
     return parts
 
 
-AdminName = Annotated[str, AfterValidator(_name), text_like(_NAME)]
+AdminName = Annotated[str, _name, text_like(_NAME)]
 PublicKey = Annotated[str, AfterValidator(_public_key), text_like(r"^(ssh|ecdsa|sk)-\S+ AAAA")]

@@ -10,6 +10,7 @@ from __future__ import annotations
 import base64
 import binascii
 import re
+from functools import partial
 from pathlib import Path
 from typing import Annotated, cast
 from urllib.parse import urlsplit
@@ -72,31 +73,41 @@ def from_root(root: Path, written: str) -> Path:
         return root / written
 
 
-def _phone_name(name: str) -> str:
-    if not re.fullmatch(_PHONE_NAME, name):
-        raise ValueError(
-            "cannot be a phone's name; use at most 63 lower-case letters, digits and hyphens, "
-            "with no hyphen at the start or end"
-        )
-    return name
+def matching(pattern: str, mistake: str) -> AfterValidator:
+    """A check that the whole text matches; ``{}`` in ``mistake`` stands for the quoted text."""
+
+    def check(value: str) -> str:
+        if not re.fullmatch(pattern, value):
+            raise ValueError(mistake.format(quoted(value)))
+        return value
+
+    return AfterValidator(check)
 
 
-def _stack_name(name: str) -> str:
-    if not re.fullmatch(_STACK_NAME, name):
-        raise ValueError(
-            "cannot be a stack's name; use at most 61 letters, digits, hyphens and underscores, "
-            "and start with a letter or digit"
-        )
-    return name
-
-
-def _variable(name: str) -> str:
-    if not re.fullmatch(_VARIABLE, name):
-        raise ValueError(
-            "cannot be a variable's name; use letters, digits and underscores, and do not "
-            "start with a digit"
-        )
-    return name
+_phone_name = matching(
+    _PHONE_NAME,
+    "cannot be a phone's name; use at most 63 lower-case letters, digits and hyphens, "
+    "with no hyphen at the start or end",
+)
+_stack_name = matching(
+    _STACK_NAME,
+    "cannot be a stack's name; use at most 61 letters, digits, hyphens and underscores, "
+    "and start with a letter or digit",
+)
+_variable = matching(
+    _VARIABLE,
+    "cannot be a variable's name; use letters, digits and underscores, and do not "
+    "start with a digit",
+)
+_label_value = matching(
+    _LABEL_VALUE,
+    "a placement constraint cannot match {}; use at most 63 letters, digits, "
+    "spaces and . _ : / -, and start with a letter or digit",
+)
+_user = matching(_USER, "{} is not a user name; use lower-case letters, digits, - and _")
+_login_name = matching(_LOGIN_NAME, "{} is not a user name; write the name that you log in with")
+_log_size = matching(_SIZE, "{} is not a size; write one like 5m (k, m or g, 6 digits at most)")
+_cache_size = matching(_CACHE_SIZE, "{} is not a size; write one like 500m or 4g (m or g)")
 
 
 def _label(name: str) -> str:
@@ -111,23 +122,6 @@ def _label(name: str) -> str:
             "underscores, and start with a letter or underscore"
         )
     return name
-
-
-def _label_value(value: str) -> str:
-    if not re.fullmatch(_LABEL_VALUE, value):
-        raise ValueError(
-            f"a placement constraint cannot match {quoted(value)}; use at most 63 letters, digits, "
-            "spaces and . _ : / -, and start with a letter or digit"
-        )
-    return value
-
-
-def _user(value: str) -> str:
-    if not re.fullmatch(_USER, value):
-        raise ValueError(
-            f"{quoted(value)} is not a user name; use lower-case letters, digits, - and _"
-        )
-    return value
 
 
 def _key_file(value: str) -> str:
@@ -222,7 +216,7 @@ def _mirror(value: str) -> str:
     return f"{url.scheme}://{url.netloc}"
 
 
-def _duration(value: str, *, least: str, most: str) -> str:
+def _duration(least: str, most: str, value: str) -> str:
     if re.fullmatch(r"[0-9]{1,9}", value):
         raise ValueError(f"{value} has no unit; add s for seconds, m for minutes or h for hours")
     if not re.fullmatch(_DURATION, value):
@@ -256,28 +250,6 @@ def _copy_place(value: str) -> str:
     return value.rstrip("/")
 
 
-def _heartbeat(value: str) -> str:
-    return _duration(value, least="1s", most="1h")
-
-
-def _expiry(value: str) -> str:
-    return _duration(value, least="1h", most="876000h")
-
-
-def _log_size(value: str) -> str:
-    if not re.fullmatch(_SIZE, value):
-        raise ValueError(
-            f"{quoted(value)} is not a size; write one like 5m (k, m or g, 6 digits at most)"
-        )
-    return _short_size(value)
-
-
-def _cache_size(value: str) -> str:
-    if not re.fullmatch(_CACHE_SIZE, value):
-        raise ValueError(f"{quoted(value)} is not a size; write one like 500m or 4g (m or g)")
-    return _short_size(value)
-
-
 def _short_size(value: str) -> str:
     """Writes ``10 MB`` as ``10m``, because the phones' files have only this spelling."""
     number = re.match("[0-9]+", value)
@@ -295,12 +267,6 @@ def _registry(name: str) -> str:
     if host != name:
         raise ValueError(f"images use a different name for this registry; write {host}")
     return name
-
-
-def _login_name(value: str) -> str:
-    if not re.fullmatch(_LOGIN_NAME, value):
-        raise ValueError(f"{quoted(value)} is not a user name; write the name that you log in with")
-    return value
 
 
 def _ssid(value: str) -> str:
@@ -374,15 +340,15 @@ _ENCRYPTED: dict[str, object] = {
 }
 _SECRET = WithJsonSchema(_ENCRYPTED)
 
-PhoneName = Annotated[str, AfterValidator(_phone_name), text_like(_PHONE_NAME)]
-StackName = Annotated[str, AfterValidator(_stack_name), text_like(_STACK_NAME)]
-Variable = Annotated[str, AfterValidator(_variable), text_like(_VARIABLE)]
+PhoneName = Annotated[str, _phone_name, text_like(_PHONE_NAME)]
+StackName = Annotated[str, _stack_name, text_like(_STACK_NAME)]
+Variable = Annotated[str, _variable, text_like(_VARIABLE)]
 VariableValue = Annotated[str, WithJsonSchema({"anyOf": [{"type": "string"}, _ENCRYPTED]})]
 Label = Annotated[
     str, AfterValidator(_label), text_like(_LABEL.replace("^", r"^(?!cloudlet\.)", 1))
 ]
-LabelValue = Annotated[str, AfterValidator(_label_value), text_like(_LABEL_VALUE)]
-User = Annotated[str, AfterValidator(_user), text_like(_USER)]
+LabelValue = Annotated[str, _label_value, text_like(_LABEL_VALUE)]
+User = Annotated[str, _user, text_like(_USER)]
 KeyFile = Annotated[str, AfterValidator(_key_file)]
 ComposePaths = Annotated[
     str | list[str],
@@ -403,12 +369,12 @@ HostKey = Annotated[str, AfterValidator(_host_key), text_like("^ssh-ed25519 AAAA
 Mirror = Annotated[str, AfterValidator(_mirror), text_like(_URL)]
 CopyPeriod = Annotated[str, AfterValidator(_copy_period), text_like(_DURATION)]
 CopyPlace = Annotated[str, AfterValidator(_copy_place)]
-Heartbeat = Annotated[str, AfterValidator(_heartbeat), text_like(_DURATION)]
-Expiry = Annotated[str, AfterValidator(_expiry), text_like(_DURATION)]
-LogSize = Annotated[str, AfterValidator(_log_size), text_like(_SIZE)]
-CacheSize = Annotated[str, AfterValidator(_cache_size), text_like(_CACHE_SIZE)]
+Heartbeat = Annotated[str, AfterValidator(partial(_duration, "1s", "1h")), text_like(_DURATION)]
+Expiry = Annotated[str, AfterValidator(partial(_duration, "1h", "876000h")), text_like(_DURATION)]
+LogSize = Annotated[str, _log_size, AfterValidator(_short_size), text_like(_SIZE)]
+CacheSize = Annotated[str, _cache_size, AfterValidator(_short_size), text_like(_CACHE_SIZE)]
 RegistryName = Annotated[str, AfterValidator(_registry), text_like(_REGISTRY)]
-LoginName = Annotated[str, AfterValidator(_login_name), text_like(_LOGIN_NAME)]
+LoginName = Annotated[str, _login_name, text_like(_LOGIN_NAME)]
 Ssid = Annotated[str, AfterValidator(_ssid)]
 Secret = Annotated[SecretStr, AfterValidator(_not_empty), _SECRET]
 WifiPassword = Annotated[SecretStr, AfterValidator(_wifi_password), _SECRET]
