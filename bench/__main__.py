@@ -7,7 +7,7 @@ import os
 import subprocess
 import sys
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -35,56 +35,42 @@ def parser() -> argparse.ArgumentParser:
     made.add_argument("--lab", default="bench", help="the simulated lab to use (default: bench)")
     made.add_argument("--folder", type=Path, default=FOLDER, help="where results are kept")
     commands = made.add_subparsers(required=True, metavar="COMMAND")
-    one = commands.add_parser("run", help="measure each step of a lab's life, from bare phones on")
-    one.set_defaults(do=_run)
+
+    def add(do: Callable[[argparse.Namespace], None], what: str) -> argparse.ArgumentParser:
+        command = commands.add_parser(do.__name__.removeprefix("_"), help=what)
+        command.set_defaults(do=do)
+        return command
+
+    one = add(_run, "measure each step of a lab's life, from bare phones on")
     _size_options(one, [4, 8, 16])
     _speed_options(one)
     one.add_argument("--registry", action="store_true", help="with cloudlet:registry on phone-1")
-    one = commands.add_parser(
-        "compare", help="measure cloudlet and Ansible in turns, and print the ratio of their times"
-    )
-    one.set_defaults(do=_compare)
+    one = add(_compare, "measure cloudlet and Ansible in turns, and print the ratio of their times")
     _size_options(one, [4])
     _speed_options(one)
-    one = commands.add_parser(
-        "daily", help="measure one changed variable beside `docker stack deploy`, `ps` and `status`"
+    one = add(
+        _daily, "measure one changed variable beside `docker stack deploy`, `ps` and `status`"
     )
-    one.set_defaults(do=_daily)
     one.add_argument("--runs", type=int, default=5)
-    one = commands.add_parser("preview", help="measure a preview that can reach no phone")
-    one.set_defaults(do=_preview)
+    one = add(_preview, "measure a preview that can reach no phone")
     _size_options(one, [4, 16, 100])
-    one = commands.add_parser(
-        "ansible", help="measure Ansible, from bare phones to the same cluster"
-    )
-    one.set_defaults(do=_ansible)
+    one = add(_ansible, "measure Ansible, from bare phones to the same cluster")
     _size_options(one, [4])
     _speed_options(one)
-    one = commands.add_parser("stack", help="measure one stack of many services on four phones")
-    one.set_defaults(do=_stack)
+    one = add(_stack, "measure one stack of many services on four phones")
     one.add_argument("--services", type=int, default=50)
     one.add_argument("--runs", type=int, default=3)
-    one = commands.add_parser(
-        "plain", help="measure the shop under load as plain containers, without a swarm"
-    )
-    one.set_defaults(do=_plain)
+    one = add(_plain, "measure the shop under load as plain containers, without a swarm")
     one.add_argument("--users", type=int, default=300)
     one.add_argument("--climb", type=float, default=60.0)
     one.add_argument("--time", type=float, default=180.0)
     one.add_argument("--tags", default="menu orders")
-    one = commands.add_parser("services", help="measure each stand-in service of the shop")
-    one.set_defaults(do=_services)
-    one = commands.add_parser(
-        "idle", help="measure the memory and the writes to flash of each phone of a running lab"
-    )
-    one.set_defaults(do=_idle)
+    add(_services, "measure each stand-in service of the shop")
+    one = add(_idle, "measure the memory and the writes to flash of each phone of a running lab")
     one.add_argument("--stack", default="dev", help="which lab (default: dev)")
     one.add_argument("--config-file", type=Path, help="the lab's file, if not the usual one")
     one.add_argument("--minutes", type=float, default=10.0)
-    one = commands.add_parser(
-        "report", help="print the table, and write the picture of docs/performance.md"
-    )
-    one.set_defaults(do=_report)
+    add(_report, "print the table, and write the picture of docs/performance.md")
     return made
 
 
@@ -113,14 +99,8 @@ def _run(arguments: argparse.Namespace) -> None:
             finally:
                 cluster.gone()
             for step, measured in done.items():
-                _keep(
-                    arguments,
-                    "cloudlet",
-                    f"{step}{kind}{_speeds(cluster)}",
-                    phones,
-                    measured,
-                    load,
-                )
+                name = f"{step}{kind}{_speeds(cluster)}"
+                _keep(arguments, "cloudlet", name, phones, measured, load)
             steps = timeline.spans(done[UP.name].lines)
             title = f"up, {phones} bare phones: {done[UP.name].seconds:.1f} s"
             slow = "-slow" if cluster.speeds else ""
