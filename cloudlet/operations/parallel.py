@@ -6,6 +6,7 @@ import queue
 import threading
 import time
 from collections.abc import Callable, Hashable, Mapping, Sequence
+from concurrent.futures import Future
 from functools import partial
 from typing import TypeVar, cast
 
@@ -62,22 +63,16 @@ def in_background(job: Callable[[], T]) -> Callable[[], T]:
 
     Unlike the threads of a pool, this one does not keep the process alive after Ctrl-C.
     """
-    done: queue.SimpleQueue[tuple[T] | BaseException] = queue.SimpleQueue()
+    future: Future[T] = Future()
 
     def run() -> None:
         try:
-            done.put((job(),))
+            future.set_result(job())
         except BaseException as error:  # noqa: BLE001  raised again in the thread that asks
-            done.put(error)
-
-    def result() -> T:
-        answer = done.get()
-        if isinstance(answer, BaseException):
-            raise answer
-        return answer[0]
+            future.set_exception(error)
 
     threading.Thread(target=run, daemon=True).start()
-    return result
+    return future.result
 
 
 def first_answer(
