@@ -18,7 +18,7 @@ STATE: dict[str, Any] = {**INPUTS, "stdout": "o", "stderr": ""}
 
 def _diff(new: dict[str, Any], old: dict[str, Any] | None = None, ignore: tuple[str, ...] = ()):
     found = changes(old or INPUTS, new, STATE, ignore)
-    return {change.path: (change.kind.value, change.replaces) for change in found}
+    return {change.path: (change.kind, change.replaces) for change in found}
 
 
 def test_a_connection_gets_the_official_defaults_and_is_secret() -> None:

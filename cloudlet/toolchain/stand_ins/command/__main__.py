@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from importlib import metadata
 from typing import Final
 
-from pulumi.runtime.proto import provider_pb2_grpc
+from pulumi.runtime.proto.provider_pb2_grpc import add_ResourceProviderServicer_to_server
 
 from cloudlet.toolchain.stand_ins.command.servicer import CommandProvider
 from cloudlet.toolchain.stand_ins.plugin import lifetime, serving
@@ -25,10 +25,7 @@ def main(arguments: Sequence[str]) -> None:
     logging.getLogger("paramiko").setLevel(logging.CRITICAL)
     log = EngineLog(serving.engine_address(arguments))
     provider = CommandProvider(version=metadata.version("pulumi-command"), log=log)
-    server = serving.start(
-        lambda server: provider_pb2_grpc.add_ResourceProviderServicer_to_server(provider, server),
-        workers=_WORKERS,
-    )
+    server = serving.start(add_ResourceProviderServicer_to_server, provider, workers=_WORKERS)
     server.wait_for_termination()
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import socket
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from functools import partial
 from typing import Any, Final, TypeVar
@@ -119,7 +119,8 @@ def _through(outer: paramiko.Transport, connection: SshConnection) -> Any:
 
 def _log_in(connection: SshConnection, channel: Any) -> paramiko.Transport:
     try:
-        login_key = _login_key(connection)
+        text, password = connection.private_key, connection.private_key_password
+        login_key = None if text is None else keys.private_key(text, password)
         expected = keys.host_key(connection.host_key) if connection.host_key else None
     except keys.UnusableKeyError as error:
         raise FinalDialError(str(error)) from None
@@ -131,12 +132,6 @@ def _log_in(connection: SshConnection, channel: Any) -> paramiko.Transport:
         transport.close()
         raise
     return transport
-
-
-def _login_key(connection: SshConnection) -> paramiko.PKey | None:
-    if connection.private_key is None:
-        return None
-    return keys.private_key(connection.private_key, connection.private_key_password)
 
 
 def _connect(connection: SshConnection) -> socket.socket:
@@ -210,26 +205,17 @@ def _authenticate(
 
 def _methods(
     transport: paramiko.Transport, connection: SshConnection, key: paramiko.PKey | None
-) -> list[tuple[str, Callable[[], object]]]:
+) -> Iterator[tuple[str, Callable[[], object]]]:
     user, password = connection.user, connection.password
-    methods: list[tuple[str, Callable[[], object]]] = []
     if key is not None:
-        methods.append(("publickey", lambda: transport.auth_publickey(user, key)))
+        yield "publickey", partial(transport.auth_publickey, user, key)
     if password is not None:
-        methods.append(
-            ("password", lambda: transport.auth_password(user, password, fallback=False))
-        )
-        methods.append(
-            (
-                "keyboard-interactive",
-                lambda: transport.auth_interactive(
-                    user, lambda _title, _text, prompts: [password for _ in prompts]
-                ),
-            )
-        )
+
+        def answer(_title: str, _text: str, prompts: list[Any]) -> list[str]:
+            return [password for _ in prompts]
+
+        yield "password", partial(transport.auth_password, user, password, fallback=False)
+        yield "keyboard-interactive", partial(transport.auth_interactive, user, answer)
     if key is None:
-        methods.extend(
-            ("publickey", partial(transport.auth_publickey, user, agent_key))
-            for agent_key in keys.agent_keys(connection.agent_socket)
-        )
-    return methods
+        for agent_key in keys.agent_keys(connection.agent_socket):
+            yield "publickey", partial(transport.auth_publickey, user, agent_key)

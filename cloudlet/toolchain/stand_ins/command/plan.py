@@ -5,8 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from enum import Enum
-from typing import Any, Final
+from typing import Any, Final, Literal
 
 from cloudlet.toolchain.stand_ins.plugin.properties import UNKNOWN, has_unknown
 
@@ -16,20 +15,12 @@ _REPLACING: Final = frozenset({"triggers"})
 OUTPUTS: Final = ("stdout", "stderr")
 
 
-class ChangeKind(Enum):
-    """What happens to one property."""
-
-    ADD = "ADD"
-    DELETE = "DELETE"
-    UPDATE = "UPDATE"
-
-
 @dataclass(frozen=True, kw_only=True)
 class InputChange:
     """One property that differs; `path` as the engine writes it."""
 
     path: str
-    kind: ChangeKind
+    kind: Literal["ADD", "DELETE", "UPDATE"]
 
     @property
     def replaces(self) -> bool:
@@ -69,30 +60,24 @@ def preview_update(state: Mapping[str, Any], inputs: Mapping[str, Any]) -> dict[
 
 
 def _differences(old: Any, new: Any, path: str) -> Iterator[InputChange]:
-    if isinstance(old, dict) and isinstance(new, dict):
-        for name in sorted(old.keys() | new.keys()):
-            inner = _member(path, name)
-            if name not in new:
-                yield InputChange(path=inner, kind=ChangeKind.DELETE)
-            elif name not in old:
-                yield InputChange(path=inner, kind=ChangeKind.ADD)
+    if isinstance(old, dict | list) and type(old) is type(new):
+        olds, news = (
+            each if isinstance(each, dict) else dict(enumerate(each)) for each in (old, new)
+        )
+        for key in sorted(olds.keys() | news.keys()):
+            inner = _member(path, key)
+            if key in olds and key in news:
+                yield from _differences(olds[key], news[key], inner)
             else:
-                yield from _differences(old[name], new[name], inner)
-    elif isinstance(old, list) and isinstance(new, list):
-        for index in range(max(len(old), len(new))):
-            inner = f"{path}[{index}]"
-            if index >= len(new):
-                yield InputChange(path=inner, kind=ChangeKind.DELETE)
-            elif index >= len(old):
-                yield InputChange(path=inner, kind=ChangeKind.ADD)
-            else:
-                yield from _differences(old[index], new[index], inner)
+                yield InputChange(path=inner, kind="ADD" if key in news else "DELETE")
     elif has_unknown(new) or old != new:
-        yield InputChange(path=path, kind=ChangeKind.UPDATE)
+        yield InputChange(path=path, kind="UPDATE")
 
 
-def _member(path: str, name: str) -> str:
-    if re.search(r"[^A-Za-z0-9_]", name):
-        escaped = name.replace('"', '\\"')
+def _member(path: str, key: str | int) -> str:
+    if isinstance(key, int):
+        return f"{path}[{key}]"
+    if re.search(r"[^A-Za-z0-9_]", key):
+        escaped = key.replace('"', '\\"')
         return f'{path}["{escaped}"]'
-    return f"{path}.{name}" if path else name
+    return f"{path}.{key}" if path else key

@@ -70,7 +70,7 @@ class CommandProvider(provider_pb2_grpc.ResourceProviderServicer):
             list(request.ignoreChanges),
         )
         return answers.difference(
-            {change.path: (change.kind.value, change.replaces) for change in changes},
+            {change.path: (change.kind, change.replaces) for change in changes},
             changes=bool(changes),
             changed=sorted({change.property for change in changes}),
             replaces=sorted({change.property for change in changes if change.replaces}),
@@ -124,11 +124,9 @@ class CommandProvider(provider_pb2_grpc.ResourceProviderServicer):
         redact = Redaction(given, text)
         deadline = time.monotonic() + request.timeout if request.timeout else None
         try:
-            printed = self._run_there(request.urn, given, text, before or {}, deadline, redact)
+            return vars(self._run_there(request.urn, given, text, before or {}, deadline, redact))
         except (DialError, running.CommandError) as error:
             message = redact(str(error))
-        else:
-            return {"stdout": printed.stdout, "stderr": printed.stderr}
         return answers.abort(context, message)
 
     def _run_there(

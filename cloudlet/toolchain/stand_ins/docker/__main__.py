@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from importlib import metadata
 from typing import Final
 
-from pulumi.runtime.proto import provider_pb2_grpc
+from pulumi.runtime.proto.provider_pb2_grpc import add_ResourceProviderServicer_to_server
 
 from cloudlet.toolchain.stand_ins.docker.server import Server
 from cloudlet.toolchain.stand_ins.plugin import lifetime, serving
@@ -21,10 +21,7 @@ def main(arguments: Sequence[str]) -> None:
     log = EngineLog(serving.engine_address(arguments))
     provider = Server(version=metadata.version("pulumi-docker"), log=log)
     lifetime.end_with_engine(provider.close)
-    server = serving.start(
-        lambda server: provider_pb2_grpc.add_ResourceProviderServicer_to_server(provider, server),
-        workers=_WORKERS,
-    )
+    server = serving.start(add_ResourceProviderServicer_to_server, provider, workers=_WORKERS)
     server.wait_for_termination()
 
 

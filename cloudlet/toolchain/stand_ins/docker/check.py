@@ -59,17 +59,13 @@ def check(
 
 def mark_secrets(attrs: Block, values: dict[str, Any]) -> dict[str, Any]:
     """The same values, those that the schema calls sensitive marked as secret."""
-    marked: dict[str, Any] = {}
-    for key, value in values.items():
-        attr = attrs.get(key)
-        if attr is None or value is None:
-            marked[key] = value
-        elif attr.sensitive:
+    marked = dict(values)
+    for key, attr in attrs.items():
+        value = values.get(key)
+        if value is not None and attr.sensitive:
             marked[key] = Secret(value)
         elif attr.block is not None and isinstance(value, dict):
             marked[key] = mark_secrets(attr.block, cast("dict[str, Any]", value))
-        else:
-            marked[key] = value
     return marked
 
 

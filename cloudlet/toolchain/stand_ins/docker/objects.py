@@ -84,16 +84,25 @@ class Networks(_Fixed):
             time.sleep(_RELEASE_PAUSE)
 
 
-class Secrets(_Fixed):
+class _Contents(_Fixed, Manager):
+    """What secrets and configs have in common."""
+
+    def create(self, client: Client, values: Values) -> Values:
+        title, data = self.resource.title, values.get("data")
+        if values.get("dataRaw") is not None:
+            data = base64.b64encode(values["dataRaw"].encode()).decode()
+        body = {"Name": values["name"], "Data": data, "Labels": LABELS.send(values.get("labels"))}
+        docker_id = client.post(f"/{title}s/create", body)["ID"]
+        return _required(self.read(client, docker_id, values), title, values)
+
+    def delete(self, client: Client, resource_id: str, _values: Values) -> None:
+        client.delete(f"/{self.resource.title}s/{resource_id}")
+
+
+class Secrets(_Contents):
     """Secrets, whose `data` is base64 as the Engine takes it and is never read back."""
 
     resource = SECRET
-
-    def create(self, client: Client, values: Values) -> Values:
-        labels = LABELS.send(values.get("labels"))
-        body = {"Name": values["name"], "Data": values["data"], "Labels": labels}
-        secret_id = client.post("/secrets/create", body)["ID"]
-        return _required(self.read(client, secret_id, values), "secret", values)
 
     def read(self, client: Client, resource_id: str, values: Values) -> Values | None:
         secret = client.inspect(f"/secrets/{resource_id}")
@@ -103,23 +112,11 @@ class Secrets(_Fixed):
         kept = {"data": values.get("data"), "labels": values.get("labels")}
         return {"id": secret["ID"], "name": secret["Spec"]["Name"], **kept}
 
-    def delete(self, client: Client, resource_id: str, _values: Values) -> None:
-        client.delete(f"/secrets/{resource_id}")
 
-
-class Configs(_Fixed):
+class Configs(_Contents):
     """Configs: `data` as base64, or `dataRaw` as plain text."""
 
     resource = CONFIG
-
-    def create(self, client: Client, values: Values) -> Values:
-        data = values.get("data")
-        if values.get("dataRaw") is not None:
-            data = base64.b64encode(values["dataRaw"].encode()).decode()
-        labels = LABELS.send(values.get("labels"))
-        body = {"Name": values["name"], "Data": data, "Labels": labels}
-        config_id = client.post("/configs/create", body)["ID"]
-        return _required(self.read(client, config_id, values), "config", values)
 
     def read(self, client: Client, resource_id: str, values: Values) -> Values | None:
         config = client.inspect(f"/configs/{resource_id}")
@@ -133,9 +130,6 @@ class Configs(_Fixed):
             result = {"data": values.get("data"), "dataRaw": raw}
         labels = LABELS.read(spec.get("Labels") or {})
         return {"id": config["ID"], "name": spec["Name"], "labels": labels, **result}
-
-    def delete(self, client: Client, resource_id: str, _values: Values) -> None:
-        client.delete(f"/configs/{resource_id}")
 
 
 def _required(values: Values | None, title: str, planned: Values) -> Values:

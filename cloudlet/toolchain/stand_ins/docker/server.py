@@ -23,7 +23,7 @@ from cloudlet.toolchain.stand_ins.plugin.properties import (
 )
 
 from . import responses
-from .check import Naming, check
+from .check import Naming, check, mark_secrets
 from .client import Client
 from .diff import diff
 from .errors import PluginError
@@ -31,7 +31,7 @@ from .objects import Configs, Manager, Networks, Secrets, network_by_name
 from .plan import Values, plan, settle
 from .provider import check_config, configure
 from .services import Services
-from .state import imported_inputs, marked_like, refreshed_inputs, stored
+from .state import imported_inputs, refreshed_inputs, stored
 
 NAME: Final = "pulumi-resource-docker"
 _GET_NETWORK: Final = "docker:index/getNetwork:getNetwork"
@@ -175,12 +175,10 @@ class Server(ResourceProviderServicer):
         manager = self.manager(request.urn)
         planned = plan(manager.resource, None, _given(request.properties))
         if request.preview:
-            properties = encode(stored(manager.resource, planned))
-            return provider_pb2.CreateResponse(properties=properties)
+            return provider_pb2.CreateResponse(properties=encode(stored(manager.resource, planned)))
         read = manager.create(self._connected, _known(planned))
-        settled = settle(manager.resource, read, planned, applied=True)
-        properties = encode(stored(manager.resource, settled))
-        return provider_pb2.CreateResponse(id=read["id"], properties=properties)
+        settled = stored(manager.resource, settle(manager.resource, read, planned, applied=True))
+        return provider_pb2.CreateResponse(id=read["id"], properties=encode(settled))
 
     @_answers
     def Read(self, request: Any, context: grpc.ServicerContext) -> Any:
@@ -200,7 +198,7 @@ class Server(ResourceProviderServicer):
         return provider_pb2.ReadResponse(
             id=read["id"],
             properties=encode(outputs),
-            inputs=encode(marked_like(resource, given)),
+            inputs=encode(mark_secrets(resource.attrs, given)),
         )
 
     @_answers
@@ -208,13 +206,10 @@ class Server(ResourceProviderServicer):
         manager = self.manager(request.urn)
         olds, news = _plain(request.olds), _given(request.news)
         planned = plan(manager.resource, olds, news, list(request.ignoreChanges))
-        if request.preview:
-            properties = encode(stored(manager.resource, planned))
-            return provider_pb2.UpdateResponse(properties=properties)
-        read = manager.update(self._connected, request.id, _known(planned))
-        settled = settle(manager.resource, read, planned, applied=True)
-        properties = encode(stored(manager.resource, settled))
-        return provider_pb2.UpdateResponse(properties=properties)
+        if not request.preview:
+            read = manager.update(self._connected, request.id, _known(planned))
+            planned = settle(manager.resource, read, planned, applied=True)
+        return provider_pb2.UpdateResponse(properties=encode(stored(manager.resource, planned)))
 
     @_answers
     def Delete(self, request: Any, context: grpc.ServicerContext) -> Any:

@@ -182,8 +182,3 @@ def _imported(attr: Attr, value: Any) -> Any:
         return imported_inputs(attr.block, value)
     block = attr.block
     return [imported_inputs(block, item) for item in value]
-
-
-def marked_like(resource: Resource, inputs: Values) -> Values:
-    """Inputs read back, those that the schema calls sensitive marked as secret."""
-    return mark_secrets(resource.attrs, inputs)

@@ -17,10 +17,7 @@ def main(arguments: Sequence[str]) -> None:
     lifetime.end_with_engine()
     address = serving.engine_address(arguments)
     host = LanguageHost(engine=address, log=EngineLog(address))
-    server = serving.start(
-        lambda server: language_pb2_grpc.add_LanguageRuntimeServicer_to_server(host, server),
-        workers=4,
-    )
+    server = serving.start(language_pb2_grpc.add_LanguageRuntimeServicer_to_server, host, workers=4)
     try:
         host.run_programs()
     finally:

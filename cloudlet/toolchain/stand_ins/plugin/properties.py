@@ -56,29 +56,19 @@ def public(value: Any) -> Any:
 
 def has_unknown(value: Any) -> bool:
     """Whether anything in the value is unknown."""
-    return _holds(value, Unknown)
+    return any(isinstance(part, Unknown) for part in _parts(value))
 
 
 def has_secret(value: Any) -> bool:
     """Whether the value, or anything in it, is secret."""
-    return _holds(value, Secret)
+    return any(isinstance(part, Secret) for part in _parts(value))
 
 
-def secret_texts(value: Any, *, inside: bool = False) -> Iterator[str]:
+def secret_texts(value: Any) -> Iterator[str]:
     """Every string that is secret, or part of something secret."""
-    match value:
-        case Secret():
-            yield from secret_texts(value.value, inside=True)
-        case dict():
-            for item in value.values():
-                yield from secret_texts(item, inside=inside)
-        case list():
-            for item in value:
-                yield from secret_texts(item, inside=inside)
-        case str() if inside:
-            yield value
-        case _:
-            return
+    for secret in _parts(value, into_secrets=False):
+        if isinstance(secret, Secret):
+            yield from (part for part in _parts(secret) if isinstance(part, str))
 
 
 def decode(struct: struct_pb2.Struct, *, nulls: bool = False) -> dict[str, Any]:
@@ -93,21 +83,19 @@ def decode(struct: struct_pb2.Struct, *, nulls: bool = False) -> dict[str, Any]:
 
 def encode(values: Mapping[str, Any]) -> struct_pb2.Struct:
     """Properties for the wire."""
-    return struct_pb2.Struct(fields={key: _encode(value) for key, value in values.items()})
+    struct = struct_pb2.Struct()
+    struct.update(_marked(dict(values)))
+    return struct
 
 
-def _holds(value: Any, marker: type[Unknown | Secret]) -> bool:
-    match value:
-        case Unknown() | Secret() if isinstance(value, marker):
-            return True
-        case Secret():
-            return _holds(value.value, marker)
-        case dict():
-            return any(_holds(item, marker) for item in value.values())
-        case list():
-            return any(_holds(item, marker) for item in value)
-        case _:
-            return False
+def _parts(value: Any, *, into_secrets: bool = True) -> Iterator[Any]:
+    """The value, and everything in it at any depth."""
+    yield value
+    if isinstance(value, Secret) and into_secrets:
+        yield from _parts(value.value)
+    elif isinstance(value, dict | list):
+        for item in value.values() if isinstance(value, dict) else value:
+            yield from _parts(item, into_secrets=into_secrets)
 
 
 def _decode(value: struct_pb2.Value, nulls: bool) -> Any:
@@ -141,24 +129,18 @@ def _decode_struct(struct: struct_pb2.Struct, nulls: bool) -> Any:
     return {key: _decode(item, nulls) for key, item in struct.fields.items()}
 
 
-def _encode(value: Any) -> struct_pb2.Value:
+def _marked(value: Any) -> Any:
+    """The value as plain JSON, with the wire's markers."""
     match value:
         case Unknown():
-            return struct_pb2.Value(string_value=_UNKNOWN_STRING)
+            return _UNKNOWN_STRING
         case Secret():
-            return _encode({_SIGNATURE: _SECRET, "value": value.value})
-        case None:
-            return struct_pb2.Value(null_value=struct_pb2.NULL_VALUE)
-        case bool():
-            return struct_pb2.Value(bool_value=value)
-        case int() | float():
-            return struct_pb2.Value(number_value=value)
-        case str():
-            return struct_pb2.Value(string_value=value)
+            return {_SIGNATURE: _SECRET, "value": _marked(value.value)}
         case dict():
-            return struct_pb2.Value(struct_value=encode(value))
+            return {key: _marked(item) for key, item in value.items()}
         case list():
-            items = [_encode(item) for item in value]
-            return struct_pb2.Value(list_value=struct_pb2.ListValue(values=items))
+            return [_marked(item) for item in value]
+        case None | bool() | int() | float() | str():
+            return value
         case _:
             raise TypeError(f"not a property value: {type(value).__name__}")

@@ -27,7 +27,9 @@ def engine_address(arguments: Sequence[str]) -> str | None:
     return known.address
 
 
-def start(add: Callable[[grpc.Server], None], *, workers: int) -> grpc.Server:
+def start(
+    add: Callable[[Any, grpc.Server], None], servicer: object, *, workers: int
+) -> grpc.Server:
     """Serve on a free loopback port and print it, which is how the engine learns of it."""
     options: list[tuple[str, Any]] = [
         ("grpc.max_receive_message_length", _LARGEST_MESSAGE),
@@ -35,7 +37,7 @@ def start(add: Callable[[grpc.Server], None], *, workers: int) -> grpc.Server:
         ("grpc.server_max_unrequested_time_in_server", _LONGEST_WAIT_SECONDS),
     ]
     server = grpc.server(futures.ThreadPoolExecutor(max_workers=workers), options=options)
-    add(server)
+    add(servicer, server)
     port = server.add_insecure_port("127.0.0.1:0")
     server.start()
     print(port, flush=True)
