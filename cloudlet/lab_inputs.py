@@ -16,6 +16,7 @@ from pydantic import SecretStr
 from components import compose, config
 from components.compose import StackSpec
 from components.compose.units import parse_duration
+from components.config.model import Availability, Role
 from components.config.paths import portable
 from components.images import image_lock, lab_images, registry_login
 from components.images.build_context import Context
@@ -54,9 +55,9 @@ class LabArgs:
 
     phones: Mapping[str, PhoneArgs]
     password: pulumi.Output[str]
-    roles: Mapping[str, str]
+    roles: Mapping[str, Role]
     labels: Mapping[str, Mapping[str, str]]
-    availability: Mapping[str, str]
+    availability: Mapping[str, Availability]
     swarm: SwarmSettings
     stacks: Mapping[str, StackSpec]
     contexts: Mapping[str, Mapping[str, Context]]

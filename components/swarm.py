@@ -32,11 +32,11 @@ class Member:
 
     phone: Phone
     """The phone joins when it is ready."""
-    role: str
+    role: Role
     """Managers decide by majority, so an odd number is best. They run tasks, too."""
     labels: Mapping[str, str] = field(default_factory=dict[str, str])
     """The node's labels, for constraints. cloudlet adds ``cloudlet.phone`` and ``.arch``."""
-    availability: str = "active"
+    availability: Availability = "active"
     """``pause`` starts no new task on the phone; ``drain`` also moves its tasks away."""
 
     def __post_init__(self) -> None:
