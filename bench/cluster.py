@@ -20,7 +20,7 @@ from bench.network import UNLIMITED, Speeds
 from cloudlet.simulator.engine import Engine
 from cloudlet.simulator.names import Lab
 from cloudlet.toolchain.environment import pulumi_environment
-from cloudlet.toolchain.layout import here
+from cloudlet.toolchain.layout import current_layout
 
 ROOT = Path(__file__).resolve().parent.parent
 STACK_FILE = "bench/stack.yml"
@@ -134,7 +134,7 @@ class Cluster:
             "PULUMI_BACKEND_URL": (self.folder / "state").as_uri(),
             "PULUMI_CONFIG_PASSPHRASE_FILE": str(ROOT / "lab" / "passphrase"),
         }
-        return pulumi_environment(here(), os.environ | own)
+        return pulumi_environment(current_layout(), os.environ | own)
 
     def state_kb(self) -> float:
         return next(self.folder.glob("state/.pulumi/stacks/*/dev.json")).stat().st_size / 1000

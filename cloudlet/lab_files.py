@@ -8,7 +8,7 @@ from pathlib import Path
 
 from cloudlet.toolchain import lab_yaml
 from cloudlet.toolchain.errors import ToolchainError
-from cloudlet.toolchain.layout import here
+from cloudlet.toolchain.layout import current_layout
 from cloudlet.toolchain.project import missing_file, state_files
 from components.project.folder import lab_folder
 from components.project.hints import hint
@@ -52,4 +52,4 @@ def check(stack: str) -> None:
 
 
 def _with_state() -> set[str]:
-    return {file.name.partition(".json")[0] for file in state_files(here().state)}
+    return {file.name.partition(".json")[0] for file in state_files(current_layout().state)}

@@ -222,7 +222,7 @@ def _backup(lab: config.Lab, specs: Mapping[str, StackSpec]) -> dict[str, Copies
     }
 
 
-def _wifi(wifi: config.LabWifi | None, address: str) -> Wifi | None:
+def _wifi(wifi: config.WifiConfig | None, address: str) -> Wifi | None:
     if wifi is None:
         return None
     static = wifi.static and Static(
@@ -240,7 +240,7 @@ def _lock(lab: config.Lab, stacks: Mapping[str, StackSpec], root: Path) -> tuple
         return {}, []
     name = portable(lab.lock, root)
     lock = image_lock.read(text_of(lab.lock, root), source=name) if lab.lock.exists() else {}
-    images = lab_images.pulled(stacks)
+    images = lab_images.pulled_images(stacks)
     if missing := sorted(image_lock.missing(lock, images)):
         return lock, [
             f"lock: {name} does not have {', '.join(missing)}; run `{hint('lock')}` to add them"

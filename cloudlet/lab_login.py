@@ -29,7 +29,7 @@ class SshCredentials:
     admission: Admission
 
 
-def read(ssh: config.Ssh) -> SshCredentials:
+def read(ssh: config.SshConfig) -> SshCredentials:
     """Raises pulumi.RunError if the key cannot be used, or if `up` would remove it from the
     phones."""
     file, preview = ssh.private_key_file, pulumi.runtime.is_dry_run()
@@ -52,7 +52,7 @@ def read(ssh: config.Ssh) -> SshCredentials:
     return SshCredentials(private_key=text, key_in_agent=in_agent, admission=admission)
 
 
-def _check_listed(ssh: config.Ssh, own: str, *, preview: bool) -> None:
+def _check_listed(ssh: config.SshConfig, own: str, *, preview: bool) -> None:
     if not ssh.admins or own in ssh.admins.values():
         return
     problem = (

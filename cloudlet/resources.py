@@ -14,7 +14,7 @@ from components import config
 from components.images.registry import Registry, RegistryArgs
 from components.images.registry_login import header_for, header_for_cache, host_of
 from components.images.sent_images import SentImages
-from components.images.wanted import wanted
+from components.images.wanted import plan_transfers
 from components.members.docker_host import provider
 from components.names import proxy
 from components.names.floating_address import FloatingAddress, FloatingAddressArgs
@@ -22,7 +22,7 @@ from components.phone import Phone
 from components.phones.copy_places import are_external
 from components.phones.roll_call import RollCall
 from components.placement.constraints import Node
-from components.placement.groups import Group, groups
+from components.placement.groups import VolumeGroup, volume_groups
 from components.services import stack_order
 from components.stack import Stack, StackArgs, in_order
 from components.stacks.stack_links import StackLinks
@@ -58,7 +58,7 @@ def make() -> tuple[dict[str, Phone], Swarm, dict[str, Stack], docker.Provider]:
     }
     images = _images(lab, plan, phones)
     copies = _copies(lab, phones)
-    linked = groups(lab.stacks.values(), lab.secret_values)
+    linked = volume_groups(lab.stacks.values(), lab.secret_values)
     volumes = _volumes(lab, phones, linked, copies) if linked else None
     swarm = Swarm(
         "swarm",
@@ -97,7 +97,7 @@ def make() -> tuple[dict[str, Phone], Swarm, dict[str, Stack], docker.Provider]:
     return phones, swarm, stacks, docker_provider
 
 
-def _read() -> tuple[lab_inputs.LabArgs, stack_order.Plan]:
+def _read() -> tuple[lab_inputs.LabArgs, stack_order.StackOrder]:
     project = pulumi.get_project()
     values = {**given.get_config_env(), **given.CONFIG.get()}
     namespace = config.namespace(values, project)
@@ -112,12 +112,12 @@ def _read() -> tuple[lab_inputs.LabArgs, stack_order.Plan]:
     )
     try:
         return lab, stack_order.arrange(lab.stacks)
-    except stack_order.CircleError as error:
+    except stack_order.CycleError as error:
         raise pulumi.RunError(str(error)) from None
 
 
 def _images(
-    lab: lab_inputs.LabArgs, plan: stack_order.Plan, phones: Mapping[str, Phone]
+    lab: lab_inputs.LabArgs, plan: stack_order.StackOrder, phones: Mapping[str, Phone]
 ) -> SentImages | None:
     """Sends images to the phones while these join the swarm."""
     nodes = [
@@ -132,7 +132,7 @@ def _images(
     services = [each for name in plan.order for each in in_order(lab.stacks[name].services)]
     images = [
         each
-        for each in wanted(services, nodes, lab.lock)
+        for each in plan_transfers(services, nodes, lab.lock)
         if not any(secret in each.image for secret in lab.secret_values if secret)
     ]
     if not images:
@@ -174,7 +174,7 @@ def _copies(lab: lab_inputs.LabArgs, phones: Mapping[str, Phone]) -> list[Copies
 def _volumes(
     lab: lab_inputs.LabArgs,
     phones: Mapping[str, Phone],
-    linked: Sequence[Group],
+    linked: Sequence[VolumeGroup],
     copies: Sequence[Copies],
 ) -> Volumes:
     return Volumes(
@@ -198,7 +198,7 @@ def _volumes(
 
 
 def _volume_labels(
-    lab: lab_inputs.LabArgs, swarm: Swarm, linked: Sequence[Group], volumes: Volumes
+    lab: lab_inputs.LabArgs, swarm: Swarm, linked: Sequence[VolumeGroup], volumes: Volumes
 ) -> VolumeLabels:
     # The record also has the volumes of removed stacks.
     used = {volume for group in linked for volume in group.volumes}
@@ -256,7 +256,7 @@ def _registry(lab: lab_inputs.LabArgs, phones: Mapping[str, Phone]) -> Registry 
 
 def _stacks(
     lab: lab_inputs.LabArgs,
-    plan: stack_order.Plan,
+    plan: stack_order.StackOrder,
     swarm: Swarm,
     docker_provider: docker.Provider,
     registry: Registry | None,

@@ -5,15 +5,15 @@ import os
 import click
 
 from cloudlet.toolchain import ensure, golang
-from cloudlet.toolchain.layout import here
+from cloudlet.toolchain.layout import current_layout
 from cloudlet.toolchain.progress import print_stderr
 from components.project.hints import DEFAULT_STACK
 
 from .commands import drill, env, load, load_ui, pulumi
-from .root import Commands
+from .root import LazyGroup
 
 
-@click.group("python -m operations", cls=Commands)
+@click.group("python -m operations", cls=LazyGroup)
 @click.option("--stack", default=DEFAULT_STACK, help="Which lab. Default: dev.")
 @click.option("--config-file", help="The lab's file, if not the usual one.")
 @click.pass_context
@@ -42,7 +42,7 @@ toolchain = click.Group(
 def install() -> int:
     """Install Pulumi and its plugins. Exit code 3 asks bootstrap.sh for ssh."""
     try:
-        ensure.ensure(here())
+        ensure.ensure(current_layout())
     except ensure.NoSshError as error:
         print_stderr(str(error))
         return 3
@@ -52,4 +52,4 @@ def install() -> int:
 @toolchain.command()
 def go() -> None:
     """Print a Go compiler that is new enough; install it if needed."""
-    print(golang.compiler(here(), os.environ))
+    print(golang.compiler(current_layout(), os.environ))

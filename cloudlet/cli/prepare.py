@@ -15,19 +15,19 @@ from cloudlet import lab_files, project
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.toolchain import plugins
 from cloudlet.toolchain.errors import ToolchainError
-from cloudlet.toolchain.layout import here
+from cloudlet.toolchain.layout import current_layout
 from components.project.folder import PROJECT_FILE, SOURCE, is_checkout, lab_folder, project_folder
 from components.project.hints import hint
 
 if TYPE_CHECKING:
     from cloudlet.operations.labs import Lab
-    from cloudlet.operations.reach import Reach
+    from cloudlet.operations.reach import LabHosts
 
 
 def folder(*, create: bool = False) -> None:
     """Fails if there is no project here. With `create`, an empty folder gets one."""
     if project_folder() is not None or is_checkout(SOURCE):
-        plugins.renew_launchers(here())
+        plugins.renew_launchers(current_layout())
     elif create and project.is_empty(Path.cwd()):
         print(f"wrote {', '.join(project.write_project(Path.cwd()))}", flush=True)
     else:
@@ -43,7 +43,7 @@ def pulumi() -> None:
         from cloudlet.toolchain.ensure import ensure
 
         project.update_own_files(lab_folder())
-        ensure(here())
+        ensure(current_layout())
 
 
 def stack(
@@ -74,19 +74,19 @@ def lab(name: str) -> Lab:
     return open_lab(stack(name))
 
 
-def reach(name: str) -> Reach:
+def reach(name: str) -> LabHosts:
     """As :func:`lab`, but quicker, and with only what a daily command needs."""
-    from cloudlet.operations.reach import open_reach
+    from cloudlet.operations.reach import open_hosts
     from cloudlet.operations.recorded import not_up
 
-    opened = open_reach(stack(name))
+    opened = open_hosts(stack(name))
     # The command goes on, because an admin without a state may look at a running lab.
     if not opened.recorded.outputs:
         print(f"warning: {not_up(name)}", file=sys.stderr)
     return opened
 
 
-def load_less() -> None:
+def skip_slow_imports() -> None:
     """Shortens the imports of a quick command; call it before the command loads SSH."""
     # Nearly all objects are modules, which never become garbage.
     gc.set_threshold(100_000)

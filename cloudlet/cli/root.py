@@ -70,7 +70,7 @@ def command(section: Section, **settings: Any) -> Callable[[Callable[..., int | 
     return decorate
 
 
-class Commands(click.Group):
+class LazyGroup(click.Group):
     """Loads a module of :mod:`.commands` only when somebody needs its command."""
 
     def list_commands(self, ctx: click.Context) -> list[str]:
@@ -92,7 +92,7 @@ class Commands(click.Group):
                 formatter.write_dl([(f"{it.name:12}", it.get_short_help_str(80)) for it in own])
 
 
-@click.group(cls=Commands, invoke_without_command=True)
+@click.group(cls=LazyGroup, invoke_without_command=True)
 @click.version_option(
     f"from the checkout in {SOURCE}" if is_checkout(SOURCE) else None,
     package_name="cloudlet",

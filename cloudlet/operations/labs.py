@@ -15,7 +15,7 @@ from . import plain_file, recorded
 from .errors import OperationError
 from .plain_file import NAMESPACE
 from .pulumi_cli import ROOT, PulumiStack
-from .recorded import Recorded, check_simulator_runs
+from .recorded import RecordedState, check_simulator_runs
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -58,7 +58,7 @@ def open_lab(stack: PulumiStack) -> Lab:
     return _lab(stack, lab, stack.outputs())
 
 
-def open_without_secrets(stack: PulumiStack) -> tuple[Lab, Recorded]:
+def open_without_secrets(stack: PulumiStack) -> tuple[Lab, RecordedState]:
     """As :func:`open_lab`, for commands that only look: a secret may be :data:`plain_file.HIDDEN`.
 
     It starts Pulumi only if the files are unusual or have a mistake, so it needs no passphrase.

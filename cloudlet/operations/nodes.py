@@ -19,7 +19,7 @@ WHAT = "who is in the swarm"
 
 
 @dataclass(frozen=True, kw_only=True)
-class Node:
+class SwarmNode:
     """One node of the list.
 
     ``phone`` is the phone's name in its lab; empty if cloudlet did not add the node. ``state`` is
@@ -40,14 +40,14 @@ class Node:
     drained: str = ""
 
 
-def parse(nodes: Iterable[dict[str, Any]]) -> list[Node]:
+def parse(nodes: Iterable[dict[str, Any]]) -> list[SwarmNode]:
     """The entries of Docker's ``GET /nodes``."""
-    parsed: list[Node] = []
+    parsed: list[SwarmNode] = []
     for node in nodes:
         manages: dict[str, Any] = node.get("ManagerStatus") or {}
         labels: dict[str, str] = node["Spec"].get("Labels") or {}
         parsed.append(
-            Node(
+            SwarmNode(
                 id=node["ID"],
                 phone=labels.get(PHONE_LABEL, ""),
                 hostname=node["Description"].get("Hostname", ""),
@@ -63,7 +63,7 @@ def parse(nodes: Iterable[dict[str, Any]]) -> list[Node]:
     return parsed
 
 
-def listed_by(host: Host, seconds: float = LIST_SECONDS) -> list[Node]:
+def list_nodes_from(host: Host, seconds: float = LIST_SECONDS) -> list[SwarmNode]:
     """The list of nodes from this manager.
 
     Raises:
@@ -73,15 +73,15 @@ def listed_by(host: Host, seconds: float = LIST_SECONDS) -> list[Node]:
         return parse(nodes_by_id(client).values())
 
 
-def listed(managers: Sequence[Host], seconds: float = LIST_SECONDS) -> list[Node]:
+def list_nodes(managers: Sequence[Host], seconds: float = LIST_SECONDS) -> list[SwarmNode]:
     """The list of nodes from the first manager that answers. It asks all at the same time.
 
     Raises:
         OperationError: none does; the message has each one's reason.
     """
-    return first_answer(managers, listed_by, seconds, WHAT)[1]
+    return first_answer(managers, list_nodes_from, seconds, WHAT)[1]
 
 
-def first_list(answers: Iterable[list[Node] | PhoneError]) -> list[Node] | None:
+def first_list(answers: Iterable[list[SwarmNode] | PhoneError]) -> list[SwarmNode] | None:
     """The first of the answers that is a list, not an error."""
     return next((answer for answer in answers if not isinstance(answer, PhoneError)), None)

@@ -68,7 +68,7 @@ def typed_secret(what: str, *, twice: bool = False) -> str:
         print("You typed two different texts. Try again.", flush=True)
 
 
-def again(ask: Callable[[], str], read: Callable[[str], Value]) -> Value:
+def ask_until_valid(ask: Callable[[], str], read: Callable[[str], Value]) -> Value:
     """Passes an answer to ``read`` and returns the result. On a terminal, asks again if ``read``
     refuses it.
 
@@ -85,7 +85,7 @@ def again(ask: Callable[[], str], read: Callable[[str], Value]) -> Value:
             print(error, flush=True)
 
 
-def answer(question: str, default: str) -> str:
+def ask(question: str, default: str) -> str:
     """The user's answer. It is ``default`` for an empty line, or without a terminal."""
     if not sys.stdin.isatty():
         return default

@@ -14,19 +14,19 @@ from components.remote.ssh import Host
 
 from . import plain_file, recorded
 from .pulumi_cli import ROOT, PulumiStack
-from .recorded import Recorded, check_simulator_runs
+from .recorded import RecordedState, check_simulator_runs
 
 
 @dataclass(frozen=True, kw_only=True)
-class Reach:
+class LabHosts:
     """``hosts`` has every phone of the lab's file; ``managers`` is never empty."""
 
     hosts: Mapping[str, Host]
     managers: Sequence[Host]
-    recorded: Recorded
+    recorded: RecordedState
 
 
-def open_reach(stack: PulumiStack) -> Reach:
+def open_hosts(stack: PulumiStack) -> LabHosts:
     """Reaches no phone. Raises the errors of :func:`labs.open_lab`."""
     written = plain_file.settings(stack.file) or {}
     if usual := usual_hosts(written, {}):
@@ -35,11 +35,13 @@ def open_reach(stack: PulumiStack) -> Reach:
         hosts = usual_hosts(written, known.outputs.get("phones") or {})
         managers = [name for name in hosts if written["phones"][name]["role"] == "manager"]
         if managers:
-            return Reach(hosts=hosts, managers=[hosts[name] for name in managers], recorded=known)
+            return LabHosts(
+                hosts=hosts, managers=[hosts[name] for name in managers], recorded=known
+            )
     from .labs import open_without_secrets  # noqa: PLC0415  the checks load slowly
 
     lab, known = open_without_secrets(stack)
-    return Reach(hosts=lab.hosts, managers=lab.managers, recorded=known)
+    return LabHosts(hosts=lab.hosts, managers=lab.managers, recorded=known)
 
 
 def usual_hosts(written: Mapping[str, Any], known: Mapping[str, Any]) -> dict[str, Host]:

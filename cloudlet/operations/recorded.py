@@ -9,8 +9,8 @@ from pathlib import Path
 from typing import Any
 
 from cloudlet.toolchain.environment import pulumi_environment
-from cloudlet.toolchain.layout import here
-from cloudlet.toolchain.project import file_backend, plain_state_file, target
+from cloudlet.toolchain.layout import current_layout
+from cloudlet.toolchain.project import file_backend, parse_invocation, plain_state_file
 from components.project.hints import DEFAULT_STACK, hint
 
 from .errors import OperationError
@@ -20,7 +20,7 @@ _DYNAMIC = "pulumi-python:dynamic/cloudlet:"
 
 
 @dataclass(frozen=True, kw_only=True)
-class Recorded:
+class RecordedState:
     """``outputs`` are the program's; the secret ones stay encrypted.
 
     ``stacks`` has the stack of each service that should exist, by the service's name in Swarm.
@@ -42,21 +42,25 @@ def not_up(lab: str) -> str:
 
 def check_simulator_runs(stack: PulumiStack, key: Path) -> None:
     """Raises OperationError without the key that exists as long as the simulated phones."""
-    if stack.name == DEFAULT_STACK and here().generated in key.parents and not key.exists():
+    if (
+        stack.name == DEFAULT_STACK
+        and current_layout().generated in key.parents
+        and not key.exists()
+    ):
         raise OperationError(f"the simulated lab is not running; `{hint('up')}` starts it")
 
 
-def read(stack: PulumiStack) -> Recorded:
+def read(stack: PulumiStack) -> RecordedState:
     """Starts Pulumi only if the state is not a plain file on this computer."""
     state = _from_file(stack.name) or stack.export().get("deployment") or {}
     return parse(state.get("resources") or ())
 
 
 def _from_file(lab: str) -> dict[str, Any] | None:
-    backend = file_backend(pulumi_environment(here(), stack=lab))
+    backend = file_backend(pulumi_environment(current_layout(), stack=lab))
     if backend is None:
         return None
-    about = target(("stack", "export", "--stack", lab), ROOT)
+    about = parse_invocation(("stack", "export", "--stack", lab), ROOT)
     try:
         # A relative address begins in the lab's folder, where Pulumi runs.
         text = plain_state_file(ROOT / backend, about.project, lab).read_bytes()
@@ -65,14 +69,14 @@ def _from_file(lab: str) -> dict[str, Any] | None:
         return None
 
 
-def parse(resources: Sequence[Mapping[str, Any]]) -> Recorded:
+def parse(resources: Sequence[Mapping[str, Any]]) -> RecordedState:
     """A refresh deletes the resources of a service that somebody removed. So the names come from
     the stack's ``Compatibility``, which also has the services that a failed `up` never reached."""
 
     def of(kind: str, part: str) -> list[Mapping[str, Any]]:
         return [it[part] for it in resources if it["type"] == kind and part in it]
 
-    return Recorded(
+    return RecordedState(
         outputs=next(iter(of("pulumi:pulumi:Stack", "outputs")), dict[str, Any]()),
         stacks={
             f"{inputs['stack']}_{service}": inputs["stack"]

@@ -70,7 +70,7 @@ class Layout:
         return self.source / "cloudlet/toolchain/cli"
 
 
-def here() -> Layout:
+def current_layout() -> Layout:
     """The folder of the lab for which this process runs."""
     root = lab_folder()
     if is_checkout(root):

@@ -60,7 +60,7 @@ def declares_keys(directory: Path) -> bool:
     return "phones" in (_project_file(directory).get("config") or {})
 
 
-def target(arguments: Sequence[str], here: Path) -> Invocation:
+def parse_invocation(arguments: Sequence[str], here: Path) -> Invocation:
     """Reads a command line as `pulumi` would.
 
     Raises `ToolchainError` if there is no project, or if `--stack` is empty.

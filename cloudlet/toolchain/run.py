@@ -25,9 +25,9 @@ from .project import (
     Invocation,
     file_backend,
     names_a_stack,
+    parse_invocation,
     plain_state_file,
     state_file,
-    target,
     value_of,
 )
 
@@ -47,7 +47,7 @@ def pulumi(layout: Layout, arguments: Sequence[str]) -> NoReturn:
     pulumi, so Ctrl-C reaches it once, and its exit code is ours. Without a terminal,
     :mod:`.output_filter` shortens its output.
     """
-    about = target(arguments, Path.cwd())
+    about = parse_invocation(arguments, Path.cwd())
     if about.command in _WITH_ROWS and not sys.stdout.isatty():
         # This must come before we hold anything that only one process may hold.
         output_filter.fork_and_filter_stdout(at_once=about.command in _SHOWING_PROGRESS)
@@ -114,7 +114,7 @@ def make_stack(layout: Layout, stack: str) -> None:
     if program is None or state is None:
         return
     with contextlib.suppress(ToolchainError):
-        about = target(("preview", "--stack", stack), Path.cwd())
+        about = parse_invocation(("preview", "--stack", stack), Path.cwd())
         if state_file(state, about.project, stack) is None:
             state.mkdir(parents=True, exist_ok=True)
             _make_stack(program, environment, about, stack)

@@ -30,7 +30,7 @@ def is_local_data(mount: Mount) -> bool:
     )
 
 
-def written(service: Service) -> list[str]:
+def writable_sources(service: Service) -> list[str]:
     """The local volumes and data folders to which the service may write."""
     mounts = (each for each in service.mounts if is_local_data(each) and not each.read_only)
     return list(dict.fromkeys(mount.source for mount in mounts))

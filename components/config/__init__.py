@@ -1,22 +1,22 @@
 """Reads and checks a lab's configuration, and returns it as typed values."""
 
-from .lab import Backup, Lab, LabWifi, Login, Phone, Ssh, Stack
+from .lab import BackupConfig, Lab, PhoneConfig, RegistryLogin, SshConfig, Stack, WifiConfig
 from .loading import load
-from .model import Engine, Swarm
+from .model import WrittenEngine, WrittenSwarm
 from .namespaces import namespace, stray_keys
 from .problems import ConfigError
 
 __all__ = [
-    "Backup",
+    "BackupConfig",
     "ConfigError",
-    "Engine",
     "Lab",
-    "LabWifi",
-    "Login",
-    "Phone",
-    "Ssh",
+    "PhoneConfig",
+    "RegistryLogin",
+    "SshConfig",
     "Stack",
-    "Swarm",
+    "WifiConfig",
+    "WrittenEngine",
+    "WrittenSwarm",
     "load",
     "namespace",
     "stray_keys",

@@ -19,9 +19,9 @@ from components.project.hints import set_secret
 
 from . import fields
 from .addresses import private_block
-from .model import SECRET_KEYS, Swarm, WrittenStack
+from .model import SECRET_KEYS, WrittenStack, WrittenSwarm
 from .paths import portable
-from .problems import Problem
+from .problems import ConfigProblem
 
 PORTAINER_PASSWORD = "PORTAINER_ADMIN_PASSWORD"
 # How Pulumi's command names a secret within a map.
@@ -38,15 +38,15 @@ _Place: TypeAlias = tuple[str | int, ...]
 class Written:
     """The values of the lab's file. Those with a mistake in ``problems`` are hidden."""
 
-    def __init__(self, raw: Mapping[str, object], problems: Iterable[Problem]) -> None:
+    def __init__(self, raw: Mapping[str, object], problems: Iterable[ConfigProblem]) -> None:
         self._raw = raw
-        self._spoilt = {problem.path for problem in problems if problem.spoils}
+        self._spoilt = {problem.path for problem in problems if problem.invalidates}
 
     def given(self, key: str) -> bool:
         """Whether the key has a value other than an empty map, even a wrong one."""
         return bool(self._raw.get(key))
 
-    def sound(self, *path: str | int) -> bool:
+    def is_valid(self, *path: str | int) -> bool:
         """Whether nothing is wrong with this value or with a map around it."""
         return not any(path[:length] in self._spoilt for length in range(1, len(path) + 1))
 
@@ -55,7 +55,7 @@ class Written:
         value: object = self._raw
         for part in path:
             value = _map(value).get(part)
-        return value if self.sound(*path) else None
+        return value if self.is_valid(*path) else None
 
     def text(self, *path: str) -> str | None:
         value = self.at(*path)
@@ -71,12 +71,12 @@ def _map(value: object) -> Mapping[str, object]:
 
 def check_across_keys(
     written: Written, *, root: Path, encrypted: Collection[str] | None
-) -> Iterator[Problem]:
+) -> Iterator[ConfigProblem]:
     """All mistakes between keys. ``encrypted`` has the keys that Pulumi keeps secret, or ``None``
     if unknown."""
     yield from _members(written)
-    yield from _doubled_addresses(written)
-    yield from _doubled_ssh(written)
+    yield from _duplicate_addresses(written)
+    yield from _duplicate_ssh(written)
     yield from _pool(written)
     yield from _wifi(written)
     yield from _static(written)
@@ -88,43 +88,43 @@ def check_across_keys(
     yield from _lock(written, root)
 
 
-def _members(written: Written) -> Iterator[Problem]:
+def _members(written: Written) -> Iterator[ConfigProblem]:
     if written.at("phones") is None:
         return
     names = written.names("phones")
     if not names:
-        yield Problem(path=("phones",), text="is empty; write at least one phone")
-    elif all(written.sound("phones", name, "role") for name in names) and not any(
+        yield ConfigProblem(path=("phones",), text="is empty; write at least one phone")
+    elif all(written.is_valid("phones", name, "role") for name in names) and not any(
         written.at("phones", name, "role") == "manager" for name in names
     ):
-        yield Problem(
+        yield ConfigProblem(
             path=("phones",), text="no phone is a manager; write role: manager for at least one"
         )
 
 
-def _doubled_addresses(written: Written) -> Iterator[Problem]:
-    for name, address, first in _doubles(
+def _duplicate_addresses(written: Written) -> Iterator[ConfigProblem]:
+    for name, address, first in _duplicates(
         written, lambda phone: written.text("phones", phone, "address")
     ):
-        yield Problem(
+        yield ConfigProblem(
             path=("phones", name, "address"),
             text=f"{first} already has {address}; write a different address",
         )
 
 
-def _doubled_ssh(written: Written) -> Iterator[Problem]:
+def _duplicate_ssh(written: Written) -> Iterator[ConfigProblem]:
     def place(phone: str) -> str | None:
         host = written.text("phones", phone, "ssh", "host")
         port = written.at("phones", phone, "ssh", "port")
-        if not written.sound("phones", phone, "ssh", "port"):
+        if not written.is_valid("phones", phone, "ssh", "port"):
             return None
-        if written.sound("phones", phone, "ssh", "host") and host is None:
+        if written.is_valid("phones", phone, "ssh", "host") and host is None:
             # If two phones have the same address, one message is enough.
             host = _first_with(written, phone)
         return None if host is None else f"{host.lower()}:{port or 22}"
 
-    for name, where, first in _doubles(written, place):
-        yield Problem(
+    for name, where, first in _duplicates(written, place):
+        yield ConfigProblem(
             path=("phones", name, "ssh"),
             text=f"SSH already reaches {first} at {where}; write a different host or port",
         )
@@ -141,7 +141,9 @@ def _first_with(written: Written, phone: str) -> str | None:
     return None
 
 
-def _doubles(written: Written, what: Callable[[str], str | None]) -> Iterator[tuple[str, str, str]]:
+def _duplicates(
+    written: Written, what: Callable[[str], str | None]
+) -> Iterator[tuple[str, str, str]]:
     """Each phone that has the same value as an earlier one: its name, the value, the earlier
     phone's name."""
     owners: dict[str, str] = {}
@@ -151,10 +153,10 @@ def _doubles(written: Written, what: Callable[[str], str | None]) -> Iterator[tu
             yield name, value, owners[value]
 
 
-def _pool(written: Written) -> Iterator[Problem]:
-    if not written.sound("swarm", "addressPool"):
+def _pool(written: Written) -> Iterator[ConfigProblem]:
+    if not written.is_valid("swarm", "addressPool"):
         return
-    default = Swarm()
+    default = WrittenSwarm()
     given = written.text("swarm", "addressPool")
     pool = IPv4Network(given or default.address_pool)
     shown = f"{pool}" if given else f"{pool} (the default)"
@@ -165,69 +167,69 @@ def _pool(written: Written) -> Iterator[Problem]:
     ]
     if inside:
         owners = f"address of {inside[0]}" if len(inside) == 1 else f"addresses of {_list(inside)}"
-        yield Problem(
+        yield ConfigProblem(
             path=("swarm", "addressPool"),
             text=f"{shown} contains the {owners}; choose a network that nothing else uses",
         )
     elif (network := _phones_network(written)) and pool.overlaps(network):
-        yield Problem(
+        yield ConfigProblem(
             path=("swarm", "addressPool"),
             text=f"{shown} is part of the phones' own network, {network}; "
             "choose a network that nothing else uses",
         )
     mask = written.at("swarm", "addressPoolMask")
     mask = mask if isinstance(mask, int) else default.address_pool_mask
-    if written.sound("swarm", "addressPoolMask") and mask < pool.prefixlen:
-        yield Problem(
+    if written.is_valid("swarm", "addressPoolMask") and mask < pool.prefixlen:
+        yield ConfigProblem(
             path=("swarm", "addressPoolMask"),
             text=f"a network with prefix length {mask} does not fit into {shown}; write "
             f"{pool.prefixlen} or more",
         )
 
 
-def _wifi(written: Written) -> Iterator[Problem]:
+def _wifi(written: Written) -> Iterator[ConfigProblem]:
     if written.at("wifi") is None:
         for name in written.names("phones"):
-            if written.sound("wifi") and written.text("phones", name, "wifi", "ssid"):
-                yield Problem(
+            if written.is_valid("wifi") and written.text("phones", name, "wifi", "ssid"):
+                yield ConfigProblem(
                     path=("phones", name, "wifi"),
                     text="needs the lab's wifi for its password; write cloudlet:wifi: {ssid: …}",
                 )
         return
     ssid = written.text("wifi", "ssid")
-    if written.sound("wifiPassword") and written.at("wifiPassword") is None:
-        yield Problem(
+    if written.is_valid("wifiPassword") and written.at("wifiPassword") is None:
+        yield ConfigProblem(
             path=("wifiPassword",),
             missing=True,
             text=f"is missing, but wifi needs it; run {set_secret('cloudlet:wifiPassword')}",
         )
     forget = written.at("wifi", "forget")
     if ssid is not None and isinstance(forget, list) and ssid in forget:
-        yield Problem(
+        yield ConfigProblem(
             path=("wifi", "forget"),
             text=f"the phones join {ssid!r}, so they cannot forget it; remove it from the list",
         )
 
 
-def _static(written: Written) -> Iterator[Problem]:
+def _static(written: Written) -> Iterator[ConfigProblem]:
     gateway, network = written.text("wifi", "static", "gateway"), _phones_network(written)
     if gateway is None or network is None:
         return
     for name in written.names("phones"):
         address = written.text("phones", name, "address")
         if address == gateway:
-            yield Problem(
+            yield ConfigProblem(
                 path=("wifi", "static", "gateway"),
                 text=f"{gateway} is the address of {name}; write the router's address",
             )
         elif address is not None and IPv4Address(address) not in network:
-            yield Problem(
+            yield ConfigProblem(
                 path=("phones", name, "address"),
                 text=f"{address} is not in {network}, the network of wifi.static, so the phone "
                 "could not reach its gateway; write an address in this network",
             )
         elif address is not None and (whose := _reserved(address, network)):
-            yield Problem(
+            yield ConfigProblem(
                 path=("phones", name, "address"),
                 text=(
                     f"{address} is {whose} of {network}, which no phone can have; write a "
@@ -235,13 +237,13 @@ def _static(written: Written) -> Iterator[Problem]:
                 ),
             )
     if whose := _reserved(gateway, network):
-        yield Problem(
+        yield ConfigProblem(
             path=("wifi", "static", "gateway"),
             text=f"{gateway} is {whose} of {network}; write the router's address",
         )
 
 
-def _floating_address(written: Written) -> Iterator[Problem]:
+def _floating_address(written: Written) -> Iterator[ConfigProblem]:
     address, network = written.text("floatingAddress"), _phones_network(written)
     if address is None:
         return
@@ -261,7 +263,7 @@ def _floating_address(written: Written) -> Iterator[Problem]:
     elif network is not None and (whose := _reserved(address, network)):
         wrong = f"{address} is {whose} of {network}"
     if wrong:
-        yield Problem(
+        yield ConfigProblem(
             path=("floatingAddress",),
             text=f"{wrong}; write an address of the phones' network that no machine has",
         )
@@ -270,7 +272,7 @@ def _floating_address(written: Written) -> Iterator[Problem]:
 def _phones_network(written: Written) -> IPv4Network | None:
     """The network of the phones' fixed addresses, or ``None`` if they have no fixed ones."""
     gateway = written.text("wifi", "static", "gateway")
-    if gateway is None or not written.sound("wifi", "static", "prefix"):
+    if gateway is None or not written.is_valid("wifi", "static", "prefix"):
         return None
     prefix = written.at("wifi", "static", "prefix") or 24
     return IPv4Network(f"{gateway}/{prefix}", strict=False)
@@ -285,21 +287,21 @@ def _reserved(address: str, network: IPv4Network) -> str:
     return ""
 
 
-def _registry(written: Written) -> Iterator[Problem]:
+def _registry(written: Written) -> Iterator[ConfigProblem]:
     phone = written.text("registry", "phone")
     phones = written.names("phones")
     if phone is not None and phones and phone not in phones:
-        yield Problem(
+        yield ConfigProblem(
             path=("registry", "phone"),
             text=f"phones has no {phone}; write one of its phones, such as {phones[0]}",
         )
 
 
-def _backup(written: Written) -> Iterator[Problem]:
+def _backup(written: Written) -> Iterator[ConfigProblem]:
     if written.at("backup") is None:
         return
-    if written.sound("backupPassword") and written.at("backupPassword") is None:
-        yield Problem(
+    if written.is_valid("backupPassword") and written.at("backupPassword") is None:
+        yield ConfigProblem(
             path=("backupPassword",),
             missing=True,
             text=f"is missing, but backup needs it; run {set_secret('cloudlet:backupPassword')}, "
@@ -310,76 +312,76 @@ def _backup(written: Written) -> Iterator[Problem]:
     places = (
         [str(place) for place in cast("list[object]", given)] if isinstance(given, list) else []
     )
-    sound = [place for at, place in enumerate(places) if written.sound("backup", "to", at)]
-    names = [place for place in sound if ":" not in place]
+    is_valid = [place for at, place in enumerate(places) if written.is_valid("backup", "to", at)]
+    names = [place for place in is_valid if ":" not in place]
     if phones and (strange := [name for name in names if name not in phones]):
-        yield Problem(
+        yield ConfigProblem(
             path=("backup", "to"),
             text=f"phones has no {' and no '.join(strange)}; write its phones, such as {phones[0]}",
         )
-    if names and len(names) < len(sound):
-        yield Problem(
+    if names and len(names) < len(is_valid):
+        yield ConfigProblem(
             path=("backup", "to"), text="has phones and addresses; write only phones or addresses"
         )
     if len(phones) == 1 and places in ([], phones):
-        yield Problem(
+        yield ConfigProblem(
             path=("backup", "to"),
             text="must be an address such as sftp://user@host/folder, because the lab has no other "
             "phone for the copies",
         )
 
 
-def _secrets(written: Written, encrypted: Collection[str] | None) -> Iterator[Problem]:
+def _secrets(written: Written, encrypted: Collection[str] | None) -> Iterator[ConfigProblem]:
     password = written.text("secrets", PORTAINER_PASSWORD)
     if password:
         wrong = fields.too_short_for_portainer(SecretStr(password))
         if wrong is not None:
-            yield Problem(path=("secrets", PORTAINER_PASSWORD), text=wrong)
+            yield ConfigProblem(path=("secrets", PORTAINER_PASSWORD), text=wrong)
     for key in SECRET_KEYS:
         if encrypted is not None and key not in encrypted and written.given(key):
-            yield Problem(
+            yield ConfigProblem(
                 path=(key,),
                 text="is in plain text; to encrypt it, run "
                 f"{set_secret(_AS_PATHS.get(key, f'cloudlet:{key}'))}",
             )
 
 
-def _stack_files(written: Written, root: Path) -> Iterator[Problem]:
+def _stack_files(written: Written, root: Path) -> Iterator[ConfigProblem]:
     for name in written.names("stacks"):
         place = ("stacks", name)
-        if not written.sound(*place):
+        if not written.is_valid(*place):
             continue
         given = [key for key in ("file", "files", "compose") if _is_given(written, *place, key)]
         if not given:
             what = WrittenStack.model_fields["file"].description
-            yield Problem(path=(*place, "file"), missing=True, text=f"is missing: {what}")
+            yield ConfigProblem(path=(*place, "file"), missing=True, text=f"is missing: {what}")
         elif len(given) > 1:
-            yield Problem(
+            yield ConfigProblem(
                 path=place, text=f"has both {given[0]} and {given[1]}; remove one of them"
             )
         elif path := written.text(*place, "compose"):
             if not fields.compose_files(fields.from_root(root, path)):
-                yield Problem(
+                yield ConfigProblem(
                     path=(*place, "compose"),
                     text=f"{fields.quoted(path)} is neither a file nor a folder with compose.yaml "
                     "or docker-compose.yml; write a path that starts at the folder of Pulumi.yaml",
                 )
         else:
-            yield from _not_there(written, (*place, *given), root)
+            yield from _missing_file(written, (*place, *given), root)
 
 
 def _is_given(written: Written, *path: str) -> bool:
     """Whether the key has a value, even a wrong one."""
-    return written.at(*path) is not None or not written.sound(*path)
+    return written.at(*path) is not None or not written.is_valid(*path)
 
 
-def _not_there(written: Written, place: tuple[str, ...], root: Path) -> Iterator[Problem]:
+def _missing_file(written: Written, place: tuple[str, ...], root: Path) -> Iterator[ConfigProblem]:
     value = written.at(*place)
     paths: dict[_Place, object] = {place: value}
     if isinstance(value, list):
         paths = {(*place, index): path for index, path in enumerate(cast("list[object]", value))}
     for where, path in paths.items():
-        if not isinstance(path, str) or not written.sound(*where):
+        if not isinstance(path, str) or not written.is_valid(*where):
             continue
         if not _is(fields.from_root(root, path), Path.is_file):
             near = _similar_file(path, root)
@@ -388,7 +390,9 @@ def _not_there(written: Written, place: tuple[str, ...], root: Path) -> Iterator
                 remedy = f"did you mean {near}?"
             if fields.compose_files(fields.from_root(root, path)):
                 remedy = f"for an application's folder, write compose: {fields.quoted(path)}"
-            yield Problem(path=where, text=f"there is no file {fields.quoted(path)}; {remedy}")
+            yield ConfigProblem(
+                path=where, text=f"there is no file {fields.quoted(path)}; {remedy}"
+            )
 
 
 def _similar_file(path: str, root: Path) -> str:
@@ -409,7 +413,7 @@ def _similar_file(path: str, root: Path) -> str:
     return there[near].as_posix() if near else ""
 
 
-def _lock(written: Written, root: Path) -> Iterator[Problem]:
+def _lock(written: Written, root: Path) -> Iterator[ConfigProblem]:
     lock = written.text("lock")
     if lock is None:
         return
@@ -420,17 +424,19 @@ def _lock(written: Written, root: Path) -> Iterator[Problem]:
         if isinstance(several, str):
             found = fields.compose_files(fields.from_root(root, several))
             files = [portable(file, root) for file in found]
-        if _same(lock) in map(_same, [written.at("stacks", name, "file"), *files]):
+        if _canonical_path(lock) in map(
+            _canonical_path, [written.at("stacks", name, "file"), *files]
+        ):
             wrong = f"is a compose file of stacks.{name}"
     if wrong:
-        yield Problem(
+        yield ConfigProblem(
             path=("lock",),
             text=f"{fields.quoted(lock)} {wrong}; write the path of a new file, such as "
             "stacks/lab.lock.yml",
         )
 
 
-def _same(path: object) -> str:
+def _canonical_path(path: object) -> str:
     """One spelling for all paths of the same file."""
     return normpath(path) if isinstance(path, str) else ""
 

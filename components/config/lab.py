@@ -10,12 +10,12 @@ from pydantic import SecretStr
 
 from components.project.hints import DEFAULT_STACK
 
-from .model import Availability, Battery, Cleanup, Engine, Role, Routing, Swarm
+from .model import Availability, Battery, Cleanup, Role, Routing, WrittenEngine, WrittenSwarm
 from .names import Names
 
 
 @dataclass(frozen=True, kw_only=True)
-class Phone:
+class PhoneConfig:
     """``address`` is the IPv4 address at which the other phones reach it.
 
     This computer reaches its SSH server at ``ssh_host`` and ``ssh_port``. ``host_key`` is
@@ -33,11 +33,11 @@ class Phone:
     availability: Availability
     user: str
     password: SecretStr | None = None
-    wifi: LabWifi | None = None
+    wifi: WifiConfig | None = None
 
 
 @dataclass(frozen=True, kw_only=True)
-class Ssh:
+class SshConfig:
     """``private_key_file`` is an absolute path. The file may be missing."""
 
     user: str
@@ -47,7 +47,7 @@ class Ssh:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Static:
+class StaticConfig:
     """The part of a fixed IPv4 configuration that is the same for all phones. ``dns`` is never
     empty."""
 
@@ -57,7 +57,7 @@ class Static:
 
 
 @dataclass(frozen=True, kw_only=True)
-class LabWifi:
+class WifiConfig:
     """The network that every phone joins, and networks that it must not join again.
 
     With ``static``, each phone keeps its ``address`` from the lab's file. Otherwise, DHCP gives it
@@ -67,7 +67,7 @@ class LabWifi:
     ssid: str
     password: SecretStr
     forget: tuple[str, ...]
-    static: Static | None
+    static: StaticConfig | None
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -94,7 +94,7 @@ class Stack:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Registry:
+class RegistryConfig:
     """``phone`` is the name of a phone of the lab. ``port`` is the first of three ports."""
 
     phone: str
@@ -103,7 +103,7 @@ class Registry:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Backup:
+class BackupConfig:
     """Copies of volumes, made every ``every`` seconds; ``keep`` of them stay in each place.
 
     ``phones`` get copies before the lab's other phones do. If there are ``addresses``, only those
@@ -118,7 +118,7 @@ class Backup:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Login:
+class RegistryLogin:
     """``password`` may be an access token."""
 
     username: str
@@ -138,22 +138,22 @@ class Lab:
     the Pulumi stack's.
     """
 
-    phones: Mapping[str, Phone]
-    ssh: Ssh
+    phones: Mapping[str, PhoneConfig]
+    ssh: SshConfig
     password: SecretStr | None
-    wifi: LabWifi | None
+    wifi: WifiConfig | None
     stacks: Mapping[str, Stack]
     lock: Path | None
     secrets: Mapping[str, SecretStr]
     routing: Routing
     entry_address: str
     floating_address: str | None
-    engine: Engine
+    engine: WrittenEngine
     battery: Battery
-    registry: Registry | None
-    logins: Mapping[str, Login]
-    backup: Backup | None
-    swarm: Swarm
+    registry: RegistryConfig | None
+    logins: Mapping[str, RegistryLogin]
+    backup: BackupConfig | None
+    swarm: WrittenSwarm
     token_epoch: int
     cleanup: frozenset[Cleanup]
     warnings: tuple[str, ...]
@@ -167,12 +167,12 @@ class Lab:
         return frozenset(it.get_secret_value() for each in owners for it in each.secrets.values())
 
     @property
-    def managers(self) -> tuple[Phone, ...]:
+    def managers(self) -> tuple[PhoneConfig, ...]:
         """Never empty."""
         return tuple(phone for phone in self.phones.values() if phone.role == "manager")
 
     @property
-    def address_holders(self) -> tuple[Phone, ...]:
+    def address_holders(self) -> tuple[PhoneConfig, ...]:
         """The managers that may have the floating address, the first one if it is healthy."""
         if self.floating_address is None:
             return ()

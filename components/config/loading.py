@@ -18,7 +18,17 @@ from components.project.hints import DEFAULT_STACK
 
 from . import checks
 from .fields import compose_files, from_root, seconds
-from .lab import Backup, Lab, LabWifi, Login, Phone, Registry, Ssh, Stack, Static
+from .lab import (
+    BackupConfig,
+    Lab,
+    PhoneConfig,
+    RegistryConfig,
+    RegistryLogin,
+    SshConfig,
+    Stack,
+    StaticConfig,
+    WifiConfig,
+)
 from .model import (
     KEYS,
     NUMBER_KEYS,
@@ -31,7 +41,7 @@ from .model import (
     WrittenStatic,
 )
 from .names import Names, Target
-from .problems import ConfigError, Problem, describe, once
+from .problems import ConfigError, ConfigProblem, deduplicate, describe
 
 # A time as Go writes it. A date without a time is midnight.
 _TIME = re.compile(
@@ -58,7 +68,7 @@ def load(
     reported = {problem.path for problem in problems}
     problems += [problem for problem in found if problem.path not in reported]
     document = checks.Written(raw, problems)
-    problems = once(
+    problems = deduplicate(
         [*problems, *checks.check_across_keys(document, root=root, encrypted=encrypted)]
     )
     if written is None or problems:
@@ -67,19 +77,19 @@ def load(
     return replace(_lab(written, root, plain_stacks=plain_stacks), name=name)
 
 
-def _parse(values: Mapping[str, str]) -> tuple[dict[str, object], list[Problem]]:
+def _parse(values: Mapping[str, str]) -> tuple[dict[str, object], list[ConfigProblem]]:
     raw: dict[str, object] = {}
-    problems: list[Problem] = []
+    problems: list[ConfigProblem] = []
     for key, text in values.items():
         looks_like_json = text.lstrip()[:1] in ("{", "[")
         if key in TEXT_KEYS:
             if looks_like_json and _is_json_map(text):
-                problems.append(Problem(path=(key,), text="must be text, not a map"))
+                problems.append(ConfigProblem(path=(key,), text="must be text, not a map"))
             else:
                 raw[key] = text
         elif not text.strip() and key in KEYS:
             problems.append(
-                Problem(path=(key,), text="is empty; write a value, or remove this setting")
+                ConfigProblem(path=(key,), text="is empty; write a value, or remove this setting")
             )
         elif key in NUMBER_KEYS and re.fullmatch(r"-?[0-9]{1,9}", text.strip()):
             raw[key] = int(text)
@@ -93,9 +103,9 @@ def _parse(values: Mapping[str, str]) -> tuple[dict[str, object], list[Problem]]
                     if isinstance(error, json.JSONDecodeError)
                     else "no such number or character"
                 )
-                problems.append(Problem(path=(key,), text=f"is not valid JSON: {why}"))
+                problems.append(ConfigProblem(path=(key,), text=f"is not valid JSON: {why}"))
             problems += [
-                Problem(path=(key,), text=f"{name!r} is given twice", spoils=False)
+                ConfigProblem(path=(key,), text=f"{name!r} is given twice", invalidates=False)
                 for name in doubled
             ]
         else:
@@ -104,7 +114,7 @@ def _parse(values: Mapping[str, str]) -> tuple[dict[str, object], list[Problem]]
     return raw, problems
 
 
-def _dates(value: object, path: tuple[str | int, ...]) -> Iterator[Problem]:
+def _dates(value: object, path: tuple[str | int, ...]) -> Iterator[ConfigProblem]:
     """Finds dates without quotes. YAML reads them as times, and Pulumi writes them as another
     text."""
     inner: Iterable[tuple[str | int, object]] = ()
@@ -114,7 +124,9 @@ def _dates(value: object, path: tuple[str | int, ...]) -> Iterator[Problem]:
         inner = enumerate(cast("list[object]", value))
     elif isinstance(value, str) and (time := _TIME.fullmatch(value)):
         example = f', as in "{time[1]}"' if time[2] and path[0] not in SECRET_KEYS else ""
-        yield Problem(path=path, text=f"is a date in YAML, not text; write it in quotes{example}")
+        yield ConfigProblem(
+            path=path, text=f"is a date in YAML, not text; write it in quotes{example}"
+        )
     for step, item in inner:
         yield from _dates(item, (*path, step))
 
@@ -139,14 +151,14 @@ def _is_json_map(text: str) -> bool:
         return False
 
 
-def _validate(raw: Mapping[str, object]) -> tuple[Configuration | None, list[Problem]]:
+def _validate(raw: Mapping[str, object]) -> tuple[Configuration | None, list[ConfigProblem]]:
     try:
         return Configuration.model_validate(raw), []
     except ValidationError as error:
         return None, describe(error, Configuration)
 
 
-def _place(problem: Problem) -> int:
+def _place(problem: ConfigProblem) -> int:
     """Sorts mistakes by their first key, in the order of the documentation."""
     first = str(problem.path[0])
     return KEYS.index(first) if first in KEYS else len(KEYS)
@@ -155,7 +167,7 @@ def _place(problem: Problem) -> int:
 def _lab(written: Configuration, root: Path, *, plain_stacks: bool) -> Lab:
     wifi = None
     if written.wifi is not None and written.wifi_password is not None:
-        wifi = LabWifi(
+        wifi = WifiConfig(
             ssid=written.wifi.ssid,
             password=written.wifi_password,
             forget=tuple(written.wifi.forget),
@@ -165,7 +177,7 @@ def _lab(written: Configuration, root: Path, *, plain_stacks: bool) -> Lab:
     managers = [phone for phone in phones.values() if phone.role == "manager"]
     return Lab(
         phones=MappingProxyType(phones),
-        ssh=Ssh(
+        ssh=SshConfig(
             user=written.ssh.user,
             private_key_file=from_root(root, written.ssh.private_key_file),
             allow_passwords=written.ssh.allow_passwords,
@@ -199,7 +211,7 @@ def _lab(written: Configuration, root: Path, *, plain_stacks: bool) -> Lab:
         registry=_registry(written.registry),
         logins=MappingProxyType(
             {
-                name: Login(username=login.username, password=login.password)
+                name: RegistryLogin(username=login.username, password=login.password)
                 for name, login in sorted(written.logins.items())
             }
         ),
@@ -229,32 +241,32 @@ def _names(written: Configuration) -> Names | None:
     )
 
 
-def _static(written: WrittenStatic | None) -> Static | None:
+def _static(written: WrittenStatic | None) -> StaticConfig | None:
     if written is None:
         return None
-    return Static(
+    return StaticConfig(
         gateway=written.gateway,
         prefix=written.prefix,
         dns=tuple(written.dns) or (written.gateway,),
     )
 
 
-def _registry(written: WrittenRegistry | None) -> Registry | None:
+def _registry(written: WrittenRegistry | None) -> RegistryConfig | None:
     if written is None:
         return None
     number, unit = int(written.cache_size[:-1]), written.cache_size[-1]
-    return Registry(
+    return RegistryConfig(
         phone=written.phone,
         port=written.port,
         cache_mb=number * (1024 if unit == "g" else 1),
     )
 
 
-def _backup(written: Configuration) -> Backup | None:
+def _backup(written: Configuration) -> BackupConfig | None:
     if written.backup is None or written.backup_password is None:
         return None
     places = written.backup.to
-    return Backup(
+    return BackupConfig(
         every=int(seconds(written.backup.every)),
         keep=written.backup.keep,
         phones=tuple(place for place in places if ":" not in place),
@@ -271,14 +283,14 @@ def _files(written: WrittenStack, root: Path) -> Sequence[Path]:
     return [from_root(root, path) for path in paths]
 
 
-def _phone(name: str, lab: Configuration, wifi: LabWifi | None) -> Phone:
+def _phone(name: str, lab: Configuration, wifi: WifiConfig | None) -> PhoneConfig:
     written = lab.phones[name]
     ssh = written.ssh or PhoneSsh()
     if wifi and written.wifi:
         ssid = written.wifi.ssid
         forget = tuple(other for other in wifi.forget if other != ssid)
         wifi = replace(wifi, ssid=ssid, forget=forget) if ssid else None
-    return Phone(
+    return PhoneConfig(
         name=name,
         address=written.address,
         role=written.role,
@@ -293,8 +305,8 @@ def _phone(name: str, lab: Configuration, wifi: LabWifi | None) -> Phone:
     )
 
 
-def _warnings(written: Configuration, managers: Sequence[Phone]) -> tuple[str, ...]:
-    cost = quorum.cost_of_even(len(managers))
+def _warnings(written: Configuration, managers: Sequence[PhoneConfig]) -> tuple[str, ...]:
+    cost = quorum.even_count_warning(len(managers))
     warnings = [] if cost is None else [f"phones: {cost}"]
     users = [phone.user for phone in managers]
     if 2 * max(map(users.count, users)) < len(users):

@@ -219,7 +219,7 @@ class WrittenStack(_Written):
     )
 
 
-class Engine(_Written):
+class WrittenEngine(_Written):
     """Settings of Docker on every phone. ``registry_mirror`` is a URL without a path. Sizes are in
     Docker's spelling."""
 
@@ -319,7 +319,7 @@ class WrittenLogin(_Written):
     )
 
 
-class Swarm(_Written):
+class WrittenSwarm(_Written):
     """Settings of the swarm. Durations are in Docker's spelling: ``8760h``, ``20s``."""
 
     address_pool: addresses.Network = Field(
@@ -434,7 +434,9 @@ class Configuration(_Written):
         default=None,
         description="your own certificate for the domain, with its chain and key as PEM (secret)",
     )
-    engine: Engine = Field(default_factory=Engine, description="settings of Docker on every phone")
+    engine: WrittenEngine = Field(
+        default_factory=WrittenEngine, description="settings of Docker on every phone"
+    )
     battery: Battery = Field(
         default_factory=Battery,
         description="how the phones charge, and when one is drained, as in {ceiling: 80}",
@@ -460,8 +462,8 @@ class Configuration(_Written):
     backup_password: fields.Secret | None = Field(
         default=None, description="the password that encrypts these copies (secret)"
     )
-    swarm: Swarm = Field(
-        default_factory=Swarm,
+    swarm: WrittenSwarm = Field(
+        default_factory=WrittenSwarm,
         description="settings of the swarm. Most of them cannot change while the lab exists",
     )
     token_epoch: Annotated[int, Field(ge=0)] = Field(

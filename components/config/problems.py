@@ -37,24 +37,24 @@ class ConfigError(Exception):
 
 
 @dataclass(frozen=True, kw_only=True)
-class Problem:
-    """``text`` continues after the key. ``spoils`` is false if only the name in ``path`` is wrong,
-    not its value.
+class ConfigProblem:
+    """``text`` continues after the key. ``invalidates`` is false if only the name in ``path`` is
+    wrong, not its value.
 
     ``missing``: the key does not exist. ``meant``: the key that the user probably meant.
     """
 
     path: Path
     text: str
-    spoils: bool = True
+    invalidates: bool = True
     missing: bool = False
     meant: Path = ()
 
     def __str__(self) -> str:
-        return f"{spell(self.path)}: {self.text}"
+        return f"{format_path(self.path)}: {self.text}"
 
 
-def spell(path: Path) -> str:
+def format_path(path: Path) -> str:
     """A path as a person would write it: ``phones.phone-2.address``, ``cleanup[0]``."""
     spelled = ""
     for part in path:
@@ -77,9 +77,9 @@ def kind(value: object) -> str:
     return "a list" if isinstance(value, list) else "text"
 
 
-def describe(error: ValidationError, model: type[BaseModel]) -> list[Problem]:
+def describe(error: ValidationError, model: type[BaseModel]) -> list[ConfigProblem]:
     """The mistakes that pydantic found with ``model``."""
-    problems: list[Problem] = []
+    problems: list[ConfigProblem] = []
     for found in error.errors(include_url=False):
         path = found["loc"]
         named = path[-1:] == (_OF_THE_NAME,)
@@ -87,12 +87,12 @@ def describe(error: ValidationError, model: type[BaseModel]) -> list[Problem]:
         text = _text(found["type"], path, found.get("ctx", {}), found["input"], model)
         if found["type"].endswith("_than_equal") or isinstance(found["input"], float):
             text += _meaning(_field(path, model))
-        meant = found["type"] == "extra_forbidden" and _meant(path, model)
+        meant = found["type"] == "extra_forbidden" and _suggest_key(path, model)
         problems.append(
-            Problem(
+            ConfigProblem(
                 path=path,
                 text=text,
-                spoils=not named,
+                invalidates=not named,
                 missing=found["type"] == "missing",
                 meant=(*path[:-1], meant) if meant else (),
             )
@@ -100,7 +100,7 @@ def describe(error: ValidationError, model: type[BaseModel]) -> list[Problem]:
     return problems
 
 
-def once(problems: Iterable[Problem]) -> list[Problem]:
+def deduplicate(problems: Iterable[ConfigProblem]) -> list[ConfigProblem]:
     """The mistakes without those for a missing key that the user only misspelt."""
     found = list(problems)
     meant = {problem.meant for problem in found}
@@ -160,9 +160,9 @@ def _instead(path: Path, value: object, model: type[BaseModel]) -> str:
         return "remove it from the lab's file, and run `pulumi config set` again with --path"
     if path[0] == "stacks" and path[2:] == ("secrets",):
         return f"for a secret of this stack, run {set_secret(f'{path[1]}.NAME')}"
-    if meant := _meant(path, model):
+    if meant := _suggest_key(path, model):
         return f"did you mean {meant}?"
-    if place := _elsewhere(path, model):
+    if place := _suggest_path(path, model):
         return f"did you mean {_as_yaml(place)}?"
     owner, key = _owner(path, model), str(path[-1])
     keys = f"the keys here are {_list(_known(owner))}"
@@ -239,15 +239,15 @@ def _shown(value: object) -> str:
     return repr(value) if isinstance(value, str) and len(value) <= 20 else kind(value)
 
 
-def _meant(path: Path, model: type[BaseModel]) -> str:
+def _suggest_key(path: Path, model: type[BaseModel]) -> str:
     """The known key that is most like an unknown one; empty if that is a setting of another map."""
     key, known = str(path[-1]), _known(_owner(path, model))
     near = nearest(key, known)
     sure = near.startswith(key) or nearest(key, known, alike=TYPING_MISTAKE)
-    return near if sure or not _elsewhere(path, model) else ""
+    return near if sure or not _suggest_path(path, model) else ""
 
 
-def _elsewhere(path: Path, model: type[BaseModel]) -> tuple[str, ...]:
+def _suggest_path(path: Path, model: type[BaseModel]) -> tuple[str, ...]:
     """The path of the setting that the user wrote in a wrong place; empty if it is unknown, too, or
     if there are several."""
     *around, key = map(str, path)

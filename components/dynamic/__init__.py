@@ -20,7 +20,7 @@ from components.project.hints import hint
 from components.remote import scripts
 
 from . import lab_lock, plan_words
-from .memo import once
+from .memo import cached
 
 # Longer than any run.
 RUN_SECONDS = 24 * 3600.0
@@ -46,7 +46,7 @@ class Provider(ResourceProvider):
         cls.__module__ = moved.stored_name(cls.__module__)
         for name in ("check", "diff", "create", "read", "update", "delete"):
             if name in vars(cls):
-                setattr(cls, name, _in_its_own_words(vars(cls)[name]))
+                setattr(cls, name, _with_plain_errors(vars(cls)[name]))
 
     if TYPE_CHECKING:
         # Any, so that a subclass may take its own TypedDicts (:mod:`.props`).
@@ -75,7 +75,7 @@ class Provider(ResourceProvider):
             yield f"{olds['phone']['name']}: {words}"
 
 
-def _in_its_own_words(method: Callable[..., Any]) -> Callable[..., Any]:
+def _with_plain_errors(method: Callable[..., Any]) -> Callable[..., Any]:
     """Makes Pulumi show the method's errors without a prefix, and logs the call.
 
     gRPC puts "Exception calling application:" before an exception's text, unless the call already
@@ -132,7 +132,7 @@ def show(message: str) -> None:
 
 def echo_once(message: str) -> None:
     """As :func:`echo`, but prints the same line only once in a run."""
-    once(("echoed", message), lambda: echo(message), RUN_SECONDS)
+    cached(("echoed", message), lambda: echo(message), RUN_SECONDS)
 
 
 # Released names.

@@ -32,7 +32,7 @@ from components.remote.ssh import Host, PhoneError
 from .revisions import Revision, Stamp, newest
 
 # So many phones keep the lock and the stamp.
-KEEPERS = 5
+MAX_LOCK_HOSTS = 5
 RENEW_SECONDS = 5.0
 EXPIRY_SECONDS = 30
 ANSWER_SECONDS = 15.0
@@ -64,7 +64,7 @@ def new_id() -> str:
     return secrets.token_hex(6)
 
 
-def hold(hosts: Sequence[Host], backend: str = "") -> list[Stamp]:
+def acquire(hosts: Sequence[Host], backend: str = "") -> list[Stamp]:
     """Locks the lab, and returns the stamps of the phones.
 
     It waits for a majority of ``hosts`` only, because two majorities have a phone in common. Phones
@@ -74,7 +74,7 @@ def hold(hosts: Sequence[Host], backend: str = "") -> list[Stamp]:
     Raises:
         PhoneError: a different run has the lock.
     """
-    hosts = hosts[:KEEPERS]
+    hosts = hosts[:MAX_LOCK_HOSTS]
     coming: SimpleQueue[_Answer | None] = SimpleQueue()
     place = _state_fingerprint(backend or os.environ.get("PULUMI_BACKEND_URL", ""))
     for host in hosts:

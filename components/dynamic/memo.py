@@ -28,7 +28,7 @@ _answers: dict[Hashable, _Entry] = {}
 _mutex = Lock()
 
 
-def once(key: Hashable, make: Callable[[], T], seconds: float) -> T:
+def cached(key: Hashable, make: Callable[[], T], seconds: float) -> T:
     """The result of ``make()``, or its error. A second call with the same ``key`` within
     ``seconds`` gets the same result.
 

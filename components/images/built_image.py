@@ -40,7 +40,7 @@ from .phone_images import remove_old_builds
 from .registry import PUSH_LOCK, Registry, collect_garbage, place_of
 from .registry_api import RegistryApi
 from .registry_container import CONTAINER
-from .registry_place import PlaceProps, lost
+from .registry_place import PlaceProps, unreachable_hint
 
 # A hidden input: whether this is a preview.
 _PREVIEW = "__preview"
@@ -284,7 +284,7 @@ def _registry(props: _Stored) -> Generator[tuple[Session, RegistryApi]]:
             held.callback(api.close)
             api.ping()
         except UnreachableError as error:
-            raise UnreachableError(f"{error} {lost(props['place']['name'])}") from None
+            raise UnreachableError(f"{error} {unreachable_hint(props['place']['name'])}") from None
         except PhoneError as error:
             raise PhoneError(f"{error}. `{hint('refresh up')}` repairs the registry") from None
         # A connection that is idle while something is built may not be there afterwards.
@@ -311,7 +311,7 @@ def _explain_failure(props: _Inputs, host: Host, words: str, refused: str, *, ru
             with suppress(PhoneError):
                 collect_garbage(session)
     except UnreachableError as error:
-        return f"{why}\n{error} {lost(host.name)}"
+        return f"{why}\n{error} {unreachable_hint(host.name)}"
     except PhoneError as error:
         return f"{why}\n{error}"
     if refused:

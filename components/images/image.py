@@ -16,7 +16,7 @@ from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
 from components.compose.image_names import familiar
 from components.dynamic import Provider, echo, echo_once
-from components.dynamic.memo import once
+from components.dynamic.memo import cached
 from components.dynamic.props import SwarmProps
 from components.project.hints import hint
 from components.remote.engine_api import Engine, EngineError
@@ -133,7 +133,7 @@ def is_digest_gone(props: SwarmProps, reference: str, auth: str) -> bool:
                 return False
             return present != digest and not pull_errors.RATE_LIMITED.search(reason)
 
-    return bool(digest) and once(("lost", props["swarm_id"], reference), ask, CACHE_SECONDS)
+    return bool(digest) and cached(("lost", props["swarm_id"], reference), ask, CACHE_SECONDS)
 
 
 def _inspect_distribution(manager: Engine, image: str, auth: str) -> dict[str, Any]:
@@ -159,7 +159,7 @@ def _resolve(props: _Inputs) -> dict[str, Any]:
     tagged = familiar(props["image"])
     kept = {key: value for key, value in props.items() if key != "auth"}
     try:
-        found = once(
+        found = cached(
             ("image", props["swarm_id"], tagged),
             lambda: _look_up_digest(props, tagged),
             CACHE_SECONDS,

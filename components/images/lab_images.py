@@ -72,7 +72,7 @@ def contexts(
     return found
 
 
-def pulled(stacks: Mapping[str, StackSpec]) -> set[str]:
+def pulled_images(stacks: Mapping[str, StackSpec]) -> set[str]:
     """The images that come from a public or private registry."""
     return {
         service.image

@@ -26,7 +26,7 @@ from components.services.convergence import log_lines
 
 from .registry_api import RegistryApi
 from .registry_container import CONTAINER, VOLUME, stop, uninstall
-from .registry_place import RegistryPlace, lost
+from .registry_place import RegistryPlace, unreachable_hint
 from .registry_spec import DIGEST_LABEL, IMAGE, ContainerProps, container, copy_login, place_of
 from .upstream import HUB
 
@@ -87,7 +87,7 @@ class RegistryProvider(Provider):
                 }
                 client.close()
         except UnreachableError as error:
-            echo_once(f"{error} {lost(props['name'])}")
+            echo_once(f"{error} {unreachable_hint(props['name'])}")
             seen = {}
         except PhoneError as error:
             echo_once(str(error))

@@ -13,7 +13,7 @@ from components.compose.image_names import registry_of
 
 if TYPE_CHECKING:
     # The provider process would need a tenth of a second to import pydantic.
-    from components.config import Login
+    from components.config import RegistryLogin
 
 HUB = "docker.io"
 # Docker's own name for Docker Hub in files with logins.
@@ -32,7 +32,7 @@ def header(host: str, username: str, password: str) -> str:
     return base64.urlsafe_b64encode(json.dumps(login).encode()).decode()
 
 
-def headers(logins: Mapping[str, Login]) -> dict[str, pulumi.Output[str]]:
+def headers(logins: Mapping[str, RegistryLogin]) -> dict[str, pulumi.Output[str]]:
     """The :func:`header` of each registry."""
     return {
         host: pulumi.Output.secret(header(host, login.username, login.password.get_secret_value()))
@@ -66,7 +66,7 @@ def read(text: str) -> tuple[str, str] | None:
     return login["username"], login["password"]
 
 
-def login_for(image: str, logins: Mapping[str, Login]) -> tuple[str, str] | None:
+def login_for(image: str, logins: Mapping[str, RegistryLogin]) -> tuple[str, str] | None:
     """User and password for an image, if there is a login for its registry."""
     login = logins.get(host_of(image))
     return (login.username, login.password.get_secret_value()) if login else None

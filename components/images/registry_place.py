@@ -56,7 +56,7 @@ class RegistryPlace:
         return f"{self.address}:{self.cache_port}"
 
 
-def lost(phone: str, another: str = "…") -> str:
+def unreachable_hint(phone: str, another: str = "…") -> str:
     """The consequences if the registry's phone is off, and what to do. ``another`` is a phone that
     could replace it."""
     return (

@@ -24,7 +24,9 @@ class ImageTransfer:
     login: str = ""
 
 
-def wanted(services: Iterable[Service], nodes: Sequence[Node], lock: Lock) -> list[ImageTransfer]:
+def plan_transfers(
+    services: Iterable[Service], nodes: Sequence[Node], lock: Lock
+) -> list[ImageTransfer]:
     """The images of the services, in their order.
 
     Swarm decides later which phones run a service. So all phones that may run it get the image, if

@@ -20,7 +20,7 @@ from components.dynamic.props import ManagerProps
 from components.remote.swarm_api import set_known_managers
 
 # One must answer, and one may be off.
-ENOUGH = 2
+MIN_MANAGERS = 2
 
 
 class _Props(TypedDict):
@@ -36,13 +36,13 @@ class KnownManagersProvider(Provider):
 
     def diff(self, _id: str, _olds: _Props, _news: _Props) -> DiffResult:
         set_known_managers(_olds["hosts"])
-        worn = is_outdated(_olds["hosts"], _news["hosts"], _news["managers"])
-        if worn:
+        is_stale = is_outdated(_olds["hosts"], _news["hosts"], _news["managers"])
+        if is_stale:
             echo_once(
                 f"cloudlet now reaches the swarm through {', '.join(_news['managers'])}. Lines "
                 "with ~managers only record this"
             )
-        return DiffResult(changes=worn)
+        return DiffResult(changes=is_stale)
 
     def update(self, _id: str, _olds: _Props, _news: _Props) -> UpdateResult:
         hosts = renewed(_olds["hosts"], common_user_first(_news))
@@ -86,10 +86,10 @@ def is_outdated(
     users = Counter(host["user"] for host in managing)
     user, most = recorded[0]["user"], max(users.values(), default=0)
     usable = sum(host in managing and host["user"] == user for host in recorded)
-    if users[user] < most or usable < min(ENOUGH, most):
+    if users[user] < most or usable < min(MIN_MANAGERS, most):
         return True
     standing = sum(host["name"] in managers and host in configured for host in recorded)
-    return standing < min(ENOUGH, len(managers))
+    return standing < min(MIN_MANAGERS, len(managers))
 
 
 def common_user_first(props: _Props) -> list[ManagerProps]:

@@ -198,7 +198,7 @@ def _ensure_majority(manager: Engine, node_id: str, name: str, staying: Collecti
                 )
     verdict = _removal(manager, node_id, name)
     if not verdict.keeps_majority:
-        raise MajorityError(f"{name} stays a manager: {verdict.sum}")
+        raise MajorityError(f"{name} stays a manager: {verdict.reason}")
 
 
 def _become_worker(manager: Engine, node_id: str) -> None:

@@ -16,7 +16,7 @@ from pulumi.dynamic import CreateResult, DiffResult, ReadResult, Resource, Updat
 
 from components.compose.names import DRAINED_LABEL
 from components.dynamic import Provider, echo, echo_once, plan_words
-from components.dynamic.memo import once
+from components.dynamic.memo import cached
 from components.dynamic.props import HostProps, SwarmProps
 from components.phones.survey import cached_survey, invalidate_survey
 from components.remote.engine_api import Engine, NoLeaderError, NotManagerError
@@ -108,7 +108,7 @@ class MembershipProvider(Provider):
 
     def read(self, id_: str, props: _Props) -> ReadResult:
         host = Host.from_inputs(props["phone"])
-        listed = once(("nodes", props["swarm_id"]), lambda: _list_nodes(props), LIST_SECONDS)
+        listed = cached(("nodes", props["swarm_id"]), lambda: _list_nodes(props), LIST_SECONDS)
         if listed is None:
             return ReadResult(id_, dict(props))
         node = listed.get(id_)

@@ -16,7 +16,7 @@ def tolerance(managers: int) -> int:
     return max(managers - majority(managers), 0)
 
 
-def cost_of_even(managers: int) -> str | None:
+def even_count_warning(managers: int) -> str | None:
     """A warning about an even number of managers; ``None`` for an odd number."""
     if managers < 2 or managers % 2:
         return None
@@ -45,14 +45,15 @@ class Verdict:
     """The answer, with one sentence that explains it to the user."""
 
     keeps_majority: bool
-    sum: str
+    reason: str
 
 
-def standing(*, managers: AbstractSet[str], reachable: AbstractSet[str]) -> Verdict:
+def check_current(*, managers: AbstractSet[str], reachable: AbstractSet[str]) -> Verdict:
     """Whether the managers have a majority now."""
     answering = len(managers & reachable)
     return Verdict(
-        keeps_majority=answering >= majority(len(managers)), sum=_explain(len(managers), answering)
+        keeps_majority=answering >= majority(len(managers)),
+        reason=_explain(len(managers), answering),
     )
 
 
@@ -64,20 +65,20 @@ def check_removal(
     Names that are not managers do not count. The answer holds for every step in between, if
     unreachable managers leave first: each of those helps the majority.
     """
-    now = standing(managers=managers, reachable=reachable)
+    now = check_current(managers=managers, reachable=reachable)
     gone = managers & leaving
     staying = managers - leaving
     left = staying & reachable
     if not gone:
-        return Verdict(keeps_majority=True, sum="no manager leaves")
+        return Verdict(keeps_majority=True, reason="no manager leaves")
     if not now.keeps_majority:
-        return Verdict(keeps_majority=False, sum=f"the majority is already lost: {now.sum}")
+        return Verdict(keeps_majority=False, reason=f"the majority is already lost: {now.reason}")
     names = ", ".join(sorted(gone))
     if not staying:
-        return Verdict(keeps_majority=False, sum=f"without {names} no manager is left")
+        return Verdict(keeps_majority=False, reason=f"without {names} no manager is left")
     return Verdict(
         keeps_majority=len(left) >= majority(len(staying)),
-        sum=f"without {names}: {_explain(len(staying), len(left))}",
+        reason=f"without {names}: {_explain(len(staying), len(left))}",
     )
 
 

@@ -44,7 +44,7 @@ class SwarmEndProvider(Provider):
 
     def delete(self, _id: str, _props: _Inputs) -> None:
         props = cast(_Inputs, {**_props, **recorded_inputs()})
-        last = newest(lab_lock.hold(hosts_of(props)))
+        last = newest(lab_lock.acquire(hosts_of(props)))
         if last and props.get(LINEAGE) not in (None, "", last.lineage):
             lab_lock.refuse_old_state(last)
         hosts = [Host.from_inputs(phone) for phone in props["phones"]]

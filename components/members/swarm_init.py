@@ -237,7 +237,7 @@ def _refuse_loss_of_majority(seen: Mapping[str, str], managers: Sequence[str]) -
     )
     if not verdict.keeps_majority:
         raise PhoneError(
-            f"phones: with this change the swarm would lose its majority: {verdict.sum} (at the "
+            f"phones: with this change the swarm would lose its majority: {verdict.reason} (at the "
             "last refresh). Keep these managers until the others are back, or make other phones "
             f"managers first. {WAYS_OUT}"
         )

@@ -8,7 +8,7 @@ from datetime import datetime
 from typing import TYPE_CHECKING
 
 from components.compose.names import BACKUP_LABEL
-from components.config import Backup, Phone
+from components.config import BackupConfig, PhoneConfig
 from components.project.spans import format_duration
 
 if TYPE_CHECKING:
@@ -21,7 +21,7 @@ GUEST = "cloudlet-copies"
 COPIES = 2
 
 
-def places(backup: Backup, phones: Sequence[Phone], own: str) -> list[str]:
+def places(backup: BackupConfig, phones: Sequence[PhoneConfig], own: str) -> list[str]:
     """Lines with a name and the address for restic, the best place for the phone ``own`` first.
 
     Those are the phones that the lab's file names, and then the phones that follow ``own``, so that
@@ -45,17 +45,17 @@ def are_external(places: Iterable[str]) -> bool:
     return not all(f" sftp://{GUEST}@" in place for place in places)
 
 
-def copies(backup: Backup, phones: int) -> int:
+def copies(backup: BackupConfig, phones: int) -> int:
     """How many places get each volume. A phone never keeps the copies of its own volumes."""
     return len(backup.addresses) or max(1, min(COPIES, phones - 1))
 
 
-def ssh_port(phone: Phone) -> int:
+def ssh_port(phone: PhoneConfig) -> int:
     """The port of the phone's SSH server for other phones; this computer may go another way."""
     return phone.ssh_port if phone.ssh_host == phone.address else 22
 
 
-def ssh_place(phone: Phone) -> str:
+def ssh_place(phone: PhoneConfig) -> str:
     """The phone's SSH server as ``known_hosts`` of the others has it."""
     port = ssh_port(phone)
     return phone.address if port == 22 else f"[{phone.address}]:{port}"

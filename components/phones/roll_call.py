@@ -55,7 +55,7 @@ class RollCallProvider(Provider):
         else:
             before = Revision.from_inputs(stored)
         # A new phone does not accept our key yet, and sshd counts failed logins.
-        stamps = lab_lock.hold(keepers(news, among=_olds["phones"])) if _olds else []
+        stamps = lab_lock.acquire(lock_hosts(news, among=_olds["phones"])) if _olds else []
         if stored != RESTORED:
             lab_lock.refuse_old_state(before.unknown(stamps))
         revision = before.after(stamps, lab_lock.new_id())
@@ -68,7 +68,7 @@ class RollCallProvider(Provider):
 
     def create(self, props: _Props) -> CreateResult:
         _check_phones(props["phones"], props, is_first=True)
-        stamps = lab_lock.hold(keepers(props, among=props["phones"]))
+        stamps = lab_lock.acquire(lock_hosts(props, among=props["phones"]))
         if last := newest(stamps):
             echo(f"{last.who} changed this lab last, at {last.when}")
         lab_lock.begin(Revision.from_inputs(props["revision"]), stamps)
@@ -104,14 +104,16 @@ class RollCall(Resource, module="cloudlet", name="RollCall"):
                 "phones": {host.name: host.to_inputs() for host in hosts},
                 "password": password,
                 "passwords": pulumi.Output.secret(dict(passwords or {})),
-                "keepers": sorted(managers or (host.name for host in hosts))[: lab_lock.KEEPERS],
+                "keepers": sorted(managers or (host.name for host in hosts))[
+                    : lab_lock.MAX_LOCK_HOSTS
+                ],
                 _PREVIEW: pulumi.runtime.is_dry_run(),
             },
             opts,
         )
 
 
-def keepers(props: Mapping[str, Any], *, among: Container[str]) -> list[Host]:
+def lock_hosts(props: Mapping[str, Any], *, among: Container[str]) -> list[Host]:
     """Those phones that keep the lab's lock and are ``among`` these names."""
     return [Host.from_inputs(props["phones"][name]) for name in props["keepers"] if name in among]
 

@@ -174,7 +174,7 @@ def cached_survey(host: Host) -> Survey | None:
     """
     # Not at the top: these load Pulumi's SDK, which `status` does not need.
     from components.dynamic import echo  # noqa: PLC0415
-    from components.dynamic.memo import once  # noqa: PLC0415
+    from components.dynamic.memo import cached  # noqa: PLC0415
 
     def ask() -> Survey | None:
         try:
@@ -183,7 +183,7 @@ def cached_survey(host: Host) -> Survey | None:
             echo(f"{str(error).rstrip('.')}. Its facts stay as they are in the state")
             return None
 
-    return once(_key(host), ask, RECENT_SECONDS)
+    return cached(_key(host), ask, RECENT_SECONDS)
 
 
 def invalidate_survey(host: Host) -> None:

@@ -15,7 +15,7 @@ from components.compose.names import (
 )
 
 from .constraints import NODE_LABEL, Node, candidates, suggest_constraint
-from .groups import groups, meets
+from .groups import meets, volume_groups
 from .pipeline import Ingress, is_single_task, mounts_volume, needs_guard, tasks_overlap
 
 
@@ -100,22 +100,22 @@ def _concurrent_writers(spec: StackSpec) -> Iterator[str]:
                 remedy = "replicas: 1, or max_replicas_per_node: 1 for separate data on each phone"
             yield (
                 f"stacks.{spec.name}: services.{service.name}: with {asked}, two tasks can write "
-                f"to {', '.join(storage.written(service))} at the same time, also after a wifi "
-                f"drop. That destroys a database. Write {remedy}; or, if the service is made for "
-                f'this, write {ONE_WRITER_LABEL}: "false" under deploy.labels'
+                f"to {', '.join(storage.writable_sources(service))} at the same time, also after a "
+                f"wifi drop. That destroys a database. Write {remedy}; or, if the service is made "
+                f'for this, write {ONE_WRITER_LABEL}: "false" under deploy.labels'
             )
 
 
 def _conflicting_constraints(stacks: Iterable[StackSpec], nodes: Sequence[Node]) -> Iterator[str]:
     """A line for each group whose services can all run, but not on the same phone."""
-    for group in groups(stacks):
+    for group in volume_groups(stacks):
         each_runs = all(any(meets(node, own) for node in nodes) for own in group.services.values())
         if each_runs and all(map(group.unmet_constraint, nodes)):
             needs = "; ".join(
                 f"{name} needs {', '.join(own)}" for name, own in group.services.items() if own
             )
             yield (
-                f"stacks.{group.stack}: {group.users} share {group.names}, but no phone may run "
+                f"stacks.{group.stack}: {group.users} share {group.label}, but no phone may run "
                 f"all of them ({needs}). Change the constraints; or, for a service that needs no "
                 f'shared data, write {LEAVES_VOLUME_LABEL}: "yes" under deploy.labels'
             )
@@ -126,7 +126,7 @@ def _unpinned_data(stack: StackSpec, nodes: Sequence[Node]) -> Iterator[str]:
     for service in stack.services.values():
         if service.pinned_volumes or not storage.needs_its_data(service):
             continue
-        data = storage.written(service)
+        data = storage.writable_sources(service)
         if data and len(candidates(service.placement, nodes) or ()) > max(service.replicas, 1):
             remedy = (
                 f"write constraints that only {service.replicas} phones meet"

@@ -11,7 +11,7 @@ from .constraints import Node, candidates
 
 
 @dataclass(frozen=True, kw_only=True)
-class Group:
+class VolumeGroup:
     """Volumes that are linked, because a service uses two of them.
 
     ``volumes`` has the labels of each volume, and ``services`` the constraints of each service.
@@ -24,7 +24,7 @@ class Group:
     has_replicas: bool = False
 
     @property
-    def names(self) -> str:
+    def label(self) -> str:
         return ", ".join(sorted(self.volumes))
 
     @property
@@ -46,15 +46,15 @@ def meets(node: Node, constraints: Iterable[str]) -> bool:
     return candidates(placement, [replace(node, availability="active")]) != []
 
 
-def groups(stacks: Iterable[StackSpec], secrets: Collection[str] = ()) -> list[Group]:
+def volume_groups(stacks: Iterable[StackSpec], secrets: Collection[str] = ()) -> list[VolumeGroup]:
     """The groups of placed stacks. They leave out labels with one of the ``secrets``."""
-    found: list[Group] = []
+    found: list[VolumeGroup] = []
     for stack in sorted(stacks, key=lambda each: each.name):
         hidden = [secret for secret in (*secrets, *stack.secret_values) if secret]
         for key, service in sorted(stack.services.items()):
             if not service.pinned_volumes:
                 continue
-            group = Group(
+            group = VolumeGroup(
                 stack=stack.name,
                 volumes={
                     mount.source: {
@@ -75,9 +75,9 @@ def groups(stacks: Iterable[StackSpec], secrets: Collection[str] = ()) -> list[G
     return found
 
 
-def _joined(one: Group, other: Group) -> Group:
+def _joined(one: VolumeGroup, other: VolumeGroup) -> VolumeGroup:
     volumes = {**one.volumes, **other.volumes}
-    return Group(
+    return VolumeGroup(
         stack=one.stack,
         # A stack to which the volume is external has no labels for it.
         volumes={name: labels or one.volumes.get(name, {}) for name, labels in volumes.items()},

@@ -102,7 +102,7 @@ def is_single_task(service: Service) -> bool:
 
 
 def _keep_on_entry_phone(service: Service, ingress: Ingress) -> Service:
-    homeless = {*storage.written(service)} - {*storage.with_home(service)}
+    homeless = {*storage.writable_sources(service)} - {*storage.with_home(service)}
     if homeless and storage.needs_its_data(service) and service.replicas == 1:
         return _constrain(service, _on_phone(ingress.entry_phone))
     return service
@@ -145,7 +145,11 @@ def add_guards(
 def needs_guard(service: Service) -> bool:
     """Whether the service writes local data, and no port of its own excludes a second task."""
     is_off = service.labels.get(ONE_WRITER_LABEL, "").lower() in OFF
-    return bool(storage.written(service)) and not is_off and not storage.has_host_port(service)
+    return (
+        bool(storage.writable_sources(service))
+        and not is_off
+        and not storage.has_host_port(service)
+    )
 
 
 def tasks_overlap(service: Service) -> bool:

@@ -18,7 +18,7 @@ _PIECE = 64 * 1024
 _LONGEST_MESSAGE = 10_000
 
 
-def received(session: Session, command: str, stdin: str = "") -> Generator[bytes]:
+def receive(session: Session, command: str, stdin: str = "") -> Generator[bytes]:
     """What the command prints, piece by piece.
 
     Raises:

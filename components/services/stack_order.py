@@ -16,12 +16,12 @@ ObjectKey = tuple[str, str]
 """A kind (networks, secrets or configs) and the name by which compose files call one."""
 
 
-class CircleError(Exception):
+class CycleError(Exception):
     """Stacks that need each other's objects, so that none can be made first."""
 
 
 @dataclass(frozen=True, kw_only=True)
-class Plan:
+class StackOrder:
     """``order``: each stack comes after the stacks that it needs.
 
     ``makers``: for each shared object, the stack that makes it. ``offers``: by kind, the names of
@@ -38,7 +38,7 @@ class Plan:
     warnings: tuple[str, ...] = ()
 
 
-def arrange(stacks: Mapping[str, StackSpec]) -> Plan:
+def arrange(stacks: Mapping[str, StackSpec]) -> StackOrder:
     """Plans the order of a lab's stacks.
 
     ``depends_on`` is ignored if it would close a circle, as Docker ignores it always. A shared
@@ -65,7 +65,7 @@ def arrange(stacks: Mapping[str, StackSpec]) -> Plan:
     }
     for name in stacks:
         if circle := _dependency_path(needs, name, name):
-            raise CircleError(_describe_cycle(circle, stacks, makers))
+            raise CycleError(_describe_cycle(circle, stacks, makers))
     awaited: dict[tuple[str, str], tuple[str, ...]] = {}
     lacking = without_replacement(stacks)
     warnings = [*lacking.values()]
@@ -87,7 +87,7 @@ def arrange(stacks: Mapping[str, StackSpec]) -> Plan:
             continue
         needs[name].append(other)
         awaited[name, service] = (*awaited.get((name, service), ()), full)
-    return Plan(
+    return StackOrder(
         order=tuple(topological_order(needs)),
         makers=makers,
         offers=offers,

@@ -16,7 +16,7 @@ from pulumi.dynamic import CheckResult, CreateResult, DiffResult, ReadResult, Re
 from pulumi.output import Unknown
 
 from components.dynamic import RUN_SECONDS, Provider, echo, echo_once
-from components.dynamic.memo import once
+from components.dynamic.memo import cached
 from components.project.hints import hint
 from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import PhoneError
@@ -56,7 +56,7 @@ class ExternalProvider(Provider):
             _olds or news.get("maker") or (kind == "networks" and name in PREDEFINED_NETWORKS)
         )
         if news.get(_PREVIEW) is True and not is_there:
-            once(("missing", kind, name), lambda: echo(_missing_notice(news)), RUN_SECONDS)
+            cached(("missing", kind, name), lambda: echo(_missing_notice(news)), RUN_SECONDS)
         return CheckResult(dict(news), [])
 
     def diff(self, _id: str, _olds: _Outputs, _news: _Inputs) -> DiffResult:

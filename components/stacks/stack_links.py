@@ -9,7 +9,7 @@ from typing import Any
 import pulumi
 
 from components.compose import Service, StackSpec
-from components.services.stack_order import ObjectKey, Plan, closest_name, objects_by_kind
+from components.services.stack_order import ObjectKey, StackOrder, closest_name, objects_by_kind
 from components.swarm import Swarm
 
 from .external import External, ManagedObject
@@ -32,8 +32,8 @@ class StackLinks:
     Without a plan, all external objects are looked up in the swarm.
     """
 
-    def __init__(self, plan: Plan | None = None) -> None:
-        self._plan = plan or Plan()
+    def __init__(self, plan: StackOrder | None = None) -> None:
+        self._plan = plan or StackOrder()
         self._made: dict[ObjectKey, tuple[ManagedObject, pulumi.Resource]] = {}
         self._running: dict[str, pulumi.Resource] = {}
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from components.compose.names import PHONE_LABEL
 from components.placement.constraints import Node
-from components.placement.groups import Group
+from components.placement.groups import VolumeGroup
 from components.project.hints import hint
 
 from .locating import HomeError, VolumeScan, choose_hint, locate
@@ -19,18 +19,18 @@ class Choice:
     """``home`` is empty if no phone may run the group. ``found`` has :func:`locate`'s answer for
     each volume."""
 
-    group: Group
+    group: VolumeGroup
     home: Sequence[str]
     found: Mapping[str, Sequence[str]]
 
 
-def choose(groups: Sequence[Group], scan: VolumeScan) -> list[Choice]:
+def choose(groups: Sequence[VolumeGroup], scan: VolumeScan) -> list[Choice]:
     """A choice for each group. Raises HomeError with a line for each group that needs the user."""
     choices: list[Choice] = []
     problems: list[str] = []
     taken = Counter[str]()
 
-    def freedom(group: Group) -> tuple[bool, int]:
+    def freedom(group: VolumeGroup) -> tuple[bool, int]:
         return not any(map(scan.holders, group.volumes)), len(_eligible_phones(group, scan.nodes))
 
     for group in sorted(groups, key=freedom):
@@ -47,7 +47,7 @@ def choose(groups: Sequence[Group], scan: VolumeScan) -> list[Choice]:
     return choices
 
 
-def separation_problem(group: Group, phone: str, nodes: Mapping[str, Node]) -> str:
+def separation_problem(group: VolumeGroup, phone: str, nodes: Mapping[str, Node]) -> str:
     """Why the group's services cannot stay on ``phone``, with the remedy; empty if they can."""
     if phone not in nodes:
         reason = f"the lab's file has no {phone}, so {group.users} would lose the data"
@@ -56,17 +56,17 @@ def separation_problem(group: Group, phone: str, nodes: Mapping[str, Node]) -> s
     if PHONE_LABEL in reason:
         reason += " (with routing: host, a service with ports also needs the first manager)"
     return (
-        f"{phone} has {group.names}, but {reason}. Undo this change; or move the data with "
+        f"{phone} has {group.label}, but {reason}. Undo this change; or move the data with "
         f"`{_move_hint(group, nodes)}`, and then run `{hint('up')}`"
     )
 
 
-def drain_warning(group: Group, phone: str, nodes: Mapping[str, Node]) -> str:
+def drain_warning(group: VolumeGroup, phone: str, nodes: Mapping[str, Node]) -> str:
     """What a drain of ``phone`` means for the group; empty if the phone is not drained."""
     if phone not in nodes or nodes[phone].availability != "drain":
         return ""
     return (
-        f"{group.users} will not run while {phone} is drained, because {phone} has {group.names}. "
+        f"{group.users} will not run while {phone} is drained, because {phone} has {group.label}. "
         f"`{_move_hint(group, nodes)}` moves data and services"
     )
 
@@ -76,14 +76,14 @@ def notes(choice: Choice, scan: VolumeScan) -> Iterator[str]:
     group = choice.group
     if len(choice.home) > 1:
         yield (
-            f"{' and '.join(choice.home)} each have their own {group.names} in use, so "
+            f"{' and '.join(choice.home)} each have their own {group.label} in use, so "
             f"{group.users} may run on all of them. To use one phone's data only, run "
             f"`{choose_hint(min(group.volumes))}`"
         )
     elif choice.home:
         (phone,) = choice.home
         if phone in scan.silent:
-            yield f"{phone} has {group.names} and does not answer, so {group.users} must wait"
+            yield f"{phone} has {group.label} and does not answer, so {group.users} must wait"
         if line := drain_warning(group, phone, scan.nodes):
             yield line
     for volume, found in choice.found.items():
@@ -97,7 +97,7 @@ def notes(choice: Choice, scan: VolumeScan) -> Iterator[str]:
 
 
 def _phones_with_data(
-    group: Group, found: Mapping[str, Sequence[str]], scan: VolumeScan
+    group: VolumeGroup, found: Mapping[str, Sequence[str]], scan: VolumeScan
 ) -> list[str]:
     """The phones to which data ties the group. An empty volume ties nothing."""
     filled = {
@@ -120,7 +120,10 @@ def _phones_with_data(
 
 
 def _best_phone(
-    group: Group, found: Mapping[str, Sequence[str]], scan: VolumeScan, taken: Mapping[str, int]
+    group: VolumeGroup,
+    found: Mapping[str, Sequence[str]],
+    scan: VolumeScan,
+    taken: Mapping[str, int],
 ) -> list[str]:
     """The phone with most room, if there is no earlier home. Each group in ``taken`` counts against
     its phone, because its services may not have started yet."""
@@ -148,7 +151,7 @@ def _best_phone(
     return [max(free, key=room)] if free else []
 
 
-def _eligible_phones(group: Group, nodes: Mapping[str, Node]) -> list[str]:
+def _eligible_phones(group: VolumeGroup, nodes: Mapping[str, Node]) -> list[str]:
     return [
         name
         for name, node in nodes.items()
@@ -156,6 +159,6 @@ def _eligible_phones(group: Group, nodes: Mapping[str, Node]) -> list[str]:
     ]
 
 
-def _move_hint(group: Group, nodes: Mapping[str, Node]) -> str:
+def _move_hint(group: VolumeGroup, nodes: Mapping[str, Node]) -> str:
     phone = next(iter(_eligible_phones(group, nodes)), "<phone>")
     return hint("move", volume=min(group.volumes), phone=phone)

@@ -10,7 +10,7 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from components.placement.constraints import Node
-from components.placement.groups import Group
+from components.placement.groups import VolumeGroup
 from components.project.hints import hint
 
 # Outputs that make the next `up` ask the phones again. MOVING lists the volumes of unfinished
@@ -90,7 +90,7 @@ class VolumeScan:
         return max([self.record.generations.get(volume, 0), *held])
 
 
-def locate(volume: str, group: Group, scan: VolumeScan) -> list[str]:
+def locate(volume: str, group: VolumeGroup, scan: VolumeScan) -> list[str]:
     """The phones with the valid data: none for a new or lost volume, and several only where an
     older lab has spread the replicas of a service.
 

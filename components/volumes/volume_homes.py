@@ -12,7 +12,7 @@ import pulumi
 from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
 from components.dynamic import COMMAND, Provider, echo_once
-from components.placement.groups import Group
+from components.placement.groups import VolumeGroup
 from components.project.hints import hint
 from components.remote.engine_api import engine
 from components.remote.ssh import Host, PhoneError
@@ -25,7 +25,7 @@ from .recovery import Recovery
 
 class _Inputs(TypedDict):
     phones: list[on_phones.PhoneProps]
-    groups: list[dict[str, Any]]  # the fields of :class:`Group`
+    groups: list[dict[str, Any]]  # the fields of :class:`VolumeGroup`
     copies: bool
     away: bool
 
@@ -47,7 +47,7 @@ class VolumesProvider(Provider):
             return
         nodes = {phone["name"]: on_phones.node_of(phone) for phone in news["phones"]}
         homes: Mapping[str, Sequence[str]] = olds.get("homes", {})
-        for group in (Group(**each) for each in news["groups"]):
+        for group in (VolumeGroup(**each) for each in news["groups"]):
             for phone in sorted({one for name in group.volumes for one in homes.get(name, ())}):
                 if line := choosing.drain_warning(group, phone, nodes):
                     yield line
@@ -80,7 +80,7 @@ class Volumes(Resource, module="cloudlet", name="Volumes"):
         name: str,
         *,
         phones: Sequence[Mapping[str, pulumi.Input[Any]]],
-        groups: Sequence[Group],
+        groups: Sequence[VolumeGroup],
         copies: bool,
         away: bool,
         opts: pulumi.ResourceOptions | None = None,
@@ -105,7 +105,7 @@ class Volumes(Resource, module="cloudlet", name="Volumes"):
 
 def _assign_homes(props: _Inputs, scan: VolumeScan, hosts: Mapping[str, Host]) -> dict[str, Any]:
     """Gives each volume its home, and returns the outputs."""
-    choices = choosing.choose([Group(**each) for each in props["groups"]], scan)
+    choices = choosing.choose([VolumeGroup(**each) for each in props["groups"]], scan)
     recovery = Recovery(scan=scan, hosts=hosts, has_copies=props["copies"], away=props["away"])
     homes, generations = dict(scan.record.homes), dict(scan.record.generations)
     for choice in choices:

@@ -118,9 +118,9 @@ class Swarm:
             monkeypatch.setattr(module, "any_manager", self.any_manager)
         for module in (membership, swarm_end):
             monkeypatch.setattr(module, "manager_of", self.manager_of)
-        monkeypatch.setattr(swarm_end.lab_lock, "hold", lambda _hosts: [])
+        monkeypatch.setattr(swarm_end.lab_lock, "acquire", lambda _hosts: [])
         monkeypatch.setattr(membership, "cached_survey", self.recent)
-        monkeypatch.setattr(membership, "once", lambda _key, make, _seconds: make())
+        monkeypatch.setattr(membership, "cached", lambda _key, make, _seconds: make())
         monkeypatch.setattr(unlisted, "PROPAGATION_SECONDS", 0.0)
         monkeypatch.setattr(managers.time, "sleep", lambda _seconds: None)
 

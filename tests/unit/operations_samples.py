@@ -12,16 +12,16 @@ from typing import Any
 
 from cloudlet.operations.backup.archive import Backup
 from cloudlet.operations.labs import Lab, hosts
-from cloudlet.operations.nodes import Node
+from cloudlet.operations.nodes import SwarmNode
 from cloudlet.operations.pulumi_cli import PulumiStack
 from components import config
-from components.config.lab import Phone
+from components.config.lab import PhoneConfig
 from components.phones.survey import DockerStatus, LocalNode, Survey, WifiStatus
 
 
-def phone(name: str, role: Any = "worker") -> Phone:
+def phone(name: str, role: Any = "worker") -> PhoneConfig:
     number = name.rpartition("-")[2]
-    return Phone(
+    return PhoneConfig(
         name=name,
         user="cloudlet",
         address=f"192.168.8.1{number}",
@@ -34,10 +34,10 @@ def phone(name: str, role: Any = "worker") -> Phone:
     )
 
 
-def node(name: str, **changes: Any) -> Node:
+def node(name: str, **changes: Any) -> SwarmNode:
     """The entry of a member called ``name``, whose id is ``id-NAME``."""
     return replace(
-        Node(
+        SwarmNode(
             id=f"id-{name}",
             phone=name,
             hostname="lg-hammerhead",
@@ -52,7 +52,7 @@ def node(name: str, **changes: Any) -> Node:
     )
 
 
-def manager(name: str, **changes: Any) -> Node:
+def manager(name: str, **changes: Any) -> SwarmNode:
     return node(name, role="manager", **{"reachable": True, **changes})
 
 

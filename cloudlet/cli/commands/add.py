@@ -4,7 +4,7 @@ import click
 
 from cloudlet.cli import options, prepare
 from cloudlet.cli.root import Section, command, echo
-from cloudlet.toolchain.layout import here
+from cloudlet.toolchain.layout import current_layout
 
 _APP = options.not_empty("an application or a folder", app="miniflux")
 
@@ -23,6 +23,6 @@ def run(app: tuple[str, ...], name: str, yes: bool, stack: str) -> None:
     from cloudlet.operations.configuration.add import add
 
     if len(app) == 1 and is_name(app[0]):
-        install(prepare.stack(stack), app[0], name, here().root, echo, yes=yes)
+        install(prepare.stack(stack), app[0], name, current_layout().root, echo, yes=yes)
     else:
-        add(prepare.stack(stack), [*map(Path, app)], name, here().root, echo, yes=yes)
+        add(prepare.stack(stack), [*map(Path, app)], name, current_layout().root, echo, yes=yes)

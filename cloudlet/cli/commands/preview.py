@@ -1,7 +1,7 @@
 from cloudlet.cli import options, prepare
 from cloudlet.cli.root import Section, command
 from cloudlet.operations.report import event_log
-from cloudlet.toolchain.layout import here
+from cloudlet.toolchain.layout import current_layout
 from cloudlet.toolchain.run import pulumi
 from components.project.hints import DEFAULT_STACK
 
@@ -11,4 +11,4 @@ from components.project.hints import DEFAULT_STACK
 def run(stack: str) -> None:
     """Show what `up` would change; reaches no phone."""
     prepare.stack(stack, create=stack == DEFAULT_STACK)
-    pulumi(here(), event_log.logged(("preview", "--stack", stack, "--suppress-progress")))
+    pulumi(current_layout(), event_log.logged(("preview", "--stack", stack, "--suppress-progress")))

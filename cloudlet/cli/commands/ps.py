@@ -13,7 +13,7 @@ from cloudlet.cli.root import Section, command
 @options.stack
 def run(service: str | None, as_json: bool, stack: str) -> None:
     """List the services, or the tasks of one service or stack."""
-    prepare.load_less()
+    prepare.skip_slow_imports()
     from cloudlet.operations.services import ps, running, service_names
 
     reach = prepare.reach(stack)

@@ -3,7 +3,7 @@ import click
 from cloudlet.cli import options, prepare
 from cloudlet.cli.root import Section, command
 from cloudlet.operations.report import event_log
-from cloudlet.toolchain.layout import here
+from cloudlet.toolchain.layout import current_layout
 from cloudlet.toolchain.run import pulumi
 
 
@@ -12,6 +12,6 @@ from cloudlet.toolchain.run import pulumi
 def run(arguments: tuple[str, ...]) -> None:
     """Run Pulumi with the lab's engine, state and passphrase."""
     prepare.folder()
-    if not here().report.is_file():
+    if not current_layout().report.is_file():
         prepare.pulumi()
-    pulumi(here(), event_log.logged(arguments))
+    pulumi(current_layout(), event_log.logged(arguments))

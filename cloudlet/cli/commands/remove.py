@@ -2,7 +2,7 @@ import click
 
 from cloudlet.cli import options, prepare
 from cloudlet.cli.root import Section, command, echo
-from cloudlet.toolchain.layout import here
+from cloudlet.toolchain.layout import current_layout
 
 
 @command(Section.APPLICATIONS)
@@ -12,4 +12,4 @@ def run(app: str, stack: str) -> None:
     """Take a stack and its names out of the lab's file."""
     from cloudlet.operations.configuration.remove import remove
 
-    remove(prepare.stack(stack), app, here().root, echo)
+    remove(prepare.stack(stack), app, current_layout().root, echo)

@@ -2,7 +2,7 @@ import click
 
 from cloudlet.cli import options, prepare
 from cloudlet.cli.root import Section, command
-from cloudlet.toolchain.layout import here
+from cloudlet.toolchain.layout import current_layout
 
 
 @command(Section.APPLICATIONS)
@@ -16,4 +16,4 @@ def run(word: tuple[str, ...], stack: str) -> None:
     from cloudlet.operations.catalogue.search import search
 
     lab = prepare.stack(stack, check=False, install=False)
-    print("\n".join(search(lab, " ".join(word), here().root)))
+    print("\n".join(search(lab, " ".join(word), current_layout().root)))

@@ -14,11 +14,11 @@ from cloudlet.cli.root import Section, command
 @options.stack
 def run(check: bool, as_json: bool, html: Path | None, stack: str) -> int:
     """Say whether the lab is well, and print a table of all phones."""
-    prepare.load_less()
+    prepare.skip_slow_imports()
     from cloudlet.operations.labs import open_without_secrets
     from cloudlet.operations.monitoring import health, health_report
 
-    seen = health.look(*open_without_secrets(prepare.stack(stack)))
+    seen = health.collect(*open_without_secrets(prepare.stack(stack)))
     problems = health.problems(seen)
     print((health_report.as_json if as_json else health_report.text)(seen, problems))
     if html is not None:

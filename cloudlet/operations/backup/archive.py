@@ -91,7 +91,7 @@ def file_name(stack: str, made: datetime) -> str:
 
 
 @contextmanager
-def reserved(file: Path) -> Generator[None]:
+def reserve_file(file: Path) -> Generator[None]:
     """Creates ``file`` empty, readable for its owner only, before the work starts.
 
     If the block fails before :func:`write`, the file is deleted.
@@ -113,7 +113,7 @@ def reserved(file: Path) -> Generator[None]:
             file.unlink()
 
 
-class Writer:
+class BackupWriter:
     """A backup that is being written: volumes first, then the rest."""
 
     def __init__(self, tar: tarfile.TarFile) -> None:
@@ -152,7 +152,7 @@ class Writer:
 
 
 @contextmanager
-def writing(file: Path, secret: str) -> Generator[Writer]:
+def open_writer(file: Path, secret: str) -> Generator[BackupWriter]:
     """Encrypts a backup with the passphrase ``secret`` into ``file``, which was reserved.
 
     The file is complete only after the block.
@@ -170,7 +170,7 @@ def writing(file: Path, secret: str) -> Generator[Writer]:
                 gzip.GzipFile("", "wb", _COMPRESSION, encrypted) as packed,
                 tarfile.open(fileobj=packed, mode="w|") as tar,
             ):
-                yield Writer(tar)
+                yield BackupWriter(tar)
             encrypted.finish()
         part.replace(file)
     except OSError as error:
@@ -180,8 +180,8 @@ def writing(file: Path, secret: str) -> Generator[Writer]:
 
 
 def write(backup: Backup, file: Path, secret: str) -> None:
-    """As :func:`writing`, for a backup without volumes."""
-    with writing(file, secret) as writer:
+    """As :func:`open_writer`, for a backup without volumes."""
+    with open_writer(file, secret) as writer:
         writer.add_lab(backup)
 
 

@@ -11,12 +11,12 @@ from pathlib import Path
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import Lab
-from cloudlet.operations.nodes import Node, listed
+from cloudlet.operations.nodes import SwarmNode, list_nodes
 from cloudlet.operations.prompts import confirm, passphrase
 from cloudlet.operations.pulumi_cli import ROOT
 from cloudlet.operations.swarm import swarm_folder
 from cloudlet.operations.volumes import inventory, volume_files
-from cloudlet.operations.volumes.inventory import Held
+from cloudlet.operations.volumes.inventory import PhoneVolume
 from components.members import quorum
 from components.project.hints import hint
 from components.remote.engine_api import engine
@@ -46,9 +46,9 @@ def back_up(
     """
     made = datetime.now(UTC).replace(microsecond=0)
     file = file or FOLDER / archive.file_name(lab.stack.name, made)
-    with archive.reserved(file):
-        nodes = listed(lab.managers)
-        node = choose(nodes, _tasks(lab), lab.hosts)
+    with archive.reserve_file(file):
+        nodes = list_nodes(lab.managers)
+        node = choose_manager(nodes, _tasks(lab), lab.hosts)
         host = lab.hosts[node.phone]
         held = _chosen(lab, wanted, yes=yes)
         if reason := costs_majority(nodes, node):
@@ -58,9 +58,9 @@ def back_up(
         secret = passphrase("for the backup", twice=True)
         with engine(host) as client:
             swarm_id = cluster_id(swarm_state(client))
-        with archive.writing(file, secret) as writer:
+        with archive.open_writer(file, secret) as writer:
             saved = tuple(_save(lab, each, writer, echo) for each in held)
-            swarm = _take(host, echo)
+            swarm = _copy_swarm_folder(host, echo)
             writer.add_lab(
                 Backup(
                     made=made,
@@ -78,7 +78,7 @@ def back_up(
     return file
 
 
-def _chosen(lab: Lab, wanted: str, *, yes: bool) -> list[Held]:
+def _chosen(lab: Lab, wanted: str, *, yes: bool) -> list[PhoneVolume]:
     """The volumes to save; asks where some may be on phones that do not answer."""
     if wanted == inventory.NONE:
         return []
@@ -88,29 +88,34 @@ def _chosen(lab: Lab, wanted: str, *, yes: bool) -> list[Held]:
     if found.silent and (missing := names.intersection(found.missing)):
         confirm(
             "\n".join(found.silent.values())
-            + f"\nThe backup will be without {inventory.names(missing)}, which no other phone has.",
+            + f"\nThe backup will be without {inventory.describe_volumes(missing)}, which no "
+            "other phone has.",
             yes=yes,
         )
     return [each for each in found.held if each.volume.name in names]
 
 
-def _save(lab: Lab, held: Held, writer: archive.Writer, echo: Callable[[str], None]) -> Volume:
+def _save(
+    lab: Lab, held: PhoneVolume, writer: archive.BackupWriter, echo: Callable[[str], None]
+) -> Volume:
     host = lab.hosts[held.phone]
     volume = volume_files.describe(host, held)
-    size = writer.add_files(volume, volume_files.take(host, held))
+    size = writer.add_files(volume, volume_files.download(host, held))
     echo(f"saved {volume.name} of {host.name}: {inventory.size(size)}")
     return replace(volume, size=size)
 
 
-def _take(host: Host, echo: Callable[[str], None]) -> bytes:
+def _copy_swarm_folder(host: Host, echo: Callable[[str], None]) -> bytes:
     echo(f"stopping Docker on {host.name} to copy the swarm's data")
     started = time.monotonic()
-    swarm = swarm_folder.take(host)
+    swarm = swarm_folder.download(host)
     echo(f"Docker on {host.name} runs again, after {time.monotonic() - started:.0f} s")
     return swarm
 
 
-def choose(nodes: Sequence[Node], tasks: Mapping[str, int], hosts: Mapping[str, Host]) -> Node:
+def choose_manager(
+    nodes: Sequence[SwarmNode], tasks: Mapping[str, int], hosts: Mapping[str, Host]
+) -> SwarmNode:
     """The manager whose stop hurts least: the one with the fewest tasks, and not the leader if
     possible.
 
@@ -125,7 +130,7 @@ def choose(nodes: Sequence[Node], tasks: Mapping[str, int], hosts: Mapping[str, 
     return min(managers, key=lambda node: (tasks.get(node.id, 0), node.leader, node.phone))
 
 
-def costs_majority(nodes: Sequence[Node], going: Node) -> str:
+def costs_majority(nodes: Sequence[SwarmNode], going: SwarmNode) -> str:
     """Why the swarm cannot change anything without ``going``; empty if it can."""
     managers = [node for node in nodes if node.role == "manager"]
     left = sum(node.reachable for node in managers if node.id != going.id)
@@ -152,7 +157,7 @@ def _tasks(lab: Lab) -> dict[str, int]:
     return counted
 
 
-def _wait_until_back(lab: Lab, before: Node) -> None:
+def _wait_until_back(lab: Lab, before: SwarmNode) -> None:
     """Waits until the manager is back, so that nobody stops a second one meanwhile."""
     if not wait_until(lambda: _is_back(lab, before), BACK_SECONDS, every=1.0):
         raise OperationError(
@@ -161,9 +166,9 @@ def _wait_until_back(lab: Lab, before: Node) -> None:
         )
 
 
-def _is_back(lab: Lab, before: Node) -> bool:
+def _is_back(lab: Lab, before: SwarmNode) -> bool:
     try:
-        nodes = listed(lab.managers)
+        nodes = list_nodes(lab.managers)
     except OperationError:
         return False
     return any(node.id == before.id and node.reachable and node.state == "ready" for node in nodes)

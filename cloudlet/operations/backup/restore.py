@@ -13,7 +13,7 @@ from pathlib import Path
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import Lab, open_lab
 from cloudlet.operations.lifecycle import state_edits
-from cloudlet.operations.nodes import listed_by, parse
+from cloudlet.operations.nodes import list_nodes_from, parse
 from cloudlet.operations.parallel import gather
 from cloudlet.operations.prompts import confirm, passphrase
 from cloudlet.operations.pulumi_cli import PulumiStack
@@ -102,7 +102,7 @@ def restore(
     state = state_edits.as_restored(state_edits.with_images_to_check(backup.state))
     # The phones may have changed since the backup, so `up` must look at each as at a new one.
     for name, key in found.shown.items():
-        state = state_edits.take_over(state, name, key)
+        state = state_edits.replace_phone(state, name, key)
     if not found.alive:
         state = state_edits.as_workers(state, found.silent)
     for name, key in found.new_keys.items():
@@ -224,7 +224,7 @@ def _swarm_of(host: Host) -> str:
     if not state["ControlAvailable"]:
         return ""
     try:
-        listed_by(host)
+        list_nodes_from(host)
     except PhoneError:
         return LEADERLESS
     return cluster_id(state) or LEADERLESS

@@ -63,7 +63,7 @@ def images(spec: StackSpec, lab: config.Lab, processors: Mapping[str, str]) -> l
     # A registry must not get a secret as part of a name.
     wanted = sorted(
         image
-        for image in lab_images.pulled({spec.name: spec})
+        for image in lab_images.pulled_images({spec.name: spec})
         if "@" not in image and not any(each in image for each in lab.secret_values)
     )
     with ThreadPoolExecutor(max_workers=8) as pool:

@@ -74,7 +74,7 @@ def _images(lab: Lab) -> list[str]:
         stacks, _ = lab_stacks.stacks(lab, ROOT)
     except (compose.ComposeError, pulumi.RunError) as error:
         raise OperationError(str(error)) from None
-    return sorted(lab_images.pulled(stacks))
+    return sorted(lab_images.pulled_images(stacks))
 
 
 def _read(file: Path, name: str, stack: PulumiStack) -> Mapping[str, Locked]:

@@ -31,7 +31,7 @@ WIFI_PASSWORD = "CLOUDLET_WIFI_PASSWORD"
 PASSPHRASES = ("PULUMI_CONFIG_PASSPHRASE", "PULUMI_CONFIG_PASSPHRASE_FILE")
 # The stacks of a new lab need these passwords. Nobody has to know them, so cloudlet makes them up.
 FOR_PORTAINER = ("PORTAINER_ADMIN_PASSWORD", "PORTAINER_AGENT_SECRET")
-MADE_UP = (*FOR_PORTAINER, "POSTGRES_PASSWORD", "RABBITMQ_PASSWORD")
+GENERATED_SECRETS = (*FOR_PORTAINER, "POSTGRES_PASSWORD", "RABBITMQ_PASSWORD")
 _LETTERS = string.ascii_letters + string.digits
 _LENGTH = 24
 
@@ -110,8 +110,8 @@ def _answers(given: Mapping[str, str]) -> Answers:
         if field in given:
             answers = _with(answers, field, given[field])
         else:
-            answers = prompts.again(
-                partial(prompts.answer, asked, shown),
+            answers = prompts.ask_until_valid(
+                partial(prompts.ask, asked, shown),
                 partial(_with, answers, field),
             )
     return answers
@@ -140,7 +140,10 @@ def _value(field: str, said: str) -> Any:
 
 def _secrets(answers: Answers) -> dict[str, str]:
     """Every secret as plain text, by its path in the configuration."""
-    paths = [f"secrets.{name}" for name in (FOR_PORTAINER if answers.shop == NO_SHOP else MADE_UP)]
+    paths = [
+        f"secrets.{name}"
+        for name in (FOR_PORTAINER if answers.shop == NO_SHOP else GENERATED_SECRETS)
+    ]
     if answers.has_copies:
         paths.append("backupPassword")
     made_up = {path: "".join(secrets.choice(_LETTERS) for _ in range(_LENGTH)) for path in paths}

@@ -10,7 +10,7 @@ from cloudlet.operations import recorded
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.monitoring import service_problems, task_reports
 from cloudlet.operations.pulumi_cli import PulumiStack
-from cloudlet.operations.reach import open_reach
+from cloudlet.operations.reach import open_hosts
 from cloudlet.operations.services import running
 from components.project.hints import hint
 
@@ -29,7 +29,7 @@ def show(stack: PulumiStack) -> None:
 def warnings(stack: PulumiStack) -> list[str]:
     """Lines about services that do not run, from one manager. It never fails the `up`."""
     try:
-        reach = open_reach(stack)
+        reach = open_hosts(stack)
         if not reach.recorded.stacks:
             return []
         _, found = running.ask_manager(reach.managers, SECONDS)

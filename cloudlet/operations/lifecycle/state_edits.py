@@ -24,7 +24,7 @@ _VOLUMES = "cloudlet:Volumes"
 _LOST_VOLUMES = "cloudlet:LostVolumes"
 
 
-def take_over(state: Mapping[str, Any], phone: str, host_key: str) -> dict[str, Any]:
+def replace_phone(state: Mapping[str, Any], phone: str, host_key: str) -> dict[str, Any]:
     """The exported state after another machine, with ``host_key``, has become ``phone``."""
     old = host_keys(state).get(phone, "")
     without = copy.deepcopy(remove_phone(state, phone))

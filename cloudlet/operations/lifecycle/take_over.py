@@ -13,10 +13,10 @@ from cloudlet.operations.labs import Lab
 from cloudlet.operations.parallel import gather
 from cloudlet.operations.prompts import confirm
 from cloudlet.toolchain.environment import pulumi_environment
-from cloudlet.toolchain.layout import here
+from cloudlet.toolchain.layout import current_layout
 from components.dynamic import lab_lock
 from components.dynamic.revisions import REVISION, Revision
-from components.phones.roll_call import IF_A_PHONE_IS_OFF, keepers
+from components.phones.roll_call import IF_A_PHONE_IS_OFF, lock_hosts
 from components.remote.ssh import AuthenticationError, Host, PhoneError, connect
 
 from . import state_edits
@@ -30,10 +30,10 @@ def refuse_old(state: Mapping[str, Any]) -> None:
 
     `pulumi destroy` checks this, too, but only after it has removed some things.
     """
-    backend = pulumi_environment(here())["PULUMI_BACKEND_URL"]
+    backend = pulumi_environment(current_layout())["PULUMI_BACKEND_URL"]
     for inputs in (each["inputs"] for each in state_edits.resources_of_type(state, "RollCall")):
         if isinstance(inputs.get(REVISION), dict):
-            stamps = lab_lock.hold(keepers(inputs, among=inputs["phones"]), backend)
+            stamps = lab_lock.acquire(lock_hosts(inputs, among=inputs["phones"]), backend)
             lab_lock.refuse_old_state(Revision.from_inputs(inputs[REVISION]).unknown(stamps))
 
 
@@ -53,7 +53,10 @@ def forget_state(lab: Lab, echo: Callable[[str], None], *, yes: bool) -> None:
         "are older than those of a different admin, this undoes that admin's work.",
         yes=yes,
     )
-    copy = here().generated / f"{lab.stack.name}-state-{datetime.now(UTC):%Y%m%d-%H%M%S}.json"
+    copy = (
+        current_layout().generated
+        / f"{lab.stack.name}-state-{datetime.now(UTC):%Y%m%d-%H%M%S}.json"
+    )
     copy.write_text(json.dumps(state), encoding="utf-8")
     lab.stack.replace_state(state_edits.emptied(state))
     echo(f"Your old state is in {copy}")

@@ -11,7 +11,7 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import Lab
 from cloudlet.operations.parallel import in_background
 from cloudlet.operations.problems import Problem
-from cloudlet.operations.recorded import Recorded, not_up
+from cloudlet.operations.recorded import RecordedState, not_up
 from cloudlet.operations.services import running
 from cloudlet.operations.services.running import SwarmSnapshot
 from cloudlet.operations.volumes import copies
@@ -23,7 +23,7 @@ from .task_reports import TaskReport
 
 
 @dataclass(frozen=True, kw_only=True)
-class Seen:
+class HealthReport:
     """All that the lab has answered. The secrets in ``lab`` are not the real ones.
 
     ``running`` is ``None`` if no manager answers. ``reports`` are by phone. ``pages`` has, by
@@ -31,8 +31,8 @@ class Seen:
     """
 
     lab: Lab
-    recorded: Recorded
-    sight: status.Sight
+    recorded: RecordedState
+    cluster: status.ClusterStatus
     running: SwarmSnapshot | None
     reports: Mapping[str, TaskReport | PhoneError]
     pages: Mapping[str, str]
@@ -43,17 +43,17 @@ class Seen:
         return {name: it for name, it in self.reports.items() if isinstance(it, TaskReport)}
 
 
-def look(lab: Lab, recorded: Recorded) -> Seen:
+def collect(lab: Lab, recorded: RecordedState) -> HealthReport:
     """Asks phones, managers and pages at the same time."""
     swarm = in_background(partial(_swarm, lab))
     pages = in_background(partial(page_problems.probe_pages, lab))
     kept = in_background(lambda: copies.collect_reports(lab) if lab.configured.backup else {})
-    sight = status.look(list(lab.hosts.values()), lab.managers)
+    cluster = status.collect(list(lab.hosts.values()), lab.managers)
     found, reports = swarm()
-    return Seen(
+    return HealthReport(
         lab=lab,
         recorded=recorded,
-        sight=sight,
+        cluster=cluster,
         running=found,
         reports=reports,
         pages=pages(),
@@ -69,12 +69,12 @@ def _swarm(lab: Lab) -> tuple[SwarmSnapshot | None, Mapping[str, TaskReport | Ph
     return found, task_reports.collect(lab.hosts, found)
 
 
-def _phones(seen: Seen) -> Iterable[Problem]:
+def _phones(seen: HealthReport) -> Iterable[Problem]:
     configured = seen.lab.configured
-    return status.problems(configured.phones, seen.sight, configured.registry_phone)
+    return status.problems(configured.phones, seen.cluster, configured.registry_phone)
 
 
-def _services(seen: Seen) -> Iterator[Problem]:
+def _services(seen: HealthReport) -> Iterator[Problem]:
     if seen.running is not None:
         failures = task_reports.failures(seen.reports)
         yield from service_problems.of_stacks(
@@ -83,38 +83,40 @@ def _services(seen: Seen) -> Iterator[Problem]:
         yield from service_problems.of_services(seen.running, seen.recorded, failures)
 
 
-def _dns(seen: Seen) -> Iterable[Problem]:
+def _dns(seen: HealthReport) -> Iterable[Problem]:
     """A service whose phones are silent has no name either, but a restart would not help."""
     found = seen.running or running.NOTHING
-    silent = {name for name, it in seen.sight.phones.items() if isinstance(it, PhoneError)}
+    silent = {name for name, it in seen.cluster.phones.items() if isinstance(it, PhoneError)}
     for problem in task_reports.unresolved_services(found, seen.answered):
         if {*map(found.phone_of, found.of(problem.subject))} - silent:
             yield problem
 
 
-def _pages(seen: Seen) -> Iterable[Problem]:
+def _pages(seen: HealthReport) -> Iterable[Problem]:
     return page_problems.of_pages(seen.lab.pages, seen.pages, seen.running or running.NOTHING)
 
 
-def _copies(seen: Seen) -> Iterable[Problem]:
+def _copies(seen: HealthReport) -> Iterable[Problem]:
     backup = seen.lab.configured.backup
     return copies.problems(backup.every, seen.copied, time.time()) if backup else ()
 
 
-def _certificate(seen: Seen) -> Iterator[Problem]:
+def _certificate(seen: HealthReport) -> Iterator[Problem]:
     for text in https_status.expiring(seen.lab.configured, seen.recorded.outputs):
         yield Problem(kind="certificate-expires", subject="", message=text)
 
 
-def _unchecked(seen: Seen) -> Iterator[Problem]:
+def _unchecked(seen: HealthReport) -> Iterator[Problem]:
     """A lab is not well only because a question got no answer."""
     if not seen.recorded.outputs:
         yield Problem(kind="not-up", subject="", message=not_up(seen.lab.stack.name))
-    if seen.running is None and seen.sight.nodes is not None:
+    if seen.running is None and seen.cluster.nodes is not None:
         text = "no manager says which services run; try again in a minute"
         yield Problem(kind="not-checked", subject="", message=text)
     for phone, report in seen.reports.items():
-        if isinstance(report, PhoneError) and not isinstance(seen.sight.phones[phone], PhoneError):
+        if isinstance(report, PhoneError) and not isinstance(
+            seen.cluster.phones[phone], PhoneError
+        ):
             text = (
                 f"the names and failed tasks on {phone} cannot be checked: {report}; "
                 f"`{hint('refresh up')}` repairs the phone"
@@ -123,7 +125,7 @@ def _unchecked(seen: Seen) -> Iterator[Problem]:
 
 
 # To report a new kind of problem in the text, the JSON and the page, add a function here.
-CHECKS: Sequence[Callable[[Seen], Iterable[Problem]]] = (
+CHECKS: Sequence[Callable[[HealthReport], Iterable[Problem]]] = (
     _phones,
     _services,
     _dns,
@@ -134,15 +136,15 @@ CHECKS: Sequence[Callable[[Seen], Iterable[Problem]]] = (
 )
 
 
-def problems(seen: Seen) -> list[Problem]:
+def problems(seen: HealthReport) -> list[Problem]:
     """All that is wrong; empty if the lab is well."""
     return [problem for check in CHECKS for problem in check(seen)]
 
 
-def notes(seen: Seen) -> list[str]:
+def notes(seen: HealthReport) -> list[str]:
     """What the user should know, although it may be just what the user wants."""
     limits = seen.lab.configured.battery
     return [
-        *status.batteries(limits.ceiling, seen.sight, untried=limits.untried_switches),
+        *status.batteries(limits.ceiling, seen.cluster, untried=limits.untried_switches),
         *copies.shrink_warnings(seen.copied, time.time()),
     ]

@@ -16,10 +16,10 @@ from components.project.hints import DEFAULT_STACK, simulator_hint
 from components.remote.ssh import PhoneError
 
 from . import health, status
-from .health import Seen
+from .health import HealthReport
 
 
-def headline(seen: Seen, problems: Sequence[Problem]) -> str:
+def headline(seen: HealthReport, problems: Sequence[Problem]) -> str:
     """One line that says whether the lab is well."""
     name = seen.lab.stack.name
     if problems:
@@ -31,7 +31,7 @@ def headline(seen: Seen, problems: Sequence[Problem]) -> str:
     )
 
 
-def text(seen: Seen, problems: Sequence[Problem]) -> str:
+def text(seen: HealthReport, problems: Sequence[Problem]) -> str:
     """The headline with the problems, the tables of phones and copies, and the notes."""
     configured = seen.lab.configured
     notes = health.notes(seen)
@@ -41,14 +41,14 @@ def text(seen: Seen, problems: Sequence[Problem]) -> str:
         )
     parts = [
         [headline(seen, problems), *(f"- {problem.message}" for problem in problems)],
-        table([status.COLUMNS, *status.rows(configured.phones, seen.sight)]),
+        table([status.COLUMNS, *status.rows(configured.phones, seen.cluster)]),
         [copies.report(seen.copied, time.time())] if configured.backup else [],
         notes,
     ]
     return "\n\n".join("\n".join(lines) for lines in parts if lines)
 
 
-def as_json(seen: Seen, problems: Sequence[Problem]) -> str:
+def as_json(seen: HealthReport, problems: Sequence[Problem]) -> str:
     """docs/monitoring.md lists the keys. Scripts rely on them, so only add new ones."""
     return json.dumps(
         {
@@ -71,12 +71,12 @@ def as_json(seen: Seen, problems: Sequence[Problem]) -> str:
     )
 
 
-def _rows(seen: Seen) -> list[tuple[str, ...]]:
-    return list(status.rows(seen.lab.configured.phones, seen.sight))
+def _rows(seen: HealthReport) -> list[tuple[str, ...]]:
+    return list(status.rows(seen.lab.configured.phones, seen.cluster))
 
 
-def _phone(seen: Seen, name: str, role: str, state: str, address: str) -> dict[str, Any]:
-    answer = seen.sight.phones[name]
+def _phone(seen: HealthReport, name: str, role: str, state: str, address: str) -> dict[str, Any]:
+    answer = seen.cluster.phones[name]
     it = None if isinstance(answer, PhoneError) else answer
     return {
         "name": name,

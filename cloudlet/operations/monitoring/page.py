@@ -7,14 +7,14 @@ from dataclasses import dataclass
 from datetime import datetime
 from pathlib import Path
 
-from cloudlet.operations.nodes import Node
+from cloudlet.operations.nodes import SwarmNode
 from cloudlet.operations.services.running import NOTHING, SwarmService, SwarmSnapshot, Task
-from components.config.lab import Phone
+from components.config.lab import PhoneConfig
 from components.phones.survey import Survey
 from components.project.html_page import render
 from components.remote.ssh import PhoneError
 
-from .status import EMPTY_PERCENT, HOT_CELSIUS, Sight, node_of
+from .status import EMPTY_PERCENT, HOT_CELSIUS, ClusterStatus, node_of
 
 _TEMPLATE = Path(__file__).with_name("page.html.jinja")
 
@@ -28,8 +28,8 @@ class PageData:
     """
 
     name: str
-    phones: Mapping[str, Phone]
-    sight: Sight
+    phones: Mapping[str, PhoneConfig]
+    cluster: ClusterStatus
     running: SwarmSnapshot | None
     pages: Mapping[str, str]
     notes: Iterable[str]
@@ -46,7 +46,7 @@ class _Card:
     name: str
     mark: str
     state: str
-    node: Node | None
+    node: SwarmNode | None
     survey: Survey | None
     tasks: Mapping[str, Sequence[Task]]
 
@@ -68,21 +68,21 @@ def html(lab: PageData, reload_seconds: int = 30) -> str:
 
 
 def _card(lab: PageData, name: str, running: SwarmSnapshot) -> _Card:
-    seen = lab.sight.phones[name]
-    node = node_of(name, seen, lab.sight.nodes or ())
+    seen = lab.cluster.phones[name]
+    node = node_of(name, seen, lab.cluster.nodes or ())
     mark, state = _mark(lab, seen, node)
     survey = None if isinstance(seen, PhoneError) else seen
     tasks = running.on(node.id) if node else {}
     return _Card(name=name, mark=mark, state=state, node=node, survey=survey, tasks=tasks)
 
 
-def _mark(lab: PageData, seen: Survey | PhoneError, node: Node | None) -> tuple[str, str]:
+def _mark(lab: PageData, seen: Survey | PhoneError, node: SwarmNode | None) -> tuple[str, str]:
     """Whether a phone is good, warn or bad, and the reason in words."""
     if isinstance(seen, PhoneError):
         return "bad", "no answer"
     if seen.docker.state != "running":
         return "bad", f"Docker is {seen.docker.state}"
-    if lab.sight.nodes is not None and node is None:
+    if lab.cluster.nodes is not None and node is None:
         return "bad", "no member"
     if node is not None and node.state != "ready":
         return "bad", node.state

@@ -13,21 +13,21 @@ from components.remote.ssh import PhoneError
 from . import health, health_report, last_day, page
 
 
-def write(file: Path, seen: health.Seen, problems: Sequence[Problem]) -> None:
+def write(file: Path, seen: health.HealthReport, problems: Sequence[Problem]) -> None:
     """Writes the page in one step, because a browser may read the file at this moment.
 
     Raises:
         OperationError: there is no such folder, or it may not be written to.
     """
-    lab, sight = seen.lab, seen.sight
+    lab, cluster = seen.lab, seen.cluster
     answering = [
-        host for host in lab.managers if not isinstance(sight.phones[host.name], PhoneError)
+        host for host in lab.managers if not isinstance(cluster.phones[host.name], PhoneError)
     ]
     text = page.html(
         page.PageData(
             name=lab.stack.name,
             phones=lab.configured.phones,
-            sight=sight,
+            cluster=cluster,
             running=seen.running,
             pages=lab.pages,
             headline=health_report.headline(seen, problems),

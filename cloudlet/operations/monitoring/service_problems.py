@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 
 from cloudlet.operations.problems import Problem
-from cloudlet.operations.recorded import Recorded
+from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.services.running import SwarmService, SwarmSnapshot
 from components.project.hints import hint
 
@@ -23,7 +23,7 @@ class TaskFailure:
 
 
 def of_services(
-    running: SwarmSnapshot, recorded: Recorded, failures: Sequence[TaskFailure] = ()
+    running: SwarmSnapshot, recorded: RecordedState, failures: Sequence[TaskFailure] = ()
 ) -> Iterator[Problem]:
     """One problem at most for each service."""
     for name in missing(running, recorded):
@@ -37,13 +37,13 @@ def of_services(
             yield Problem(kind=found[0], subject=service.name, message=f"{service.name} {found[1]}")
 
 
-def missing(running: SwarmSnapshot, recorded: Recorded) -> list[str]:
+def missing(running: SwarmSnapshot, recorded: RecordedState) -> list[str]:
     """The services of the last `up` that the swarm lacks."""
     return sorted(recorded.stacks.keys() - {service.name for service in running.services})
 
 
 def of_stacks(
-    stacks: Collection[str], running: SwarmSnapshot, recorded: Recorded
+    stacks: Collection[str], running: SwarmSnapshot, recorded: RecordedState
 ) -> Iterator[Problem]:
     """The ``stacks`` of the lab's file that no `up` has reached yet."""
     known = {*recorded.stacks.values(), *(service.stack for service in running.services)}

@@ -6,12 +6,12 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 
-from cloudlet.operations.nodes import WHAT, Node, first_list, listed_by
+from cloudlet.operations.nodes import WHAT, SwarmNode, first_list, list_nodes_from
 from cloudlet.operations.parallel import Answers, gather, no_answer
 from cloudlet.operations.problems import Problem
-from components.config.lab import Phone
+from components.config.lab import PhoneConfig
 from components.dial import MAJORITY_LOST, WAYS_OUT
-from components.images.registry_place import lost
+from components.images.registry_place import unreachable_hint
 from components.members import quorum
 from components.phones import battery
 from components.phones.survey import Survey, survey
@@ -38,7 +38,7 @@ class SlowError(PhoneError):
 
 
 @dataclass(frozen=True, kw_only=True)
-class Sight:
+class ClusterStatus:
     """A lab at one moment: each phone or the reason why not, and the managers' list.
 
     ``nodes`` is ``None`` if no manager gave its list; then ``no_nodes`` has the reason. ``listing``
@@ -46,27 +46,27 @@ class Sight:
     """
 
     phones: Mapping[str, Survey | PhoneError]
-    nodes: Sequence[Node] | None
+    nodes: Sequence[SwarmNode] | None
     no_nodes: str
     listing: frozenset[str] = frozenset()
 
 
-def look(
+def collect(
     hosts: Sequence[Host],
     managers: Sequence[Host],
     seconds: float = SECONDS,
     slow: float = SLOW_SECONDS,
-) -> Sight:
+) -> ClusterStatus:
     """Asks all phones at the same time, and all managers for their list.
 
     It ends within ``seconds``, or within ``slow`` if a phone that is on needs longer.
     """
-    jobs: dict[tuple[str, str], Callable[[], Survey | list[Node]]] = {
+    jobs: dict[tuple[str, str], Callable[[], Survey | list[SwarmNode]]] = {
         ("phone", host.name): partial(survey, host, patience=DOCKER_SECONDS) for host in hosts
     }
-    jobs |= {("list", host.name): partial(listed_by, host, seconds) for host in managers}
+    jobs |= {("list", host.name): partial(list_nodes_from, host, seconds) for host in managers}
 
-    def enough(answers: Answers[tuple[str, str], Survey | list[Node]]) -> bool:
+    def enough(answers: Answers[tuple[str, str], Survey | list[SwarmNode]]) -> bool:
         surveyed = all(("phone", host.name) in answers for host in hosts)
         return surveyed and first_list(_lists(answers).values()) is not None
 
@@ -76,7 +76,7 @@ def look(
     phones = {host.name: _answer(answers, host.name, slow) for host in hosts}
     # The reason why a manager does not answer is printed once.
     speaking = [host for host in managers if not isinstance(phones[host.name], PhoneError)]
-    return Sight(
+    return ClusterStatus(
         phones=phones,
         nodes=nodes,
         no_nodes="" if nodes is not None else no_answer(WHAT, speaking, lists, seconds),
@@ -84,15 +84,15 @@ def look(
     )
 
 
-def rows(phones: Mapping[str, Phone], sight: Sight) -> Iterator[tuple[str, ...]]:
+def rows(phones: Mapping[str, PhoneConfig], cluster: ClusterStatus) -> Iterator[tuple[str, ...]]:
     """A line of the table for each phone."""
     for name, phone in phones.items():
-        seen = sight.phones[name]
-        node = node_of(name, seen, sight.nodes or ())
+        seen = cluster.phones[name]
+        node = node_of(name, seen, cluster.nodes or ())
         yield (
             name,
             node.role if node else phone.role,
-            _state(seen, node, sight),
+            _state(seen, node, cluster),
             phone.address,
             *(
                 NOTHING if isinstance(seen, PhoneError) else value(seen)
@@ -101,7 +101,7 @@ def rows(phones: Mapping[str, Phone], sight: Sight) -> Iterator[tuple[str, ...]]
         )
 
 
-def node_of(phone: str, seen: Survey | PhoneError, nodes: Sequence[Node]) -> Node | None:
+def node_of(phone: str, seen: Survey | PhoneError, nodes: Sequence[SwarmNode]) -> SwarmNode | None:
     """The phone's node: the one with the id that the phone reports, or else the one with its
     name."""
     believed = "" if isinstance(seen, PhoneError) else seen.swarm.node_id
@@ -111,22 +111,26 @@ def node_of(phone: str, seen: Survey | PhoneError, nodes: Sequence[Node]) -> Nod
     )
 
 
-def problems(phones: Mapping[str, Phone], sight: Sight, registry: str = "") -> Iterator[Problem]:
+def problems(
+    phones: Mapping[str, PhoneConfig], cluster: ClusterStatus, registry: str = ""
+) -> Iterator[Problem]:
     """What is wrong with phones and members. ``registry`` is the phone with the lab's registry."""
     # A problem on this computer, such as a missing key, is the same for each phone.
-    yield from {it.message: it for it in _of_phones(sight)}.values()
-    if registry and isinstance(sight.phones[registry], PhoneError):
-        there = (name for name, seen in sight.phones.items() if not isinstance(seen, PhoneError))
-        yield Problem(kind="registry", subject=registry, message=lost(registry, next(there, "…")))
-    if sight.no_nodes:
-        yield Problem(kind="no-manager", subject="", message=sight.no_nodes)
+    yield from {it.message: it for it in _of_phones(cluster)}.values()
+    if registry and isinstance(cluster.phones[registry], PhoneError):
+        there = (name for name, seen in cluster.phones.items() if not isinstance(seen, PhoneError))
+        yield Problem(
+            kind="registry", subject=registry, message=unreachable_hint(registry, next(there, "…"))
+        )
+    if cluster.no_nodes:
+        yield Problem(kind="no-manager", subject="", message=cluster.no_nodes)
         return
-    nodes = sight.nodes or ()
-    if few := _too_few(sight):
+    nodes = cluster.nodes or ()
+    if few := _too_few(cluster):
         yield Problem(kind="majority-lost", subject="", message=few)
-    members = [(name, node_of(name, seen, nodes)) for name, seen in sight.phones.items()]
+    members = [(name, node_of(name, seen, nodes)) for name, seen in cluster.phones.items()]
     for name, node in members:
-        if fault := _of_member(phones[name], sight.phones[name], node):
+        if fault := _of_member(phones[name], cluster.phones[name], node):
             yield Problem(kind="member", subject=name, message=f"{name} {fault}")
     known = {node.id for _, node in members if node}
     for node in nodes:
@@ -145,7 +149,7 @@ def problems(phones: Mapping[str, Phone], sight: Sight, registry: str = "") -> I
         )
 
 
-def _of_member(phone: Phone, seen: Survey | PhoneError, node: Node | None) -> str:
+def _of_member(phone: PhoneConfig, seen: Survey | PhoneError, node: SwarmNode | None) -> str:
     """How the phone's place in the swarm differs from the lab's file, after the phone's name."""
     repair = f"`{hint('refresh up')}`"
     # Otherwise, a different problem already has the cause.
@@ -174,7 +178,7 @@ def _of_member(phone: Phone, seen: Survey | PhoneError, node: Node | None) -> st
     return ""
 
 
-def batteries(ceiling: int, sight: Sight, *, untried: bool = False) -> list[str]:
+def batteries(ceiling: int, cluster: ClusterStatus, *, untried: bool = False) -> list[str]:
     """A sentence for each phone that may not stop charging at ``ceiling`` percent."""
     if ceiling == battery.FULL:
         return []
@@ -182,13 +186,13 @@ def batteries(ceiling: int, sight: Sight, *, untried: bool = False) -> list[str]
         battery.untried_warning(name, used=untried)
         if seen.battery_untried_switch
         else battery.warning(name)
-        for name, seen in sight.phones.items()
+        for name, seen in cluster.phones.items()
         if isinstance(seen, Survey) and not seen.battery_can_stop
     ]
 
 
-def _of_phones(sight: Sight) -> Iterator[Problem]:
-    for name, seen in sight.phones.items():
+def _of_phones(cluster: ClusterStatus) -> Iterator[Problem]:
+    for name, seen in cluster.phones.items():
         if isinstance(seen, PhoneError):
             yield Problem(kind="phone-silent", subject=name, message=str(seen))
             continue
@@ -224,21 +228,21 @@ def _without_docker(phone: str, state: str) -> str:
             return ""
 
 
-def _too_few(sight: Sight) -> str:
+def _too_few(cluster: ClusterStatus) -> str:
     """A sentence if too few managers answer. A leader still gives its list for a moment."""
-    managers = [node for node in sight.nodes or () if node.role == "manager"]
-    silent = {name for name, seen in sight.phones.items() if isinstance(seen, PhoneError)}
-    slow = {name for name, seen in sight.phones.items() if isinstance(seen, SlowError)}
-    off = silent - slow - sight.listing
-    verdict = quorum.standing(
+    managers = [node for node in cluster.nodes or () if node.role == "manager"]
+    silent = {name for name, seen in cluster.phones.items() if isinstance(seen, PhoneError)}
+    slow = {name for name, seen in cluster.phones.items() if isinstance(seen, SlowError)}
+    off = silent - slow - cluster.listing
+    verdict = quorum.check_current(
         managers={node.id for node in managers},
         reachable={node.id for node in managers if node.reachable and node.phone not in off},
     )
-    return "" if verdict.keeps_majority else f"{MAJORITY_LOST}: {verdict.sum}. {WAYS_OUT}"
+    return "" if verdict.keeps_majority else f"{MAJORITY_LOST}: {verdict.reason}. {WAYS_OUT}"
 
 
 def _answer(
-    answers: Answers[tuple[str, str], Survey | list[Node]], phone: str, seconds: float
+    answers: Answers[tuple[str, str], Survey | list[SwarmNode]], phone: str, seconds: float
 ) -> Survey | PhoneError:
     answer = answers.get(("phone", phone))
     if isinstance(answer, Survey | PhoneError):
@@ -247,8 +251,8 @@ def _answer(
 
 
 def _lists(
-    answers: Answers[tuple[str, str], Survey | list[Node]],
-) -> dict[str, list[Node] | PhoneError]:
+    answers: Answers[tuple[str, str], Survey | list[SwarmNode]],
+) -> dict[str, list[SwarmNode] | PhoneError]:
     return {
         name: answer
         for (kind, name), answer in answers.items()
@@ -256,8 +260,8 @@ def _lists(
     }
 
 
-def _state(seen: Survey | PhoneError, node: Node | None, sight: Sight) -> str:
-    if sight.nodes is None:
+def _state(seen: Survey | PhoneError, node: SwarmNode | None, cluster: ClusterStatus) -> str:
+    if cluster.nodes is None:
         return "does not answer" if isinstance(seen, PhoneError) else "unknown"
     if node is None:
         return "no answer, not a member" if isinstance(seen, PhoneError) else "no member"
@@ -276,7 +280,7 @@ def _state(seen: Survey | PhoneError, node: Node | None, sight: Sight) -> str:
     return ", ".join(words)
 
 
-def _has_left(seen: Survey | PhoneError, node: Node) -> bool:
+def _has_left(seen: Survey | PhoneError, node: SwarmNode) -> bool:
     """Whether the phone reports that it is not this node; if its Docker does not answer, False."""
     if isinstance(seen, PhoneError) or seen.docker.state != "running":
         return False

@@ -22,7 +22,7 @@ from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, connect
 
 from . import cables, contact_settings
-from .contact_settings import FirstLines, KnownPhone
+from .contact_settings import ContactSettings, KnownPhone
 
 CABLE = cables.PHONE
 _NAME = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
@@ -65,7 +65,7 @@ def adopt(
         join_wifi(lines, host, fixed)
     address = _address(lines, host)
     if state_edits.host_keys(state).get(phone, shown) != shown:
-        stack.replace_state(state_edits.take_over(state, phone, shown))
+        stack.replace_state(state_edits.replace_phone(state, phone, shown))
         echo(f"{phone}: removed the old phone of this name from Pulumi's state")
     _write(stack, lines, phone, address=address, host_key=shown, echo=echo)
     there = host_on_wifi(lines, host, address)
@@ -88,7 +88,7 @@ def _require_one_phone(phone: str, cable: str) -> None:
     )
 
 
-def host_on_cable(lines: FirstLines, phone: str, cable: str) -> Host:
+def host_on_cable(lines: ContactSettings, phone: str, cable: str) -> Host:
     """The lab's login at ``cable``. Raises OperationError if that is not an address."""
     address, _, port = cable.partition(":")
     if not address or not (port or "22").isdecimal():
@@ -105,7 +105,7 @@ def host_on_cable(lines: FirstLines, phone: str, cable: str) -> Host:
     )
 
 
-def _fixed_address(lines: FirstLines, phone: str) -> str | None:
+def _fixed_address(lines: ContactSettings, phone: str) -> str | None:
     if lines.wifi is None or lines.wifi.static is None:
         return None
     if (address := lines.address_of(phone)) is None:
@@ -116,7 +116,7 @@ def _fixed_address(lines: FirstLines, phone: str) -> str | None:
     return address
 
 
-def join_wifi(lines: FirstLines, host: Host, fixed: str | None) -> None:
+def join_wifi(lines: ContactSettings, host: Host, fixed: str | None) -> None:
     """Puts the phone on the wifi of ``lines``. With ``wifi.static``, ``fixed`` is its address."""
     assert lines.wifi is not None
     assert lines.wifi_password is not None
@@ -131,7 +131,7 @@ def join_wifi(lines: FirstLines, host: Host, fixed: str | None) -> None:
     wifi.switch(host, wanted.to_inputs(), password)
 
 
-def _address(lines: FirstLines, host: Host) -> str:
+def _address(lines: ContactSettings, host: Host) -> str:
     """The address at which the other phones reach the phone. Without a wifi in the lab's file, the
     address must be in the file."""
     if lines.wifi is None and (address := lines.address_of(host.name)):
@@ -141,7 +141,7 @@ def _address(lines: FirstLines, host: Host) -> str:
 
 
 def _accept(
-    lines: FirstLines, phone: str, shown: str, recorded: Mapping[str, str], *, yes: bool
+    lines: ContactSettings, phone: str, shown: str, recorded: Mapping[str, str], *, yes: bool
 ) -> None:
     """Whether the phone with this host key may be ``phone``; raises OperationError if not."""
     known = {**recorded, **lines.host_keys}
@@ -160,7 +160,7 @@ def _accept(
 
 def _write(
     stack: PulumiStack,
-    lines: FirstLines,
+    lines: ContactSettings,
     phone: str,
     *,
     address: str,
@@ -174,13 +174,13 @@ def _write(
         echo(f"{stack.file.name}: phones.{phone}.{key} is {now}{was}")
 
 
-def changes(lines: FirstLines, phone: str, address: str, host_key: str) -> dict[str, str]:
+def changes(lines: ContactSettings, phone: str, address: str, host_key: str) -> dict[str, str]:
     """The keys of the phone's entry that the lab's file does not yet have with these values."""
     wanted = {"address": address, "hostKey": host_key}
     return {key: value for key, value in wanted.items() if _written(lines, phone)[key] != value}
 
 
-def _written(lines: FirstLines, phone: str) -> dict[str, str | None]:
+def _written(lines: ContactSettings, phone: str) -> dict[str, str | None]:
     return {"address": lines.address_of(phone), "hostKey": lines.host_keys.get(phone)}
 
 
@@ -189,7 +189,7 @@ def path(phone: str, key: str) -> str:
     return f'cloudlet:phones["{phone}"].{key}'
 
 
-def host_on_wifi(lines: FirstLines, host: Host, address: str) -> Host:
+def host_on_wifi(lines: ContactSettings, host: Host, address: str) -> Host:
     """The phone as `up` will reach it, without the cable."""
     ssh = lines.phones.get(host.name, KnownPhone()).ssh
     return replace(host, host=ssh.host or address, port=ssh.port)

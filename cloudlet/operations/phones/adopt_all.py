@@ -23,7 +23,7 @@ from components.project.hints import hint
 from components.remote.ssh import PhoneError, UnreachableError, load_key
 
 from . import adopt, cabled_phone, cables, contact_settings, free_places
-from .cabled_phone import Found
+from .cabled_phone import CabledPhone
 from .cables import Cable
 from .progress_lines import ProgressLines
 
@@ -85,7 +85,7 @@ class _Job:
     """One phone's adoption. Its thread sets the fields from ``step`` to ``ended``."""
 
     cable: Cable
-    found: Found
+    found: CabledPhone
     fixed: str | None
     step: str = "starting"
     entry: _Entry | None = None
@@ -198,19 +198,19 @@ class _Run:
         else:
             self._echo(f"You can remove the cables. Now run `{hint('up')}`")
 
-    def _look(self, batch: Sequence[Cable]) -> tuple[dict[Cable, Found], dict[Cable, str]]:
+    def _look(self, batch: Sequence[Cable]) -> tuple[dict[Cable, CabledPhone], dict[Cable, str]]:
         """The phones that answer, and what is wrong with the others, if the user has not seen
         that yet."""
-        looks = {it: partial(cabled_phone.look, it, self._lines, self._keys) for it in batch}
+        looks = {it: partial(cabled_phone.probe, it, self._lines, self._keys) for it in batch}
         answers = gather(looks, _LOOK_SECONDS)
-        found: dict[Cable, Found] = {}
+        found: dict[Cable, CabledPhone] = {}
         problems: dict[Cable, str] = {}
         for cable in batch:
             late = UnreachableError(f"the phone at USB port {cable.port} answers too slowly")
             answer = answers.get(cable, late)
             self._seen[cable] = ""
             was_silent = self._retry_at.pop(cable, None) is not None
-            if isinstance(answer, Found):
+            if isinstance(answer, CabledPhone):
                 found[cable] = answer
                 self._failed.pop(cable.port, None)
                 continue
@@ -221,11 +221,14 @@ class _Run:
                 problems[cable] = str(answer)
         return found, problems
 
-    def _plan(self, found: Mapping[Cable, Found], problems: dict[Cable, str]) -> list[_Job]:
+    def _plan(self, found: Mapping[Cable, CabledPhone], problems: dict[Cable, str]) -> list[_Job]:
         """Gives names and addresses. Adds to ``problems`` the phones that cannot have any."""
         lines = self._lines
         static = lines.wifi is not None and lines.wifi.static is not None
-        names, addresses = free_places.names(lines, self._keys), free_places.addresses(lines)
+        names, addresses = (
+            free_places.free_names(lines, self._keys),
+            free_places.free_addresses(lines),
+        )
         shown = Counter(phone.host.host_key for phone in found.values())
         jobs: list[_Job] = []
         for cable, phone in found.items():
@@ -253,7 +256,7 @@ class _Run:
     def _list(
         self,
         batch: Sequence[Cable],
-        found: Mapping[Cable, Found],
+        found: Mapping[Cable, CabledPhone],
         jobs: Sequence[_Job],
         problems: Mapping[Cable, str],
     ) -> None:
@@ -319,7 +322,7 @@ class _Run:
 
         try:
             step = partial(setattr, job, "step")
-            job.address = cabled_phone.take(job.found, lines, job.fixed, step, record)
+            job.address = cabled_phone.adopt_phone(job.found, lines, job.fixed, step, record)
             job.problem = adopt.wifi_problem(adopt.host_on_wifi(lines, host, job.address)) or ""
         except (PhoneError, OperationError) as error:
             job.problem = str(error)

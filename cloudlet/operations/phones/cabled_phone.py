@@ -13,7 +13,7 @@ from components.remote.ssh import AuthenticationError, Host, PhoneError, connect
 
 from . import adopt, cables, identify
 from .cables import Cable
-from .contact_settings import FirstLines
+from .contact_settings import ContactSettings
 
 COPIED = (
     "Phones share a host key if you copy a system that has already booted; flash this phone with "
@@ -22,7 +22,7 @@ COPIED = (
 
 
 @dataclass(frozen=True, kw_only=True)
-class Found:
+class CabledPhone:
     """A phone that answers on its cable.
 
     ``known``: the lab has its host key, and ``host`` has its name. ``finished``: it also accepts
@@ -34,21 +34,21 @@ class Found:
     finished: bool = False
 
 
-def look(cable: Cable, lines: FirstLines, keys: Mapping[str, str]) -> Found:
+def probe(cable: Cable, lines: ContactSettings, keys: Mapping[str, str]) -> CabledPhone:
     """Changes nothing and sends no password. ``keys`` has the lab's host keys by phone.
 
     Raises:
         PhoneError: the phone does not answer, or is a copy of one of the lab's phones.
     """
     login = adopt.host_on_cable(lines, f"the phone at USB port {cable.port}", cables.PHONE)
-    host = cables.reach(cable, login)
+    host = cables.locate_host(cable, login)
     name = next((name for name, key in keys.items() if key == host.host_key), None)
     if name is None:
-        return Found(host=host)
+        return CabledPhone(host=host)
     lines = lines.for_phone(name)
     host = replace(host, name=name, user=lines.ssh.user)
     if lines.wifi is None:
-        return Found(host=host, known=True, finished=True)
+        return CabledPhone(host=host, known=True, finished=True)
     try:
         with connect(host) as session:
             now = parse_facts(run_script(session, "wifi_now.sh", root=False))
@@ -57,18 +57,18 @@ def look(cable: Cable, lines: FirstLines, keys: Mapping[str, str]) -> Found:
     address = lines.address_of(name)
     if address in now.get("addresses", "").split():
         on_wifi = now.get("ssid") == lines.wifi.ssid.strip()
-        return Found(host=host, known=True, finished=on_wifi)
+        return CabledPhone(host=host, known=True, finished=on_wifi)
     if address and adopt.wifi_problem(adopt.host_on_wifi(lines, host, address)) is None:
         raise PhoneError(
             f"{login.name} has the host key of {name}, but {name} is a different phone, at "
             f"{address}. {COPIED}"
         )
-    return Found(host=host, known=True)
+    return CabledPhone(host=host, known=True)
 
 
-def take(
-    found: Found,
-    lines: FirstLines,
+def adopt_phone(
+    found: CabledPhone,
+    lines: ContactSettings,
     fixed: str | None,
     step: Callable[[str], None],
     record: Callable[[str], None],

@@ -62,7 +62,7 @@ def find() -> list[Cable]:
     return sorted(found, key=lambda cable: [int(part) for part in re.findall(r"\d+", cable.port)])
 
 
-def reach(cable: Cable, login: Host) -> Host:
+def locate_host(cable: Cable, login: Host) -> Host:
     """``login`` with an address and the host key of the phone on this cable. Does not log in.
 
     The address has the cable's index, so it never leads to the next phone on the same port.

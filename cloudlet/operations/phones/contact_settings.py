@@ -14,7 +14,7 @@ from pydantic.alias_generators import to_camel
 from cloudlet.operations.errors import OperationError
 from components.config import addresses, fields
 from components.config.model import PhoneSsh, PhoneWifi, WrittenSsh, WrittenWifi
-from components.config.problems import Problem, describe
+from components.config.problems import ConfigProblem, describe
 from components.project.hints import set_secret
 
 
@@ -33,7 +33,7 @@ class KnownPhone(_Part):
     wifi: PhoneWifi | None = None
 
 
-class FirstLines(_Part):
+class ContactSettings(_Part):
     """The settings that ``adopt`` needs, and the phones in the lab's file."""
 
     ssh: WrittenSsh = Field(
@@ -59,7 +59,7 @@ class FirstLines(_Part):
     def address_of(self, phone: str) -> str | None:
         return self.phones.get(phone, KnownPhone()).address
 
-    def for_phone(self, name: str) -> FirstLines:
+    def for_phone(self, name: str) -> ContactSettings:
         """These settings with the phone's own user, password and wifi in place of the lab's."""
         phone, wifi = self.phones.get(name, KnownPhone()), self.wifi
         if wifi and phone.wifi:
@@ -71,7 +71,7 @@ class FirstLines(_Part):
         return self.model_copy(update={"ssh": ssh, "password": password, "wifi": wifi})
 
 
-def read(values: Mapping[str, Mapping[str, Any]]) -> FirstLines:
+def read(values: Mapping[str, Mapping[str, Any]]) -> ContactSettings:
     """Reads the needed settings from the keys that Pulumi returns.
 
     Raises:
@@ -79,11 +79,11 @@ def read(values: Mapping[str, Mapping[str, Any]]) -> FirstLines:
     """
     raw = {key: value.get("objectValue", value["value"]) for key, value in values.items()}
     try:
-        lines = FirstLines.model_validate(raw)
+        lines = ContactSettings.model_validate(raw)
     except ValidationError as error:
-        problems = describe(error, FirstLines)
+        problems = describe(error, ContactSettings)
         raise OperationError("\n".join(str(problem) for problem in problems)) from None
     if lines.wifi is not None and lines.wifi_password is None:
         text = f"is missing, but wifi needs it; run {set_secret('cloudlet:wifiPassword')}"
-        raise OperationError(str(Problem(path=("wifiPassword",), text=text)))
+        raise OperationError(str(ConfigProblem(path=("wifiPassword",), text=text)))
     return lines

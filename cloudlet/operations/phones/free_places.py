@@ -7,13 +7,13 @@ import re
 from collections.abc import Collection, Iterator
 from ipaddress import IPv4Address, IPv4Network
 
-from .contact_settings import FirstLines
+from .contact_settings import ContactSettings
 
 # In a lab without any address, the first phone gets the eleventh, as `new-lab` proposes.
 _BEFORE_FIRST = 10
 
 
-def names(lines: FirstLines, taken: Collection[str]) -> Iterator[str]:
+def free_names(lines: ContactSettings, taken: Collection[str]) -> Iterator[str]:
     """First the file's phones that are not ``taken``, then numbers after the highest one. A wired
     machine's name is never free."""
     wired = {name for name, phone in lines.phones.items() if phone.wifi and not phone.wifi.ssid}
@@ -25,7 +25,7 @@ def names(lines: FirstLines, taken: Collection[str]) -> Iterator[str]:
         yield f"phone-{number}"
 
 
-def addresses(lines: FirstLines) -> Iterator[str]:
+def free_addresses(lines: ContactSettings) -> Iterator[str]:
     """The addresses after the phones' highest one; none without ``wifi.static``.
 
     Lower addresses are left out, because they may belong to the router's DHCP or to other machines.

@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import Lab
-from cloudlet.operations.nodes import Node, listed
+from cloudlet.operations.nodes import SwarmNode, list_nodes
 from components.members import quorum
 from components.project.hints import hint
 from components.remote.engine_api import Engine
@@ -36,14 +36,14 @@ def drill(lab: Lab, phone: str, echo: Callable[[str], None], seconds: float = SE
         before = _entry(managers, node_id)
         if before is None:
             raise OperationError(f"{phone} is not in the swarm; run `{hint('up')}` to add it")
-        _warn(listed(managers), before, echo)
+        _warn(list_nodes(managers), before, echo)
         echo(f"{phone}: rebooting")
         started = time.monotonic()
         run_script(session, "reboot.sh")
     missing = ""
     while time.monotonic() - started < seconds:
         time.sleep(0.5)
-        now = _missing(host, managers, booted=booted, before=before)
+        now = _why_not_ready(host, managers, booted=booted, before=before)
         took = time.monotonic() - started
         if not now:
             return took
@@ -57,7 +57,7 @@ def drill(lab: Lab, phone: str, echo: Callable[[str], None], seconds: float = SE
     )
 
 
-def _missing(host: Host, managers: list[Host], *, booted: str, before: Node) -> str:
+def _why_not_ready(host: Host, managers: list[Host], *, booted: str, before: SwarmNode) -> str:
     """Why the phone is not back yet; empty if it is."""
     try:
         with connect(host) as session:
@@ -87,11 +87,11 @@ def _missing(host: Host, managers: list[Host], *, booted: str, before: Node) -> 
     return ""
 
 
-def _entry(managers: list[Host], node_id: str) -> Node | None:
-    return next((node for node in listed(managers) if node.id == node_id), None)
+def _entry(managers: list[Host], node_id: str) -> SwarmNode | None:
+    return next((node for node in list_nodes(managers) if node.id == node_id), None)
 
 
-def _warn(nodes: list[Node], going: Node, echo: Callable[[str], None]) -> None:
+def _warn(nodes: list[SwarmNode], going: SwarmNode, echo: Callable[[str], None]) -> None:
     managers = {node.id for node in nodes if node.role == "manager"}
     answering = {node.id for node in nodes if node.reachable} - {going.id}
     if len(nodes) == 1:

@@ -8,7 +8,7 @@ from typing import Any
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import Lab
-from cloudlet.operations.nodes import LIST_SECONDS, Node, listed
+from cloudlet.operations.nodes import LIST_SECONDS, SwarmNode, list_nodes
 from cloudlet.operations.parallel import first_answer
 from cloudlet.operations.prompts import confirm
 from cloudlet.operations.services.running import read_from
@@ -70,7 +70,7 @@ def upgrade(
     return done
 
 
-def order(nodes: Collection[Node], unfinished: Collection[str]) -> list[str]:
+def order(nodes: Collection[SwarmNode], unfinished: Collection[str]) -> list[str]:
     """First the phones that an earlier upgrade left ``unfinished``, because they may be broken.
     Then the workers, whose loss costs least if the packages are broken, and the leader last."""
     return [
@@ -106,7 +106,7 @@ def unpinned_volumes(lab: Lab, found: inventory.Found, phones: Collection[str]) 
     ]
 
 
-def _is_unfinished(lab: Lab, node: Node) -> bool:
+def _is_unfinished(lab: Lab, node: SwarmNode) -> bool:
     drained = node.availability != _wanted(lab, node.phone)
     return drained or packages.is_unfinished(lab.host(node.phone))
 
@@ -123,23 +123,23 @@ def _words(new: Sequence[str]) -> str:
     return f"{count}: {', '.join(new[:_NAMES_SHOWN])}{more}"
 
 
-def _members(lab: Lab) -> dict[str, Node]:
+def _members(lab: Lab) -> dict[str, SwarmNode]:
     """The node of each phone.
 
     Raises:
         OperationError: a phone is missing, so no other one may go.
     """
-    found: dict[str, Node] = {}
+    found: dict[str, SwarmNode] = {}
 
     def is_known() -> bool:
         with suppress(OperationError):
-            found.update({node.phone: node for node in listed(lab.managers)})
+            found.update({node.phone: node for node in list_nodes(lab.managers)})
         return bool(found) and all(node.state != "unknown" for node in found.values())
 
     # A new leader calls each node unknown until it has heard from it.
     wait_until(is_known, HEARD_SECONDS, every=1.0)
     if not found:
-        listed(lab.managers)
+        list_nodes(lab.managers)
     missing = [
         f"{name} is {_missing(found.get(name))}"
         for name in lab.hosts
@@ -154,7 +154,7 @@ def _members(lab: Lab) -> dict[str, Node]:
     return found
 
 
-def _missing(node: Node | None) -> str:
+def _missing(node: SwarmNode | None) -> str:
     if node is None:
         return "not in the swarm"
     return f"drained, because its battery is {node.drained}" if node.drained else node.state
@@ -164,14 +164,14 @@ def _ask_about_volumes(lab: Lab, phones: Collection[str]) -> None:
     leaving = unpinned_volumes(lab, inventory.find(lab), phones)
     if leaving:
         confirm(
-            f"The services with {inventory.names(leaving)} may move to another phone, and find an "
-            "empty volume there. The data stays where it is. To keep such a service on its phone, "
-            "write a placement constraint into its compose file first. Upgrade now?",
+            f"The services with {inventory.describe_volumes(leaving)} may move to another phone, "
+            "and find an empty volume there. The data stays where it is. To keep such a service on "
+            "its phone, write a placement constraint into its compose file first. Upgrade now?",
             yes=False,
         )
 
 
-def _upgrade_phone(lab: Lab, node: Node, echo: Echo, seconds: float) -> None:
+def _upgrade_phone(lab: Lab, node: SwarmNode, echo: Echo, seconds: float) -> None:
     """Drains, upgrades, reboots and checks one phone, and puts it back into service."""
     host = lab.host(node.phone)
     before = _condition(lab, host)
@@ -196,7 +196,7 @@ def _install(host: Host) -> None:
         ) from None
 
 
-def _drain(lab: Lab, node: Node, echo: Echo) -> None:
+def _drain(lab: Lab, node: SwarmNode, echo: Echo) -> None:
     _set_availability(lab, node, "drain")
     before = _services_lacking_tasks(lab)
     with any_manager(lab.managers, lab.swarm_id, ask_last=node.phone) as manager:
@@ -208,7 +208,7 @@ def _drain(lab: Lab, node: Node, echo: Echo) -> None:
         echo(f"{', '.join(sorted(off))} cannot run on another phone, and will be back with it")
 
 
-def _set_availability(lab: Lab, node: Node, availability: str) -> None:
+def _set_availability(lab: Lab, node: SwarmNode, availability: str) -> None:
     def change(spec: dict[str, Any]) -> None:
         spec["Availability"] = availability
 
@@ -216,7 +216,7 @@ def _set_availability(lab: Lab, node: Node, availability: str) -> None:
         update_node(manager, node.id, change)
 
 
-def _explain_interruption(lab: Lab, node: Node, before: Mapping[str, Any]) -> str:
+def _explain_interruption(lab: Lab, node: SwarmNode, before: Mapping[str, Any]) -> str:
     """What became of the phone where the upgrade stopped, and what to do."""
     name = node.phone
     again = (

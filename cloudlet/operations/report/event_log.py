@@ -26,7 +26,7 @@ _ENDS: Final = {"resOutputsEvent": "ok", "resOpFailedEvent": "failed"}
 
 def logged(arguments: Sequence[str]) -> Sequence[str]:
     """Pulumi's arguments with ``--event-log``. A child reads it until this process has ended."""
-    about = project.target(arguments, Path.cwd())
+    about = project.parse_invocation(arguments, Path.cwd())
     if about.command not in _WITH_EVENTS or project.value_of(arguments, "--event-log"):
         return arguments
     file = project.value_of(arguments, "--config-file") or os.environ.get(run_log.CONFIG_FILE)

@@ -23,7 +23,7 @@ from cloudlet.operations.parallel import gather
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.toolchain.environment import pulumi_environment
 from cloudlet.toolchain.errors import ToolchainError
-from cloudlet.toolchain.layout import here
+from cloudlet.toolchain.layout import current_layout
 from components.phones.survey import Survey
 from components.project import run_log
 from components.project.folder import SOURCE, is_checkout
@@ -69,11 +69,11 @@ class Report:
         return redact("\n\n".join(parts)).replace(f"{Path.home()}/", "~/") + "\n"
 
     @cached_property
-    def _seen(self) -> health.Seen:
+    def _seen(self) -> health.HealthReport:
         lab_files.check(self._stack.name)
-        seen = health.look(*open_without_secrets(self._stack))
+        seen = health.collect(*open_without_secrets(self._stack))
         # A phone may still be on its owner's wifi, which the lab's file does not name.
-        surveys = (it for it in seen.sight.phones.values() if isinstance(it, Survey))
+        surveys = (it for it in seen.cluster.phones.values() if isinstance(it, Survey))
         self._wifis = {it.wifi.ssid for it in surveys if it.wifi}
         return seen
 
@@ -97,11 +97,11 @@ class Report:
         tasks = ("facts", "log") if self._log.knows_secrets() else ("facts",)
         jobs = {
             name: partial(_details, seen.lab.hosts[name], tasks)
-            for name, survey in seen.sight.phones.items()
+            for name, survey in seen.cluster.phones.items()
             if isinstance(survey, Survey)
         }
         details = gather(jobs, SECONDS)
-        for name, survey in seen.sight.phones.items():
+        for name, survey in seen.cluster.phones.items():
             yield f"\n### {name}"
             if isinstance(survey, PhoneError):
                 yield str(survey)
@@ -114,7 +114,7 @@ class Report:
     def _self_test(self) -> Iterator[str]:
         hosts = [
             self._seen.lab.hosts[name]
-            for name, survey in self._seen.sight.phones.items()
+            for name, survey in self._seen.cluster.phones.items()
             if isinstance(survey, Survey) and survey.docker.state == "running"
         ]
         return self_test.run(self._seen.lab, hosts)
@@ -143,7 +143,7 @@ def _details(host: Host, tasks: Iterable[str]) -> str:
 
 
 def _versions() -> Iterator[str]:
-    layout = here()
+    layout = current_layout()
     if is_checkout(SOURCE):
         yield f"cloudlet: {_printed('git', '-C', str(SOURCE), 'describe', '--always', '--dirty')}"
     else:

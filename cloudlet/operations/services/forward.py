@@ -10,7 +10,7 @@ from typing import NoReturn
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.monitoring.task_reports import SCRIPT
-from cloudlet.operations.reach import Reach
+from cloudlet.operations.reach import LabHosts
 from components.remote import logins, shell
 from components.remote.ssh import ENDS_LAST, Host, PhoneError
 from components.remote.tunnel import copy
@@ -22,7 +22,11 @@ LOOPBACK = "127.0.0.1"
 
 
 def serve(
-    reach: Reach, name: str, ports: tuple[int | None, int], phone: str, echo: Callable[[str], None]
+    reach: LabHosts,
+    name: str,
+    ports: tuple[int | None, int],
+    phone: str,
+    echo: Callable[[str], None],
 ) -> NoReturn:
     """Forwards until Ctrl-C. ``ports`` are the one on this computer and the one in the task.
 

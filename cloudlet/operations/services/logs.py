@@ -6,7 +6,7 @@ import os
 from dataclasses import dataclass
 
 from cloudlet.operations.phones import ssh_command
-from cloudlet.operations.reach import Reach
+from cloudlet.operations.reach import LabHosts
 from components.remote import shell
 
 from . import running, service_names
@@ -34,7 +34,7 @@ class LogOptions:
         ]
 
 
-def show(reach: Reach, name: str, wanted: LogOptions) -> int:
+def show(reach: LabHosts, name: str, wanted: LogOptions) -> int:
     """Returns the exit code of ``docker service logs``, or 0 after Ctrl-C.
 
     Raises:

@@ -6,14 +6,14 @@ from collections.abc import Sequence
 from typing import Any
 
 from cloudlet.operations.monitoring.service_problems import missing
-from cloudlet.operations.recorded import Recorded
+from cloudlet.operations.recorded import RecordedState
 from cloudlet.toolchain.tables import table
 from components.project.spans import format_duration
 
 from .running import SwarmService, SwarmSnapshot
 
 
-def records(running: SwarmSnapshot, recorded: Recorded) -> list[dict[str, Any]]:
+def records(running: SwarmSnapshot, recorded: RecordedState) -> list[dict[str, Any]]:
     """Each service for JSON, also the missing ones."""
     gone = [
         SwarmService(

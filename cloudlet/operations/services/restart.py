@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.reach import Reach
+from cloudlet.operations.reach import LabHosts
 from components.remote.engine_api import engine
 from components.remote.swarm_api import force_update, update_spec
 from components.services.waiting import wait_converged
@@ -13,7 +13,7 @@ from components.services.waiting import wait_converged
 from . import running, service_names
 
 
-def restart(reach: Reach, name: str, echo: Callable[[str], None]) -> None:
+def restart(reach: LabHosts, name: str, echo: Callable[[str], None]) -> None:
     """Restarts a service, or those of a stack one after the other, and waits until they run.
 
     Raises:

@@ -8,7 +8,7 @@ from datetime import datetime
 from typing import Any
 
 from cloudlet.operations import nodes
-from cloudlet.operations.nodes import LIST_SECONDS, Node
+from cloudlet.operations.nodes import LIST_SECONDS, SwarmNode
 from cloudlet.operations.parallel import first_answer
 from components.compose.names import GUARD_PORTS, NAMESPACE_LABEL, PAGE_LABEL
 from components.remote.engine_api import engine
@@ -73,7 +73,7 @@ class SwarmSnapshot:
 
     services: Sequence[SwarmService]
     tasks: Sequence[Task]
-    nodes: Sequence[Node] = ()
+    nodes: Sequence[SwarmNode] = ()
 
     def on(self, node: str) -> dict[str, list[Task]]:
         """The tasks on a node, by service."""
@@ -115,7 +115,7 @@ def read_from(host: Host, seconds: float = LIST_SECONDS) -> SwarmSnapshot:
 
 
 def parse(
-    services: Sequence[Answer], tasks: Sequence[Answer], known: Sequence[Node]
+    services: Sequence[Answer], tasks: Sequence[Answer], known: Sequence[SwarmNode]
 ) -> SwarmSnapshot:
     """Reads Docker's ``GET /services?status=true`` and ``GET /tasks``."""
     containers = [it for it in services if "ContainerSpec" in it["Spec"]["TaskTemplate"]]

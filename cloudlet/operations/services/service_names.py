@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.recorded import Recorded
+from cloudlet.operations.recorded import RecordedState
 from components.compose.spelling import nearest
 from components.project.hints import hint
 
 from .running import SwarmService, SwarmSnapshot, Task
 
 
-def services(name: str, running: SwarmSnapshot, recorded: Recorded) -> list[SwarmService]:
+def services(name: str, running: SwarmSnapshot, recorded: RecordedState) -> list[SwarmService]:
     """The service with this name, or all services of the stack with this name.
 
     The name in the compose file is enough, such as ``web``, if only one stack has it.
@@ -37,7 +37,7 @@ def services(name: str, running: SwarmSnapshot, recorded: Recorded) -> list[Swar
     raise OperationError(f"the swarm has no service {name!r}; {_advice(name, stacks)}")
 
 
-def service(name: str, running: SwarmSnapshot, recorded: Recorded) -> SwarmService:
+def service(name: str, running: SwarmSnapshot, recorded: RecordedState) -> SwarmService:
     """As :func:`services`, but refuses a stack with several services."""
     found = services(name, running, recorded)
     if len(found) > 1:

@@ -6,14 +6,14 @@ from collections.abc import Sequence
 from typing import NoReturn
 
 from cloudlet.operations.phones import ssh_command
-from cloudlet.operations.reach import Reach
+from cloudlet.operations.reach import LabHosts
 from components.remote.ssh import Host
 
 from . import running, service_names
 from .running import Task
 
 
-def find(reach: Reach, name: str, phone: str = "") -> tuple[Host, Task]:
+def find(reach: LabHosts, name: str, phone: str = "") -> tuple[Host, Task]:
     """A task of the service, and its phone. Raises OperationError if there is none."""
     _, found = running.ask_manager(reach.managers)
     service = service_names.service(name, found, reach.recorded)

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import Lab
 from cloudlet.operations.lifecycle import state_edits
-from cloudlet.operations.nodes import listed_by
+from cloudlet.operations.nodes import list_nodes_from
 from cloudlet.operations.prompts import confirm
 from components.members import quorum
 from components.project.hints import hint
@@ -59,7 +59,7 @@ def _refuse_others(lab: Lab, host: Host) -> None:
 
 def _refuse_with_majority(host: Host) -> None:
     try:
-        nodes = listed_by(host)
+        nodes = list_nodes_from(host)
     except PhoneError:
         return
     managers = [node for node in nodes if node.role == "manager"]

@@ -14,7 +14,7 @@ SECONDS = 400.0
 _ARRIVING = ".cloudlet-swarm.tar.gz"
 
 
-def take(host: Host) -> bytes:
+def download(host: Host) -> bytes:
     """Returns the folder as a gzipped tar (secret). Docker stops meanwhile, and then runs again.
 
     Raises:
@@ -29,7 +29,7 @@ def take(host: Host) -> bytes:
 
 
 def upload(host: Host, folder: bytes) -> None:
-    """Puts the folder from :func:`take` onto a phone that is in no swarm, and starts Docker.
+    """Puts the folder from :func:`download` onto a phone that is in no swarm, and starts Docker.
 
     Raises:
         PhoneError: with what failed; the phone is in no swarm as before.

@@ -16,7 +16,7 @@ from components.project.hints import hint
 from components.remote.ssh import connect
 
 from . import copies, inventory, volume_files
-from .inventory import Found, Held
+from .inventory import Found, PhoneVolume
 from .volume_restore import restart_with
 
 COLUMNS = ("time", "age", "of phone", "size", "files", "places")
@@ -131,7 +131,7 @@ def restore(
     """
     until = parse_at(at, datetime.now(UTC)) if at else None
     found, names = _find(lab, wanted)
-    chosen: dict[Held, Copy] = {}
+    chosen: dict[PhoneVolume, Copy] = {}
     lines = ["This replaces the data in these volumes. Newer data is lost:"]
     for each in (each for each in found.held if each.volume.name in names):
         listing = _listing(lab, each.phone, _repository_name(each), maker)
@@ -150,9 +150,9 @@ def restore(
 
 
 def _restore_copies(
-    lab: Lab, found: Found, chosen: dict[Held, Copy], echo: Callable[[str], None]
+    lab: Lab, found: Found, chosen: dict[PhoneVolume, Copy], echo: Callable[[str], None]
 ) -> None:
-    brought: list[Held] = []
+    brought: list[PhoneVolume] = []
     try:
         for each, copy in chosen.items():
             copies.run(
@@ -183,7 +183,7 @@ def _listing(lab: Lab, phone: str, name: str, maker: str) -> Listing:
     return parse(name + (maker and f" by {maker}"), printed)
 
 
-def _repository_name(held: Held) -> str:
+def _repository_name(held: PhoneVolume) -> str:
     """What ``read_copies.sh`` calls the volume."""
     name = held.volume.name
     return f"{name}@{held.phone}" if held.volume.everywhere else name

@@ -18,7 +18,7 @@ from cloudlet.operations.pulumi_cli import ROOT
 from cloudlet.toolchain.tables import table
 from components.compose import ComposeError
 from components.dynamic.props import HostProps
-from components.placement.groups import Group, groups
+from components.placement.groups import VolumeGroup, volume_groups
 from components.project.hints import hint
 from components.remote.ssh import Host, PhoneError
 from components.volumes import choosing, on_phones
@@ -36,7 +36,7 @@ class Homes:
     """The ``groups`` of today's compose files, and what the phones have. ``hosts`` also has phones
     that left the lab's file since the last `up`."""
 
-    groups: list[Group]
+    groups: list[VolumeGroup]
     scan: VolumeScan
     hosts: Mapping[str, Host]
     swarm_id: str
@@ -74,7 +74,7 @@ def find_homes(lab: Lab) -> Homes:
     ]
     scan, hosts = on_phones.scan_volumes(phones, stored[0]["outputs"] if stored else {})
     swarm_id = next((each["id"] for each in state_edits.resources_of_type(state, "SwarmInit")), "")
-    return Homes(groups=groups(specs.values()), scan=scan, hosts=hosts, swarm_id=swarm_id)
+    return Homes(groups=volume_groups(specs.values()), scan=scan, hosts=hosts, swarm_id=swarm_id)
 
 
 def listing(lab: Lab) -> str:

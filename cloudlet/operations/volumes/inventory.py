@@ -23,7 +23,7 @@ _SERVICE_LABEL = "com.docker.swarm.service.name"
 
 
 @dataclass(frozen=True, kw_only=True)
-class Used:
+class MountedVolume:
     """A volume that services use, by Docker's name.
 
     ``command`` runs in a container of ``services[0]`` and prints the volume's files as a tar; empty
@@ -41,11 +41,11 @@ class Used:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Held:
+class PhoneVolume:
     """A volume as one phone has it; ``containers`` are the running ones that use it, the id of each
     by its service."""
 
-    volume: Used
+    volume: MountedVolume
     phone: str
     containers: tuple[tuple[str, str], ...] = ()
 
@@ -54,8 +54,8 @@ class Held:
 class Found:
     """``silent`` has the reason of each phone that does not answer."""
 
-    held: tuple[Held, ...]
-    used: Mapping[str, Used]
+    held: tuple[PhoneVolume, ...]
+    used: Mapping[str, MountedVolume]
     silent: Mapping[str, str]
 
     @property
@@ -92,7 +92,7 @@ def find(lab: Lab) -> Found:
     )
 
 
-def _mounted_volumes(manager: Host, seconds: float) -> dict[str, Used]:
+def _mounted_volumes(manager: Host, seconds: float) -> dict[str, MountedVolume]:
     with engine(manager, seconds) as client:
         used, homes = parse(client.get("/services")), in_swarm.homes(client)
     return {
@@ -103,9 +103,9 @@ def _mounted_volumes(manager: Host, seconds: float) -> dict[str, Used]:
     }
 
 
-def parse(services: Iterable[Mapping[str, Any]]) -> dict[str, Used]:
+def parse(services: Iterable[Mapping[str, Any]]) -> dict[str, MountedVolume]:
     """The named volumes of Docker's ``GET /services``, without those whose data is elsewhere."""
-    found: dict[str, Used] = {}
+    found: dict[str, MountedVolume] = {}
     for service in services:
         spec = service["Spec"]
         labels: dict[str, str] = spec.get("Labels") or {}
@@ -120,7 +120,7 @@ def parse(services: Iterable[Mapping[str, Any]]) -> dict[str, Used]:
             command = labels.get(key) or labels.get(BACKUP_LABEL + name, "")
             others = before.services if before else ()
             placement: dict[str, Any] = task.get("Placement") or {}
-            found[name] = Used(
+            found[name] = MountedVolume(
                 name=name,
                 stack=stack,
                 services=(spec["Name"], *others) if command else (*others, spec["Name"]),
@@ -138,7 +138,7 @@ def _is_remote(mount: Mapping[str, Any]) -> bool:
     return is_remote(driver.get("Name"), settings)
 
 
-def volumes_on(host: Host, used: Mapping[str, Used]) -> list[Held]:
+def volumes_on(host: Host, used: Mapping[str, MountedVolume]) -> list[PhoneVolume]:
     """Those of the volumes ``used`` that the phone has.
 
     Raises:
@@ -148,7 +148,7 @@ def volumes_on(host: Host, used: Mapping[str, Used]) -> list[Held]:
         names = volume_names(client)
         containers = client.get("/containers/json")
     return [
-        Held(volume=used[name], phone=host.name, containers=_users(containers, name))
+        PhoneVolume(volume=used[name], phone=host.name, containers=_users(containers, name))
         for name in sorted(names & used.keys())
     ]
 
@@ -197,6 +197,6 @@ def size(count: int) -> str:
     return f"{value:.1f} GB"
 
 
-def names(volumes: Collection[str]) -> str:
+def describe_volumes(volumes: Collection[str]) -> str:
     """``the volume a`` or ``the volumes a, b``."""
     return f"the volume{'s' * (len(volumes) != 1)} {', '.join(sorted(volumes))}"

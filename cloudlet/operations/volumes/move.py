@@ -17,10 +17,10 @@ from cloudlet.operations.labs import Lab
 from cloudlet.operations.lifecycle import state_edits
 from cloudlet.operations.prompts import confirm
 from cloudlet.toolchain.file_lock import exclusive
-from cloudlet.toolchain.layout import here
+from cloudlet.toolchain.layout import current_layout
 from components.compose.spelling import nearest
 from components.compose.units import SECOND
-from components.placement.groups import Group, meets
+from components.placement.groups import VolumeGroup, meets
 from components.project.hints import hint
 from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError, connect
@@ -30,7 +30,7 @@ from components.volumes import in_swarm, on_phones
 from components.volumes.locating import HomeError, VolumeScan, choose_hint, locate
 
 from . import homes, volume_files
-from .inventory import Held, Used, size
+from .inventory import MountedVolume, PhoneVolume, size
 
 # Added to a service's stop_grace_period.
 STOP_SECONDS = 60.0
@@ -50,7 +50,7 @@ def move(lab: Lab, volume: str, phone: str, echo: Print, *, copy: bool, yes: boo
         OperationError, PhoneError: the move is impossible or failed. No data is lost.
     """
     lab.host(phone)
-    lock = here().generated / f"move-{lab.swarm_id}.lock"
+    lock = current_layout().generated / f"move-{lab.swarm_id}.lock"
     with exclusive(lock, lambda: echo("waiting until a different move has ended")):
         found = homes.find_homes(lab)
         group = group_of(volume, found.groups)
@@ -61,7 +61,7 @@ def move(lab: Lab, volume: str, phone: str, echo: Print, *, copy: bool, yes: boo
         _Move(lab=lab, found=found, group=group, target=phone, echo=echo).run(origins)
 
 
-def group_of(volume: str, groups: Iterable[Group]) -> Group:
+def group_of(volume: str, groups: Iterable[VolumeGroup]) -> VolumeGroup:
     """Raises OperationError if no volume with one phone has this name."""
     known = {name: group for group in groups for name in group.volumes}
     if volume in known:
@@ -74,7 +74,7 @@ def group_of(volume: str, groups: Iterable[Group]) -> Group:
     raise OperationError(f"the lab has no volume {volume!r} that can move; {advice}")
 
 
-def check_target(group: Group, phone: str, scan: VolumeScan) -> None:
+def check_target(group: VolumeGroup, phone: str, scan: VolumeScan) -> None:
     """Raises OperationError if the group's services could not run on the phone."""
     node = scan.nodes[phone]
     if phone in scan.silent:
@@ -94,7 +94,7 @@ def check_target(group: Group, phone: str, scan: VolumeScan) -> None:
         )
 
 
-def sources(group: Group, named: str, scan: VolumeScan, *, copy: bool) -> dict[str, str]:
+def sources(group: VolumeGroup, named: str, scan: VolumeScan, *, copy: bool) -> dict[str, str]:
     """The phone from which each volume's data comes. A volume that is left out gets no data."""
     found: dict[str, str] = {}
     for volume in sorted(group.volumes):
@@ -109,7 +109,7 @@ def sources(group: Group, named: str, scan: VolumeScan, *, copy: bool) -> dict[s
     return found
 
 
-def _source(volume: str, group: Group, scan: VolumeScan) -> str:
+def _source(volume: str, group: VolumeGroup, scan: VolumeScan) -> str:
     phones = locate(volume, group, scan) or scan.unreachable_holders(volume)
     if silent := [phone for phone in phones if phone in scan.silent]:
         raise HomeError(
@@ -126,7 +126,7 @@ def _source(volume: str, group: Group, scan: VolumeScan) -> str:
     return phones[0] if phones else ""
 
 
-def question(group: Group, origins: Mapping[str, str], phone: str, scan: VolumeScan) -> str:
+def question(group: VolumeGroup, origins: Mapping[str, str], phone: str, scan: VolumeScan) -> str:
     """Which data the services get if the named volume is not copied."""
     lines = [f"{group.users} will run on {phone}. Data on other phones stays there."]
     for volume in sorted(group.volumes):
@@ -140,7 +140,7 @@ def question(group: Group, origins: Mapping[str, str], phone: str, scan: VolumeS
 class _Move:
     lab: Lab
     found: homes.Homes
-    group: Group
+    group: VolumeGroup
     target: str
     echo: Print
 
@@ -170,7 +170,7 @@ class _Move:
         started = self._start()
         self._retire(origins)
         stack.replace_state(state_edits.end_move(stack.export(), volumes, self.target, generation))
-        self.echo(f"{self.target} has {self.group.names}")
+        self.echo(f"{self.target} has {self.group.label}")
         self._await(started)
 
     def _check_room(self, parcels: Iterable[Volume]) -> None:
@@ -195,7 +195,7 @@ class _Move:
             if old := on_phones.retire(target, name, parcel.stack):
                 self.echo(homes.cleanup_hint(old, self.target))
             self.echo(f"copying {name} from {parcel.phone} to {self.target}: {size(parcel.size)}")
-            pieces = volume_files.take(source, self._held(name, parcel.phone))
+            pieces = volume_files.download(source, self._held(name, parcel.phone))
             with connect(target) as session:
                 volume_files.unpack(session, parcel, self._with_progress(parcel, pieces))
             self.echo(f"{name}: comparing checksums")
@@ -306,6 +306,8 @@ class _Move:
         hosts = [self.found.hosts[phone] for phone in self.found.scan.inventories]
         return any_manager(hosts, self.found.swarm_id)
 
-    def _held(self, volume: str, phone: str) -> Held:
-        used = Used(name=volume, stack=self.group.stack, services=tuple(self.group.services))
-        return Held(volume=used, phone=phone)
+    def _held(self, volume: str, phone: str) -> PhoneVolume:
+        used = MountedVolume(
+            name=volume, stack=self.group.stack, services=tuple(self.group.services)
+        )
+        return PhoneVolume(volume=used, phone=phone)

@@ -12,7 +12,7 @@ from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, Session, connect
 from components.volumes.on_phones import FILES
 
-from .inventory import Held
+from .inventory import PhoneVolume
 
 # Deleting many small files, and counting them, takes an old phone minutes.
 SECONDS = 900.0
@@ -27,7 +27,7 @@ def listed(host: Host) -> set[str]:
         return set(_run(session, "list").split())
 
 
-def describe(host: Host, held: Held) -> Volume:
+def describe(host: Host, held: PhoneVolume) -> Volume:
     """How the volume is kept on this phone, with about its size."""
     volume = held.volume
     with connect(host) as session:
@@ -44,7 +44,7 @@ def describe(host: Host, held: Held) -> Volume:
     )
 
 
-def take(host: Host, held: Held) -> Generator[bytes]:
+def download(host: Host, held: PhoneVolume) -> Generator[bytes]:
     """The volume's files as a tar.
 
     Containers that use it are paused meanwhile, unless a command of the service makes the copy.
@@ -60,7 +60,7 @@ def take(host: Host, held: Held) -> Generator[bytes]:
         containers, settings = makers[:1], {"COMMAND": volume.command}
     with connect(host) as session:
         line = shell.command("take", volume.name, *containers, root=True)
-        pieces = streams.received(session, line, shell.script(FILES, settings))
+        pieces = streams.receive(session, line, shell.script(FILES, settings))
         start = b""
         while len(start) < _TAR_MARK_AT + len(_TAR_MARK) and (piece := next(pieces, b"")):
             start += piece

@@ -7,7 +7,7 @@ import pytest
 from labkit import ROOT
 
 from cloudlet.toolchain.environment import pulumi_environment
-from cloudlet.toolchain.layout import here
+from cloudlet.toolchain.layout import current_layout
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(2)]
 
@@ -23,7 +23,7 @@ def running(lab):
     subprocess.run(
         ["pulumi", "up", "--yes", "--skip-preview", "--stack", "dev"],
         cwd=ROOT,
-        env=pulumi_environment(here(), lab.environment | variables),
+        env=pulumi_environment(current_layout(), lab.environment | variables),
         check=True,
     )
     return lab

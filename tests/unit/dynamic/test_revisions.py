@@ -51,7 +51,7 @@ class Managers:
 @pytest.fixture
 def lab(monkeypatch: pytest.MonkeyPatch) -> Managers:
     made = Managers()
-    monkeypatch.setattr(lab_lock, "hold", made.hold)
+    monkeypatch.setattr(lab_lock, "acquire", made.hold)
     monkeypatch.setattr(lab_lock, "_run", lab_lock._Run())
     monkeypatch.setattr("components.phones.roll_call._check_phone", lambda *_: None)
     return made

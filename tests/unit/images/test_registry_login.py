@@ -8,12 +8,12 @@ from typing import Any
 
 from pydantic import SecretStr
 
-from components.config import Login
+from components.config import RegistryLogin
 from components.images import registry_login
 
 LOGINS = {
-    "docker.io": Login(username="me", password=SecretStr("hub:pass")),
-    "registry.lan:5000": Login(username="lab", password=SecretStr("s3cret")),
+    "docker.io": RegistryLogin(username="me", password=SecretStr("hub:pass")),
+    "registry.lan:5000": RegistryLogin(username="lab", password=SecretStr("s3cret")),
 }
 
 

@@ -18,7 +18,7 @@ from components.images.image_lock import Locked
 from components.images.receiver import Receiver
 from components.images.shared_download import BrokenDownloadError, SharedDownload
 from components.images.upstream import NoResponseError, Upstream
-from components.images.wanted import ImageTransfer, wanted
+from components.images.wanted import ImageTransfer, plan_transfers
 from components.placement.constraints import Node
 from components.remote.engine_api import EngineError
 from components.remote.ssh import Host, UnreachableError
@@ -257,7 +257,7 @@ def images(text: str, phones: int = 4) -> Sequence[tuple[str, int, int]]:
         for number in range(phones)
     ]
     lock = {"locked:1": Locked(digest="sha256:1", platforms=())}
-    found = wanted(spec.services.values(), nodes, lock)
+    found = plan_transfers(spec.services.values(), nodes, lock)
     return [(each.image, len(each.phones), each.tasks) for each in found if each.phones]
 
 

@@ -45,7 +45,7 @@ def _alone() -> Iterator[None]:
         ([A], [A], "a"),
     ],
 )
-def test_the_record_stands_while_two_of_it_are_managers(
+def test_the_record_stays_while_two_of_its_phones_are_managers(
     recorded: list[Any], configured: list[Any], managers: str
 ) -> None:
     assert not is_outdated(recorded, configured, list(managers))
@@ -61,7 +61,7 @@ def test_the_record_stands_while_two_of_it_are_managers(
         ([A, B], [host("a", host_key="other"), B], "ab"),
     ],
 )
-def test_the_record_is_renewed_when_fewer_of_it_are_managers(
+def test_the_record_is_renewed_when_fewer_of_its_phones_are_managers(
     recorded: list[Any], configured: list[Any], managers: str
 ) -> None:
     assert is_outdated(recorded, configured, list(managers))
@@ -84,7 +84,7 @@ def test_what_was_recorded_is_what_others_are_given() -> None:
     }
 
 
-def test_a_plan_tells_why_so_much_of_it_says_managers(capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_plan_says_why_so_much_of_it_says_managers(capsys: pytest.CaptureFixture[str]) -> None:
     provider = KnownManagersProvider()
     news = {"hosts": [D, E], "managers": ["d", "e"]}
     assert provider.diff("managers", {"hosts": [A]}, news).changes

@@ -20,11 +20,11 @@ def test_majority_and_tolerance(managers: int, majority: int, tolerance: int) ->
 
 @pytest.mark.parametrize("managers", [0, 1, 3, 5])
 def test_an_odd_number_of_managers_gets_no_warning(managers: int) -> None:
-    assert quorum.cost_of_even(managers) is None
+    assert quorum.even_count_warning(managers) is None
 
 
 def test_an_even_number_of_managers_gets_a_warning() -> None:
-    assert quorum.cost_of_even(2) == (
+    assert quorum.even_count_warning(2) == (
         "2 managers survive the loss of 0, and 1 does the same; choose 1, or 3 to survive the loss "
         "of 1"
     )
@@ -67,7 +67,7 @@ def test_a_removal_is_judged_by_who_stays_and_answers(
     managers: set[str], reachable: set[str], leaving: set[str], keeps: bool, sentence: str
 ) -> None:
     verdict = quorum.check_removal(managers=managers, reachable=reachable, leaving=leaving)
-    assert (verdict.keeps_majority, verdict.sum) == (keeps, sentence)
+    assert (verdict.keeps_majority, verdict.reason) == (keeps, sentence)
 
 
 def test_a_removal_that_is_allowed_keeps_the_majority_at_every_step() -> None:

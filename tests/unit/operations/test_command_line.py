@@ -162,7 +162,7 @@ def test_only_yes_is_yes(monkeypatch: pytest.MonkeyPatch) -> None:
     "ask",
     [
         lambda: prompts.confirm("Go on?", yes=False),
-        lambda: prompts.answer("How many phones?", "4"),
+        lambda: prompts.ask("How many phones?", "4"),
         lambda: prompts.passphrase("of the backup"),
     ],
 )

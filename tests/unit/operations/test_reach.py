@@ -53,7 +53,7 @@ def stack(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> PulumiStack:
 
 
 def test_the_quick_way_finds_the_same_phones_as_the_checked_one(stack: PulumiStack) -> None:
-    quick, (lab, _) = reach.open_reach(stack), labs.open_without_secrets(stack)
+    quick, (lab, _) = reach.open_hosts(stack), labs.open_without_secrets(stack)
     assert (quick.hosts, quick.managers) == (lab.hosts, lab.managers)
     assert quick.hosts["phone-2"].host_key == "a b"
 
@@ -91,7 +91,7 @@ def test_pulumi_reads_a_state_that_is_no_plain_file(stack, monkeypatch, backend:
 def test_pulumi_reads_a_file_that_is_unusual_or_wrong(stack: PulumiStack, change: Any) -> None:
     stack.file.write_text(FILE.replace(*change))
     with pytest.raises(pytest.fail.Exception, match="'config'"):
-        reach.open_reach(stack)
+        reach.open_hosts(stack)
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,7 @@ import pytest
 from pydantic import SecretStr
 
 from components.compose import Mount, Service, StackSpec
-from components.config import Backup
+from components.config import BackupConfig
 from components.phones.copy_places import (
     age,
     are_external,
@@ -23,8 +23,8 @@ from tests.unit.operations_samples import phone
 PHONES = [phone(f"phone-{number}") for number in (1, 2, 3)]
 
 
-def backup(*, phones: tuple[str, ...] = (), addresses: tuple[str, ...] = ()) -> Backup:
-    return Backup(
+def backup(*, phones: tuple[str, ...] = (), addresses: tuple[str, ...] = ()) -> BackupConfig:
+    return BackupConfig(
         every=3600, keep=3, phones=phones, addresses=addresses, password=SecretStr("secret")
     )
 

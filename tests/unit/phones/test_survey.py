@@ -8,7 +8,7 @@ import time
 
 import pytest
 
-from components.dynamic.memo import invalidate, once
+from components.dynamic.memo import cached, invalidate
 from components.phones import survey as surveys
 from components.phones.survey import FirewallStatus, LocalNode, cached_survey, parse
 from components.remote.ssh import Host, UnreachableError
@@ -104,7 +104,8 @@ def test_threads_that_ask_together_cost_one_call() -> None:
 
     answers: list[int] = []
     threads = [
-        threading.Thread(target=lambda: answers.append(once("together", make, 5))) for _ in range(8)
+        threading.Thread(target=lambda: answers.append(cached("together", make, 5)))
+        for _ in range(8)
     ]
     for thread in threads:
         thread.start()
@@ -112,7 +113,7 @@ def test_threads_that_ask_together_cost_one_call() -> None:
         thread.join()
     assert answers == [1] * 8
     invalidate("together")
-    assert once("together", make, 5) == 2
+    assert cached("together", make, 5) == 2
 
 
 def test_an_error_is_remembered_as_an_answer_is_and_both_for_their_time_only() -> None:
@@ -124,10 +125,10 @@ def test_an_error_is_remembered_as_an_answer_is_and_both_for_their_time_only() -
 
     for _ in range(2):
         with pytest.raises(UnreachableError):
-            once("failing", fail, 5)
+            cached("failing", fail, 5)
     assert len(calls) == 1
     counted = iter((1, 2))
-    assert [once("brief", lambda: next(counted), 0) for _ in range(2)] == [1, 2]
+    assert [cached("brief", lambda: next(counted), 0) for _ in range(2)] == [1, 2]
 
 
 def test_a_phone_that_is_off_is_dialled_and_reported_once_however_many_ask(

@@ -34,8 +34,8 @@ def test_services_that_volumes_link_are_one_group():
         c="volumes: ['one:/d', 'two:/e']",
         d="volumes: ['three:/d']",
     )
-    found = groups.groups([spec], ["hidden"])
-    assert [(each.names, each.users) for each in found] == [
+    found = groups.volume_groups([spec], ["hidden"])
+    assert [(each.label, each.users) for each in found] == [
         ("s_one, s_two", "s_a, s_b, s_c"),
         ("s_three", "s_d"),
     ]
@@ -61,7 +61,7 @@ def test_services_that_volumes_link_are_one_group():
 )
 def test_data_without_a_home_gets_a_warning_if_a_task_may_leave_it(keys, warns):
     spec = stack(db=keys)
-    assert groups.groups([spec]) == []
+    assert groups.volume_groups([spec]) == []
     assert (
         any(
             "leaves its data behind" in line

@@ -64,7 +64,7 @@ def test_a_wrong_argument_is_refused_before_any_resource_exists(make, message):
 
 
 def test_a_swarm_has_the_defaults_of_a_labs_file():
-    written = model.Swarm()
+    written = model.WrittenSwarm()
     assert SwarmSettings() == SwarmSettings(
         address_pool=written.address_pool,
         address_pool_mask=written.address_pool_mask,

@@ -336,7 +336,7 @@ def test_what_a_restart_left_of_an_overlay_network_goes_and_tasks_can_run_again(
 
 
 @pytest.mark.parametrize("init", ["openrc", "systemd"])
-def test_whoever_starts_docker_anew_it_can_make_its_networks(phone: FakePhone, init: str) -> None:
+def test_docker_can_make_its_networks_after_any_restart(phone: FakePhone, init: str) -> None:
     """Its init system clears what the last one left, before it starts the next."""
     if init == "systemd":
         phone.with_systemd()

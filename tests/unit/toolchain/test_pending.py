@@ -9,7 +9,7 @@ import pytest
 
 from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.file_checks import check_file, check_project, check_yaml
-from cloudlet.toolchain.project import plain_state_file, target
+from cloudlet.toolchain.project import parse_invocation, plain_state_file
 from cloudlet.toolchain.run import _unfinished
 
 
@@ -45,13 +45,13 @@ def test_a_stack_whose_file_is_gone_is_reported_before_pulumi_misses_its_keys(
     monkeypatch.delenv("PULUMI_OPTION_CONFIG_FILE", raising=False)
     for command in ("up", "preview"):
         with pytest.raises(ToolchainError, match=r"there is no Pulumi\.school\.yaml: write one"):
-            check_file(target([command, "--stack", "school"], tmp_path), [command])
+            check_file(parse_invocation([command, "--stack", "school"], tmp_path), [command])
     # These need none, and what runs must be got rid of.
-    check_file(target(["destroy", "--stack", "school"], tmp_path), ["destroy"])
+    check_file(parse_invocation(["destroy", "--stack", "school"], tmp_path), ["destroy"])
     other = ["up", "--config-file", "elsewhere.yaml"]
-    check_file(target(["up", "--stack", "school"], tmp_path), other)
+    check_file(parse_invocation(["up", "--stack", "school"], tmp_path), other)
     (tmp_path / "Pulumi.school.yaml").write_text("config:")
-    check_file(target(["up", "--stack", "school"], tmp_path), ["up"])
+    check_file(parse_invocation(["up", "--stack", "school"], tmp_path), ["up"])
 
 
 @pytest.mark.parametrize(
@@ -77,9 +77,9 @@ def test_a_labs_file_that_is_no_yaml_gets_the_line_and_the_remedy(
     lab.write_text(text)
     for command in ("up", "preview", "destroy"):
         with pytest.raises(ToolchainError, match=rf"^Pulumi\.dev\.yaml: {told}"):
-            check_yaml(target([command], tmp_path), [command])
+            check_yaml(parse_invocation([command], tmp_path), [command])
     lab.write_text("config:\n  1: [a, {b: 'c'}]\n")
-    check_yaml(target(["up"], tmp_path), ["up"])
+    check_yaml(parse_invocation(["up"], tmp_path), ["up"])
 
 
 @pytest.mark.parametrize("key", ["cloudlet:phones", '"cloudlet:phones"'])
@@ -91,9 +91,9 @@ def test_a_project_with_another_name_learns_which_name_its_labs_need(
     lab = tmp_path / "Pulumi.dev.yaml"
     lab.write_text(f"config:\n  {key}:\n    phone-1: {{}}\n")
     with pytest.raises(ToolchainError, match="Write `name: cloudlet` in"):
-        check_project(target(["up"], tmp_path), ["up"], None)
+        check_project(parse_invocation(["up"], tmp_path), ["up"], None)
     lab.write_text("config:\n  drawer:phones:\n    phone-1: {}\n")
-    check_project(target(["up"], tmp_path), ["up"], None)
+    check_project(parse_invocation(["up"], tmp_path), ["up"], None)
 
 
 def test_a_running_lab_is_not_made_a_second_time_where_its_project_was_renamed(
@@ -101,7 +101,7 @@ def test_a_running_lab_is_not_made_a_second_time_where_its_project_was_renamed(
 ) -> None:
     (tmp_path / "Pulumi.yaml").write_text("name: drawer\n")
     (tmp_path / "Pulumi.dev.yaml").write_text("config:\n  cloudlet:phones: {}\n")
-    about = target(["up"], tmp_path)
+    about = parse_invocation(["up"], tmp_path)
     check_project(about, ["up"], tmp_path)
     known = plain_state_file(tmp_path, "cloudlet", "dev")
     known.parent.mkdir(parents=True)

@@ -8,7 +8,7 @@ import pytest
 
 from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.golang import required_version
-from cloudlet.toolchain.project import file_backend, state_file, target
+from cloudlet.toolchain.project import file_backend, parse_invocation, state_file
 from cloudlet.toolchain.versions import compatible, parse
 
 
@@ -36,7 +36,7 @@ def checkout(tmp_path: Path) -> Path:
     ],
 )
 def test_a_command_line_names_its_stack(checkout: Path, line: str, stack: str | None) -> None:
-    assert target(line.split(), checkout).stack == stack
+    assert parse_invocation(line.split(), checkout).stack == stack
 
 
 @pytest.mark.parametrize("arguments", [["up", "--stack", ""], ["up", "--stack="]])
@@ -44,16 +44,16 @@ def test_a_stack_without_a_name_is_not_taken_for_the_usual_one(
     checkout: Path, arguments: list[str]
 ) -> None:
     with pytest.raises(ToolchainError, match="--stack is empty"):
-        target(arguments, checkout)
+        parse_invocation(arguments, checkout)
 
 
 def test_the_project_is_the_one_of_the_directory_that_is_asked_for(checkout: Path) -> None:
-    assert target(["-C", str(checkout), "up"], Path("/")).project == "cloudlet"
+    assert parse_invocation(["-C", str(checkout), "up"], Path("/")).project == "cloudlet"
 
 
 def test_without_a_project_the_error_says_where_it_looked(tmp_path: Path) -> None:
     with pytest.raises(ToolchainError, match=f"no Pulumi.yaml in {tmp_path}"):
-        target(["up"], tmp_path)
+        parse_invocation(["up"], tmp_path)
 
 
 def test_only_a_file_backend_has_locks_to_look_at() -> None:

@@ -20,7 +20,7 @@ from cloudlet.toolchain.environment import pulumi_environment
 from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.file_checks import check_size
 from cloudlet.toolchain.layout import Layout
-from cloudlet.toolchain.project import file_backend, target
+from cloudlet.toolchain.project import file_backend, parse_invocation
 from cloudlet.toolchain.stand_ins.docker.errors import PluginError
 from cloudlet.toolchain.stand_ins.docker.provider import configure
 from components import dial
@@ -161,8 +161,8 @@ def test_a_configuration_that_is_too_long_is_refused_with_its_largest_key(tmp_pa
     (tmp_path / "Pulumi.dev.yaml").write_text("#" * 140_000)
     values = {"cloudlet:ssh": {"value": "{}"}, "cloudlet:secrets": {"value": "x" * 140_000}}
     with pytest.raises(ToolchainError, match=r"dev.yaml: cloudlet:secrets: .* 8\d+ bytes too long"):
-        check_size(target(["up"], tmp_path), ["up"], lambda *_: json.dumps(values))
-    check_size(target(["destroy"], tmp_path), ["destroy"], lambda *_: json.dumps(values))
+        check_size(parse_invocation(["up"], tmp_path), ["up"], lambda *_: json.dumps(values))
+    check_size(parse_invocation(["destroy"], tmp_path), ["destroy"], lambda *_: json.dumps(values))
 
 
 @pytest.fixture

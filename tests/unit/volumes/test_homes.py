@@ -7,7 +7,7 @@ import pytest
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.volumes import move
-from components.placement.groups import Group
+from components.placement.groups import VolumeGroup
 from components.remote.ssh import Host, PhoneError
 from components.volumes import on_phones
 from components.volumes.locating import HomeError, Inventory, LocalVolume
@@ -251,7 +251,7 @@ def test_an_impossible_move_is_refused_with_the_reason(running, volume, target, 
     scan, _ = on_phones.scan_volumes(inputs["phones"], running.outputs)
 
     def check():
-        group = move.group_of(volume, [Group(**inputs["groups"][0])])
+        group = move.group_of(volume, [VolumeGroup(**inputs["groups"][0])])
         move.check_target(group, target, scan)
         move.sources(group, volume, scan, copy=True)
 

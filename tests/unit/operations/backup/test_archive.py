@@ -32,7 +32,7 @@ def quick_keys(monkeypatch: pytest.MonkeyPatch) -> None:
 def written(tmp_path: Path) -> Path:
     """A backup with the passphrase "correct horse"."""
     file = tmp_path / "deep" / "backup"
-    with archive.reserved(file):
+    with archive.reserve_file(file):
         archive.write(a_backup(), file, PASSPHRASE)
     return file
 
@@ -72,7 +72,7 @@ def test_another_backup_is_never_overwritten(tmp_path: Path) -> None:
     file = tmp_path / "backup"
     file.write_text("precious")
     with pytest.raises(OperationError, match="exists already; choose a different FILE"):
-        with archive.reserved(file):
+        with archive.reserve_file(file):
             raise AssertionError("this file is not free")
     assert file.read_text() == "precious"
     assert [each.name for each in tmp_path.iterdir()] == ["backup"]
@@ -80,7 +80,7 @@ def test_another_backup_is_never_overwritten(tmp_path: Path) -> None:
 
 def test_a_failed_backup_leaves_no_file(tmp_path: Path) -> None:
     with pytest.raises(KeyboardInterrupt):
-        with archive.reserved(tmp_path / "backup"):
+        with archive.reserve_file(tmp_path / "backup"):
             raise KeyboardInterrupt
     assert list(tmp_path.iterdir()) == []
 
@@ -93,7 +93,7 @@ def test_a_stick_whose_file_system_knows_no_links_takes_a_backup(
 
     for call in ("link", "symlink"):
         monkeypatch.setattr(os, call, refused)
-    with archive.reserved(tmp_path / "backup"):
+    with archive.reserve_file(tmp_path / "backup"):
         archive.write(a_backup(), tmp_path / "backup", "x")
     assert archive.read(tmp_path / "backup", lambda: "x") == a_backup()
 
@@ -151,7 +151,7 @@ PAGE = replace(DATABASE, name="shop_page", phone="phone-2", constraints=(), ever
 
 
 def with_volumes(file: Path) -> None:
-    with archive.writing(file, "x") as writer:
+    with archive.open_writer(file, "x") as writer:
         assert writer.add_files(DATABASE, [b"some ", b"data"]) == 9
         assert writer.add_files(PAGE, [bytes(20_000_000)]) == 20_000_000
         writer.add_lab(replace(a_backup(), volumes=(DATABASE, PAGE)))
@@ -181,6 +181,6 @@ def test_a_cut_backup_is_refused_before_anything_is_restored(tmp_path: Path) -> 
 def test_a_full_disk_leaves_no_part_of_a_backup(tmp_path: Path) -> None:
     file = tmp_path / "backup"
     with pytest.raises(OperationError, match="cannot be written: No space left on device"):
-        with archive.reserved(file), archive.writing(file, "x"):
+        with archive.reserve_file(file), archive.open_writer(file, "x"):
             raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
     assert list(tmp_path.iterdir()) == []

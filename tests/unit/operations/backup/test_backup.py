@@ -11,11 +11,11 @@ import pytest
 
 from cloudlet.operations import prompts
 from cloudlet.operations.backup import age_file, archive, backup
-from cloudlet.operations.backup.backup import choose, costs_majority
+from cloudlet.operations.backup.backup import choose_manager, costs_majority
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import Lab
-from cloudlet.operations.nodes import Node
-from cloudlet.operations.volumes.inventory import Found, Held, Used
+from cloudlet.operations.nodes import SwarmNode
+from cloudlet.operations.volumes.inventory import Found, MountedVolume, PhoneVolume
 from components.remote.ssh import Host
 from tests.unit.operations_samples import lab, manager, node
 
@@ -34,12 +34,13 @@ ALL = hosts("phone-1", "phone-2", "phone-3", "phone-4")
 
 def test_the_manager_with_the_fewest_tasks_is_taken() -> None:
     assert (
-        choose(THREE, {"id-phone-2": 3, "id-phone-3": 2, "id-phone-1": 5}, ALL).phone == "phone-3"
+        choose_manager(THREE, {"id-phone-2": 3, "id-phone-3": 2, "id-phone-1": 5}, ALL).phone
+        == "phone-3"
     )
 
 
 def test_the_leader_is_spared_where_another_runs_no_more() -> None:
-    assert choose(THREE, {}, ALL).phone == "phone-2"
+    assert choose_manager(THREE, {}, ALL).phone == "phone-2"
 
 
 def test_a_worker_a_dead_manager_and_a_stranger_are_never_taken() -> None:
@@ -50,7 +51,7 @@ def test_a_worker_a_dead_manager_and_a_stranger_are_never_taken() -> None:
         node("phone-4"),
     ]
     with pytest.raises(OperationError, match="no manager of the lab is ready"):
-        choose(nodes, {}, ALL)
+        choose_manager(nodes, {}, ALL)
 
 
 @pytest.mark.parametrize(
@@ -68,20 +69,22 @@ def test_a_worker_a_dead_manager_and_a_stranger_are_never_taken() -> None:
         ),
     ],
 )
-def test_the_cost_of_stopping_a_manager_names_the_majority(nodes: list[Node], cost: str) -> None:
+def test_the_cost_of_stopping_a_manager_names_the_majority(
+    nodes: list[SwarmNode], cost: str
+) -> None:
     assert costs_majority(nodes, manager("phone-2")) == cost
 
 
 class Phones:
     """A lab whose managers list ``nodes``; ``taken`` are those whose Docker was stopped."""
 
-    def __init__(self, monkeypatch: pytest.MonkeyPatch, nodes: list[Node]) -> None:
+    def __init__(self, monkeypatch: pytest.MonkeyPatch, nodes: list[SwarmNode]) -> None:
         self.taken: list[str] = []
         self.nodes = nodes
-        monkeypatch.setattr(backup, "listed", lambda _managers: self.nodes)
+        monkeypatch.setattr(backup, "list_nodes", lambda _managers: self.nodes)
         monkeypatch.setattr(backup, "engine", self.engine)
         monkeypatch.setattr(backup, "swarm_state", lambda _: {"Cluster": {"ID": "ours"}})
-        monkeypatch.setattr(backup.swarm_folder, "take", self.take)
+        monkeypatch.setattr(backup.swarm_folder, "download", self.take)
         self.found = Found(held=(), used={}, silent={})
         monkeypatch.setattr(backup.inventory, "find", lambda _lab: self.found)
         monkeypatch.setattr(age_file, "_WORK", 1)
@@ -155,15 +158,15 @@ def test_without_a_passphrase_nothing_is_stopped(
     assert phones.taken == []
 
 
-DATABASE = Used(name="shop_data", stack="shop", services=("shop_db",))
-PAGE = Used(name="page_data", stack="page", services=("page_web",))
+DATABASE = MountedVolume(name="shop_data", stack="shop", services=("shop_db",))
+PAGE = MountedVolume(name="page_data", stack="page", services=("page_web",))
 
 
 def saving(monkeypatch: pytest.MonkeyPatch, folder: Path, silent: dict[str, str]) -> Lab:
     """A lab whose phone-1 has the page's volume; the database's is on no phone that answers."""
     phones = Phones(monkeypatch, THREE)
     phones.found = Found(
-        held=(Held(volume=PAGE, phone="phone-1"),),
+        held=(PhoneVolume(volume=PAGE, phone="phone-1"),),
         used={"shop_data": DATABASE, "page_data": PAGE},
         silent=silent,
     )
@@ -174,7 +177,9 @@ def saving(monkeypatch: pytest.MonkeyPatch, folder: Path, silent: dict[str, str]
             name=held.volume.name, stack="page", phone=host.name, owner="0:0", mode="755"
         ),
     )
-    monkeypatch.setattr(backup.volume_files, "take", lambda _host, _held: iter([b"x" * 2_000_000]))
+    monkeypatch.setattr(
+        backup.volume_files, "download", lambda _host, _held: iter([b"x" * 2_000_000])
+    )
     made = lab(folder, dict.fromkeys(("phone-1", "phone-2", "phone-3"), "manager"))
     made.stack.file.write_text("config: {}\n")
     monkeypatch.setattr(type(made.stack), "export", lambda _: {"deployment": {}})

@@ -170,7 +170,7 @@ def test_the_labs_mirror_is_asked_as_its_owner_gave_it_by_its_own_name_too() -> 
 
 def lab(file: Path | None) -> Lab:
     engine = SimpleNamespace(registry_mirror=None)
-    return cast("Lab", SimpleNamespace(lock=file, logins={}, engine=engine))
+    return cast("Any", SimpleNamespace(lock=file, logins={}, engine=engine))
 
 
 STACK = PulumiStack(name="mine")

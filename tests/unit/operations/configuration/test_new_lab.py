@@ -22,7 +22,7 @@ from components import config
 SECRETS = {
     "password": "1234",
     "wifiPassword": "my-secure-password",
-    "secrets": json.dumps(dict.fromkeys(new_lab.MADE_UP, "long-enough-password")),
+    "secrets": json.dumps(dict.fromkeys(new_lab.GENERATED_SECRETS, "long-enough-password")),
 }
 COPIES = {"backupPassword": "a-second-drawer"}
 
@@ -58,7 +58,7 @@ def test_the_lab_to_copy_is_whole_but_for_its_secrets(monkeypatch: pytest.Monkey
     assert "make secret SET=wifiPassword STACK=<lab>" in str(caught.value)
     with pytest.raises(pulumi.RunError) as caught:
         read(wifiPassword=SECRETS["wifiPassword"])
-    for name in new_lab.MADE_UP:
+    for name in new_lab.GENERATED_SECRETS:
         assert name in str(caught.value)
 
 
@@ -131,8 +131,8 @@ def test_where_nobody_can_be_asked_the_defaults_and_the_environment_answer(stack
     assert stack.file.read_text() == lab_file.text(Answers(phones=30, gateway=""), "school")
     assert kept["cloudlet:password"] == "1234"
     assert kept["cloudlet:wifiPassword"] == "my-secure-password"
-    made_up = {kept[f"cloudlet:secrets.{name}"] for name in new_lab.MADE_UP}
-    assert len(made_up) == len(new_lab.MADE_UP)
+    made_up = {kept[f"cloudlet:secrets.{name}"] for name in new_lab.GENERATED_SECRETS}
+    assert len(made_up) == len(new_lab.GENERATED_SECRETS)
     assert all(len(value) == 24 and value.isalnum() for value in made_up)
     assert "make adopt PHONE=phone-1 STACK=school" in told
     for value in kept.values():
@@ -245,7 +245,7 @@ def test_a_lab_that_runs_without_its_file_is_left_alone(
     stack: Stack, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     stack.__dict__["resources"] = 70
-    monkeypatch.setattr(prompts, "answer", lambda *_: pytest.fail("is told before it asks"))
+    monkeypatch.setattr(prompts, "ask", lambda *_: pytest.fail("is told before it asks"))
     with pytest.raises(OperationError) as caught:
         make(stack)
     assert str(caught.value) == (

@@ -12,7 +12,7 @@ from cloudlet.operations.lifecycle.state_edits import (
     host_keys,
     remove_phone,
     renew_key,
-    take_over,
+    replace_phone,
 )
 from tests.unit.operations_samples import host_key, state_of
 
@@ -44,12 +44,12 @@ def test_what_stays_depends_on_nothing_that_went(phone: str) -> None:
 
 def test_the_export_that_was_given_stays_as_it_was() -> None:
     before = json.dumps(STATE)
-    take_over(STATE, "phone-1", "ssh-ed25519 AAAA-new")
+    replace_phone(STATE, "phone-1", "ssh-ed25519 AAAA-new")
     assert json.dumps(STATE) == before
 
 
 def test_what_reaches_the_phone_expects_the_new_machines_key() -> None:
-    after = take_over(STATE, "phone-1", "ssh-ed25519 AAAA-new")
+    after = replace_phone(STATE, "phone-1", "ssh-ed25519 AAAA-new")
     text = json.dumps(after)
     assert 'AAAA-key-of-phone-1"' not in text
     assert host_keys(after)["phone-1"] == "ssh-ed25519 AAAA-new"
@@ -107,7 +107,7 @@ def test_the_next_up_looks_for_volumes_of_the_old_phone_and_gives_the_others_its
     lost = resource("lost-volumes", "LostVolumes", phones=phones)
     before = state_of("phone-1", "phone-2")
     state = {"deployment": {"resources": [*before, *copies, lost]}}
-    after = take_over(state, "phone-1", "ssh-ed25519 AAAA-new")["deployment"]["resources"]
+    after = replace_phone(state, "phone-1", "ssh-ed25519 AAAA-new")["deployment"]["resources"]
     *_, other, lost = after
     assert other["inputs"]["phone"]["name"] == "phone-2"
     assert other["outputs"]["scripts"] == ""

@@ -18,10 +18,10 @@ import pytest
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.monitoring import health, page, page_file
-from cloudlet.operations.monitoring.health import Seen
-from cloudlet.operations.monitoring.status import Sight
-from cloudlet.operations.nodes import Node
-from cloudlet.operations.recorded import Recorded
+from cloudlet.operations.monitoring.health import HealthReport
+from cloudlet.operations.monitoring.status import ClusterStatus
+from cloudlet.operations.nodes import SwarmNode
+from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.services.running import SwarmService, SwarmSnapshot, Task
 from components.phones.survey import Survey
 from components.remote.ssh import PhoneError, UnreachableError
@@ -41,7 +41,7 @@ RUNNING = SwarmSnapshot(
 
 def lab(
     phones: Mapping[str, Survey | PhoneError] | None = None,
-    nodes: list[Node] | None = None,
+    nodes: list[SwarmNode] | None = None,
     **changes: Any,
 ) -> page.PageData:
     sights = {"phone-1": seen("phone-1"), "phone-2": seen("phone-2"), **(phones or {})}
@@ -49,7 +49,7 @@ def lab(
     made = page.PageData(
         name="school",
         phones={name: phone(name) for name in sights},
-        sight=Sight(phones=sights, nodes=nodes, no_nodes=""),
+        cluster=ClusterStatus(phones=sights, nodes=nodes, no_nodes=""),
         running=RUNNING,
         pages={"The shop": "http://192.168.8.11:8888"},
         notes=(),
@@ -94,7 +94,7 @@ def test_a_phone_is_shown_with_its_role_health_battery_and_services() -> None:
     ],
 )
 def test_what_is_wrong_with_a_phone_is_said_in_its_card(
-    sight: Survey | PhoneError, entry: Node, shown: str
+    sight: Survey | PhoneError, entry: SwarmNode, shown: str
 ) -> None:
     text = page.html(lab({"phone-2": sight}, [manager("phone-1"), entry]))
     assert card(text, "phone-2").startswith(shown)
@@ -115,7 +115,7 @@ def test_a_phone_that_reports_little_has_a_card_all_the_same() -> None:
 
 def test_where_no_manager_answers_the_page_says_so() -> None:
     made = lab(running=None, notes=["no manager says who is in the swarm"])
-    text = page.html(replace(made, sight=replace(made.sight, nodes=None)))
+    text = page.html(replace(made, cluster=replace(made.cluster, nodes=None)))
     assert "no manager answers" in text
     assert "<li>no manager says who is in the swarm</li>" in text
 
@@ -165,17 +165,21 @@ def test_names_from_elsewhere_are_text_and_never_part_of_the_page() -> None:
 def test_the_file_has_the_problems_of_status_and_a_wrong_place_is_a_sentence(
     tmp_path: Path,
 ) -> None:
-    looked = Seen(
+    looked = HealthReport(
         lab=lab_of(tmp_path, {"phone-1": "manager", "phone-2": "worker"}),
-        recorded=Recorded(outputs={"swarmId": "s"}, stacks={"shop_web": "shop", "shop_db": "shop"}),
-        sight=lab().sight,
+        recorded=RecordedState(
+            outputs={"swarmId": "s"}, stacks={"shop_web": "shop", "shop_db": "shop"}
+        ),
+        cluster=lab().cluster,
         running=RUNNING,
         reports={},
         pages={},
         copied=[],
     )
     (problem,) = health.problems(looked)
-    assert "not-up" in [it.kind for it in health.problems(replace(looked, recorded=Recorded()))]
+    assert "not-up" in [
+        it.kind for it in health.problems(replace(looked, recorded=RecordedState()))
+    ]
     page_file.write(tmp_path / "lab.html", looked, [problem])
     written = (tmp_path / "lab.html").read_text()
     assert "The lab lab has 1 problem:" in written

@@ -11,7 +11,7 @@ import pytest
 
 from cloudlet.operations.monitoring import page_problems, task_reports
 from cloudlet.operations.monitoring.service_problems import TaskFailure, of_services, of_stacks
-from cloudlet.operations.recorded import Recorded
+from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.services.running import SwarmSnapshot
 from tests.unit.swarm_answers import NOW, service, swarm, task, time
 
@@ -24,7 +24,7 @@ def named(found: SwarmSnapshot, failed: Any = (), **recorded: Any) -> list[str]:
         TaskFailure(service_id="id-shop_web", phone="phone-2", at=NOW - ago, ago=ago, error=EXIT)
         for ago in failed
     ]
-    problems = of_services(found, Recorded(**recorded), failures)
+    problems = of_services(found, RecordedState(**recorded), failures)
     return [f"{it.kind}: {it.message}" for it in problems]
 
 
@@ -41,7 +41,7 @@ def test_a_removed_service_is_named_with_the_command_that_makes_it_again() -> No
 
 
 def test_a_stack_that_no_up_has_reached_is_named() -> None:
-    (problem,) = of_stacks(["shop", "wiki"], swarm([WEB], [task(WEB)]), Recorded())
+    (problem,) = of_stacks(["shop", "wiki"], swarm([WEB], [task(WEB)]), RecordedState())
     assert (problem.kind, problem.subject) == ("stack-missing", "wiki")
 
 

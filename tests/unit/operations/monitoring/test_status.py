@@ -11,8 +11,15 @@ from typing import Any
 import pytest
 
 from cloudlet.operations.monitoring import status
-from cloudlet.operations.monitoring.status import COLUMNS, Sight, batteries, look, problems, rows
-from cloudlet.operations.nodes import Node, parse
+from cloudlet.operations.monitoring.status import (
+    COLUMNS,
+    ClusterStatus,
+    batteries,
+    collect,
+    problems,
+    rows,
+)
+from cloudlet.operations.nodes import SwarmNode, parse
 from cloudlet.operations.parallel import gather
 from components.phones.survey import Survey
 from components.remote.ssh import Host, PhoneError, UnreachableError
@@ -21,18 +28,18 @@ from tests.unit.operations_samples import manager, node, phone, seen
 PHONES = {"phone-1": phone("phone-1", "manager"), "phone-2": phone("phone-2")}
 
 
-def table(sight: Sight) -> dict[str, dict[str, str]]:
+def table(sight: ClusterStatus) -> dict[str, dict[str, str]]:
     return {row[0]: dict(zip(COLUMNS, row, strict=True)) for row in rows(PHONES, sight)}
 
 
-def notes(phones: Any, sight: Sight, registry: str = "") -> list[str]:
+def notes(phones: Any, sight: ClusterStatus, registry: str = "") -> list[str]:
     return [problem.message for problem in problems(phones, sight, registry)]
 
 
-def sight(*nodes: Node, **changes: Survey | PhoneError) -> Sight:
+def sight(*nodes: SwarmNode, **changes: Survey | PhoneError) -> ClusterStatus:
     phones = {name: seen(name) for name in PHONES}
     phones |= {name.replace("_", "-"): value for name, value in changes.items()}
-    return Sight(phones=phones, nodes=nodes, no_nodes="")
+    return ClusterStatus(phones=phones, nodes=nodes, no_nodes="")
 
 
 def test_a_member_is_shown_as_the_managers_and_the_phone_report() -> None:
@@ -85,7 +92,7 @@ def test_a_phone_that_cannot_stop_charging_is_reported_if_it_should() -> None:
         f"phone-{number}": seen(f"phone-{number}", battery_can_stop=can)
         for number, can in enumerate((True, False), start=1)
     }
-    what = Sight(phones=there, nodes=(), no_nodes="")
+    what = ClusterStatus(phones=there, nodes=(), no_nodes="")
     assert batteries(100, what) == []
     (line,) = batteries(80, what)
     assert line.startswith("phone-2 charges its battery in full")
@@ -93,7 +100,7 @@ def test_a_phone_that_cannot_stop_charging_is_reported_if_it_should() -> None:
 
 def test_an_untried_switch_is_offered_and_marked_while_it_is_used() -> None:
     nexus = seen("phone-1", battery_can_stop=False, battery_untried_switch=True)
-    what = Sight(phones={"phone-1": nexus}, nodes=(), no_nodes="")
+    what = ClusterStatus(phones={"phone-1": nexus}, nodes=(), no_nodes="")
     assert "add untriedSwitches: true" in batteries(80, what)[0]
     assert "stops charging with a switch that nobody" in batteries(80, what, untried=True)[0]
 
@@ -156,7 +163,9 @@ def test_a_slow_manager_is_no_lost_majority() -> None:
 
 
 def test_without_a_list_no_state_is_claimed_and_the_reason_is_reported() -> None:
-    what = Sight(phones={name: seen(name) for name in PHONES}, nodes=None, no_nodes="none told")
+    what = ClusterStatus(
+        phones={name: seen(name) for name in PHONES}, nodes=None, no_nodes="none told"
+    )
     assert table(what)["phone-1"]["state"] == "unknown"
     assert notes(PHONES, what) == ["none told"]
 
@@ -164,7 +173,7 @@ def test_without_a_list_no_state_is_claimed_and_the_reason_is_reported() -> None
 def test_what_keeps_us_from_all_phones_alike_is_reported_once() -> None:
     missing = "ssh.privateKeyFile: key does not exist; make one with ssh-keygen -t ed25519"
     phones = {name: PhoneError(missing) for name in PHONES}
-    what = Sight(phones=phones, nodes=None, no_nodes="none told")
+    what = ClusterStatus(phones=phones, nodes=None, no_nodes="none told")
     assert notes(PHONES, what) == [missing, "none told"]
 
 
@@ -235,17 +244,17 @@ def test_a_phone_that_hangs_does_not_keep_the_others_waiting_for_ever(
             threading.Event().wait(30)
         return seen(host.name)
 
-    def listed(host: Host, _seconds: float) -> list[Node]:
+    def listed(host: Host, _seconds: float) -> list[SwarmNode]:
         if host.name == "phone-1":
             return [manager("phone-1")]
         threading.Event().wait(30)
         return []
 
     monkeypatch.setattr(status, "survey", survey)
-    monkeypatch.setattr(status, "listed_by", listed)
+    monkeypatch.setattr(status, "list_nodes_from", listed)
     hosts = [host("phone-1"), host("phone-2")]
     started = time.monotonic()
-    what = look(hosts, hosts, seconds=0.1, slow=0.2)
+    what = collect(hosts, hosts, seconds=0.1, slow=0.2)
     assert time.monotonic() - started < 5
     assert what.nodes == [manager("phone-1")]
     assert str(what.phones["phone-2"]) == "phone-2 did not answer within 0 s; it is on, but slow"
@@ -260,8 +269,8 @@ def test_a_slow_phone_is_waited_for_after_the_rest_has_answered(
         return seen(host.name)
 
     monkeypatch.setattr(status, "survey", survey)
-    monkeypatch.setattr(status, "listed_by", lambda *_: [manager("phone-1")])
-    what = look([host("phone-1"), host("phone-2")], [host("phone-1")], seconds=0.05, slow=20)
+    monkeypatch.setattr(status, "list_nodes_from", lambda *_: [manager("phone-1")])
+    what = collect([host("phone-1"), host("phone-2")], [host("phone-1")], seconds=0.05, slow=20)
     assert what.phones["phone-2"] == seen("phone-2")
 
 
@@ -272,22 +281,22 @@ def test_a_manager_that_gives_its_list_answers_however_slow_the_rest_is(
         raise PhoneError(f"{host.name}: a command did not end within 45 s")
 
     monkeypatch.setattr(status, "survey", survey)
-    monkeypatch.setattr(status, "listed_by", lambda *_: [manager("phone-1", leader=True)])
-    what = look([host("phone-1")], [host("phone-1")])
+    monkeypatch.setattr(status, "list_nodes_from", lambda *_: [manager("phone-1", leader=True)])
+    what = collect([host("phone-1")], [host("phone-1")])
     phones = {"phone-1": phone("phone-1", "manager")}
     assert notes(phones, what) == ["phone-1: a command did not end within 45 s"]
 
 
 def test_one_managers_list_is_enough(monkeypatch: pytest.MonkeyPatch) -> None:
-    def listed(host: Host, _seconds: float) -> list[Node]:
+    def listed(host: Host, _seconds: float) -> list[SwarmNode]:
         if host.name == "phone-1":
             raise PhoneError("phone-1: Docker says: This node is not a swarm manager")
         return [manager("phone-2")]
 
     monkeypatch.setattr(status, "survey", lambda host, **_: seen(host.name))
-    monkeypatch.setattr(status, "listed_by", listed)
+    monkeypatch.setattr(status, "list_nodes_from", listed)
     hosts = [host("phone-1"), host("phone-2")]
-    what = look(hosts, hosts)
+    what = collect(hosts, hosts)
     assert (what.nodes, what.no_nodes) == ([manager("phone-2")], "")
 
 

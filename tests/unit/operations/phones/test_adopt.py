@@ -119,7 +119,7 @@ def test_what_the_file_says_already_is_not_written_again(cable: Cable) -> None:
     assert cable.written == {}
 
 
-def test_another_address_than_before_is_written_and_told(cable: Cable) -> None:
+def test_another_address_than_before_is_written_and_reported(cable: Cable) -> None:
     cable.phones = {"phone-3": {"address": "192.168.8.99", "hostKey": KEY}}
     told = cable.adopt()
     assert cable.written == {'cloudlet:phones["phone-3"].address': "192.168.8.13"}
@@ -176,7 +176,7 @@ def test_another_machine_takes_a_phones_place_only_after_a_yes(
     assert "removed the old phone of this name" in told
 
 
-def test_a_phone_that_is_not_reached_on_the_wifi_is_told(cable: Cable) -> None:
+def test_a_phone_that_is_not_reached_on_the_wifi_is_reported(cable: Cable) -> None:
     cable.off_the_cable = True
     assert (
         "phone-3 does not answer at 192.168.8.13: no answer. `make up` needs this connection"
@@ -201,7 +201,9 @@ def test_a_port_on_the_cable_and_a_place_of_its_own_for_ssh(cable: Cable) -> Non
         ("phone-3", "", "USB= is not an address"),
     ],
 )
-def test_a_slip_of_the_fingers_is_told(cable: Cable, phone: str, place: str, message: str) -> None:
+def test_a_slip_of_the_fingers_is_reported(
+    cable: Cable, phone: str, place: str, message: str
+) -> None:
     with pytest.raises(OperationError) as caught:
         cable.adopt(phone, place)
     assert message in str(caught.value)
@@ -231,7 +233,7 @@ def test_only_what_adoption_needs_must_be_right_in_the_file() -> None:
     assert contact_settings.read(values).phones.keys() == {"phone-1"}
 
 
-def test_what_it_needs_is_asked_for_by_key() -> None:
+def test_a_setting_that_adopt_needs_is_named_by_its_key() -> None:
     values = {"wifi": {"objectValue": {"ssid": ""}, "value": ""}}
     with pytest.raises(OperationError) as caught:
         contact_settings.read(values)

@@ -16,9 +16,9 @@ from fake_phone import wait_for
 from cloudlet import cli
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.phones import adopt, adopt_all, cabled_phone, cables, free_places
-from cloudlet.operations.phones.cabled_phone import Found
+from cloudlet.operations.phones.cabled_phone import CabledPhone
 from cloudlet.operations.phones.cables import Cable
-from cloudlet.operations.phones.contact_settings import FirstLines
+from cloudlet.operations.phones.contact_settings import ContactSettings
 from cloudlet.operations.phones.progress_lines import ProgressLines
 from cloudlet.operations.pulumi_cli import PulumiStack
 from components.remote.ssh import Host, PhoneError
@@ -49,8 +49,8 @@ class Desk:
         monkeypatch.setattr(adopt_all, "QUIET_SECONDS", 0.2)
         monkeypatch.setattr(adopt, "wifi_problem", lambda _: None)
         monkeypatch.setattr(cables, "find", lambda: list(self.plugged))
-        monkeypatch.setattr(cabled_phone, "look", self.look)
-        monkeypatch.setattr(cabled_phone, "take", self.take)
+        monkeypatch.setattr(cabled_phone, "probe", self.look)
+        monkeypatch.setattr(cabled_phone, "adopt_phone", self.take)
         monkeypatch.setattr(PulumiStack, "configuration", self.configuration)
         monkeypatch.setattr(PulumiStack, "set_all", self.set_all)
         state = {"deployment": {"resources": self.resources}}
@@ -64,13 +64,13 @@ class Desk:
     def pull(self, letter: str) -> None:
         self.plugged = {cable: its for cable, its in self.plugged.items() if its != letter}
 
-    def look(self, cable: Cable, _lines: FirstLines, keys: dict[str, str]) -> Found:
+    def look(self, cable: Cable, _lines: ContactSettings, keys: dict[str, str]) -> CabledPhone:
         shown = key(self.plugged[cable])
         host = Host(name="", host="", port=22, user="", key_file="", host_key=shown)
         name = next((name for name in keys if keys[name] == shown), "")
-        return Found(host=replace(host, name=name), known=bool(name))
+        return CabledPhone(host=replace(host, name=name), known=bool(name))
 
-    def take(self, found: Found, _lines: Any, fixed: str, _step: Any, record: Any) -> str:
+    def take(self, found: CabledPhone, _lines: Any, fixed: str, _step: Any, record: Any) -> str:
         letter = found.host.host_key[-1]
         self.taken.append(letter)
         self.meanwhile.get(letter, lambda: None)()
@@ -99,29 +99,29 @@ def desk(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Iterator[Desk]:
     made.test_ended.set()
 
 
-def lines(phones: dict[str, str], **more: Any) -> FirstLines:
+def lines(phones: dict[str, str], **more: Any) -> ContactSettings:
     entries = {name: {"address": address} for name, address in phones.items()}
-    return FirstLines.model_validate({"ssh": SSH, "wifi": STATIC, "phones": entries, **more})
+    return ContactSettings.model_validate({"ssh": SSH, "wifi": STATIC, "phones": entries, **more})
 
 
 def test_the_files_free_names_come_first_then_new_numbers() -> None:
     known = lines(dict.fromkeys(["phone-1", "phone-10", "phone-2"], "192.168.8.11"))
-    names = free_places.names(known, {"phone-1", "phone-11"})
+    names = free_places.free_names(known, {"phone-1", "phone-11"})
     assert list(islice(names, 3)) == ["phone-2", "phone-10", "phone-12"]
 
 
 def test_no_phone_gets_the_name_of_a_wired_machine() -> None:
-    known = FirstLines.model_validate(
+    known = ContactSettings.model_validate(
         {"ssh": {"user": "a", "privateKeyFile": "id"}, "phones": {"laptop": {"wifi": False}}}
     )
-    assert next(free_places.names(known, ())) == "phone-1"
+    assert next(free_places.free_names(known, ())) == "phone-1"
 
 
 def test_a_new_address_is_neither_the_routers_nor_the_floating_one_nor_the_broadcast() -> None:
     wifi = {"ssid": "a", "static": {"gateway": "192.168.8.254"}}
     known = lines({"a": "192.168.8.250"}, wifi=wifi, floatingAddress="192.168.8.252")
-    assert list(free_places.addresses(known)) == ["192.168.8.251", "192.168.8.253"]
-    assert next(free_places.addresses(lines({}))) == "192.168.8.11"
+    assert list(free_places.free_addresses(known)) == ["192.168.8.251", "192.168.8.253"]
+    assert next(free_places.free_addresses(lines({}))) == "192.168.8.11"
 
 
 def test_without_a_yes_no_phone_gets_a_password(desk: Desk) -> None:

@@ -74,7 +74,7 @@ def test_a_devices_text_cannot_control_the_terminal(computer: Computer) -> None:
 def test_a_phone_is_reached_by_the_index_of_its_cable(computer: Computer) -> None:
     computer.phone()
     computer.addresses, computer.answering = {"usb0": "172.16.42.2"}, {"172.16.42.1%7"}
-    host = cables.reach(cables.find()[0], LOGIN)
+    host = cables.locate_host(cables.find()[0], LOGIN)
     assert (host.host, host.host_key) == ("172.16.42.1%7", "its key")
 
 
@@ -94,7 +94,7 @@ def test_the_error_for_a_silent_phone_names_the_cause(
     (computer.folder / "conf/all").mkdir(parents=True)
     (computer.folder / "conf/all/rp_filter").write_text(rp_filter)
     with pytest.raises(UnreachableError, match=message):
-        cables.reach(cables.find()[0], LOGIN)
+        cables.locate_host(cables.find()[0], LOGIN)
 
 
 def test_an_address_with_an_interface_never_falls_back_to_a_different_one() -> None:

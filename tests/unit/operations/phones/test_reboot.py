@@ -12,7 +12,7 @@ import pytest
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import Lab
-from cloudlet.operations.nodes import Node
+from cloudlet.operations.nodes import SwarmNode
 from cloudlet.operations.phones import reboot
 from components.remote.ssh import Host, UnreachableError
 from tests.unit.operations_samples import lab, manager, node
@@ -26,7 +26,7 @@ class Moment:
 
     boot: str | None = "first"
     state: dict[str, Any] = field(default_factory=lambda: ACTIVE)
-    nodes: Sequence[Node] = (manager("phone-1"), node("phone-2"))
+    nodes: Sequence[SwarmNode] = (manager("phone-1"), node("phone-2"))
 
 
 class Clock:
@@ -61,7 +61,7 @@ class Story:
         self.scripts.append(name)
         return self.moments[0].boot or ""
 
-    def listed(self, managers: Sequence[Host]) -> list[Node]:
+    def listed(self, managers: Sequence[Host]) -> list[SwarmNode]:
         self.asked.append([host.name for host in managers])
         return list(self.moments[0].nodes)
 
@@ -82,7 +82,7 @@ def story(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Echo:
         made.lab = lab(tmp_path, {"phone-1": "manager", "phone-2": "worker"})
         monkeypatch.setattr(reboot, "connect", made.connect)
         monkeypatch.setattr(reboot, "run_script", made.run_script)
-        monkeypatch.setattr(reboot, "listed", made.listed)
+        monkeypatch.setattr(reboot, "list_nodes", made.listed)
         monkeypatch.setattr(reboot, "Engine", lambda *_: None)
         monkeypatch.setattr(reboot, "swarm_state", lambda _: made.moments[0].state)
         monkeypatch.setattr(reboot, "time", Clock())

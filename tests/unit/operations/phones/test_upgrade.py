@@ -11,10 +11,10 @@ from typing import Any
 import pytest
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.nodes import Node
+from cloudlet.operations.nodes import SwarmNode
 from cloudlet.operations.phones import upgrade
 from cloudlet.operations.services.running import SwarmService, SwarmSnapshot
-from cloudlet.operations.volumes.inventory import Found, Held, Used
+from cloudlet.operations.volumes.inventory import Found, MountedVolume, PhoneVolume
 from components.remote.ssh import Host, PhoneError
 from tests.unit.operations_samples import lab, manager, node
 
@@ -36,7 +36,7 @@ class Phones:
         self.unfit: set[str] = set()
         self.short: list[set[str]] = [set()]
 
-    def listed(self, _managers: Sequence[Host]) -> list[Node]:
+    def listed(self, _managers: Sequence[Host]) -> list[SwarmNode]:
         return list(self.nodes.values())
 
     def waiting(self, host: Host) -> list[str]:
@@ -85,7 +85,7 @@ class Phones:
 @pytest.fixture
 def phones(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Phones:
     made = Phones(tmp_path)
-    monkeypatch.setattr(upgrade, "listed", made.listed)
+    monkeypatch.setattr(upgrade, "list_nodes", made.listed)
     monkeypatch.setattr(upgrade.packages, "upgradable", made.waiting)
     monkeypatch.setattr(upgrade.packages, "install", made.install)
     monkeypatch.setattr(upgrade.packages, "is_unfinished", lambda host: host.name in made.marked)
@@ -194,9 +194,11 @@ def test_the_next_phone_waits_until_the_services_run_that_ran_before(
     assert phones.log == steps("phone-4")
 
 
-def held(name: str, phone: str, *constraints: str, everywhere: bool = False) -> Held:
-    used = Used(name=name, stack="", services=(), constraints=constraints, everywhere=everywhere)
-    return Held(volume=used, phone=phone, containers=(("a", "b"),))
+def held(name: str, phone: str, *constraints: str, everywhere: bool = False) -> PhoneVolume:
+    used = MountedVolume(
+        name=name, stack="", services=(), constraints=constraints, everywhere=everywhere
+    )
+    return PhoneVolume(volume=used, phone=phone, containers=(("a", "b"),))
 
 
 def test_a_service_that_could_lose_sight_of_its_volume_needs_a_yes(

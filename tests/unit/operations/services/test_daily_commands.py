@@ -20,8 +20,8 @@ from cloudlet.operations.lifecycle import after_up
 from cloudlet.operations.monitoring import task_reports
 from cloudlet.operations.phones import ssh_command
 from cloudlet.operations.pulumi_cli import PulumiStack
-from cloudlet.operations.reach import Reach
-from cloudlet.operations.recorded import Recorded
+from cloudlet.operations.reach import LabHosts
+from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.services import forward, logs, running
 from components.config.model import SECRET_KEYS
 from components.project import hints
@@ -51,11 +51,11 @@ SWARM = swarm(
 def sent(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> list[Any]:
     """The phone and the words of each command that would go to ssh."""
     made = lab(tmp_path, {"phone-1": "manager", "phone-2": "worker"})
-    recorded = Recorded(stacks={"shop_cache": "shop"})
-    reach = Reach(hosts=made.hosts, managers=made.managers, recorded=recorded)
+    recorded = RecordedState(stacks={"shop_cache": "shop"})
+    reach = LabHosts(hosts=made.hosts, managers=made.managers, recorded=recorded)
     commands: list[Any] = []
     monkeypatch.setattr(prepare, "reach", lambda _: reach)
-    monkeypatch.setattr(after_up, "open_reach", lambda _: reach)
+    monkeypatch.setattr(after_up, "open_hosts", lambda _: reach)
     monkeypatch.setattr(running, "read_from", lambda *_: SWARM)
     monkeypatch.setattr(logs.os, "dup2", lambda *_: None)
     for name in ("exec_ssh", "stream_output"):

@@ -11,7 +11,7 @@ import pytest
 
 from cloudlet.operations import prompts
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.nodes import Node
+from cloudlet.operations.nodes import SwarmNode
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.operations.swarm import recover
 from components.remote.ssh import Host, PhoneError
@@ -23,7 +23,7 @@ LOST = PhoneError("phone-1: Docker says: The swarm does not have a leader.")
 class Swarm:
     """``state`` is what phone-1's Docker believes, ``nodes`` its list or why there is none."""
 
-    def __init__(self, nodes: Sequence[Node] | PhoneError = LOST, **state: Any) -> None:
+    def __init__(self, nodes: Sequence[SwarmNode] | PhoneError = LOST, **state: Any) -> None:
         self.nodes = nodes
         self.state = {"LocalNodeState": "active", "ControlAvailable": True, **state}
         self.taken_over: list[str] = []
@@ -34,7 +34,7 @@ class Swarm:
     def engine(self, _host: Host) -> Generator[None]:
         yield
 
-    def listed_by(self, _host: Host) -> Sequence[Node]:
+    def listed_by(self, _host: Host) -> Sequence[SwarmNode]:
         if isinstance(self.nodes, PhoneError):
             raise self.nodes
         return self.nodes
@@ -49,7 +49,7 @@ class Swarm:
     def recover(self, folder: Path, monkeypatch: pytest.MonkeyPatch, *, yes: bool = True) -> None:
         monkeypatch.setattr(recover, "engine", self.engine)
         monkeypatch.setattr(recover, "swarm_state", lambda _: self.state)
-        monkeypatch.setattr(recover, "listed_by", self.listed_by)
+        monkeypatch.setattr(recover, "list_nodes_from", self.listed_by)
         monkeypatch.setattr(
             recover.sole_manager,
             "force_new_cluster",

@@ -10,7 +10,7 @@ import pytest
 from cloudlet.operations.backup.archive import Volume
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.volumes import inventory, volume_restore
-from cloudlet.operations.volumes.inventory import Used, chosen, parse
+from cloudlet.operations.volumes.inventory import MountedVolume, chosen, parse
 from cloudlet.operations.volumes.volume_restore import Plan, place, plan
 from tests.unit.operations_samples import a_backup, lab
 
@@ -44,10 +44,10 @@ def test_volumes_are_those_that_services_use_and_phones_have() -> None:
         ]
     )
     assert found == {
-        "shop_data": Used(
+        "shop_data": MountedVolume(
             name="shop_data", stack="shop", services=("shop_db", "shop_web"), command="dump"
         ),
-        "watch_log": Used(
+        "watch_log": MountedVolume(
             name="watch_log", stack="watch", services=("watch_agent",), everywhere=True
         ),
     }
