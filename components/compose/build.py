@@ -78,12 +78,12 @@ def build(node: Node, variables: Mapping[str, str], secrets: Mapping[str, Conten
         return Build(context=_context(node))
     fields = node.fields(_KEYS, refused=_REFUSED, ignored=_IGNORED)
     return Build(
-        context=_context(fields["context"]) if "context" in fields else ".",
-        dockerfile=fields["dockerfile"].name() if "dockerfile" in fields else "Dockerfile",
-        target=fields["target"].name() if "target" in fields else "",
+        context=fields.read("context", _context, "."),
+        dockerfile=fields.read("dockerfile", Node.name, "Dockerfile"),
+        target=fields.read("target", Node.name, ""),
         args=_args(fields["args"], variables) if "args" in fields else {},
         secrets=_secrets(fields["secrets"], secrets) if "secrets" in fields else {},
-        platforms=_platforms(fields["platforms"]) if "platforms" in fields else (),
+        platforms=fields.read("platforms", _platforms, ()),
     )
 
 

@@ -14,7 +14,7 @@ from .model import (
     RestartPolicy,
     UpdatePolicy,
 )
-from .node import Node
+from .node import Fields, Node
 from .units import MILLISECOND, parse_cpus, parse_duration, parse_size
 
 EndpointMode: TypeAlias = Literal["vip", "dnsrr"]
@@ -57,7 +57,7 @@ def deploy(node: Node) -> Deploy:
         },
         optional={"endpoint_mode", "mode"},
     )
-    mode: Mode = fields["mode"].choice(*_MODES) if "mode" in fields else "replicated"
+    mode: Mode = fields.choice("mode", _MODES, "replicated")
     if mode in ("global", "global-job") and "replicas" in fields:
         fields["replicas"].problem(
             "a global service runs once on every node; remove this key, or write mode: "
@@ -67,18 +67,14 @@ def deploy(node: Node) -> Deploy:
         fields["update_config"].problem("Swarm does not update jobs step by step; remove this key")
     return Deploy(
         mode=mode,
-        replicas=fields["replicas"].integer() if "replicas" in fields else 1,
-        labels=fields["labels"].string_map() if "labels" in fields else {},
-        update=_policy(fields["update_config"], "pause", "continue", "rollback")
-        if "update_config" in fields
-        else UpdatePolicy(),
-        rollback=_policy(fields["rollback_config"], "pause", "continue")
-        if "rollback_config" in fields
-        else UpdatePolicy(),
-        restart=_restart_policy(fields["restart_policy"]) if "restart_policy" in fields else None,
-        resources=_resources(fields["resources"]) if "resources" in fields else Resources(),
-        placement=_placement(fields["placement"]) if "placement" in fields else Placement(),
-        endpoint_mode=_endpoint_mode(fields.get("endpoint_mode")),
+        replicas=fields.read("replicas", Node.integer, 1),
+        labels=fields.string_map("labels"),
+        update=_policy(fields.get("update_config"), "pause", "continue", "rollback"),
+        rollback=_policy(fields.get("rollback_config"), "pause", "continue"),
+        restart=fields.read("restart_policy", _restart_policy, None),
+        resources=fields.read("resources", _resources, Resources()),
+        placement=fields.read("placement", _placement, Placement()),
+        endpoint_mode=fields.choice("endpoint_mode", _ENDPOINT_MODES, None),
     )
 
 
@@ -87,11 +83,7 @@ def duration(node: Node) -> int:
     if not node.is_text:
         node.problem(f"{node.shown} is not a duration; write a number with a unit, such as 30s")
         return 0
-    try:
-        return parse_duration(node.text())
-    except ValueError as error:
-        node.problem(f"{node.shown} is {error}")
-        return 0
+    return node.parsed(parse_duration)
 
 
 def restart(node: Node) -> RestartPolicy | None:
@@ -116,34 +108,20 @@ def restart(node: Node) -> RestartPolicy | None:
     return None
 
 
-def _endpoint_mode(node: Node | None) -> EndpointMode | None:
-    if node is None:
-        return None
-    mode: EndpointMode = node.choice(*_ENDPOINT_MODES)
-    return mode
-
-
-def _policy(node: Node, *actions: str) -> UpdatePolicy:
-    fields = node.fields(_POLICY, optional={"failure_action"})
+def _policy(node: Node | None, *actions: str) -> UpdatePolicy:
+    fields = node.fields(_POLICY, optional={"failure_action"}) if node else Fields()
     default = UpdatePolicy()
-    delay = duration(fields["delay"]) if "delay" in fields else None
+    delay = fields.read("delay", duration, None)
+    order = fields.get("order")
     return UpdatePolicy(
-        parallelism=fields["parallelism"].integer()
-        if "parallelism" in fields
-        else default.parallelism,
+        parallelism=fields.read("parallelism", Node.integer, default.parallelism),
         delay=delay or default.delay,
         no_delay=delay == 0,
-        failure_action=fields["failure_action"].choice(*actions)
-        if "failure_action" in fields
-        else default.failure_action,
+        failure_action=fields.choice("failure_action", actions, default.failure_action),
         # To Swarm, 0 means that nothing is set, and it then watches for its default of 5 s.
-        monitor=(duration(fields["monitor"]) if "monitor" in fields else 0) or default.monitor,
-        max_failure_ratio=fields["max_failure_ratio"].ratio()
-        if "max_failure_ratio" in fields
-        else default.max_failure_ratio,
-        order=fields["order"].choice("stop-first", "start-first")
-        if "order" in fields
-        else default.order,
+        monitor=fields.read("monitor", duration, 0) or default.monitor,
+        max_failure_ratio=fields.read("max_failure_ratio", Node.ratio, default.max_failure_ratio),
+        order=order.choice("stop-first", "start-first") if order else default.order,
     )
 
 
@@ -151,60 +129,40 @@ def _restart_policy(node: Node) -> RestartPolicy:
     fields = node.fields({"condition", "delay", "max_attempts", "window"}, optional={"condition"})
     default = RestartPolicy()
     return RestartPolicy(
-        condition=fields["condition"].choice("any", "on-failure", "none")
-        if "condition" in fields
-        else default.condition,
-        delay=duration(fields["delay"]) if "delay" in fields else default.delay,
-        max_attempts=fields["max_attempts"].integer() if "max_attempts" in fields else 0,
-        window=duration(fields["window"]) if "window" in fields else 0,
+        condition=fields.choice("condition", ("any", "on-failure", "none"), default.condition),
+        delay=fields.read("delay", duration, default.delay),
+        max_attempts=fields.read("max_attempts", Node.integer, 0),
+        window=fields.read("window", duration, 0),
     )
 
 
 def _resources(node: Node) -> Resources:
     sides = node.fields({"limits", "reservations"})
-    limits = (
-        sides["limits"].fields({"cpus", "memory", "pids"}, optional={"cpus"})
-        if "limits" in sides
-        else {}
-    )
-    reserved = (
-        sides["reservations"].fields(
-            {"cpus", "memory", "generic_resources"},
-            refused={"devices": NO_GPU},
-            optional={"cpus"},
-        )
-        if "reservations" in sides
-        else {}
-    )
+    limits = reserved = Fields()
+    if side := sides.get("limits"):
+        limits = side.fields({"cpus", "memory", "pids"}, optional={"cpus"})
+    if side := sides.get("reservations"):
+        known = {"cpus", "memory", "generic_resources"}
+        reserved = side.fields(known, refused={"devices": NO_GPU}, optional={"cpus"})
     return Resources(
-        limit_nano_cpus=_cpus(limits["cpus"]) if "cpus" in limits else None,
-        limit_memory=_memory(limits["memory"]) if "memory" in limits else None,
-        limit_pids=limits["pids"].integer() if "pids" in limits else 0,
-        reserve_nano_cpus=_cpus(reserved["cpus"]) if "cpus" in reserved else None,
-        reserve_memory=_memory(reserved["memory"]) if "memory" in reserved else None,
-        reserve_generic=_generic(reserved["generic_resources"])
-        if "generic_resources" in reserved
-        else (),
+        limit_nano_cpus=limits.read("cpus", _cpus, None),
+        limit_memory=limits.read("memory", _memory, None),
+        limit_pids=limits.read("pids", Node.integer, 0),
+        reserve_nano_cpus=reserved.read("cpus", _cpus, None),
+        reserve_memory=reserved.read("memory", _memory, None),
+        reserve_generic=reserved.read("generic_resources", _generic, ()),
     )
 
 
 def _cpus(node: Node) -> int:
-    try:
-        nano = parse_cpus(node.scalar())
-    except ValueError as error:
-        node.problem(f"{node.shown} is {error}")
-        return 0
+    nano = node.parsed(parse_cpus)
     if 0 < nano < _SMALLEST_CPUS:
         node.problem(f'{node.shown} is too small for Swarm; write at least "0.001"')
     return nano
 
 
 def _memory(node: Node) -> int:
-    try:
-        size = parse_size(node.scalar())
-    except ValueError as error:
-        node.problem(f"{node.shown} is {error}")
-        return 0
+    size = node.parsed(parse_size)
     if 0 < size < _SMALLEST_MEMORY:
         node.problem(f"{node.shown} is too small for Swarm; write at least 4M")
     return size
@@ -214,7 +172,7 @@ def _generic(node: Node) -> tuple[str, ...]:
     found: list[str] = []
     for item in node.items():
         spec = item.fields({"discrete_resource_spec"}).get("discrete_resource_spec")
-        fields = spec.fields({"kind", "value"}) if spec else {}
+        fields = spec.fields({"kind", "value"}) if spec else Fields()
         if "kind" not in fields or "value" not in fields:
             item.problem("must be discrete_resource_spec with kind and value")
             continue
@@ -245,7 +203,5 @@ def _placement(node: Node) -> Placement:
     return Placement(
         constraints=tuple(constraints),
         spread=tuple(spread),
-        max_replicas_per_node=fields["max_replicas_per_node"].integer()
-        if "max_replicas_per_node" in fields
-        else 0,
+        max_replicas_per_node=fields.read("max_replicas_per_node", Node.integer, 0),
     )

@@ -18,19 +18,12 @@ def healthcheck(node: Node) -> Healthcheck:
             fields["disable"].problem("does not go together with a test; remove one of them")
         return Healthcheck(test=("NONE",))
     all_times = ("interval", "timeout", "start_period", "start_interval")
-    given = [key for key in all_times if key in fields]
-    times = {key: duration(fields[key]) for key in given}
+    times = {key: duration(fields[key]) for key in all_times if key in fields}
     for key, time in times.items():
         if 0 < time < MILLISECOND:
             fields[key].problem(f"{fields[key].shown} is too short for Docker; write at least 1ms")
-    return Healthcheck(
-        test=_test(fields["test"]) if "test" in fields else (),
-        interval=times.get("interval"),
-        timeout=times.get("timeout"),
-        start_period=times.get("start_period"),
-        start_interval=times.get("start_interval"),
-        retries=fields["retries"].integer() if "retries" in fields else None,
-    )
+    test, retries = fields.read("test", _test, ()), fields.read("retries", Node.integer, None)
+    return Healthcheck(test=test, retries=retries, **times)
 
 
 def _test(node: Node) -> tuple[str, ...]:

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, replace
 from .collapse import collapse
 from .model import Mount
 from .names import NAMESPACE_LABEL, external_name, own_name
-from .node import Node, no_such
+from .node import Fields, Node, no_such
 from .report import USE_COMPOSE
 from .units import parse_size
 
@@ -43,10 +43,9 @@ def volumes(entries: Mapping[str, Node], stack: str) -> dict[str, Volume]:
             continue
         found[key] = Volume(
             name=own_name(fields) or f"{stack}_{key}",
-            driver=fields["driver"].text() if "driver" in fields else None,
-            options=fields["driver_opts"].string_map() if "driver_opts" in fields else {},
-            labels=(fields["labels"].string_map() if "labels" in fields else {})
-            | {NAMESPACE_LABEL: stack},
+            driver=fields.read("driver", Node.text, None),
+            options=fields.string_map("driver_opts"),
+            labels=fields.string_map("labels") | {NAMESPACE_LABEL: stack},
         )
     return found
 
@@ -131,8 +130,8 @@ def _long(node: Node, known: Mapping[str, Volume]) -> Mount | None:
     if fields["type"].value != kind:
         return None
     target = fields["target"].name()
-    source = fields["source"].text() if "source" in fields else ""
-    read_only = fields["read_only"].boolean() if "read_only" in fields else False
+    source = fields.read("source", Node.text, "")
+    read_only = fields.read("read_only", Node.boolean, False)
     for other in {"volume", "bind", "tmpfs"} - {kind}:
         if other in fields:
             fields[other].problem(f"has no effect on a mount of type {kind}; remove it")
@@ -142,48 +141,32 @@ def _long(node: Node, known: Mapping[str, Volume]) -> Mount | None:
         return None
     if kind == "bind":
         ignored = {"create_host_path", "selinux", "recursive"}
-        chosen = (
-            options.fields({"propagation"}, ignored=ignored, optional={"propagation"}).get(
-                "propagation"
-            )
-            if options
-            else None
-        )
-        propagation = chosen.choice(*PROPAGATIONS) if chosen else None
+        keys = {"propagation"}
+        chosen = options.fields(keys, ignored=ignored, optional=keys) if options else Fields()
+        propagation = chosen.choice("propagation", PROPAGATIONS, None)
         return _bind(fields["source"], source, target, read_only=read_only, propagation=propagation)
     if kind == "volume":
-        chosen = options.fields({"nocopy", "subpath"}) if options else {}
-        mount = _volume(
-            fields.get("source", node),
-            source,
-            target,
-            known,
-            read_only=read_only,
-            no_copy=chosen["nocopy"].boolean() if "nocopy" in chosen else False,
-        )
-        subpath = chosen["subpath"].text() if "subpath" in chosen else ""
+        chosen = options.fields({"nocopy", "subpath"}) if options else Fields()
+        no_copy = chosen.read("nocopy", Node.boolean, False)
+        place = fields.get("source", node)
+        mount = _volume(place, source, target, known, read_only=read_only, no_copy=no_copy)
+        subpath = chosen.read("subpath", Node.text, "")
         return replace(mount, volume_subpath=subpath) if mount and source else mount
     if source:
         fields["source"].problem("has no effect on a tmpfs; remove this key")
-    known_options = options.fields({"size", "mode"}) if options else {}
+    chosen = options.fields({"size", "mode"}) if options else Fields()
     return Mount(
         type="tmpfs",
         target=_absolute(fields["target"], target),
         read_only=read_only,
-        tmpfs_size=size(known_options["size"]) if "size" in known_options else None,
-        tmpfs_mode=known_options["mode"].integer(maximum=0o7777)
-        if "mode" in known_options
-        else None,
+        tmpfs_size=chosen.read("size", size, None),
+        tmpfs_mode=chosen.read("mode", lambda mode: mode.integer(maximum=0o7777), None),
     )
 
 
 def size(node: Node) -> int:
     """A size in bytes, from a number or from text with a unit."""
-    try:
-        return parse_size(node.scalar())
-    except ValueError as error:
-        node.problem(f"{node.shown} is {error}")
-        return 0
+    return node.parsed(parse_size)
 
 
 def _bind(

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from .keys import NO_SUCH_KEY
 from .model import Attachment, Network
 from .names import NAMESPACE_LABEL, external_name, own_name
-from .node import Node, no_such
+from .node import Fields, Node, no_such
 
 DEFAULT = "default"
 # Docker's own networks have no aliases.
@@ -58,23 +58,20 @@ def _network(key: str, node: Node, stack: str) -> Network:
         for name in sorted(fields.keys() - {"external", "name"}):
             node.report.ignore(fields[name].path)
         return Network(name=outside, external=True)
-    ipam = (
-        fields["ipam"].fields(
+    ipam = Fields()
+    if given := fields.get("ipam"):
+        ipam = given.fields(
             {"driver", "config"}, refused={"options": NO_SUCH_KEY}, optional={"driver"}
         )
-        if "ipam" in fields
-        else {}
-    )
     return Network(
         name=own_name(fields) or f"{stack}_{key}",
-        driver=fields["driver"].name() if "driver" in fields else "overlay",
-        attachable=fields["attachable"].boolean() if "attachable" in fields else False,
-        internal=fields["internal"].boolean() if "internal" in fields else False,
-        labels=(fields["labels"].string_map() if "labels" in fields else {})
-        | {NAMESPACE_LABEL: stack},
-        options=fields["driver_opts"].string_map() if "driver_opts" in fields else {},
-        subnets=_subnets(ipam["config"]) if "config" in ipam else (),
-        ipam_driver=ipam["driver"].name() if "driver" in ipam else None,
+        driver=fields.read("driver", Node.name, "overlay"),
+        attachable=fields.read("attachable", Node.boolean, False),
+        internal=fields.read("internal", Node.boolean, False),
+        labels=fields.string_map("labels") | {NAMESPACE_LABEL: stack},
+        options=fields.string_map("driver_opts"),
+        subnets=ipam.read("config", _subnets, ()),
+        ipam_driver=ipam.read("driver", Node.name, None),
     )
 
 
@@ -126,22 +123,19 @@ def attachments(
 
 
 def _attachment(key: str, place: Node, service: str, name: str) -> Attachment:
-    fields = (
-        place.fields(
-            {"aliases", "driver_opts"},
-            refused=_ATTACHMENT_REFUSED,
-            ignored={"ipv4_address", "ipv6_address"},
+    fields = Fields()
+    if place.is_mapping:
+        ignored = {"ipv4_address", "ipv6_address"}
+        fields = place.fields(
+            {"aliases", "driver_opts"}, refused=_ATTACHMENT_REFUSED, ignored=ignored
         )
-        if place.is_mapping
-        else {}
-    )
-    if not (place.is_mapping or place.is_text or place.value is None):
+    elif not (place.is_text or place.value is None):
         place.problem(f"must be a mapping, not {place.shown}")
-    aliases = fields["aliases"].texts() if "aliases" in fields else ()
+    aliases = fields.read("aliases", Node.texts, ())
     return Attachment(
         network=key,
         aliases=_aliases(aliases, service, name),
-        driver_options=fields["driver_opts"].string_map() if "driver_opts" in fields else {},
+        driver_options=fields.string_map("driver_opts"),
     )
 
 

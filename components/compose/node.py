@@ -6,7 +6,7 @@ all mistakes of a file.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass
 from typing import TypeVar
 
@@ -27,6 +27,8 @@ _ONE_LETTER = 0.88
 _NO_SLIP = "limits"
 
 _Word = TypeVar("_Word", bound=str)
+_T = TypeVar("_T")
+_Default = TypeVar("_Default")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -117,14 +119,14 @@ class Node:
         refused: Mapping[str, str] | None = None,
         ignored: Collection[str] = (),
         optional: Collection[str] = (),
-    ) -> dict[str, Node]:
+    ) -> Fields:
         """The entries that have a value, by key; keys that begin with ``x-`` are left out.
 
         A ``refused`` key is a mistake with its own remedy. An ``ignored`` key is named in the
         file's warning. For any other unknown key, the message names the most similar known one. An
         empty text counts as missing if the key is ``optional``.
         """
-        found: dict[str, Node] = {}
+        found = Fields()
         for key, node in self.entries().items():
             if key in known:
                 if node.value is not None and not (key in optional and node.value == ""):
@@ -190,6 +192,14 @@ class Node:
             return minimum
         return value
 
+    def parsed(self, parse: Callable[[str], int]) -> int:
+        """The number that one of the functions in :mod:`.units` reads from the text."""
+        try:
+            return parse(self.scalar())
+        except ValueError as error:
+            self.problem(f"{self.shown} is {error}")
+            return 0
+
     def ratio(self) -> float:
         try:
             value = float(self.value) if isinstance(self.value, int | float | str) else -1.0
@@ -254,6 +264,20 @@ class Node:
         """A mapping, or a list of ``KEY=value``, as plain texts. A missing value is an empty
         text."""
         return {key: node.scalar() for key, node in self.pairs().items()}
+
+
+class Fields(dict[str, Node]):
+    """The entries of a mapping with known keys."""
+
+    def read(self, key: str, how: Callable[[Node], _T], default: _Default) -> _T | _Default:
+        """The entry as ``how`` reads it, or ``default`` if the file does not have it."""
+        return how(self[key]) if key in self else default
+
+    def string_map(self, key: str) -> dict[str, str]:
+        return self[key].string_map() if key in self else {}
+
+    def choice(self, key: str, options: Iterable[_Word], default: _Default) -> _Word | _Default:
+        return self[key].choice(*options) if key in self else default
 
 
 def unknown_key(entry: Node, key: str, known: Collection[str]) -> str:
