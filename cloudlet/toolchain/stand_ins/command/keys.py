@@ -6,8 +6,6 @@ import base64
 import io
 import os
 import threading
-from collections.abc import Iterator
-from contextlib import contextmanager
 from typing import Final
 
 import paramiko
@@ -56,20 +54,15 @@ def signatures(key: paramiko.PKey) -> tuple[str, ...]:
 
 def agent_keys(socket: str | None) -> tuple[paramiko.AgentKey, ...]:
     """The keys of an SSH agent, by default the one of this session; none if it is not there."""
-    with _environment, _agent_at(socket):
-        return paramiko.Agent().get_keys()
-
-
-@contextmanager
-def _agent_at(socket: str | None) -> Iterator[None]:
     # paramiko knows only the environment's agent.
-    before = os.environ.get(_AGENT)
-    if socket is not None:
-        os.environ[_AGENT] = socket
-    try:
-        yield
-    finally:
-        if before is None:
-            os.environ.pop(_AGENT, None)
-        else:
-            os.environ[_AGENT] = before
+    with _environment:
+        before = os.environ.get(_AGENT)
+        if socket is not None:
+            os.environ[_AGENT] = socket
+        try:
+            return paramiko.Agent().get_keys()
+        finally:
+            if before is None:
+                os.environ.pop(_AGENT, None)
+            else:
+                os.environ[_AGENT] = before

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import json
 import os
-from collections.abc import Mapping
-from dataclasses import dataclass, field
 from typing import Any, Final, cast
 
 from cloudlet.toolchain.stand_ins.plugin.properties import UNKNOWN, has_unknown
@@ -29,14 +27,6 @@ _UNSUPPORTED: Final = {
 }
 # The engine's own, which travel with a provider's inputs.
 _ENGINES: Final = ("version", "pluginDownloadURL", "__internal")
-
-
-@dataclass(frozen=True, kw_only=True)
-class Configured:
-    """The Engine's client and the registries' credentials by registry name."""
-
-    client: Client
-    credentials: Mapping[str, Values] = field(default_factory=dict[str, Values])
 
 
 def check_config(news: Values) -> tuple[Values, list[tuple[str, str]]]:
@@ -77,8 +67,11 @@ def _folded(value: Any) -> str:
     return text
 
 
-def configure(args: Values) -> Configured:
-    """Raises PluginError for an address that cannot be used. Connects nothing."""
+def configure(args: Values) -> tuple[Client, dict[str, Values]]:
+    """The Engine's client, not connected yet, and the registries' credentials by their names.
+
+    Raises PluginError for an address that cannot be used.
+    """
     for key, variable in _UNSUPPORTED.items():
         if args.get(key, os.environ.get(variable)):
             raise PluginError(f"{variable} overrules the provider's host; set its {key} to ''")
@@ -96,7 +89,7 @@ def configure(args: Values) -> Configured:
                 "serveraddress": f"https://{name}",
             }
     address = parse_address(host, [str(option) for option in options])
-    return Configured(client=Client(address), credentials=credentials)
+    return Client(address), credentials
 
 
 def _unfolded(value: Any) -> Any:

@@ -22,7 +22,6 @@ from cloudlet.toolchain.stand_ins.plugin.properties import (
     public,
 )
 
-from . import responses
 from .check import Naming, check, mark_secrets
 from .client import Client
 from .diff import diff
@@ -114,16 +113,23 @@ class Server(ResourceProviderServicer):
 
     @_answers
     def DiffConfig(self, request: Any, context: grpc.ServicerContext) -> Any:
-        olds = request.old_inputs if request.HasField("old_inputs") else request.olds
-        return responses.config_difference(
-            _given(olds), _given(request.news), list(request.ignoreChanges)
-        )
+        """A provider is always updated in place: its resources stay what they are."""
+        olds = _given(request.old_inputs if request.HasField("old_inputs") else request.olds)
+        news = _given(request.news)
+        kinds = provider_pb2.PropertyDiff
+        detail: dict[str, Any] = {}
+        for key in sorted({*olds, *news} - {*request.ignoreChanges}):
+            if olds.get(key) != news.get(key):
+                kind = "ADD" if key not in olds else "DELETE" if key not in news else "UPDATE"
+                detail[key] = kinds(kind=kinds.Kind.Value(kind), inputDiff=True)
+        response = provider_pb2.DiffResponse
+        changes = response.DIFF_SOME if detail else response.DIFF_UNKNOWN
+        return response(changes=changes, diffs=sorted(detail), detailedDiff=detail)
 
     @_answers
     def Configure(self, request: Any, context: grpc.ServicerContext) -> Any:
-        configured = configure(_given(request.args))
-        self._client = configured.client
-        self._set_managers(dict(configured.credentials))
+        self._client, credentials = configure(_given(request.args))
+        self._set_managers(credentials)
         self._log.introduce(NAME)
         # Like the official plugin this one takes no secrets: the engine then marks each output as
         # secret whose input was, so that the same is encrypted in the state with both.

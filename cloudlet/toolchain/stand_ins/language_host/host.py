@@ -46,11 +46,11 @@ class LanguageHost(language_pb2_grpc.LanguageRuntimeServicer):
         So the SDK is imported here, while the server answers.
         """
         protocol.with_sdk()
-        from cloudlet.toolchain.stand_ins.language_host.program import Program, run  # noqa: PLC0415
+        from cloudlet.toolchain.stand_ins.language_host.program import run  # noqa: PLC0415
 
         while True:
             request, outcome = self._requests.get()
-            outcome.set_result(run(Program.of(request, engine=self._engine)))
+            outcome.set_result(run(request, self._engine))
 
     def Handshake(self, request: Any, context: Any) -> Any:
         self._engine = request.engine_address or self._engine

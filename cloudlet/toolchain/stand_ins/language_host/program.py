@@ -9,9 +9,8 @@ import os
 import runpy
 import sys
 import traceback
-from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
 
@@ -24,48 +23,6 @@ _CALLS_PER_RESOURCE: Final = 4
 
 
 @dataclass(frozen=True, kw_only=True)
-class Program:
-    """What is to be run, and against which engine."""
-
-    path: Path
-    """The program's directory, or its main file."""
-    working_directory: Path
-    root_directory: str
-    project: str
-    stack: str
-    organization: str
-    monitor: str
-    engine: str | None
-    parallel: int
-    dry_run: bool
-    config: Mapping[str, str] = field(repr=False)
-    """In plain, secret values too."""
-    secret_keys: Sequence[str]
-    arguments: Sequence[str] = ()
-
-    @classmethod
-    def of(cls, request: Any, *, engine: str | None) -> Program:
-        """The program of a ``Run`` request."""
-        info = request.info
-        directory = Path(info.program_directory or request.pwd)
-        return cls(
-            path=directory / (info.entry_point or "."),
-            working_directory=Path(request.pwd),
-            root_directory=info.root_directory,
-            project=request.project,
-            stack=request.stack,
-            organization=request.organization or "organization",
-            monitor=request.monitor_address,
-            engine=engine,
-            parallel=max(request.parallel, 1),
-            dry_run=request.dryRun,
-            config=dict(request.config),
-            secret_keys=list(request.configSecretKeys),
-            arguments=list(request.args),
-        )
-
-
-@dataclass(frozen=True, kw_only=True)
 class Outcome:
     """How a run ended: `error` is still to be shown; `shown` says that one has been."""
 
@@ -73,41 +30,44 @@ class Outcome:
     shown: bool = False
 
 
-def run(program: Program) -> Outcome:
-    """Run `program` to its end. Never raises: what went wrong is in the outcome."""
-    os.chdir(program.working_directory)
-    directory = program.path if program.path.is_dir() else program.path.parent
+def run(request: Any, engine: str | None) -> Outcome:
+    """Run the program of a ``Run`` request. Never raises: what went wrong is in the outcome."""
+    info, parallel = request.info, max(request.parallel, 1)
+    # The program's directory, or its main file.
+    path = Path(info.program_directory or request.pwd) / (info.entry_point or ".")
+    os.chdir(request.pwd)
     _leave_only_packages_on_path()
-    sys.argv = [str(program.path), *program.arguments]
-    set_all_config(dict(program.config), list(program.secret_keys))
+    sys.argv = [str(path), *request.args]
+    set_all_config(dict(request.config), list(request.configSecretKeys))
     configure(
         Settings(
-            project=program.project,
-            stack=program.stack,
-            monitor=program.monitor,
-            engine=program.engine,
-            parallel=program.parallel,
-            dry_run=program.dry_run,
-            organization=program.organization,
-            root_directory=program.root_directory,
+            project=request.project,
+            stack=request.stack,
+            monitor=request.monitor_address,
+            engine=engine,
+            parallel=parallel,
+            dry_run=request.dryRun,
+            organization=request.organization or "organization",
+            root_directory=info.root_directory,
         )
     )
     # A program that fails leaves futures unobserved, which is no fault of the user's.
     logging.getLogger("asyncio").setLevel(logging.CRITICAL)
     try:
-        return _run_to_end(program, directory)
+        return _run_to_end(path, parallel)
     finally:
         sys.stdout.flush()
         sys.stderr.flush()
 
 
-def _run_to_end(program: Program, directory: Path) -> Outcome:
+def _run_to_end(path: Path, parallel: int) -> Outcome:
+    directory = path if path.is_dir() else path.parent
     loop = asyncio.new_event_loop()
     asyncio.set_event_loop(loop)
-    executor = ThreadPoolExecutor(max_workers=program.parallel * _CALLS_PER_RESOURCE)
+    executor = ThreadPoolExecutor(max_workers=parallel * _CALLS_PER_RESOURCE)
     loop.set_default_executor(executor)
     try:
-        loop.run_until_complete(run_in_stack(lambda: _execute(program.path)))
+        loop.run_until_complete(run_in_stack(lambda: _execute(path)))
     except BaseException as error:  # noqa: BLE001  whatever a program raises is its outcome
         # Judged before the rest is cancelled, which loses where the error came from.
         return _judge(error, directory)

@@ -77,7 +77,7 @@ def decode(struct: struct_pb2.Struct, *, nulls: bool = False) -> dict[str, Any]:
     Entries that are null are left out, as the official plugins do with a program's inputs, unless
     `nulls` asks for them.
     """
-    values = {key: _decode(value, nulls) for key, value in struct.fields.items()}
+    values = {key: _decode(value, nulls) for key, value in struct.items()}
     return {key: value for key, value in values.items() if nulls or public(value) is not None}
 
 
@@ -98,35 +98,28 @@ def _parts(value: Any, *, into_secrets: bool = True) -> Iterator[Any]:
             yield from _parts(item, into_secrets=into_secrets)
 
 
-def _decode(value: struct_pb2.Value, nulls: bool) -> Any:
-    match value.WhichOneof("kind"):
-        case "struct_value":
-            return _decode_struct(value.struct_value, nulls)
-        case "list_value":
-            return [_decode(item, nulls) for item in value.list_value.values]
-        case "number_value":
-            number = value.number_value
-            return int(number) if number.is_integer() else number
-        case "string_value":
-            return UNKNOWN if value.string_value in _UNKNOWNS else value.string_value
-        case "bool_value":
-            return value.bool_value
+def _decode(value: Any, nulls: bool) -> Any:
+    match value:
+        case struct_pb2.Struct() if _SIGNATURE in value:
+            return _decode_signed({key: _decode(item, nulls) for key, item in value.items()})
+        case struct_pb2.Struct():
+            return decode(value, nulls=nulls)
+        case struct_pb2.ListValue():
+            return [_decode(item, nulls) for item in value.items()]
+        case float() if value.is_integer():
+            return int(value)
         case _:
-            return None
+            return UNKNOWN if value in _UNKNOWNS else value
 
 
-def _decode_struct(struct: struct_pb2.Struct, nulls: bool) -> Any:
-    signature = struct.fields.get(_SIGNATURE)
-    if signature is None:
-        return decode(struct, nulls=nulls)
-    if signature.string_value == _SECRET:
-        return Secret(_decode(struct.fields["value"], nulls))
-    if signature.string_value == _OUTPUT:
-        known = "value" in struct.fields
-        value = _decode(struct.fields["value"], nulls) if known else UNKNOWN
-        return Secret(value) if struct.fields["secret"].bool_value else value
+def _decode_signed(fields: dict[str, Any]) -> Any:
+    if fields[_SIGNATURE] == _SECRET:
+        return Secret(fields.get("value"))
+    if fields[_SIGNATURE] == _OUTPUT:
+        value = fields.get("value", UNKNOWN)
+        return Secret(value) if fields.get("secret") else value
     # Assets, archives and resources: passed on as they are.
-    return {key: _decode(item, nulls) for key, item in struct.fields.items()}
+    return fields
 
 
 def _marked(value: Any) -> Any:
