@@ -55,6 +55,14 @@ _debug_option = click.option(
 )
 
 
+class _Subcommand(click.Command):
+    """Users write `--debug` at the end of the line, where a group no longer reads options."""
+
+    def __init__(self, *arguments: Any, **settings: Any) -> None:
+        super().__init__(*arguments, **settings)
+        _debug_option(self)
+
+
 def command(section: Section, **settings: Any) -> Callable[[Callable[..., int | None]], Any]:
     """Click's decorator for a command. The handler may return an exit code."""
 
@@ -65,6 +73,8 @@ def command(section: Section, **settings: Any) -> Callable[[Callable[..., int | 
         # Pulumi has an option with this name.
         if name != "pulumi":
             _debug_option(made)
+        if isinstance(made, click.Group):
+            made.command_class = _Subcommand
         return made
 
     return decorate

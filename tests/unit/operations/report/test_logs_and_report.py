@@ -126,3 +126,11 @@ def test_a_report_names_a_mistake_in_the_labs_file(file):
 def test_a_report_overwrites_no_other_file(file, capsys):
     assert cli.main(["report", "--file", str(file)]) == 1
     assert "exists and is no report" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("at", range(4))
+def test_debug_may_stand_anywhere_around_a_subcommand(log, capsys, at):
+    words = ["secret", "get", "a b"]
+    assert cli.main([*words[:at], "--debug", *words[at:]]) == 1
+    assert "a secret's name has" in capsys.readouterr().err
+    assert log.debug.exists()
