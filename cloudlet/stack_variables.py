@@ -56,7 +56,9 @@ def with_own_secrets(message: str, stack: config.Stack) -> str:
     if stack.lab_secrets is None:
         return message
     command = set_secret("NAME").partition("NAME")[0]
-    return re.sub(rf"{command}(?:secrets\.)?(?=\w+[ `])", f"{command}{stack.name}.", message)
+    own = re.sub(rf"{command}(?:secrets\.)?(?=\w+[ `])", f"{command}{stack.name}.", message)
+    shared = f"; if the lab already has this secret, list it under stacks.{stack.name}.labSecrets"
+    return message if own == message else own + shared
 
 
 def _variables(lab: config.Lab, stack: config.Stack) -> dict[str, tuple[str, Origin | None]]:

@@ -318,6 +318,12 @@ def _warnings(written: Configuration, managers: Sequence[PhoneConfig]) -> tuple[
         f"phonePasswords.{name}: is not used, because phones has no {name}"
         for name in sorted(written.phone_passwords.keys() - written.phones.keys())
     ]
+    warnings += [
+        f"stacks.{name}.labSecrets: the lab has no secret {each}; correct the name, or remove it"
+        for name, stack in written.stacks.items()
+        for each in stack.lab_secrets or ()
+        if each not in written.secrets
+    ]
     ready = [phone for phone in written.phones.values() if phone.availability != "drain"]
     if written.floating_address and len([each for each in ready if each.role == "manager"]) < 2:
         warnings.append(

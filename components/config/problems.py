@@ -160,6 +160,8 @@ def _instead(path: Path, value: object, model: type[BaseModel]) -> str:
         return "remove it from the lab's file, and run `pulumi config set` again with --path"
     if path[0] == "stacks" and path[2:] == ("secrets",):
         return f"for a secret of this stack, run {set_secret(f'{path[1]}.NAME')}"
+    if path[0] == "phones" and path[2:] in (("password",), ("ssh", "password")):
+        return f"for this phone's own password, run {set_secret(f'phonePasswords.{path[1]}')}"
     if meant := _suggest_key(path, model):
         return f"did you mean {meant}?"
     if place := _suggest_path(path, model):

@@ -39,7 +39,7 @@ def path_of(name: str) -> str:
     # The user may have typed the value in the place of the name, so the message does not repeat it.
     raise OperationError(
         "a secret's name has letters, digits and _, as in POSTGRES_PASSWORD; or write "
-        f"STACK.NAME, {', '.join(SETTINGS)} or logins.REGISTRY.password"
+        f"STACK.NAME, {', '.join(SETTINGS)}, phonePasswords.PHONE or logins.REGISTRY.password"
     )
 
 

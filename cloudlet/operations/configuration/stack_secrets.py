@@ -8,6 +8,7 @@ from cloudlet import lab_stacks
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from components import compose, config
+from components.compose.spelling import misspelt
 from components.project.hints import hint
 
 from .lab_edit import LabEdit
@@ -19,7 +20,9 @@ def set_own(stack: PulumiStack, name: str, variable: str, value: str) -> str:
     entry, had_own = edit.get("stacks", name), bool(edit.get("stackSecrets", name))
     edit.set_secret(("stackSecrets", name, variable), value)
     if not entry:
-        remark = f" (the lab has no stack {name} yet)"
+        near = misspelt(name, [*edit.get("stacks"), "phonePasswords"])
+        advice = f"; did you mean {near}.{variable}?" if near else ""
+        remark = f" (the lab has no stack {name} yet{advice})"
     elif not had_own and not {"labSecrets", "sandbox"} & entry.keys():
         try:
             lab = edit.lab()

@@ -86,3 +86,9 @@ def test_commands_log_in_as_the_phones_own_user(root):
 def test_the_command_secret_knows_a_phones_password():
     assert lab_secrets.names({"phonePasswords": {"pi-1": "x"}}) == ["phonePasswords.pi-1"]
     assert lab_secrets.path_of("phonePasswords.pi-1") == 'cloudlet:phonePasswords["pi-1"]'
+
+
+@pytest.mark.parametrize("own", [{"password": "x"}, {"ssh": {"password": "x"}}])
+def test_a_password_in_a_phones_line_leads_to_its_own_secret(own, root):
+    (line,) = problems({"phones/pi": PI | own}, root)
+    assert "SET=phonePasswords.pi" in line

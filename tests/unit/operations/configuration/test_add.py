@@ -149,3 +149,29 @@ def test_remove_leaves_the_names_of_a_stack_that_begins_alike(lab):
 
 def test_a_known_setting_gets_no_hint_at_a_similar_one(lab, set_secret):
     assert set_secret("password", "1234") == f"added password to {lab.file.name}"
+
+
+@pytest.mark.parametrize(
+    ("name", "remark"),
+    [
+        ("shopp.KEY", "no stack shopp yet; did you mean shop.KEY?"),
+        ("phonePassword.pi", "did you mean phonePasswords.pi?"),
+    ],
+)
+def test_a_secret_for_a_misspelt_stack_gets_a_remark(set_secret, name, remark):
+    assert remark in set_secret(name, "something-new")
+
+
+def test_a_name_in_lab_secrets_that_the_lab_lacks_is_a_warning(tmp_path):
+    (tmp_path / "shop.yml").write_text(SHOP)
+    stacks = {"shop": {"file": "shop.yml", "labSecrets": ["DB", "SHPO"]}}
+    lab = FileLab.at(tmp_path, stacks=stacks, secrets={"DB": encrypted("of-its-database")})
+    assert [line for line in lab.lab().warnings if "labSecrets" in line] == [
+        "stacks.shop.labSecrets: the lab has no secret SHPO; correct the name, or remove it"
+    ]
+
+
+def test_a_stack_that_does_not_see_a_secret_of_the_lab_names_lab_secrets(lab):
+    lab.set_all({'cloudlet:stacks["shop"].labSecrets': "false"})
+    with pytest.raises(ComposeError, match=r"SET=shop\.DB.*under stacks\.shop\.labSecrets"):
+        lab.stacks()
