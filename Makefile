@@ -60,6 +60,7 @@ new-lab: ready ## ask a few questions and write Pulumi.NAME.yaml for real phones
 		$(call option,KEY_FILE,--key-file) $(call option,SHOP,--shop)
 
 search: ready ## find applications in the catalogue by WORD=...
+	$(if $(filter command,$(origin APP)),$(error `make search` has no APP; write WORD=$(APP)))
 	$(FORWARD) $(if $(WORD),"$$WORD")
 
 add: ready ## add APP=..., a name from the catalogue or a compose folder

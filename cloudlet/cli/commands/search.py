@@ -3,6 +3,7 @@ import click
 from cloudlet.cli import options, prepare
 from cloudlet.cli.root import Section, command
 from cloudlet.toolchain.layout import current_layout
+from components.project.hints import DEFAULT_STACK
 
 
 @command(Section.APPLICATIONS)
@@ -15,5 +16,6 @@ def run(word: tuple[str, ...], stack: str) -> None:
     """
     from cloudlet.operations.catalogue.search import search
 
-    lab = prepare.stack(stack, check=False, install=False)
+    # A search needs no lab. But a misspelt lab must not lead to the default catalogue.
+    lab = prepare.stack(stack, check=stack != DEFAULT_STACK, install=False)
     print("\n".join(search(lab, " ".join(word), current_layout().root)))

@@ -36,6 +36,7 @@ from cloudlet.operations.pulumi_cli import PulumiStack
         (["forward", "", ""], "as in `make forward SERVICE=go_coffee_web PORT=8888`"),
         (["secret", "set", "TOKEN", "hush"], "stays in your shell's history"),
         (["secret", "get", "a b"], "a secret's name has letters, digits and _"),
+        (["secret", "get", "phonePassword.phone-1"], "phonePasswords.PHONE"),
         (["new-lab", ""], "name the lab, as in `make new-lab NAME=school`"),
         (["new-lab", "My lab"], "with lower-case letters, digits and hyphens"),
         (["status", "--stack", ""], "--stack is empty"),
@@ -212,3 +213,9 @@ def test_ctrl_c_while_a_command_is_loaded_is_no_traceback(module: str, tmp_path:
     assert done.returncode == 130
     assert done.stderr.startswith("stopped")
     assert done.stderr.count("\n") == 1
+
+
+def test_a_search_in_a_misspelt_lab_reads_no_catalogue(monkeypatch, capsys):
+    monkeypatch.setattr("cloudlet.operations.catalogue.search.search", lambda *_: ["found"])
+    assert cli.main(["search", "rss", "--stack", "shcool"]) == 1
+    assert "Pulumi.shcool.yaml" in capsys.readouterr().err

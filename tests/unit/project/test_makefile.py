@@ -105,6 +105,11 @@ def test_a_daily_target_only_forwards(checkout: Checkout, typed: str, asked: str
     assert checkout.asked[-1] == asked
 
 
+def test_a_search_does_not_ignore_the_variable_of_add(checkout: Checkout) -> None:
+    assert "write WORD=rss" in checkout.make("search", "APP=rss").stderr
+    assert checkout.asked == ["ready"]
+
+
 def test_a_misspelt_phone_does_not_upgrade_all_phones(checkout: Checkout) -> None:
     assert "write PHONE=phone-2" in checkout.make("upgrade", "PHONES=phone-2").stderr
     assert checkout.asked == ["ready"]
