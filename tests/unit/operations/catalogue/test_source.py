@@ -1,5 +1,6 @@
 """The catalogue comes from a folder, a file or an address, and `search` finds its templates."""
 
+import socket
 import tarfile
 import threading
 from functools import partial
@@ -95,3 +96,12 @@ def test_an_unknown_name_gets_the_nearest_ones(templates, tmp_path):
         lab.add("minflux")
     with pytest.raises(OperationError, match="did you mean nextcloud or"):
         search(lab, "nextclod", tmp_path)
+
+
+def test_a_server_that_is_off_gives_the_plain_cause(tmp_path, monkeypatch):
+    monkeypatch.setenv("no_proxy", "127.0.0.1")
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        lab = FileLab.at(tmp_path, catalogue=f"http://127.0.0.1:{closed.getsockname()[1]}/a.tgz")
+        with pytest.raises(OperationError, match=r"a\.tgz: \[Errno \d+\] Connection refused\. "):
+            source.read(lab, tmp_path)
