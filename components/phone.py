@@ -19,7 +19,7 @@ from .phones.docker_config import DockerConfig
 from .phones.facts import Facts
 from .phones.step import Script, Step
 from .phones.wifi import Wifi, WifiJoined
-from .project.arguments import check_choice, check_range
+from .project.arguments import check_choice, check_range, check_type
 from .remote import shell
 from .remote.ssh import Host
 
@@ -34,7 +34,7 @@ class PhoneArgs:
     because they need ``network-diagnostic-port`` in ``docker_config``.
 
     Raises:
-        ValueError: ``routing`` or ``cleanup`` has an unknown word, or a number is out of range.
+        ValueError: a word is unknown, a number is out of range, or a type is wrong.
     """
 
     host: Host
@@ -78,6 +78,9 @@ class PhoneArgs:
     """Nothing changes on the phone before these resources exist."""
 
     def __post_init__(self) -> None:
+        check_type("PhoneArgs.host", self.host, Host)
+        if self.wifi is not None:
+            check_type("PhoneArgs.wifi", self.wifi, Wifi)
         check_choice("PhoneArgs.routing", self.routing, Routing)
         for each in self.cleanup:
             check_choice("PhoneArgs.cleanup", each, Cleanup)

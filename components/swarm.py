@@ -18,7 +18,7 @@ from .members.membership import Membership, MembershipArgs
 from .members.swarm_end import SwarmEnd
 from .members.swarm_init import SwarmInit, SwarmSettings
 from .phone import Phone
-from .project.arguments import check_choice
+from .project.arguments import check_choice, check_type
 from .remote.swarm_api import Access
 
 # cloudlet remembers so many phones, managers first. A worker of today may manage the swarm when
@@ -58,6 +58,9 @@ class SwarmArgs:
     """The program's services. When `up` takes over a running swarm, it lists the other ones."""
 
     def __post_init__(self) -> None:
+        check_type("SwarmArgs.members", self.members, Mapping)
+        for name, member in self.members.items():
+            check_type(f"SwarmArgs.members[{name!r}]", member, Member)
         if not any(member.role == "manager" for member in self.members.values()):
             raise ValueError("SwarmArgs.members has no manager; write role='manager' for one")
 

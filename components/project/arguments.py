@@ -11,6 +11,12 @@ def check_choice(name: str, value: object, literal: object) -> None:
         raise ValueError(f"{name} is {value!r}; write {' or '.join(get_args(literal))}")
 
 
+def check_type(name: str, value: object, wanted: type) -> None:
+    """Raises ValueError for a different type. The message lacks the value, which may be secret."""
+    if not isinstance(value, wanted):
+        raise ValueError(f"{name} is a {type(value).__name__}; write a {wanted.__name__}")
+
+
 def check_range(name: str, value: int, lowest: int, highest: int) -> None:
     """Raises ValueError unless the value is between the limits, which are included."""
     if not lowest <= value <= highest:

@@ -42,6 +42,10 @@ def deployed(spec):
     [
         (lambda: Member(phone=None, role="master"), "role is 'master'; write manager or worker"),
         (lambda: Member(phone=None, role="worker", availability="off"), "active or pause or drain"),
+        (lambda: phone_args(host="10.0.0.1"), "PhoneArgs.host is a str; write a Host"),
+        (lambda: phone_args(wifi="attic"), "PhoneArgs.wifi is a str; write a Wifi"),
+        (lambda: SwarmArgs(members=[]), "members is a list; write a Mapping"),
+        (lambda: SwarmArgs(members={"a": "manager"}), r"\['a'\] is a str; write a Member"),
         (lambda: SwarmArgs(members={}), "has no manager"),
         (lambda: SwarmArgs(members={"a": Member(phone=None, role="worker")}), "has no manager"),
         (lambda: SwarmSettings(heartbeat=5), "heartbeat is 5; write 1000000000 to"),
