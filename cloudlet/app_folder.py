@@ -54,7 +54,10 @@ class AppFolder:
         mode = status.st_mode
         if stat.S_ISREG(mode):
             executable = bool(mode & stat.S_IXUSR)
-            return Entry(path=path, kind="file", size=status.st_size, executable=executable)
+            size = status.st_size
+            return Entry(
+                path=path, kind="file", size=size, executable=executable, mode=mode & 0o777
+            )
         if stat.S_ISLNK(mode):
             return Entry(path=path, kind="link", link=str(self._at(path).readlink()))
-        return Entry(path=path, kind="folder") if stat.S_ISDIR(mode) else None
+        return Entry(path=path, kind="folder", mode=mode & 0o777) if stat.S_ISDIR(mode) else None

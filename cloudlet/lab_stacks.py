@@ -12,7 +12,7 @@ from components.compose import StackSpec
 from components.compose.compose_differences import unmade_folders, unread_files
 from components.config.paths import portable
 from components.images import build_secrets, lab_images
-from components.names import proxy
+from components.names import one_machine, proxy
 from components.placement import diagnostics
 from components.placement.constraints import Node
 from components.placement.pipeline import Ingress, place
@@ -68,9 +68,15 @@ def read_stacks(lab: config.Lab, root: Path) -> LabStacks:
     problems += [line for name in specs for line in sandbox.problems(lab.stacks[name], specs)]
     published = _with_ports(specs)
     routes: list[proxy.Route] = []
+    wrong: list[str] = []
     if lab.names:
         routes, wrong = proxy.routes(lab.names.targets, specs, unread=lab.stacks.keys() - specs)
         problems += wrong
+    expected = [line for spec in specs.values() for line in one_machine.warnings(spec, routes)]
+    entry = lab.floating_address or lab.managers[0].address
+    gateway = entry if lab.routing == "host" else None
+    specs = {name: one_machine.adapted(spec, routes, gateway) for name, spec in specs.items()}
+    if lab.names:
         specs = proxy.behind_proxy(specs, routes)
         if not wrong:
             specs |= proxy.own_stacks(specs)
@@ -107,6 +113,7 @@ def read_stacks(lab: config.Lab, root: Path) -> LabStacks:
         raise compose.ComposeError((*unused, *problems))
     warnings = [
         *unused,
+        *expected,
         *(
             warning
             for spec in specs.values()

@@ -24,6 +24,7 @@ from .services.fingerprints import first_spec_digest, spec_digest, spec_parts
 from .services.leftovers import remove_leftover
 from .services.service_args import IGNORED, service_args
 from .services.stack_order import topological_order
+from .services.start_order import when_started
 from .stacks.compatibility import Compatibility
 from .stacks.fixed_names import FixedNames, fixed
 from .stacks.rollout import Rollout, RolloutArgs
@@ -158,13 +159,17 @@ class Stack(pulumi.ComponentResource):
         self._has_images = Event()
         _set_when_known(self._has_images, args.sent_images.id if args.sent_images else "")
         rollouts: dict[str, Rollout] = {}
+        self._started: dict[str, pulumi.Input[pulumi.Resource]] = {}
         for service in in_order(spec.services):
             full, (reference, platforms) = f"{name}-{service.name}", found[service.name]
             cached = images.cached(full, service, reference, self._before)
             after = [
                 *cached,
                 *([args.volume_labels] if args.volume_labels and service.pinned_volumes else []),
-                *(rollouts[needed] for needed in service.depends_on),
+                *(
+                    (self._started if needed in service.depends_on_started else rollouts)[needed]
+                    for needed in service.depends_on
+                ),
                 *args.links.awaited(spec.name, service),
             ]
             rollouts[service.name] = self._service(full, service, reference, platforms, after)
@@ -261,13 +266,14 @@ class Stack(pulumi.ComponentResource):
             )
             service_id = made_id.apply(early.end) if early else made_id
             after.append(made)
-        return Rollout(
+        spec = service_spec(service, reference, for_scheduler, self._around)
+        rollout = Rollout(
             f"{name}-rollout",
             RolloutArgs.of(
                 service,
                 service=full,
                 service_id=service_id,
-                spec=service_spec(service, reference, for_scheduler, self._around),
+                spec=spec,
                 file_digest=resolved.apply(
                     lambda it: spec_digest(replace(service, image=it[0]), it[1:])
                 ),
@@ -283,6 +289,9 @@ class Stack(pulumi.ComponentResource):
             ),
             pulumi.ResourceOptions(parent=self, depends_on=after, deleted_with=args.swarm.end),
         )
+        if any(service.name in each.depends_on_started for each in args.spec.services.values()):
+            self._started[service.name] = when_started(rollout, spec, args.swarm.access, after)
+        return rollout
 
     def _conceal(self, text: str) -> pulumi.Input[str]:
         if any(value in text for value in self._args.secret_values if value):

@@ -9,34 +9,41 @@ from .model import Service
 from .node import Node
 
 _DONE = "service_completed_successfully"
-_CONDITIONS = ("service_started", "service_healthy", _DONE)
+_STARTED = "service_started"
+_CONDITIONS = (_STARTED, "service_healthy", _DONE)
 
 
 @dataclass(frozen=True, kw_only=True)
 class Needed:
-    """What a service waits for. ``done`` are those services that must have ended well. ``outside``
-    are names that this file does not have; another stack may have them."""
+    """What a service waits for. ``done`` are those services that must have ended well, and
+    ``started`` those that need not be healthy. ``outside`` are names that this file does not have;
+    another stack may have them."""
 
     inside: tuple[str, ...] = ()
     done: tuple[str, ...] = ()
+    started: tuple[str, ...] = ()
     outside: tuple[str, ...] = ()
 
 
 def depends_on(node: Node, known: frozenset[str]) -> Needed:
     """``known`` are the file's services."""
     names: list[str] = []
-    done: list[str] = []
+    conditions: dict[str, str] = {}
     if node.is_mapping:
         for name, entry in node.entries().items():
             names.append(name)
             fields = entry.fields({"condition", "required"}, ignored={"restart"})
-            if "condition" in fields and fields["condition"].choice(*_CONDITIONS) == _DONE:
-                done.append(name)
+            if "condition" in fields:
+                conditions[name] = fields["condition"].choice(*_CONDITIONS)
     else:
         names = list(dict.fromkeys(item.text() for item in node.items() if item.text()))
+    inside = tuple(name for name in names if name in known)
+    # docker stack deploy has no order, so cloudlet chooses the safe one for its files.
+    started = inside if node.report.compose else ()
     return Needed(
-        inside=tuple(name for name in names if name in known),
-        done=tuple(name for name in done if name in known),
+        inside=inside,
+        done=tuple(name for name in inside if conditions.get(name) == _DONE),
+        started=tuple(name for name in started if conditions.get(name, _STARTED) == _STARTED),
         outside=tuple(name for name in names if name not in known),
     )
 

@@ -24,7 +24,8 @@ from .services import Surroundings, service
 from .substitution import fill, variables_wanted
 from .templates import ESCAPED
 from .translation.disk import Disk
-from .translation.filler import spread_fillers
+from .translation.filler import finish_fillers
+from .translation.run_time import as_at_run_time
 from .translation.steps import translate
 from .yaml_text import Value, parse
 
@@ -110,6 +111,8 @@ def load_compose(
         read=done.read,
         builds=builds,
     )
+    spec = as_at_run_time(spec, done.draft)
+    report.raise_problems()
     # A value that is part of a name, such as "postgres" or a tag, is hidden only after NAME=.
     # Otherwise the plan could not show the image.
     names = " ".join([stack, *{each.image for each in spec.services.values()}])
@@ -120,7 +123,8 @@ def load_compose(
     }
     return replace(
         spec,
-        services=spread_fillers(spec.services),
+        services=finish_fillers(spec.services, done.draft.fillers),
+        warnings=report.all_warnings(),
         replaced=done.project.replaced,
         notes=done.draft.notes(),
         secret_values=spec.secret_values | hidden,

@@ -10,10 +10,12 @@ an upgrade restarts no service.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
-from typing import Literal
+from dataclasses import dataclass, field, replace
+from typing import Any, Literal
 
 Mode = Literal["replicated", "global", "replicated-job", "global-job"]
+# With so many retries of its health check, a container never becomes unhealthy.
+ENDLESS = 2**31 - 1
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -26,6 +28,10 @@ class Healthcheck:
     start_period: int | None = None
     retries: int | None = None
     start_interval: int | None = None
+
+
+# Docker adds these values to the check of an image. For an image without one, they mean nothing.
+IMAGE_CHECK = Healthcheck(retries=ENDLESS, start_period=300 * 10**9, start_interval=5 * 10**9)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -191,6 +197,7 @@ class Service:
     With ``build``, ``image`` is only a name, and the service runs the built image.
 
     ``depends_on_done`` are those of ``depends_on`` that must have ended well.
+    ``depends_on_started`` are those that need not be healthy.
     ``depends_on_outside`` are names that the file does not have; another stack may have them.
 
     No file sets ``guard_port``, ``pinned_volumes`` and ``default_sysctls``; ``placement/`` does.
@@ -242,9 +249,23 @@ class Service:
     stdin_open: bool = False
     oom_score_adj: int = 0
     group_add: tuple[str, ...] = ()
+    depends_on_started: tuple[str, ...] = ()
+    as_compose: bool = False
+    """The service is in a file for ``docker compose``."""
+    may_end: bool = False
+    """Its file lets it end, but Swarm would start it again."""
+    as_written: Mapping[str, Any] = field(default_factory=dict[str, Any], repr=False)
+    """The values of the fields that :func:`with_defaults` has changed."""
     guard_port: int = 0
     pinned_volumes: tuple[str, ...] = ()
     default_sysctls: Mapping[str, str] = field(default_factory=dict[str, str])
+
+
+def with_defaults(service: Service, /, **changes: Any) -> Service:
+    """The service with changes that its digest does not count. A running service gets them with
+    its next update, so that they alone restart nothing."""
+    written = {key: getattr(service, key) for key in changes}
+    return replace(service, **changes, as_written={**written, **service.as_written})
 
 
 @dataclass(frozen=True, kw_only=True)

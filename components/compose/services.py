@@ -150,6 +150,7 @@ def service(nodes: Sequence[Node], name: str, around: Surroundings) -> Service:
         logging=_logging(fields["logging"]) if "logging" in fields else None,
         depends_on=needed.inside,
         depends_on_done=needed.done,
+        depends_on_started=needed.started,
         depends_on_outside=needed.outside,
         ulimits=_ulimits(fields["ulimits"]) if "ulimits" in fields else (),
         tty=text.flag("tty"),

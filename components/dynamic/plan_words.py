@@ -18,6 +18,7 @@ _WAYS = {"host": "SSH host", "port": "SSH port", "user": "SSH user", "key_file":
 NOTHING = "none"
 # The parts of a service that cloudlet adds to those of the compose file.
 _ADDED = {
+    "as_compose": "may restart once to behave as with docker compose",
     "guard_port": "restarts once to get a guard against two tasks on its data",
     "pinned_volumes": "stays on the phone that has its volumes",
     "default_sysctls": "restarts once to keep idle or interrupted database connections open",

@@ -6,6 +6,7 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
+from components.compose.model import ENDLESS
 from components.compose.units import SECOND
 from components.project.hints import hint
 
@@ -27,7 +28,7 @@ ALIVE = ("assigned", "accepted", "preparing", "ready", "starting", "running")
 _TO_COME = ("new", "pending")
 # Docker's default interval of a health check.
 _CHECK_EVERY = 30 * SECOND
-_CHECK_TIMEOUT = 30 * SECOND
+CHECK_TIMEOUT = 30 * SECOND
 _CHECK_RETRIES = 3
 # Swarm's default time to watch an updated task.
 _MONITOR = 5 * SECOND
@@ -38,9 +39,9 @@ _LEFT_OVER = "vxlan interface: file exists"
 # Swarm's scheduler says this if a task needs a port of its phone that is taken.
 _HOST_PORT = "host-mode port"
 # The reason for a task that ends well although its file does not say that it should end.
-_ENDS = (
+ENDS = (
     "the service ends by itself, and Swarm starts it again each time; if the service should end, "
-    "write deploy.restart_policy.condition: on-failure"
+    'write deploy.restart_policy.condition: on-failure, or restart: "no" in a stack with compose:'
 )
 _JOBS = {"ReplicatedJob", "GlobalJob"}
 _ROLLED_BACK = ("rollback_completed", "rollback_paused", "rollback_started")
@@ -56,6 +57,7 @@ class Progress:
     - ``version`` names the spec that is counted, if tasks of two versions run.
     - ``phones`` is the number of phones that a global service should run on. Swarm does not count a
       phone where its task has failed for good.
+    - ``placed`` has the id and node of the newest task of each replica with the present spec.
     - ``failed`` maps the ids of failed tasks to their errors. ``given_up``: the file's restart
       policy does not start one of them again.
     - ``waiting`` is the scheduler's reason if a task finds no phone.
@@ -74,6 +76,7 @@ class Progress:
     preparing: int = 0
     starting_tasks: frozenset[str] = frozenset()
     listed: frozenset[str] = frozenset()
+    placed: frozenset[tuple[str, str]] = field(default=frozenset(), compare=False)
     watched_seconds: float = 0.0
     failed: Mapping[str, str] = field(default_factory=dict[str, str])
     given_up: bool = False
@@ -149,6 +152,7 @@ def judge(
             task["ID"] for task in current if task["Status"]["State"] == "starting"
         ),
         listed=frozenset(task["ID"] for task in tasks),
+        placed=frozenset((task["ID"], task["NodeID"]) for task in last if task.get("NodeID")),
         updating=state == "rollback_started" or (state == "updating" and not forlorn),
         watched_seconds=_watched_seconds(service["Spec"]) if forlorn else 0.0,
         failed=_failures(tasks, template, rolled_back=state in _ROLLED_BACK)
@@ -166,6 +170,18 @@ def judge(
             "",
         ),
         verdict=_verdict(state, update.get("Message", "")),
+    )
+
+
+def has_started(service: Mapping[str, Any], tasks: Sequence[Mapping[str, Any]]) -> bool:
+    """Whether a task with the service's present spec runs, or has run."""
+    is_idle = all(task["Status"]["State"] != "running" for task in tasks)
+    return any(
+        task["Status"]["State"] in ("running", "failed", ENDED_WELL)
+        # Swarm deletes a task that has ended, and the next one waits for the restart's delay.
+        or (is_idle and task["DesiredState"] == "ready")
+        for task in tasks
+        if same_spec(task["Spec"], service["Spec"]["TaskTemplate"])
     )
 
 
@@ -269,8 +285,8 @@ def start_seconds(service: Mapping[str, Any]) -> float:
     check: Mapping[str, Any] = container.get("Healthcheck") or {}
     if not check or check.get("Test") == ["NONE"]:
         return 0.0
-    probe = (check.get("Interval") or _CHECK_EVERY) + (check.get("Timeout") or _CHECK_TIMEOUT)
-    retries = check.get("Retries") or _CHECK_RETRIES
+    probe = (check.get("Interval") or _CHECK_EVERY) + (check.get("Timeout") or CHECK_TIMEOUT)
+    retries = 0 if check.get("Retries") == ENDLESS else check.get("Retries") or _CHECK_RETRIES
     return ((check.get("StartPeriod") or 0) + retries * probe) / SECOND
 
 
@@ -335,7 +351,7 @@ def _failures(
 def _ends(tasks: Sequence[Mapping[str, Any]], template: Mapping[str, Any]) -> dict[str, str]:
     """Tasks that ended well although they should run, with what to write in the file."""
     return {
-        task["ID"]: _ENDS
+        task["ID"]: ENDS
         for task in tasks
         if starts_again(task) and same_spec(task["Spec"], template)
     }

@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from components.compose import Attachment, FileReference, Mount, Port, Service, UpdatePolicy
-from components.compose.model import RestartPolicy
+from components.compose.model import Healthcheck, RestartPolicy
 from components.compose.storage import home_constraint
 from components.compose.units import SECOND
 
@@ -125,7 +125,7 @@ def _container(service: Service, image: Any, around: Surroundings) -> Spec:
             Search=list(service.dns_search),
             Options=list(service.dns_options),
         ),
-        Healthcheck=_healthcheck(service, around),
+        Healthcheck=health_spec(service.healthcheck, around.conceal),
         Mounts=[_mount(item, around) for item in service.mounts],
         Secrets=_files("Secret", service.secrets, around.secrets),
         Configs=_files("Config", service.configs, around.configs),
@@ -145,12 +145,12 @@ def _container(service: Service, image: Any, around: Surroundings) -> Spec:
     return container | {"Image": image, "StopGracePeriod": service.stop_grace_period}
 
 
-def _healthcheck(service: Service, around: Surroundings) -> Spec | None:
-    check = service.healthcheck
+def health_spec(check: Healthcheck | None, conceal: Callable[[str], Any]) -> Spec | None:
+    """Docker's object for a health check."""
     if check is None:
         return None
     return _given(
-        Test=[around.conceal(item) for item in check.test],
+        Test=[conceal(item) for item in check.test],
         Interval=check.interval,
         Timeout=check.timeout,
         StartPeriod=check.start_period,

@@ -9,9 +9,10 @@ import json
 from collections.abc import Collection, Mapping
 from typing import Any, cast
 
+from components.compose.model import IMAGE_CHECK
 from components.compose.units import SECOND
 
-from .docker_spec import PAUSE, Spec
+from .docker_spec import PAUSE, Spec, health_spec
 
 _CONTAINER = ("TaskTemplate", "ContainerSpec")
 _TASK = ("TaskTemplate",)
@@ -142,6 +143,8 @@ def _shape(key: str, value: Any, *, sort: bool) -> Any:
     """Makes values equal that mean the same to Docker."""
     if key == "stop_grace_period":
         return _GRACE if value is None else value
+    if key == "healthcheck" and _is_for_images(value):
+        return None
     if key in _EXACT:
         return value if isinstance(value, bool) else value or None
     value = _plain(value, sort=sort and key not in _IN_ORDER)
@@ -151,6 +154,11 @@ def _shape(key: str, value: Any, *, sort: bool) -> Any:
     if key in _POLICIES:
         return _POLICIES[key] | cast("Spec", value or {})
     return value or _DEFAULTS.get(key)
+
+
+def _is_for_images(check: Spec | None) -> bool:
+    """Whether these are only cloudlet's times for an image's own check, which restart nothing."""
+    return check is not None and _plain(check, sort=False) == health_spec(IMAGE_CHECK, str)
 
 
 def _plain(value: Any, *, sort: bool) -> Any:

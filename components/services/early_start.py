@@ -35,7 +35,8 @@ _PATIENCE_SECONDS = 5.0
 def may_start_early(service: Service) -> bool:
     """Whether the service runs for ever. The rollout sends the spec a second time, and a task that
     must run only once might then run again."""
-    return service.restart.condition == "any" and not service.restart.max_attempts
+    for_ever = service.restart.condition == "any" and not service.restart.max_attempts
+    return for_ever and not service.may_end
 
 
 class EarlyStart:

@@ -36,8 +36,11 @@ _FIRST_RELEASE: Final = {
     "placement endpoint_mode logging depends_on",
     "UpdatePolicy": "parallelism delay failure_action monitor max_failure_ratio order",
 }
-# These do not change the spec: an image's digest shows a new build, and the others set the order.
-_NOT_OF_SPEC = ("build", "depends_on_done", "depends_on_outside")
+# These do not change the spec: an image's digest shows a new build, and the others steer `up`.
+_NOT_OF_SPEC = (
+    *("build", "as_written", "may_end"),
+    *("depends_on_done", "depends_on_outside", "depends_on_started"),
+)
 # Keys of the compose file whose names differ from the model's.
 _KEYS = {
     "attachments": "networks",
@@ -111,7 +114,7 @@ def first_spec_digest(service: Service, contents: Iterable[str]) -> str:
 def _spec_digest(
     service: Service, contents: Iterable[str], fields_of: Callable[[Any], dict[str, Any]]
 ) -> str:
-    counts = fields_of(replace(service, replicas=0))
+    counts = fields_of(replace(service, **service.as_written, replicas=0, as_compose=False))
     for key in _NOT_OF_SPEC:
         counts.pop(key, None)
     text = json.dumps([counts, *contents], sort_keys=True, default=fields_of)
@@ -134,7 +137,7 @@ def spec_parts(
     secrets = [secret for secret in secrets if secret]
     hidden = [json.dumps(secret)[1:-1] for secret in secrets]
     labels = {key: value for key, value in service.labels.items() if key != IMAGE_LABEL}
-    service = replace(service, labels=labels)
+    service = replace(service, **service.as_written, labels=labels)
     blank = vars(Service(name=service.name, image=service.image))
     parts = {
         _KEYS.get(key, key): _mark(value, hidden)

@@ -1,21 +1,30 @@
-"""Reads what a task's health check printed. Only the task's own phone knows it, no manager."""
+"""Reads what a task's health check printed. Only the task's own phone knows it, no manager.
+
+It also runs the checks that Swarm must not see (``compose/translation/run_time.py``).
+"""
 
 from __future__ import annotations
 
 import re
+import time
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
+from components.compose.model import ENDLESS
+from components.compose.units import SECOND
 from components.remote.engine_api import Engine, engine
+from components.remote.exec_output import start_attached
 from components.remote.host_cache import host_of
 from components.remote.ssh import PhoneError
-from components.remote.swarm_api import name_of, nodes_by_id
+from components.remote.swarm_api import name_of, nodes_by_id, wait_until
 
+from .convergence import CHECK_TIMEOUT, log_lines
 from .task_records import made_at
 
 # The error of a task that Swarm stopped because of its health check.
 UNHEALTHY = "unhealthy container"
+_LOGIN_SECONDS = 10.0
 _MOST_TASKS = 3
 _MOST_LINES = 5
 _MOST_LETTERS = 300
@@ -99,9 +108,78 @@ def has_health_check(manager: Engine, service: dict[str, Any]) -> bool:
         )
     except PhoneError:
         return False
-    return test not in ([], ["NONE"])
+    return test[:1] not in ([], ["NONE"]) or bool(hidden_test(service["Spec"]["TaskTemplate"]))
 
 
 def _test(settings: dict[str, Any] | None) -> list[str]:
     check: dict[str, Any] = (settings or {}).get("Healthcheck") or {}
     return check.get("Test") or []
+
+
+def hidden_test(template: Mapping[str, Any]) -> list[str]:
+    """The test of a task's template, if cloudlet runs it in place of Docker."""
+    container: Mapping[str, Any] = template.get("ContainerSpec") or {}
+    check: Mapping[str, Any] = container.get("Healthcheck") or {}
+    test: list[str] = check.get("Test") or []
+    return test[1:] if test[:1] == ["NONE"] and check.get("Retries") == ENDLESS else []
+
+
+@dataclass(kw_only=True)
+class Prober:
+    """Runs the hidden test in each running task of a service, until it has passed there."""
+
+    _passed: set[str] = field(default_factory=set[str])
+    _due: dict[str, float] = field(default_factory=dict[str, float])
+    _failing: Mapping[str, Any] | None = None
+
+    def not_healthy(self, manager: Engine, service: str) -> frozenset[str]:
+        """The ids of the tasks in which it has not passed yet."""
+        tasks = {
+            task["ID"]: task
+            for task in manager.get("/tasks", filters={"service": [service]})
+            if task["Status"]["State"] == task["DesiredState"] == "running"
+            and hidden_test(task["Spec"])
+        }
+        for key in tasks.keys() - self._passed:
+            if time.monotonic() < self._due.get(key, 0):
+                continue
+            if _probe(manager, tasks[key], with_output=False):
+                self._failing = tasks[key]
+                check = tasks[key]["Spec"]["ContainerSpec"]["Healthcheck"]
+                self._due[key] = time.monotonic() + check.get("StartInterval", SECOND) / SECOND
+            else:
+                self._passed.add(key)
+        return frozenset(tasks.keys() - self._passed)
+
+    def failure(self, manager: Engine) -> FailedCheck | None:
+        """Runs the test that failed last once more. Its output costs a new connection."""
+        return _probe(manager, self._failing, with_output=True) if self._failing else None
+
+
+def _probe(manager: Engine, task: Mapping[str, Any], *, with_output: bool) -> FailedCheck | None:
+    host = host_of(name_of(nodes_by_id(manager)[task["NodeID"]]))
+    if host is None:
+        # Only `up` knows the phones.
+        return None
+    seconds = (
+        task["Spec"]["ContainerSpec"]["Healthcheck"].get("Timeout") or CHECK_TIMEOUT
+    ) / SECOND
+    kind, *words = hidden_test(task["Spec"])
+    command = ["/bin/sh", "-c", *words] if kind == "CMD-SHELL" else words
+    run = {"Cmd": command, "AttachStdout": with_output, "AttachStderr": with_output}
+    try:
+        with engine(host) as client:
+            path = f"/exec/{client.post(f'/containers/{_container(task)}/exec', run)['Id']}"
+            if with_output:
+                stream = start_attached(host, path, seconds + _LOGIN_SECONDS)
+            else:
+                stream = client.request("POST", f"{path}/start", {}, {"Detach": True})
+            wait_until(
+                lambda: client.get(f"{path}/json")["ExitCode"] is not None, seconds, every=0.2
+            )
+            status: int | None = client.get(f"{path}/json")["ExitCode"]
+    except PhoneError as error:
+        return FailedCheck(status=-1, output=str(error))
+    if status is None:
+        return FailedCheck(status=-1, output=f"no end within its timeout of {seconds:g} s")
+    return FailedCheck(status=status, output="\n".join(log_lines(stream))) if status else None

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 import time
+from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import cache
@@ -20,7 +21,16 @@ from components.remote.swarm_api import force_update, nodes_by_id, update_spec, 
 from .activity import Work, at_work, quiet_seconds
 from .convergence import Progress, explain, first_start_seconds, judge, log_lines, retry_hint
 from .convergence import start_seconds as healthy_after
-from .health_checks import UNHEALTHY, FailedCheck, has_health_check, last_failed_check
+from .health_checks import (
+    UNHEALTHY,
+    FailedCheck,
+    Prober,
+    has_health_check,
+    hidden_test,
+    last_failed_check,
+)
+from .one_time import has_ended_well, keep_ended
+from .task_records import is_given_up, last_of_each
 
 CONVERGE_SECONDS = 300.0
 LOOK_SECONDS = 0.25
@@ -39,6 +49,10 @@ UNHEALTHY_FAILURES = 2
 # A task that Swarm ends takes along what its health check printed.
 CHECK_SECONDS = 3.0
 _ENDED_EARLY = "it ended before it was ready"
+_HEALTH_ADVICE = (
+    "if the service needs more time, write a longer healthcheck.start_period; if the check is "
+    "wrong, correct it, or write healthcheck: {disable: true}"
+)
 # If the command is missing, waiting for other services does not help.
 HOPELESS_FAILURES = 3
 _HOPELESS = re.compile(
@@ -78,36 +92,55 @@ def progress_of(manager: Engine, name: str) -> Progress:
 
 
 def wait_converged(
-    manager: Engine, name: str, start_seconds: float = 0.0, *, until_done: bool = False
+    manager: Engine,
+    name: str,
+    start_seconds: float = 0.0,
+    *,
+    until_done: bool = False,
+    may_end: bool = False,
+    echo: Callable[[str], None] = lambda _: None,
 ) -> None:
     """Returns when all tasks run and are healthy, or have ended well; for a job, when all have
     ended.
 
     ``start_seconds`` is the time for a task to become healthy, if it is longer than the health
     check allows. ``until_done``: wait until the tasks have ended, even if the service is not a job.
+    ``may_end``: if a task ends well meanwhile, do not let Swarm start it again.
 
     Raises:
         PhoneError: the service fails; with Swarm's reason, the last task's error and the last lines
             of the log.
     """
     with at_work() as work:
-        _wait(manager, name, start_seconds, work, until_done=until_done)
+        _wait(manager, name, start_seconds, work, until_done=until_done, may_end=may_end, echo=echo)
 
 
 def _wait(
-    manager: Engine, name: str, start_seconds: float, work: Work, *, until_done: bool
+    manager: Engine,
+    name: str,
+    start_seconds: float,
+    work: Work,
+    *,
+    until_done: bool,
+    may_end: bool,
+    echo: Callable[[str], None],
 ) -> None:
     begun = time.monotonic()
     failures = _Failures(manager=manager, name=name, begun=begun)
     service = manager.get(f"/services/{name}")
-    patience = CONVERGE_SECONDS + max(start_seconds, healthy_after(service))
+    allowed = max(start_seconds, healthy_after(service))
+    patience = CONVERGE_SECONDS + allowed
+    is_probed = bool(hidden_test(service["Spec"]["TaskTemplate"]))
     # The manager may have the image only when the tasks run.
     is_checked = cache(lambda: has_health_check(manager, service))
     deadline = begun + patience
     steady_since = waiting_since = verdict_since = None
+    placed: frozenset[tuple[str, str]] = frozenset()
     while True:
         progress = progress_of(manager, name)
         failures.add(progress)
+        if is_probed and progress.converged:
+            progress = failures.probe(progress)
         failed = failures.errors
         now = time.monotonic()
         reached = progress.done if until_done else progress.converged
@@ -115,7 +148,10 @@ def _wait(
         quiet = quiet_seconds(work)
         to_end = until_done or progress.job
         waits = work.stuck and not quiet
-        if progress.preparing or waits or (to_end and progress.running > progress.ended):
+        works = progress.running + progress.starting > progress.ended
+        if progress.starting and not to_end and 0 < allowed < now - deadline + patience:
+            echo(f"{name}: is not healthy yet; `up` waits up to {CONVERGE_SECONDS:.0f} s more")
+        if progress.preparing or waits or (to_end and works):
             # Time for pulling an image or for other services does not count.
             deadline = max(deadline, now + patience)
         steady_since = (steady_since or now) if reached else None
@@ -134,7 +170,14 @@ def _wait(
         ):
             steady = 0.0
         enough = steady + progress.watched_seconds
-        if steady_since is not None and now - steady_since >= enough:
+        is_steady = steady_since is not None and now - steady_since >= enough
+        # A busy phone reports the end of a task seconds late.
+        suspects, placed = placed if is_steady else placed - progress.placed, progress.placed
+        if may_end and any(has_ended_well(manager, *task) for task in suspects):
+            keep_ended(manager, name)
+            echo(f"{name}: has ended well, and does not run again until you change it")
+            return
+        if is_steady:
             return
         hopeless = (
             (
@@ -145,7 +188,7 @@ def _wait(
             or failures.go_on_for_ever(quiet)
             or (waiting_since is not None and now - waiting_since > WAITING_SECONDS)
         )
-        longest = WORK_SECONDS if to_end else PULL_SECONDS
+        longest = max(patience, WORK_SECONDS if to_end else PULL_SECONDS)
         if hopeless or now > min(deadline, begun + longest):
             raise PhoneError(failures.explain(progress))
         time.sleep(0.1 if now - begun < 1 else LOOK_SECONDS)
@@ -168,8 +211,15 @@ class _Failures:
     _log: list[str] = field(default_factory=list[str])
     _check: FailedCheck | None = None
     _looked: bool = False
+    _is_failing: bool = False
     _asked: float = float("-inf")
     _starting: frozenset[str] = frozenset()
+    _prober: Prober = field(default_factory=Prober)
+
+    def probe(self, progress: Progress) -> Progress:
+        """``progress`` as it would be if Docker ran the service's health check."""
+        tasks = self._prober.not_healthy(self.manager, self.name)
+        return replace(progress, running=progress.running - len(tasks), starting_tasks=tasks)
 
     def add(self, progress: Progress) -> None:
         now = time.monotonic()
@@ -186,6 +236,7 @@ class _Failures:
         if self._check and self._looked:
             self.unhealthy += len(unhealthy)
         self._looked = True
+        self._is_failing = bool(new) or not (progress.starting or progress.running)
         self._starting = progress.starting_tasks
         self.errors = {**gone, **self.errors, **progress.failed}
 
@@ -207,7 +258,8 @@ class _Failures:
         enough = len(self.errors) >= FAILURES or (
             self.unhealthy >= UNHEALTHY_FAILURES and long_enough
         )
-        return enough and quiet >= QUIET_SECONDS
+        # After many failures, the present task may be the one that starts slowly and works.
+        return enough and quiet >= QUIET_SECONDS and self._is_failing
 
     def explain(self, progress: Progress) -> str:
         # Swarm stops an update after its first failure; otherwise we have read several logs.
@@ -218,9 +270,14 @@ class _Failures:
             time.sleep(0.1)
         check = self._check
         if progress.starting:
-            check = last_failed_check(self.manager, self.name) or check
+            found = self._prober.failure(self.manager) or last_failed_check(self.manager, self.name)
+            check = found or check
         with_errors = replace(progress, failed=self.errors)
-        return explain(self.name, with_errors, self._log, check.lines() if check else ())
+        if self.errors and not check:
+            # A task without a health check is "starting" for a moment, too.
+            with_errors = replace(with_errors, starting_tasks=frozenset())
+        text = explain(self.name, with_errors, self._log, check.lines() if check else ())
+        return f"{text}\n{_HEALTH_ADVICE}" if check else text
 
     def _read_log(self) -> bool:
         self._log = _last_log(self.manager, self.name) or self._log
@@ -247,11 +304,18 @@ def resume(manager: Engine, name: str, *, as_seen: bool, takes_back: bool) -> No
     if state == "paused" and takes_back and not as_seen and _can_go_back(service):
         return
     if state == "paused" or (as_seen and state in _UNDONE):
-        update_spec(manager, f"/services/{name}", lambda _spec: None, even_unchanged=True)
+        # The same spec does not start a task again that its restart policy has given up.
+        last = last_of_each(manager.get("/tasks", filters={"service": [name]}))
+        change = force_update if any(map(is_given_up, last)) else _no_change
+        update_spec(manager, f"/services/{name}", change, even_unchanged=True)
     elif state in _UNDONE:
         raise PhoneError(explain(name, progress_of(manager, name), []))
     elif progress_of(manager, name).given_up and _age(manager, service) > FRESH_SECONDS:
         update_spec(manager, f"/services/{name}", force_update)
+
+
+def _no_change(_spec: dict[str, Any]) -> None:
+    pass
 
 
 def _age(manager: Engine, service: dict[str, Any]) -> float:
@@ -271,7 +335,10 @@ def roll_back(manager: Engine, name: str) -> str:
     If Swarm has already started a rollback, as the file may ask for, it only waits for that.
     """
     service = manager.get(f"/services/{name}")
-    if _update_state(service) in _UNDER_WAY and service.get("PreviousSpec"):
+    # Swarm completes an update without the health check that it does not see.
+    is_unchecked = _update_state(service) == "completed" and _can_go_back(service)
+    is_unchecked = is_unchecked and bool(hidden_test(service["Spec"]["TaskTemplate"]))
+    if (is_unchecked or _update_state(service) in _UNDER_WAY) and service.get("PreviousSpec"):
         manager.post(
             f"/services/{name}/update",
             service["Spec"],

@@ -14,6 +14,7 @@ import pulumi
 from pulumi.dynamic import CheckResult, CreateResult, ReadResult, Resource, UpdateResult
 
 from components.compose import Service
+from components.compose.model import ENDLESS
 from components.compose.units import SECOND, whole_numbers
 from components.dynamic import Provider, echo_once, plan_words
 from components.dynamic.props import SwarmProps
@@ -22,7 +23,7 @@ from components.pulumi_compat import recorded_inputs
 from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
-from components.services import image_volumes, stopping
+from components.services import image_volumes, one_time, stopping
 from components.services.adoption import sparing_tasks
 from components.services.convergence import explain
 from components.services.drift import changed_keys, changed_since_first_release, touches
@@ -48,6 +49,7 @@ class _Common(SwarmProps):
     start_seconds: float
     login: NotRequired[str]
     until_done: NotRequired[bool]
+    may_end: NotRequired[str]
     job: NotRequired[str]
 
 
@@ -126,13 +128,14 @@ class RolloutProvider(Provider):
             if served:
                 words = ", ".join(key.replace("_", " ") for key in changed)
                 echo_once(f"{props['service']}: differs from its file in {words}; updating it")
+            takes_back = served and _takes_back(manager, props, running)
             if changed:
                 spec = sparing_tasks(spec, running["Spec"])
                 send(manager, props["service"], spec, props.get("login", ""))
             else:
                 # The service was taken over, or an earlier `up` was interrupted, or failed.
                 _go_on(manager, running, takes_back=False)
-            _wait(manager, props, takes_back=served and props["takes_back"])
+            _wait(manager, props, takes_back=takes_back, served=served)
         return CreateResult(props["service"], outs)
 
     def read(self, id_: str, props: _Outputs) -> ReadResult:
@@ -145,6 +148,8 @@ class RolloutProvider(Provider):
                 return ReadResult(None, {})
             echo_once(str(error))
             return ReadResult(id_, dict(props))
+        if one_time.is_kept_ended(service):
+            return ReadResult(id_, dict(props))
         known = {key: value for key, value in props.items() if key not in (AMISS, "undone")}
         replicas = replicas_of(service)
         if changed := _changed_by_hand(props, service["Spec"]):
@@ -156,7 +161,6 @@ class RolloutProvider(Provider):
 
     def update(self, _id: str, _olds: _Outputs, _news: _Inputs) -> UpdateResult:
         changed = _olds["spec_digest"] != _news["spec_digest"]
-        takes_back = changed and _news["takes_back"]
         asked = changed or any(
             _olds.get(key) != _news.get(key) for key in ("replicas", "login", AMISS)
         )
@@ -165,6 +169,9 @@ class RolloutProvider(Provider):
         _await_image(_news)
         with manager_of(_news) as manager:
             running = manager.get(f"/services/{_news['service']}")
+            # A new `depends_on` alone changes the digest, and leaves nothing to roll back.
+            takes_back = changed and sent != _news["spec"] and _takes_back(manager, _news, running)
+            served = bool(_news.get("may_end")) and _serves(manager, running)
             spec = whole_numbers(_news["spec"])
             if sent is None:
                 spec = _with_what_stays(spec, running["Spec"], _olds, _news)
@@ -175,7 +182,7 @@ class RolloutProvider(Provider):
                 _go_on(manager, running, takes_back=takes_back)
             if asked and spec["TaskTemplate"] is not running["Spec"]["TaskTemplate"]:
                 sent = _news["spec"]
-            _wait(manager, _news, takes_back=takes_back)
+            _wait(manager, _news, takes_back=takes_back, served=served)
         outs = {key: value for key, value in _news.items() if key != "spec"}
         if sent is not None:
             outs["spec"] = sent
@@ -218,21 +225,23 @@ class RolloutArgs:
     access: Access
     login: pulumi.Input[str] = ""
     until_done: bool = False
+    may_end: bool = False
     job: str = ""
 
     @classmethod
     def of(cls, service: Service, /, **known: Any) -> RolloutArgs:
         """The arguments for a service of a compose file; ``known`` are the others."""
         check = service.healthcheck
-        probes = (
-            (check.retries or 3) * ((check.interval or 0) + (check.timeout or 0)) if check else 0
-        )
+        probes = 0
+        if check and check.retries != ENDLESS:
+            probes = (check.retries or 3) * ((check.interval or 0) + (check.timeout or 0))
         return cls(
             replicas=service.replicas if service.mode.startswith("replicated") else None,
             grace_seconds=service.stop_grace_period / SECOND,
             start_seconds=((check.start_period or 0) + probes) / SECOND if check else 0,
             # If the file sets another action, the user has decided.
             takes_back=service.update.failure_action in (None, "rollback"),
+            may_end=service.may_end,
             job=service.mode if service.mode.endswith("job") else "",
             **known,
         )
@@ -251,6 +260,8 @@ class Rollout(Resource, module="cloudlet", name="Rollout"):
     ) -> None:
         # Without a login, the input is missing, as in the states of the first release.
         more = {} if args.login == "" else {"login": pulumi.Output.secret(args.login)}
+        if args.may_end:
+            more["may_end"] = pulumi.Output.from_input("yes")
         if args.job:
             more["job"] = pulumi.Output.from_input(args.job)
         drain = Drain(
@@ -291,11 +302,26 @@ def _await_image(props: _Inputs) -> None:
     arrivals.wait_for(props["spec"]["TaskTemplate"]["ContainerSpec"]["Image"])
 
 
-def _wait(manager: Engine, props: _Inputs, *, takes_back: bool) -> None:
+def _takes_back(manager: Engine, props: _Inputs, running: dict[str, Any]) -> bool:
+    """Whether a failed update returns to the ``running`` version."""
+    if not props["takes_back"] or props.get("until_done"):
+        return False
+    return not one_time.is_one_time(manager, running)
+
+
+def _wait(manager: Engine, props: _Inputs, *, takes_back: bool, served: bool) -> None:
+    """``served``: the old version kept running, so the new one fails if it ends."""
     name = props["service"]
     try:
         until_done = props.get("until_done", False)
-        wait_converged(manager, name, props["start_seconds"], until_done=until_done)
+        wait_converged(
+            manager,
+            name,
+            props["start_seconds"],
+            until_done=until_done,
+            may_end=bool(props.get("may_end")) and not served,
+            echo=echo_once,
+        )
     except PhoneError as error:
         lines = [str(error)]
         if pull_errors.NO_SUCH_IMAGE in lines[0]:

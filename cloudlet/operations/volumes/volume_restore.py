@@ -21,6 +21,7 @@ from components.project.hints import hint
 from components.remote.engine_api import Engine
 from components.remote.ssh import Host, PhoneError, connect
 from components.remote.swarm_api import any_manager, force_update, update_spec, wait_until
+from components.services.waiting import progress_of
 from components.volumes import on_phones
 
 from . import inventory, volume_files
@@ -193,6 +194,10 @@ def restart_with(lab: Lab, found: Found, names: set[str], echo: Callable[[str], 
     )
 
     with any_manager(lab.managers, lab.swarm_id) as manager:
+        # A one-time service, such as a migration, must not change the restored data again.
+        services = [it for it in services if not _has_ended(manager, it)]
+        if not services:
+            return
         # Listed after the swap, because a task may have started since the restore began.
         old = _live_tasks(manager, services).keys()
         for service in services:
@@ -210,11 +215,16 @@ def restart_with(lab: Lab, found: Found, names: set[str], echo: Callable[[str], 
                 if service["Spec"]["Name"] in services
             )
 
-        if services and not wait_until(started, START_SECONDS, every=1):
+        if not wait_until(started, START_SECONDS, every=1):
             raise OperationError(
                 f"the volumes are restored, but {', '.join(services)} did not start within "
                 f"{START_SECONDS:.0f} s; `{hint('logs', service=services[0])}` says why"
             )
+
+
+def _has_ended(manager: Engine, service: str) -> bool:
+    progress = progress_of(manager, service)
+    return progress.job or progress.given_up or 0 < progress.running == progress.ended
 
 
 def _live_tasks(manager: Engine, services: Sequence[str]) -> dict[str, Any]:

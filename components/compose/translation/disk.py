@@ -10,13 +10,24 @@ from typing import Literal, Protocol
 
 @dataclass(frozen=True, kw_only=True)
 class Entry:
-    """A file, a folder, or a symbolic link that leads to ``link``."""
+    """A file, a folder, or a symbolic link that leads to ``link``. ``mode`` is 0 if unknown."""
 
     path: str
     kind: Literal["file", "folder", "link"]
     size: int = 0
     executable: bool = False
     link: str = ""
+    mode: int = 0
+
+    @property
+    def usual_mode(self) -> int:
+        return 0o755 if self.executable or self.kind == "folder" else 0o644
+
+    @property
+    def sent_mode(self) -> int:
+        """The group's rights alone do not count: they differ between computers with one checkout,
+        and a different mode rolls the service."""
+        return self.mode if self.mode and (self.mode ^ self.usual_mode) & 0o707 else self.usual_mode
 
 
 class Disk(Protocol):

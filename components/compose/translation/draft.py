@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 
+from components.compose.model import Port
 from components.compose.node import Node
 from components.compose.report import one_line
 
@@ -17,6 +18,8 @@ _MOST_NAMED = 8
 class Draft:
     """``places`` has each service's node, and ``objects`` the entries of the other sections.
     ``files`` is the content of the configs that the translation adds, by the path that they name.
+    ``fillers`` are the services that it adds, and ``without_restart`` those whose file does not say
+    whether they restart.
     """
 
     stack: str
@@ -25,6 +28,9 @@ class Draft:
     objects: dict[str, Keys]
     files: dict[str, bytes] = field(default_factory=dict[str, bytes])
     secret_values: set[str] = field(default_factory=set[str])
+    fillers: set[str] = field(default_factory=set[str])
+    without_restart: set[str] = field(default_factory=set[str])
+    closed_ports: dict[Port, Node] = field(default_factory=dict[Port, Node])
     _notes: dict[str, list[str]] = field(default_factory=dict[str, list[str]])
 
     def add(self, section: str, key: str, node: Node) -> None:

@@ -1,4 +1,4 @@
-"""Adds the small service that copies a folder's files into its volume.
+"""Adds the small service that gives a folder's volume its files, owner and modes.
 
 Swarm's configs cannot be a folder: they are read-only, cannot be empty, and leave the image's own
 files visible beside them. The service keeps running, so that Swarm starts it again wherever the
@@ -10,12 +10,12 @@ from __future__ import annotations
 import gzip
 import hashlib
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import cache
 from importlib import resources
 
-from components.compose.model import Service
+from components.compose.model import Service, with_defaults
 from components.compose.node import Node
 from components.compose.storage import with_home
 from components.compose.yaml_text import Value
@@ -26,6 +26,11 @@ from .nodes import Keys, entries, made, mapping, put, text
 _IMAGE = "busybox:1"
 _USER_LABEL = "cloudlet-files."
 _RUN = 'trap exit TERM; sh -c "$0" fill "$@" || exit; : >/filled; sleep 3650d & wait'
+# It writes no file, because a database wants an empty folder. A service may choose a new owner.
+_OWN = (
+    'cd /volume; [ -n "$(ls -A)" ] || [ "$(stat -c %u .)" != 0 ] || { chown "$1" .; chmod "$2" .; }'
+)
+NUMERIC_USER = re.compile(r"[1-9][0-9]*(:[0-9]+)?")
 # The first user of a Linux computer, who owns the files there.
 _USUAL_OWNER = "1000:1000"
 
@@ -43,10 +48,26 @@ def add_filler(
 ) -> None:
     """The ``users`` of the volume wait for its files, and an edit of the files rolls them."""
     add_config(draft, volume, archive, place)
+    script = [_script("fill_volume.sh"), "/files.tar.gz", "/volume", owner(users)]
+    _add_service(draft, volume, script, users, place)
+    draft.services[volume]["configs"] = made(place, [{"source": volume, "target": "/files.tar.gz"}])
+    # A slow hash, because a file may contain a password.
+    mark = hashlib.pbkdf2_hmac("sha256", gzip.decompress(archive), volume.encode(), 10_000)
+    for user in users:
+        put(user, ("labels", _USER_LABEL + volume), made(place, mark.hex()[:8]))
+
+
+def add_owner(draft: Draft, volume: str, mode: int, users: Sequence[Keys], place: Node) -> None:
+    """The ``users`` of an empty volume wait until it has its owner and mode."""
+    _add_service(draft, volume, [_OWN, owner(users), f"{mode:o}"], users, place)
+
+
+def _add_service(
+    draft: Draft, volume: str, script: Sequence[str], users: Sequence[Keys], place: Node
+) -> None:
     filler: Value = {
         "image": _IMAGE,
-        "command": ["sh", "-c", _RUN, _script(), "/files.tar.gz", "/volume", _owner(users)],
-        "configs": [{"source": volume, "target": "/files.tar.gz"}],
+        "command": ["sh", "-c", _RUN, *script],
         "volumes": [{"type": "volume", "source": volume, "target": "/volume"}],
         "healthcheck": {
             "test": ["CMD", "test", "-e", "/filled"],
@@ -55,32 +76,37 @@ def add_filler(
         },
     }
     draft.add("services", volume, made(place, filler))
-    # A slow hash, because a file may contain a password.
-    mark = hashlib.pbkdf2_hmac("sha256", gzip.decompress(archive), volume.encode(), 10_000)
+    draft.fillers.add(volume)
     for user in users:
-        put(user, ("depends_on", volume), made(place, None))
-        put(user, ("labels", _USER_LABEL + volume), made(place, mark.hex()[:8]))
+        put(user, ("depends_on", volume), mapping(place, condition="service_healthy"))
 
 
-def spread_fillers(services: Mapping[str, Service]) -> dict[str, Service]:
-    """A filler runs on every phone if a user of its volume has no home, and so may run anywhere."""
-    homeless = [each for each in services.values() if not with_home(each)]
-    labels = {label for each in homeless for label in each.container_labels}
-    return {
-        key: replace(each, mode="global") if _USER_LABEL + key in labels else each
-        for key, each in services.items()
-    }
+def finish_fillers(services: Mapping[str, Service], fillers: Iterable[str]) -> dict[str, Service]:
+    """A filler runs on every phone if a user of its volume has no home, and so may run anywhere.
+
+    It keeps the files' modes, too. Files with new modes have a new archive, so this alone need not
+    restart it.
+    """
+    found = dict(services)
+    for key in fillers:
+        if any(key in each.depends_on and not with_home(each) for each in services.values()):
+            found[key] = replace(found[key], mode="global")
+        fill = _script("fill_volume.sh")
+        command = (it + _script("keep_modes.sh") if it == fill else it for it in found[key].command)
+        found[key] = with_defaults(found[key], command=tuple(command))
+    return found
 
 
-def _owner(users: Sequence[Keys]) -> str:
+def owner(users: Sequence[Keys]) -> str:
+    """Who gets the files of these services, as ``UID`` or ``UID:GID``."""
     for user in users:
         variables = entries(user, "environment")
-        for owner in (text(user, "user"), f"{text(variables, 'PUID')}:{text(variables, 'PGID')}"):
-            if re.fullmatch(r"[1-9][0-9]*(:[0-9]+)?", owner):
-                return owner
+        for found in (text(user, "user"), f"{text(variables, 'PUID')}:{text(variables, 'PGID')}"):
+            if NUMERIC_USER.fullmatch(found):
+                return found
     return _USUAL_OWNER
 
 
 @cache
-def _script() -> str:
-    return (resources.files("components") / "scripts" / "fill_volume.sh").read_text("utf-8")
+def _script(name: str) -> str:
+    return (resources.files("components") / "scripts" / name).read_text("utf-8")

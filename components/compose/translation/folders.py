@@ -5,6 +5,8 @@ from __future__ import annotations
 import hashlib
 import posixpath
 import re
+import stat
+from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from pathlib import PurePosixPath
 
@@ -12,16 +14,21 @@ from components.compose.files import LARGEST
 from components.compose.node import Node
 from components.compose.substitution import Text
 from components.compose.system_paths import is_system, looks_like_file
+from components.compose.yaml_text import Value
 
+from .bound_volumes import unbind_volumes
 from .disk import Disk, Entry, is_local, located
 from .draft import Draft
-from .filler import add_config, add_filler
+from .filler import NUMERIC_USER, add_config, add_filler, add_owner, owner
 from .long_forms import WRITABLE
 from .nodes import Keys, append, entries, flag, items, made, mapping, put, text, without
 from .packing import PackError, content, packed
 
 _LONGEST_KEY = 32
 _VOLUMES = "data folders that become volumes"
+_CONFIGS = "files that become read-only configs"
+_NO_WRITING = f"{_CONFIGS}; if a service writes or chowns one, add :rw to its mount"
+_PRIVATE = "paths that only root and their owner may read; for other users, run chmod o+rX on them"
 _FILLED = "files that cloudlet copies into volumes, unless a service has changed them there"
 
 
@@ -53,6 +60,7 @@ def key_of(path: str, kind: str = "") -> str:
 
 def translate_folders(draft: Draft, disk: Disk) -> None:
     """Afterwards, only paths of the phone's own system are binds."""
+    unbind_volumes(draft)
     for name in draft.services:
         _name_volumes(name, draft)
     for name in draft.services:
@@ -82,6 +90,10 @@ def translate_folders(draft: Draft, disk: Disk) -> None:
 
 def _shown(path: str) -> str:
     return f"./{path}" if is_local(path) and path.partition("/")[0] not in (".", "..") else path
+
+
+def _is_private(entry: Entry) -> bool:
+    return not entry.sent_mode & stat.S_IROTH
 
 
 def _mounts(service: Keys) -> Keys:
@@ -178,22 +190,31 @@ class _Folders:
         if entry is not None and entry.kind == "file":
             self._file(entry)
         else:
-            self._folder(path, exists=entry is not None)
+            self._folder(path, entry)
 
     def _file(self, entry: Entry) -> None:
         uses, key = self._uses[entry.path], key_of(entry.path, "file")
+        self._note_private([entry])
         if not 0 < entry.size <= LARGEST["config"] or any(use.writable for use in uses):
             name = posixpath.basename(entry.path)
             self._volume(entry.path, key, uses, {name: entry}, subpath=name)
             return
         add_config(self._draft, key, self._disk.read(entry.path), uses[0].place)
-        self._draft.note("files that become read-only configs", _shown(entry.path))
-        mode = 0o555 if entry.executable else 0o444
         for use in uses:
-            config = mapping(use.place, source=key, target=use.target, mode=mode)
+            self._draft.note(_CONFIGS if use.read_only else _NO_WRITING, _shown(entry.path))
+            rights: dict[str, Value] = {"mode": entry.usual_mode & 0o555}
+            if _is_private(entry):
+                uid, _, gid = owner([use.service]).partition(":")
+                rights = {"mode": entry.mode, "uid": uid, "gid": gid or uid}
+            config = mapping(use.place, source=key, target=use.target, **rights)
             append(use.service, "configs", config)
 
-    def _folder(self, path: str, *, exists: bool) -> None:
+    def _note_private(self, found: Iterable[Entry]) -> None:
+        for entry in filter(_is_private, found):
+            self._draft.note(_PRIVATE, _shown(entry.path))
+
+    def _folder(self, path: str, entry: Entry | None) -> None:
+        exists = entry is not None
         uses = [*self._uses[path], *self._through_parents(path)]
         first = uses[0]
         files = content(self._disk, path, self._done | self._covered(path)) if exists else {}
@@ -224,8 +245,23 @@ class _Folders:
                 f"{_shown(path)} is missing and no service writes into it, so it stays empty; "
                 "correct the path",
             )
-        self._volume(path, key_of(path), uses, files)
+        if files and entry and entry.sent_mode != entry.usual_mode:
+            files["."] = entry
+        self._note_private(files.values())
+        is_owned = not files and self._own(path, entry, uses)
+        self._volume(path, key_of(path), uses, files, is_owned=is_owned)
         self._done.add(path)
+
+    def _own(self, path: str, entry: Entry | None, uses: list[_Use]) -> bool:
+        """Lets the services write into an empty folder, which Docker gives to root. Returns whether
+        the image's owner of the target must not replace this one."""
+        writers = [use.service for use in uses if not use.read_only]
+        has_user = any(NUMERIC_USER.fullmatch(text(each, "user")) for each in writers)
+        mode = entry.sent_mode if entry else 0o755
+        if has_user or (entry and writers):
+            users = [*writers, *(use.service for use in uses)]
+            add_owner(self._draft, key_of(path), mode, users, uses[0].place)
+        return has_user or bool(writers and mode & stat.S_IWOTH)
 
     def _through_parents(self, path: str) -> list[_Use]:
         """A service that mounts ``./data`` also sees what others write into ``./data/logs``."""
@@ -250,7 +286,14 @@ class _Folders:
         return {located(path, inner) for inner in first.intersection(*others)}
 
     def _volume(
-        self, path: str, key: str, uses: list[_Use], files: dict[str, Entry], subpath: str = ""
+        self,
+        path: str,
+        key: str,
+        uses: list[_Use],
+        files: dict[str, Entry],
+        *,
+        subpath: str = "",
+        is_owned: bool = False,
     ) -> None:
         draft, place = self._draft, uses[0].place
         draft.add("volumes", key, made(place, None))
@@ -265,6 +308,6 @@ class _Folders:
                 target=use.target,
                 read_only=use.read_only,
                 # An empty data folder gets its owner and first content from the image.
-                volume={"nocopy": bool(files), "subpath": subpath},
+                volume={"nocopy": bool(files) or is_owned, "subpath": subpath},
             )
             append(use.service, "volumes", mount)

@@ -121,14 +121,14 @@ def _attach(name: str, others: list[Node], draft: Draft) -> None:
         for other in others:
             if other.text() not in ("", own, *(it.text() for it in items(keys, "aliases"))):
                 append(keys, "aliases", other)
-                draft.note("other names of services", f"{other.bare} for {name}")
+                draft.note("other names of services", f"{other.bare} for {own}")
         joined[key] = made(node, keys)
     service["networks"] = made(service.get("networks", place), joined)
 
 
 def _ports(name: str, node: Node, draft: Draft) -> Node:
     opened: dict[Port, Node] = {}
-    closed: list[Port] = []
+    closed: dict[Port, Node] = {}
     for item in node.items():
         address, rest = _without_address(item)
         # Of a range that leads to one port, Docker opens one.
@@ -138,11 +138,12 @@ def _ports(name: str, node: Node, draft: Draft) -> Node:
         if _is_for_everybody(address, item):
             opened |= {port: mapping(item, **vars(port)) for port in found.values()}
         else:
-            closed += found.values()
-    for port in closed:
+            closed |= dict.fromkeys(found.values(), item)
+    for port, item in closed.items():
         if port not in opened:
+            draft.closed_ports[port] = item
             draft.note(
-                "ports for 127.0.0.1 that stay closed; only other services reach them",
+                "ports for 127.0.0.1 that stay closed; services in the same network reach them",
                 f"{name}:{port.target}",
             )
     return made(node, list(opened.values()))

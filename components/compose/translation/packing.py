@@ -65,7 +65,7 @@ def packed(disk: Disk, files: Mapping[str, Entry]) -> bytes:
             data = disk.read(entry.path) if entry.size else b""
             member = tarfile.TarInfo(name)
             member.type, member.linkname, member.size = kinds[entry.kind], entry.link, len(data)
-            member.mode = 0o755 if entry.executable or entry.kind == "folder" else 0o644
+            member.mode = entry.sent_mode
             archive.addfile(member, io.BytesIO(data))
     if buffer.tell() > LARGEST["config"]:
         raise PackError(_TOO_LARGE)

@@ -32,6 +32,8 @@ def service_key(name: str, draft: Draft) -> str:
 def rename(draft: Draft) -> None:
     """The last step, because the others find services by the names that the user wrote."""
     keys = {name: service_key(name, draft) for name in draft.services}
+    draft.fillers = {keys[name] for name in draft.fillers}
+    draft.without_restart = {keys[name] for name in draft.without_restart}
     for name, key in keys.items():
         service = draft.services[name]
         if needs := entries(service, "depends_on"):

@@ -12,7 +12,6 @@ from .nodes import Keys, append, entries, flag, ignore, items, made, mapping, pu
 _MOVED = {
     "cpus": ("resources", "limits", "cpus"),
     "mem_limit": ("resources", "limits", "memory"),
-    "mem_reservation": ("resources", "reservations", "memory"),
     "pids_limit": ("resources", "limits", "pids"),
     "scale": ("replicas",),
 }
@@ -30,6 +29,7 @@ _TUNING = (
 _CONDITIONS = {"always": "any", "unless-stopped": "any", "no": "none"}
 _TMPFS_DEFAULTS = {"", "rw", "noexec", "nosuid", "nodev"}
 _OCTAL = re.compile(r"(?:0o?)?[0-7]{1,4}")
+_ONCE = "one-time services that run again only when they change, or when you restart them"
 _SWARMS = "keys that become Swarm's settings"
 
 
@@ -55,6 +55,9 @@ def translate_settings(draft: Draft) -> None:
             if (node := service.pop(key, None)) and node.scalar() != "-1":
                 put(service, ("deploy", *path), node)
                 draft.note(_SWARMS, key)
+        _without_reservations(name, draft)
+        if name in awaited:
+            draft.note(_ONCE, name)
         _restart(name, draft, is_awaited=name in awaited)
         _in_memory(service, draft)
         if flag(entries(service, "healthcheck"), "disable"):
@@ -62,6 +65,16 @@ def translate_settings(draft: Draft) -> None:
         for key in ("secrets", "configs"):
             if key in service:
                 service[key] = made(service[key], [_octal(item) for item in items(service, key)])
+
+
+def _without_reservations(name: str, draft: Draft) -> None:
+    """For Compose they are soft limits. Swarm would wait for a phone that has so much to spare."""
+    service = draft.services[name]
+    reserved = entries(entries(entries(service, "deploy"), "resources"), "reservations")
+    if service.pop("mem_reservation", None) or reserved.keys() & {"cpus", "memory"}:
+        draft.note("services whose reservations are left out, as Swarm has no soft limits", name)
+    for key in reserved.keys() & {"cpus", "memory"}:
+        service["deploy"] = without(service["deploy"], ("resources", "reservations", key))
 
 
 def _restart(name: str, draft: Draft, *, is_awaited: bool) -> None:
@@ -72,12 +85,14 @@ def _restart(name: str, draft: Draft, *, is_awaited: bool) -> None:
     if meant := _CONDITIONS.get(text(policy, "condition")):
         service["deploy"] = without(service["deploy"], ("restart_policy", "condition"))
         put(service, (*path, "condition"), made(policy["condition"], meant))
+    if node is None and "restart_policy" not in entries(service, "deploy"):
+        draft.without_restart.add(name)
     if node is not None and node.value in ("no", False):
         put(service, path, mapping(service.pop("restart"), condition="none"))
         draft.note('services that run once, because of restart: "no"', name)
-    elif node is None and is_awaited:
+    elif is_awaited and (node is None or node.value in ("always", "unless-stopped")):
         put(service, path, mapping(draft.places[name], condition="on-failure"))
-    elif node is None and "restart_policy" not in entries(service, "deploy"):
+    elif name in draft.without_restart:
         draft.note('services that restart when they end, unless you write restart: "no"', name)
 
 

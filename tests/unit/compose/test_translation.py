@@ -67,7 +67,7 @@ def test_different_folders_never_share_a_volume() -> None:
 
 def test_a_folder_keeps_its_volume_when_it_gets_content() -> None:
     before = ours(app("volumes: [./data:/d]", files={"data/.gitkeep": ""}))
-    assert set(before.services) == {"web", "db"}
+    assert before.configs == {}
     assert mounts(ours(app("volumes: [./data:/d]", files={"data/a": "a"}))) == mounts(before)
 
 
@@ -170,7 +170,7 @@ def test_limits_names_and_harmless_keys_cause_no_warning() -> None:
 
 def test_a_service_for_whose_end_others_wait_is_not_restarted() -> None:
     spec = ours(app("depends_on: {db: {condition: service_completed_successfully}}"))
-    assert [it.restart.condition for it in spec.services.values()] == ["any", "on-failure"]
+    assert [it.restart.condition for it in spec.services.values()] == ["any", "none"]
 
 
 def test_network_mode_gives_the_phones_network_or_a_closed_one() -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import subprocess
 import tempfile
+from collections.abc import Mapping
 from pathlib import Path
 
 from cloudlet.app_folder import AppFolder
@@ -14,14 +15,17 @@ from tests.unit.needed_programs import needed
 SCRIPT = Path(__file__).parents[3] / "components" / "scripts" / "fill_volume.sh"
 
 
-def fill(volume: Path, files: dict[str, str]) -> str:
+def fill(volume: Path, files: dict[str, str], modes: Mapping[str, int] = {}) -> str:
     with tempfile.TemporaryDirectory() as folder:
         for name, text in files.items():
             Path(folder, name).parent.mkdir(exist_ok=True)
             Path(folder, name).write_text(text)
+        for name, mode in modes.items():
+            Path(folder, name).chmod(mode)
         disk, archive = AppFolder(Path(folder), Path(folder)), Path(folder, "archive")
         archive.write_bytes(packed(disk, content(disk, ".", ())))
-        command = [needed("busybox"), "sh", SCRIPT, archive, volume, str(os.getuid())]
+        script = SCRIPT.read_text() + SCRIPT.with_name("keep_modes.sh").read_text()
+        command = [needed("busybox"), "sh", "-c", script, "fill", archive, volume, str(os.getuid())]
         return subprocess.run(command, capture_output=True, text=True, check=True).stderr
 
 
@@ -56,3 +60,14 @@ def test_an_edit_arrives_after_the_services_version_is_removed(tmp_path: Path) -
     (tmp_path / "a").unlink()
     fill(tmp_path, {"a": "2"})
     assert held(tmp_path) == {"a": "2"}
+
+
+def test_modes_follow_the_folder_in_both_directions(tmp_path: Path) -> None:
+    files = {"key": "1", "own": "1", "in/a": "1"}
+    fill(tmp_path, files)
+    (tmp_path / "own").chmod(0o400)
+    for modes in ({"key": 0o600, "in": 0o777}, {"key": 0o644, "in": 0o755}):
+        fill(tmp_path, files, modes)
+        found = {name: (tmp_path / name).stat().st_mode & 0o777 for name in (*modes, "own")}
+        assert found == modes | {"own": 0o400}
+    assert not (tmp_path / ".cloudlet-modes").exists()

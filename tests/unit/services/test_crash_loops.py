@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 from fake_manager import Manager
 
+from components.compose.model import ENDLESS
 from components.remote.ssh import PhoneError
 from components.services import activity
 from components.services import waiting as converging
@@ -300,3 +301,42 @@ def test_new_tasks_are_watched_as_long_as_their_file_asks(clock, monitor, update
     begun = clock.now
     converging.wait_converged(manager, "app")
     assert seconds <= clock.now - begun < seconds + 1
+
+
+def slow_server(clock: Clock, *, crashes_for: float, healthy_after: float) -> Any:
+    """With the check that ``compose:`` sends for one that allows 25 s."""
+    check = {"Test": ["CMD", "ready"], "Retries": ENDLESS, "StartPeriod": 25 * 10**9}
+    spec = {"ContainerSpec": {"Image": "app", "Healthcheck": check}}
+    manager = app(clock, error="exit (1)", works_after=crashes_for, check=spec)
+    begun, tasks = clock.now, manager.answers["/tasks"]
+
+    def starting(manager: Manager) -> list[dict[str, Any]]:
+        *failed, last = tasks(manager)
+        if crashes_for <= clock.now - begun < healthy_after:
+            last["Status"] = {"State": "starting"}
+        return [*failed, last] if crashes_for else [last]
+
+    manager.answers |= {"/tasks": starting, "/nodes": []}
+    return manager
+
+
+@pytest.mark.parametrize("crashes_for", [0, 60])
+def test_a_slow_server_gets_its_time_even_after_it_has_failed_for_a_while(
+    clock: Clock, crashes_for: float
+) -> None:
+    begun, lines = clock.now, set()
+    with at_work():
+        pass  # Its database has just started.
+    server = slow_server(clock, crashes_for=crashes_for, healthy_after=crashes_for + 120)
+    converging.wait_converged(server, "app", echo=lines.add)
+    assert clock.now - begun >= crashes_for + 120
+    assert lines == {"app: is not healthy yet; `up` waits up to 300 s more"}
+
+
+def test_a_server_that_swarm_never_kills_fails_after_its_time_and_five_minutes(
+    clock: Clock,
+) -> None:
+    begun = clock.now
+    with pytest.raises(PhoneError, match="the health check has not passed"):
+        converging.wait_converged(slow_server(clock, crashes_for=0, healthy_after=9999), "app")
+    assert clock.now - begun == pytest.approx(325, abs=1)

@@ -50,7 +50,14 @@ FULL = Service(
     resources=Resources(limit_memory=1, reserve_memory=1),
 )
 # What says nothing of the spec: the order of services, and what an image is made of.
-ELSEWHERE = {"image", "build", "depends_on", "depends_on_done", "depends_on_outside"}
+ELSEWHERE = {
+    *("as_compose", "as_written", "depends_on_started", "may_end"),
+    "image",
+    "build",
+    "depends_on",
+    "depends_on_done",
+    "depends_on_outside",
+}
 
 
 def sent(service: Service) -> Any:

@@ -5,6 +5,7 @@ from types import SimpleNamespace
 
 from cloudlet.operations.volumes import volume_restore
 from cloudlet.operations.volumes.inventory import Found
+from components.services.convergence import Progress
 
 SERVICE = {
     "ID": "s",
@@ -37,9 +38,20 @@ def test_it_waits_for_a_task_that_started_after_the_restore_began(monkeypatch):
 
     manager = SimpleNamespace(get=get)
     monkeypatch.setattr(volume_restore, "any_manager", lambda *_: nullcontext(manager))
-    monkeypatch.setattr(volume_restore, "update_spec", lambda *_: None)
+    restarted = []
+    monkeypatch.setattr(volume_restore, "update_spec", lambda _, path, __: restarted.append(path))
+    monkeypatch.setattr(
+        volume_restore,
+        "progress_of",
+        lambda _, name: Progress(running=1, desired=1, updating=False, ended=name == "notes_setup"),
+    )
     monkeypatch.setattr(volume_restore, "wait_until", wait_until)
-    found = Found(held=(), used={"notes_data": SimpleNamespace(services=["notes_pad"])}, silent={})
+    found = Found(
+        held=(),
+        used={"notes_data": SimpleNamespace(services=["notes_pad", "notes_setup"])},
+        silent={},
+    )
     lab = SimpleNamespace(managers=(), swarm_id="")
     volume_restore.restart_with(lab, found, {"notes_data"}, print)
     assert len(moments) == 1
+    assert restarted == ["/services/notes_pad"]

@@ -1,0 +1,43 @@
+"""Turns a volume that only binds a folder (``o: bind``) into mounts of that folder."""
+
+from __future__ import annotations
+
+from components.compose.node import Node
+
+from .disk import located
+from .draft import Draft
+from .nodes import entries, flag, items, made, mapping, text
+
+
+def unbind_volumes(draft: Draft) -> None:
+    """An absolute path stays the phone's own folder, because running labs have their data there."""
+    for key, node in list(draft.objects["volumes"].items()):
+        options = entries(node.entries(), "driver_opts")
+        flags, device = set(text(options, "o").split(",")), text(options, "device")
+        if not device or not flags & {"bind", "rbind"}:
+            continue
+        if device.startswith("/"):
+            node.report.warn(
+                options["device"].path,
+                "a service with this volume starts only on a phone that has the folder; make it "
+                "there and write a constraint for that phone, or remove driver_opts",
+            )
+            continue
+        del draft.objects["volumes"][key]
+        for service in draft.services.values():
+            if mounts := items(service, "volumes"):
+                bound = [_bound(it, key, options["device"], is_ro="ro" in flags) for it in mounts]
+                service["volumes"] = made(service["volumes"], bound)
+
+
+def _bound(item: Node, volume: str, device: Node, *, is_ro: bool) -> Node:
+    keys = item.entries() if item.is_mapping else {}
+    if (text(keys, "type"), text(keys, "source")) != ("volume", volume):
+        return item
+    return mapping(
+        item,
+        type="bind",
+        source=made(device, located(device.text(), text(entries(keys, "volume"), "subpath"))),
+        target=keys.get("target"),
+        read_only=is_ro or flag(keys, "read_only"),
+    )

@@ -1,0 +1,158 @@
+"""Makes loaded services start, end and find each other as they do with ``docker compose up``.
+
+Compose only reports a container's health. Swarm kills a container that is unhealthy, and hides a
+service's name until its check passes.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterable
+from dataclasses import replace
+
+from components.compose.model import (
+    ENDLESS,
+    IMAGE_CHECK,
+    Healthcheck,
+    Service,
+    StackSpec,
+    with_defaults,
+)
+from components.compose.units import SECOND
+
+from .draft import Draft
+
+# Docker's defaults.
+_INTERVAL = 30 * SECOND
+_RETRIES = 3
+_START_INTERVAL = 5 * SECOND
+
+
+def as_at_run_time(spec: StackSpec, draft: Draft) -> StackSpec:
+    """Notes mistakes and warnings in the report of ``draft``'s nodes."""
+    services = {key: each for key, each in spec.services.items() if key not in draft.fillers}
+    texts = {key: settings_of(each, spec) for key, each in services.items()}
+    awaited = {name for each in services.values() for name in each.depends_on_done}
+    for key, service in services.items():
+        if is_on_host(service, spec):
+            _check_closed_ports(key, texts[key], draft)
+        services[key] = _with_container_names(service, texts.values(), draft)
+    changed: dict[str, Service] = {}
+    for key, service in services.items():
+        check = _never_unhealthy(service.healthcheck or IMAGE_CHECK)
+        if key in awaited or service.healthcheck is None:
+            checked = with_defaults(service, healthcheck=check)
+        elif _needs_name_early(service, services.values(), texts, draft):
+            # Docker reads only the first word; `services/health_checks.py` runs the rest.
+            checked = replace(service, healthcheck=replace(check, test=("NONE", *check.test)))
+        else:
+            checked = replace(service, healthcheck=check)
+        is_server = bool(service.ports or service.healthcheck) or _has_several(service)
+        may_end = key in draft.without_restart - awaited and not is_server
+        changed[key] = replace(checked, as_compose=True, may_end=may_end)
+        if key in draft.without_restart & awaited:
+            once = replace(service.restart, condition="none")
+            changed[key] = with_defaults(changed[key], restart=once)
+    return replace(spec, services={**spec.services, **changed})
+
+
+def settings_of(service: Service, spec: StackSpec) -> str:
+    """All that the file passes to the service's program, as one text. It may contain secrets."""
+    files = (spec.configs[each.source].data or b"" for each in service.configs)
+    return "\n".join(
+        [
+            " ".join((*service.entrypoint, *service.command)),
+            *service.environment.values(),
+            *(service.healthcheck.test if service.healthcheck else ()),
+            *(data.decode(errors="replace") for data in files),
+        ]
+    )
+
+
+def is_on_host(service: Service, spec: StackSpec) -> bool:
+    """Whether the service uses its phone's own network."""
+    return any(spec.networks[each.network].name == "host" for each in service.attachments)
+
+
+def calls_localhost(text: str, port: int | None) -> bool:
+    """Whether the settings in ``text`` have this port of their own machine."""
+    return bool(re.search(rf"(localhost|127\.0\.0\.1|\[::1\])[: ]{port}\b", text))
+
+
+def _never_unhealthy(check: Healthcheck) -> Healthcheck:
+    """``start_period`` becomes all the time that the file allows, and `up` waits longer still."""
+    if check.test[:1] == ("NONE",) or check.retries == ENDLESS:
+        return check
+    interval = check.interval or _INTERVAL
+    return replace(
+        check,
+        retries=ENDLESS,
+        start_period=(check.start_period or 0) + min(check.retries or _RETRIES, 100) * interval,
+        start_interval=check.start_interval or min(interval, _START_INTERVAL),
+    )
+
+
+def _needs_name_early(
+    service: Service, stack: Iterable[Service], texts: dict[str, str], draft: Draft
+) -> bool:
+    """Whether the service itself, or one that does not wait for its health, may call it."""
+    test, key = service.healthcheck.test if service.healthcheck else (), service.name
+    names = {name for each in service.attachments for name in each.aliases}
+    if len(test) < 2 or test[0] not in ("CMD", "CMD-SHELL") or not names:
+        return False
+    if not any(
+        key in each.depends_on_started
+        or (key not in each.depends_on and _mentions(texts[each.name], names))
+        for each in stack
+    ):
+        return False
+    # Only Swarm's own check lets an update keep old tasks until the new ones are healthy.
+    if _has_several(service) and not _mentions(" ".join(test), names):
+        draft.note(
+            "services with several tasks, which others find by name only when they are healthy; "
+            "write healthcheck: {disable: true} if that is too late",
+            key,
+        )
+        return False
+    draft.note(
+        "services whose health check runs only during `up`, because Swarm would hide their names "
+        "until it passes",
+        key,
+    )
+    return True
+
+
+def _has_several(service: Service) -> bool:
+    is_one = service.mode == "replicated" and service.replicas == 1
+    return not is_one or service.update.order == "start-first"
+
+
+def _mentions(text: str, names: Collection[str]) -> bool:
+    words = "|".join(map(re.escape, names))
+    return bool(re.search(rf"(?<![\w-])({words})(?![\w-])", text, re.IGNORECASE))
+
+
+def _with_container_names(service: Service, texts: Iterable[str], draft: Draft) -> Service:
+    """Adds Compose's name of the container, such as ``notes-db-1``, if a service uses it."""
+    name = f"{draft.stack}-{service.name}-1"
+    if not any(_mentions(text, [name]) for text in texts):
+        return service
+    draft.note("other names of services", f"{name} for {service.name}")
+    joined = tuple(
+        replace(each, aliases=tuple(dict.fromkeys((*each.aliases, name)))) if each.aliases else each
+        for each in service.attachments
+    )
+    return replace(service, attachments=joined)
+
+
+def _check_closed_ports(name: str, text: str, draft: Draft) -> None:
+    for port, place in draft.closed_ports.items():
+        message = (
+            f"Swarm cannot publish a port on 127.0.0.1 only, so {name} cannot reach it from its "
+            f"phone's network; remove network_mode from {name} and let it call this service by "
+            f"name, at port {port.target}"
+        )
+        if calls_localhost(text, port.published):
+            place.problem(message)
+        else:
+            place.report.warn(place.path, message)

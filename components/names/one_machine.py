@@ -1,0 +1,123 @@
+"""Finds where a file for ``docker compose`` expects everything on one machine. Pure.
+
+Call both functions before the proxy takes the ports of the named services.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+
+from components.compose import Service, StackSpec
+from components.compose.model import with_defaults
+from components.compose.translation.run_time import calls_localhost, is_on_host, settings_of
+
+from .proxy import Route
+
+_EVERY_ADDRESS = "0.0.0.0"  # noqa: S104  (inside the container)
+_HTTPS_PORTS = (443, 8443, 9443)
+_OWN_ADDRESS = re.compile(r"hostname -[iI]\b|(\$\(hostname\)|\$\{?HOSTNAME\}?)\"?:\d")
+_LOCAL_URL = re.compile(r"(?:https?|wss?)://(?:localhost|127\.0\.0\.1)(?::(\d+))?(?:/.*)?")
+
+
+def adapted(spec: StackSpec, routes: Sequence[Route], gateway: str | None) -> StackSpec:
+    """``gateway`` is the entry phone's address, if only that phone has the published ports."""
+    services = dict(spec.services)
+    for key, service in services.items():
+        if service.as_compose and gateway:
+            hosts = tuple(
+                (name, gateway if address == "host-gateway" else address)
+                for name, address in service.extra_hosts
+            )
+            services[key] = replace(service, extra_hosts=hosts)
+        is_named = bool(_named_ports(service, spec, routes))
+        if service.as_compose and (is_named or service.ports):
+            services[key] = _listening_everywhere(services[key], spec, is_named=is_named)
+    return replace(spec, services=services)
+
+
+def warnings(spec: StackSpec, routes: Sequence[Route]) -> Iterator[str]:
+    """A line for each expectation that the lab does not meet."""
+    for service in spec.services.values():
+        if service.as_compose:
+            named = _named_ports(service, spec, routes)
+            for line in (*_of_addresses(service, spec, named), *_of_docker(service, spec, named)):
+                yield f"stacks.{spec.name}: services.{service.name}: {line}"
+
+
+def _named_ports(service: Service, spec: StackSpec, routes: Sequence[Route]) -> set[int]:
+    return {each.port for each in routes if each.service == f"{spec.name}_{service.name}"}
+
+
+def _listening_everywhere(service: Service, spec: StackSpec, *, is_named: bool) -> Service:
+    """Published ports and the proxy arrive at further addresses of the container, but a server that
+    listens at its host name's address uses one. Next.js takes the name from ``HOSTNAME``:
+    https://github.com/Dokploy/dokploy/issues/5074
+    """
+    text = settings_of(service, spec)
+    # Without a name, the file may well give this address to others, as that of Kafka does.
+    is_broken = is_named and bool(_OWN_ADDRESS.search(text))
+    change = replace if is_broken else with_defaults
+    if service.hostname is None and (is_broken or "HOSTNAME" not in text):
+        service = change(service, environment={"HOSTNAME": _EVERY_ADDRESS, **service.environment})
+    name = service.hostname or f"{spec.name}-{service.name}".replace("_", "-")
+    # Tasks must not share a host name, unless the service cannot be reached otherwise.
+    is_single = service.mode == "replicated" and service.replicas == 1
+    if not (is_broken or (is_named and is_single)) or "{{" in name:
+        return service
+    hosts = (*service.extra_hosts, (name, _EVERY_ADDRESS))
+    return change(service, hostname=name, extra_hosts=hosts)
+
+
+def _of_addresses(service: Service, spec: StackSpec, named: set[int]) -> Iterator[str]:
+    text = settings_of(service, spec)
+    published = {port.published for port in service.ports}
+    for port in sorted(named):
+        if port in _HTTPS_PORTS or re.search(rf"https://(localhost|127\.0\.0\.1):{port}\b", text):
+            yield (
+                f"port {port} seems to speak HTTPS, but the proxy speaks only HTTP to a service; "
+                "let the name lead to a port with HTTP, or publish this port without a name"
+            )
+    for key, value in service.environment.items():
+        url = _LOCAL_URL.fullmatch(value)
+        port = int(url[1] or 80) if url else 0
+        if port in published | named or (named and port == 80):
+            address = "${CLOUDLET_URL}" if named else f"http://${{ENTRY_ADDRESS}}:{port}"
+            yield (
+                f"{key} leads to localhost, where a browser does not find the lab; if it is the "
+                f"application's public address, write {address}"
+            )
+    if published and not named and _OWN_ADDRESS.search(text):
+        yield (
+            "published ports arrive at a different address than that of the container's host name; "
+            f"if the service listens at that one, let it listen at {_EVERY_ADDRESS}"
+        )
+    if is_on_host(service, spec):
+        for other in spec.services.values():
+            if any(calls_localhost(text, port.published) for port in other.ports):
+                yield (
+                    f"{other.name} may publish its ports on a different phone; write "
+                    "${ENTRY_ADDRESS} instead of localhost"
+                )
+    elif any(address == "host-gateway" for _, address in service.extra_hosts):
+        for other in spec.services.values():
+            if is_on_host(other, spec):
+                yield (
+                    f"host-gateway may be a different phone than that of {other.name}; give both "
+                    "services a constraint for the entry phone under deploy.placement"
+                )
+
+
+def _of_docker(service: Service, spec: StackSpec, named: set[int]) -> Iterator[str]:
+    if any(each.type == "bind" and each.source.endswith("/docker.sock") for each in service.mounts):
+        yield (
+            "Docker's socket shows only the containers of the service's own phone; to see all, "
+            "write deploy: {mode: global}, or use the program's mode for Swarm on a manager"
+        )
+    routed = any(key.startswith("traefik.http.") for key in service.container_labels)
+    if routed and not service.ports and not named:
+        yield (
+            "it has labels for Traefik and no ports, so no browser may reach it; write "
+            f"{spec.name}_{service.name}:PORT under cloudlet:names"
+        )

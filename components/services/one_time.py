@@ -1,0 +1,61 @@
+"""Keeps services that end, such as migrations, from running more often than their file says."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from datetime import datetime
+from typing import Any
+
+from components.remote.engine_api import Engine, engine
+from components.remote.host_cache import host_of
+from components.remote.ssh import PhoneError
+from components.remote.swarm_api import name_of, nodes_by_id, update_spec
+
+from .task_records import is_completed, is_given_up, last_of_each
+
+# On a service that :func:`keep_ended` has scaled to 0. The next spec that is sent removes it.
+_ENDED_LABEL = "cloudlet.ended"
+
+
+def has_ended_well(manager: Engine, task: str, node: str) -> bool:
+    """Whether the task's program has ended by itself, with 0. Swarm deletes such a task within a
+    quarter of a second, so this reads the recent events of its phone."""
+    filters = {"event": ["die", "kill"], "label": [f"com.docker.swarm.task.id={task}"]}
+    host = host_of(name_of(nodes_by_id(manager)[node]))
+    if host is None:
+        return False
+    try:
+        with engine(host) as client:
+            now = datetime.fromisoformat(client.get("/info")["SystemTime"]).timestamp()
+            query = {"since": "1", "until": f"{now:.6f}", "filters": filters}
+            events = client.request("GET", "/events", query).splitlines()
+    except PhoneError:
+        return False
+    return [json.loads(it)["Actor"]["Attributes"].get("exitCode") for it in events] == ["0"]
+
+
+def keep_ended(manager: Engine, name: str) -> None:
+    """Stops Swarm from starting the service again. A new restart policy would start a new task."""
+
+    def change(spec: dict[str, Any]) -> None:
+        spec["Mode"] = {"Replicated": {"Replicas": 0}}
+        spec["Labels"][_ENDED_LABEL] = "yes"
+
+    update_spec(manager, f"/services/{name}", change)
+
+
+def is_kept_ended(service: Mapping[str, Any]) -> bool:
+    """Whether :func:`keep_ended` has stopped the service, and nobody has scaled it since."""
+    spec = service["Spec"]
+    return _ENDED_LABEL in spec.get("Labels", ()) and spec["Mode"]["Replicated"]["Replicas"] == 0
+
+
+def is_one_time(manager: Engine, service: Mapping[str, Any]) -> bool:
+    """Whether the service has done its work, or tried to. A rollback would do the old version's
+    work again, on data that the new version may have half changed."""
+    policy: Mapping[str, Any] = service["Spec"]["TaskTemplate"].get("RestartPolicy") or {}
+    if policy.get("Condition", "any") == "any":
+        return is_kept_ended(service)
+    tasks = last_of_each(manager.get("/tasks", filters={"service": [service["Spec"]["Name"]]}))
+    return any(is_completed(task, job=False) or is_given_up(task) for task in tasks)

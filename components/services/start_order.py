@@ -1,0 +1,59 @@
+"""Lets a service start when one that it needs has started, as ``service_started`` does.
+
+The needed service may become healthy, or stop failing, only after the other one runs. So its
+rollout would never end.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+import pulumi
+
+from components.dynamic.hooks import in_thread
+from components.remote.ssh import PhoneError
+from components.remote.swarm_api import Access, manager_of
+
+from .convergence import has_started
+from .docker_spec import Spec
+from .drift import changed_keys
+
+# Most rollouts end within this time, and nobody asks Swarm.
+_LOOK_SECONDS = 5.0
+
+
+def when_started(
+    rollout: pulumi.Resource,
+    spec: Spec,
+    access: Access,
+    after: Sequence[pulumi.Input[pulumi.Resource]],
+) -> pulumi.Input[pulumi.Resource]:
+    """A dependency: ``rollout``, or the last of the resources ``after`` which it begins, if a task
+    with ``spec`` starts before it ends."""
+
+    async def first() -> pulumi.Resource:
+        before = [await pulumi.Output.from_input(each).future() for each in after]
+        await asyncio.gather(*(each.urn.future() for each in before if each))
+        known = await pulumi.Output.from_input({"spec": spec, **access.to_inputs()}).future()
+        ended = asyncio.ensure_future(rollout.urn.future())
+        while not (await asyncio.wait([ended], timeout=_LOOK_SECONDS))[0]:
+            if known and before[-1] and await in_thread(_runs, known):
+                return before[-1]
+        await ended
+        return rollout
+
+    return rollout if pulumi.runtime.is_dry_run() else pulumi.Output.from_input(first())
+
+
+def _runs(props: Mapping[str, Any]) -> bool:
+    name = props["spec"]["Name"]
+    try:
+        with manager_of(props) as manager:
+            service = manager.get(f"/services/{name}")
+            tasks = manager.get("/tasks", filters={"service": [name]})
+    except PhoneError:
+        # The rollout reports it.
+        return False
+    return not changed_keys(props["spec"], service["Spec"]) and has_started(service, tasks)
