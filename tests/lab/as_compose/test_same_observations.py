@@ -1,0 +1,66 @@
+"""Small applications observe on the lab what they observe with the real ``docker compose up``."""
+
+import itertools
+
+import composekit
+import pytest
+import swarmkit
+from httpskit import make_authority
+from labkit import ROOT
+from small_apps import ALL
+
+pytestmark = [pytest.mark.slow, pytest.mark.phones(2)]
+
+NAMED = ("own-address", "like-next-js")
+# Docker's default pools have addresses for 30 networks.
+AT_ONCE = 20
+
+
+@pytest.fixture(scope="module")
+def on_lab(lab):
+    names = {name: f"{name}_web:3000" for name in NAMED}
+    roles = {"phone-1": "manager", "phone-2": "worker"}
+    swarmkit.configure(lab, roles, stacks=composekit.prepare(lab, ALL), names=names)
+    lab.lab_up()
+    composekit.push_checked_image()
+    make_authority(lab)
+    lab.seconds = 1200
+    lab.up().ok()
+    composekit.wait_for_lines(lab, "lab", ALL, 60)
+
+
+@pytest.fixture(scope="module")
+def observed(lab, on_lab):
+    names = iter(ALL)
+    while batch := {name: ALL[name] for name in itertools.islice(names, AT_ONCE)}:
+        composekit.compose_up(lab, batch)
+        composekit.wait_for_lines(lab, "compose", batch, 150)
+        made = "-q -f label=com.docker.compose.project"
+        remove = (
+            f"docker rm -f $(docker ps -a {made}); docker network rm $(docker network ls {made})"
+        )
+        lab.on("phone-1", remove)
+    # Read last, so that a service which runs again and again has done so.
+    return composekit.seen(lab, "compose"), composekit.seen(lab)
+
+
+@pytest.mark.parametrize("name", ALL)
+def test_an_application_observes_the_same_or_the_manual_has_the_difference(observed, name):
+    app, (with_compose, on_lab) = ALL[name], observed
+    assert with_compose.get(name) == app.sees
+    assert on_lab.get(name) == (app.on_lab or app.sees)
+    if app.on_lab:
+        assert app.documented
+        assert app.documented in (ROOT / "docs" / "compose-translation.md").read_text()
+
+
+@pytest.mark.parametrize("name", NAMED)
+def test_a_name_reaches_a_server_that_listens_at_its_host_name(lab, on_lab, name):
+    host = f"{name}-dev.local"
+    assert (
+        lab.on("phone-1", f"curl -ksS --resolve {host}:443:127.0.0.1 https://{host}/") == "hello\n"
+    )
+
+
+def test_a_refresh_finds_nothing_to_change(lab, on_lab):
+    lab.pulumi("preview", "--refresh", "--expect-no-changes").ok()
