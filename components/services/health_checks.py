@@ -8,6 +8,7 @@ from __future__ import annotations
 import re
 import time
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -37,10 +38,11 @@ _NOT_THERE = re.compile(
 @dataclass(frozen=True, kw_only=True)
 class FailedCheck:
     """The last run of a health check, which failed. ``status`` is -1 if Docker could not start
-    it."""
+    it. ``log`` has the container's last lines, which Swarm withholds while a task is starting."""
 
     status: int
     output: str
+    log: Sequence[str] = ()
 
     @property
     def lacks_its_program(self) -> bool:
@@ -96,7 +98,11 @@ def _read(client: Engine, container: str) -> FailedCheck | None:
     runs: Sequence[Mapping[str, Any]] = health.get("Log") or []
     if not runs or runs[-1]["ExitCode"] == 0:
         return None
-    return FailedCheck(status=runs[-1]["ExitCode"], output=runs[-1].get("Output") or "")
+    log: list[str] = []
+    with suppress(PhoneError):
+        query = {"stdout": True, "stderr": True, "tail": str(_MOST_LINES)}
+        log = log_lines(client.request("GET", f"/containers/{container}/logs", query))
+    return FailedCheck(status=runs[-1]["ExitCode"], output=runs[-1].get("Output") or "", log=log)
 
 
 def has_health_check(manager: Engine, service: dict[str, Any]) -> bool:

@@ -276,7 +276,8 @@ class _Failures:
         if self.errors and not check:
             # A task without a health check is "starting" for a moment, too.
             with_errors = replace(with_errors, starting_tasks=frozenset())
-        text = explain(self.name, with_errors, self._log, check.lines() if check else ())
+        log = (check and check.log) or self._log
+        text = explain(self.name, with_errors, log, check.lines() if check else ())
         return f"{text}\n{_HEALTH_ADVICE}" if check else text
 
     def _read_log(self) -> bool:

@@ -23,7 +23,7 @@ def migrating(version, status=0):
 def up(lab, **apps):
     stacks = composekit.prepare(lab, apps)
     lab.configure(stacks=stacks)
-    return lab.pulumi("up", "--yes", "--skip-preview", "--continue-on-error")
+    return lab.up()
 
 
 def test_a_service_without_restart_that_ends_at_once_runs_once(lab):
