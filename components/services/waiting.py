@@ -70,6 +70,8 @@ FRESH_SECONDS = 20.0
 # A process that fails at once has usually failed after this time. One that has just passed its
 # health check did not fail at once.
 STEADY_SECONDS = 1.0
+# A short one-time task has ended after this time, even on a busy phone.
+END_SECONDS = 5.0
 # A process that has failed before may run for some seconds each time.
 STEADY_AFTER_FAILURE_SECONDS = 10.0
 # Swarm may roll back slowly, as the file asks for.
@@ -158,6 +160,8 @@ def _wait(
         waiting_since = (waiting_since or now) if progress.waiting else None
         verdict_since = (verdict_since or now) if progress.verdict else None
         steady = STEADY_AFTER_FAILURE_SECONDS if failed else STEADY_SECONDS
+        if may_end:
+            steady = max(steady, END_SECONDS)
         if not progress.ended:
             steady = max(steady, first_start_seconds(service))
         # Right after an update, Swarm may not have counted the tasks that it needs.
