@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import hashlib
 import shlex
 import shutil
 import time
@@ -13,11 +12,13 @@ from cloudlet.simulator import ports, ssh
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.names import Lab
 from cloudlet.simulator.system import Log, System
-from cloudlet.simulator.virtual import disk_image, place, qemu
+from cloudlet.simulator.virtual import disk_image, place, qemu, saved_state
 
 # Long enough for a busy computer.
-BOOT_SECONDS = 1800.0
 ANSWER_SECONDS = 300.0
+_UNTIL_ON_WIFI = (
+    "until nmcli -g name connection show --active | grep -q ut-public; do sleep 2; done"
+)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -47,10 +48,10 @@ class VirtualPhone:
                     "lab another name (--name)"
                 )
         image = disk_image.ensure(self.system, self.log)
-        booted = self._ensure_booted(image)
+        machine = self._machine(image)
+        booted = saved_state.ensure(self.system, self.log, machine, "phone", _UNTIL_ON_WIFI)
         began = time.monotonic()
         shutil.rmtree(self.place.folder, ignore_errors=True)
-        machine = self._machine(image)
         machine.start(self.system, booted / "disk.qcow2", booted / "state")
         # Its clock continues from the moment when its state was saved.
         self.run(f"date -s @{time.time():.0f}")
@@ -83,43 +84,10 @@ class VirtualPhone:
             raise LabError(f"the virtual phone: {done.last_line}")
         return done.out
 
-    def _ensure_booted(self, image: Path) -> Path:
-        """The folder with disk and memory of a phone after its first boot."""
-        # Another version of QEMU, or other settings, could not continue from this state.
-        version = self.system.run(["qemu-system-x86_64", "--version"]).out
-        any_lab = qemu.Machine(name="", folder=Path(), image=Path(), loopback="", ports={})
-        made_by = "\0".join([version, *any_lab.command()]).encode()
-        booted = image / f"booted-{hashlib.sha256(made_by).hexdigest()[:12]}"
-        if booted.exists():
-            return booted
-        self.log("virtual phone: its first boot (about two minutes, more on a busy computer)")
-        for older in image.glob("booted*"):
-            shutil.rmtree(older)
-        part = image / "booted.part"
-        machine = self._machine(image, part)
-        try:
-            machine.start(self.system, image / "disk.img")
-            self._wait_booted(machine)
-            machine.save(part / "state")
-        finally:
-            machine.end()
-        part.rename(booted)
-        return booted
-
-    def _wait_booted(self, machine: qemu.Machine) -> None:
-        deadline = time.monotonic() + BOOT_SECONDS
-        done = machine.run("systemctl is-system-running --wait; sync", BOOT_SECONDS)
-        # The phone is on its first wifi.
-        while "ut-public" not in machine.run("nmcli -g name connection show --active").out:
-            if time.monotonic() > deadline:
-                raise LabError(f"the virtual phone did not boot: {done.last_line}")
-            time.sleep(2)
-
-    def _machine(self, image: Path, folder: Path | None = None) -> qemu.Machine:
+    def _machine(self, image: Path) -> qemu.Machine:
         return qemu.Machine(
             name=self.place.name,
-            folder=folder or self.place.folder,
+            folder=self.place.folder,
             image=image,
-            loopback=self.lab.loopback,
-            ports=self.place.ports,
+            networks=self.place.networks,
         )

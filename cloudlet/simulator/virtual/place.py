@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
 from cloudlet.simulator.names import USER, Lab
 from cloudlet.simulator.system import STATE
+from cloudlet.simulator.virtual.qemu import user_network
 
 # These ports are above those of simulated phones, so that one lab may have both.
 CABLE_PORT = 2300
@@ -14,6 +16,7 @@ WIFI_PORT = 2301
 WEB_PORT = 2380
 HTTP_PORT = 2381
 HTTPS_PORT = 2382
+_OVER_WIFI = {WIFI_PORT: 22, WEB_PORT: 8080, HTTP_PORT: 80, HTTPS_PORT: 443}
 # The phone's address in its own network, the same in every lab: no packet leaves this computer.
 ADDRESS = "192.168.8.11"
 ROUTER = "192.168.8.1"
@@ -38,12 +41,24 @@ class Place:
         return f"{self.lab.network}-virtual"
 
     @property
-    def ports(self) -> dict[int, str]:
-        """Ports of the lab's loopback address, and where they lead, for QEMU's two networks."""
-        over_wifi = {WIFI_PORT: 22, WEB_PORT: 8080, HTTP_PORT: 80, HTTPS_PORT: 443}
-        return {CABLE_PORT: "172.16.42.1:22"} | {
-            port: f"10.0.3.15:{inside}" for port, inside in over_wifi.items()
-        }
+    def ports(self) -> list[int]:
+        """The ports of the lab's loopback address that lead to the phone."""
+        return [CABLE_PORT, *_OVER_WIFI]
+
+    @property
+    def networks(self) -> list[str]:
+        """The cable, and the uplink of the wifi's router."""
+        over_wifi = {port: f"10.0.3.15:{inside}" for port, inside in _OVER_WIFI.items()}
+        return [
+            cable(self.lab.loopback, {CABLE_PORT: 22}),
+            user_network("uplink", "10.0.3.0/24", self.lab.loopback, over_wifi),
+        ]
+
+
+def cable(loopback: str, ports: Mapping[int, int]) -> str:
+    """A phone's USB cable. ``ports`` maps ports of the address ``loopback`` to the phone's."""
+    inside = {port: f"172.16.42.1:{own}" for port, own in ports.items()}
+    return user_network("cable", "172.16.42.0/24", loopback, inside)
 
 
 def configuration(place: Place) -> str:

@@ -11,7 +11,7 @@ import shlex
 import signal
 import socket
 import time
-from collections.abc import Generator, Mapping
+from collections.abc import Generator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from io import BufferedRWPair
@@ -21,30 +21,43 @@ from typing import Any
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.system import Completed, System
 
-MEMORY_MB = 2048
 # Without virtualization by the processor, each character on the console costs time. So does
-# protection against foreign programs, which this phone does not need.
+# protection against foreign programs, which this phone does not need. On a busy computer, the
+# kernel would distrust its fast clock, and change to a slow one.
 KERNEL = (
     "root=/dev/vda rw console=ttyS0 quiet systemd.show_status=no net.ifnames=0 "
-    "apparmor=0 selinux=0 mitigations=off"
+    "apparmor=0 selinux=0 mitigations=off tsc=reliable init_on_alloc=0 preempt=none "
+    # With random addresses, QEMU would translate each program anew at each start.
+    "norandmaps"
 )
+# QEMU emulates these features slowly; for example, `erms` copies memory byte by byte.
+PROCESSOR = "max,la57=off,svm=off,erms=off,fsrm=off,smap=off"
 _CONTROL, _DOOR = "control", "door"
 _ANSWER_SECONDS = 30.0
+
+
+def user_network(name: str, network: str, loopback: str, ports: Mapping[int, str]) -> str:
+    """A network that reaches nothing. ``ports`` maps ports of the address ``loopback`` to an
+    address and port in it."""
+    forwarded = (f"hostfwd=tcp:{loopback}:{port}-{inside}" for port, inside in ports.items())
+    return ",".join([f"user,id={name},net={network},restrict=on", *forwarded])
 
 
 @dataclass(frozen=True, kw_only=True)
 class Machine:
     """The machine ``name``, with its files in ``folder``.
 
-    ``image`` is the folder with the kernel. ``ports`` maps ports of the address ``loopback`` to an
-    address and port in the machine.
+    ``image`` is the folder with the kernel, and ``boot_options`` are added to its command line.
+    ``networks`` has a value of QEMU's ``-netdev`` for each network card.
     """
 
     name: str
     folder: Path
     image: Path
-    loopback: str
-    ports: Mapping[int, str]
+    networks: Sequence[str] = ()
+    processors: int = 2
+    memory_mb: int = 2048
+    boot_options: str = ""
 
     def start(self, system: System, backing: Path, state: Path | None = None) -> None:
         """Switches the machine on, with a new disk based on ``backing``. It boots, or continues
@@ -77,23 +90,23 @@ class Machine:
     def command(self) -> list[str]:
         """QEMU's command line. It runs in the folder, because the path of a socket must be
         short."""
-        cable, uplink = [], []
-        for port, inside in self.ports.items():
-            net = cable if inside.startswith("172.16.42.") else uplink
-            net.append(f"hostfwd=tcp:{self.loopback}:{port}-{inside}")
+        cards: list[str] = []
+        for number, network in enumerate(self.networks, 1):
+            name = network.partition("id=")[2].partition(",")[0]
+            card = f"virtio-net-pci,netdev={name},mac=52:54:00:00:00:{number:02}"
+            cards += ["-netdev", network, "-device", card]
         return [
             *("env", f"--chdir={self.folder}", "qemu-system-x86_64"),
             *("-name", self.name, "-nodefaults", "-vga", "none"),
-            *("-machine", "q35,sata=off,smbus=off", "-cpu", "max,la57=off,svm=off"),
-            *("-accel", "tcg,thread=multi", "-smp", "2", "-m", str(MEMORY_MB)),
+            *("-machine", "q35,sata=off,smbus=off", "-cpu", PROCESSOR),
+            *("-accel", "tcg,thread=multi", "-smp", str(self.processors)),
+            *("-m", str(self.memory_mb)),
             *("-kernel", str(self.image / "vmlinuz"), "-initrd", str(self.image / "initrd")),
-            *("-append", KERNEL),
+            *("-append", f"{KERNEL} {self.boot_options}"),
             *("-drive", "file=disk.qcow2,if=virtio,cache=unsafe,discard=unmap"),
-            # Both networks reach only these ports.
-            *("-netdev", ",".join(["user,id=cable,net=172.16.42.0/24,restrict=on", *cable])),
-            *("-device", "virtio-net-pci,netdev=cable,mac=52:54:00:00:00:01"),
-            *("-netdev", ",".join(["user,id=uplink,net=10.0.3.0/24,restrict=on", *uplink])),
-            *("-device", "virtio-net-pci,netdev=uplink,mac=52:54:00:00:00:02"),
+            *cards,
+            # Without it, machines that continue from one state would make the same random numbers.
+            *("-device", "vmgenid"),
             *("-device", "virtio-serial", "-device", "virtserialport,chardev=door,name=door"),
             *("-chardev", f"socket,id=door,path={_DOOR},server=on,wait=off"),
             *("-device", "virtio-rng-pci", "-display", "none", "-serial", "file:console.log"),

@@ -25,13 +25,7 @@ PLACE = Place(lab=Lab(name="attic"))
 
 
 def machine(folder: Path) -> Machine:
-    return Machine(
-        name=PLACE.name,
-        folder=folder,
-        image=folder,
-        loopback=PLACE.lab.loopback,
-        ports=PLACE.ports,
-    )
+    return Machine(name=PLACE.name, folder=folder, image=folder, networks=PLACE.networks)
 
 
 def test_its_ports_are_on_the_labs_loopback_address_and_nothing_else_gets_out(

@@ -8,14 +8,15 @@ export here
 root=$out/root
 phone=systemd-sysv,libpam-systemd,dbus,polkitd,kmod,procps,linux-image-amd64,initramfs-tools,zstd
 phone=$phone,openssh-server,sudo,network-manager,wpasupplicant,wireless-regdb,nftables,iptables
-phone=$phone,iproute2,iputils-ping,ca-certificates,busybox-static,docker.io,docker-cli
-air=iw,hostapd,dnsmasq-base,docker-registry,caddy
+phone=$phone,iproute2,iputils-ping,ca-certificates,busybox-static,docker.io,docker-cli,keepalived,ipvsadm
+air=iw,hostapd,dnsmasq-base,docker-registry
+images=caddy,nginx,postgresql
 
 rm -rf --one-file-system "$root"
 trap 'rm -rf --one-file-system "$root"' EXIT
 # The files come before the packages, so that the initrd is made once, with what they ask for.
 # shellcheck disable=SC2016
-mmdebstrap --variant=minbase --mode=root --components=main --quiet --include="$phone,$air" \
+mmdebstrap --variant=minbase --mode=root --components=main --quiet --include="$phone,$air,$images" \
 	--aptopt='APT::Install-Recommends "false"' --dpkgopt=force-confold --dpkgopt=force-unsafe-io \
 	--essential-hook='tar -C "$here/rootfs" --owner=0 --group=0 --mode=u=rwX,go=rX -c . | tar -C "$1" -x' \
 	--customize-hook='cp "$here/setup.sh" "$here/images.sh" "$1/tmp/"' \

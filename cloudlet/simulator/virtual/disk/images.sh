@@ -1,6 +1,6 @@
 #!/bin/sh
-# images.sh STORAGE: puts BusyBox and Caddy into a registry's storage, as images made of this machine's
-# programs. The registry then serves them without having been pushed to.
+# images.sh STORAGE: puts BusyBox, Caddy, nginx and PostgreSQL into a registry's storage, as images made of this
+# machine's programs. The registry then serves them without having been pushed to.
 set -eu
 storage=$1/docker/registry/v2
 work=$(mktemp -d)
@@ -25,7 +25,7 @@ link() {
 # publish NAME TAG: what $work/image contains now
 publish() {
 	repository=$storage/repositories/library/$1
-	tar -C "$work/image" --owner=0 --group=0 -cf "$work/layer.tar" .
+	tar -C "$work/image" --numeric-owner -cf "$work/layer.tar" .
 	inner=$(digest_of "$work/layer.tar")
 	gzip -fn1 "$work/layer.tar"
 
@@ -47,17 +47,42 @@ publish() {
 	link "_manifests/tags/$2/index/sha256/$manifest" "$manifest"
 }
 
-mkdir -p "$work/image/bin" "$work/image/etc" "$work/image/tmp"
-chmod 1777 "$work/image/tmp"
-cp "$(command -v busybox)" "$work/image/bin/busybox"
-for name in $(busybox --list); do
-	[ -e "$work/image/bin/$name" ] || ln -s busybox "$work/image/bin/$name"
-done
-echo 'root:x:0:0:root:/root:/bin/sh' >"$work/image/etc/passwd"
+# begin [PROGRAM...]: $work/image then has only BusyBox, and these programs with their libraries
+begin() {
+	rm -rf "$work/image"
+	mkdir -p "$work/image/bin" "$work/image/etc" "$work/image/tmp"
+	chmod 1777 "$work/image/tmp"
+	cp "$(command -v busybox)" "$work/image/bin/busybox"
+	for name in $(busybox --list); do
+		[ -e "$work/image/bin/$name" ] || ln -s busybox "$work/image/bin/$name"
+	done
+	grep -E '^(root|nobody|postgres):' /etc/passwd | sed 's/bash$/sh/' >"$work/image/etc/passwd"
+	grep -E '^(root|nogroup|postgres):' /etc/group >"$work/image/etc/group"
+	for program in "$@"; do
+		{ echo "$program" && ldd "$program"; } | grep -o '/[^ ]*' | xargs cp -L --parents -t "$work/image"
+		ln -s "$program" "$work/image/bin/"
+	done
+}
+
+begin
 publish busybox 1
 
-cp /usr/bin/caddy "$work/image/bin/caddy"
-ldd /usr/bin/caddy | grep -o '/[^ ]*' | xargs cp -L --parents -t "$work/image"
+begin /usr/bin/caddy
 # The tag that components/names/proxy.py asks for.
 publish caddy 2.11.2-alpine
+
+begin /usr/sbin/nginx
+mkdir -p "$work/image/var/lib/nginx" "$work/image/var/log/nginx" "$work/image/run"
+publish nginx 1
+
+# With an empty database in /data, because an emulated phone needs minutes to make one.
+begin /usr/lib/postgresql/17/bin/postgres /usr/lib/postgresql/17/bin/psql
+install -d -o postgres /tmp/data
+TZ=GMT runuser -u postgres -- /usr/lib/postgresql/17/bin/initdb --no-sync --locale=C --auth=trust --wal-segsize=1 \
+	--set 'listen_addresses=*' --set unix_socket_directories=/tmp /tmp/data >/dev/null
+echo 'host all all all trust' >>/tmp/data/pg_hba.conf
+mv /tmp/data "$work/image/data"
+cp -r --parents /usr/share/postgresql/17/timezonesets "$work/image"
+mkdir -p "$work/image/usr/lib/postgresql/17/lib" "$work/image/usr/share/zoneinfo"
+publish postgres 17
 rm -rf "$work"

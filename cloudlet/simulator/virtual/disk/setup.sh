@@ -24,7 +24,8 @@ chmod 755 /usr/local/sbin/*
 # Docker is installed and off, as everything that the phone does not need or the air starts itself.
 systemctl --quiet disable docker.service docker.socket containerd.service docker-registry.service \
 	caddy.service hostapd.service wpa_supplicant.service apt-daily.timer apt-daily-upgrade.timer \
-	dpkg-db-backup.timer e2scrub_all.timer e2scrub_reap.service fstrim.timer
+	dpkg-db-backup.timer e2scrub_all.timer e2scrub_reap.service fstrim.timer \
+	keepalived.service ipvsadm.service nginx.service postgresql.service
 systemctl --quiet enable cable.service air.service door.service nftables.service ssh.service \
 	NetworkManager.service
 # What systemd else makes at the first boot, for minutes, is in the packages.
