@@ -1,5 +1,5 @@
-# `make test-long` once a week, each part on a machine of its own. The part `virtual` has its own kernel, and sends
-# traffic through Swarm's mesh.
+# `make test-long` once a week, each part on a machine of its own. The parts `virtual` and `mesh` have their own
+# kernels, and send traffic through Swarm's mesh.
 name: long tests
 
 on:
