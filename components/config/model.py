@@ -241,8 +241,9 @@ class WrittenEngine(_Written):
     watchdog: bool | None = Field(
         default=None,
         description="whether a phone restarts its Docker if Swarm keeps the phone down although it "
-        "is connected, or if Docker started before the clock was right, and whether it retries a "
-        "wifi whose handshake broke; by default, the value of exchangeNames",
+        "is connected, if Docker started before the clock was right, or if Docker's firewall rules "
+        "are gone; and whether it retries a wifi whose handshake broke, and keeps the mesh's "
+        "connections open; by default, the value of exchangeNames",
     )
 
 
