@@ -17,8 +17,8 @@ import yaml
 from bench import large_images, network
 from bench.measure import Measured, measure
 from bench.network import UNLIMITED, Speeds
-from cloudlet.simulator.engine import Engine
-from cloudlet.simulator.names import Lab
+from cloudlet.simulator.engine import LocalDaemon
+from cloudlet.simulator.topology import SimulatedLab
 from cloudlet.toolchain.environment import pulumi_environment
 from cloudlet.toolchain.layout import current_layout
 
@@ -67,8 +67,8 @@ class Cluster:
         return LARGE_STACK_FILE if self.speeds else STACK_FILE
 
     @property
-    def names(self) -> Lab:
-        return Lab(name=self.name)
+    def names(self) -> SimulatedLab:
+        return SimulatedLab(name=self.name)
 
     @property
     def config(self) -> Path:
@@ -83,7 +83,7 @@ class Cluster:
             own["cloudlet:registry"] = {"phone": "phone-1"}
         self._write(own)
         if self.speeds:
-            docker = Engine(log=print).ensure()
+            docker = LocalDaemon(log=print).ensure()
             large_images.ensure(docker, self.names, ROOT / LARGE_STACK_FILE)
             network.limit(docker, self.names, phones, self.speeds)
 

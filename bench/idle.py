@@ -5,7 +5,7 @@ from __future__ import annotations
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from cloudlet.operations.labs import Lab
+from cloudlet.operations.labs import DeployedLab
 from cloudlet.toolchain.tables import table
 from components.remote.scripts import checked
 from components.remote.shell import command, parse_facts
@@ -18,7 +18,7 @@ _PATIENCE = 60
 _MINUTES_OF_A_DAY = 24 * 60
 
 
-def measured(lab: Lab, minutes: float) -> str:
+def measured(lab: DeployedLab, minutes: float) -> str:
     """A table with a line for each phone. Raises PhoneError if a phone does not answer."""
     with ThreadPoolExecutor(len(lab.hosts)) as pool:
         rows = list(pool.map(lambda host: _phone(host, minutes), lab.hosts.values()))

@@ -10,8 +10,8 @@ from pathlib import Path
 import yaml
 
 from cloudlet.simulator import registry
-from cloudlet.simulator.docker import Docker
-from cloudlet.simulator.names import Lab
+from cloudlet.simulator.docker import DockerCli
+from cloudlet.simulator.topology import SimulatedLab
 
 _MEGABYTE = 1_000_000
 # A program that runs on every phone. The registry of every lab has it.
@@ -21,7 +21,7 @@ _SHARED_MB = (30, 20, 10)
 _OWN_MB = (35, 20, 5)
 
 
-def ensure(docker: Docker, lab: Lab, stack_file: Path) -> None:
+def ensure(docker: DockerCli, lab: SimulatedLab, stack_file: Path) -> None:
     """Makes the images of a stack, 60 MB each and 60 MB that they share, if the registry lacks
     them. The registry keeps them for later labs."""
     services = yaml.safe_load(stack_file.read_text())["services"]

@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from cloudlet.simulator import machine_images
-from cloudlet.simulator.docker import Docker
-from cloudlet.simulator.names import Lab
+from cloudlet.simulator.docker import DockerCli
+from cloudlet.simulator.topology import SimulatedLab
 
 # As much as an access point keeps for a phone before it drops packets.
 _QUEUE = ("burst", "128kb", "latency", "100ms")
@@ -40,7 +40,7 @@ class Speeds:
 UNLIMITED = Speeds()
 
 
-def limit(docker: Docker, lab: Lab, phones: int, speeds: Speeds) -> None:
+def limit(docker: DockerCli, lab: SimulatedLab, phones: int, speeds: Speeds) -> None:
     """Limits the registry that stands in for Docker Hub, and the wifi of running phones."""
     image = machine_images.phone_tag()
     root = ("run", "--rm", "--cap-add=NET_ADMIN")

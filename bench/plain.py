@@ -15,7 +15,7 @@ from pathlib import Path
 
 from bench.cluster import ROOT
 from cloudlet.operations.errors import OperationError
-from cloudlet.simulator.docker import Docker
+from cloudlet.simulator.docker import DockerCli
 from components import compose
 from load_test.shop import Shop, ask
 
@@ -36,7 +36,7 @@ def shop(echo: Callable[[str], None]) -> Generator[Shop]:
         RuntimeError: it does not come up.
     """
     images: dict[str, str] = importlib.import_module("cloudlet.simulator.images").build(
-        echo, Docker()
+        echo, DockerCli()
     )
     file = ROOT / "stacks" / "go_coffee.yml"
     spec = compose.load(

@@ -8,7 +8,7 @@ from typing import Any
 
 from components import config
 from components.compose import Port, StackSpec
-from components.compose.names import PAGE_LABEL
+from components.compose.identifiers import PAGE_LABEL
 
 from . import stack_variables
 from .lab_stacks import LabStacks
@@ -25,7 +25,7 @@ _OF_SERVERS = re.compile(
 _USERS = ("USERNAME", "USER", "USER_NAME", "LOGIN", "EMAIL", "NAME")
 
 
-def describe(lab: config.Lab, stacks: LabStacks) -> dict[str, dict[str, Any]]:
+def describe(lab: config.LabConfig, stacks: LabStacks) -> dict[str, dict[str, Any]]:
     """By stack: ``ports`` if the output ``pages`` has nothing of it, and ``user`` and ``secret``
     (a name for the command `secret`) if it seems to have a login. Both are empty for a template
     without one."""
@@ -49,7 +49,7 @@ def describe(lab: config.Lab, stacks: LabStacks) -> dict[str, dict[str, Any]]:
     return found
 
 
-def _address(port: Port, service: str, lab: config.Lab) -> str:
+def _address(port: Port, service: str, lab: config.LabConfig) -> str:
     if port.published is None:
         return f"a port that Swarm chooses for {service}:{port.target}"
     if port.mode == "host" and lab.routing == "mesh":

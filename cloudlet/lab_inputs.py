@@ -137,7 +137,7 @@ def read(
 
 def _lab(
     values: Mapping[str, str], *, encrypted: Container[str], project: str, root: Path
-) -> config.Lab:
+) -> config.LabConfig:
     ours = f"{project}:"
     own = [key for key in values if key.startswith(ours)]
     problems = config.stray_keys(values, project)
@@ -155,7 +155,7 @@ def _lab(
     return lab
 
 
-def _phones(lab: config.Lab, root: Path) -> dict[str, PhoneArgs]:
+def _phones(lab: config.LabConfig, root: Path) -> dict[str, PhoneArgs]:
     key_file = lab.ssh.private_key_file
     login = lab_login.read(lab.ssh)
     drains = battery.drains(lab.battery.drain_below, lab.battery.drain_above)
@@ -196,7 +196,7 @@ def _phones(lab: config.Lab, root: Path) -> dict[str, PhoneArgs]:
     }
 
 
-def _backup(lab: config.Lab, specs: Mapping[str, StackSpec]) -> dict[str, CopiesArgs]:
+def _backup(lab: config.LabConfig, specs: Mapping[str, StackSpec]) -> dict[str, CopiesArgs]:
     backup = lab.backup
     if backup is None:
         return {}
@@ -234,7 +234,9 @@ def _wifi(wifi: config.WifiConfig | None, address: str) -> Wifi | None:
     return Wifi(ssid=wifi.ssid, password=_secret(wifi.password), forget=wifi.forget, static=static)
 
 
-def _lock(lab: config.Lab, stacks: Mapping[str, StackSpec], root: Path) -> tuple[Lock, list[str]]:
+def _lock(
+    lab: config.LabConfig, stacks: Mapping[str, StackSpec], root: Path
+) -> tuple[Lock, list[str]]:
     """The lab's lock file, and a line about images of its stacks that are missing there."""
     if lab.lock is None:
         return {}, []

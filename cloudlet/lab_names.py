@@ -38,7 +38,7 @@ class LabNames:
     warnings: Sequence[str]
 
 
-def read(lab: config.Lab, stacks: LabStacks) -> LabNames | None:
+def read(lab: config.LabConfig, stacks: LabStacks) -> LabNames | None:
     """``None`` for a lab without names.
 
     Raises:

@@ -32,13 +32,13 @@ class LabStacks:
     warnings: list[str]
 
 
-def stacks(lab: config.Lab, root: Path) -> tuple[dict[str, StackSpec], list[str]]:
+def stacks(lab: config.LabConfig, root: Path) -> tuple[dict[str, StackSpec], list[str]]:
     """The specs and warnings of :func:`read_stacks`."""
     found = read_stacks(lab, root)
     return found.specs, found.warnings
 
 
-def read_stacks(lab: config.Lab, root: Path) -> LabStacks:
+def read_stacks(lab: config.LabConfig, root: Path) -> LabStacks:
     """Reads all stacks of the lab.
 
     Raises:
@@ -94,7 +94,7 @@ def read_stacks(lab: config.Lab, root: Path) -> LabStacks:
     problems += reserved.taken_by_registry(lab_images.ports(lab))
     for spec in specs.values():
         problems += reserved.taken_by(spec)
-        problems += lab_images.taken(lab, spec)
+        problems += lab_images.port_conflicts(lab, spec)
         problems += build_secrets.problems(spec, secrets | spec.secret_values)
     ingress = Ingress(
         routing=lab.routing,
@@ -127,7 +127,9 @@ def read_stacks(lab: config.Lab, root: Path) -> LabStacks:
     return LabStacks(specs=specs, routes=routes, warnings=warnings)
 
 
-def load(lab: config.Lab, stack: config.Stack, root: Path, *, builds: bool) -> StackSpec:
+def load(
+    lab: config.LabConfig, stack: config.StackConfig, root: Path, *, builds: bool
+) -> StackSpec:
     """One stack as its files have it. Raises ComposeError."""
     folder = _folder(lab, stack, root)
     advice = partial(stack_variables.with_own_secrets, stack=stack)
@@ -141,7 +143,7 @@ def load(lab: config.Lab, stack: config.Stack, root: Path, *, builds: bool) -> S
 
 
 def used_secrets(
-    lab: config.Lab, stack: config.Stack, root: Path, among: Iterable[str]
+    lab: config.LabConfig, stack: config.StackConfig, root: Path, among: Iterable[str]
 ) -> list[str]:
     """Those of the lab's secrets ``among`` without which the stack would be a different one."""
     seen = {*(lab.secrets if stack.lab_secrets is None else stack.lab_secrets)}
@@ -157,7 +159,7 @@ def used_secrets(
     return [name for name in candidates if loaded(seen - {name}) != whole]
 
 
-def _folder(lab: config.Lab, stack: config.Stack, root: Path) -> AppFolder:
+def _folder(lab: config.LabConfig, stack: config.StackConfig, root: Path) -> AppFolder:
     """As for Docker, the paths in every file start at the folder of the first one."""
     if not stack.sandbox:
         return AppFolder(stack.files[0].parent, root)
@@ -166,7 +168,7 @@ def _folder(lab: config.Lab, stack: config.Stack, root: Path) -> AppFolder:
 
 
 def _load(
-    lab: config.Lab, stack: config.Stack, folder: AppFolder, root: Path, *, builds: bool
+    lab: config.LabConfig, stack: config.StackConfig, folder: AppFolder, root: Path, *, builds: bool
 ) -> StackSpec:
     variables, origins = stack_variables.values(lab, stack), stack_variables.origins(lab, stack)
     if stack.compose:

@@ -13,7 +13,7 @@ from types import FrameType
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.simulator import commands as simulator
 from cloudlet.simulator import configuration
-from cloudlet.simulator.names import Lab
+from cloudlet.simulator.topology import SimulatedLab
 from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.layout import Layout
 from cloudlet.toolchain.project import state_files
@@ -31,7 +31,7 @@ def up(stack: str) -> int:
     """Makes or changes the lab as its file says, and prints where to look. Returns the exit
     code."""
     if stack == DEFAULT_STACK:
-        simulator.up(Lab(name=stack), _lab_file(stack))
+        simulator.up(SimulatedLab(name=stack), _lab_file(stack))
     status = pulumi("up", "--stack", stack, *_AT_ONCE, *_QUIETLY)
     if status:
         if status < _SIGNALLED:
@@ -67,7 +67,7 @@ def down(layout: Layout, stack: str) -> int:
         return 0
     status = pulumi("destroy", "--stack", stack, *_AT_ONCE, "--suppress-progress")
     if not status and stack == DEFAULT_STACK:
-        simulator.down(Lab(name=stack), only_own=True)
+        simulator.down(SimulatedLab(name=stack), only_own=True)
         _forget_host_keys(stack)
     if not status:
         print(
@@ -132,7 +132,7 @@ def _forget_host_keys(stack: str) -> None:
     next simulated phones have different ones."""
     file = _lab_file(stack)
     text = file.read_text("utf-8") if file.is_file() else ""
-    for phone in configuration.with_host_key(text, Lab(name=stack)):
+    for phone in configuration.with_host_key(text, SimulatedLab(name=stack)):
         key = f'cloudlet:phones["{phone}"].hostKey'
         if not pulumi("config", "rm", "--stack", stack, "--path", key):
             print(f"{file.name}: removed phones.{phone}.hostKey, because this phone is gone")

@@ -8,7 +8,7 @@ from typing import Any
 import pulumi
 
 from components.compose import StackSpec
-from components.compose.names import PAGE_LABEL
+from components.compose.identifiers import PAGE_LABEL
 from components.phone import Phone
 
 # The names of facts in survey.sh and in the outputs. For a number, also by how much to divide it.

@@ -24,7 +24,7 @@ from components.phones.roll_call import RollCall
 from components.placement.constraints import Node
 from components.placement.groups import VolumeGroup, volume_groups
 from components.services import stack_order
-from components.stack import Stack, StackArgs, in_order
+from components.stack import Stack, StackArgs, in_dependency_order
 from components.stacks.stack_links import StackLinks
 from components.swarm import Member, Swarm, SwarmArgs
 from components.volumes.copies import Copies
@@ -129,7 +129,9 @@ def _images(
         )
         for name in phones
     ]
-    services = [each for name in plan.order for each in in_order(lab.stacks[name].services)]
+    services = [
+        each for name in plan.order for each in in_dependency_order(lab.stacks[name].services)
+    ]
     images = [
         each
         for each in plan_transfers(services, nodes, lab.lock)

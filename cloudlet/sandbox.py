@@ -94,7 +94,7 @@ def privileges(spec: StackSpec) -> list[Privilege]:
     ]
 
 
-def problems(stack: config.Stack, specs: Mapping[str, StackSpec]) -> list[str]:
+def problems(stack: config.StackConfig, specs: Mapping[str, StackSpec]) -> list[str]:
     """A line for each thing that the stack may not have. ``specs`` are those of all stacks."""
     spec = specs[stack.name]
     found: list[str] = []

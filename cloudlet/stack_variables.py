@@ -13,17 +13,17 @@ HOST = "CLOUDLET_HOST"
 URL = "CLOUDLET_URL"
 
 
-def values(lab: config.Lab, stack: config.Stack) -> dict[str, str]:
+def values(lab: config.LabConfig, stack: config.StackConfig) -> dict[str, str]:
     """The values as plain text, secrets too."""
     return {name: value for name, (value, _) in _variables(lab, stack).items()}
 
 
-def origins(lab: config.Lab, stack: config.Stack) -> dict[str, Origin]:
+def origins(lab: config.LabConfig, stack: config.StackConfig) -> dict[str, Origin]:
     """The keys of the lab's file that give the values."""
     return {name: origin for name, (_, origin) in _variables(lab, stack).items() if origin}
 
 
-def secrets(lab: config.Lab, stack: config.Stack) -> dict[str, str]:
+def secrets(lab: config.LabConfig, stack: config.StackConfig) -> dict[str, str]:
     """The secrets that the stack sees, by their names for the command `secret`."""
     return {
         origin.key.partition(".")[2]: value
@@ -42,7 +42,7 @@ def owner(name: str, stacks: Iterable[str]) -> str:
     return max((each for each in stacks if name.startswith(f"{each}_")), key=len, default="")
 
 
-def hosts(lab: config.Lab, stack: str) -> dict[str, str]:
+def hosts(lab: config.LabConfig, stack: str) -> dict[str, str]:
     """The hosts of a stack by name. The main one is the first: the stack's name, if it has that."""
     if lab.names is None:
         return {}
@@ -51,7 +51,7 @@ def hosts(lab: config.Lab, stack: str) -> dict[str, str]:
     return {name: lab.names.host(name, lab.name) for name in own}
 
 
-def with_own_secrets(message: str, stack: config.Stack) -> str:
+def with_own_secrets(message: str, stack: config.StackConfig) -> str:
     """The loader advises a secret of the lab, which a stack with its own secrets would not see."""
     if stack.lab_secrets is None:
         return message
@@ -61,7 +61,9 @@ def with_own_secrets(message: str, stack: config.Stack) -> str:
     return message if own == message else own + shared
 
 
-def _variables(lab: config.Lab, stack: config.Stack) -> dict[str, tuple[str, Origin | None]]:
+def _variables(
+    lab: config.LabConfig, stack: config.StackConfig
+) -> dict[str, tuple[str, Origin | None]]:
     """Later ones replace earlier ones."""
     found: dict[str, tuple[str, Origin | None]] = {"ENTRY_ADDRESS": (lab.entry_address, None)}
     for name, host in hosts(lab, stack.name).items():

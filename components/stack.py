@@ -18,7 +18,7 @@ from .images.registry import Registry
 from .images.registry_login import header_for
 from .placement.pipeline import add_guards
 from .services.adoption import idle_service
-from .services.docker_spec import Surroundings, scheduled, service_spec
+from .services.docker_spec import ServiceReferences, scheduler_platforms, service_spec
 from .services.early_start import EarlyStart, may_start_early
 from .services.fingerprints import first_spec_digest, spec_digest, spec_parts
 from .services.leftovers import remove_leftover
@@ -26,12 +26,12 @@ from .services.service_args import IGNORED, service_args
 from .services.stack_order import topological_order
 from .services.start_order import when_started
 from .stacks.compatibility import Compatibility
-from .stacks.fixed_names import FixedNames, fixed
+from .stacks.fixed_names import FixedNames, fixed_contents
 from .stacks.rollout import Rollout, RolloutArgs
 from .stacks.stack_images import Images
 from .stacks.stack_links import StackLinks
 from .stacks.stack_objects import StackObjects
-from .stacks.taken_over import either
+from .stacks.taken_over import adopt_or_create
 from .swarm import Swarm
 
 
@@ -110,7 +110,11 @@ class Stack(pulumi.ComponentResource):
         checks = pulumi.ResourceOptions(parent=self)
         self._before: list[pulumi.Input[pulumi.Resource]] = [
             *(each.resource for each in externals.values()),
-            *([FixedNames(f"{name}-fixed-names", spec=spec, opts=checks)] if fixed(spec) else []),
+            *(
+                [FixedNames(f"{name}-fixed-names", spec=spec, opts=checks)]
+                if fixed_contents(spec)
+                else []
+            ),
             *images.locked(name, spec.services.values()),
             Compatibility(
                 f"{name}-compatibility",
@@ -147,7 +151,7 @@ class Stack(pulumi.ComponentResource):
             *args.links.offer(name, spec, parent=self, swarm=args.swarm, made=own.made),
         ]
         known = own.made | {key: (each.docker_id, each.name) for key, each in externals.items()}
-        self._around = Surroundings(
+        self._around = ServiceReferences(
             stack=spec.name,
             networks={key: known["networks", key][0] for key in spec.networks},
             secrets={key: known["secrets", key] for key in spec.secrets},
@@ -160,7 +164,7 @@ class Stack(pulumi.ComponentResource):
         _set_when_known(self._has_images, args.sent_images.id if args.sent_images else "")
         rollouts: dict[str, Rollout] = {}
         self._started: dict[str, pulumi.Input[pulumi.Resource]] = {}
-        for service in in_order(spec.services):
+        for service in in_dependency_order(spec.services):
             full, (reference, platforms) = f"{name}-{service.name}", found[service.name]
             cached = images.cached(full, service, reference, self._before)
             after = [
@@ -236,7 +240,7 @@ class Stack(pulumi.ComponentResource):
         ]
         # The image and the names of secrets may be known only later.
         resolved = pulumi.Output.all(reference, *contents)
-        for_scheduler = pulumi.Output.from_input(platforms).apply(scheduled)
+        for_scheduler = pulumi.Output.from_input(platforms).apply(scheduler_platforms)
         is_first = not after and may_start_early(service)
         early = self._early_start(service, reference, for_scheduler) if is_first else None
         # The official provider waits for two seconds after it has made a network or a service. So
@@ -256,13 +260,13 @@ class Stack(pulumi.ComponentResource):
                 delete_before_replace=True,
             )
             given = service_args(args.spec.name, service, reference)
-            made, made_id = either(
+            made, made_id = adopt_or_create(
                 self._is_taken_over,
                 lambda: docker.Service(name, **given, opts=opts),
                 kind="services",
                 spec=idle_service(args.spec.name, service),
                 access=args.swarm.access,
-                like=opts,
+                options=opts,
             )
             service_id = made_id.apply(early.end) if early else made_id
             after.append(made)
@@ -315,7 +319,7 @@ def _set_when_known(event: Event, value: pulumi.Input[str]) -> None:
     pulumi.Output.from_input(value).apply(lambda _: event.set())
 
 
-def in_order(services: Mapping[str, Service]) -> Iterable[Service]:
+def in_dependency_order(services: Mapping[str, Service]) -> Iterable[Service]:
     """Each service after those it depends on; the parser has already refused circles."""
     needs = {name: service.depends_on for name, service in services.items()}
     return [services[name] for name in topological_order(needs)]

@@ -10,7 +10,7 @@ from typing import Any
 import pulumi
 import pulumi_docker as docker
 
-from .compose.names import ARCHITECTURE_LABEL, PHONE_LABEL
+from .compose.identifiers import ARCHITECTURE_LABEL, PHONE_LABEL
 from .config.model import Availability, Role
 from .members.docker_host import provider
 from .members.known_managers import KnownManagers

@@ -8,7 +8,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.labs import Lab, open_lab
+from cloudlet.operations.labs import DeployedLab, open_lab
 from cloudlet.operations.pulumi_cli import PulumiStack
 
 from . import drill, page
@@ -54,7 +54,7 @@ def run_load(
 
 
 def run_drill(
-    lab: Lab,
+    lab: DeployedLab,
     echo: Echo,
     simulated: str | None,
     users: int,
@@ -75,14 +75,14 @@ def run_drill(
     return 0 if all(row.account.whole for row in rows) else 1
 
 
-def _warn_of_original(lab: Lab, echo: Echo) -> bool:
+def _warn_of_original(lab: DeployedLab, echo: Echo) -> bool:
     """Warns before the run, because these faults can end it. Returns whether it warned."""
     if original := open_shop(lab).original:
         echo(_KNOWN_FAULTS)
     return original
 
 
-def run_ui(lab: Lab) -> None:
+def run_ui(lab: DeployedLab) -> None:
     """Replaces this process by locust."""
     shop = open_shop(lab)
     command = [sys.executable, "-m", "locust", "--locustfile", str(LOCUSTFILE), "--host", shop.api]

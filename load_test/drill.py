@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.labs import Lab
+from cloudlet.operations.labs import DeployedLab
 from cloudlet.toolchain.tables import table
 from components.project.hints import hint
 from components.remote.ssh import PhoneError
@@ -77,7 +77,7 @@ class Row:
 
 
 def drill(
-    lab: Lab,
+    lab: DeployedLab,
     load: Load,
     folder: Path,
     simulated: str | None,
@@ -153,7 +153,7 @@ def markdown(rows: Iterable[Row]) -> str:
     return "".join(f"| {' | '.join(cells)} |\n" for cells in lines)
 
 
-def _faults(lab: Lab, simulated: str | None, only: str) -> Iterable[Fault]:
+def _faults(lab: DeployedLab, simulated: str | None, only: str) -> Iterable[Fault]:
     """Yields one fault after the other, because each moves parts of the shop to other phones.
 
     All phones are killed before the first one is cut off: so the database is on one of them both
@@ -172,7 +172,9 @@ def _faults(lab: Lab, simulated: str | None, only: str) -> Iterable[Fault]:
         yield faults.drained(lab, phone)
 
 
-def _one(lab: Lab, load: Load, fault: Fault, folder: Path, echo: Callable[[str], None]) -> Row:
+def _one(
+    lab: DeployedLab, load: Load, fault: Fault, folder: Path, echo: Callable[[str], None]
+) -> Row:
     shop = open_shop(lab)
     lost_earlier = shop.lost_so_far()
     watch = Watch(lab=lab).start()
@@ -203,7 +205,7 @@ def _one(lab: Lab, load: Load, fault: Fault, folder: Path, echo: Callable[[str],
     return row
 
 
-def _wait_calm(lab: Lab, folder: Path, at: float, least: float) -> None:
+def _wait_calm(lab: DeployedLab, folder: Path, at: float, least: float) -> None:
     def calm() -> bool:
         now = time.time()
         if now - at < least:
@@ -215,13 +217,13 @@ def _wait_calm(lab: Lab, folder: Path, at: float, least: float) -> None:
     wait_until(calm, PATIENCE_SECONDS, every=2.0)
 
 
-def _runs_in_full(lab: Lab) -> bool:
+def _runs_in_full(lab: DeployedLab) -> bool:
     with suppress(PhoneError), any_manager(lab.managers, lab.swarm_id) as manager:
         return not faults.unconverged(manager)
     return False
 
 
-def _require_whole(lab: Lab, seconds: float) -> None:
+def _require_whole(lab: DeployedLab, seconds: float) -> None:
     lacks = ["no manager answered"]
 
     def whole() -> bool:

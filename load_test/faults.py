@@ -10,16 +10,16 @@ from functools import partial
 from typing import Any
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.labs import Lab
+from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.pulumi_cli import ROOT
-from components.compose.names import PHONE_LABEL
+from components.compose.identifiers import PHONE_LABEL
 from components.project.hints import hint
 from components.remote.engine_api import Engine
 from components.remote.scripts import run_script
 from components.remote.shell import command
 from components.remote.ssh import connect
 from components.remote.swarm_api import any_manager, update_node, update_spec
-from components.services.convergence import judge
+from components.services.convergence import assess
 
 from .shop import STACK
 from .watch import Sight, look
@@ -56,7 +56,7 @@ def about(phone: str, role: str, sight: Sight, more: Iterable[str] = ()) -> str:
     return f"{role} {phone}" + (f" with {' and '.join(parts)}" if parts else "")
 
 
-def moving(lab: Lab, phone: str) -> list[str]:
+def moving(lab: DeployedLab, phone: str) -> list[str]:
     """What the phone has at present and another one can take over: the lab's address, and the
     database's replica that may write."""
     with connect(lab.host(phone)) as session:
@@ -88,7 +88,7 @@ def _load(phone: str, sight: Sight) -> int:
     )
 
 
-def killed(lab: Lab, phone: str, what: str, simulated: str | None) -> Fault:
+def killed(lab: DeployedLab, phone: str, what: str, simulated: str | None) -> Fault:
     """Takes the power from a simulated phone. ``simulated`` is its lab's name.
 
     It reboots a real phone instead, because nobody could switch it on again from here.
@@ -107,7 +107,7 @@ def killed(lab: Lab, phone: str, what: str, simulated: str | None) -> Fault:
     return Fault(title=f"{what} rebooted", do=reboot, repair=lambda: None)
 
 
-def cut_off(lab: Lab, phone: str, what: str, simulated: str | None) -> Fault:
+def cut_off(lab: DeployedLab, phone: str, what: str, simulated: str | None) -> Fault:
     """Cuts a phone off the network. Everything on it goes on.
 
     A real phone switches its wifi on again by itself, because nobody could reach it.
@@ -128,7 +128,7 @@ def cut_off(lab: Lab, phone: str, what: str, simulated: str | None) -> Fault:
     return Fault(title=title, do=cut, repair=lambda: None, least=CUT_SECONDS)
 
 
-def drained(lab: Lab, phone: str) -> Fault:
+def drained(lab: DeployedLab, phone: str) -> Fault:
     """Moves all tasks of a phone to others."""
 
     def make(availability: str) -> None:
@@ -143,7 +143,7 @@ def drained(lab: Lab, phone: str) -> Fault:
     )
 
 
-def updated(lab: Lab, title: str, services: Sequence[str]) -> Fault:
+def updated(lab: DeployedLab, title: str, services: Sequence[str]) -> Fault:
     """Gives services another image, one after the other, and then the old one again.
 
     The other image is the same build under another name. So every phone already has it, but Swarm
@@ -199,11 +199,11 @@ def unconverged(manager: Engine) -> list[str]:
     return [
         f"{service['Spec']['Name']} lacks tasks"
         for service in manager.get("/services", status=True)
-        if not judge(service, tasks.get(service["ID"], [])).converged
+        if not assess(service, tasks.get(service["ID"], [])).converged
     ]
 
 
-def seen(lab: Lab) -> Sight:
+def seen(lab: DeployedLab) -> Sight:
     """The present state of the swarm."""
     with any_manager(lab.managers, lab.swarm_id) as manager:
         return look(manager)

@@ -13,7 +13,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.labs import Lab
+from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.pulumi_cli import ROOT
 
 from . import record
@@ -58,7 +58,7 @@ class Run:
     account: Account
 
 
-def run(lab: Lab, load: Load, folder: Path, echo: Callable[[str], None]) -> Run:
+def run(lab: DeployedLab, load: Load, folder: Path, echo: Callable[[str], None]) -> Run:
     """Puts the lab's shop under load and counts the orders. The records go into ``folder``.
 
     Raises:

@@ -14,7 +14,7 @@ from functools import partial
 from typing import Any
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.labs import Lab
+from cloudlet.operations.labs import DeployedLab
 from components.project.hints import hint
 from components.remote.reasons import reason
 from components.remote.swarm_api import any_manager
@@ -94,7 +94,7 @@ class Shop:
         return ask(f"{self.api}/v1/fulfillment-orders", seconds=LIST_SECONDS)
 
 
-def open_shop(lab: Lab) -> Shop:
+def open_shop(lab: DeployedLab) -> Shop:
     """Finds the shop of this lab, and the phone that has the broker at present.
 
     Raises:
@@ -125,7 +125,7 @@ def is_original(page: str) -> bool:
         return b"<title>CoffeeShop POS</title>" in answer.read()
 
 
-def _broker(lab: Lab, page: str) -> str:
+def _broker(lab: DeployedLab, page: str) -> str:
     """The broker has one task. With ``routing: host``, its port is open on this task's phone only,
     and a floating address may be on a different one."""
     if lab.configured.floating_address is None or lab.configured.routing != "host":

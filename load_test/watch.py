@@ -9,8 +9,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from cloudlet.operations.labs import Lab
-from components.compose.names import PHONE_LABEL
+from cloudlet.operations.labs import DeployedLab
+from components.compose.identifiers import PHONE_LABEL
 from components.remote.engine_api import Engine
 from components.remote.shell import command, parse_facts
 from components.remote.ssh import Host, PhoneError, connect
@@ -62,7 +62,7 @@ class Watch:
     """Records samples and events until :meth:`stop`. If a phone does not answer, its samples are
     missing."""
 
-    lab: Lab
+    lab: DeployedLab
     samples: list[Sample] = field(default_factory=list)
     events: list[Event] = field(default_factory=list)
 

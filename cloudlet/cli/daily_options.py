@@ -12,7 +12,7 @@ from cloudlet.operations.errors import OperationError
 from components.project.folder import lab_folder
 from components.project.hints import DEFAULT_STACK, hint
 
-from . import names, options
+from . import completers, options
 
 _DURATION: Final = re.compile(r"([0-9]{1,6}(ms|[hms]))+")
 
@@ -30,10 +30,10 @@ def services_and_stacks(
     stacks = lab_settings(context).get("stacks")
     known: list[str] = list(stacks) if isinstance(stacks, dict) else []  # pyright: ignore[reportUnknownArgumentType]
     own = [name for name in known if name.startswith(start)]
-    return sorted([*own, *names.services(context, parameter, start)])
+    return sorted([*own, *completers.services(context, parameter, start)])
 
 
-def service(complete: Callable[..., list[str]] = names.services, **example: str) -> Any:
+def service(complete: Callable[..., list[str]] = completers.services, **example: str) -> Any:
     """The argument SERVICE. ``example`` has the command's other variables, for the message."""
     check = options.not_empty("a service", service="go_coffee_web", **example)
     return click.argument("service", callback=check, shell_complete=complete)
@@ -76,5 +76,5 @@ def ports(text: str) -> str:
 
 as_json = click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
 phone = click.option(
-    "--phone", default="", shell_complete=names.phones, help="Take the task on this phone."
+    "--phone", default="", shell_complete=completers.phones, help="Take the task on this phone."
 )

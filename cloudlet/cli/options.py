@@ -12,7 +12,7 @@ from cloudlet.operations.pulumi_cli import PulumiStack
 from components.project import run_log
 from components.project.hints import DEFAULT_STACK, LAB, hint
 
-from . import names
+from . import completers
 
 # For a command whose last words belong to another program, options too.
 PASS_ON: Final = {"ignore_unknown_options": True, "allow_interspersed_args": False}
@@ -71,11 +71,11 @@ stack = click.option(
     default=lambda: os.environ.get("STACK", DEFAULT_STACK),
     callback=_choose_lab,
     is_eager=True,
-    shell_complete=names.labs,
+    shell_complete=completers.labs,
     help="The lab of Pulumi.LAB.yaml. Default: $STACK, or dev, the simulated lab.",
 )
 phone = click.argument(
-    "phone", callback=not_empty("a phone", phone="phone-2"), shell_complete=names.phones
+    "phone", callback=not_empty("a phone", phone="phone-2"), shell_complete=completers.phones
 )
 yes = click.option("--yes", is_flag=True, help="Answer yes to every question.")
 seconds = click.option(

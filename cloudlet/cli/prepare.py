@@ -20,7 +20,7 @@ from components.project.folder import PROJECT_FILE, SOURCE, is_checkout, lab_fol
 from components.project.hints import hint
 
 if TYPE_CHECKING:
-    from cloudlet.operations.labs import Lab
+    from cloudlet.operations.labs import DeployedLab
     from cloudlet.operations.reach import LabHosts
 
 
@@ -67,7 +67,7 @@ def authority(stack: PulumiStack) -> None:
         ensure(stack)
 
 
-def lab(name: str) -> Lab:
+def lab(name: str) -> DeployedLab:
     """The lab with a way to each of its phones."""
     from cloudlet.operations.labs import open_lab
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from components import config
-from components.config.lab import Lab as Configured
+from components.config.lab import LabConfig as Configured
 from components.remote.ssh import Host
 
 from . import plain_file, recorded
@@ -19,7 +19,7 @@ from .recorded import RecordedState, check_simulator_runs
 
 
 @dataclass(frozen=True, kw_only=True)
-class Lab:
+class DeployedLab:
     """``hosts`` has every phone of the lab's file, with its host key if known.
 
     ``swarm_id`` and ``pages`` (addresses by title) are empty before the first `up`.
@@ -46,7 +46,7 @@ class Lab:
             ) from None
 
 
-def open_lab(stack: PulumiStack) -> Lab:
+def open_lab(stack: PulumiStack) -> DeployedLab:
     """The lab that the stack describes. Reaches no phone.
 
     Raises:
@@ -58,7 +58,7 @@ def open_lab(stack: PulumiStack) -> Lab:
     return _lab(stack, lab, stack.outputs())
 
 
-def open_without_secrets(stack: PulumiStack) -> tuple[Lab, RecordedState]:
+def open_without_secrets(stack: PulumiStack) -> tuple[DeployedLab, RecordedState]:
     """As :func:`open_lab`, for commands that only look: a secret may be :data:`plain_file.HIDDEN`.
 
     It starts Pulumi only if the files are unusual or have a mistake, so it needs no passphrase.
@@ -83,8 +83,8 @@ def _configured_without_secrets(stack: PulumiStack) -> Configured | None:
         return None
 
 
-def _lab(stack: PulumiStack, lab: Configured, known: Mapping[str, Any]) -> Lab:
-    return Lab(
+def _lab(stack: PulumiStack, lab: Configured, known: Mapping[str, Any]) -> DeployedLab:
+    return DeployedLab(
         stack=stack,
         configured=lab,
         hosts=hosts(lab, known.get("phones") or {}),

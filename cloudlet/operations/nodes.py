@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from components.compose.names import DRAINED_LABEL, PHONE_LABEL
+from components.compose.identifiers import DRAINED_LABEL, PHONE_LABEL
 from components.remote.engine_api import engine
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import nodes_by_id

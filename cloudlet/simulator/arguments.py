@@ -7,13 +7,13 @@ from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 
 from cloudlet.simulator.kinds import Kind
-from cloudlet.simulator.names import (
+from cloudlet.simulator.topology import (
     KIND_LABEL,
     LABEL,
     PHONE_LABEL,
     REGISTRY_PORT,
     REGISTRY_PUSH_PORT,
-    Lab,
+    SimulatedLab,
     SimulatedPhone,
 )
 
@@ -42,7 +42,7 @@ MEMORY = "2g"
 STOP_SECONDS = 20
 
 
-def network(lab: Lab) -> list[str]:
+def network(lab: SimulatedLab) -> list[str]:
     """The lab's own network."""
     return [
         "network",
@@ -53,7 +53,7 @@ def network(lab: Lab) -> list[str]:
     ]
 
 
-def volume(lab: Lab, phone: SimulatedPhone) -> list[str]:
+def volume(lab: SimulatedLab, phone: SimulatedPhone) -> list[str]:
     """The disk of a phone's Docker."""
     return ["volume", "create", f"--label={LABEL}={lab.name}", phone.volume]
 
@@ -64,7 +64,7 @@ def probe(image: str, capabilities: Sequence[str]) -> list[str]:
 
 
 def phone(
-    lab: Lab,
+    lab: SimulatedLab,
     phone: SimulatedPhone,
     kind: Kind,
     image: str,
@@ -112,7 +112,7 @@ def phone(
     ]
 
 
-def registry(lab: Lab, image: str, storage: str, user: str) -> list[str]:
+def registry(lab: SimulatedLab, image: str, storage: str, user: str) -> list[str]:
     """The registry. `storage` is a folder of this computer, and `user` its owner as uid:gid."""
     return [
         "run",

@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from threading import Lock
 
-from cloudlet.simulator.docker import Docker
+from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.system import Log
 
@@ -24,13 +24,13 @@ _PLATFORMS = {"armhf": ("--platform=linux/arm/v7",), "arm64": ("--platform=linux
 _making = Lock()
 
 
-def ensure_base(docker: Docker, log: Log) -> str:
+def ensure_base(docker: DockerCli, log: Log) -> str:
     """Makes the base image ready; returns its name."""
     with _making:
         return _ensure_base(docker, log)
 
 
-def _ensure_base(docker: Docker, log: Log) -> str:
+def _ensure_base(docker: DockerCli, log: Log) -> str:
     for reference in (OFFICIAL, OWN):
         if docker.has_image(reference):
             return reference
@@ -45,7 +45,7 @@ def _ensure_base(docker: Docker, log: Log) -> str:
     return OWN
 
 
-def bootstrap(docker: Docker, log: Log, *, architecture: str = "", tag: str = OWN) -> None:
+def bootstrap(docker: DockerCli, log: Log, *, architecture: str = "", tag: str = OWN) -> None:
     """Makes the base image from Debian's packages. For another `architecture` (Debian's word), this
     computer must be able to emulate it."""
     system = docker.system

@@ -6,12 +6,12 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from cloudlet.simulator import kinds
-from cloudlet.simulator.engine import Engine
+from cloudlet.simulator.engine import LocalDaemon
 from cloudlet.simulator.images import IMAGES
 from cloudlet.simulator.images.needed import needed_by
 from cloudlet.simulator.lifecycle import Lifecycle
-from cloudlet.simulator.names import PHONES, Lab
 from cloudlet.simulator.system import FOLDER, STATE
+from cloudlet.simulator.topology import PHONES, SimulatedLab
 from cloudlet.simulator.virtual.phone import VirtualPhone
 from cloudlet.toolchain.file_lock import exclusive
 
@@ -23,14 +23,18 @@ def log(line: str) -> None:
 
 
 @contextmanager
-def locked(lab: Lab) -> Generator[Lifecycle]:
+def locked(lab: SimulatedLab) -> Generator[Lifecycle]:
     """Commands that change a lab wait for each other, because all labs share images and engine."""
     with exclusive(STATE / "lab.lock", lambda: log("waiting for another lab command to end")):
-        yield Lifecycle(lab=lab, engine=Engine(log=log), log=log)
+        yield Lifecycle(lab=lab, engine=LocalDaemon(log=log), log=log)
 
 
 def up(
-    lab: Lab, file: Path | None, count: int = PHONES, kind: Sequence[str] = (), blank: bool = False
+    lab: SimulatedLab,
+    file: Path | None,
+    count: int = PHONES,
+    kind: Sequence[str] = (),
+    blank: bool = False,
 ) -> None:
     """Starts the lab. With a lab's `file`, the registry gets only the images that it needs."""
     with locked(lab) as lifecycle:
@@ -38,7 +42,7 @@ def up(
         lifecycle.up(count, kinds.parse_all(kind), blank=blank, images=images)
 
 
-def down(lab: Lab, *, only_own: bool, keep_images: bool = False) -> None:
+def down(lab: SimulatedLab, *, only_own: bool, keep_images: bool = False) -> None:
     """Removes the virtual phone, too."""
     with locked(lab) as lifecycle:
         VirtualPhone(lab=lab, log=log).down()

@@ -7,12 +7,12 @@ from typing import Any
 
 import yaml
 
-from cloudlet.simulator.names import MAX_PHONES, USER, Lab
+from cloudlet.simulator.topology import MAX_PHONES, USER, SimulatedLab
 
 _MANAGERS = 3
 
 
-def block(lab: Lab, count: int) -> str:
+def block(lab: SimulatedLab, count: int) -> str:
     """The YAML for `count` phones. Three of them are managers, or one if there are fewer than three
     phones."""
     managers = _MANAGERS if count >= _MANAGERS else 1
@@ -35,7 +35,7 @@ def block(lab: Lab, count: int) -> str:
     return "\n".join(lines) + "\n"
 
 
-def with_host_key(text: str, lab: Lab) -> list[str]:
+def with_host_key(text: str, lab: SimulatedLab) -> list[str]:
     """The names of phones in a lab's file that have a host key there and are simulated ones of
     `lab`."""
     if "hostKey" not in text:

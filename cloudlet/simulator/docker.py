@@ -10,8 +10,8 @@ from typing import Any
 
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.kinds import Kind
-from cloudlet.simulator.names import KIND_LABEL, LABEL
 from cloudlet.simulator.system import Completed, Log, System
+from cloudlet.simulator.topology import KIND_LABEL, LABEL
 
 # `Step 3/8 : RUN …` of the classic builder, `#7 [3/8] RUN …` of BuildKit.
 _STEP = re.compile(r"^(?:Step |#\d+ \[)(?P<done>\d+)/(?P<all>\d+)", re.MULTILINE)
@@ -29,7 +29,7 @@ class Container:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Docker:
+class DockerCli:
     """`command` is docker, or sudo and docker if only root may use the engine."""
 
     command: tuple[str, ...] = ("docker",)

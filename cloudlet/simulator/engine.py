@@ -12,7 +12,7 @@ import shutil
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from cloudlet.simulator.docker import Docker
+from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.system import STATE, Log, System
 
@@ -21,7 +21,7 @@ _START_SECONDS = 60
 
 
 @dataclass(frozen=True, kw_only=True)
-class Engine:
+class LocalDaemon:
     """Finds, starts and stops the engine. `folder` has the record of an engine that `lab`
     started."""
 
@@ -29,7 +29,7 @@ class Engine:
     system: System = field(default_factory=System)
     folder: Path = STATE / "engine"
 
-    def find(self) -> Docker | None:
+    def find(self) -> DockerCli | None:
         """The engine, if one answers. Raises LabError if it answers but refuses this user."""
         if self.system.which("docker") is None:
             return None
@@ -37,18 +37,18 @@ class Engine:
         asked = self.system.run(info, timeout=_ANSWER_SECONDS)
         # If no server runs, some versions of docker print the client's part and succeed.
         if asked.ok and asked.out.strip() and "ERROR" not in asked.error:
-            return Docker(system=self.system)
+            return DockerCli(system=self.system)
         if "permission denied" in asked.error.lower():
             root = self._as_root()
             if root and self.system.run([*root, *info], timeout=_ANSWER_SECONDS).ok:
-                return Docker(command=(*root, "docker"), system=self.system)
+                return DockerCli(command=(*root, "docker"), system=self.system)
             raise LabError(
                 "Docker runs, but this user may not use it: add the user to the group docker "
                 "(sudo usermod -aG docker $USER, then log in again)"
             )
         return None
 
-    def ensure(self) -> Docker:
+    def ensure(self) -> DockerCli:
         """Finds, starts or installs an engine. Raises LabError with the reason if there is none."""
         found = self.find()
         if found is not None:
@@ -160,7 +160,7 @@ class Engine:
         self.folder.mkdir(parents=True, exist_ok=True)
         self._record.write_text(json.dumps({"how": how}))
 
-    def _wait(self) -> Docker:
+    def _wait(self) -> DockerCli:
         for _ in range(_START_SECONDS):
             found = self.find()
             if found is not None:

@@ -6,7 +6,7 @@ import json
 from dataclasses import dataclass
 from typing import Any
 
-from cloudlet.simulator.docker import Docker
+from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.errors import LabError
 
 # Read by the stand-ins in phone/rootfs: usr/bin/date and .../lib/phone/service.py.
@@ -32,12 +32,12 @@ class WifiNetwork:
             raise LabError(f"network {self.ssid!r}: write a signal from 1 to 100")
 
 
-def set_clock(docker: Docker, container: str, seconds: int) -> None:
+def set_clock(docker: DockerCli, container: str, seconds: int) -> None:
     """Makes the phone's clock differ by `seconds` from this computer's, until somebody sets it."""
     _write(docker, container, CLOCK, f"{seconds}\n")
 
 
-def add_network(docker: Docker, container: str, network: WifiNetwork) -> None:
+def add_network(docker: DockerCli, container: str, network: WifiNetwork) -> None:
     """Starts a network near the phone. It replaces one with the same name."""
     others = [each for each in _air(docker, container) if each["ssid"] != network.ssid]
     number = 1 + max((int(each["bssid"][-2:], 16) for each in others), default=0)
@@ -53,7 +53,7 @@ def add_network(docker: Docker, container: str, network: WifiNetwork) -> None:
     _write(docker, container, AIR, json.dumps([*others, added], indent=1))
 
 
-def remove_network(docker: Docker, container: str, ssid: str) -> None:
+def remove_network(docker: DockerCli, container: str, ssid: str) -> None:
     """Stops a network near the phone. A phone on it loses its connection. Raises LabError if there
     was no such network."""
     air = _air(docker, container)
@@ -64,7 +64,7 @@ def remove_network(docker: Docker, container: str, ssid: str) -> None:
     _write(docker, container, AIR, json.dumps(left, indent=1))
 
 
-def switch_wifi(docker: Docker, container: str, *, on: bool) -> None:
+def switch_wifi(docker: DockerCli, container: str, *, on: bool) -> None:
     """Switches the phone's radio. Without it, the phone is unreachable, like a real one."""
     # The order lets the phone join its network again. An interface that is up sends even without an
     # address.
@@ -74,11 +74,11 @@ def switch_wifi(docker: Docker, container: str, *, on: bool) -> None:
         docker.run("exec", container, *command)
 
 
-def _air(docker: Docker, container: str) -> list[dict[str, Any]]:
+def _air(docker: DockerCli, container: str) -> list[dict[str, Any]]:
     return json.loads(docker.run("exec", container, "cat", AIR))
 
 
-def _write(docker: Docker, container: str, path: str, text: str) -> None:
+def _write(docker: DockerCli, container: str, path: str, text: str) -> None:
     # Write the file in one step, because the phone may read it at any time.
     script = 'cat >"$0.new" && mv "$0.new" "$0"'
     command = ("exec", "--interactive", container, "sh", "-c", script, path)

@@ -16,13 +16,13 @@ from pathlib import Path
 from typing import TypeVar
 
 from cloudlet.simulator import arguments, kinds, machine_images, newer_docker, ports, registry, ssh
-from cloudlet.simulator.docker import Container, Docker
-from cloudlet.simulator.engine import Engine
+from cloudlet.simulator.docker import Container, DockerCli
+from cloudlet.simulator.engine import LocalDaemon
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.images.catalogue import IMAGES, Image
 from cloudlet.simulator.kinds import Kind
-from cloudlet.simulator.names import LABEL, REGISTRY_PUSH_PORT, Lab, SimulatedPhone
 from cloudlet.simulator.system import FOLDER, STATE, Log
+from cloudlet.simulator.topology import LABEL, REGISTRY_PUSH_PORT, SimulatedLab, SimulatedPhone
 from components.project.hints import simulator_hint
 
 T = TypeVar("T")
@@ -36,8 +36,8 @@ _REGISTRY = "cache/registry"
 class Lifecycle:
     """The commands for one lab."""
 
-    lab: Lab
-    engine: Engine
+    lab: SimulatedLab
+    engine: LocalDaemon
     log: Log
 
     def up(
@@ -177,7 +177,7 @@ class Lifecycle:
         """Where this lab's own files are."""
         return STATE / "labs" / self.lab.name
 
-    def existing(self, name: str, *, running: bool = False) -> tuple[Docker, SimulatedPhone]:
+    def existing(self, name: str, *, running: bool = False) -> tuple[DockerCli, SimulatedPhone]:
         """The engine and a phone of this lab. Raises LabError if the phone does not exist, or is
         off."""
         phone = self.lab.phone_named(name)
@@ -194,7 +194,7 @@ class Lifecycle:
             )
         return docker, phone
 
-    def _other_folder(self, docker: Docker) -> Path | None:
+    def _other_folder(self, docker: DockerCli) -> Path | None:
         """Another folder that still has the key of this lab's phones, if this one has none."""
         if (self.folder / ssh.KEY).exists():
             return None
@@ -217,11 +217,13 @@ class Lifecycle:
                     "phone"
                 )
 
-    def _require_ports(self, docker: Docker, phones: Iterable[SimulatedPhone], *more: int) -> None:
+    def _require_ports(
+        self, docker: DockerCli, phones: Iterable[SimulatedPhone], *more: int
+    ) -> None:
         needed = [port for phone in phones for port in phone.ports]
         ports.require_free(docker, self.lab.loopback, [*needed, *more])
 
-    def _ensure_network(self, docker: Docker) -> None:
+    def _ensure_network(self, docker: DockerCli) -> None:
         networks = docker.networks()
         if self.lab.network in networks:
             return
@@ -232,7 +234,7 @@ class Lifecycle:
             )
         docker.run(*arguments.network(self.lab))
 
-    def _start_registry(self, docker: Docker, there: dict[str, Container]) -> None:
+    def _start_registry(self, docker: DockerCli, there: dict[str, Container]) -> None:
         if self.lab.registry in there:
             docker.run("start", self.lab.registry)
             return
@@ -250,7 +252,7 @@ class Lifecycle:
         )
 
     def _create(
-        self, docker: Docker, phones: list[SimulatedPhone], kind_of: Mapping[str, Kind]
+        self, docker: DockerCli, phones: list[SimulatedPhone], kind_of: Mapping[str, Kind]
     ) -> None:
         image = machine_images.ensure_phone(docker, self.log)
         capabilities = _capabilities(docker, image)
@@ -273,7 +275,7 @@ class Lifecycle:
 
         _for_each_phone(phones, create)
 
-    def _run(self, docker: Docker, phone: SimulatedPhone, run: list[str]) -> None:
+    def _run(self, docker: DockerCli, phone: SimulatedPhone, run: list[str]) -> None:
         docker.run(*arguments.volume(self.lab, phone))
         try:
             docker.run(*run)
@@ -282,7 +284,7 @@ class Lifecycle:
             docker.try_run("rm", "--force", phone.container)
             raise
 
-    def _wait(self, docker: Docker, phone: SimulatedPhone) -> None:
+    def _wait(self, docker: DockerCli, phone: SimulatedPhone) -> None:
         began = time.monotonic()
         if not ssh.answers(self.lab.loopback, phone.ssh_port, _BOOT_SECONDS):
             # A test removes the phone, with its log, before anybody can look.
@@ -293,7 +295,7 @@ class Lifecycle:
             )
         self.log(f"{phone.name} answers after {time.monotonic() - began:.1f} s")
 
-    def _remove(self, docker: Docker, *, keep_images: bool) -> None:
+    def _remove(self, docker: DockerCli, *, keep_images: bool) -> None:
         mine = f"label={LABEL}={self.lab.name}"
         containers = sorted(docker.of_lab(self.lab.name))
         if containers:
@@ -309,7 +311,7 @@ class Lifecycle:
             registry.remove_images(docker, self.log)
 
 
-def _capabilities(docker: Docker, image: str) -> Sequence[str]:
+def _capabilities(docker: DockerCli, image: str) -> Sequence[str]:
     trouble = ""
     for capabilities in arguments.CAPABILITIES:
         probed = docker.try_run(*arguments.probe(image, capabilities))
@@ -319,7 +321,7 @@ def _capabilities(docker: Docker, image: str) -> Sequence[str]:
     raise LabError(f"Docker on this computer cannot run a simulated phone: {trouble}")
 
 
-def _started(docker: Docker, phone: SimulatedPhone) -> str:
+def _started(docker: DockerCli, phone: SimulatedPhone) -> str:
     return docker.run("inspect", "--format={{.State.StartedAt}}", phone.container)
 
 

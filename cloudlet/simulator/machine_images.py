@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable
 from pathlib import Path
 
 from cloudlet.simulator.base import ensure_base
-from cloudlet.simulator.docker import Docker
+from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.images.naming import content_hash
 from cloudlet.simulator.system import STATE, Log
 
@@ -33,17 +33,17 @@ def registry_tag() -> str:
     return f"cloudlet-lab/registry:{fingerprint(HERE / 'registry_image')}"
 
 
-def ensure_phone(docker: Docker, log: Log) -> str:
+def ensure_phone(docker: DockerCli, log: Log) -> str:
     """Makes the phone's image ready; returns its tag."""
     return _ensure(docker, log, phone_tag(), HERE / "phone", "phone image")
 
 
-def ensure_registry(docker: Docker, log: Log) -> str:
+def ensure_registry(docker: DockerCli, log: Log) -> str:
     """Makes the registry's image ready; returns its tag."""
     return _ensure(docker, log, registry_tag(), HERE / "registry_image", "registry image")
 
 
-def _ensure(docker: Docker, log: Log, tag: str, folder: Path, what: str) -> str:
+def _ensure(docker: DockerCli, log: Log, tag: str, folder: Path, what: str) -> str:
     def build() -> None:
         log(f"{what}: building it (about half a minute)")
         proxies = [
@@ -58,7 +58,9 @@ def _ensure(docker: Docker, log: Log, tag: str, folder: Path, what: str) -> str:
     return tag
 
 
-def ensure_cached(docker: Docker, log: Log, tag: str, what: str, build: Callable[[], None]) -> None:
+def ensure_cached(
+    docker: DockerCli, log: Log, tag: str, what: str, build: Callable[[], None]
+) -> None:
     """Makes the image `tag` ready. It is in the engine already, or comes from the archive, or is
     built and archived."""
     name, version = tag.replace("/", "-").split(":")
@@ -75,7 +77,7 @@ def ensure_cached(docker: Docker, log: Log, tag: str, what: str, build: Callable
         _store(docker, tag, archive, CACHE.glob(f"*{name}-*"))
 
 
-def _store(docker: Docker, tag: str, archive: Path, older: Iterable[Path]) -> None:
+def _store(docker: DockerCli, tag: str, archive: Path, older: Iterable[Path]) -> None:
     archive.parent.mkdir(parents=True, exist_ok=True)
     for each in older:
         each.unlink()

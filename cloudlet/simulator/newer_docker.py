@@ -9,7 +9,7 @@ from __future__ import annotations
 import shutil
 from pathlib import Path
 
-from cloudlet.simulator.docker import Docker
+from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.images.compiling import environment, go_command
 from cloudlet.simulator.machine_images import fingerprint
@@ -25,7 +25,7 @@ _VERSION = "-X github.com/moby/moby/v2/dockerversion.Version=29.5.2"
 _FLAGS = (f"-tags={_TAGS}", "-trimpath", "-gcflags=all=-l", f"-ldflags=-s -w {_VERSION}")
 
 
-def ensure(docker: Docker, log: Log) -> Path:
+def ensure(docker: DockerCli, log: Log) -> Path:
     """Builds the engine's programs if needed; returns their folder. An interrupted build continues.
     Raises LabError."""
     made = CACHE / fingerprint(MODULE)

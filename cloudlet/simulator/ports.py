@@ -9,7 +9,7 @@ import socket
 from collections.abc import Iterable
 from pathlib import Path
 
-from cloudlet.simulator.docker import Docker
+from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.errors import LabError
 
 # The state LISTEN in /proc/net/tcp.
@@ -18,7 +18,7 @@ _LISTEN = "0A"
 _ALL = "0.0.0.0"  # noqa: S104  (compared with, never bound)
 
 
-def require_free(docker: Docker, address: str, ports: Iterable[int]) -> None:
+def require_free(docker: DockerCli, address: str, ports: Iterable[int]) -> None:
     """Raises LabError with one line for each port in use."""
     taken = [port for port in ports if not is_free(address, port)]
     if taken:
@@ -45,7 +45,7 @@ def is_free(address: str, port: int) -> bool:
     return True
 
 
-def owning_process(docker: Docker, address: str, port: int) -> str:
+def owning_process(docker: DockerCli, address: str, port: int) -> str:
     """The program that uses a TCP port, if this can be found out."""
     table = docker.try_run("ps", f"--filter=publish={port}", "--format={{.Names}} {{.Ports}}").out
     container = publishing_container(table, address, port)

@@ -13,12 +13,12 @@ from collections.abc import Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 
 from cloudlet.simulator import machine_images
-from cloudlet.simulator.docker import Docker
+from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.images import build
 from cloudlet.simulator.images.catalogue import SHOP, Image
-from cloudlet.simulator.names import REGISTRY_PUSH_PORT, Lab
 from cloudlet.simulator.system import STATE, Log
+from cloudlet.simulator.topology import REGISTRY_PUSH_PORT, SimulatedLab
 
 _RECORD = STATE / "cache" / "registry.json"
 _HUB = "docker.io/"
@@ -32,14 +32,14 @@ _MANIFESTS = (
 )
 
 
-def prepare(docker: Docker, log: Log, images: Sequence[Image]) -> None:
+def prepare(docker: DockerCli, log: Log, images: Sequence[Image]) -> None:
     """Builds what `fill` will need. The registry need not run yet."""
     recorded = _recorded()
     if new := [each for each in images if each.reference not in recorded]:
         build(log, docker, new)
 
 
-def fill(docker: Docker, lab: Lab, log: Log, images: Sequence[Image]) -> None:
+def fill(docker: DockerCli, lab: SimulatedLab, log: Log, images: Sequence[Image]) -> None:
     """Fills the registry with the images. It is quick if all are there."""
     _await(lab)
     there = _recorded()
@@ -61,7 +61,7 @@ def _made_of() -> str:
     return "".join(map(machine_images.fingerprint, (machine_images.HERE / "images", SHOP)))
 
 
-def put(docker: Docker, lab: Lab, images: Mapping[str, str], log: Log) -> None:
+def put(docker: DockerCli, lab: SimulatedLab, images: Mapping[str, str], log: Log) -> None:
     """Puts local images, by their public reference, into the registry. Raises LabError."""
 
     def push(reference: str) -> None:
@@ -80,7 +80,7 @@ def put(docker: Docker, lab: Lab, images: Mapping[str, str], log: Log) -> None:
         raise LabError(f"the registry lacks {', '.join(left)} after the push")
 
 
-def missing(lab: Lab, references: Iterable[str]) -> list[str]:
+def missing(lab: SimulatedLab, references: Iterable[str]) -> list[str]:
     """The images that the registry does not have."""
     return [each for each in references if not _holds(lab, mirror_name(each))]
 
@@ -96,7 +96,7 @@ def mirror_name(reference: str) -> str:
     return f"{name if '/' in name else f'library/{name}'}:{tag or 'latest'}"
 
 
-def remove_images(docker: Docker, log: Log) -> None:
+def remove_images(docker: DockerCli, log: Log) -> None:
     """Removes every image called cloudlet-lab/..., because these are the lab's own."""
     listed = docker.run(
         "image", "ls", "--format={{.Repository}}:{{.Tag}}", "--filter=reference=cloudlet-lab/*"
@@ -107,12 +107,12 @@ def remove_images(docker: Docker, log: Log) -> None:
         docker.run("rmi", "--force", *names)
 
 
-def _holds(lab: Lab, name: str) -> bool:
+def _holds(lab: SimulatedLab, name: str) -> bool:
     repository, tag = name.rsplit(":", 1)
     return _head(lab, f"/v2/{repository}/manifests/{tag}") == http.client.OK
 
 
-def _await(lab: Lab) -> None:
+def _await(lab: SimulatedLab) -> None:
     deadline = time.monotonic() + _ANSWER_SECONDS
     while _head(lab, "/v2/") != http.client.OK:
         if time.monotonic() > deadline:
@@ -122,7 +122,7 @@ def _await(lab: Lab) -> None:
         time.sleep(0.1)
 
 
-def _head(lab: Lab, path: str) -> int | None:
+def _head(lab: SimulatedLab, path: str) -> int | None:
     connection = http.client.HTTPConnection(lab.loopback, REGISTRY_PUSH_PORT, timeout=5)
     try:
         connection.request("HEAD", path, headers={"Accept": _MANIFESTS})

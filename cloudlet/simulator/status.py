@@ -5,8 +5,8 @@ from __future__ import annotations
 from concurrent.futures import ThreadPoolExecutor
 
 from cloudlet.simulator import machine_images
-from cloudlet.simulator.docker import Container, Docker
-from cloudlet.simulator.names import Lab
+from cloudlet.simulator.docker import Container, DockerCli
+from cloudlet.simulator.topology import SimulatedLab
 from cloudlet.toolchain import tables
 
 _HEADER = ("PHONE", "KIND", "STATE", "ADDRESS", "SSH", "MEMORY", "IMAGE")
@@ -18,7 +18,7 @@ _MEMORY = (
 )
 
 
-def table(docker: Docker, lab: Lab) -> str:
+def table(docker: DockerCli, lab: SimulatedLab) -> str:
     """One line for each phone and for the registry, even if it is off."""
     there = docker.of_lab(lab.name)
     phones = [each for each in lab.phones(99) if each.container in there]
@@ -46,7 +46,7 @@ def table(docker: Docker, lab: Lab) -> str:
     return "\n".join(tables.table([_HEADER, *rows]))
 
 
-def _memory(docker: Docker, container: Container) -> str:
+def _memory(docker: DockerCli, container: Container) -> str:
     if not container.running:
         return "-"
     done = docker.try_run("exec", container.name, "sh", "-c", _MEMORY, timeout=5)

@@ -13,10 +13,10 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from cloudlet.simulator import machine_images
-from cloudlet.simulator.docker import Docker
+from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.lifecycle import Lifecycle
-from cloudlet.simulator.names import LABEL, SimulatedPhone
+from cloudlet.simulator.topology import LABEL, SimulatedPhone
 
 MODEL = "Simulated phone"
 # Docker switches IPv6 off, but postmarketOS has it on its cable.
@@ -86,7 +86,7 @@ class Hub:
         """Stands in for /sys/class/net, where the kernel would not call a veth a USB device."""
         return self.lifecycle.folder / "usb" / "net"
 
-    def _start(self, docker: Docker) -> str:
+    def _start(self, docker: DockerCli) -> str:
         """Starts the computer if needed, and returns its process."""
         lab = self.lifecycle.lab
         there = docker.of_lab(lab.name).get(self.computer)
@@ -127,11 +127,11 @@ def _interface(phone: SimulatedPhone) -> str:
     return f"cable{_number(phone)}"
 
 
-def _sudo(docker: Docker) -> Sequence[str]:
+def _sudo(docker: DockerCli) -> Sequence[str]:
     return () if docker.system.is_root() else ("sudo",)
 
 
-def _process(docker: Docker, container: str) -> str:
+def _process(docker: DockerCli, container: str) -> str:
     """The container's first process. If the engine runs elsewhere, that number means a different
     process here, whose network we must not touch."""
     process = docker.run("inspect", "--format={{.State.Pid}}", container).strip()

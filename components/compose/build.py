@@ -6,7 +6,7 @@ import re
 from collections.abc import Mapping, Sequence
 
 from .model import Build, Content
-from .node import Node, no_such, one_of
+from .node import YamlNode, no_such, one_of
 from .spelling import nearest
 
 _KEYS = frozenset({"args", "context", "dockerfile", "platforms", "secrets", "target"})
@@ -72,22 +72,22 @@ REMOTE = re.compile(r"[a-z+]+://|git@|github\.com/")
 _DEFAULT_VARIANTS = {"arm": "v7", "arm64": "v8", "amd64": "v1"}
 
 
-def build(node: Node, variables: Mapping[str, str], secrets: Mapping[str, Content]) -> Build:
+def build(node: YamlNode, variables: Mapping[str, str], secrets: Mapping[str, Content]) -> Build:
     """The build of a service. Its paths are as in the file; ``secrets`` are those of the file."""
     if node.is_text:
         return Build(context=_context(node))
     fields = node.fields(_KEYS, refused=_REFUSED, ignored=_IGNORED)
     return Build(
         context=fields.read("context", _context, "."),
-        dockerfile=fields.read("dockerfile", Node.name, "Dockerfile"),
-        target=fields.read("target", Node.name, ""),
+        dockerfile=fields.read("dockerfile", YamlNode.name, "Dockerfile"),
+        target=fields.read("target", YamlNode.name, ""),
         args=_args(fields["args"], variables) if "args" in fields else {},
         secrets=_secrets(fields["secrets"], secrets) if "secrets" in fields else {},
         platforms=fields.read("platforms", _platforms, ()),
     )
 
 
-def _context(node: Node) -> str:
+def _context(node: YamlNode) -> str:
     context = node.name()
     if REMOTE.match(context):
         node.problem(
@@ -97,7 +97,7 @@ def _context(node: Node) -> str:
     return context
 
 
-def _args(node: Node, variables: Mapping[str, str]) -> dict[str, str]:
+def _args(node: YamlNode, variables: Mapping[str, str]) -> dict[str, str]:
     """Build arguments. A name without a value gets the variable's value; if no variable has that
     name, the Dockerfile's default counts."""
     found: dict[str, str] = {}
@@ -109,7 +109,7 @@ def _args(node: Node, variables: Mapping[str, str]) -> dict[str, str]:
     return found
 
 
-def _secrets(node: Node, known: Mapping[str, Content]) -> dict[str, Content]:
+def _secrets(node: YamlNode, known: Mapping[str, Content]) -> dict[str, Content]:
     """The secrets by the id that the Dockerfile uses."""
     found: dict[str, Content] = {}
     for item in node.items():
@@ -138,7 +138,7 @@ def _secrets(node: Node, known: Mapping[str, Content]) -> dict[str, Content]:
     return found
 
 
-def _platforms(node: Node) -> tuple[str, ...]:
+def _platforms(node: YamlNode) -> tuple[str, ...]:
     found: list[str] = []
     for item in node.items():
         match = _PLATFORM.fullmatch(item.text())

@@ -9,15 +9,15 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import TypeAlias, TypeVar
 
-from .node import Node
+from .node import YamlNode
 
 _Item = TypeVar("_Item")
-_Placed: TypeAlias = tuple[_Item, Node]
+_Placed: TypeAlias = tuple[_Item, YamlNode]
 
 
 def collapse(
-    nodes: Iterable[Node | None],
-    read: Callable[[Node], Iterable[_Placed[_Item]]],
+    nodes: Iterable[YamlNode | None],
+    read: Callable[[YamlNode], Iterable[_Placed[_Item]]],
     *,
     key: Callable[[_Item], str],
     what: str,

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from .model import Service
-from .node import Node
+from .node import YamlNode
 
 _DONE = "service_completed_successfully"
 _STARTED = "service_started"
@@ -14,7 +14,7 @@ _CONDITIONS = (_STARTED, "service_healthy", _DONE)
 
 
 @dataclass(frozen=True, kw_only=True)
-class Needed:
+class Dependencies:
     """What a service waits for. ``done`` are those services that must have ended well, and
     ``started`` those that need not be healthy. ``outside`` are names that this file does not have;
     another stack may have them."""
@@ -25,7 +25,7 @@ class Needed:
     outside: tuple[str, ...] = ()
 
 
-def depends_on(node: Node, known: frozenset[str]) -> Needed:
+def depends_on(node: YamlNode, known: frozenset[str]) -> Dependencies:
     """``known`` are the file's services."""
     names: list[str] = []
     conditions: dict[str, str] = {}
@@ -40,7 +40,7 @@ def depends_on(node: Node, known: frozenset[str]) -> Needed:
     inside = tuple(name for name in names if name in known)
     # docker stack deploy has no order, so cloudlet chooses the safe one for its files.
     started = inside if node.report.compose else ()
-    return Needed(
+    return Dependencies(
         inside=inside,
         done=tuple(name for name in inside if conditions.get(name) == _DONE),
         started=tuple(name for name in started if conditions.get(name, _STARTED) == _STARTED),
@@ -48,7 +48,9 @@ def depends_on(node: Node, known: frozenset[str]) -> Needed:
     )
 
 
-def check_cycles(services: Mapping[str, Service], entries: Mapping[str, Sequence[Node]]) -> None:
+def check_cycles(
+    services: Mapping[str, Service], entries: Mapping[str, Sequence[YamlNode]]
+) -> None:
     """Reports services that wait for each other."""
     done: set[str] = set()
     for start in services:
@@ -73,7 +75,7 @@ def check_cycles(services: Mapping[str, Service], entries: Mapping[str, Sequence
             waiting += [(other, False) for other in reversed(services[name].depends_on)]
 
 
-def check_ends(services: Mapping[str, Service], entries: Mapping[str, Sequence[Node]]) -> None:
+def check_ends(services: Mapping[str, Service], entries: Mapping[str, Sequence[YamlNode]]) -> None:
     """Reports a service that waits for the end of another one, if Swarm restarts that one each
     time."""
     for name, each in services.items():

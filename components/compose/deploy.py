@@ -14,7 +14,7 @@ from .model import (
     RestartPolicy,
     UpdatePolicy,
 )
-from .node import Fields, Node
+from .node import Fields, YamlNode
 from .units import MILLISECOND, parse_cpus, parse_duration, parse_size
 
 EndpointMode: TypeAlias = Literal["vip", "dnsrr"]
@@ -41,7 +41,7 @@ class Deploy:
     endpoint_mode: EndpointMode | None
 
 
-def deploy(node: Node) -> Deploy:
+def deploy(node: YamlNode) -> Deploy:
     """The section, with Swarm's defaults for everything that is missing."""
     fields = node.fields(
         {
@@ -67,7 +67,7 @@ def deploy(node: Node) -> Deploy:
         fields["update_config"].problem("Swarm does not update jobs step by step; remove this key")
     return Deploy(
         mode=mode,
-        replicas=fields.read("replicas", Node.integer, 1),
+        replicas=fields.read("replicas", YamlNode.integer, 1),
         labels=fields.string_map("labels"),
         update=_policy(fields.get("update_config"), "pause", "continue", "rollback"),
         rollback=_policy(fields.get("rollback_config"), "pause", "continue"),
@@ -78,7 +78,7 @@ def deploy(node: Node) -> Deploy:
     )
 
 
-def duration(node: Node) -> int:
+def duration(node: YamlNode) -> int:
     """A duration in nanoseconds. Docker wants it as text."""
     if not node.is_text:
         node.problem(f"{node.shown} is not a duration; write a number with a unit, such as 30s")
@@ -86,7 +86,7 @@ def duration(node: Node) -> int:
     return node.parsed(parse_duration)
 
 
-def restart(node: Node) -> RestartPolicy | None:
+def restart(node: YamlNode) -> RestartPolicy | None:
     """The key ``restart``. Swarm uses it only if ``deploy.restart_policy`` is missing."""
     condition, _, attempts = node.text().partition(":")
     count = int(attempts) if attempts.isascii() and attempts.isdigit() and len(attempts) < 9 else 0
@@ -108,35 +108,37 @@ def restart(node: Node) -> RestartPolicy | None:
     return None
 
 
-def _policy(node: Node | None, *actions: str) -> UpdatePolicy:
+def _policy(node: YamlNode | None, *actions: str) -> UpdatePolicy:
     fields = node.fields(_POLICY, optional={"failure_action"}) if node else Fields()
     default = UpdatePolicy()
     delay = fields.read("delay", duration, None)
     order = fields.get("order")
     return UpdatePolicy(
-        parallelism=fields.read("parallelism", Node.integer, default.parallelism),
+        parallelism=fields.read("parallelism", YamlNode.integer, default.parallelism),
         delay=delay or default.delay,
         no_delay=delay == 0,
         failure_action=fields.choice("failure_action", actions, default.failure_action),
         # To Swarm, 0 means that nothing is set, and it then watches for its default of 5 s.
         monitor=fields.read("monitor", duration, 0) or default.monitor,
-        max_failure_ratio=fields.read("max_failure_ratio", Node.ratio, default.max_failure_ratio),
+        max_failure_ratio=fields.read(
+            "max_failure_ratio", YamlNode.ratio, default.max_failure_ratio
+        ),
         order=order.choice("stop-first", "start-first") if order else default.order,
     )
 
 
-def _restart_policy(node: Node) -> RestartPolicy:
+def _restart_policy(node: YamlNode) -> RestartPolicy:
     fields = node.fields({"condition", "delay", "max_attempts", "window"}, optional={"condition"})
     default = RestartPolicy()
     return RestartPolicy(
         condition=fields.choice("condition", ("any", "on-failure", "none"), default.condition),
         delay=fields.read("delay", duration, default.delay),
-        max_attempts=fields.read("max_attempts", Node.integer, 0),
+        max_attempts=fields.read("max_attempts", YamlNode.integer, 0),
         window=fields.read("window", duration, 0),
     )
 
 
-def _resources(node: Node) -> Resources:
+def _resources(node: YamlNode) -> Resources:
     sides = node.fields({"limits", "reservations"})
     limits = reserved = Fields()
     if side := sides.get("limits"):
@@ -147,28 +149,28 @@ def _resources(node: Node) -> Resources:
     return Resources(
         limit_nano_cpus=limits.read("cpus", _cpus, None),
         limit_memory=limits.read("memory", _memory, None),
-        limit_pids=limits.read("pids", Node.integer, 0),
+        limit_pids=limits.read("pids", YamlNode.integer, 0),
         reserve_nano_cpus=reserved.read("cpus", _cpus, None),
         reserve_memory=reserved.read("memory", _memory, None),
         reserve_generic=reserved.read("generic_resources", _generic, ()),
     )
 
 
-def _cpus(node: Node) -> int:
+def _cpus(node: YamlNode) -> int:
     nano = node.parsed(parse_cpus)
     if 0 < nano < _SMALLEST_CPUS:
         node.problem(f'{node.shown} is too small for Swarm; write at least "0.001"')
     return nano
 
 
-def _memory(node: Node) -> int:
+def _memory(node: YamlNode) -> int:
     size = node.parsed(parse_size)
     if 0 < size < _SMALLEST_MEMORY:
         node.problem(f"{node.shown} is too small for Swarm; write at least 4M")
     return size
 
 
-def _generic(node: Node) -> tuple[str, ...]:
+def _generic(node: YamlNode) -> tuple[str, ...]:
     found: list[str] = []
     for item in node.items():
         spec = item.fields({"discrete_resource_spec"}).get("discrete_resource_spec")
@@ -180,7 +182,7 @@ def _generic(node: Node) -> tuple[str, ...]:
     return tuple(found)
 
 
-def _placement(node: Node) -> Placement:
+def _placement(node: YamlNode) -> Placement:
     fields = node.fields({"constraints", "preferences", "max_replicas_per_node"})
     constraints: list[str] = []
     for item in fields["constraints"].items() if "constraints" in fields else []:
@@ -203,5 +205,5 @@ def _placement(node: Node) -> Placement:
     return Placement(
         constraints=tuple(constraints),
         spread=tuple(spread),
-        max_replicas_per_node=fields.read("max_replicas_per_node", Node.integer, 0),
+        max_replicas_per_node=fields.read("max_replicas_per_node", YamlNode.integer, 0),
     )

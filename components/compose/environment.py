@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterable, Mapping
 
-from .node import Node
+from .node import YamlNode
 from .report import KEPT, USE_COMPOSE, Report
 from .templates import for_swarm
 from .translation.dotenv import parse_env, parse_raw
@@ -13,7 +13,7 @@ from .translation.dotenv import parse_env, parse_raw
 Read = Callable[[str], "bytes | str"]
 
 
-def read_bytes(path: str, read: Read, node: Node) -> bytes | None:
+def read_bytes(path: str, read: Read, node: YamlNode) -> bytes | None:
     """The content of a file that the compose file names. If it cannot be read, returns ``None`` and
     reports that at ``node``."""
     try:
@@ -28,7 +28,7 @@ def read_bytes(path: str, read: Read, node: Node) -> bytes | None:
 
 
 def environment(
-    layers: Iterable[Mapping[str, Node]], variables: Mapping[str, str], read: Read
+    layers: Iterable[Mapping[str, YamlNode]], variables: Mapping[str, str], read: Read
 ) -> dict[str, str]:
     """The variables of the container, in alphabetical order, as the Docker CLI sends them.
 
@@ -51,11 +51,11 @@ def environment(
 
 
 # A value, and the place where the file has it.
-_Placed = tuple[str, Node]
+_Placed = tuple[str, YamlNode]
 
 
 def _written(
-    values: Node, variables: Mapping[str, str], before: Mapping[str, str]
+    values: YamlNode, variables: Mapping[str, str], before: Mapping[str, str]
 ) -> dict[str, _Placed]:
     found: dict[str, _Placed] = {}
     # In a list, a variable may give the name. Then messages do not repeat the name.
@@ -79,7 +79,7 @@ def _written(
     return found
 
 
-def _inherits(name: str, value: str | None, variables: Mapping[str, str], place: Node) -> bool:
+def _inherits(name: str, value: str | None, variables: Mapping[str, str], place: YamlNode) -> bool:
     """Whether the variable of the same name gives the value.
 
     The Docker CLI does this for an empty value, too. But an empty value asks for no secret.
@@ -98,7 +98,7 @@ def _inherits(name: str, value: str | None, variables: Mapping[str, str], place:
     return False
 
 
-def _from_files(node: Node, variables: Mapping[str, str], read: Read) -> dict[str, _Placed]:
+def _from_files(node: YamlNode, variables: Mapping[str, str], read: Read) -> dict[str, _Placed]:
     found: dict[str, _Placed] = {}
     for item in node.items() if node.is_list else [node]:
         read_here = _from_file(item, variables, read)
@@ -106,7 +106,7 @@ def _from_files(node: Node, variables: Mapping[str, str], read: Read) -> dict[st
     return found
 
 
-def _from_file(node: Node, variables: Mapping[str, str], read: Read) -> dict[str, str]:
+def _from_file(node: YamlNode, variables: Mapping[str, str], read: Read) -> dict[str, str]:
     required = True
     path_node = node
     if node.is_mapping:
@@ -138,7 +138,7 @@ def _from_file(node: Node, variables: Mapping[str, str], read: Read) -> dict[str
     return _parse_lines(text.removeprefix("\ufeff"), path_node, variables)
 
 
-def _parse_lines(text: str, node: Node, variables: Mapping[str, str]) -> dict[str, str]:
+def _parse_lines(text: str, node: YamlNode, variables: Mapping[str, str]) -> dict[str, str]:
     found: dict[str, str] = {}
     quoted: list[str] = []
     for number, raw in enumerate(text.split("\n"), start=1):

@@ -10,9 +10,9 @@ from components.project.hints import set_secret
 from .collapse import collapse
 from .environment import Read, read_bytes
 from .formats import FORMAT, check_format
+from .identifiers import NAMESPACE_LABEL, check_content_name, external_name, own_name
 from .model import Content, FileReference
-from .names import NAMESPACE_LABEL, check_content_name, external_name, own_name
-from .node import Node, no_such
+from .node import YamlNode, no_such
 from .prefixes import BEGINS_WITH, missing_prefix, warn_of_address
 from .report import as_secret
 from .substitution import Text
@@ -29,7 +29,11 @@ LARGEST = {"secret": 500 * 1024, "config": 1000 * 1024}
 
 
 def contents(
-    entries: Mapping[str, Node], kind: Kind, stack: str, variables: Mapping[str, str], read: Read
+    entries: Mapping[str, YamlNode],
+    kind: Kind,
+    stack: str,
+    variables: Mapping[str, str],
+    read: Read,
 ) -> dict[str, Content]:
     """The file's secrets or configs, by key. Docker makes all of them, even unused ones."""
     return {
@@ -39,7 +43,7 @@ def contents(
 
 
 def _content(
-    key: str, node: Node, *, kind: Kind, stack: str, variables: Mapping[str, str], read: Read
+    key: str, node: YamlNode, *, kind: Kind, stack: str, variables: Mapping[str, str], read: Read
 ) -> Content:
     no_driver = (
         f"the phones have no driver for {kind}s; remove this key, and write file: or environment:"
@@ -95,7 +99,7 @@ def _content(
     )
 
 
-def _data(node: Node, source: str, variables: Mapping[str, str], read: Read) -> bytes | None:
+def _data(node: YamlNode, source: str, variables: Mapping[str, str], read: Read) -> bytes | None:
     if source == "content":
         return node.text().encode()
     if source == "file":
@@ -110,12 +114,12 @@ def _data(node: Node, source: str, variables: Mapping[str, str], read: Read) -> 
     return value.encode()
 
 
-def _plain_name(node: Node) -> str:
+def _plain_name(node: YamlNode) -> str:
     """The name of a variable for a message, which may not contain the value of another one."""
     return "NAME" if isinstance(node.value, Text) else node.name()
 
 
-def _correction(node: Node, source: str) -> str:
+def _correction(node: YamlNode, source: str) -> str:
     """Says how to correct content, which may be secret."""
     if source in _WRITTEN:
         return "change its content"
@@ -127,7 +131,7 @@ def _correction(node: Node, source: str) -> str:
 
 
 def references(
-    nodes: Iterable[Node | None], kind: Kind, known: Mapping[str, Content]
+    nodes: Iterable[YamlNode | None], kind: Kind, known: Mapping[str, Content]
 ) -> tuple[FileReference, ...]:
     """The secrets or configs that one service uses, sorted by their names in Swarm, as the Docker
     CLI sends them.
@@ -135,7 +139,7 @@ def references(
     ``nodes`` has the list of each file.
     """
 
-    def placed(node: Node) -> Iterator[tuple[FileReference, Node]]:
+    def placed(node: YamlNode) -> Iterator[tuple[FileReference, YamlNode]]:
         for item in node.items():
             reference = _reference(item, kind, known)
             if reference is not None:
@@ -159,7 +163,7 @@ def references(
     )
 
 
-def _reference(node: Node, kind: Kind, known: Mapping[str, Content]) -> FileReference | None:
+def _reference(node: YamlNode, kind: Kind, known: Mapping[str, Content]) -> FileReference | None:
     fields = (
         node.fields({"source", "target", "uid", "gid", "mode"})
         if node.is_mapping
@@ -182,7 +186,7 @@ def _reference(node: Node, kind: Kind, known: Mapping[str, Content]) -> FileRefe
     )
 
 
-def _mode(node: Node) -> int:
+def _mode(node: YamlNode) -> int:
     # The Docker CLI reads "0444" in quotes as a decimal number. Nobody wants that.
     if isinstance(node.value, str) and node.value.startswith("0") and node.value != "0":
         node.problem(

@@ -6,12 +6,12 @@ import json
 
 import yaml
 
-from .node import Node
+from .node import YamlNode
 
 FORMAT = "x-cloudlet-format"
 
 
-def check_format(data: bytes, wanted: Node, source: Node) -> None:
+def check_format(data: bytes, wanted: YamlNode, source: YamlNode) -> None:
     """Reports the line of the first mistake, but not its text, which may be secret."""
     kind = wanted.choice("yaml", "json")
     try:

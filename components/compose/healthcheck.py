@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from .deploy import duration
 from .model import Healthcheck
-from .node import Node
+from .node import YamlNode
 from .units import MILLISECOND
 
 
-def healthcheck(node: Node) -> Healthcheck:
+def healthcheck(node: YamlNode) -> Healthcheck:
     """The check as the file has it. Docker chooses the times that are missing."""
     fields = node.fields(
         {"disable", "interval", "retries", "start_interval", "start_period", "test", "timeout"}
@@ -22,11 +22,11 @@ def healthcheck(node: Node) -> Healthcheck:
     for key, time in times.items():
         if 0 < time < MILLISECOND:
             fields[key].problem(f"{fields[key].shown} is too short for Docker; write at least 1ms")
-    test, retries = fields.read("test", _test, ()), fields.read("retries", Node.integer, None)
+    test, retries = fields.read("test", _test, ()), fields.read("retries", YamlNode.integer, None)
     return Healthcheck(test=test, retries=retries, **times)
 
 
-def _test(node: Node) -> tuple[str, ...]:
+def _test(node: YamlNode) -> tuple[str, ...]:
     if node.is_text:
         return ("CMD-SHELL", node.text())
     words = node.texts()

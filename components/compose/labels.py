@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Container, Iterable, Sequence
 
-from .model import Mount, Port
-from .names import (
+from .identifiers import (
     BACKUP_LABEL,
     LEAVES_VOLUME_LABEL,
     OFF,
@@ -14,7 +13,8 @@ from .names import (
     ONE_WRITER_LABEL,
     PAGE_LABEL,
 )
-from .node import Node, one_of
+from .model import Mount, Port
+from .node import YamlNode, one_of
 from .spelling import nearest
 
 # Everything that cloudlet reads or sets begins so.
@@ -23,7 +23,7 @@ _SWITCHES = (ONE_TASK_LABEL, ONE_WRITER_LABEL, LEAVES_VOLUME_LABEL)
 _FORMS = (f"{PAGE_LABEL}PORT", f"{BACKUP_LABEL}VOLUME", *_SWITCHES)
 
 
-def check_places(on_containers: Node, on_service: Container[str]) -> None:
+def check_places(on_containers: YamlNode, on_service: Container[str]) -> None:
     """Warns of each label for cloudlet that is on the containers, but not ``on_service``."""
     for name, node in on_containers.pairs().items():
         if name.startswith(_OURS) and name not in on_service:
@@ -33,7 +33,7 @@ def check_places(on_containers: Node, on_service: Container[str]) -> None:
             )
 
 
-def check_names(on_service: Node, mounts: Iterable[Mount], stack: str) -> None:
+def check_names(on_service: YamlNode, mounts: Iterable[Mount], stack: str) -> None:
     """Warns of each label for cloudlet that is misspelt. ``mounts`` are the service's: a label may
     name one of its volumes."""
     volumes = [mount.source for mount in mounts if mount.type == "volume" and mount.source]
@@ -59,7 +59,7 @@ def check_names(on_service: Node, mounts: Iterable[Mount], stack: str) -> None:
         node.report.warn(node.path, f"cloudlet reads no such label; {hint}")
 
 
-def check_pages(on_service: Node, ports: Sequence[Port]) -> None:
+def check_pages(on_service: YamlNode, ports: Sequence[Port]) -> None:
     """Warns of each page at a port that the service does not publish: nobody could open it."""
     published = dict.fromkeys(str(port.published) for port in ports if port.published)
     hint = one_of(f"{PAGE_LABEL}{port}" for port in published) if published else ""

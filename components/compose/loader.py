@@ -8,19 +8,19 @@ from dataclasses import dataclass, replace
 from . import specification
 from .dependencies import check_cycles, check_ends
 from .files import FROM_VARIABLE, contents
+from .identifiers import check_network_name
 from .keys import TOP_IGNORED, TOP_KEYS, TOP_REFUSED
 from .model import Content, Service, StackSpec
 from .mounts import volumes
-from .names import check_network_name
 from .networks import networks
-from .node import Node
+from .node import YamlNode
 from .origin import Origins
 from .phones_needed import phones_needed, same_word_size
 from .prefixes import check_environment
 from .replacement import replacements, without_replaced
 from .report import Report
 from .sections import Part, appearances, check_versions, last_entries, without_extensions
-from .services import Surroundings, service
+from .services import FileContext, service
 from .substitution import fill, variables_wanted
 from .templates import ESCAPED
 from .translation.disk import Disk
@@ -79,7 +79,10 @@ def load_files(
     """
     report = Report(source=files[0].source, origins=origins or {})
     _check_variables(variables, report)
-    parts = [_filled(file, {**_PATHS, **variables}, report.of(file.source)) for file in files]
+    parts = [
+        _interpolated_sections(file, {**_PATHS, **variables}, report.of(file.source))
+        for file in files
+    ]
     check_versions(parts)
     replaced = replacements(parts)
     parts = without_replaced(parts, replaced)
@@ -146,7 +149,7 @@ def _stack(
     if not entries and not report.problems:
         report.problem("services", "has no service; write at least one")
     known_networks = networks(last_entries(parts, "networks"), stack)
-    around = Surroundings(
+    around = FileContext(
         stack=stack,
         services=frozenset(entries),
         networks=known_networks,
@@ -163,7 +166,9 @@ def _stack(
     own_networks = last_entries(parts, "networks")
     for key in sorted(used):
         if not known_networks[key].external:
-            place = own_networks.get(key) or Node(value=None, path=f"networks.{key}", report=report)
+            place = own_networks.get(key) or YamlNode(
+                value=None, path=f"networks.{key}", report=report
+            )
             check_network_name(place, known_networks[key].name)
             if known_networks[key].driver == "bridge":
                 place.at("driver", None).problem(
@@ -227,15 +232,17 @@ def required_variables(text: str, *, source: str) -> frozenset[str]:
 
 def _top(file: ComposeFile, report: Report) -> dict[str, Value]:
     document = parse(file.text, source=file.source)
-    root = Node(value=document, path="", report=report)
+    root = YamlNode(value=document, path="", report=report)
     known = root.fields(TOP_KEYS, refused=TOP_REFUSED, ignored=TOP_IGNORED)
     return {key: without_extensions(document[key]) for key in known}
 
 
-def _filled(file: ComposeFile, variables: Mapping[str, str], report: Report) -> dict[str, Node]:
+def _interpolated_sections(
+    file: ComposeFile, variables: Mapping[str, str], report: Report
+) -> dict[str, YamlNode]:
     """The sections of a file after variables are filled in."""
     return {
-        key: Node(value=fill(value, variables, key, report), path=key, report=report)
+        key: YamlNode(value=fill(value, variables, key, report), path=key, report=report)
         for key, value in _top(file, report).items()
     }
 
@@ -253,7 +260,9 @@ def _check_variables(variables: Mapping[str, str], report: Report) -> None:
     report.raise_problems()
 
 
-def _check_ports(services: Mapping[str, Service], entries: Mapping[str, Sequence[Node]]) -> None:
+def _check_ports(
+    services: Mapping[str, Service], entries: Mapping[str, Sequence[YamlNode]]
+) -> None:
     """Reports a port of Swarm's mesh that two services publish."""
     owners: dict[tuple[int, str], list[tuple[str, str]]] = {}
     for name, each in services.items():

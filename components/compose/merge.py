@@ -13,16 +13,16 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TypeAlias
 
-from .node import Node
+from .node import YamlNode
 from .report import KEPT
 from .substitution import Text
 from .units import parse_duration, parse_size
 
-Rule: TypeAlias = Callable[[Node, Node], Node]
+Rule: TypeAlias = Callable[[YamlNode, YamlNode], YamlNode]
 _NO = ("", "n", "no", "false", "off")
 
 
-def merged(layers: Sequence[Mapping[str, Node]]) -> dict[str, Node]:
+def merged(layers: Sequence[Mapping[str, YamlNode]]) -> dict[str, YamlNode]:
     """The keys of a service, merged from all files in their order."""
     found = dict(layers[0])
     for layer in layers[1:]:
@@ -31,8 +31,8 @@ def merged(layers: Sequence[Mapping[str, Node]]) -> dict[str, Node]:
 
 
 def _by(
-    rules: Mapping[str, Rule], base: Mapping[str, Node], over: Mapping[str, Node]
-) -> dict[str, Node]:
+    rules: Mapping[str, Rule], base: Mapping[str, YamlNode], over: Mapping[str, YamlNode]
+) -> dict[str, YamlNode]:
     found = dict(base)
     for key, node in over.items():
         rule = rules.get(key, _replaced)
@@ -40,12 +40,12 @@ def _by(
     return found
 
 
-def _replaced(base: Node, over: Node) -> Node:  # noqa: ARG001  (as every rule is called)
+def _replaced(base: YamlNode, over: YamlNode) -> YamlNode:  # noqa: ARG001  (as every rule is called)
     return over
 
 
-def _unless(is_zero: Callable[[Node], bool]) -> Rule:
-    def rule(base: Node, over: Node) -> Node:
+def _unless(is_zero: Callable[[YamlNode], bool]) -> Rule:
+    def rule(base: YamlNode, over: YamlNode) -> YamlNode:
         if not is_zero(over):
             return over
         if not is_zero(base):
@@ -55,12 +55,12 @@ def _unless(is_zero: Callable[[Node], bool]) -> Rule:
     return rule
 
 
-def _no(node: Node) -> bool:
+def _no(node: YamlNode) -> bool:
     return not node.value or (isinstance(node.value, str) and node.value.lower() in _NO)
 
 
-def _zero_by(parse: Callable[[str], float]) -> Callable[[Node], bool]:
-    def is_zero(node: Node) -> bool:
+def _zero_by(parse: Callable[[str], float]) -> Callable[[YamlNode], bool]:
+    def is_zero(node: YamlNode) -> bool:
         try:
             return not node.value or (isinstance(node.value, str) and parse(node.value) == 0)
         except ValueError:
@@ -77,48 +77,48 @@ _size = _unless(_zero_by(parse_size))
 
 
 def _nested(rules: Mapping[str, Rule]) -> Rule:
-    def rule(base: Node, over: Node) -> Node:
+    def rule(base: YamlNode, over: YamlNode) -> YamlNode:
         return _made(over, _by(rules, _set(base), _set(over)))
 
     return rule
 
 
-def _set(node: Node) -> dict[str, Node]:
+def _set(node: YamlNode) -> dict[str, YamlNode]:
     return {key: entry for key, entry in node.entries().items() if entry.value is not None}
 
 
-def _made(like: Node, value: dict[str, Node] | list[Node]) -> Node:
-    return Node(value=value, path=like.path, report=like.report)
+def _made(like: YamlNode, value: dict[str, YamlNode] | list[YamlNode]) -> YamlNode:
+    return YamlNode(value=value, path=like.path, report=like.report)
 
 
-def _appended(base: Node, over: Node) -> Node:
+def _appended(base: YamlNode, over: YamlNode) -> YamlNode:
     return _made(over, [*_listed(base), *_listed(over)])
 
 
-def _listed(node: Node) -> list[Node]:
+def _listed(node: YamlNode) -> list[YamlNode]:
     return [node] if node.is_text else node.items()
 
 
-def _mapped(base: Node, over: Node) -> Node:
+def _mapped(base: YamlNode, over: YamlNode) -> YamlNode:
     return _made(over, base.pairs() | over.pairs())
 
 
-def _named(node: Node) -> dict[str, Node]:
+def _named(node: YamlNode) -> dict[str, YamlNode]:
     """Returns a list of names as a mapping."""
     if not node.is_list:
         return node.entries()
     return {item.text(): item.below(item.path, None) for item in node.items()}
 
 
-def _depends_on(base: Node, over: Node) -> Node:
+def _depends_on(base: YamlNode, over: YamlNode) -> YamlNode:
     return _made(over, _named(base) | _named(over))
 
 
-def _extra_hosts(base: Node, over: Node) -> Node:
+def _extra_hosts(base: YamlNode, over: YamlNode) -> YamlNode:
     return _made(over, [*_hosts(base), *_hosts(over)])
 
 
-def _hosts(node: Node) -> Iterable[Node]:
+def _hosts(node: YamlNode) -> Iterable[YamlNode]:
     if node.is_list:
         return node.items()
     return [
@@ -134,7 +134,7 @@ def _after(prefix: str, value: str) -> str:
     return value.after(prefix) if isinstance(value, Text) else prefix + value
 
 
-def _networks(base: Node, over: Node) -> Node:
+def _networks(base: YamlNode, over: YamlNode) -> YamlNode:
     found = _named(base)
     for key, node in _named(over).items():
         before = found.get(key)
@@ -145,7 +145,7 @@ def _networks(base: Node, over: Node) -> Node:
     return _made(over, found)
 
 
-def _attachment(base: Node, over: Node) -> Node:
+def _attachment(base: YamlNode, over: YamlNode) -> YamlNode:
     """The aliases of the later file, and the options of the earlier one."""
     older, newer = _set(base), _set(over)
     if "driver_opts" in newer:
@@ -167,7 +167,7 @@ def _attachment(base: Node, over: Node) -> Node:
     return _made(over, kept | options | added)
 
 
-def _logging(base: Node, over: Node) -> Node:
+def _logging(base: YamlNode, over: YamlNode) -> YamlNode:
     older, newer = _set(base), _set(over)
     drivers = [side["driver"] for side in (older, newer) if "driver" in side]
     drivers = [driver for driver in drivers if driver.value != ""]
@@ -189,7 +189,7 @@ def _logging(base: Node, over: Node) -> Node:
     return _made(over, found)
 
 
-def _test(base: Node, over: Node) -> Node:
+def _test(base: YamlNode, over: YamlNode) -> YamlNode:
     over.report.warn(
         over.path,
         "docker stack deploy joins this test with the one in the earlier file; write the test in "
@@ -198,17 +198,17 @@ def _test(base: Node, over: Node) -> Node:
     return _made(over, [*_words(base), *_words(over)])
 
 
-def _words(node: Node) -> list[Node]:
+def _words(node: YamlNode) -> list[YamlNode]:
     return [node.below(node.path, "CMD-SHELL"), node] if node.is_text else node.items()
 
 
-def _build(base: Node, over: Node) -> Node:
+def _build(base: YamlNode, over: YamlNode) -> YamlNode:
     """Follows the Compose specification, because docker stack deploy builds nothing and has no
     rule."""
     return _nested({"args": _mapped, "secrets": _appended})(_long(base), _long(over))
 
 
-def _long(node: Node) -> Node:
+def _long(node: YamlNode) -> YamlNode:
     return _made(node, {"context": node}) if node.is_text else node
 
 

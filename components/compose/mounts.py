@@ -6,9 +6,9 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 
 from .collapse import collapse
+from .identifiers import NAMESPACE_LABEL, external_name, own_name
 from .model import Mount
-from .names import NAMESPACE_LABEL, external_name, own_name
-from .node import Fields, Node, no_such
+from .node import Fields, YamlNode, no_such
 from .report import USE_COMPOSE
 from .units import parse_size
 
@@ -27,7 +27,7 @@ class Volume:
     labels: Mapping[str, str] = field(default_factory=dict[str, str])
 
 
-def volumes(entries: Mapping[str, Node], stack: str) -> dict[str, Volume]:
+def volumes(entries: Mapping[str, YamlNode], stack: str) -> dict[str, Volume]:
     """The file's volumes, by key."""
     found: dict[str, Volume] = {}
     for key, entry in entries.items():
@@ -43,21 +43,21 @@ def volumes(entries: Mapping[str, Node], stack: str) -> dict[str, Volume]:
             continue
         found[key] = Volume(
             name=own_name(fields) or f"{stack}_{key}",
-            driver=fields.read("driver", Node.text, None),
+            driver=fields.read("driver", YamlNode.text, None),
             options=fields.string_map("driver_opts"),
             labels=fields.string_map("labels") | {NAMESPACE_LABEL: stack},
         )
     return found
 
 
-def mounts(nodes: Iterable[Node | None], known: Mapping[str, Volume]) -> tuple[Mount, ...]:
+def mounts(nodes: Iterable[YamlNode | None], known: Mapping[str, Volume]) -> tuple[Mount, ...]:
     """The mounts of one service, merged from all files in their order.
 
     If several files have the service, the mounts are sorted by target, as the Docker CLI sends
     them.
     """
 
-    def placed(node: Node) -> Iterator[tuple[Mount, Node]]:
+    def placed(node: YamlNode) -> Iterator[tuple[Mount, YamlNode]]:
         for item in node.items():
             mount = _long(item, known) if item.is_mapping else _short(item, known)
             if mount is not None:
@@ -72,7 +72,7 @@ def mounts(nodes: Iterable[Node | None], known: Mapping[str, Volume]) -> tuple[M
     return tuple(mount for mount, _ in found)
 
 
-def _short(node: Node, known: Mapping[str, Volume]) -> Mount | None:
+def _short(node: YamlNode, known: Mapping[str, Volume]) -> Mount | None:
     spec = node.text()
     parts = spec.split(":")
     if not spec or len(parts) > 3 or "" in parts:
@@ -113,7 +113,7 @@ def _short(node: Node, known: Mapping[str, Volume]) -> Mount | None:
     return _volume(node, source, target, known, read_only=read_only, no_copy=no_copy)
 
 
-def _long(node: Node, known: Mapping[str, Volume]) -> Mount | None:
+def _long(node: YamlNode, known: Mapping[str, Volume]) -> Mount | None:
     fields = node.fields(
         {"type", "source", "target", "read_only", "bind", "volume", "tmpfs"},
         ignored={"consistency"},
@@ -130,8 +130,8 @@ def _long(node: Node, known: Mapping[str, Volume]) -> Mount | None:
     if fields["type"].value != kind:
         return None
     target = fields["target"].name()
-    source = fields.read("source", Node.text, "")
-    read_only = fields.read("read_only", Node.boolean, False)
+    source = fields.read("source", YamlNode.text, "")
+    read_only = fields.read("read_only", YamlNode.boolean, False)
     for other in {"volume", "bind", "tmpfs"} - {kind}:
         if other in fields:
             fields[other].problem(f"has no effect on a mount of type {kind}; remove it")
@@ -147,10 +147,10 @@ def _long(node: Node, known: Mapping[str, Volume]) -> Mount | None:
         return _bind(fields["source"], source, target, read_only=read_only, propagation=propagation)
     if kind == "volume":
         chosen = options.fields({"nocopy", "subpath"}) if options else Fields()
-        no_copy = chosen.read("nocopy", Node.boolean, False)
+        no_copy = chosen.read("nocopy", YamlNode.boolean, False)
         place = fields.get("source", node)
         mount = _volume(place, source, target, known, read_only=read_only, no_copy=no_copy)
-        subpath = chosen.read("subpath", Node.text, "")
+        subpath = chosen.read("subpath", YamlNode.text, "")
         return replace(mount, volume_subpath=subpath) if mount and source else mount
     if source:
         fields["source"].problem("has no effect on a tmpfs; remove this key")
@@ -164,13 +164,13 @@ def _long(node: Node, known: Mapping[str, Volume]) -> Mount | None:
     )
 
 
-def size(node: Node) -> int:
+def size(node: YamlNode) -> int:
     """A size in bytes, from a number or from text with a unit."""
     return node.parsed(parse_size)
 
 
 def _bind(
-    node: Node, source: str, target: str, *, read_only: bool, propagation: str | None
+    node: YamlNode, source: str, target: str, *, read_only: bool, propagation: str | None
 ) -> Mount | None:
     if not source:
         node.problem("is empty; write a path on the phone")
@@ -192,7 +192,7 @@ def _bind(
 
 
 def _volume(
-    node: Node,
+    node: YamlNode,
     source: str,
     target: str,
     known: Mapping[str, Volume],
@@ -219,7 +219,7 @@ def _volume(
     )
 
 
-def _absolute(node: Node, target: str) -> str:
+def _absolute(node: YamlNode, target: str) -> str:
     if not target.startswith("/"):
         node.problem(f"{node.shown}: the target must be an absolute path inside the container")
     return target

@@ -5,10 +5,10 @@ from __future__ import annotations
 import ipaddress
 from collections.abc import Mapping
 
+from .identifiers import NAMESPACE_LABEL, external_name, own_name
 from .keys import NO_SUCH_KEY
 from .model import Attachment, Network
-from .names import NAMESPACE_LABEL, external_name, own_name
-from .node import Fields, Node, no_such
+from .node import Fields, YamlNode, no_such
 
 DEFAULT = "default"
 # Docker's own networks have no aliases.
@@ -29,7 +29,7 @@ _ATTACHMENT_REFUSED: Mapping[str, str] = dict.fromkeys(
 )
 
 
-def networks(entries: Mapping[str, Node], stack: str) -> dict[str, Network]:
+def networks(entries: Mapping[str, YamlNode], stack: str) -> dict[str, Network]:
     """The file's networks by key, even unused ones. ``default`` is always among them."""
     found: dict[str, Network] = {}
     for key, entry in entries.items():
@@ -38,7 +38,7 @@ def networks(entries: Mapping[str, Node], stack: str) -> dict[str, Network]:
     return found
 
 
-def _network(key: str, node: Node, stack: str) -> Network:
+def _network(key: str, node: YamlNode, stack: str) -> Network:
     fields = node.fields(
         {
             "attachable",
@@ -65,17 +65,17 @@ def _network(key: str, node: Node, stack: str) -> Network:
         )
     return Network(
         name=own_name(fields) or f"{stack}_{key}",
-        driver=fields.read("driver", Node.name, "overlay"),
-        attachable=fields.read("attachable", Node.boolean, False),
-        internal=fields.read("internal", Node.boolean, False),
+        driver=fields.read("driver", YamlNode.name, "overlay"),
+        attachable=fields.read("attachable", YamlNode.boolean, False),
+        internal=fields.read("internal", YamlNode.boolean, False),
         labels=fields.string_map("labels") | {NAMESPACE_LABEL: stack},
         options=fields.string_map("driver_opts"),
         subnets=ipam.read("config", _subnets, ()),
-        ipam_driver=ipam.read("driver", Node.name, None),
+        ipam_driver=ipam.read("driver", YamlNode.name, None),
     )
 
 
-def _subnets(node: Node) -> tuple[str, ...]:
+def _subnets(node: YamlNode) -> tuple[str, ...]:
     found: list[str] = []
     for item in node.items():
         subnet = item.fields({"subnet"}, refused=_POOL_REFUSED).get("subnet")
@@ -93,10 +93,10 @@ def _subnets(node: Node) -> tuple[str, ...]:
 
 
 def attachments(
-    node: Node | None, service: str, known: Mapping[str, Network]
+    node: YamlNode | None, service: str, known: Mapping[str, Network]
 ) -> tuple[Attachment, ...]:
     """The networks of one service, sorted by their names in Swarm, as the Docker CLI sends them."""
-    wanted: dict[str, Node] = {}
+    wanted: dict[str, YamlNode] = {}
     if node is not None and node.is_list:
         wanted = {item.text(): item for item in node.items()}
     elif node is not None:
@@ -122,7 +122,7 @@ def attachments(
     return tuple(sorted(found, key=lambda attachment: known[attachment.network].name))
 
 
-def _attachment(key: str, place: Node, service: str, name: str) -> Attachment:
+def _attachment(key: str, place: YamlNode, service: str, name: str) -> Attachment:
     fields = Fields()
     if place.is_mapping:
         ignored = {"ipv4_address", "ipv6_address"}
@@ -131,7 +131,7 @@ def _attachment(key: str, place: Node, service: str, name: str) -> Attachment:
         )
     elif not (place.is_text or place.value is None):
         place.problem(f"must be a mapping, not {place.shown}")
-    aliases = fields.read("aliases", Node.texts, ())
+    aliases = fields.read("aliases", YamlNode.texts, ())
     return Attachment(
         network=key,
         aliases=_aliases(aliases, service, name),

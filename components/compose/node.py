@@ -32,14 +32,14 @@ _Default = TypeVar("_Default")
 
 
 @dataclass(frozen=True, kw_only=True)
-class Node:
+class YamlNode:
     """``path`` is the place that messages show, such as ``services.web.ports[0]``.
 
     After a merge of several files, a mapping or list may contain nodes, and each node knows its own
     file.
     """
 
-    value: Value | dict[str, Node] | list[Node]
+    value: Value | dict[str, YamlNode] | list[YamlNode]
     path: str
     report: Report
 
@@ -56,14 +56,14 @@ class Node:
             text = f"{text} (the value comes from {self.value.keys})"
         self.report.problem(self.path, text)
 
-    def at(self, key: str, value: Value | Node) -> Node:
+    def at(self, key: str, value: Value | YamlNode) -> YamlNode:
         """The entry ``key`` of this mapping."""
         return self.below(join(self.path, key), value)
 
-    def below(self, path: str, value: Value | Node) -> Node:
-        if isinstance(value, Node):
+    def below(self, path: str, value: Value | YamlNode) -> YamlNode:
+        if isinstance(value, YamlNode):
             return value
-        return Node(value=value, path=path, report=self.report)
+        return YamlNode(value=value, path=path, report=self.report)
 
     @property
     def shown(self) -> str:
@@ -100,7 +100,7 @@ class Node:
 
     # Mappings
 
-    def entries(self) -> dict[str, Node]:
+    def entries(self) -> dict[str, YamlNode]:
         """The entries of a mapping whose keys the user chooses. A missing value is an empty
         mapping."""
         if self.value is None:
@@ -141,7 +141,7 @@ class Node:
                 node.report.problem(node.path, unknown_key(node, key, known))
         return found
 
-    def items(self) -> list[Node]:
+    def items(self) -> list[YamlNode]:
         """The items of a list."""
         if not isinstance(self.value, list):
             self.problem(f"must be a list, not {self.shown}")
@@ -240,18 +240,18 @@ class Node:
         """One text, or a list of them."""
         return (self.text(),) if self.is_text else self.texts()
 
-    def written_items(self) -> list[Node]:
+    def written_items(self) -> list[YamlNode]:
         """The items of a list, without empty texts, which Docker skips, too."""
         return [item for item in self.items() if item.value != ""]
 
-    def pairs(self) -> dict[str, Node]:
+    def pairs(self) -> dict[str, YamlNode]:
         """The nodes of a mapping, or of a list of ``KEY=value``. A bare ``KEY`` has no value."""
         if not self.is_list:
             if not (self.is_mapping or self.value is None):
                 self.problem(f"must be a mapping or a list, not {self.shown}")
                 return {}
             return self.entries()
-        found: dict[str, Node] = {}
+        found: dict[str, YamlNode] = {}
         for item in self.written_items():
             key, equals, value = item.text().partition("=")
             if not key:
@@ -266,10 +266,10 @@ class Node:
         return {key: node.scalar() for key, node in self.pairs().items()}
 
 
-class Fields(dict[str, Node]):
+class Fields(dict[str, YamlNode]):
     """The entries of a mapping with known keys."""
 
-    def read(self, key: str, how: Callable[[Node], _T], default: _Default) -> _T | _Default:
+    def read(self, key: str, how: Callable[[YamlNode], _T], default: _Default) -> _T | _Default:
         """The entry as ``how`` reads it, or ``default`` if the file does not have it."""
         return how(self[key]) if key in self else default
 
@@ -280,7 +280,7 @@ class Fields(dict[str, Node]):
         return self[key].choice(*options) if key in self else default
 
 
-def unknown_key(entry: Node, key: str, known: Collection[str]) -> str:
+def unknown_key(entry: YamlNode, key: str, known: Collection[str]) -> str:
     """The message for an ``entry`` whose key is not ``known``, with what to write instead."""
     sure = nearest(key, known, alike=_ONE_LETTER)
     if sure and key != _NO_SLIP:

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from .node import Node
+from .node import YamlNode
 
 # The least number of phones that must meet the service's constraints.
 PHONES_NEEDED = "x-cloudlet-phones"
@@ -13,7 +13,7 @@ PHONES_NEEDED = "x-cloudlet-phones"
 SAME_WORD_SIZE = "x-cloudlet-same-word-size"
 
 
-def phones_needed(entries: Mapping[str, Sequence[Node]]) -> dict[str, int]:
+def phones_needed(entries: Mapping[str, Sequence[YamlNode]]) -> dict[str, int]:
     """The least number of phones for each service that has one. ``entries`` has each service's
     places in the order of the files."""
     return {
@@ -24,7 +24,7 @@ def phones_needed(entries: Mapping[str, Sequence[Node]]) -> dict[str, int]:
     }
 
 
-def same_word_size(entries: Mapping[str, Sequence[Node]]) -> tuple[str, ...]:
+def same_word_size(entries: Mapping[str, Sequence[YamlNode]]) -> tuple[str, ...]:
     """The services that must not run on both 32-bit and 64-bit phones. The last file decides."""
     written = {
         name: nodes[SAME_WORD_SIZE].boolean()

@@ -8,7 +8,7 @@ from typing import Literal
 
 from .collapse import collapse
 from .model import Port
-from .node import Node
+from .node import YamlNode
 from .report import USE_COMPOSE
 
 Protocol = Literal["tcp", "udp", "sctp"]
@@ -16,7 +16,7 @@ _PROTOCOLS: tuple[Protocol, ...] = ("tcp", "udp", "sctp")
 _HOW = "write 8080:80, 8080:80/udp, 8000-8003:8000-8003 or the long form with target:"
 
 
-def ports(nodes: Iterable[Node | None]) -> tuple[Port, ...]:
+def ports(nodes: Iterable[YamlNode | None]) -> tuple[Port, ...]:
     """The ports, merged from all files and sorted by their published number.
 
     Ports without a number come last. Swarm puts them there when it has chosen a number, and another
@@ -28,7 +28,7 @@ def ports(nodes: Iterable[Node | None]) -> tuple[Port, ...]:
         key=lambda port: f"{port.published or 0}/{port.protocol}",
         what="port of a published number",
     )
-    places: dict[tuple[int, str], Node] = {}
+    places: dict[tuple[int, str], YamlNode] = {}
     for port, place in found:
         if port.published is None:
             continue
@@ -45,14 +45,14 @@ def ports(nodes: Iterable[Node | None]) -> tuple[Port, ...]:
     )
 
 
-def placed(node: Node) -> Iterator[tuple[Port, Node]]:
+def placed(node: YamlNode) -> Iterator[tuple[Port, YamlNode]]:
     """The ports of one list, each with its item."""
     for item in node.items():
         for port in [_long(item)] if item.is_mapping else _short(item):
             yield port, item
 
 
-def _long(node: Node) -> Port:
+def _long(node: YamlNode) -> Port:
     fields = node.fields(
         {"target", "published", "protocol", "mode"},
         optional={"protocol", "mode"},
@@ -77,7 +77,7 @@ def _long(node: Node) -> Port:
     )
 
 
-def _short(node: Node) -> Iterator[Port]:
+def _short(node: YamlNode) -> Iterator[Port]:
     spec = node.scalar()
     if not spec:
         if node.value is None or node.is_text:

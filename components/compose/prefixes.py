@@ -6,7 +6,7 @@ import re
 from collections.abc import Mapping, Sequence
 
 from .model import Service
-from .node import Node, one_of
+from .node import YamlNode, one_of
 
 # A list of texts, one of which must start the content. A service has such a list for each of its
 # variables that needs one. In these texts, a word such as <port> stands for any text.
@@ -23,7 +23,7 @@ _DOUBTFUL_ADDRESSES = {
 
 
 def check_environment(
-    services: Mapping[str, Service], entries: Mapping[str, Sequence[Node]]
+    services: Mapping[str, Service], entries: Mapping[str, Sequence[YamlNode]]
 ) -> None:
     """Reports variables of services that have a wrong start; an empty one has none. ``entries`` has
     each service's places in the order of the files."""
@@ -38,14 +38,14 @@ def check_environment(
                     warn_of_address(value, _written(variable, places, starts))
 
 
-def warn_of_address(value: str, place: Node) -> None:
+def warn_of_address(value: str, place: YamlNode) -> None:
     """Warns of an address that begins well, but that probably does not work."""
     for pattern, words in _DOUBTFUL_ADDRESSES.items():
         if re.match(rf"\w+://{pattern}", value):
             place.report.warn(place.path, f"the address {words}")
 
 
-def missing_prefix(data: bytes, starts: Node) -> str:
+def missing_prefix(data: bytes, starts: YamlNode) -> str:
     """How ``data`` must begin, if it begins with none of the texts in ``starts``; else empty."""
     texts = starts.texts()
     if not texts or any(_begins(data, text) for text in texts):
@@ -67,7 +67,7 @@ def _begins(data: bytes, text: str) -> bool:
     return True
 
 
-def _written(variable: str, places: Sequence[Node], otherwise: Node) -> Node:
+def _written(variable: str, places: Sequence[YamlNode], otherwise: YamlNode) -> YamlNode:
     """The last place that gives a service's ``variable`` its value."""
     for place in reversed(places):
         environment = place.entries().get("environment")

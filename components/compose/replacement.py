@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import cast
 
 from .model import Replacement
-from .node import Node
+from .node import YamlNode
 from .sections import REPLACED_BY, Part
 from .yaml_text import Value
 
@@ -17,7 +17,7 @@ def replacements(parts: Sequence[Part]) -> dict[str, Replacement]:
     return {
         name: Replacement(
             service=str(other),
-            shown=Node(value=other, path=name, report=part["services"].report).shown,
+            shown=YamlNode(value=other, path=name, report=part["services"].report).shown,
         )
         for part in parts
         for name, entry in _services(part).items()
@@ -45,7 +45,7 @@ def _services(part: Part) -> dict[str, Value]:
     return value if isinstance(value, dict) else {}
 
 
-def _kept(section: Node, services: Mapping[str, Value], instead: Mapping[str, str]) -> Node:
+def _kept(section: YamlNode, services: Mapping[str, Value], instead: Mapping[str, str]) -> YamlNode:
     kept: dict[str, Value] = {
         name: {**entry, "depends_on": _renamed(entry["depends_on"], instead)}
         if isinstance(entry, dict) and "depends_on" in entry
@@ -53,7 +53,7 @@ def _kept(section: Node, services: Mapping[str, Value], instead: Mapping[str, st
         for name, entry in services.items()
         if name not in instead
     }
-    return Node(value=kept, path=section.path, report=section.report)
+    return YamlNode(value=kept, path=section.path, report=section.report)
 
 
 def _renamed(depends_on: Value, instead: Mapping[str, str]) -> Value:

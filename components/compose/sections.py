@@ -7,7 +7,7 @@ from typing import TypeAlias
 
 from .files import FROM_VARIABLE
 from .formats import FORMAT
-from .node import Node
+from .node import YamlNode
 from .phones_needed import PHONES_NEEDED, SAME_WORD_SIZE
 from .prefixes import BEGINS_WITH
 from .yaml_text import Value
@@ -18,7 +18,7 @@ REPLACED_BY = "x-cloudlet-replaced-by"
 _EXTENSIONS = (BEGINS_WITH, FORMAT, FROM_VARIABLE, PHONES_NEEDED, REPLACED_BY, SAME_WORD_SIZE)
 
 # A file's sections by name.
-Part: TypeAlias = Mapping[str, Node]
+Part: TypeAlias = Mapping[str, YamlNode]
 
 
 def without_extensions(value: Value) -> Value:
@@ -41,18 +41,18 @@ def without_extensions(value: Value) -> Value:
     }
 
 
-def appearances(parts: Sequence[Part], section: str) -> dict[str, list[Node]]:
+def appearances(parts: Sequence[Part], section: str) -> dict[str, list[YamlNode]]:
     """The entries of a section by key, each with its places in the order of the files."""
-    found: dict[str, list[Node]] = {}
+    found: dict[str, list[YamlNode]] = {}
     for part in parts:
         for key, node in part[section].entries().items() if section in part else ():
             found.setdefault(key, []).append(node)
     return found
 
 
-def last_entries(parts: Sequence[Part], section: str) -> dict[str, Node]:
+def last_entries(parts: Sequence[Part], section: str) -> dict[str, YamlNode]:
     """The entries of a section by key. An entry replaces the whole entry of an earlier file."""
-    found: dict[str, Node] = {}
+    found: dict[str, YamlNode] = {}
     for key, nodes in appearances(parts, section).items():
         found[key] = last = nodes[-1]
         before = {name for node in nodes[:-1] for name in _set(node)}
@@ -65,7 +65,7 @@ def last_entries(parts: Sequence[Part], section: str) -> dict[str, Node]:
     return found
 
 
-def _set(node: Node) -> set[str]:
+def _set(node: YamlNode) -> set[str]:
     return set(node.entries()) if node.is_mapping else set()
 
 

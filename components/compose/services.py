@@ -7,20 +7,20 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from .build import build
-from .dependencies import Needed, depends_on
+from .dependencies import Dependencies, depends_on
 from .deploy import deploy, duration, restart
 from .environment import Read, environment
 from .files import references
 from .healthcheck import healthcheck
-from .image_names import is_reference
+from .identifiers import IMAGE_LABEL, NAMESPACE_LABEL, check_service_name
+from .image_references import is_reference
 from .keys import SERVICE_IGNORED, SERVICE_KEYS, SERVICE_LOSSES, SERVICE_REFUSED
 from .labels import check_names, check_pages, check_places
 from .merge import merged
 from .model import Build, Content, Logging, Network, RestartPolicy, Service, Ulimit
 from .mounts import Volume, mounts
-from .names import IMAGE_LABEL, NAMESPACE_LABEL, check_service_name
 from .networks import attachments
-from .node import Node
+from .node import YamlNode
 from .ports import ports
 from .report import USE_COMPOSE
 from .spelling import misspelt
@@ -42,7 +42,7 @@ _NO_DEVICES = (
 
 
 @dataclass(frozen=True, kw_only=True)
-class Surroundings:
+class FileContext:
     """The parts of the file to which a service may refer."""
 
     stack: str
@@ -56,7 +56,7 @@ class Surroundings:
     read: Read
 
 
-def service(nodes: Sequence[Node], name: str, around: Surroundings) -> Service:
+def service(nodes: Sequence[YamlNode], name: str, around: FileContext) -> Service:
     """The service, with all defaults of ``docker stack deploy``.
 
     ``nodes`` are its entries, in the order of the files. There is at least one.
@@ -101,7 +101,9 @@ def service(nodes: Sequence[Node], name: str, around: Surroundings) -> Service:
     added, dropped = _capabilities(text.many("cap_add"), text.many("cap_drop"))
     legacy_restart = restart(fields["restart"]) if "restart" in fields else None
     needed = (
-        depends_on(fields["depends_on"], around.services) if "depends_on" in fields else Needed()
+        depends_on(fields["depends_on"], around.services)
+        if "depends_on" in fields
+        else Dependencies()
     )
     command = _command(fields["command"]) if "command" in fields else ()
     return Service(
@@ -164,7 +166,7 @@ def service(nodes: Sequence[Node], name: str, around: Surroundings) -> Service:
 class _Texts:
     """Short names for reading a service's plain values."""
 
-    def __init__(self, fields: Mapping[str, Node]) -> None:
+    def __init__(self, fields: Mapping[str, YamlNode]) -> None:
         self._fields = fields
 
     def one(self, key: str) -> str | None:
@@ -184,7 +186,7 @@ class _Texts:
 
 
 def _build(
-    layers: Sequence[Mapping[str, Node]], fields: Mapping[str, Node], around: Surroundings
+    layers: Sequence[Mapping[str, YamlNode]], fields: Mapping[str, YamlNode], around: FileContext
 ) -> Build | None:
     if "build" in fields and around.builds:
         return build(fields["build"], around.variables, around.secrets)
@@ -195,7 +197,7 @@ def _build(
     return None
 
 
-def _image(nodes: Sequence[Node], fields: Mapping[str, Node], of_build: str) -> str:
+def _image(nodes: Sequence[YamlNode], fields: Mapping[str, YamlNode], of_build: str) -> str:
     """The image's name. ``of_build`` is the name for a built image that has no other."""
     if "image" in fields:
         image = fields["image"].name()
@@ -222,7 +224,7 @@ def _image(nodes: Sequence[Node], fields: Mapping[str, Node], of_build: str) -> 
     return ""
 
 
-def _entrypoint(node: Node, command: tuple[str, ...]) -> tuple[str, ...]:
+def _entrypoint(node: YamlNode, command: tuple[str, ...]) -> tuple[str, ...]:
     if words := _command(node):
         return words
     if command:
@@ -236,7 +238,7 @@ def _entrypoint(node: Node, command: tuple[str, ...]) -> tuple[str, ...]:
     return ()
 
 
-def _command(node: Node) -> tuple[str, ...]:
+def _command(node: YamlNode) -> tuple[str, ...]:
     if not node.is_text:
         return node.texts()
     try:
@@ -265,7 +267,7 @@ def _capability(name: str) -> str:
     return upper if upper == "ALL" or upper.startswith("CAP_") else f"CAP_{upper}"
 
 
-def _addresses(node: Node) -> tuple[str, ...]:
+def _addresses(node: YamlNode) -> tuple[str, ...]:
     items = [node] if node.is_text else node.written_items()
     for item in items:
         try:
@@ -275,7 +277,7 @@ def _addresses(node: Node) -> tuple[str, ...]:
     return tuple(item.text() for item in items)
 
 
-def _extra_hosts(node: Node) -> tuple[tuple[str, str], ...]:
+def _extra_hosts(node: YamlNode) -> tuple[tuple[str, str], ...]:
     found: list[tuple[str, str]] = []
     if not node.is_list:
         for host, entry in sorted(node.entries().items()):
@@ -295,7 +297,7 @@ def _without_brackets(address: str) -> str:
     return address[1:-1] if address.startswith("[") and address.endswith("]") else address
 
 
-def _ulimits(node: Node) -> tuple[Ulimit, ...]:
+def _ulimits(node: YamlNode) -> tuple[Ulimit, ...]:
     found: list[Ulimit] = []
     for name, entry in sorted(node.entries().items()):
         if not entry.is_mapping:
@@ -315,7 +317,7 @@ def _ulimits(node: Node) -> tuple[Ulimit, ...]:
     return tuple(found)
 
 
-def _logging(node: Node) -> Logging:
+def _logging(node: YamlNode) -> Logging:
     fields = node.fields({"driver", "options"}, optional={"driver"})
     driver = fields["driver"].text() if "driver" in fields else ""
     if driver not in _LOG_DRIVERS and (near := misspelt(driver, _LOG_DRIVERS)):

@@ -13,7 +13,7 @@ from functools import cache
 from typing import TYPE_CHECKING, Any, cast
 
 from .keys import SERVICE_IGNORED
-from .node import Node, one_of, unknown_key
+from .node import YamlNode, one_of, unknown_key
 from .published import schema, service_keys
 from .report import join
 from .sections import Part
@@ -105,13 +105,13 @@ def _report(error: ValidationError, part: Part) -> None:
         if not report.has_problem_at(path):
             report.problem(path, not_set(unset[0]))
         return
-    node = Node(value=value, path=path, report=report)
+    node = YamlNode(value=value, path=path, report=report)
     for place, text in _texts(error, node):
         if not report.has_problem_at(place):
             report.problem(place, text)
 
 
-def _texts(error: ValidationError, node: Node) -> Iterator[tuple[str, str]]:
+def _texts(error: ValidationError, node: YamlNode) -> Iterator[tuple[str, str]]:
     """Each wrong place, and what to write there. No text contains the value of a variable."""
     wanted = cast("Any", error.validator_value)
     match error.validator:
@@ -135,7 +135,7 @@ def _texts(error: ValidationError, node: Node) -> Iterator[tuple[str, str]]:
             )
 
 
-def _kind(error: ValidationError, node: Node) -> str:
+def _kind(error: ValidationError, node: YamlNode) -> str:
     wanted: list[str] = []
     for each in error.context or [error]:
         if each.validator == "type":
@@ -148,7 +148,7 @@ def _kind(error: ValidationError, node: Node) -> str:
     return f"must be {one_of(named)}, not {node.shown}{quoted}"
 
 
-def _unknown(wanted: Mapping[str, Any], node: Node) -> Iterator[tuple[str, str]]:
+def _unknown(wanted: Mapping[str, Any], node: YamlNode) -> Iterator[tuple[str, str]]:
     known: Mapping[str, object] = wanted.get("properties", {})
     forms: Mapping[str, object] = wanted.get("patternProperties", {})
     for key, entry in node.entries().items():

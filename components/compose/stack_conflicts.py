@@ -7,8 +7,8 @@ from dataclasses import dataclass
 from ipaddress import ip_network
 from itertools import combinations
 
+from .identifiers import NAMESPACE_LABEL
 from .model import Service, StackSpec
-from .names import NAMESPACE_LABEL
 
 # Constraints that name a phone; blanks are removed before the comparison.
 _ONE_PHONE = ("node.hostname==", "node.id==", "node.labels.cloudlet.phone==")

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
+from .identifiers import LEAVES_VOLUME_LABEL, ON, VOLUME_LABEL
 from .model import Mount, Service
-from .names import LEAVES_VOLUME_LABEL, ON, VOLUME_LABEL
 from .system_paths import is_system
 
 
@@ -61,7 +61,7 @@ def needs_its_data(service: Service) -> bool:
     return service.mode.startswith("replicated") and not leaves_volume(service.labels)
 
 
-def with_home(service: Service) -> tuple[str, ...]:
+def volumes_to_pin(service: Service) -> tuple[str, ...]:
     """The volumes at whose home, which is one phone, the service must run.
 
     A volume with a device is a folder or disk that the phone's owner provides. A name with a
@@ -92,6 +92,6 @@ def home_constraint(volume: str) -> str:
     return f"node.labels.{VOLUME_LABEL}{volume} == true"
 
 
-def without_homes(constraints: Iterable[str]) -> tuple[str, ...]:
+def strip_home_constraints(constraints: Iterable[str]) -> tuple[str, ...]:
     """The constraints of a running service that its file and the routing gave it."""
     return tuple(each for each in constraints if not each.startswith(f"node.labels.{VOLUME_LABEL}"))

@@ -1,6 +1,14 @@
 """Reads and checks a lab's configuration, and returns it as typed values."""
 
-from .lab import BackupConfig, Lab, PhoneConfig, RegistryLogin, SshConfig, Stack, WifiConfig
+from .lab import (
+    BackupConfig,
+    LabConfig,
+    PhoneConfig,
+    RegistryLogin,
+    SshConfig,
+    StackConfig,
+    WifiConfig,
+)
 from .loading import load
 from .model import WrittenEngine, WrittenSwarm
 from .namespaces import namespace, stray_keys
@@ -9,11 +17,11 @@ from .problems import ConfigError
 __all__ = [
     "BackupConfig",
     "ConfigError",
-    "Lab",
+    "LabConfig",
     "PhoneConfig",
     "RegistryLogin",
     "SshConfig",
-    "Stack",
+    "StackConfig",
     "WifiConfig",
     "WrittenEngine",
     "WrittenSwarm",

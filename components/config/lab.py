@@ -71,7 +71,7 @@ class WifiConfig:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Stack:
+class StackConfig:
     """``files`` has at least one compose file. Later files override earlier ones.
 
     The files existed when the configuration was read. All paths in them start at the folder of the
@@ -126,7 +126,7 @@ class RegistryLogin:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Lab:
+class LabConfig:
     """One lab. ``phones`` is sorted so that phone-2 comes before phone-10.
 
     ``password`` (for first contact with the phones), the wifi's password and ``secrets`` are
@@ -142,7 +142,7 @@ class Lab:
     ssh: SshConfig
     password: SecretStr | None
     wifi: WifiConfig | None
-    stacks: Mapping[str, Stack]
+    stacks: Mapping[str, StackConfig]
     lock: Path | None
     secrets: Mapping[str, SecretStr]
     routing: Routing

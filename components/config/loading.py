@@ -20,12 +20,12 @@ from . import checks
 from .fields import compose_files, from_root, seconds
 from .lab import (
     BackupConfig,
-    Lab,
+    LabConfig,
     PhoneConfig,
     RegistryConfig,
     RegistryLogin,
     SshConfig,
-    Stack,
+    StackConfig,
     StaticConfig,
     WifiConfig,
 )
@@ -55,7 +55,7 @@ def load(
     root: Path,
     encrypted: Collection[str] | None = None,
     name: str = DEFAULT_STACK,
-) -> Lab:
+) -> LabConfig:
     """Makes a lab from ``values``: by key without ``cloudlet:``, with maps and lists as JSON text.
 
     ``root`` is the folder of Pulumi.yaml, where paths start; the compose files must exist.
@@ -164,7 +164,7 @@ def _place(problem: ConfigProblem) -> int:
     return KEYS.index(first) if first in KEYS else len(KEYS)
 
 
-def _lab(written: Configuration, root: Path, *, plain_stacks: bool) -> Lab:
+def _lab(written: Configuration, root: Path, *, plain_stacks: bool) -> LabConfig:
     wifi = None
     if written.wifi is not None and written.wifi_password is not None:
         wifi = WifiConfig(
@@ -175,7 +175,7 @@ def _lab(written: Configuration, root: Path, *, plain_stacks: bool) -> Lab:
         )
     phones = {name: _phone(name, written, wifi) for name in sorted(written.phones, key=_natural)}
     managers = [phone for phone in phones.values() if phone.role == "manager"]
-    return Lab(
+    return LabConfig(
         phones=MappingProxyType(phones),
         ssh=SshConfig(
             user=written.ssh.user,
@@ -187,7 +187,7 @@ def _lab(written: Configuration, root: Path, *, plain_stacks: bool) -> Lab:
         wifi=wifi,
         stacks=MappingProxyType(
             {
-                name: Stack(
+                name: StackConfig(
                     name=name,
                     files=tuple(_files(stack, root)),
                     compose=stack.compose is not None,

@@ -71,7 +71,7 @@ class Provider(ResourceProvider):
 
     def reasons(self, olds: Any, news: Any) -> Iterable[str]:
         """Lines for the plan with the old and the new value; Pulumi itself shows only the key."""
-        if words := ", ".join(plan_words.way(olds.get("phone"), news.get("phone"))):
+        if words := ", ".join(plan_words.connection_changes(olds.get("phone"), news.get("phone"))):
             yield f"{olds['phone']['name']}: {words}"
 
 

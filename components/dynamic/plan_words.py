@@ -10,11 +10,11 @@ from typing import Any, cast
 
 from pulumi.output import Unknown
 
-from components.compose.image_names import familiar
+from components.compose.image_references import familiar
 from components.compose.units import SECOND
 
 # The parts of a phone's connection that the user configures, by the property of :class:`ssh.Host`.
-_WAYS = {"host": "SSH host", "port": "SSH port", "user": "SSH user", "key_file": "key"}
+_CONNECTION_FIELDS = {"host": "SSH host", "port": "SSH port", "user": "SSH user", "key_file": "key"}
 NOTHING = "none"
 # The parts of a service that cloudlet adds to those of the compose file.
 _ADDED = {
@@ -28,7 +28,7 @@ _ADDED = {
 def difference(key: str, old: Any, new: Any) -> Iterator[str]:
     """``availability active → drain``; empty if both values are equal, or one is unknown."""
     if old != new and not isinstance(old, Unknown) and not isinstance(new, Unknown):
-        yield f"{key} {_shown(old)} → {_shown(new)}"
+        yield f"{key} {_format_value(old)} → {_format_value(new)}"
 
 
 def differences(olds: Any, news: Any, prefix: str = "") -> Iterator[str]:
@@ -39,7 +39,7 @@ def differences(olds: Any, news: Any, prefix: str = "") -> Iterator[str]:
             yield from difference(f"{prefix}{key}", one.get(key), other.get(key))
 
 
-def setting(aspect: str, old: Any, new: Any) -> Iterator[str]:
+def aspect_changes(aspect: str, old: Any, new: Any) -> Iterator[str]:
     """The name of an aspect from :mod:`phones.aspects`, in words."""
     if isinstance(old, Mapping) and isinstance(new, Mapping):
         yield from differences(old, new, "daemon.json: ")
@@ -47,32 +47,32 @@ def setting(aspect: str, old: Any, new: Any) -> Iterator[str]:
         yield from difference(aspect, old, new)
 
 
-def settings(olds: Mapping[str, Any], news: Mapping[str, Any]) -> Iterator[str]:
+def swarm_changes(olds: Mapping[str, Any], news: Mapping[str, Any]) -> Iterator[str]:
     """Changes of the swarm's settings. Its durations are nanoseconds as text."""
     for key in ("heartbeat", "certificate_expiry"):
         one, other = (int(each[key]) / SECOND for each in (olds, news))
         yield from difference(f"{key.replace('_', ' ')} in seconds", one, other)
 
 
-def way(olds: Any, news: Any) -> Iterator[str]:
+def connection_changes(olds: Any, news: Any) -> Iterator[str]:
     """Changes of the way in which a phone is reached. ``olds`` and ``news`` are a host's
     properties."""
     if isinstance(olds, Mapping) and isinstance(news, Mapping):
         one, other = cast("Mapping[str, Any]", olds), cast("Mapping[str, Any]", news)
-        for key, word in _WAYS.items():
+        for key, word in _CONNECTION_FIELDS.items():
             yield from difference(word, one.get(key), other.get(key))
         if any(difference("host key", one.get("host_key"), other.get("host_key"))):
             yield "a new host key"
 
 
-def member(olds: Mapping[str, Any], news: Mapping[str, Any]) -> Iterator[str]:
+def member_changes(olds: Mapping[str, Any], news: Mapping[str, Any]) -> Iterator[str]:
     """Changes of a phone's membership."""
     for key in ("role", "availability"):
         yield from difference(key, olds.get(key), news[key])
     yield from differences(olds.get("labels"), news["labels"], "label ")
 
 
-def service(olds: Mapping[str, str], news: Mapping[str, str] | Unknown) -> list[str]:
+def service_changes(olds: Mapping[str, str], news: Mapping[str, str] | Unknown) -> list[str]:
     """The changed parts of a service, from the old and the new :func:`fingerprints.spec_parts`. It
     shows both images; for all other parts, it shows only the key.
 
@@ -93,11 +93,11 @@ def service(olds: Mapping[str, str], news: Mapping[str, str] | Unknown) -> list[
     return changes
 
 
-def _shown(value: Any) -> str:
+def _format_value(value: Any) -> str:
     if value is None or value == "":
         return NOTHING
     if isinstance(value, float) and value.is_integer():
         return f"{value:.0f}"
     if isinstance(value, Sequence) and not isinstance(value, str):
-        return ", ".join(_shown(each) for each in cast("Sequence[Any]", value)) or NOTHING
+        return ", ".join(_format_value(each) for each in cast("Sequence[Any]", value)) or NOTHING
     return str(value)

@@ -31,7 +31,7 @@ from components.dynamic.props import HostProps
 from components.project.hints import hint
 from components.remote.ssh import Host, PhoneError, Session, UnreachableError, connect
 from components.remote.tunnel import tunnel
-from components.services.activity import at_work
+from components.services.activity import busy
 
 from . import builder
 from .build_context import Context
@@ -229,7 +229,7 @@ def _build_and_push(props: _Inputs, earlier: list[str]) -> dict[str, Any]:
     def step(line: str) -> None:
         show(f"{what}: {line}")
 
-    with at_work(), PUSH_LOCK, _registry(props) as (session, api):
+    with busy(), PUSH_LOCK, _registry(props) as (session, api):
         started = time.monotonic()
         order = BuildRequest(
             folder=Path(props["folder"]).expanduser(),

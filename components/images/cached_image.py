@@ -13,11 +13,11 @@ from typing import TypedDict
 import pulumi
 from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
-from components.compose.image_names import hub_repository
+from components.compose.image_references import hub_repository
 from components.dynamic import Provider, echo
 from components.dynamic.props import HostProps
 from components.remote.ssh import Host, PhoneError, Session, connect
-from components.services.activity import at_work
+from components.services.activity import busy
 
 from . import arrivals
 from .architecture import choose_platforms, digests_by_platform
@@ -95,7 +95,7 @@ def _fetch(props: _Props) -> None:
     if not digest or repository is None or arrivals.wait_for(name):
         return
     try:
-        with at_work(), connect(Host.from_inputs(props["phone"])) as session:
+        with busy(), connect(Host.from_inputs(props["phone"])) as session:
             api = RegistryApi(session, place_of(props["place"]).cache_port)
             try:
                 blobs = _blobs(api, repository, digest, props["platforms"])

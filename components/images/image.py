@@ -14,7 +14,7 @@ from typing import Any, NotRequired
 import pulumi
 from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
-from components.compose.image_names import familiar
+from components.compose.image_references import familiar
 from components.dynamic import Provider, echo, echo_once
 from components.dynamic.memo import cached
 from components.dynamic.props import SwarmProps

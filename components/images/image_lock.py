@@ -13,7 +13,7 @@ from typing import Any, cast
 
 import yaml
 
-from components.compose.image_names import familiar
+from components.compose.image_references import familiar
 from components.project.hints import hint
 
 _DIGEST = re.compile(r"sha256:[0-9a-f]{64}")

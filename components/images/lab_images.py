@@ -15,7 +15,7 @@ from .build_context import Context
 from .registry_place import PORTS, RegistryPlace
 
 
-def registry_place(lab: config.Lab) -> RegistryPlace | None:
+def registry_place(lab: config.LabConfig) -> RegistryPlace | None:
     """Where the lab's registry is, if it has one."""
     if lab.registry is None:
         return None
@@ -23,12 +23,12 @@ def registry_place(lab: config.Lab) -> RegistryPlace | None:
     return RegistryPlace(phone=lab.registry.phone, address=address, port=lab.registry.port)
 
 
-def ports(lab: config.Lab) -> range:
+def ports(lab: config.LabConfig) -> range:
     """The ports of the lab's registry; empty if the lab has none."""
     return range(lab.registry.port, lab.registry.port + PORTS) if lab.registry else range(0)
 
 
-def taken(lab: config.Lab, spec: StackSpec) -> list[str]:
+def port_conflicts(lab: config.LabConfig, spec: StackSpec) -> list[str]:
     """A line for each port of a stack that the lab's registry uses."""
     mine = ports(lab)
     return [
@@ -42,7 +42,7 @@ def taken(lab: config.Lab, spec: StackSpec) -> list[str]:
 
 
 def contexts(
-    lab: config.Lab, stacks: Mapping[str, StackSpec], root: Path
+    lab: config.LabConfig, stacks: Mapping[str, StackSpec], root: Path
 ) -> dict[str, dict[str, Context]]:
     """The build contexts of the services.
 

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 import pulumi
 
-from components.compose.image_names import registry_of
+from components.compose.image_references import registry_of
 
 if TYPE_CHECKING:
     # The provider process would need a tenth of a second to import pydantic.

@@ -7,7 +7,7 @@ import re
 from dataclasses import dataclass
 from typing import TypedDict
 
-from components.compose.image_names import is_repository
+from components.compose.image_references import is_repository
 from components.project.hints import hint
 
 # The registry uses so many ports, one after the other.

@@ -11,7 +11,7 @@ from collections.abc import Collection, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass, field
 
-from components.compose.image_names import untagged
+from components.compose.image_references import untagged
 from components.dynamic import echo, show
 
 from . import arrivals, manifests, registry_login

@@ -17,7 +17,7 @@ from components.dynamic.props import HostProps
 from components.pulumi_compat import recorded_inputs
 from components.remote.logins import connect
 from components.remote.ssh import Host, PhoneError
-from components.services.activity import at_work
+from components.services.activity import busy
 
 from . import arrivals
 from .receiver import Receiver
@@ -122,7 +122,7 @@ def _send(props: _Inputs, images: Sequence[_Image]) -> None:
             )
             for each in images
         ]
-        with at_work():
+        with busy():
             send(wanted, receivers, props["mirror"])
     finally:
         for name in names:

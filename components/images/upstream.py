@@ -17,7 +17,7 @@ from http.client import HTTPException, HTTPMessage
 from typing import TYPE_CHECKING, Any, TypeVar
 from urllib.parse import urlencode, urlsplit
 
-from components.compose.image_names import registry_of
+from components.compose.image_references import registry_of
 from components.remote.reasons import reason
 
 from .media_types import ACCEPT

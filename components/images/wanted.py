@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 
 from components.compose import Service
-from components.compose.image_names import familiar, registry_of
+from components.compose.image_references import familiar, registry_of
 from components.placement.constraints import Node, candidates
 
 from . import image_lock

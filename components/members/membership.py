@@ -14,7 +14,7 @@ from typing import Any, NotRequired, TypeVar
 import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, ReadResult, Resource, UpdateResult
 
-from components.compose.names import DRAINED_LABEL
+from components.compose.identifiers import DRAINED_LABEL
 from components.dynamic import Provider, echo, echo_once, plan_words
 from components.dynamic.memo import cached
 from components.dynamic.props import HostProps, SwarmProps
@@ -101,7 +101,7 @@ class MembershipProvider(Provider):
     def reasons(self, olds: _Props, news: _Props) -> Iterable[str]:
         yield from super().reasons(olds, news)
         name = olds["phone"]["name"]
-        if words := ", ".join(plan_words.member(olds, news)):
+        if words := ", ".join(plan_words.member_changes(olds, news)):
             yield f"{name}: {words}"
         if olds.get("state") == DOWN:
             yield f"{name}: down in the swarm → ready"

@@ -126,7 +126,7 @@ class SwarmInitProvider(Provider):
         return super().diff(_id, _olds, _news)
 
     def reasons(self, olds: _Outputs, news: _Inputs) -> Iterable[str]:
-        for words in plan_words.settings(olds["settings"], news["settings"]):
+        for words in plan_words.swarm_changes(olds["settings"], news["settings"]):
             yield f"swarm: {words}"
         if olds.get("token_epoch", news["token_epoch"]) != news["token_epoch"]:
             yield "swarm: tokenEpoch changed, so both join tokens are replaced"

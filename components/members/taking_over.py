@@ -7,7 +7,7 @@ from typing import Any, TypedDict
 
 import pulumi
 
-from components.compose.names import NAMESPACE_LABEL
+from components.compose.identifiers import NAMESPACE_LABEL
 from components.dynamic import echo
 from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError

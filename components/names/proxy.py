@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 
 from components import compose
 from components.compose import Attachment, Network, Port, Service, StackSpec
-from components.compose.names import NAMESPACE_LABEL, PAGE_LABEL
+from components.compose.identifiers import NAMESPACE_LABEL, PAGE_LABEL
 from components.compose.spelling import nearest
 from components.config.names import Target
 

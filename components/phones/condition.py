@@ -107,7 +107,7 @@ class ConditionProvider(Provider):
             actual, expected = _olds.get(aspect), _news.get(aspect)
             if actual == configured.get(aspect):
                 # Nobody changed the phone: the configuration has a new value.
-                words = "; ".join(plan_words.setting(aspect, actual, expected))
+                words = "; ".join(plan_words.aspect_changes(aspect, actual, expected))
                 same = daemon_json.reloaded(actual, expected) if aspect == "daemon_json" else ""
                 echo_once(f"daemon.json of the phones: {same}" if same else f"{_id}: {words}")
                 continue

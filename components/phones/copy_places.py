@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import datetime
 from typing import TYPE_CHECKING
 
-from components.compose.names import BACKUP_LABEL
+from components.compose.identifiers import BACKUP_LABEL
 from components.config import BackupConfig, PhoneConfig
 from components.project.spans import format_duration
 

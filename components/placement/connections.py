@@ -12,7 +12,7 @@ from dataclasses import replace
 
 from components.compose import Service, StackSpec
 from components.compose.deploy import EndpointMode
-from components.compose.image_names import untagged
+from components.compose.image_references import untagged
 
 # The whole name of an image or a service. Their clients resolve a name for each new connection.
 _DATABASE = re.compile(

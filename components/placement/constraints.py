@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from ipaddress import ip_address, ip_network
 
 from components.compose import Placement
-from components.compose.names import ARCHITECTURE_LABEL, PHONE_LABEL
+from components.compose.identifiers import ARCHITECTURE_LABEL, PHONE_LABEL
 from components.compose.spelling import misspelt
 
 NODE_LABEL = "node.labels."

@@ -7,7 +7,7 @@ from collections.abc import Collection, Container, Iterable, Iterator, Sequence
 from dataclasses import replace
 
 from components.compose import Service, StackSpec, storage
-from components.compose.names import (
+from components.compose.identifiers import (
     LEAVES_VOLUME_LABEL,
     ONE_TASK_LABEL,
     ONE_WRITER_LABEL,

@@ -12,7 +12,7 @@ from collections.abc import Container, Iterable, Mapping
 from dataclasses import dataclass, replace
 
 from components.compose import Service, StackSpec, storage
-from components.compose.names import (
+from components.compose.identifiers import (
     GUARD_PORTS,
     LEAVES_VOLUME_LABEL,
     OFF,
@@ -102,7 +102,7 @@ def is_single_task(service: Service) -> bool:
 
 
 def _keep_on_entry_phone(service: Service, ingress: Ingress) -> Service:
-    homeless = {*storage.writable_sources(service)} - {*storage.with_home(service)}
+    homeless = {*storage.writable_sources(service)} - {*storage.volumes_to_pin(service)}
     if homeless and storage.needs_its_data(service) and service.replicas == 1:
         return _constrain(service, _on_phone(ingress.entry_phone))
     return service
@@ -117,7 +117,7 @@ def _pin_to_volumes(service: Service) -> Service:
     if has_named and not any(map(storage.is_local_data, service.mounts)):
         # drain_phones.sh keeps every other service with a volume on its phone.
         return replace(service, labels={LEAVES_VOLUME_LABEL: "yes", **service.labels})
-    return replace(service, pinned_volumes=storage.with_home(service))
+    return replace(service, pinned_volumes=storage.volumes_to_pin(service))
 
 
 # Step 4: a new task starts on local data only after the old task has ended. When a phone returns to

@@ -223,11 +223,11 @@ def _message(payload: bytes) -> str:
 
 
 @dataclass(kw_only=True)
-class _Kept:
+class _IdleConnection:
     """An open connection that nobody uses, and since when."""
 
     client: Engine
-    login: logins.Login
+    login: logins.PooledSession
     since: float = 0.0
 
     def is_good(self) -> bool:
@@ -239,11 +239,11 @@ class _Kept:
 
     def close(self) -> None:
         self.client.close()
-        logins.leave(self.login)
+        logins.release(self.login)
 
 
-_idle: dict[Host, list[_Kept]] = {}
-_shelf = Lock()
+_idle: dict[Host, list[_IdleConnection]] = {}
+_pool_lock = Lock()
 
 
 @contextmanager
@@ -253,21 +253,21 @@ def engine(host: Host, seconds: float = REQUEST_SECONDS) -> Generator[Engine]:
     The next block for the same host within :data:`logins.IDLE_SECONDS` uses the same connection, if
     Docker still answers on it. Blocks at the same time share a login.
     """
-    kept = _kept(host) or _opened(host)
+    kept = _take_idle(host) or _open_connection(host)
     kept.client.allow(seconds)
     try:
         yield kept.client
     finally:
         kept.since = time.monotonic()
-        with _shelf:
+        with _pool_lock:
             _idle.setdefault(host, []).append(kept)
 
 
-def _kept(host: Host) -> _Kept | None:
+def _take_idle(host: Host) -> _IdleConnection | None:
     """A recent connection that still works; closes old and dead ones."""
     while True:
         oldest = time.monotonic() - logins.IDLE_SECONDS
-        with _shelf:
+        with _pool_lock:
             found = _idle.get(host, [])
             kept = found.pop() if found else None
         if kept is None or (kept.since >= oldest and kept.is_good()):
@@ -275,12 +275,12 @@ def _kept(host: Host) -> _Kept | None:
         kept.close()
 
 
-def _opened(host: Host) -> _Kept:
+def _open_connection(host: Host) -> _IdleConnection:
     """A new connection to Docker, over a login that may use it."""
     while True:
         asked = time.monotonic()
-        login = logins.get(host, for_docker=True)
-        opened = _Kept(client=Engine(login.session), login=login)
+        login = logins.acquire(host, for_docker=True)
+        opened = _IdleConnection(client=Engine(login.session), login=login)
         if login.made >= asked or opened.is_good():
             return opened
         login.may_use_docker = False

@@ -18,7 +18,7 @@ def start_attached(host: Host, path: str, seconds: float) -> bytes:
         "Content-Type: application/json\r\nContent-Length: 2\r\n\r\n{}"
     )
     answer = b""
-    login = logins.get(host, for_docker=True)
+    login = logins.acquire(host, for_docker=True)
     try:
         with suppress(OSError), login.session.open_channel("docker system dial-stdio") as channel:
             channel.settimeout(seconds)
@@ -26,5 +26,5 @@ def start_attached(host: Host, path: str, seconds: float) -> bytes:
             while piece := channel.recv(65536):
                 answer += piece
     finally:
-        logins.leave(login)
+        logins.release(login)
     return answer.partition(b"\r\n\r\n")[2]

@@ -20,7 +20,7 @@ MAX_USERS = 5
 
 
 @dataclass(kw_only=True, eq=False)
-class Login:
+class PooledSession:
     """An open connection, how many use it now, and since when nobody does.
 
     ``may_use_docker``: a login keeps the groups that the user had, so an older one may not use
@@ -49,7 +49,7 @@ class Login:
         return self.users == 0 and (self.lost or old)
 
 
-_open: dict[Host, list[Login]] = {}
+_open: dict[Host, list[PooledSession]] = {}
 _in_flight: dict[tuple[Host, str | None], Future[None]] = {}
 _mutex = Lock()
 
@@ -58,15 +58,15 @@ _mutex = Lock()
 def connect(host: Host, password: str | None = None, *, anew: bool = False) -> Generator[Session]:
     """As :func:`ssh.connect`, but shares a login that others use, or that they left a moment ago,
     if the phone still answers on it. With ``anew``, it always logs in."""
-    login = _log_in(host, password) if anew else get(host, password)
+    login = _log_in(host, password) if anew else acquire(host, password)
     try:
         yield login.session
     finally:
-        leave(login)
+        release(login)
 
 
-def get(host: Host, password: str | None = None, *, for_docker: bool = False) -> Login:
-    """A login for one more user, who must :func:`leave` it; raises the errors of
+def acquire(host: Host, password: str | None = None, *, for_docker: bool = False) -> PooledSession:
+    """A login for one more user, who must :func:`release` it; raises the errors of
     :func:`ssh.connect`. Who asks while another one logs in waits for that login."""
     while True:
         login = _reusable(host, for_docker=for_docker)
@@ -93,18 +93,18 @@ def get(host: Host, password: str | None = None, *, for_docker: bool = False) ->
                 del _in_flight[key]
 
 
-def leave(login: Login) -> None:
+def release(login: PooledSession) -> None:
     """One user less; the next one may come soon."""
     with _mutex:
         login.users -= 1
         login.since = time.monotonic()
 
 
-def _log_in(host: Host, password: str | None) -> Login:
+def _log_in(host: Host, password: str | None) -> PooledSession:
     """A new login; it replaces those that nobody uses, because each one costs the phone memory."""
     with ExitStack() as opened:
         session = opened.enter_context(ssh.connect(host, password))
-        login = Login(session=session, closing=opened.pop_all())
+        login = PooledSession(session=session, closing=opened.pop_all())
     with _mutex:
         logins = _open.setdefault(_pool_key(host), [])
         idle = [each for each in logins if each.users == 0]
@@ -114,7 +114,7 @@ def _log_in(host: Host, password: str | None) -> Login:
     return login
 
 
-def _reusable(host: Host, *, for_docker: bool) -> Login | None:
+def _reusable(host: Host, *, for_docker: bool) -> PooledSession | None:
     """The newest login that still works and has room for one more; closes those that are over."""
     while True:
         with _mutex:
@@ -132,7 +132,7 @@ def _reusable(host: Host, *, for_docker: bool) -> Login | None:
         if found is None or found.session.answers(PING_SECONDS):
             return found
         found.lost = True
-        leave(found)
+        release(found)
 
 
 def _pool_key(host: Host) -> Host:

@@ -8,7 +8,7 @@ from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from components.compose.names import PHONE_LABEL
+from components.compose.identifiers import PHONE_LABEL
 from components.dial import ELECTION_SECONDS, LEADERLESS, no_answer
 from components.remote.engine_api import Engine, EngineError, NoLeaderError, engine
 from components.remote.ssh import Host, PhoneError, UnreachableError

@@ -30,8 +30,8 @@ _run = _Run()
 
 
 @contextmanager
-def at_work() -> Generator[Work]:
-    """During this block, :func:`quiet_seconds` counts this as work."""
+def busy() -> Generator[Work]:
+    """During this block, :func:`idle_seconds` counts this as work."""
     mine = Work()
     _run.going.add(mine)
     try:
@@ -42,7 +42,7 @@ def at_work() -> Generator[Work]:
             _run.ended = time.monotonic()
 
 
-def quiet_seconds(mine: Work) -> float:
+def idle_seconds(mine: Work) -> float:
     """For how many seconds this run has done nothing besides ``mine``; infinite if it never did."""
     if any(other is not mine and not other.stuck for other in list(_run.going)):
         return 0.0

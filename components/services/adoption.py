@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from components.compose import Network, Service
-from components.compose.names import NAMESPACE_LABEL
+from components.compose.identifiers import NAMESPACE_LABEL
 
 from .docker_spec import Spec
 from .drift import changed_keys, touches
@@ -73,7 +73,7 @@ def _is_same_network(found: Spec, wanted: Spec) -> bool:
     )
 
 
-def sparing_tasks(spec: Spec, running: Spec) -> Spec:
+def keep_equivalent_parts(spec: Spec, running: Spec) -> Spec:
     """``spec`` with the running form of each part that means the same.
 
     ``docker stack deploy`` leaves out some defaults that cloudlet sends, and Swarm restarts the

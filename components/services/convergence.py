@@ -11,13 +11,13 @@ from components.compose.units import SECOND
 from components.project.hints import hint
 
 from .task_records import (
-    ENDED_WELL,
+    COMPLETED,
     FAILED,
+    created_at,
     is_completed,
     is_given_up,
     iteration,
     last_of_each,
-    made_at,
     same_spec,
     starts_again,
 )
@@ -99,12 +99,12 @@ class Progress:
         return self.ended == self.desired and not self.updating and not self.verdict
 
 
-def judge(
+def assess(
     service: Mapping[str, Any],
     tasks: Sequence[Mapping[str, Any]],
     down: Collection[str] = (),
 ) -> Progress:
-    """Where a service stands.
+    """The progress of a service's tasks.
 
     Args:
         service: an item of ``GET /services?status=true``.
@@ -121,7 +121,7 @@ def judge(
     current = [
         task
         for task in tasks
-        if task["DesiredState"] == (ENDED_WELL if job else "running")
+        if task["DesiredState"] == (COMPLETED if job else "running")
         and same_spec(task["Spec"], template)
     ]
     last = [task for task in last_of_each(tasks) if same_spec(task["Spec"], template)]
@@ -177,7 +177,7 @@ def has_started(service: Mapping[str, Any], tasks: Sequence[Mapping[str, Any]]) 
     """Whether a task with the service's present spec runs, or has run."""
     is_idle = all(task["Status"]["State"] != "running" for task in tasks)
     return any(
-        task["Status"]["State"] in ("running", "failed", ENDED_WELL)
+        task["Status"]["State"] in ("running", "failed", COMPLETED)
         # Swarm deletes a task that has ended, and the next one waits for the restart's delay.
         or (is_idle and task["DesiredState"] == "ready")
         for task in tasks
@@ -340,7 +340,7 @@ def _failures(
     others = [task for task in failed if not same_spec(task["Spec"], template)]
     if rolled_back and others:
         # After a rollback, Swarm forgets the failed spec. The newest task with another spec has it.
-        template = max(others, key=made_at)["Spec"]
+        template = max(others, key=created_at)["Spec"]
     return {
         task["ID"]: task["Status"].get("Err") or task["Status"].get("Message", "")
         for task in failed

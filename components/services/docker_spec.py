@@ -21,7 +21,7 @@ PAUSE = 2 * SECOND
 
 
 @dataclass(frozen=True, kw_only=True)
-class Surroundings:
+class ServiceReferences:
     """The objects that a service uses, by key in the file: ids of networks, and (id, name) of
     secrets and configs. They may be unknown in a preview.
 
@@ -35,16 +35,16 @@ class Surroundings:
     conceal: Callable[[str], Any]
 
 
-def service_spec(service: Service, image: Any, platforms: Any, around: Surroundings) -> Spec:
-    """``image`` includes its digest. ``platforms`` come from :func:`scheduled`."""
-    return _given(
+def service_spec(service: Service, image: Any, platforms: Any, around: ServiceReferences) -> Spec:
+    """``image`` includes its digest. ``platforms`` come from :func:`scheduler_platforms`."""
+    return _omit_empty(
         Name=f"{around.stack}_{service.name}",
         Labels=_texts(service.labels, around),
-        UpdateConfig=_policy(_careful(service)),
+        UpdateConfig=_policy(_with_default_delay(service)),
         RollbackConfig=_policy(service.rollback),
     ) | {
         "Mode": _mode(service),
-        "TaskTemplate": _given(
+        "TaskTemplate": _omit_empty(
             LogDriver={
                 "Name": service.logging.driver,
                 "Options": _texts(service.logging.options, around),
@@ -60,11 +60,11 @@ def service_spec(service: Service, image: Any, platforms: Any, around: Surroundi
             "Resources": _resources(service),
         },
         "EndpointSpec": {"Mode": service.endpoint_mode or "vip"}
-        | _given(Ports=[_port(port) for port in sorted(_ports(service), key=_port_order)]),
+        | _omit_empty(Ports=[_port(port) for port in sorted(_ports(service), key=_port_order)]),
     }
 
 
-def scheduled(platforms: Iterable[str]) -> list[Spec]:
+def scheduler_platforms(platforms: Iterable[str]) -> list[Spec]:
     """The platforms for Swarm's scheduler, for an image with these builds, such as
     ``linux/arm/v7``.
 
@@ -72,22 +72,23 @@ def scheduled(platforms: Iterable[str]) -> list[Spec]:
     """
     parts = [platform.split("/") for platform in platforms]
     return [
-        _given(OS=system, Architecture=kind if kind != "arm" else "") for system, kind, *_ in parts
+        _omit_empty(OS=system, Architecture=kind if kind != "arm" else "")
+        for system, kind, *_ in parts
     ]
 
 
-def _given(**fields: Any) -> Spec:
+def _omit_empty(**fields: Any) -> Spec:
     """Only fields with a value. Docker treats an empty field like a missing one."""
     return {key: value for key, value in fields.items() if value not in (None, "", 0, [], {})}
 
 
-def _texts(values: Mapping[str, str], around: Surroundings) -> dict[str, Any]:
+def _texts(values: Mapping[str, str], around: ServiceReferences) -> dict[str, Any]:
     """Marks texts that contain a secret. Every text of a compose file may contain one, even an
     option of a driver."""
     return {key: around.conceal(values[key]) for key in sorted(values)}
 
 
-def _text(value: str | None, around: Surroundings) -> Any:
+def _text(value: str | None, around: ServiceReferences) -> Any:
     return around.conceal(value) if value else None
 
 
@@ -104,9 +105,9 @@ def _mode(service: Service) -> Spec:
             return {"GlobalJob": {}}
 
 
-def _container(service: Service, image: Any, around: Surroundings) -> Spec:
+def _container(service: Service, image: Any, around: ServiceReferences) -> Spec:
     environment = service.environment
-    container = _given(
+    container = _omit_empty(
         Labels=_texts(service.container_labels, around),
         Command=[around.conceal(item) for item in service.entrypoint],
         Args=[around.conceal(item) for item in service.command],
@@ -120,7 +121,7 @@ def _container(service: Service, image: Any, around: Surroundings) -> Spec:
         OpenStdin=service.stdin_open,
         ReadOnly=service.read_only,
         Hosts=[f"{ip} {host}" for host, ip in service.extra_hosts],
-        DNSConfig=_given(
+        DNSConfig=_omit_empty(
             Nameservers=list(service.dns),
             Search=list(service.dns_search),
             Options=list(service.dns_options),
@@ -149,7 +150,7 @@ def health_spec(check: Healthcheck | None, conceal: Callable[[str], Any]) -> Spe
     """Docker's object for a health check."""
     if check is None:
         return None
-    return _given(
+    return _omit_empty(
         Test=[conceal(item) for item in check.test],
         Interval=check.interval,
         Timeout=check.timeout,
@@ -159,21 +160,23 @@ def health_spec(check: Healthcheck | None, conceal: Callable[[str], Any]) -> Spe
     )
 
 
-def _mount(mount: Mount, around: Surroundings) -> Spec:
-    driver = _given(Name=mount.volume_driver, Options=_texts(mount.volume_driver_options, around))
-    return _given(
+def _mount(mount: Mount, around: ServiceReferences) -> Spec:
+    driver = _omit_empty(
+        Name=mount.volume_driver, Options=_texts(mount.volume_driver_options, around)
+    )
+    return _omit_empty(
         Type=mount.type,
         Source=mount.source,
         Target=mount.target,
         ReadOnly=mount.read_only,
-        BindOptions=_given(Propagation=mount.propagation),
-        VolumeOptions=_given(
+        BindOptions=_omit_empty(Propagation=mount.propagation),
+        VolumeOptions=_omit_empty(
             NoCopy=mount.volume_no_copy,
             Labels=_texts(mount.volume_labels, around),
             DriverConfig=driver,
             Subpath=mount.volume_subpath,
         ),
-        TmpfsOptions=_given(SizeBytes=mount.tmpfs_size, Mode=mount.tmpfs_mode),
+        TmpfsOptions=_omit_empty(SizeBytes=mount.tmpfs_size, Mode=mount.tmpfs_mode),
     )
 
 
@@ -190,8 +193,8 @@ def _files(
     ]
 
 
-def _network(item: Attachment, around: Surroundings) -> Spec:
-    return {"Target": around.networks[item.network]} | _given(
+def _network(item: Attachment, around: ServiceReferences) -> Spec:
+    return {"Target": around.networks[item.network]} | _omit_empty(
         Aliases=list(item.aliases), DriverOpts=_texts(item.driver_options, around)
     )
 
@@ -211,12 +214,12 @@ def _port(port: Port) -> Spec:
         "Protocol": port.protocol,
         "TargetPort": port.target,
         "PublishMode": port.mode,
-    } | _given(PublishedPort=port.published)
+    } | _omit_empty(PublishedPort=port.published)
 
 
 def _placement(service: Service) -> Spec:
     placement = service.placement
-    return _given(
+    return _omit_empty(
         Constraints=[*placement.constraints, *map(home_constraint, service.pinned_volumes)],
         Preferences=[{"Spread": {"SpreadDescriptor": each}} for each in placement.spread],
         MaxReplicas=placement.max_replicas_per_node,
@@ -226,11 +229,11 @@ def _placement(service: Service) -> Spec:
 def _resources(service: Service) -> Spec:
     given = service.resources
     generic = [each.partition("=") for each in given.reserve_generic]
-    return _given(
-        Limits=_given(
+    return _omit_empty(
+        Limits=_omit_empty(
             NanoCPUs=given.limit_nano_cpus, MemoryBytes=given.limit_memory, Pids=given.limit_pids
         ),
-        Reservations=_given(
+        Reservations=_omit_empty(
             NanoCPUs=given.reserve_nano_cpus,
             MemoryBytes=given.reserve_memory,
             GenericResources=[
@@ -245,10 +248,10 @@ def _restart(policy: RestartPolicy) -> Spec | None:
     if policy == RestartPolicy():
         return None
     given = {"Condition": policy.condition, "Delay": policy.delay}
-    return given | _given(MaxAttempts=policy.max_attempts, Window=policy.window)
+    return given | _omit_empty(MaxAttempts=policy.max_attempts, Window=policy.window)
 
 
-def _careful(service: Service) -> UpdatePolicy:
+def _with_default_delay(service: Service) -> UpdatePolicy:
     """The update policy, with a pause between two tasks if the file gives none.
 
     Without a pause, Swarm often stops the second of two tasks just as the new first one fails. Then
@@ -268,4 +271,6 @@ def _policy(policy: UpdatePolicy) -> Spec | None:
         "Parallelism": policy.parallelism,
         "FailureAction": policy.failure_action or "pause",
         "Order": policy.order,
-    } | _given(Delay=policy.delay, Monitor=policy.monitor, MaxFailureRatio=policy.max_failure_ratio)
+    } | _omit_empty(
+        Delay=policy.delay, Monitor=policy.monitor, MaxFailureRatio=policy.max_failure_ratio
+    )

@@ -23,7 +23,7 @@ from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
 
 from .docker_spec import Spec
-from .sending import send
+from .sending import update_service
 
 # The rollout removes this label. So a service that has it belongs to an `up` that has not ended, or
 # was killed.
@@ -77,5 +77,5 @@ def start(props: Mapping[str, Any], after: Sequence[Event], over: Event) -> None
         while not over.wait(_LOOK_SECONDS) and time.monotonic() < deadline:
             if all(each.is_set() for each in after):
                 with suppress(EngineError):
-                    send(manager, spec["Name"], marked, props["login"])
+                    update_service(manager, spec["Name"], marked, props["login"])
                     return

@@ -11,7 +11,7 @@ from dataclasses import MISSING, fields, replace
 from typing import Any, Final, cast
 
 from components.compose import Content, Logging, Network, Service, UpdatePolicy
-from components.compose.names import IMAGE_LABEL, NAMESPACE_LABEL
+from components.compose.identifiers import IMAGE_LABEL, NAMESPACE_LABEL
 
 # The fields that each class of the model had in the first release. The digests of running labs
 # include all of them. A newer field counts only if a file sets it, so that an upgrade changes no
@@ -81,7 +81,7 @@ def _slow_hash(data: bytes, salt: str) -> str:
     return hashlib.pbkdf2_hmac("sha256", data, salt.encode(), iterations=100_000).hex()[:8]
 
 
-def network_mark(network: Network) -> str:
+def network_suffix(network: Network) -> str:
     """The end of a network's name in Pulumi; empty for a network with default settings.
 
     Swarm cannot change a network, and cannot remove one that is in use. Because the name changes
@@ -140,18 +140,18 @@ def spec_parts(
     service = replace(service, **service.as_written, labels=labels)
     blank = vars(Service(name=service.name, image=service.image))
     parts = {
-        _KEYS.get(key, key): _mark(value, hidden)
+        _KEYS.get(key, key): _short_hash(value, hidden)
         for key, value in vars(service).items()
         if value != blank[key] and key not in (*_NOT_OF_SPEC, "replicas")
     }
     # The names of secrets and configs change with what is in them.
     if names := [*contents]:
-        parts["content of its secrets and configs"] = _mark(names, hidden)
+        parts["content of its secrets and configs"] = _short_hash(names, hidden)
     is_secret = any(secret in service.image for secret in secrets)
-    return {"image": _mark(service.image, hidden) if is_secret else service.image, **parts}
+    return {"image": _short_hash(service.image, hidden) if is_secret else service.image, **parts}
 
 
-def _mark(value: object, hidden: Collection[str]) -> str:
+def _short_hash(value: object, hidden: Collection[str]) -> str:
     """A short hash; slow if the value contains one of ``hidden``, the secrets as JSON writes
     them."""
     text = json.dumps(value, sort_keys=True, default=_fields)
@@ -164,7 +164,7 @@ def _fields(value: object) -> dict[str, Any]:
     """Turns a value of the model into something that ``json`` can write."""
     if isinstance(value, Mapping):
         return dict(cast("Mapping[str, Any]", value))
-    return counted(value)
+    return hashed_fields(value)
 
 
 def _first_fields(value: object) -> dict[str, Any]:
@@ -179,7 +179,7 @@ def _first_fields(value: object) -> dict[str, Any]:
     return own
 
 
-def counted(value: Any) -> dict[str, Any]:
+def hashed_fields(value: Any) -> dict[str, Any]:
     """The fields of a dataclass that change its fingerprint."""
     first = _FIRST_RELEASE.get(type(value).__name__, "").split()
     own = {item.name: getattr(value, item.name) for item in fields(value)}

@@ -21,7 +21,7 @@ from components.remote.ssh import PhoneError
 from components.remote.swarm_api import name_of, nodes_by_id, wait_until
 
 from .convergence import CHECK_TIMEOUT, log_lines
-from .task_records import made_at
+from .task_records import created_at
 
 # The error of a task that Swarm stopped because of its health check.
 UNHEALTHY = "unhealthy container"
@@ -66,7 +66,7 @@ def last_failed_check(manager: Engine, service: str) -> FailedCheck | None:
         # The caller already reports an error, which is more important.
         return None
     checked = [task for task in tasks if _container(task) and task.get("NodeID")]
-    for task in sorted(checked, key=made_at, reverse=True)[:_MOST_TASKS]:
+    for task in sorted(checked, key=created_at, reverse=True)[:_MOST_TASKS]:
         try:
             found = _ask(manager, names.get(task["NodeID"], ""), _container(task))
         except PhoneError:

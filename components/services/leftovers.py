@@ -15,7 +15,7 @@ from typing import Any
 import pulumi
 
 from components import dial
-from components.compose.names import NAMESPACE_LABEL
+from components.compose.identifiers import NAMESPACE_LABEL
 from components.dynamic.hooks import in_thread
 from components.project.hints import hint
 from components.remote.engine_api import Engine, EngineError

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Any
 
-from components.compose.names import NAMESPACE_LABEL
+from components.compose.identifiers import NAMESPACE_LABEL
 from components.remote.engine_api import Engine, EngineError
 
 _IN_USE = re.compile(r"\bin use\b")

@@ -11,7 +11,7 @@ from .docker_spec import Spec
 _TRIES = 5
 
 
-def send(manager: Engine, service: str, spec: Spec, login: str) -> None:
+def update_service(manager: Engine, service: str, spec: Spec, login: str) -> None:
     """Updates the service. Swarm then replaces the tasks one after the other, if their spec
     changed.
 
@@ -34,7 +34,7 @@ def send(manager: Engine, service: str, spec: Spec, login: str) -> None:
                 raise
 
 
-def make(manager: Engine, spec: Spec, login: str) -> str:
+def create_service(manager: Engine, spec: Spec, login: str) -> str:
     """Creates a service and returns its id."""
     return json.loads(manager.request("POST", "/services/create", {}, spec, _headers(login)))["ID"]
 

@@ -9,7 +9,7 @@ import pulumi
 import pulumi_docker as docker
 
 from components.compose import Service
-from components.compose.names import NAMESPACE_LABEL
+from components.compose.identifiers import NAMESPACE_LABEL
 
 from .stopping import NOWHERE
 

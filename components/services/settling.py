@@ -13,7 +13,7 @@ from components.dynamic import echo
 from components.remote.engine_api import Engine, NoLeaderError
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import name_of, wait_until
-from components.services.convergence import judge
+from components.services.convergence import assess
 
 SETTLE_SECONDS = 60.0
 POLLS = 2
@@ -81,7 +81,7 @@ def services_lacking_tasks(
         if not {"Replicated", "Global"} & service["Spec"]["Mode"].keys():
             continue
         own = [task for task in tasks if task["ServiceID"] == service["ID"]]
-        progress = judge(service, own)
+        progress = assess(service, own)
         stands = progress.updating or progress.verdict or progress.waiting
         if not stands and progress.running < progress.desired:
             found.add(service["Spec"]["Name"])

@@ -7,7 +7,7 @@ from typing import Any
 
 # Swarm's states for a task that failed, and for one that ended well.
 FAILED = ("failed", "rejected")
-ENDED_WELL = "complete"
+COMPLETED = "complete"
 
 
 def iteration(holder: Mapping[str, Any] | None) -> int:
@@ -19,24 +19,24 @@ def iteration(holder: Mapping[str, Any] | None) -> int:
 def last_of_each(tasks: Sequence[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
     """The newest task of each replica, or of each phone of a global service."""
     last: dict[object, Mapping[str, Any]] = {}
-    for task in sorted(tasks, key=made_at):
+    for task in sorted(tasks, key=created_at):
         last[task.get("Slot") or task.get("NodeID") or task["ID"]] = task
     return list(last.values())
 
 
-def made_at(task: Mapping[str, Any]) -> str:
+def created_at(task: Mapping[str, Any]) -> str:
     """When the task was made, as a text that can be compared."""
     return task.get("CreatedAt", "").rstrip("Z")
 
 
 def is_completed(task: Mapping[str, Any], *, job: bool) -> bool:
     """Whether the task ended well and Swarm does not replace it."""
-    return task["Status"]["State"] == ENDED_WELL and (job or _restarts(task) != "any")
+    return task["Status"]["State"] == COMPLETED and (job or _restarts(task) != "any")
 
 
 def starts_again(task: Mapping[str, Any]) -> bool:
     """Whether the task ended well, but Swarm starts it again."""
-    return task["Status"]["State"] == ENDED_WELL and _restarts(task) == "any"
+    return task["Status"]["State"] == COMPLETED and _restarts(task) == "any"
 
 
 def is_given_up(task: Mapping[str, Any]) -> bool:

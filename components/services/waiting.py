@@ -18,8 +18,8 @@ from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import force_update, nodes_by_id, update_spec, wait_until
 
-from .activity import Work, at_work, quiet_seconds
-from .convergence import Progress, explain, first_start_seconds, judge, log_lines, retry_hint
+from .activity import Work, busy, idle_seconds
+from .convergence import Progress, assess, explain, first_start_seconds, log_lines, retry_hint
 from .convergence import start_seconds as healthy_after
 from .health_checks import (
     UNHEALTHY,
@@ -64,7 +64,7 @@ _HOPELESS = re.compile(
 REASON_SECONDS = 10.0
 # Swarm deletes a failed task with its log after a quarter of a second, often before we ask. The
 # next task fails within some seconds, so we ask for its log this often, ten times a second.
-LOG_LOOKS = 150
+LOG_POLLS = 150
 # A service that changed within this time was changed by this run.
 FRESH_SECONDS = 20.0
 # A process that fails at once has usually failed after this time. One that has just passed its
@@ -85,11 +85,11 @@ def progress_of(manager: Engine, name: str) -> Progress:
     found = manager.get("/services", status=True, filters={"name": [name]})
     service = next(item for item in found if item["Spec"]["Name"] == name)
     tasks = manager.get("/tasks", filters={"service": [name]})
-    progress = judge(service, tasks)
+    progress = assess(service, tasks)
     if progress.updating and progress.running == progress.desired:
         nodes = nodes_by_id(manager).items()
         down = {key for key, node in nodes if node["Status"]["State"] == "down"}
-        progress = judge(service, tasks, down)
+        progress = assess(service, tasks, down)
     return progress
 
 
@@ -113,7 +113,7 @@ def wait_converged(
         PhoneError: the service fails; with Swarm's reason, the last task's error and the last lines
             of the log.
     """
-    with at_work() as work:
+    with busy() as work:
         _wait(manager, name, start_seconds, work, until_done=until_done, may_end=may_end, echo=echo)
 
 
@@ -147,7 +147,7 @@ def _wait(
         now = time.monotonic()
         reached = progress.done if until_done else progress.converged
         work.stuck = bool(failed) and not reached
-        quiet = quiet_seconds(work)
+        quiet = idle_seconds(work)
         to_end = until_done or progress.job
         waits = work.stuck and not quiet
         works = progress.running + progress.starting > progress.ended
@@ -189,7 +189,7 @@ def _wait(
                 and (failures.has_reason or now - verdict_since > REASON_SECONDS)
             )
             or progress.given_up
-            or failures.go_on_for_ever(quiet)
+            or failures.is_hopeless(quiet)
             or (waiting_since is not None and now - waiting_since > WAITING_SECONDS)
         )
         longest = max(patience, WORK_SECONDS if to_end else PULL_SECONDS)
@@ -251,7 +251,7 @@ class _Failures:
             error != _ENDED_EARLY for error in self.errors.values()
         )
 
-    def go_on_for_ever(self, quiet: float) -> bool:
+    def is_hopeless(self, quiet: float) -> bool:
         """Whether waiting is useless: the service fails, and nothing else started for ``quiet``
         s."""
         hopeless = [error for error in self.errors.values() if _HOPELESS.search(error)]
@@ -268,7 +268,7 @@ class _Failures:
     def explain(self, progress: Progress) -> str:
         # Swarm stops an update after its first failure; otherwise we have read several logs.
         ran = any(not _HOPELESS.search(error) for error in self.errors.values())
-        for _ in range(LOG_LOOKS if progress.verdict and ran else 1):
+        for _ in range(LOG_POLLS if progress.verdict and ran else 1):
             if self._read_log():
                 break
             time.sleep(0.1)
@@ -289,10 +289,10 @@ class _Failures:
         return bool(self._log)
 
 
-def resume(manager: Engine, name: str, *, as_seen: bool, takes_back: bool) -> None:
+def resume(manager: Engine, name: str, *, as_seen: bool, rolls_back: bool) -> None:
     """Continues an update that Swarm paused after a failure, because the cause may be gone.
 
-    Does not resume an update that will be rolled back (``takes_back``): Swarm would then forget the
+    Does not resume an update that will be rolled back (``rolls_back``): Swarm would then forget the
     last working version.
 
     Also starts tasks again that the file's restart policy has given up, unless this run itself has
@@ -306,7 +306,7 @@ def resume(manager: Engine, name: str, *, as_seen: bool, takes_back: bool) -> No
     """
     service = manager.get(f"/services/{name}")
     state = _update_state(service)
-    if state == "paused" and takes_back and not as_seen and _can_go_back(service):
+    if state == "paused" and rolls_back and not as_seen and _can_roll_back(service):
         return
     if state == "paused" or (as_seen and state in _UNDONE):
         # The same spec does not start a task again that its restart policy has given up.
@@ -341,7 +341,7 @@ def roll_back(manager: Engine, name: str) -> str:
     """
     service = manager.get(f"/services/{name}")
     # Swarm completes an update without the health check that it does not see.
-    is_unchecked = _update_state(service) == "completed" and _can_go_back(service)
+    is_unchecked = _update_state(service) == "completed" and _can_roll_back(service)
     is_unchecked = is_unchecked and bool(hidden_test(service["Spec"]["TaskTemplate"]))
     if (is_unchecked or _update_state(service) in _UNDER_WAY) and service.get("PreviousSpec"):
         manager.post(
@@ -360,7 +360,7 @@ def roll_back(manager: Engine, name: str) -> str:
     return ""
 
 
-def _can_go_back(service: dict[str, Any]) -> bool:
+def _can_roll_back(service: dict[str, Any]) -> bool:
     before = service.get("PreviousSpec")
     return bool(before) and before["TaskTemplate"] != service["Spec"]["TaskTemplate"]
 

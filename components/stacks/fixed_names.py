@@ -60,11 +60,11 @@ class FixedNames(Resource, module="cloudlet", name="FixedNames"):
         self, name: str, *, spec: StackSpec, opts: pulumi.ResourceOptions | None = None
     ) -> None:
         super().__init__(
-            FixedNamesProvider(), name, {"stack": spec.name, "contents": fixed(spec)}, opts
+            FixedNamesProvider(), name, {"stack": spec.name, "contents": fixed_contents(spec)}, opts
         )
 
 
-def fixed(spec: StackSpec) -> dict[str, _Content]:
+def fixed_contents(spec: StackSpec) -> dict[str, _Content]:
     """The input ``contents``; empty if the stack sets no names."""
     kinds: dict[str, Mapping[str, Content]] = {"secrets": spec.secrets, "configs": spec.configs}
     return {

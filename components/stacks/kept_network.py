@@ -13,7 +13,7 @@ import pulumi
 from pulumi.dynamic import CreateResult, ReadResult, Resource
 
 from components.compose import Network
-from components.compose.names import NAMESPACE_LABEL
+from components.compose.identifiers import NAMESPACE_LABEL
 from components.dynamic import Provider, echo, echo_once
 from components.dynamic.props import SwarmProps
 from components.remote.engine_api import Engine, EngineError

@@ -24,19 +24,19 @@ from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
 from components.services import image_volumes, one_time, stopping
-from components.services.adoption import sparing_tasks
+from components.services.adoption import keep_equivalent_parts
 from components.services.convergence import explain
 from components.services.drift import changed_keys, changed_since_first_release, touches
 from components.services.early_start import EARLY_LABEL
 from components.services.fingerprints import is_digest
-from components.services.sending import make, replicas_of, send
+from components.services.sending import create_service, replicas_of, update_service
 from components.services.waiting import progress_of, resume, roll_back, wait_converged
 
 from .drain import Drain
 
 # The output with a sentence about a problem that a refresh found; a refresh without a problem
 # removes it.
-AMISS = "amiss"
+DRIFT = "amiss"
 
 
 class _Common(SwarmProps):
@@ -72,7 +72,7 @@ class _Outputs(_Common):
 class RolloutProvider(Provider):
     """Updates the service if its file changed, or if a refresh found a difference."""
 
-    updates = ("replicas", "spec_digest", "managers", "login", AMISS)
+    updates = ("replicas", "spec_digest", "managers", "login", DRIFT)
     replaces = ("service_id", "job")
 
     def check(self, _olds: dict[str, Any], news: _Inputs) -> CheckResult:
@@ -101,15 +101,15 @@ class RolloutProvider(Provider):
         name, old, new = news["service"], olds["replicas"], news["replicas"]
         if old != new and min(old, new) >= 0:
             yield f"{name}: {old:.0f} → {new:.0f} replicas"
-        if AMISS in olds:
-            yield olds[AMISS]
+        if DRIFT in olds:
+            yield olds[DRIFT]
         if olds["spec_digest"] == news["spec_digest"]:
             return
         if not is_digest(olds["spec_digest"]):
             # What a refresh of the first release found.
             yield f"{olds['spec_digest']}; `up` waits until all tasks run"
         elif "parts" in olds:
-            changed = plan_words.service(olds["parts"], news["parts"])
+            changed = plan_words.service_changes(olds["parts"], news["parts"])
             yield f"{name}: {', '.join(changed) or 'its image is a different version'}"
 
     def create(self, props: _Inputs) -> CreateResult:
@@ -118,24 +118,24 @@ class RolloutProvider(Provider):
         with manager_of(props) as manager:
             spec = whole_numbers(props["spec"])
             if not props["service_id"]:
-                outs["docker_id"] = _job(manager, spec, props.get("login", ""))
+                outs["docker_id"] = _ensure_job(manager, spec, props.get("login", ""))
             running = manager.get(f"/services/{props['service']}")
             changed = changed_keys(spec, running["Spec"])
             if changed and not changed_since_first_release(spec, running["Spec"]):
                 del outs["spec"]
                 changed = []
-            served = bool(changed) and _serves(manager, running)
+            served = bool(changed) and _was_healthy(manager, running)
             if served:
                 words = ", ".join(key.replace("_", " ") for key in changed)
                 echo_once(f"{props['service']}: differs from its file in {words}; updating it")
-            takes_back = served and _takes_back(manager, props, running)
+            rolls_back = served and _takes_back(manager, props, running)
             if changed:
-                spec = sparing_tasks(spec, running["Spec"])
-                send(manager, props["service"], spec, props.get("login", ""))
+                spec = keep_equivalent_parts(spec, running["Spec"])
+                update_service(manager, props["service"], spec, props.get("login", ""))
             else:
                 # The service was taken over, or an earlier `up` was interrupted, or failed.
-                _go_on(manager, running, takes_back=False)
-            _wait(manager, props, takes_back=takes_back, served=served)
+                _resume(manager, running, rolls_back=False)
+            _wait(manager, props, rolls_back=rolls_back, served=served)
         return CreateResult(props["service"], outs)
 
     def read(self, id_: str, props: _Outputs) -> ReadResult:
@@ -150,19 +150,19 @@ class RolloutProvider(Provider):
             return ReadResult(id_, dict(props))
         if one_time.is_kept_ended(service):
             return ReadResult(id_, dict(props))
-        known = {key: value for key, value in props.items() if key not in (AMISS, "undone")}
+        known = {key: value for key, value in props.items() if key not in (DRIFT, "undone")}
         replicas = replicas_of(service)
-        if changed := _changed_by_hand(props, service["Spec"]):
+        if changed := _drifted_keys(props, service["Spec"]):
             words = ", ".join(key.replace("_", " ") for key in changed)
-            known[AMISS] = f"{id_}: somebody changed its {words}; `up` changes it back"
+            known[DRIFT] = f"{id_}: somebody changed its {words}; `up` changes it back"
         elif replicas == props["replicas"] and not replace(progress, verdict="").converged:
-            known[AMISS] = f"{explain(id_, progress, [])}; `up` waits until all tasks run"
+            known[DRIFT] = f"{explain(id_, progress, [])}; `up` waits until all tasks run"
         return ReadResult(id_, {**known, "replicas": replicas})
 
     def update(self, _id: str, _olds: _Outputs, _news: _Inputs) -> UpdateResult:
         changed = _olds["spec_digest"] != _news["spec_digest"]
         asked = changed or any(
-            _olds.get(key) != _news.get(key) for key in ("replicas", "login", AMISS)
+            _olds.get(key) != _news.get(key) for key in ("replicas", "login", DRIFT)
         )
         # The spec that was sent last; ``None`` if the first release made the service.
         sent: dict[str, Any] | None = _olds.get("spec")
@@ -170,19 +170,21 @@ class RolloutProvider(Provider):
         with manager_of(_news) as manager:
             running = manager.get(f"/services/{_news['service']}")
             # A new `depends_on` alone changes the digest, and leaves nothing to roll back.
-            takes_back = changed and sent != _news["spec"] and _takes_back(manager, _news, running)
-            served = bool(_news.get("may_end")) and _serves(manager, running)
+            rolls_back = changed and sent != _news["spec"] and _takes_back(manager, _news, running)
+            served = bool(_news.get("may_end")) and _was_healthy(manager, running)
             spec = whole_numbers(_news["spec"])
             if sent is None:
-                spec = _with_what_stays(spec, running["Spec"], _olds, _news)
+                spec = _keep_legacy_form(spec, running["Spec"], _olds, _news)
             login = _news.get("login", "")
             if asked and (changed_keys(spec, running["Spec"]) or login != _olds.get("login", "")):
-                send(manager, _news["service"], sparing_tasks(spec, running["Spec"]), login)
+                update_service(
+                    manager, _news["service"], keep_equivalent_parts(spec, running["Spec"]), login
+                )
             else:
-                _go_on(manager, running, takes_back=takes_back)
+                _resume(manager, running, rolls_back=rolls_back)
             if asked and spec["TaskTemplate"] is not running["Spec"]["TaskTemplate"]:
                 sent = _news["spec"]
-            _wait(manager, _news, takes_back=takes_back, served=served)
+            _wait(manager, _news, rolls_back=rolls_back, served=served)
         outs = {key: value for key, value in _news.items() if key != "spec"}
         if sent is not None:
             outs["spec"] = sent
@@ -207,7 +209,7 @@ class RolloutArgs:
     global service.
 
     ``grace_seconds`` is how long its tasks may take to stop, ``start_seconds`` how long until they
-    are healthy. ``takes_back``: roll back a failed update. ``until_done``: another service waits
+    are healthy. ``rolls_back``: roll back a failed update. ``until_done``: another service waits
     until the tasks of this one have ended well. ``login`` is the header ``X-Registry-Auth`` for the
     phones' pulls.
     """
@@ -221,7 +223,7 @@ class RolloutArgs:
     replicas: int | None
     grace_seconds: float
     start_seconds: float
-    takes_back: bool
+    rolls_back: bool
     access: Access
     login: pulumi.Input[str] = ""
     until_done: bool = False
@@ -240,7 +242,7 @@ class RolloutArgs:
             grace_seconds=service.stop_grace_period / SECOND,
             start_seconds=((check.start_period or 0) + probes) / SECOND if check else 0,
             # If the file sets another action, the user has decided.
-            takes_back=service.update.failure_action in (None, "rollback"),
+            rolls_back=service.update.failure_action in (None, "rollback"),
             may_end=service.may_end,
             job=service.mode if service.mode.endswith("job") else "",
             **known,
@@ -286,7 +288,7 @@ class Rollout(Resource, module="cloudlet", name="Rollout"):
                 "replicas": -1 if args.replicas is None else args.replicas,
                 "grace_seconds": args.grace_seconds,
                 "start_seconds": args.start_seconds,
-                "takes_back": args.takes_back,
+                "takes_back": args.rolls_back,
                 "until_done": args.until_done,
                 "docker_id": None,
                 **more,
@@ -309,7 +311,7 @@ def _takes_back(manager: Engine, props: _Inputs, running: dict[str, Any]) -> boo
     return not one_time.is_one_time(manager, running)
 
 
-def _wait(manager: Engine, props: _Inputs, *, takes_back: bool, served: bool) -> None:
+def _wait(manager: Engine, props: _Inputs, *, rolls_back: bool, served: bool) -> None:
     """``served``: the old version kept running, so the new one fails if it ends."""
     name = props["service"]
     try:
@@ -326,7 +328,7 @@ def _wait(manager: Engine, props: _Inputs, *, takes_back: bool, served: bool) ->
         lines = [str(error)]
         if pull_errors.NO_SUCH_IMAGE in lines[0]:
             lines.append(pull_errors.explain_missing(manager, name, props.get("login", "")))
-        if takes_back:
+        if rolls_back:
             lines.append(roll_back(manager, name))
         if any(lines[1:]):
             raise PhoneError("\n".join(filter(None, lines))) from None
@@ -335,7 +337,7 @@ def _wait(manager: Engine, props: _Inputs, *, takes_back: bool, served: bool) ->
         echo_once(line)
 
 
-def _serves(manager: Engine, running: dict[str, Any]) -> bool:
+def _was_healthy(manager: Engine, running: dict[str, Any]) -> bool:
     """Whether the service ran well before this `up`, so that a failed update can go back."""
     if not replicas_of(running) or EARLY_LABEL in (running["Spec"].get("Labels") or ()):
         return False
@@ -343,22 +345,22 @@ def _serves(manager: Engine, running: dict[str, Any]) -> bool:
     return progress.converged and progress.running > 0
 
 
-def _go_on(manager: Engine, running: dict[str, Any], *, takes_back: bool) -> None:
+def _resume(manager: Engine, running: dict[str, Any], *, rolls_back: bool) -> None:
     """Continues a service that already has the right spec; the reason why its tasks stopped may be
     gone."""
     status: dict[str, str] = running.get("UpdateStatus") or {}
     was_undone = status.get("State", "").startswith("rollback")
-    resume(manager, running["Spec"]["Name"], as_seen=was_undone, takes_back=takes_back)
+    resume(manager, running["Spec"]["Name"], as_seen=was_undone, rolls_back=rolls_back)
 
 
-def _job(manager: Engine, spec: dict[str, Any], login: str) -> str:
+def _ensure_job(manager: Engine, spec: dict[str, Any], login: str) -> str:
     """The id of a job; the docker provider cannot make jobs."""
     found = manager.get("/services", filters={"name": [spec["Name"]]})
     known = [each["ID"] for each in found if each["Spec"]["Name"] == spec["Name"]]
-    return known[0] if known else make(manager, spec, login)
+    return known[0] if known else create_service(manager, spec, login)
 
 
-def _changed_by_hand(props: _Outputs, running: dict[str, Any]) -> list[str]:
+def _drifted_keys(props: _Outputs, running: dict[str, Any]) -> list[str]:
     """The keys that somebody changed by hand; replicas are compared separately."""
     if "spec" in props:
         found = changed_keys(whole_numbers(props["spec"]), running)
@@ -369,7 +371,7 @@ def _changed_by_hand(props: _Outputs, running: dict[str, Any]) -> list[str]:
     return [key for key in found if key != "deploy.mode"]
 
 
-def _with_what_stays(
+def _keep_legacy_form(
     spec: dict[str, Any], running: dict[str, Any], olds: _Outputs, news: _Inputs
 ) -> dict[str, Any]:
     """``spec`` for a service that the first release made.

@@ -10,7 +10,7 @@ from typing import Any
 import pulumi
 
 from components.compose import Build, Service
-from components.compose.image_names import familiar, registry_of
+from components.compose.image_references import familiar, registry_of
 from components.images import image_lock
 from components.images.architecture import platforms_to_build
 from components.images.build_context import Context

@@ -12,11 +12,11 @@ import pulumi_docker as docker
 from components.compose import Content, Network, StackSpec
 from components.remote.swarm_api import Access
 from components.services.adoption import network_spec
-from components.services.fingerprints import content_name, fingerprint, network_mark
+from components.services.fingerprints import content_name, fingerprint, network_suffix
 from components.services.service_args import Conceal
 
 from .kept_network import KeptNetwork
-from .taken_over import either
+from .taken_over import adopt_or_create
 from .templated_content import TemplatedContent, TemplatedContentArgs
 
 Kind = Literal["secrets", "configs"]
@@ -65,7 +65,7 @@ class StackObjects:
             "networks", network.name, network.name, ignore_changes=["options", "ipamConfigs"]
         )
         made, docker_id = self._adopt_or_create(
-            lambda: self._new_network(f"{name}{network_mark(network)}", network, opts),
+            lambda: self._new_network(f"{name}{network_suffix(network)}", network, opts),
             "networks",
             network_spec(network, self._conceal),
             opts,
@@ -78,10 +78,15 @@ class StackObjects:
         provided: Callable[[], pulumi.CustomResource],
         kind: str,
         spec: dict[str, Any],
-        like: pulumi.ResourceOptions,
+        options: pulumi.ResourceOptions,
     ) -> tuple[pulumi.Output[Any], pulumi.Output[str]]:
-        return either(
-            self._is_taken_over, provided, kind=kind, spec=spec, access=self._access, like=like
+        return adopt_or_create(
+            self._is_taken_over,
+            provided,
+            kind=kind,
+            spec=spec,
+            access=self._access,
+            options=options,
         )
 
     def _new_network(

@@ -13,7 +13,7 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, Resource
 
-from components.compose.names import NAMESPACE_LABEL
+from components.compose.identifiers import NAMESPACE_LABEL
 from components.compose.units import whole_numbers
 from components.dynamic import echo
 from components.pulumi_compat import without_source_positions
@@ -58,7 +58,7 @@ class TakenOverProvider(TemplatedContentProvider):
 
 
 class TakenOver(Resource, module="cloudlet", name="TakenOver"):
-    """``id`` is Docker's. ``like`` are the options of the docker provider's resource."""
+    """``id`` is Docker's. ``options`` are the options of the docker provider's resource."""
 
     def __init__(
         self,
@@ -66,7 +66,7 @@ class TakenOver(Resource, module="cloudlet", name="TakenOver"):
         kind: str,
         spec: Mapping[str, Any],
         access: Access,
-        like: pulumi.ResourceOptions,
+        options: pulumi.ResourceOptions,
     ) -> None:
         name = spec["Name"]
         super().__init__(
@@ -75,28 +75,32 @@ class TakenOver(Resource, module="cloudlet", name="TakenOver"):
             f"{name}-{kind.removesuffix('s')}",
             {"kind": kind, "name": name, "spec": pulumi.Output.secret(spec), **access.to_inputs()},
             pulumi.ResourceOptions(
-                parent=like.parent,
-                depends_on=like.depends_on,
-                deleted_with=like.deleted_with,
-                retain_on_delete=like.retain_on_delete,
+                parent=options.parent,
+                depends_on=options.depends_on,
+                deleted_with=options.deleted_with,
+                retain_on_delete=options.retain_on_delete,
             ),
         )
 
 
-def either(
+def adopt_or_create(
     is_taken_over: pulumi.Output[bool],
     provided: Callable[[], pulumi.CustomResource],
     *,
     kind: str,
     spec: Mapping[str, Any],
     access: Access,
-    like: pulumi.ResourceOptions,
+    options: pulumi.ResourceOptions,
 ) -> tuple[pulumi.Output[Any], pulumi.Output[str]]:
     """The resource of an object, and Docker's id. ``provided`` makes the usual resource."""
 
     def make(yes: bool) -> pulumi.CustomResource:
         with without_source_positions():
-            return TakenOver(kind=kind, spec=spec, access=access, like=like) if yes else provided()
+            return (
+                TakenOver(kind=kind, spec=spec, access=access, options=options)
+                if yes
+                else provided()
+            )
 
     made = is_taken_over.apply(make)
     return made, made.apply(lambda resource: resource.id)

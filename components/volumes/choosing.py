@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
-from components.compose.names import PHONE_LABEL
+from components.compose.identifiers import PHONE_LABEL
 from components.placement.constraints import Node
 from components.placement.groups import VolumeGroup
 from components.project.hints import hint

@@ -6,7 +6,7 @@ from collections.abc import Collection, Mapping, Sequence
 from functools import partial
 from typing import Any
 
-from components.compose.names import VOLUME_LABEL
+from components.compose.identifiers import VOLUME_LABEL
 from components.compose.storage import home_constraint
 from components.remote.engine_api import Engine
 from components.remote.swarm_api import name_of, nodes_by_id, update_node, update_spec

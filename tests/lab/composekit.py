@@ -18,9 +18,9 @@ from labkit import LOOPBACK, NAME, ROOT, Lab, wait_for
 from stackkit import tiny_images
 
 from cloudlet.simulator.base import ensure_base
-from cloudlet.simulator.docker import Docker
+from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.images.building import _proxies
-from cloudlet.simulator.names import REGISTRY_PUSH_PORT
+from cloudlet.simulator.topology import REGISTRY_PUSH_PORT
 
 # BusyBox with a health check of its own, which allows three seconds for /tmp/ready.
 CHECKED = "busybox:checked"
@@ -120,7 +120,7 @@ def compose_up(lab: Lab, names: Iterable[str]) -> None:
 def _compose() -> Path:
     """Debian's package for the phones' release of Debian."""
     if not _COMPOSE.exists():
-        docker = Docker()
+        docker = DockerCli()
         proxies = [f"--env={each}" for each in _proxies(docker)]
         run = ["docker", "run", "--rm", *proxies, ensure_base(docker, print), "sh", "-c", _UNPACK]
         part = _COMPOSE.with_suffix(f".{NAME}")

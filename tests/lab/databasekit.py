@@ -13,7 +13,7 @@ from labkit import NAME, LabNames, wait_for
 
 from cloudlet.simulator import registry
 from cloudlet.simulator.base import ensure_base
-from cloudlet.simulator.docker import Docker
+from cloudlet.simulator.docker import DockerCli
 
 FOLDER = Path(__file__).parent / "databases" / "app"
 DATABASES = ("postgres", "mariadb", "redis", "sqlite")
@@ -22,7 +22,7 @@ COUNT_AFTER_SECONDS = 90
 
 
 def push_image():
-    docker, tag = Docker(), "cloudlet-lab/databases:1"
+    docker, tag = DockerCli(), "cloudlet-lab/databases:1"
     docker.build(tag, str(FOLDER), print, [f"BASE={ensure_base(docker, print)}"], what="databases")
     registry.put(docker, LabNames(name=NAME), {"docker.io/tests/databases:1": tag}, print)
 

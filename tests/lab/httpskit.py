@@ -17,7 +17,7 @@ import yaml
 from labkit import NAME, ROOT, Lab, LabNames
 
 from cloudlet.simulator import registry
-from cloudlet.simulator.engine import Engine
+from cloudlet.simulator.engine import LocalDaemon
 from cloudlet.simulator.images import build
 from cloudlet.simulator.images.catalogue import DebianImage
 
@@ -82,7 +82,7 @@ class Visitor:
 
     def arrive(self) -> None:
         """Also gives the lab's registry the application's image."""
-        docker = Engine(log=print).ensure()
+        docker = LocalDaemon(log=print).ensure()
         tags = build(print, docker, [APP, LAPTOP])
         registry.put(docker, NAMES, {APP.reference: tags[APP.reference]}, print)
         self.leave()

@@ -13,7 +13,7 @@ from typing import Any
 from labkit import NAME, ROOT, Lab, LabNames, Run
 
 from cloudlet.simulator import base
-from cloudlet.simulator.docker import Docker
+from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.images import IMAGES, build
 from cloudlet.simulator.images.building import pack
 from cloudlet.simulator.images.catalogue import PackedImage
@@ -126,7 +126,7 @@ def push_busybox_for_arm_too() -> None:
 
     The second is made of Debian's packages for armhf, whose programs run here by emulation.
     """
-    docker, names = Docker(), LabNames(name=NAME)
+    docker, names = DockerCli(), LabNames(name=NAME)
     (image,) = (each for each in IMAGES if each.reference == BUSYBOX)
     assert isinstance(image, PackedImage)
     arm_base, arm = "cloudlet-lab/debian:trixie-armhf", "cloudlet-lab/busybox:armhf"

@@ -20,7 +20,7 @@ from typing import Any
 import yaml
 
 from cloudlet.simulator import configuration, kinds
-from cloudlet.simulator.names import Lab as LabNames
+from cloudlet.simulator.topology import SimulatedLab as LabNames
 
 ROOT = Path(__file__).parents[2]
 # Another name lets a second checkout run these tests at the same time. Each process of one run has

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from labkit import LOOPBACK, NAME
 
-from cloudlet.simulator import names, ssh
+from cloudlet.simulator import ssh, topology
 from cloudlet.simulator.system import STATE, System
 from cloudlet.simulator.virtual import disk_image, place, qemu, saved_state
 
@@ -112,7 +112,7 @@ def settings() -> dict[str, object]:
             }
             for phone, role in zip(PHONES, ("manager", "worker"), strict=True)
         },
-        "ssh": {"user": names.USER, "privateKeyFile": str(FOLDER / ssh.KEY)},
+        "ssh": {"user": topology.USER, "privateKeyFile": str(FOLDER / ssh.KEY)},
         "engine": {"registryMirror": "http://127.0.0.1:5000"},
         **dict.fromkeys(("wifi", "wifiPassword", "entryAddress", "secrets", "routing")),
     }

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from components.compose import storage
-from components.compose.names import GUARD_PORTS
+from components.compose.identifiers import GUARD_PORTS
 
 # Where Swarm cuts subnets from that no file asks for, one after the other.
 _FROM_THE_POOL = "10.20."
@@ -167,7 +167,9 @@ def _service(spec: dict[str, Any], networks: Mapping[str, str]) -> dict[str, Any
         "Target",
     )
     placement = dict(task.get("Placement") or {})
-    placement["Constraints"] = sorted(storage.without_homes(placement.get("Constraints") or []))
+    placement["Constraints"] = sorted(
+        storage.strip_home_constraints(placement.get("Constraints") or [])
+    )
     task["Placement"] = placement
     endpoint = dict(spec.get("EndpointSpec") or {})
     endpoint["Ports"] = sorted(

@@ -15,7 +15,7 @@ import pytest
 import yaml
 from labkit import LOOPBACK, NAME, PHONES, ROOT, SECONDS, Lab, wait_for
 
-from cloudlet.simulator.names import Lab as LabNames
+from cloudlet.simulator.topology import SimulatedLab as LabNames
 
 DOCS = ROOT / "docs"
 README = ROOT / "README.md"

@@ -14,9 +14,9 @@ from pathlib import Path
 from typing import Any
 
 from cloudlet.simulator.images.compiling import compile_module
-from cloudlet.simulator.names import REGISTRY_PUSH_PORT
-from cloudlet.simulator.names import Lab as LabNames
 from cloudlet.simulator.system import System
+from cloudlet.simulator.topology import REGISTRY_PUSH_PORT
+from cloudlet.simulator.topology import SimulatedLab as LabNames
 
 IDLE = Path(__file__).parent / "idle"
 _MANIFEST = "application/vnd.docker.distribution.manifest.v2+json"

@@ -11,7 +11,7 @@ from types import MappingProxyType
 from typing import Any
 
 from cloudlet.operations.backup.archive import Backup
-from cloudlet.operations.labs import Lab, hosts
+from cloudlet.operations.labs import DeployedLab, hosts
 from cloudlet.operations.nodes import SwarmNode
 from cloudlet.operations.pulumi_cli import PulumiStack
 from components import config
@@ -86,7 +86,7 @@ def seen(name: str, **changes: Any) -> Survey:
     return replace(survey, **changes)
 
 
-def lab(folder: Path, roles: Mapping[str, str], *, swarm_id: str = "") -> Lab:
+def lab(folder: Path, roles: Mapping[str, str], *, swarm_id: str = "") -> DeployedLab:
     """A lab called ``lab`` that nobody reaches."""
     values = {
         "phones": json.dumps(
@@ -95,7 +95,7 @@ def lab(folder: Path, roles: Mapping[str, str], *, swarm_id: str = "") -> Lab:
         "ssh": json.dumps({"user": "cloudlet", "privateKeyFile": str(folder / "key")}),
     }
     configured = config.load(values, root=folder)
-    return Lab(
+    return DeployedLab(
         stack=PulumiStack(name="lab", config_file=folder / "Pulumi.lab.yaml"),
         configured=configured,
         hosts=hosts(configured, {}),

@@ -1,13 +1,13 @@
 import click
 
-from cloudlet.cli import names, options, prepare
+from cloudlet.cli import completers, options, prepare
 from cloudlet.cli.root import Section, command, echo
 from cloudlet.operations.errors import OperationError
 from components.project.hints import hint, option_hint
 
 
 @command(Section.PHONES)
-@click.argument("phone", required=False, shell_complete=names.phones)
+@click.argument("phone", required=False, shell_complete=completers.phones)
 @click.option("--all", "every", is_flag=True, help="Adopt and name all phones on USB.")
 @click.option("--cable", metavar="ADDRESS", help="The phone's address there. Default: 172.16.42.1.")
 @options.yes

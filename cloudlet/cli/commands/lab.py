@@ -3,19 +3,19 @@ from pathlib import Path
 
 import click
 
-from cloudlet.cli import names, options, prepare
+from cloudlet.cli import completers, options, prepare
 from cloudlet.cli.root import Section, command
 from cloudlet.simulator import commands, configuration, field, images, kinds, status
 from cloudlet.simulator.commands import locked, log
-from cloudlet.simulator.engine import Engine
-from cloudlet.simulator.names import PHONES, Lab
+from cloudlet.simulator.engine import LocalDaemon
+from cloudlet.simulator.topology import PHONES, SimulatedLab
 from cloudlet.simulator.usb import Hub
 from cloudlet.simulator.virtual import place
 from cloudlet.simulator.virtual.phone import VirtualPhone
 from components.project.hints import DEFAULT_STACK
 
 _count = click.argument("count", default=PHONES)
-_phone = click.argument("phone", shell_complete=names.phones)
+_phone = click.argument("phone", shell_complete=completers.phones)
 _state = click.argument("state", type=click.Choice(["on", "off"]))
 
 
@@ -24,10 +24,10 @@ _state = click.argument("state", type=click.Choice(["on", "off"]))
 def run(name: str) -> None:
     """Control the simulated phones."""
     prepare.folder()
-    click.get_current_context().obj = Lab(name=name)
+    click.get_current_context().obj = SimulatedLab(name=name)
 
 
-def _lab() -> Lab:
+def _lab() -> SimulatedLab:
     return click.get_current_context().obj
 
 
@@ -52,7 +52,7 @@ def down(keep_images: bool, only_own: bool) -> None:
 @run.command("status")
 def table() -> None:
     """Print a table of the phones."""
-    docker = Engine(log=log).find()
+    docker = LocalDaemon(log=log).find()
     print("no Docker engine runs" if docker is None else status.table(docker, _lab()))
 
 
@@ -66,7 +66,7 @@ def config(count: int) -> None:
 @run.command("images")
 def build_images() -> None:
     """Build missing images, and print which stand-in replaces which."""
-    with locked(Lab(name=DEFAULT_STACK)):
+    with locked(SimulatedLab(name=DEFAULT_STACK)):
         tags = images.build(log)
     for reference, tag in tags.items():
         print(f"{reference:{max(map(len, tags))}}  {tag}")
@@ -145,7 +145,7 @@ def _cable(phones: tuple[str, ...]) -> None:
             getattr(Hub(lifecycle=lifecycle), str(click.get_current_context().info_name))(phone)
 
 
-_phones = click.argument("phones", nargs=-1, required=True, shell_complete=names.phones)
+_phones = click.argument("phones", nargs=-1, required=True, shell_complete=completers.phones)
 usb.command("plug", help="Connect the cables of these phones.")(_phones(_cable))
 usb.command("pull", help="Pull the cables of these phones.")(_phones(_cable))
 

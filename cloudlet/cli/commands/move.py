@@ -1,6 +1,6 @@
 import click
 
-from cloudlet.cli import names, options, prepare
+from cloudlet.cli import completers, options, prepare
 from cloudlet.cli.root import Section, command, echo
 
 _BOTH = options.not_empty("a volume and a phone", volume="go_coffee_postgres", phone="phone-2")
@@ -8,7 +8,7 @@ _BOTH = options.not_empty("a volume and a phone", volume="go_coffee_postgres", p
 
 @command(Section.DATA)
 @click.argument("volume", callback=_BOTH)
-@click.argument("phone", callback=_BOTH, shell_complete=names.phones)
+@click.argument("phone", callback=_BOTH, shell_complete=completers.phones)
 @click.option("--no-copy", is_flag=True, help="Use what PHONE has of the volume, or start empty.")
 @options.yes
 @options.stack

@@ -1,11 +1,11 @@
 import click
 
-from cloudlet.cli import names, options, prepare
+from cloudlet.cli import completers, options, prepare
 from cloudlet.cli.root import Section, command, echo
 
 
 @command(Section.PHONES)
-@click.argument("phone", default="", shell_complete=names.phones)
+@click.argument("phone", default="", shell_complete=completers.phones)
 @options.seconds
 @options.yes
 @options.stack

@@ -40,7 +40,7 @@ _COMPRESSION = 1
 
 
 @dataclass(frozen=True, kw_only=True)
-class Volume:
+class BackupVolume:
     """A volume in a backup.
 
     ``name`` is Docker's name, ``stack`` the stack whose services use it, ``phone`` where it was.
@@ -77,7 +77,7 @@ class Backup:
     configuration: str
     state: Mapping[str, Any]
     swarm: bytes
-    volumes: tuple[Volume, ...] = ()
+    volumes: tuple[BackupVolume, ...] = ()
 
     @property
     def day(self) -> str:
@@ -119,7 +119,7 @@ class BackupWriter:
     def __init__(self, tar: tarfile.TarFile) -> None:
         self._tar = tar
 
-    def add_files(self, volume: Volume, pieces: Iterable[bytes]) -> int:
+    def add_files(self, volume: BackupVolume, pieces: Iterable[bytes]) -> int:
         """Adds the volume's files, a tar that comes in ``pieces``; returns its size."""
         size = 0
         for number, part in enumerate(_parts(pieces), 1):
@@ -205,8 +205,8 @@ def read(file: Path, secret: Callable[[], str]) -> Backup:
 
 
 def contents(
-    file: Path, secret: str, volumes: Iterable[Volume]
-) -> Iterator[tuple[Volume, Iterator[bytes]]]:
+    file: Path, secret: str, volumes: Iterable[BackupVolume]
+) -> Iterator[tuple[BackupVolume, Iterator[bytes]]]:
     """Each of these volumes with its files, a tar in pieces. Read one before you take the next."""
     wanted = {_folder(volume): volume for volume in volumes}
     members = (
@@ -263,9 +263,9 @@ def _backup(members: Mapping[str, bytes]) -> Backup:
     )
 
 
-def _volume(values: Mapping[str, Any]) -> Volume:
+def _volume(values: Mapping[str, Any]) -> BackupVolume:
     changed: dict[str, Any] = {**values, "constraints": tuple(values["constraints"])}
-    return Volume(**changed)
+    return BackupVolume(**changed)
 
 
 def _parts(pieces: Iterable[bytes]) -> Iterator[bytes]:
@@ -283,7 +283,7 @@ def _unknown(file: Path) -> OperationError:
     return OperationError(f"{file} is not a backup that this version of cloudlet can read")
 
 
-def _folder(volume: Volume) -> str:
+def _folder(volume: BackupVolume) -> str:
     return f"{_VOLUMES}/{volume.phone}/{volume.name}"
 
 

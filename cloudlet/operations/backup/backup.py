@@ -10,7 +10,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.labs import Lab
+from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.nodes import SwarmNode, list_nodes
 from cloudlet.operations.prompts import confirm, passphrase
 from cloudlet.operations.pulumi_cli import ROOT
@@ -24,18 +24,18 @@ from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import cluster_id, swarm_state, wait_until
 
 from . import archive
-from .archive import Backup, Volume
+from .archive import Backup, BackupVolume
 
 FOLDER = ROOT / "backups"
 BACK_SECONDS = 60.0
 
 
 def back_up(
-    lab: Lab, file: Path | None, echo: Callable[[str], None], *, yes: bool, wanted: str = ""
+    lab: DeployedLab, file: Path | None, echo: Callable[[str], None], *, yes: bool, wanted: str = ""
 ) -> Path:
     """Writes a backup and returns its file, in ``backups/`` by default.
 
-    ``wanted`` names stacks and volumes as :func:`inventory.chosen` takes them.
+    ``wanted`` names stacks and volumes as :func:`inventory.select_volumes` takes them.
 
     Asks first if the swarm has no majority while the manager is stopped, and if volumes may be on
     phones that do not answer.
@@ -78,13 +78,13 @@ def back_up(
     return file
 
 
-def _chosen(lab: Lab, wanted: str, *, yes: bool) -> list[PhoneVolume]:
+def _chosen(lab: DeployedLab, wanted: str, *, yes: bool) -> list[PhoneVolume]:
     """The volumes to save; asks where some may be on phones that do not answer."""
     if wanted == inventory.NONE:
         return []
     found = inventory.find(lab)
     stacks = {name: volume.stack for name, volume in found.used.items()}
-    names = inventory.chosen(wanted, stacks)
+    names = inventory.select_volumes(wanted, stacks)
     if found.silent and (missing := names.intersection(found.missing)):
         confirm(
             "\n".join(found.silent.values())
@@ -96,12 +96,12 @@ def _chosen(lab: Lab, wanted: str, *, yes: bool) -> list[PhoneVolume]:
 
 
 def _save(
-    lab: Lab, held: PhoneVolume, writer: archive.BackupWriter, echo: Callable[[str], None]
-) -> Volume:
+    lab: DeployedLab, held: PhoneVolume, writer: archive.BackupWriter, echo: Callable[[str], None]
+) -> BackupVolume:
     host = lab.hosts[held.phone]
     volume = volume_files.describe(host, held)
     size = writer.add_files(volume, volume_files.download(host, held))
-    echo(f"saved {volume.name} of {host.name}: {inventory.size(size)}")
+    echo(f"saved {volume.name} of {host.name}: {inventory.format_size(size)}")
     return replace(volume, size=size)
 
 
@@ -142,7 +142,7 @@ def costs_majority(nodes: Sequence[SwarmNode], going: SwarmNode) -> str:
     return f"of {len(managers)} managers, {needed} must answer, and only {left} would"
 
 
-def _tasks(lab: Lab) -> dict[str, int]:
+def _tasks(lab: DeployedLab) -> dict[str, int]:
     """The number of tasks on each node, by id; empty if no manager answers."""
     counted: dict[str, int] = {}
     for host in lab.managers:
@@ -157,7 +157,7 @@ def _tasks(lab: Lab) -> dict[str, int]:
     return counted
 
 
-def _wait_until_back(lab: Lab, before: SwarmNode) -> None:
+def _wait_until_back(lab: DeployedLab, before: SwarmNode) -> None:
     """Waits until the manager is back, so that nobody stops a second one meanwhile."""
     if not wait_until(lambda: _is_back(lab, before), BACK_SECONDS, every=1.0):
         raise OperationError(
@@ -166,7 +166,7 @@ def _wait_until_back(lab: Lab, before: SwarmNode) -> None:
         )
 
 
-def _is_back(lab: Lab, before: SwarmNode) -> bool:
+def _is_back(lab: DeployedLab, before: SwarmNode) -> bool:
     try:
         nodes = list_nodes(lab.managers)
     except OperationError:

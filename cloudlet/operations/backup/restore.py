@@ -11,7 +11,7 @@ from functools import cache, partial
 from pathlib import Path
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.labs import Lab, open_lab
+from cloudlet.operations.labs import DeployedLab, open_lab
 from cloudlet.operations.lifecycle import state_edits
 from cloudlet.operations.nodes import list_nodes_from, parse
 from cloudlet.operations.parallel import gather
@@ -95,7 +95,7 @@ def restore(
         raise OperationError(
             f"the swarm must be restored on {target.name}, but {found.silent[target.name]}"
         )
-    plan = volume_restore.Plan()
+    plan = volume_restore.RestorePlan()
     if backup.volumes and not found.alive:
         plan = volume_restore.plan(lab, backup, wanted, found.shown.keys())
     confirm("\n".join([question(backup, found), *plan.lines()]), yes=yes)
@@ -120,7 +120,7 @@ def restore(
         # Before the swarm comes back, because it starts the services at once.
         for phone in dict.fromkeys(phone for _, phone in plan.places):
             _prepare(lab, hosts[phone], echo)
-        volume_restore.fill(hosts, file, secret(), plan.places, echo)
+        volume_restore.restore_to_phones(hosts, file, secret(), plan.places, echo)
         _restore_swarm(lab, host, backup, echo)
         _remove_replaced(host, found.new_keys.keys() - {host.name}, echo)
     else:
@@ -132,7 +132,7 @@ def restore(
     )
 
 
-def inspect_lab(lab: Lab, backup: Backup) -> LabBeforeRestore:
+def inspect_lab(lab: DeployedLab, backup: Backup) -> LabBeforeRestore:
     """Reads the present lab; changes nothing.
 
     Raises:
@@ -230,7 +230,7 @@ def _swarm_of(host: Host) -> str:
     return cluster_id(state) or LEADERLESS
 
 
-def _install_keys(lab: Lab, found: LabBeforeRestore, echo: Callable[[str], None]) -> None:
+def _install_keys(lab: DeployedLab, found: LabBeforeRestore, echo: Callable[[str], None]) -> None:
     """Installs our key on every replaced phone that answers.
 
     A refresh tries to log in to all managers. After some failed logins, sshd refuses every login
@@ -245,18 +245,20 @@ def _install_keys(lab: Lab, found: LabBeforeRestore, echo: Callable[[str], None]
         echo(str(answer) if isinstance(answer, PhoneError) else f"{host.name} accepts the login")
 
 
-def _password(lab: Lab) -> str:
+def _password(lab: DeployedLab) -> str:
     return lab.configured.password.get_secret_value() if lab.configured.password else ""
 
 
-def _prepare(lab: Lab, host: Host, echo: Callable[[str], None]) -> None:
+def _prepare(lab: DeployedLab, host: Host, echo: Callable[[str], None]) -> None:
     echo(f"preparing {host.name} for Docker")
     first_contact(host, _password(lab))
     with connect(host) as session:
         run_script(session, "engine.sh", host.user, seconds=ENGINE_SECONDS)
 
 
-def _restore_swarm(lab: Lab, host: Host, backup: Backup, echo: Callable[[str], None]) -> None:
+def _restore_swarm(
+    lab: DeployedLab, host: Host, backup: Backup, echo: Callable[[str], None]
+) -> None:
     _prepare(lab, host, echo)
     echo(f"restoring the swarm of {backup.day} on {host.name}")
     swarm_folder.upload(host, backup.swarm)

@@ -46,7 +46,7 @@ def plain_addresses(spec: StackSpec, hosts: Collection[str]) -> list[str]:
     ]
 
 
-def images(spec: StackSpec, lab: config.Lab, processors: Mapping[str, str]) -> list[str]:
+def images(spec: StackSpec, lab: config.LabConfig, processors: Mapping[str, str]) -> list[str]:
     """Warnings about images. ``processors`` are by phone, and empty before the first `up`.
 
     Raises:

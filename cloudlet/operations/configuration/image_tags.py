@@ -9,7 +9,7 @@ import hashlib
 from typing import Any
 
 from cloudlet.operations.errors import OperationError
-from components.compose.image_names import familiar, registry_of
+from components.compose.image_references import familiar, registry_of
 from components.images.architecture import is_described, platform_name
 from components.images.image_lock import Locked
 from components.images.media_types import INDEXES

@@ -26,7 +26,7 @@ class LabEdit:
         self._secret: dict[str, str] = {}
         self._removed: list[str] = []
 
-    def lab(self) -> config.Lab:
+    def lab(self) -> config.LabConfig:
         """The lab with the changes. Raises ConfigError."""
         return config.load(
             self._values, root=self.root, encrypted=self._encrypted, name=self.stack.name

@@ -12,8 +12,8 @@ from cloudlet import lab_inputs, lab_stacks
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from components import compose
-from components.compose.image_names import familiar
-from components.config.lab import Lab
+from components.compose.image_references import familiar
+from components.config.lab import LabConfig
 from components.images import image_lock, lab_images
 from components.images.image_lock import Lock, Locked, LockError
 from components.images.registry_login import login_for
@@ -26,7 +26,7 @@ _SHORT = len("sha256:") + 12
 _IN_EVERY_ENTRY = b"digest: sha256:"
 
 
-def lock(stack: PulumiStack, lab: Lab, echo: Callable[[str], None]) -> None:
+def lock(stack: PulumiStack, lab: LabConfig, echo: Callable[[str], None]) -> None:
     """Asks the registries which build each tag means, and writes the lock file. Reaches no phone.
 
     If the lab's file names no lock file, this adds ``cloudlet:lock`` with
@@ -69,7 +69,7 @@ def _short(locked: Locked) -> str:
     return locked.digest[:_SHORT]
 
 
-def _images(lab: Lab) -> list[str]:
+def _images(lab: LabConfig) -> list[str]:
     try:
         stacks, _ = lab_stacks.stacks(lab, ROOT)
     except (compose.ComposeError, pulumi.RunError) as error:
@@ -97,7 +97,7 @@ def _read(file: Path, name: str, stack: PulumiStack) -> Mapping[str, Locked]:
     )
 
 
-def _resolved(images: list[str], lab: Lab) -> dict[str, Locked]:
+def _resolved(images: list[str], lab: LabConfig) -> dict[str, Locked]:
     found: dict[str, Locked] = {}
     problems: list[str] = []
 

@@ -9,7 +9,7 @@ from functools import partial
 from typing import Any
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.labs import Lab
+from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.parallel import gather
 from cloudlet.operations.prompts import confirm
 from cloudlet.toolchain.environment import pulumi_environment
@@ -37,7 +37,7 @@ def refuse_old(state: Mapping[str, Any]) -> None:
             lab_lock.refuse_old_state(Revision.from_inputs(inputs[REVISION]).unknown(stamps))
 
 
-def forget_state(lab: Lab, echo: Callable[[str], None], *, yes: bool) -> None:
+def forget_state(lab: DeployedLab, echo: Callable[[str], None], *, yes: bool) -> None:
     """Empties the state after a question, so that the next `up` takes over the running lab.
 
     Raises:
@@ -62,7 +62,7 @@ def forget_state(lab: Lab, echo: Callable[[str], None], *, yes: bool) -> None:
     echo(f"Your old state is in {copy}")
 
 
-def _check_phones(lab: Lab) -> None:
+def _check_phones(lab: DeployedLab) -> None:
     """A new state needs every phone, and no longer knows the recorded host keys."""
     asked = {name: partial(_log_in, host) for name, host in lab.hosts.items()}
     answers = gather(asked, LOOK_SECONDS)

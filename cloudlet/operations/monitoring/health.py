@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from functools import partial
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.labs import Lab
+from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.parallel import in_background
 from cloudlet.operations.problems import Problem
 from cloudlet.operations.recorded import RecordedState, not_up
@@ -30,7 +30,7 @@ class HealthReport:
     title, the reason why a page does not answer. ``copied`` is empty in a lab without copies.
     """
 
-    lab: Lab
+    lab: DeployedLab
     recorded: RecordedState
     cluster: status.ClusterStatus
     running: SwarmSnapshot | None
@@ -43,7 +43,7 @@ class HealthReport:
         return {name: it for name, it in self.reports.items() if isinstance(it, TaskReport)}
 
 
-def collect(lab: Lab, recorded: RecordedState) -> HealthReport:
+def collect(lab: DeployedLab, recorded: RecordedState) -> HealthReport:
     """Asks phones, managers and pages at the same time."""
     swarm = in_background(partial(_swarm, lab))
     pages = in_background(partial(page_problems.probe_pages, lab))
@@ -61,7 +61,7 @@ def collect(lab: Lab, recorded: RecordedState) -> HealthReport:
     )
 
 
-def _swarm(lab: Lab) -> tuple[SwarmSnapshot | None, Mapping[str, TaskReport | PhoneError]]:
+def _swarm(lab: DeployedLab) -> tuple[SwarmSnapshot | None, Mapping[str, TaskReport | PhoneError]]:
     try:
         _, found = running.ask_manager(lab.managers, status.SECONDS)
     except OperationError:

@@ -7,12 +7,12 @@ from datetime import UTC, datetime
 from typing import Any
 from urllib.parse import urlsplit
 
-from components.config.lab import Lab
+from components.config.lab import LabConfig
 from components.names.certificates import expiry
 from components.project.hints import hint
 
 
-def expiring(lab: Lab, outputs: Mapping[str, Any]) -> list[str]:
+def expiring(lab: LabConfig, outputs: Mapping[str, Any]) -> list[str]:
     """A sentence if the certificate from the last `up` expires soon."""
     if lab.names is None or "names" not in outputs:
         return []
@@ -24,7 +24,7 @@ def expiring(lab: Lab, outputs: Mapping[str, Any]) -> list[str]:
     return [f"the certificate for HTTPS {ends}; {remedy}"] if ends else []
 
 
-def address_to_ask(lab: Lab, page: str) -> str:
+def address_to_ask(lab: LabConfig, page: str) -> str:
     """Where a page's host leads. This computer may not resolve a name."""
     host = urlsplit(page).hostname or ""
     if host.replace(".", "").isdecimal():

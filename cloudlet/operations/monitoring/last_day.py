@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from urllib.parse import urlsplit
 
-from cloudlet.operations.labs import Lab
+from cloudlet.operations.labs import DeployedLab
 from components.remote.ssh import Host, PhoneError, connect
 
 # The title that stacks/monitoring.yml gives its page.
@@ -14,7 +14,7 @@ TITLE = "The last day"
 _SECONDS = 20.0
 
 
-def graphs(lab: Lab, managers: Sequence[Host]) -> str:
+def graphs(lab: DeployedLab, managers: Sequence[Host]) -> str:
     """A table in HTML, from the first of ``managers`` that has the page; empty without one.
 
     It comes over SSH, so nobody else on the network can put anything into it.

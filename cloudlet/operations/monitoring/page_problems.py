@@ -12,7 +12,7 @@ from functools import partial
 from urllib.parse import urlsplit
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.labs import Lab
+from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.parallel import first_answer, gather
 from cloudlet.operations.problems import Problem
 from cloudlet.operations.services.running import SwarmSnapshot
@@ -27,7 +27,7 @@ from .https_status import address_to_ask
 SECONDS = 5.0
 
 
-def probe_pages(lab: Lab) -> dict[str, str]:
+def probe_pages(lab: DeployedLab) -> dict[str, str]:
     """By title, the reason why a page does not answer, or an empty text."""
     jobs = {title: partial(_fault, lab, address) for title, address in lab.pages.items()}
     answers = gather(jobs, 3 * SECONDS)
@@ -50,7 +50,7 @@ def of_pages(
             yield Problem(kind="page-silent", subject=title, message=text)
 
 
-def _fault(lab: Lab, address: str) -> str:
+def _fault(lab: DeployedLab, address: str) -> str:
     entry = address_to_ask(lab.configured, address)
     phones = lab.configured.phones.values()
     inside = {lab.configured.floating_address, *(phone.address for phone in phones)}
@@ -91,7 +91,7 @@ def _through(managers: Sequence[Host], address: str, port: int) -> Generator[soc
     """A connection that the first manager which answers makes for us."""
 
     def log_in(host: Host, _seconds: float) -> None:
-        logins.leave(logins.get(host))
+        logins.release(logins.acquire(host))
 
     try:
         manager, _ = first_answer(managers, log_in, SECONDS, "whether it does")

@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.labs import Lab
+from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.nodes import SwarmNode, list_nodes
 from components.members import quorum
 from components.project.hints import hint
@@ -20,7 +20,9 @@ SECONDS = 180.0
 ANSWER_SECONDS = 5.0
 
 
-def drill(lab: Lab, phone: str, echo: Callable[[str], None], seconds: float = SECONDS) -> float:
+def drill(
+    lab: DeployedLab, phone: str, echo: Callable[[str], None], seconds: float = SECONDS
+) -> float:
     """Reboots the phone. Returns after how many seconds it was a ready member again.
 
     Raises:

@@ -7,7 +7,7 @@ from contextlib import suppress
 from typing import Any
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.labs import Lab
+from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.nodes import LIST_SECONDS, SwarmNode, list_nodes
 from cloudlet.operations.parallel import first_answer
 from cloudlet.operations.prompts import confirm
@@ -35,7 +35,7 @@ Echo = Callable[[str], None]
 
 
 def upgrade(
-    lab: Lab, phone: str, echo: Echo, *, seconds: float = reboot.SECONDS, yes: bool = False
+    lab: DeployedLab, phone: str, echo: Echo, *, seconds: float = reboot.SECONDS, yes: bool = False
 ) -> list[str]:
     """Upgrades each phone that has newer packages, or only ``phone``; returns their names.
 
@@ -87,7 +87,9 @@ def order(nodes: Collection[SwarmNode], unfinished: Collection[str]) -> list[str
     ]
 
 
-def unpinned_volumes(lab: Lab, found: inventory.Found, phones: Collection[str]) -> list[str]:
+def unpinned_volumes(
+    lab: DeployedLab, found: inventory.VolumeInventory, phones: Collection[str]
+) -> list[str]:
     """The volumes in use on ``phones`` whose service Swarm may start on another phone, without its
     data."""
     nodes = [
@@ -106,12 +108,12 @@ def unpinned_volumes(lab: Lab, found: inventory.Found, phones: Collection[str]) 
     ]
 
 
-def _is_unfinished(lab: Lab, node: SwarmNode) -> bool:
+def _is_unfinished(lab: DeployedLab, node: SwarmNode) -> bool:
     drained = node.availability != _wanted(lab, node.phone)
     return drained or packages.is_unfinished(lab.host(node.phone))
 
 
-def _wanted(lab: Lab, phone: str) -> str:
+def _wanted(lab: DeployedLab, phone: str) -> str:
     return lab.configured.phones[phone].availability
 
 
@@ -123,7 +125,7 @@ def _words(new: Sequence[str]) -> str:
     return f"{count}: {', '.join(new[:_NAMES_SHOWN])}{more}"
 
 
-def _members(lab: Lab) -> dict[str, SwarmNode]:
+def _members(lab: DeployedLab) -> dict[str, SwarmNode]:
     """The node of each phone.
 
     Raises:
@@ -160,7 +162,7 @@ def _missing(node: SwarmNode | None) -> str:
     return f"drained, because its battery is {node.drained}" if node.drained else node.state
 
 
-def _ask_about_volumes(lab: Lab, phones: Collection[str]) -> None:
+def _ask_about_volumes(lab: DeployedLab, phones: Collection[str]) -> None:
     leaving = unpinned_volumes(lab, inventory.find(lab), phones)
     if leaving:
         confirm(
@@ -171,7 +173,7 @@ def _ask_about_volumes(lab: Lab, phones: Collection[str]) -> None:
         )
 
 
-def _upgrade_phone(lab: Lab, node: SwarmNode, echo: Echo, seconds: float) -> None:
+def _upgrade_phone(lab: DeployedLab, node: SwarmNode, echo: Echo, seconds: float) -> None:
     """Drains, upgrades, reboots and checks one phone, and puts it back into service."""
     host = lab.host(node.phone)
     before = _condition(lab, host)
@@ -196,7 +198,7 @@ def _install(host: Host) -> None:
         ) from None
 
 
-def _drain(lab: Lab, node: SwarmNode, echo: Echo) -> None:
+def _drain(lab: DeployedLab, node: SwarmNode, echo: Echo) -> None:
     _set_availability(lab, node, "drain")
     before = _services_lacking_tasks(lab)
     with any_manager(lab.managers, lab.swarm_id, ask_last=node.phone) as manager:
@@ -208,7 +210,7 @@ def _drain(lab: Lab, node: SwarmNode, echo: Echo) -> None:
         echo(f"{', '.join(sorted(off))} cannot run on another phone, and will be back with it")
 
 
-def _set_availability(lab: Lab, node: SwarmNode, availability: str) -> None:
+def _set_availability(lab: DeployedLab, node: SwarmNode, availability: str) -> None:
     def change(spec: dict[str, Any]) -> None:
         spec["Availability"] = availability
 
@@ -216,7 +218,7 @@ def _set_availability(lab: Lab, node: SwarmNode, availability: str) -> None:
         update_node(manager, node.id, change)
 
 
-def _explain_interruption(lab: Lab, node: SwarmNode, before: Mapping[str, Any]) -> str:
+def _explain_interruption(lab: DeployedLab, node: SwarmNode, before: Mapping[str, Any]) -> str:
     """What became of the phone where the upgrade stopped, and what to do."""
     name = node.phone
     again = (
@@ -232,7 +234,7 @@ def _explain_interruption(lab: Lab, node: SwarmNode, before: Mapping[str, Any]) 
     return f"{stopped} {name} still works, so it is in service again. {again}"
 
 
-def _condition(lab: Lab, host: Host) -> dict[str, Any]:
+def _condition(lab: DeployedLab, host: Host) -> dict[str, Any]:
     return aspects.observed(
         survey(host),
         daemon={},
@@ -241,7 +243,7 @@ def _condition(lab: Lab, host: Host) -> dict[str, Any]:
     )
 
 
-def _check(lab: Lab, host: Host, before: Mapping[str, Any]) -> None:
+def _check(lab: DeployedLab, host: Host, before: Mapping[str, Any]) -> None:
     """Raises PhoneError or OperationError if the phone lacks what a swarm needs, or something that
     it had ``before``."""
     with connect(host) as session:
@@ -258,13 +260,13 @@ def _check(lab: Lab, host: Host, before: Mapping[str, Any]) -> None:
         )
 
 
-def _services_lacking_tasks(lab: Lab) -> set[str]:
+def _services_lacking_tasks(lab: DeployedLab) -> set[str]:
     """The services that do not have all their tasks."""
     services = first_answer(lab.managers, read_from, LIST_SECONDS, "what runs")[1].services
     return {service.name for service in services if service.running < service.wanted}
 
 
-def _await_services(lab: Lab, phone: str, before: Collection[str]) -> None:
+def _await_services(lab: DeployedLab, phone: str, before: Collection[str]) -> None:
     """Returns when all services run that ran before."""
     short: set[str] | None = None
 

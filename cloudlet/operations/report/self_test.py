@@ -10,7 +10,7 @@ from functools import partial
 from ipaddress import ip_address
 from urllib.parse import urlsplit
 
-from cloudlet.operations.labs import Lab
+from cloudlet.operations.labs import DeployedLab
 from components.remote import streams
 from components.remote.logins import connect
 from components.remote.scripts import run_script
@@ -24,7 +24,7 @@ NOT_TRIED = (
 )
 
 
-def run(lab: Lab, hosts: Sequence[Host]) -> Iterator[str]:
+def run(lab: DeployedLab, hosts: Sequence[Host]) -> Iterator[str]:
     """A line for each trial. ``hosts`` are the phones whose Docker runs."""
     managers = [host for host in hosts if host in lab.managers]
     if not managers:

@@ -9,7 +9,7 @@ from cloudlet.operations.phones import ssh_command
 from cloudlet.operations.reach import LabHosts
 from components.remote import shell
 
-from . import running, service_names
+from . import running, service_lookup
 
 # So many old lines of each task are shown first.
 LINES = 100
@@ -41,7 +41,7 @@ def show(reach: LabHosts, name: str, wanted: LogOptions) -> int:
         OperationError: no manager answers, or the swarm has no such service.
     """
     manager, found = running.ask_manager(reach.managers)
-    names = [service.name for service in service_names.services(name, found, reach.recorded)]
+    names = [service.name for service in service_lookup.services(name, found, reach.recorded)]
     command = ["sh", "-c", shell.text("logs.sh"), "sh", " ".join(wanted.options()), *names]
     # The script runs until its input ends, so ssh gets a pipe that ends with this process.
     reader, _writer = os.pipe()

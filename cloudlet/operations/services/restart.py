@@ -10,7 +10,7 @@ from components.remote.engine_api import engine
 from components.remote.swarm_api import force_update, update_spec
 from components.services.waiting import wait_converged
 
-from . import running, service_names
+from . import running, service_lookup
 
 
 def restart(reach: LabHosts, name: str, echo: Callable[[str], None]) -> None:
@@ -21,7 +21,7 @@ def restart(reach: LabHosts, name: str, echo: Callable[[str], None]) -> None:
         PhoneError: the new tasks do not start; the services after this one are not restarted.
     """
     manager, found = running.ask_manager(reach.managers)
-    chosen = service_names.services(name, found, reach.recorded)
+    chosen = service_lookup.services(name, found, reach.recorded)
     if any(service.stack == name != service.name for service in chosen):
         # A job, such as a migration, runs again only if the user names it.
         chosen = [it for it in chosen if not it.job and not it.ended]

@@ -10,10 +10,10 @@ from typing import Any
 from cloudlet.operations import nodes
 from cloudlet.operations.nodes import LIST_SECONDS, SwarmNode
 from cloudlet.operations.parallel import first_answer
-from components.compose.names import GUARD_PORTS, NAMESPACE_LABEL, PAGE_LABEL
+from components.compose.identifiers import GUARD_PORTS, NAMESPACE_LABEL, PAGE_LABEL
 from components.remote.engine_api import engine
 from components.remote.ssh import Host
-from components.services.convergence import judge
+from components.services.convergence import assess
 
 Answer = Mapping[str, Any]
 
@@ -173,7 +173,7 @@ def _service(service: Answer, tasks: Sequence[Answer], down: set[str]) -> SwarmS
     spec = service["Spec"]
     labels: Mapping[str, str] = spec.get("Labels") or {}
     endpoint: Answer = service.get("Endpoint") or {}
-    progress = judge(service, tasks, down)
+    progress = assess(service, tasks, down)
     # Tasks of an older version count, too: they serve while an update runs or is paused.
     serving = sum(
         task["DesiredState"] == task["Status"]["State"] == "running"

@@ -9,15 +9,15 @@ from cloudlet.operations.phones import ssh_command
 from cloudlet.operations.reach import LabHosts
 from components.remote.ssh import Host
 
-from . import running, service_names
+from . import running, service_lookup
 from .running import Task
 
 
 def find(reach: LabHosts, name: str, phone: str = "") -> tuple[Host, Task]:
     """A task of the service, and its phone. Raises OperationError if there is none."""
     _, found = running.ask_manager(reach.managers)
-    service = service_names.service(name, found, reach.recorded)
-    task = service_names.task(service, found, reach.hosts, phone)
+    service = service_lookup.service(name, found, reach.recorded)
+    task = service_lookup.task(service, found, reach.hosts, phone)
     return reach.hosts[found.phone_of(task)], task
 
 

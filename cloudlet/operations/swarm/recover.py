@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.labs import Lab
+from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.lifecycle import state_edits
 from cloudlet.operations.nodes import list_nodes_from
 from cloudlet.operations.prompts import confirm
@@ -18,7 +18,7 @@ from components.remote.swarm_api import cluster_id, swarm_state
 from . import sole_manager
 
 
-def recover(lab: Lab, phone: str, echo: Callable[[str], None], *, yes: bool) -> None:
+def recover(lab: DeployedLab, phone: str, echo: Callable[[str], None], *, yes: bool) -> None:
     """Makes the phone the swarm's only manager, after a question.
 
     Raises:
@@ -44,7 +44,7 @@ def recover(lab: Lab, phone: str, echo: Callable[[str], None], *, yes: bool) -> 
     )
 
 
-def _refuse_others(lab: Lab, host: Host) -> None:
+def _refuse_others(lab: DeployedLab, host: Host) -> None:
     with engine(host) as client:
         state = swarm_state(client)
     if not state["ControlAvailable"]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.labs import Lab
+from cloudlet.operations.labs import DeployedLab
 from components.remote.engine_api import EngineError, engine
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import (
@@ -20,7 +20,7 @@ from components.remote.swarm_api import (
 SECONDS = 90.0
 
 
-def force_new_cluster(lab: Lab, host: Host) -> str:
+def force_new_cluster(lab: DeployedLab, host: Host) -> str:
     """Makes ``host`` the swarm's only manager, and returns the swarm's id, which does not change.
 
     The other managers come back as workers, with their old node ids. It is safe to repeat this.

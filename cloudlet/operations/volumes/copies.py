@@ -8,7 +8,7 @@ from datetime import UTC, datetime
 from functools import partial
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.labs import Lab
+from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.parallel import gather
 from cloudlet.operations.problems import Problem
 from cloudlet.toolchain.tables import table
@@ -57,7 +57,7 @@ class CopyReport:
     kept: Mapping[str, int]
 
 
-def collect_reports(lab: Lab) -> dict[str, CopyReport]:
+def collect_reports(lab: DeployedLab) -> dict[str, CopyReport]:
     """What the phones that answer say, by phone."""
     jobs = {name: partial(_ask, host) for name, host in lab.hosts.items()}
     answers = gather(jobs, SECONDS)
@@ -179,7 +179,7 @@ def ago(then: int, now: float) -> str:
     return f"{format_duration(int(now - then))} ago" if then else "never"
 
 
-def check(lab: Lab, echo: Callable[[str], None]) -> None:
+def check(lab: DeployedLab, echo: Callable[[str], None]) -> None:
     """Unpacks the newest copy of each volume beside the running one, and deletes that again.
 
     Raises:
@@ -200,8 +200,8 @@ def check(lab: Lab, echo: Callable[[str], None]) -> None:
         raise OperationError("\n".join(failed))
 
 
-def _test(lab: Lab, one: LastCopy) -> str:
-    from .inventory import size  # noqa: PLC0415  `status` does not need this slow module
+def _test(lab: DeployedLab, one: LastCopy) -> str:
+    from .inventory import format_size  # noqa: PLC0415  `status` does not need this slow module
 
     if not one.phone:
         raise PhoneError("not tested, because the phone that has this volume does not answer")
@@ -209,5 +209,5 @@ def _test(lab: Lab, one: LastCopy) -> str:
     files, kilobytes, made, _ = printed.split()
     return (
         f"{one.volume}: the copy from {age(made, datetime.now(UTC))} ago is complete: {files} "
-        f"files, {size(int(kilobytes) * 1024)}, unpacked on {one.phone} and deleted again"
+        f"files, {format_size(int(kilobytes) * 1024)}, unpacked on {one.phone} and deleted again"
     )

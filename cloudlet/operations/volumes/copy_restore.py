@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.labs import Lab
+from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.prompts import confirm
 from cloudlet.toolchain.tables import table
 from components.phones.copy_places import age, parse_time
@@ -16,8 +16,8 @@ from components.project.hints import hint
 from components.remote.ssh import connect
 
 from . import copies, inventory, volume_files
-from .inventory import Found, PhoneVolume
-from .volume_restore import restart_with
+from .inventory import PhoneVolume, VolumeInventory
+from .volume_restore import restart_services_of
 
 COLUMNS = ("time", "age", "of phone", "size", "files", "places")
 _UNITS = {"s": "seconds", "m": "minutes", "h": "hours", "d": "days"}
@@ -52,7 +52,7 @@ class Listing:
         rows = [
             (
                 *(copies.format_time(one.time), age(one.time, now), one.maker),
-                *(inventory.size(one.size), one.files, str(one.places)),
+                *(inventory.format_size(one.size), one.files, str(one.places)),
             )
             for one in self.copies
         ]
@@ -103,7 +103,7 @@ def parse_at(text: str, now: datetime) -> datetime:
         ) from None
 
 
-def show(lab: Lab, wanted: str, maker: str, echo: Callable[[str], None]) -> None:
+def show(lab: DeployedLab, wanted: str, maker: str, echo: Callable[[str], None]) -> None:
     """Prints the copies of the volumes that ``wanted`` names; changes nothing."""
     found, names = _find(lab, wanted)
     askers = {
@@ -120,7 +120,13 @@ def show(lab: Lab, wanted: str, maker: str, echo: Callable[[str], None]) -> None
 
 
 def restore(
-    lab: Lab, wanted: str, maker: str, echo: Callable[[str], None], *, yes: bool, at: str = ""
+    lab: DeployedLab,
+    wanted: str,
+    maker: str,
+    echo: Callable[[str], None],
+    *,
+    yes: bool,
+    at: str = "",
 ) -> None:
     """Replaces volumes of a lab that runs by scheduled copies, after a question.
 
@@ -139,7 +145,7 @@ def restore(
         lines.append(
             f"- {each.volume.name} on {each.phone}: the copy by {copy.maker}, "
             f"{age(copy.time, datetime.now(UTC))} old ({copies.format_time(copy.time)}, "
-            f"{inventory.size(copy.size)})"
+            f"{inventory.format_size(copy.size)})"
         )
         lines += [f"  warning: {line}" for line in listing.warnings()]
     if not chosen:
@@ -150,7 +156,10 @@ def restore(
 
 
 def _restore_copies(
-    lab: Lab, found: Found, chosen: dict[PhoneVolume, Copy], echo: Callable[[str], None]
+    lab: DeployedLab,
+    found: VolumeInventory,
+    chosen: dict[PhoneVolume, Copy],
+    echo: Callable[[str], None],
 ) -> None:
     brought: list[PhoneVolume] = []
     try:
@@ -164,21 +173,23 @@ def _restore_copies(
     finally:
         # Even if the next volume fails: until its restart, a service writes into the old files.
         if brought:
-            restart_with(lab, found, {each.volume.name for each in brought}, echo)
+            restart_services_of(lab, found, {each.volume.name for each in brought}, echo)
         for each in brought:
             with connect(lab.hosts[each.phone]) as session:
                 volume_files.clean(session, each.volume.name)
             echo(f"restored {each.volume.name} on {each.phone}")
 
 
-def _find(lab: Lab, wanted: str) -> tuple[Found, set[str]]:
+def _find(lab: DeployedLab, wanted: str) -> tuple[VolumeInventory, set[str]]:
     if lab.configured.backup is None:
         raise OperationError("the phones make no copies, because cloudlet:backup is missing")
     found = inventory.find(lab)
-    return found, inventory.chosen(wanted, {name: each.stack for name, each in found.used.items()})
+    return found, inventory.select_volumes(
+        wanted, {name: each.stack for name, each in found.used.items()}
+    )
 
 
-def _listing(lab: Lab, phone: str, name: str, maker: str) -> Listing:
+def _listing(lab: DeployedLab, phone: str, name: str, maker: str) -> Listing:
     printed = copies.run(lab.hosts[phone], "list", name, maker, seconds=copies.CHECK_SECONDS)
     return parse(name + (maker and f" by {maker}"), printed)
 

@@ -11,7 +11,7 @@ from typing import cast
 
 from cloudlet.lab_stacks import stacks
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.labs import Lab
+from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.lifecycle import state_edits
 from cloudlet.operations.parallel import gather
 from cloudlet.operations.pulumi_cli import ROOT
@@ -25,7 +25,7 @@ from components.volumes import choosing, on_phones
 from components.volumes.locating import HomeError, VolumeScan, locate
 
 from . import copies
-from .inventory import size
+from .inventory import format_size
 
 COLUMNS = ("volume", "phone", "size", "services", "copies")
 _ANONYMOUS = re.compile("[0-9a-f]{64}")
@@ -42,7 +42,7 @@ class Homes:
     swarm_id: str
 
 
-def find_homes(lab: Lab) -> Homes:
+def find_homes(lab: DeployedLab) -> Homes:
     """Raises OperationError if a compose file has a mistake."""
     try:
         specs = stacks(lab.configured, ROOT)[0]
@@ -77,7 +77,7 @@ def find_homes(lab: Lab) -> Homes:
     return Homes(groups=volume_groups(specs.values()), scan=scan, hosts=hosts, swarm_id=swarm_id)
 
 
-def listing(lab: Lab) -> str:
+def listing(lab: DeployedLab) -> str:
     """The text of `cloudlet volumes`."""
     homes = find_homes(lab)
     jobs = {
@@ -124,7 +124,11 @@ def report(
     }
     rows = [
         (
-            *(volume, phone, size(sizes[volume, phone]) if (volume, phone) in sizes else "-"),
+            *(
+                volume,
+                phone,
+                format_size(sizes[volume, phone]) if (volume, phone) in sizes else "-",
+            ),
             users or "none",
             words.get(f"{volume}@{phone}") or words.get(volume, "none") if users else "-",
         )

@@ -9,9 +9,9 @@ from functools import partial
 from typing import Any
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.labs import Lab
+from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.parallel import first_answer, gather
-from components.compose.names import BACKUP_LABEL, NAMESPACE_LABEL
+from components.compose.identifiers import BACKUP_LABEL, NAMESPACE_LABEL
 from components.compose.storage import home_constraint, is_remote
 from components.remote.engine_api import Engine, engine
 from components.remote.ssh import Host, PhoneError
@@ -51,7 +51,7 @@ class PhoneVolume:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Found:
+class VolumeInventory:
     """``silent`` has the reason of each phone that does not answer."""
 
     held: tuple[PhoneVolume, ...]
@@ -64,7 +64,7 @@ class Found:
         return sorted(self.used.keys() - {each.volume.name for each in self.held})
 
 
-def find(lab: Lab) -> Found:
+def find(lab: DeployedLab) -> VolumeInventory:
     """The volumes that the services of the lab's stacks use.
 
     A volume may be on several phones, but only its home counts; without a home, the one in use.
@@ -81,7 +81,7 @@ def find(lab: Lab) -> Found:
     ]
     held = [each for each in held if each.phone in each.volume.home or not each.volume.home]
     in_use = {each.volume.name for each in held if each.containers}
-    return Found(
+    return VolumeInventory(
         held=tuple(each for each in held if each.containers or each.volume.name not in in_use),
         used=used,
         silent={
@@ -166,7 +166,7 @@ def _users(containers: Iterable[Mapping[str, Any]], volume: str) -> tuple[tuple[
     )
 
 
-def chosen(words: str, known: Mapping[str, str]) -> set[str]:
+def select_volumes(words: str, known: Mapping[str, str]) -> set[str]:
     """The volumes that ``words`` names, by their own names or by their stack's; without words, all.
 
     ``known`` has each volume's stack.
@@ -187,7 +187,7 @@ def chosen(words: str, known: Mapping[str, str]) -> set[str]:
     return {name for name, stack in known.items() if name in given or stack in given}
 
 
-def size(count: int) -> str:
+def format_size(count: int) -> str:
     """A number of bytes for a person."""
     value = float(count)
     for unit in ("bytes", "KB", "MB"):

@@ -11,9 +11,9 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, suppress
 from dataclasses import dataclass, replace
 
-from cloudlet.operations.backup.archive import Volume
+from cloudlet.operations.backup.archive import BackupVolume
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.labs import Lab
+from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.lifecycle import state_edits
 from cloudlet.operations.prompts import confirm
 from cloudlet.toolchain.file_lock import exclusive
@@ -30,7 +30,7 @@ from components.volumes import in_swarm, on_phones
 from components.volumes.locating import HomeError, VolumeScan, choose_hint, locate
 
 from . import homes, volume_files
-from .inventory import MountedVolume, PhoneVolume, size
+from .inventory import MountedVolume, PhoneVolume, format_size
 
 # Added to a service's stop_grace_period.
 STOP_SECONDS = 60.0
@@ -42,7 +42,7 @@ _MB = 1024 * 1024
 Print = Callable[[str], None]
 
 
-def move(lab: Lab, volume: str, phone: str, echo: Print, *, copy: bool, yes: bool) -> None:
+def move(lab: DeployedLab, volume: str, phone: str, echo: Print, *, copy: bool, yes: bool) -> None:
     """Makes ``phone`` the home of ``volume`` and of the volumes linked to it. Without ``copy``, the
     services use what the phone has of ``volume``, after a question.
 
@@ -138,7 +138,7 @@ def question(group: VolumeGroup, origins: Mapping[str, str], phone: str, scan: V
 
 @dataclass(frozen=True, kw_only=True)
 class _Move:
-    lab: Lab
+    lab: DeployedLab
     found: homes.Homes
     group: VolumeGroup
     target: str
@@ -173,16 +173,16 @@ class _Move:
         self.echo(f"{self.target} has {self.group.label}")
         self._await(started)
 
-    def _check_room(self, parcels: Iterable[Volume]) -> None:
+    def _check_room(self, parcels: Iterable[BackupVolume]) -> None:
         needed = sum(parcel.size for parcel in parcels)
         free = self.found.scan.inventories[self.target].free_disk_mb * _MB
         if needed and needed + SPARE_MB * _MB > free:
             raise OperationError(
-                f"{self.target} has only {size(free)} free, but the data needs {size(needed)}; "
-                "make room, or choose a different phone"
+                f"{self.target} has only {format_size(free)} free, but the data needs "
+                f"{format_size(needed)}; make room, or choose a different phone"
             )
 
-    def _transfer(self, parcels: Sequence[Volume], generation: int) -> None:
+    def _transfer(self, parcels: Sequence[BackupVolume], generation: int) -> None:
         hosts = self.found.hosts
         target = hosts[self.target]
         for parcel in parcels:
@@ -194,7 +194,9 @@ class _Move:
             name, source = parcel.name, hosts[parcel.phone]
             if old := on_phones.retire(target, name, parcel.stack):
                 self.echo(homes.cleanup_hint(old, self.target))
-            self.echo(f"copying {name} from {parcel.phone} to {self.target}: {size(parcel.size)}")
+            self.echo(
+                f"copying {name} from {parcel.phone} to {self.target}: {format_size(parcel.size)}"
+            )
             pieces = volume_files.download(source, self._held(name, parcel.phone))
             with connect(target) as session:
                 volume_files.unpack(session, parcel, self._with_progress(parcel, pieces))
@@ -217,14 +219,16 @@ class _Move:
             for parcel in parcels:
                 volume_files.clean(session, parcel.name)
 
-    def _with_progress(self, parcel: Volume, pieces: Iterable[bytes]) -> Iterator[bytes]:
+    def _with_progress(self, parcel: BackupVolume, pieces: Iterable[bytes]) -> Iterator[bytes]:
         sent, printed = 0, time.monotonic()
         for piece in pieces:
             yield piece
             sent += len(piece)
             if time.monotonic() - printed >= PROGRESS_SECONDS:
                 printed = time.monotonic()
-                self.echo(f"{parcel.name}: {size(sent)} of {size(max(sent, parcel.size))}")
+                self.echo(
+                    f"{parcel.name}: {format_size(sent)} of {format_size(max(sent, parcel.size))}"
+                )
 
     def _stop(self) -> list[str]:
         """Returns the stopped services when no container uses the volumes."""

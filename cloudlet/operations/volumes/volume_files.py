@@ -6,7 +6,7 @@ from collections.abc import Generator, Iterable
 from contextlib import suppress
 from itertools import chain
 
-from cloudlet.operations.backup.archive import Volume
+from cloudlet.operations.backup.archive import BackupVolume
 from components.remote import shell, streams
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, Session, connect
@@ -21,18 +21,18 @@ RELEASE_SECONDS = 20.0
 _TAR_MARK, _TAR_MARK_AT = b"ustar", 257
 
 
-def listed(host: Host) -> set[str]:
+def list_volumes(host: Host) -> set[str]:
     """The volumes that a phone has, with their files."""
     with connect(host) as session:
         return set(_run(session, "list").split())
 
 
-def describe(host: Host, held: PhoneVolume) -> Volume:
+def describe(host: Host, held: PhoneVolume) -> BackupVolume:
     """How the volume is kept on this phone, with about its size."""
     volume = held.volume
     with connect(host) as session:
         owner, mode, kilobytes = _run(session, "look", volume.name).split()
-    return Volume(
+    return BackupVolume(
         name=volume.name,
         stack=volume.stack,
         phone=host.name,
@@ -76,7 +76,7 @@ def download(host: Host, held: PhoneVolume) -> Generator[bytes]:
             raise
 
 
-def unpack(session: Session, volume: Volume, pieces: Iterable[bytes]) -> None:
+def unpack(session: Session, volume: BackupVolume, pieces: Iterable[bytes]) -> None:
     """Puts the files beside those that the volume has now; :func:`swap` then makes them its own."""
     line = shell.command_for_data(
         script := shell.script(FILES),

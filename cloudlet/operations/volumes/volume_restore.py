@@ -10,9 +10,9 @@ from pathlib import Path
 from typing import Any
 
 from cloudlet.operations.backup import archive
-from cloudlet.operations.backup.archive import Backup, Volume
+from cloudlet.operations.backup.archive import Backup, BackupVolume
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.labs import Lab
+from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.parallel import gather
 from cloudlet.operations.prompts import confirm
 from components.compose import Placement, storage
@@ -25,39 +25,39 @@ from components.services.waiting import progress_of
 from components.volumes import on_phones
 
 from . import inventory, volume_files
-from .inventory import Found
+from .inventory import VolumeInventory
 
 # A database on a slow phone first reads what was restored.
 START_SECONDS = 300.0
 
 
 @dataclass(frozen=True, kw_only=True)
-class Plan:
+class RestorePlan:
     """``places`` has the phone for each volume that comes back; ``left`` says why others do not."""
 
-    places: tuple[tuple[Volume, str], ...] = ()
+    places: tuple[tuple[BackupVolume, str], ...] = ()
     left: tuple[str, ...] = ()
 
     def lines(self) -> list[str]:
-        """For the question that is asked first."""
+        """The plan as lines for the confirmation."""
         return [
             *(
-                f"- {volume.name} on {phone} ({inventory.size(volume.size)})"
+                f"- {volume.name} on {phone} ({inventory.format_size(volume.size)})"
                 for volume, phone in self.places
             ),
             *(f"- {reason}" for reason in self.left),
         ]
 
 
-def plan(lab: Lab, backup: Backup, wanted: str, answering: Collection[str]) -> Plan:
+def plan(lab: DeployedLab, backup: Backup, wanted: str, answering: Collection[str]) -> RestorePlan:
     """Where the volumes go when the swarm comes back, at first with ``backup.phone`` alone.
 
     A volume that a phone still has is newer than the backup and stays.
     """
     known = {volume.name: volume.stack for volume in backup.volumes}
-    names = inventory.chosen(wanted, known)
-    there = _there({name: lab.hosts[name] for name in answering})
-    places: list[tuple[Volume, str]] = []
+    names = inventory.select_volumes(wanted, known)
+    there = _volumes_by_phone({name: lab.hosts[name] for name in answering})
+    places: list[tuple[BackupVolume, str]] = []
     left: list[str] = []
     for volume in backup.volumes:
         if volume.name not in names:
@@ -67,14 +67,16 @@ def plan(lab: Lab, backup: Backup, wanted: str, answering: Collection[str]) -> P
             holders = [phone for phone in holders if phone == volume.phone]
         if holders:
             left.append(f"{volume.name} stays as it is on {', '.join(holders)}")
-        elif phone := place(lab, volume, backup.phone, answering):
+        elif phone := target_phone(lab, volume, backup.phone, answering):
             places.append((volume, phone))
         else:
             left.append(f"{volume.name} is not restored, because no phone that may have it answers")
-    return Plan(places=tuple(places), left=tuple(left))
+    return RestorePlan(places=tuple(places), left=tuple(left))
 
 
-def place(lab: Lab, volume: Volume, first: str, answering: Collection[str]) -> str:
+def target_phone(
+    lab: DeployedLab, volume: BackupVolume, first: str, answering: Collection[str]
+) -> str:
     """The phone on which Swarm will start the volume's service; empty if it does not answer.
 
     ``first`` is the phone that is alone in the swarm at first, and so gets all that may run there.
@@ -87,32 +89,34 @@ def place(lab: Lab, volume: Volume, first: str, answering: Collection[str]) -> s
         Node(name=name, role=phone.role, labels=phone.labels, availability=phone.availability)
         for name, phone in lab.configured.phones.items()
     ]
-    fitting = candidates(Placement(constraints=storage.without_homes(volume.constraints)), nodes)
+    fitting = candidates(
+        Placement(constraints=storage.strip_home_constraints(volume.constraints)), nodes
+    )
     names = [node.name for node in (nodes if fitting is None else fitting)]
     there = [name for name in names if name in answering]
     return next((name for name in (first, volume.phone) if name in there), (*there, "")[0])
 
 
-def fill(
+def restore_to_phones(
     hosts: Mapping[str, Host],
     file: Path,
     secret: str,
-    places: Iterable[tuple[Volume, str]],
+    places: Iterable[tuple[BackupVolume, str]],
     echo: Callable[[str], None],
 ) -> None:
     """Gives phones without these volumes their files; Docker runs there already."""
     generation = on_phones.next_generation()
-    for volume, phone in _unpacked(hosts, file, secret, places):
+    for volume, phone in _unpack_each(hosts, file, secret, places):
         with connect(hosts[phone]) as session:
             volume_files.swap(session, volume.name)
             volume_files.clean(session, volume.name)
         if not volume.everywhere:
             on_phones.claim(hosts[phone], volume.name, generation)
-        echo(f"restored {volume.name} on {phone}: {inventory.size(volume.size)}")
+        echo(f"restored {volume.name} on {phone}: {inventory.format_size(volume.size)}")
 
 
 def replace_running(
-    lab: Lab,
+    lab: DeployedLab,
     backup: Backup,
     file: Path,
     secret: str,
@@ -126,40 +130,42 @@ def replace_running(
     Raises:
         OperationError: a phone does not answer, or a service does not start with these files.
     """
-    names = inventory.chosen(wanted, {volume.name: volume.stack for volume in backup.volumes})
+    names = inventory.select_volumes(
+        wanted, {volume.name: volume.stack for volume in backup.volumes}
+    )
     found = inventory.find(lab)
     places = [
         (volume, phone)
         for volume in backup.volumes
         if volume.name in names
-        for phone in _present(lab, volume, found)
+        for phone in _current_phones(lab, volume, found)
     ]
     if not places:
         raise OperationError(f"{file} has no volume to restore")
     confirm(
         f"This replaces the data in these volumes by their data of {backup.day}. Newer data is "
-        "lost:\n" + "\n".join(Plan(places=tuple(places)).lines()),
+        "lost:\n" + "\n".join(RestorePlan(places=tuple(places)).lines()),
         yes=yes,
     )
-    unpacked = list(_unpacked(lab.hosts, file, secret, places))
+    unpacked = list(_unpack_each(lab.hosts, file, secret, places))
     for volume, phone in unpacked:
         with connect(lab.hosts[phone]) as session:
             volume_files.swap(session, volume.name)
-    restart_with(lab, found, names, echo)
+    restart_services_of(lab, found, names, echo)
     for volume, phone in unpacked:
         with connect(lab.hosts[phone]) as session:
             volume_files.clean(session, volume.name)
-        echo(f"restored {volume.name} on {phone}: {inventory.size(volume.size)}")
+        echo(f"restored {volume.name} on {phone}: {inventory.format_size(volume.size)}")
 
 
-def _there(hosts: Mapping[str, Host]) -> dict[str, set[str]]:
+def _volumes_by_phone(hosts: Mapping[str, Host]) -> dict[str, set[str]]:
     """The volumes on each phone; a phone without Docker or without our key has none of ours."""
-    jobs = {name: partial(volume_files.listed, host) for name, host in hosts.items()}
+    jobs = {name: partial(volume_files.list_volumes, host) for name, host in hosts.items()}
     answers = gather(jobs, inventory.SECONDS)
     return {name: held for name, held in answers.items() if not isinstance(held, PhoneError)}
 
 
-def _present(lab: Lab, volume: Volume, found: Found) -> list[str]:
+def _current_phones(lab: DeployedLab, volume: BackupVolume, found: VolumeInventory) -> list[str]:
     """Where a running lab has the volume, or would make it."""
     holders = [held.phone for held in found.held if held.volume.name == volume.name]
     if volume.everywhere:
@@ -169,17 +175,17 @@ def _present(lab: Lab, volume: Volume, found: Found) -> list[str]:
     answering = lab.hosts.keys() - found.silent.keys()
     if (used := found.used.get(volume.name)) and used.home:
         return [phone for phone in used.home if phone in answering]
-    return [phone] if (phone := place(lab, volume, volume.phone, answering)) else []
+    return [phone] if (phone := target_phone(lab, volume, volume.phone, answering)) else []
 
 
-def _unpacked(
-    hosts: Mapping[str, Host], file: Path, secret: str, places: Iterable[tuple[Volume, str]]
-) -> Iterable[tuple[Volume, str]]:
+def _unpack_each(
+    hosts: Mapping[str, Host], file: Path, secret: str, places: Iterable[tuple[BackupVolume, str]]
+) -> Iterable[tuple[BackupVolume, str]]:
     """Each place, as soon as the volume's files are on its phone, beside the present ones."""
-    waiting: list[tuple[Volume, str]] = list(places)
+    waiting: list[tuple[BackupVolume, str]] = list(places)
     while waiting:
         # The file is read once for all volumes, and once more for those that go to more phones.
-        now: dict[Volume, str] = dict(reversed(waiting))
+        now: dict[BackupVolume, str] = dict(reversed(waiting))
         for volume, pieces in archive.contents(file, secret, now):
             with connect(hosts[now[volume]]) as session:
                 volume_files.unpack(session, volume, pieces)
@@ -187,7 +193,9 @@ def _unpacked(
         waiting = [place for place in waiting if place not in now.items()]
 
 
-def restart_with(lab: Lab, found: Found, names: set[str], echo: Callable[[str], None]) -> None:
+def restart_services_of(
+    lab: DeployedLab, found: VolumeInventory, names: set[str], echo: Callable[[str], None]
+) -> None:
     """Restarts the services that use these volumes, so that they see the restored files."""
     services = sorted(
         {it for name in names & found.used.keys() for it in found.used[name].services}

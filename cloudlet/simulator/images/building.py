@@ -10,8 +10,8 @@ from itertools import groupby
 from pathlib import Path
 
 from cloudlet.simulator.base import ensure_base
-from cloudlet.simulator.docker import Docker
-from cloudlet.simulator.engine import Engine
+from cloudlet.simulator.docker import DockerCli
+from cloudlet.simulator.engine import LocalDaemon
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.images.archive import archive
 from cloudlet.simulator.images.catalogue import (
@@ -29,10 +29,10 @@ from cloudlet.simulator.system import Log
 
 
 def build(
-    log: Log, docker: Docker | None = None, images: Sequence[Image] = IMAGES
+    log: Log, docker: DockerCli | None = None, images: Sequence[Image] = IMAGES
 ) -> dict[str, str]:
     """Local tags by public reference. Quick where all are there; raises LabError."""
-    docker = docker or Engine(log=log).ensure()
+    docker = docker or LocalDaemon(log=log).ensure()
     architecture = docker.run("version", "--format={{.Server.Arch}}").strip()
     there = set(
         docker.run(
@@ -59,7 +59,7 @@ def build(
 
 
 def _pull_what_can_be(
-    images: list[Image], docker: Docker, architecture: str, log: Log
+    images: list[Image], docker: DockerCli, architecture: str, log: Log
 ) -> dict[str, str]:
     tags: dict[str, str] = {}
     for image in images:
@@ -73,7 +73,7 @@ def _pull_what_can_be(
     return tags
 
 
-def _make(images: list[Image], docker: Docker, architecture: str, log: Log) -> dict[str, str]:
+def _make(images: list[Image], docker: DockerCli, architecture: str, log: Log) -> dict[str, str]:
     """All at once: one waits for the network while another keeps a processor busy."""
     tags = {each.reference: stand_in_tag(each, architecture) for each in images}
     debian = [each for each in images if isinstance(each, DebianImage)]
@@ -99,7 +99,7 @@ def _make(images: list[Image], docker: Docker, architecture: str, log: Log) -> d
     return tags
 
 
-def _debian(image: DebianImage, tag: str, base: str, docker: Docker, log: Log) -> None:
+def _debian(image: DebianImage, tag: str, base: str, docker: DockerCli, log: Log) -> None:
     name = image.package or image.folder.name
     source = "this computer's Go" if image.with_go else "Debian's packages"
     log(f"{name}: building it from {source} (about half a minute)")
@@ -113,7 +113,7 @@ def _debian(image: DebianImage, tag: str, base: str, docker: Docker, log: Log) -
     log(f"{name}: built")
 
 
-def pack(image: PackedImage, tag: str, base: str, docker: Docker, log: Log) -> None:
+def pack(image: PackedImage, tag: str, base: str, docker: DockerCli, log: Log) -> None:
     """Have the image; `base` is Debian, for whichever architecture the image is to be."""
     log(f"{image.folder.name}: packing it from Debian's packages (about ten seconds)")
     script = (image.folder / "pack.sh").read_text(encoding="utf-8")
@@ -139,7 +139,7 @@ def pack(image: PackedImage, tag: str, base: str, docker: Docker, log: Log) -> N
     log(f"{image.folder.name}: packed")
 
 
-def _proxies(docker: Docker) -> list[str]:
+def _proxies(docker: DockerCli) -> list[str]:
     return [
         f"{name}={docker.system.environment(name)}"
         for name in ("http_proxy", "https_proxy", "no_proxy")
@@ -148,7 +148,7 @@ def _proxies(docker: Docker) -> list[str]:
 
 
 def _program(
-    folder: Path, images: dict[str, GoImage], docker: Docker, architecture: str, log: Log
+    folder: Path, images: dict[str, GoImage], docker: DockerCli, architecture: str, log: Log
 ) -> None:
     log(f"{folder.name}: building it with Go (the first time about half a minute)")
     program = compile_module(folder, architecture, docker.system)

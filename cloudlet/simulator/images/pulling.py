@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from cloudlet.simulator.docker import Docker
+from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.images.naming import pulled_tag
 from cloudlet.simulator.system import TIMED_OUT, Log
 
@@ -12,7 +12,7 @@ _ANSWER_SECONDS = 6
 _PULL_SECONDS = 900
 
 
-def pull(docker: Docker, reference: str, log: Log) -> str | None:
+def pull(docker: DockerCli, reference: str, log: Log) -> str | None:
     """The local tag of the public image, or None where it can't be had soon."""
     was_there = docker.has_image(reference)
     if not was_there and not _pull(docker, reference, log):
@@ -24,7 +24,7 @@ def pull(docker: Docker, reference: str, log: Log) -> str | None:
     return tag
 
 
-def _pull(docker: Docker, reference: str, log: Log) -> bool:
+def _pull(docker: DockerCli, reference: str, log: Log) -> bool:
     begun = docker.try_run("pull", reference, timeout=_ANSWER_SECONDS)
     if begun.code != TIMED_OUT or "Pulling from" not in begun.out:
         return begun.ok

@@ -10,8 +10,8 @@ from pathlib import Path
 
 from cloudlet.simulator import ports, ssh
 from cloudlet.simulator.errors import LabError
-from cloudlet.simulator.names import Lab
 from cloudlet.simulator.system import Log, System
+from cloudlet.simulator.topology import SimulatedLab
 from cloudlet.simulator.virtual import disk_image, place, qemu, saved_state
 
 # Long enough for a busy computer.
@@ -25,7 +25,7 @@ _UNTIL_ON_WIFI = (
 class VirtualPhone:
     """The virtual phone of a lab, which is called ``phone-1``."""
 
-    lab: Lab
+    lab: SimulatedLab
     log: Log
     system: System = System()  # noqa: RUF009  it has no state
 

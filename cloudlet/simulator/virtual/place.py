@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
-from cloudlet.simulator.names import USER, Lab
 from cloudlet.simulator.system import STATE
+from cloudlet.simulator.topology import USER, SimulatedLab
 from cloudlet.simulator.virtual.qemu import user_network
 
 # These ports are above those of simulated phones, so that one lab may have both.
@@ -28,7 +28,7 @@ WIFI_PASSWORD = "my-secure-password"
 class Place:
     """The addresses, ports and files of the virtual phone of ``lab``."""
 
-    lab: Lab
+    lab: SimulatedLab
 
     @property
     def folder(self) -> Path:

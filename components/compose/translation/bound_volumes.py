@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from components.compose.node import Node
+from components.compose.node import YamlNode
 
-from .disk import located
+from .disk import normalize_path
 from .draft import Draft
-from .nodes import entries, flag, items, made, mapping, text
+from .nodes import entries, flag, items, mapping, node_like, text
 
 
 def unbind_volumes(draft: Draft) -> None:
@@ -27,17 +27,19 @@ def unbind_volumes(draft: Draft) -> None:
         for service in draft.services.values():
             if mounts := items(service, "volumes"):
                 bound = [_bound(it, key, options["device"], is_ro="ro" in flags) for it in mounts]
-                service["volumes"] = made(service["volumes"], bound)
+                service["volumes"] = node_like(service["volumes"], bound)
 
 
-def _bound(item: Node, volume: str, device: Node, *, is_ro: bool) -> Node:
+def _bound(item: YamlNode, volume: str, device: YamlNode, *, is_ro: bool) -> YamlNode:
     keys = item.entries() if item.is_mapping else {}
     if (text(keys, "type"), text(keys, "source")) != ("volume", volume):
         return item
     return mapping(
         item,
         type="bind",
-        source=made(device, located(device.text(), text(entries(keys, "volume"), "subpath"))),
+        source=node_like(
+            device, normalize_path(device.text(), text(entries(keys, "volume"), "subpath"))
+        ),
         target=keys.get("target"),
         read_only=is_ro or flag(keys, "read_only"),
     )

@@ -5,11 +5,11 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
-from components.compose.node import Node
+from components.compose.node import YamlNode
 from components.compose.substitution import Text
 
 from .draft import Draft
-from .nodes import Keys, made
+from .nodes import Keys, node_like
 
 _PIECE = re.compile(
     r"""'(?P<plain>[^']*)' | "(?P<quoted>(?:[^"\\]|\\.)*+)" | (?P<escaped>\\.)
@@ -26,14 +26,14 @@ def split_commands(service: Keys, variables: Mapping[str, str], draft: Draft) ->
         if node is None or not node.is_text:
             continue
         words = _words(node)
-        service[key] = made(node, [made(node, word) for word in words])
+        service[key] = node_like(node, [node_like(node, word) for word in words])
         # A search for a secret does not find it after it has lost its spaces or quotes.
         used = node.value.used if isinstance(node.value, Text) else ()
         if not all(any(variables.get(name, "") in word for word in words) for name in used):
             draft.secret_values.update(words)
 
 
-def _words(node: Node) -> list[str]:
+def _words(node: YamlNode) -> list[str]:
     line, position = node.text(), 0
     words: list[str] = []
     while position < len(line):

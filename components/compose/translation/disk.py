@@ -48,7 +48,7 @@ class Disk(Protocol):
         ...
 
 
-def located(folder: str, path: str) -> str:
+def normalize_path(folder: str, path: str) -> str:
     """One spelling for a ``path`` that a file in ``folder`` names."""
     whole = path if path.startswith("~") else posixpath.join(folder, path)
     return posixpath.normpath(whole).replace("//", "/")

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 
 from components.compose.model import Port
-from components.compose.node import Node
+from components.compose.node import YamlNode
 from components.compose.report import one_line
 
 from .nodes import Keys
@@ -30,10 +30,10 @@ class Draft:
     secret_values: set[str] = field(default_factory=set[str])
     fillers: set[str] = field(default_factory=set[str])
     without_restart: set[str] = field(default_factory=set[str])
-    closed_ports: dict[Port, Node] = field(default_factory=dict[Port, Node])
+    closed_ports: dict[Port, YamlNode] = field(default_factory=dict[Port, YamlNode])
     _notes: dict[str, list[str]] = field(default_factory=dict[str, list[str]])
 
-    def add(self, section: str, key: str, node: Node) -> None:
+    def add(self, section: str, key: str, node: YamlNode) -> None:
         """Adds an entry whose key cloudlet has chosen."""
         known = self.places if section == "services" else self.objects[section]
         if key in known:

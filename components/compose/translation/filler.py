@@ -16,12 +16,12 @@ from functools import cache
 from importlib import resources
 
 from components.compose.model import Service, with_defaults
-from components.compose.node import Node
-from components.compose.storage import with_home
+from components.compose.node import YamlNode
+from components.compose.storage import volumes_to_pin
 from components.compose.yaml_text import Value
 
 from .draft import Draft
-from .nodes import Keys, entries, made, mapping, put, text
+from .nodes import Keys, entries, mapping, node_like, put, text
 
 _IMAGE = "busybox:1"
 _USER_LABEL = "cloudlet-files."
@@ -35,7 +35,7 @@ NUMERIC_USER = re.compile(r"[1-9][0-9]*(:[0-9]+)?")
 _USUAL_OWNER = "1000:1000"
 
 
-def add_config(draft: Draft, key: str, data: bytes, place: Node) -> None:
+def add_config(draft: Draft, key: str, data: bytes, place: YamlNode) -> None:
     """Adds a config with this content."""
     # No real file has such a path.
     path = f"\0{key}"
@@ -44,26 +44,28 @@ def add_config(draft: Draft, key: str, data: bytes, place: Node) -> None:
 
 
 def add_filler(
-    draft: Draft, volume: str, archive: bytes, users: Sequence[Keys], place: Node
+    draft: Draft, volume: str, archive: bytes, users: Sequence[Keys], place: YamlNode
 ) -> None:
     """The ``users`` of the volume wait for its files, and an edit of the files rolls them."""
     add_config(draft, volume, archive, place)
     script = [_script("fill_volume.sh"), "/files.tar.gz", "/volume", owner(users)]
     _add_service(draft, volume, script, users, place)
-    draft.services[volume]["configs"] = made(place, [{"source": volume, "target": "/files.tar.gz"}])
+    draft.services[volume]["configs"] = node_like(
+        place, [{"source": volume, "target": "/files.tar.gz"}]
+    )
     # A slow hash, because a file may contain a password.
     mark = hashlib.pbkdf2_hmac("sha256", gzip.decompress(archive), volume.encode(), 10_000)
     for user in users:
-        put(user, ("labels", _USER_LABEL + volume), made(place, mark.hex()[:8]))
+        put(user, ("labels", _USER_LABEL + volume), node_like(place, mark.hex()[:8]))
 
 
-def add_owner(draft: Draft, volume: str, mode: int, users: Sequence[Keys], place: Node) -> None:
+def add_owner(draft: Draft, volume: str, mode: int, users: Sequence[Keys], place: YamlNode) -> None:
     """The ``users`` of an empty volume wait until it has its owner and mode."""
     _add_service(draft, volume, [_OWN, owner(users), f"{mode:o}"], users, place)
 
 
 def _add_service(
-    draft: Draft, volume: str, script: Sequence[str], users: Sequence[Keys], place: Node
+    draft: Draft, volume: str, script: Sequence[str], users: Sequence[Keys], place: YamlNode
 ) -> None:
     filler: Value = {
         "image": _IMAGE,
@@ -75,7 +77,7 @@ def _add_service(
             "start_interval": "1s",
         },
     }
-    draft.add("services", volume, made(place, filler))
+    draft.add("services", volume, node_like(place, filler))
     draft.fillers.add(volume)
     for user in users:
         put(user, ("depends_on", volume), mapping(place, condition="service_healthy"))
@@ -89,7 +91,7 @@ def finish_fillers(services: Mapping[str, Service], fillers: Iterable[str]) -> d
     """
     found = dict(services)
     for key in fillers:
-        if any(key in each.depends_on and not with_home(each) for each in services.values()):
+        if any(key in each.depends_on and not volumes_to_pin(each) for each in services.values()):
             found[key] = replace(found[key], mode="global")
         fill = _script("fill_volume.sh")
         command = (it + _script("keep_modes.sh") if it == fill else it for it in found[key].command)

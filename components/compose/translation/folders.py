@@ -11,18 +11,18 @@ from dataclasses import dataclass, replace
 from pathlib import PurePosixPath
 
 from components.compose.files import LARGEST
-from components.compose.node import Node
+from components.compose.node import YamlNode
 from components.compose.substitution import Text
 from components.compose.system_paths import is_system, looks_like_file
 from components.compose.yaml_text import Value
 
 from .bound_volumes import unbind_volumes
-from .disk import Disk, Entry, is_local, located
+from .disk import Disk, Entry, is_local, normalize_path
 from .draft import Draft
 from .filler import NUMERIC_USER, add_config, add_filler, add_owner, owner
 from .long_forms import WRITABLE
-from .nodes import Keys, append, entries, flag, items, made, mapping, put, text, without
-from .packing import PackError, content, packed
+from .nodes import Keys, append, entries, flag, items, mapping, node_like, put, text, without
+from .packing import PackError, content, pack
 
 _LONGEST_KEY = 32
 _VOLUMES = "data folders that become volumes"
@@ -38,7 +38,7 @@ class _Use:
 
     service: Keys
     target: str
-    place: Node
+    place: YamlNode
     read_only: bool
     writable: bool = False
 
@@ -59,7 +59,7 @@ def key_of(path: str, kind: str = "") -> str:
 
 
 def translate_folders(draft: Draft, disk: Disk) -> None:
-    """Afterwards, only paths of the phone's own system are binds."""
+    """Replaces all binds except those of the phone's own system."""
     unbind_volumes(draft)
     for name in draft.services:
         _name_volumes(name, draft)
@@ -71,7 +71,7 @@ def translate_folders(draft: Draft, disk: Disk) -> None:
             kept = [
                 _bind(it) for it in items(service, "volumes") if _stays(it, service, uses, draft)
             ]
-            service["volumes"] = made(service["volumes"], kept)
+            service["volumes"] = node_like(service["volumes"], kept)
     folders = _Folders(draft, disk, uses)
     # The longest first: a folder's archive depends on what is mounted inside the folder.
     for path in sorted(uses, key=lambda it: (-len(PurePosixPath(it).parts), it)):
@@ -97,7 +97,7 @@ def _is_private(entry: Entry) -> bool:
 
 
 def _mounts(service: Keys) -> Keys:
-    """By target."""
+    """The service's mounts, by target."""
     return {text(it.entries(), "target"): it for it in items(service, "volumes") if it.is_mapping}
 
 
@@ -112,10 +112,10 @@ def _name_volumes(name: str, draft: Draft) -> None:
         keys = item.entries() if item.is_mapping else {}
         if text(keys, "type") == "volume" and text(keys, "target") and not text(keys, "source"):
             key = key_of(name + text(keys, "target"), "of")
-            draft.add("volumes", key, made(item, None))
+            draft.add("volumes", key, node_like(item, None))
             draft.note(_VOLUMES, f"{text(keys, 'target')} of {name} is {draft.stack}_{key}")
-            mounts[index] = made(item, keys | {"source": made(item, key)})
-            service["volumes"] = made(service["volumes"], mounts)
+            mounts[index] = node_like(item, keys | {"source": node_like(item, key)})
+            service["volumes"] = node_like(service["volumes"], mounts)
 
 
 def _volumes_from(name: str, draft: Draft) -> None:
@@ -128,22 +128,22 @@ def _volumes_from(name: str, draft: Draft) -> None:
             item.problem(f"{item.shown} is not a service of this stack; write the name of one")
             continue
         _volumes_from(other, draft)
-        put(service, ("depends_on", other), made(item, None))
+        put(service, ("depends_on", other), node_like(item, None))
         theirs = _mounts(draft.services[other])
         if not theirs:
             item.problem(f"cloudlet shares only the volumes in the file; write them at {other}")
         for target, mount in theirs.items():
-            keys = mount.entries() | ({"read_only": made(item, True)} if mode == "ro" else {})
+            keys = mount.entries() | ({"read_only": node_like(item, True)} if mode == "ro" else {})
             if target not in _mounts(service) and text(keys, "type") != "tmpfs":
-                append(service, "volumes", made(mount, keys))
+                append(service, "volumes", node_like(mount, keys))
 
 
-def _bind(item: Node) -> Node:
-    """Without the options that change nothing on a phone."""
+def _bind(item: YamlNode) -> YamlNode:
+    """The bind mount without the options that change nothing on a phone."""
     return without(without(item, ("bind", "create_host_path")), ("bind", "selinux"))
 
 
-def _stays(item: Node, service: Keys, uses: dict[str, list[_Use]], draft: Draft) -> bool:
+def _stays(item: YamlNode, service: Keys, uses: dict[str, list[_Use]], draft: Draft) -> bool:
     """Whether the mount needs no translation. Otherwise, ``uses`` gets it."""
     keys = item.entries() if item.is_mapping else {}
     path, target = text(keys, "source"), text(keys, "target")
@@ -269,7 +269,7 @@ class _Folders:
         for parent in PurePosixPath(path).parents:
             inner = str(PurePosixPath(path).relative_to(parent))
             for use in () if inner.startswith(("..", "~")) else self._uses.get(str(parent), ()):
-                target, taken = located(use.target, inner), self._targets[id(use.service)]
+                target, taken = normalize_path(use.target, inner), self._targets[id(use.service)]
                 if target not in taken:
                     taken.add(target)
                     found.append(replace(use, target=target))
@@ -283,7 +283,7 @@ class _Folders:
     def _covered(self, path: str) -> set[str]:
         """Paths that no service sees because of a different mount, as with ``node_modules``."""
         first, *others = map(self._inside, self._uses[path])
-        return {located(path, inner) for inner in first.intersection(*others)}
+        return {normalize_path(path, inner) for inner in first.intersection(*others)}
 
     def _volume(
         self,
@@ -296,10 +296,10 @@ class _Folders:
         is_owned: bool = False,
     ) -> None:
         draft, place = self._draft, uses[0].place
-        draft.add("volumes", key, made(place, None))
+        draft.add("volumes", key, node_like(place, None))
         draft.note(_FILLED if files else _VOLUMES, f"{_shown(path)} is {draft.stack}_{key}")
         if files:
-            add_filler(draft, key, packed(self._disk, files), [it.service for it in uses], place)
+            add_filler(draft, key, pack(self._disk, files), [it.service for it in uses], place)
         for use in uses:
             mount = mapping(
                 use.place,

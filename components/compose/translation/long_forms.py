@@ -6,18 +6,18 @@ import re
 
 from components.compose.build import REMOTE
 from components.compose.mounts import PROPAGATIONS
-from components.compose.node import Node
+from components.compose.node import YamlNode
 from components.compose.yaml_text import go_text
 
-from .disk import located
-from .nodes import Keys, items, made, mapping, text
+from .disk import normalize_path
+from .nodes import Keys, items, mapping, node_like, text
 
 # Marks a mount whose file asks for writing in so many words.
 WRITABLE = "x-cloudlet-writable"
 _MOUNT_OPTIONS = ("ro", "rw", "z", "Z", "nocopy", "cached", "delegated", "consistent")
 
 
-def long_service(node: Node, folder: str) -> Node:
+def long_service(node: YamlNode, folder: str) -> YamlNode:
     """``folder`` is where the paths of the service's file start."""
     keys = {
         key: each
@@ -29,62 +29,64 @@ def long_service(node: Node, folder: str) -> Node:
     for key, each in keys.items():
         match key:
             case "depends_on" | "networks" if each.is_list:
-                keys[key] = made(each, {item.text(): made(item, None) for item in each.items()})
+                keys[key] = node_like(
+                    each, {item.text(): node_like(item, None) for item in each.items()}
+                )
             case "dns" | "dns_search" | "tmpfs":
-                keys[key] = made(each, [item for item in items(keys, key) if item.value != ""])
+                keys[key] = node_like(each, [item for item in items(keys, key) if item.value != ""])
             case "env_file" | "label_file":
                 files = [_with_path(item, "path", folder) for item in items(keys, key)]
-                keys[key] = made(each, files)
+                keys[key] = node_like(each, files)
             case "volumes":
-                keys[key] = made(each, [_mount(item, folder) for item in each.items()])
+                keys[key] = node_like(each, [_mount(item, folder) for item in each.items()])
             case "extra_hosts" if each.is_mapping:
                 hosts = each.entries()
                 lines = [
-                    made(item, f"{host}={item.text()}")
+                    node_like(item, f"{host}={item.text()}")
                     for host in hosts
                     for item in items(hosts, host)
                 ]
-                keys[key] = made(each, lines)
+                keys[key] = node_like(each, lines)
             case "build":
                 build = _with_path(each, "context", folder).entries()
                 if folder != ".":
-                    build.setdefault("context", made(each, folder))
+                    build.setdefault("context", node_like(each, folder))
                 _pairs(build, "args")
-                keys[key] = made(each, build)
+                keys[key] = node_like(each, build)
             case "deploy":
                 keys[key] = long_object(each, folder)
             case _:
                 pass
-    return made(node, keys)
+    return node_like(node, keys)
 
 
-def long_object(node: Node, folder: str) -> Node:
+def long_object(node: YamlNode, folder: str) -> YamlNode:
     """A network, volume, secret or config."""
     if not node.is_mapping:
         return node
     keys = _with_path(node, "file", folder).entries()
     _pairs(keys, "labels")
-    return made(node, keys)
+    return node_like(node, keys)
 
 
 def _pairs(keys: Keys, *names: str) -> None:
     for name in names:
         if name in keys:
             pairs = {
-                key: made(each, go_text(each.value)) if isinstance(each.value, bool) else each
+                key: node_like(each, go_text(each.value)) if isinstance(each.value, bool) else each
                 for key, each in keys[name].pairs().items()
             }
-            keys[name] = made(keys[name], pairs)
+            keys[name] = node_like(keys[name], pairs)
 
 
-def _with_path(node: Node, key: str, folder: str) -> Node:
+def _with_path(node: YamlNode, key: str, folder: str) -> YamlNode:
     keys = {key: node} if node.is_text else node.entries()
     if (path := text(keys, key)) and not REMOTE.match(path):
-        keys[key] = made(keys[key], located(folder, path))
-    return made(node, keys)
+        keys[key] = node_like(keys[key], normalize_path(folder, path))
+    return node_like(node, keys)
 
 
-def _mount(node: Node, folder: str) -> Node:
+def _mount(node: YamlNode, folder: str) -> YamlNode:
     if node.is_text:
         node = _short_mount(node)
     if not node.is_mapping:
@@ -93,16 +95,16 @@ def _mount(node: Node, folder: str) -> Node:
     if text(keys, "type") == "bind":
         keys = _with_path(node, "source", folder).entries()
     if target := text(keys, "target"):
-        keys["target"] = made(keys["target"], located("/", target))
+        keys["target"] = node_like(keys["target"], normalize_path("/", target))
     if "read_only" in keys and not keys["read_only"].boolean():
-        keys[WRITABLE] = made(node, True)
+        keys[WRITABLE] = node_like(node, True)
     # Compose ignores the options of a different type.
     for key in {"bind", "consistency", "tmpfs", "volume"} - {text(keys, "type")}:
         keys.pop(key, None)
-    return made(node, keys)
+    return node_like(node, keys)
 
 
-def _short_mount(node: Node) -> Node:
+def _short_mount(node: YamlNode) -> YamlNode:
     """A wrong mount stays as it is, and the loader reports it."""
     parts = node.text().split(":")
     if re.match(r"(\.\.?|[A-Za-z]:)\\", node.text()):

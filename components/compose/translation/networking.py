@@ -6,11 +6,11 @@ import ipaddress
 import re
 
 from components.compose.model import Port
-from components.compose.node import Node, no_such
+from components.compose.node import YamlNode, no_such
 from components.compose.ports import placed
 
 from .draft import Draft
-from .nodes import Keys, append, entries, ignore, items, made, mapping, put, text
+from .nodes import Keys, append, entries, ignore, items, mapping, node_like, put, text
 from .renaming import service_key
 
 _HOST = "phone-network"
@@ -39,7 +39,7 @@ def translate_networking(draft: Draft) -> None:
             service["ports"] = _ports(name, service["ports"], draft)
 
 
-def _overlay(key: str, node: Node, draft: Draft) -> Node:
+def _overlay(key: str, node: YamlNode, draft: Draft) -> YamlNode:
     keys = node.entries()
     driver = text(keys, "driver")
     if driver in ("macvlan", "ipvlan"):
@@ -62,24 +62,24 @@ def _overlay(key: str, node: Node, draft: Draft) -> Node:
             if ":" in text(pool, "subnet"):
                 ignore(pool, "subnet")
             else:
-                pools[text(pool, "subnet")] = made(item, pool)
-        ipam["config"] = made(ipam["config"], list(pools.values()))
-        keys["ipam"] = made(keys["ipam"], ipam)
-    return made(node, keys)
+                pools[text(pool, "subnet")] = node_like(item, pool)
+        ipam["config"] = node_like(ipam["config"], list(pools.values()))
+        keys["ipam"] = node_like(keys["ipam"], ipam)
+    return node_like(node, keys)
 
 
-def _other_names(draft: Draft) -> dict[str, list[Node]]:
-    names: dict[str, list[Node]] = {name: [] for name in draft.services}
+def _other_names(draft: Draft) -> dict[str, list[YamlNode]]:
+    names: dict[str, list[YamlNode]] = {name: [] for name in draft.services}
     for name, service in draft.services.items():
         names[name] += [service[key] for key in ("container_name", "hostname") if key in service]
-        names[name].append(made(draft.places[name], name))
+        names[name].append(node_like(draft.places[name], name))
         for link in items(service, "links"):
             other, _, alias = link.text().partition(":")
             if other not in names:
                 link.problem(f"{link.shown}: {no_such('service', other, names)}")
                 continue
-            names[other].append(made(link, alias))
-            put(service, ("depends_on", other), made(link, None))
+            names[other].append(node_like(link, alias))
+            put(service, ("depends_on", other), node_like(link, None))
         service.pop("links", None)
         service.pop("container_name", None)
     return names
@@ -107,13 +107,13 @@ def _leaves_networks(name: str, draft: Draft) -> bool:
     else:
         node.problem(f"{node.shown} is unknown; write host or none, or use the key networks")
     if network in draft.objects["networks"]:
-        service["networks"] = made(node, {network: made(node, None)})
+        service["networks"] = node_like(node, {network: node_like(node, None)})
     return True
 
 
-def _attach(name: str, others: list[Node], draft: Draft) -> None:
+def _attach(name: str, others: list[YamlNode], draft: Draft) -> None:
     service, place = draft.services[name], draft.places[name]
-    joined = entries(service, "networks") or {"default": made(place, None)}
+    joined = entries(service, "networks") or {"default": node_like(place, None)}
     own = service_key(name, draft)
     for key, node in joined.items():
         keys = node.entries()
@@ -122,18 +122,18 @@ def _attach(name: str, others: list[Node], draft: Draft) -> None:
             if other.text() not in ("", own, *(it.text() for it in items(keys, "aliases"))):
                 append(keys, "aliases", other)
                 draft.note("other names of services", f"{other.bare} for {own}")
-        joined[key] = made(node, keys)
-    service["networks"] = made(service.get("networks", place), joined)
+        joined[key] = node_like(node, keys)
+    service["networks"] = node_like(service.get("networks", place), joined)
 
 
-def _ports(name: str, node: Node, draft: Draft) -> Node:
-    opened: dict[Port, Node] = {}
-    closed: dict[Port, Node] = {}
+def _ports(name: str, node: YamlNode, draft: Draft) -> YamlNode:
+    opened: dict[Port, YamlNode] = {}
+    closed: dict[Port, YamlNode] = {}
     for item in node.items():
         address, rest = _without_address(item)
         # Of a range that leads to one port, Docker opens one.
         found: dict[int, Port] = {}
-        for port, _ in placed(made(item, [rest])):
+        for port, _ in placed(node_like(item, [rest])):
             found.setdefault(port.target, port)
         if _is_for_everybody(address, item):
             opened |= {port: mapping(item, **vars(port)) for port in found.values()}
@@ -146,25 +146,25 @@ def _ports(name: str, node: Node, draft: Draft) -> Node:
                 "ports for 127.0.0.1 that stay closed; services in the same network reach them",
                 f"{name}:{port.target}",
             )
-    return made(node, list(opened.values()))
+    return node_like(node, list(opened.values()))
 
 
-def _without_address(item: Node) -> tuple[str, Node]:
+def _without_address(item: YamlNode) -> tuple[str, YamlNode]:
     if not item.is_mapping:
         parts = item.scalar().rsplit(":", 2)
-        return (parts[0], made(item, ":".join(parts[1:]))) if len(parts) == 3 else ("", item)
+        return (parts[0], node_like(item, ":".join(parts[1:]))) if len(parts) == 3 else ("", item)
     keys = item.entries()
     address = text(keys, "host_ip")
     if first := re.fullmatch(r"(\d+)-\d+|", text(keys, "published")):
-        keys["published"] = made(item, first[1])
+        keys["published"] = node_like(item, first[1])
     if protocol := text(keys, "protocol"):
-        keys["protocol"] = made(keys["protocol"], protocol.lower())
+        keys["protocol"] = node_like(keys["protocol"], protocol.lower())
     for key in ("host_ip", "name", "app_protocol"):
         keys.pop(key, None)
-    return address, made(item, keys)
+    return address, node_like(item, keys)
 
 
-def _is_for_everybody(written: str, item: Node) -> bool:
+def _is_for_everybody(written: str, item: YamlNode) -> bool:
     try:
         address = ipaddress.ip_address(written.strip("[]") or "::")
     except ValueError:

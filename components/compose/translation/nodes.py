@@ -5,29 +5,29 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TypeAlias
 
-from components.compose.node import Node
+from components.compose.node import YamlNode
 from components.compose.substitution import Text
 from components.compose.yaml_text import Value
 
 # The keys of one service, or the entries of one section.
-Keys: TypeAlias = dict[str, Node]
+Keys: TypeAlias = dict[str, YamlNode]
 
 
-def made(like: Node, value: Value | Keys | list[Node]) -> Node:
+def node_like(like: YamlNode, value: Value | Keys | list[YamlNode]) -> YamlNode:
     """``value`` at the place of ``like``. Messages hide a part of a text as they hide the whole."""
     if isinstance(value, str) and isinstance(like.value, Text):
         value = like.value.changed(value)
     return replace(like, value=value)
 
 
-def mapping(like: Node, **values: Value | Node) -> Node:
+def mapping(like: YamlNode, **values: Value | YamlNode) -> YamlNode:
     """A mapping at the place of ``like``, without the keys whose value is ``None``."""
     keys = {
-        key: value if isinstance(value, Node) else made(like, value)
+        key: value if isinstance(value, YamlNode) else node_like(like, value)
         for key, value in values.items()
         if value is not None
     }
-    return made(like, keys)
+    return node_like(like, keys)
 
 
 def entries(keys: Keys, key: str) -> Keys:
@@ -35,7 +35,7 @@ def entries(keys: Keys, key: str) -> Keys:
     return keys[key].entries() if key in keys else {}
 
 
-def items(keys: Keys, key: str) -> list[Node]:
+def items(keys: Keys, key: str) -> list[YamlNode]:
     """The items of a list that may be missing, or be one text."""
     if key not in keys or keys[key].value is None:
         return []
@@ -52,12 +52,12 @@ def flag(keys: Keys, key: str, *, default: bool = False) -> bool:
     return keys[key].boolean() if key in keys else default
 
 
-def append(keys: Keys, key: str, item: Node) -> None:
+def append(keys: Keys, key: str, item: YamlNode) -> None:
     """Adds to a list that may be missing."""
-    keys[key] = made(keys.get(key, item), [*items(keys, key), item])
+    keys[key] = node_like(keys.get(key, item), [*items(keys, key), item])
 
 
-def put(keys: Keys, path: tuple[str, ...], value: Node) -> None:
+def put(keys: Keys, path: tuple[str, ...], value: YamlNode) -> None:
     """Sets a value in nested mappings, unless the file sets it."""
     key = path[0]
     if len(path) == 1:
@@ -65,13 +65,13 @@ def put(keys: Keys, path: tuple[str, ...], value: Node) -> None:
         return
     inner = entries(keys, key)
     put(inner, path[1:], value)
-    keys[key] = made(keys.get(key, value), inner)
+    keys[key] = node_like(keys.get(key, value), inner)
 
 
-def without(node: Node, path: tuple[str, ...]) -> Node:
+def without(node: YamlNode, path: tuple[str, ...]) -> YamlNode:
     """Nested mappings without the value at ``path``."""
     if not path:
-        return made(node, None)
+        return node_like(node, None)
     inner = node.entries() if node.is_mapping else {}
     if path[0] not in inner:
         return node
@@ -79,7 +79,7 @@ def without(node: Node, path: tuple[str, ...]) -> Node:
         del inner[path[0]]
     else:
         inner[path[0]] = without(inner[path[0]], path[1:])
-    return made(node, inner)
+    return node_like(node, inner)
 
 
 def ignore(keys: Keys, *names: str) -> None:

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from components.compose.node import Node
+from components.compose.node import YamlNode
 
-from .nodes import Keys, made, text, without
+from .nodes import Keys, node_like, text, without
 
 _REPLACED = {("command",), ("entrypoint",), ("healthcheck", "test")}
 # Lists of a service in which each value, or each target, counts once.
@@ -17,8 +17,8 @@ _SETS = (
 
 
 def overridden(
-    base: Node, over: Node, tagged: Iterable[tuple[str, ...]], path: tuple[str, ...] = ()
-) -> Node:
+    base: YamlNode, over: YamlNode, tagged: Iterable[tuple[str, ...]], path: tuple[str, ...] = ()
+) -> YamlNode:
     """Both nodes are at ``path``, in their long forms. ``tagged`` are the paths at which the file
     of ``over`` has ``!override`` or ``!reset``."""
     for each in tagged:
@@ -27,14 +27,14 @@ def overridden(
     return _merged(base, over, path)
 
 
-def _merged(base: Node, over: Node, path: tuple[str, ...]) -> Node:
+def _merged(base: YamlNode, over: YamlNode, path: tuple[str, ...]) -> YamlNode:
     inside = path[2:] if path[:1] == ("services",) else ()
     if inside in _REPLACED or inside[:-1] in {("environment",), ("labels",), ("build", "args")}:
         return over
     if over.value is None:
         return base
     if base.is_list and over.is_list:
-        return made(over, [*base.items(), *over.items()])
+        return node_like(over, [*base.items(), *over.items()])
     if not (base.is_mapping and over.is_mapping):
         return over
     older, newer = base.entries(), over.entries()
@@ -42,7 +42,7 @@ def _merged(base: Node, over: Node, path: tuple[str, ...]) -> Node:
         return over
     for key, node in newer.items():
         older[key] = _merged(older[key], node, (*path, key)) if key in older else node
-    return made(over, older)
+    return node_like(over, older)
 
 
 def remove_repeats(service: Keys) -> None:
@@ -50,10 +50,10 @@ def remove_repeats(service: Keys) -> None:
     for key in _SETS:
         if key in service:
             last = {_identity(item, key): item for item in service[key].items()}
-            service[key] = made(service[key], list(last.values()))
+            service[key] = node_like(service[key], list(last.values()))
 
 
-def _identity(item: Node, key: str) -> str:
+def _identity(item: YamlNode, key: str) -> str:
     keys = item.entries() if item.is_mapping else {"source": item}
     name = text(keys, "target") or text(keys, "source")
     return name.removeprefix("/run/secrets/") if key == "secrets" else name

@@ -51,7 +51,7 @@ def content(disk: Disk, folder: str, hidden: Collection[str]) -> dict[str, Entry
     return found
 
 
-def packed(disk: Disk, files: Mapping[str, Entry]) -> bytes:
+def pack(disk: Disk, files: Mapping[str, Entry]) -> bytes:
     """The archive has no times and no owners, so that only an edit changes it."""
     if sum(entry.size for entry in files.values()) > _MOST_BYTES:
         raise PackError(_TOO_LARGE)

@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from components.compose.build import REMOTE
 from components.compose.keys import TOP_KEYS, TOP_REFUSED
 from components.compose.model import Replacement
-from components.compose.node import Node, no_such
+from components.compose.node import YamlNode, no_such
 from components.compose.origin import Origin
 from components.compose.replacement import replacements, without_replaced
 from components.compose.report import Report
@@ -17,10 +17,10 @@ from components.compose.sections import Part, without_extensions
 from components.compose.substitution import fill
 from components.compose.yaml_text import decoded, parse
 
-from .disk import Disk, located
+from .disk import Disk, normalize_path
 from .dotenv import parse_env
 from .long_forms import long_object, long_service
-from .nodes import Keys, entries, items, made, text
+from .nodes import Keys, entries, items, node_like, text
 from .overriding import overridden
 
 _DEEPEST = 30
@@ -63,7 +63,7 @@ class Project:
         self.replaced: dict[str, Replacement] = {}
         self._bases: dict[tuple[str, int], _File] = {}
 
-    def text(self, place: Node, *, required: bool = True) -> str | None:
+    def text(self, place: YamlNode, *, required: bool = True) -> str | None:
         """The text of the file that ``place`` names; ``None`` if there is none."""
         path = place.name()
         try:
@@ -82,7 +82,7 @@ class Project:
             place.problem(f"file {place.shown} cannot be read: {error.strerror}")
         return None
 
-    def scope(self, outer: Scope, files: Sequence[Node], *, required: bool) -> Scope:
+    def scope(self, outer: Scope, files: Sequence[YamlNode], *, required: bool) -> Scope:
         """``outer`` with the variables that only the env ``files`` have."""
         values: dict[str, str] = {}
         origins: dict[str, Origin] = {}
@@ -101,10 +101,10 @@ class Project:
         )
 
     def merged(
-        self, files: Sequence[Node], folder: str, scope: Scope, above: tuple[str, ...] = ()
-    ) -> Node:
+        self, files: Sequence[YamlNode], folder: str, scope: Scope, above: tuple[str, ...] = ()
+    ) -> YamlNode:
         """All ``files`` as one. ``above`` are the files that include them."""
-        whole = Node(value=None, path="", report=scope.report)
+        whole = YamlNode(value=None, path="", report=scope.report)
         for place in files:
             if place.text() in above or len(above) > _DEEPEST or len(self.parts) > _MOST_FILES:
                 place.problem("the files include each other without end; remove this entry")
@@ -120,20 +120,22 @@ class Project:
                     else long_object(each, folder)
                     for key, each in node.entries().items()
                 }
-                own[section] = made(node, found)
+                own[section] = node_like(node, found)
                 for key in found:
                     self.scopes.setdefault((section, key), scope)
-            whole = overridden(whole, made(whole, own), file.tagged)
+            whole = overridden(whole, node_like(whole, own), file.tagged)
         return whole
 
-    def _file(self, place: Node, folder: str, scope: Scope) -> _File:
+    def _file(self, place: YamlNode, folder: str, scope: Scope) -> _File:
         report = scope.report.of(self.disk.shown(place.text()))
         tagged: list[tuple[str, ...]] = []
         content = self.text(place)
         document = {} if content is None else parse(content, source=report.source, tagged=tagged)
-        root = Node(value=document, path="", report=report)
+        root = YamlNode(value=document, path="", report=report)
         part = {
-            key: made(node, fill(without_extensions(document[key]), scope.variables, key, report))
+            key: node_like(
+                node, fill(without_extensions(document[key]), scope.variables, key, report)
+            )
             for key, node in root.fields(
                 {*TOP_KEYS, "include", "name"}, refused=TOP_REFUSED
             ).items()
@@ -151,28 +153,28 @@ class Project:
             tagged=tagged,
         )
 
-    def _included(self, item: Node, file: _File, above: tuple[str, ...]) -> Node:
+    def _included(self, item: YamlNode, file: _File, above: tuple[str, ...]) -> YamlNode:
         keys = {"path": item} if item.is_text else item.entries()
         paths = _paths(keys, "path", file.folder)
         if not paths:
             if not items(keys, "path"):
                 item.problem("has no path; write the path of a compose file")
-            return made(item, None)
+            return node_like(item, None)
         folder = posixpath.dirname(paths[0].text()) or "."
         if given := text(keys, "project_directory"):
-            folder = located(file.folder, given)
+            folder = normalize_path(file.folder, given)
         named = _paths(keys, "env_file", file.folder)
-        usual = [made(item, located(folder, ".env"))]
+        usual = [node_like(item, normalize_path(folder, ".env"))]
         scope = self.scope(file.scope, named or usual, required=bool(named))
         return self.merged(paths, folder, scope, above)
 
-    def _extended(self, file: _File, name: str, below: tuple[tuple[str, str], ...]) -> Node:
+    def _extended(self, file: _File, name: str, below: tuple[tuple[str, str], ...]) -> YamlNode:
         node = long_service(file.services[name], file.folder)
         keys = node.entries()
         extends = keys.pop("extends", None)
         if extends is None:
             return node
-        node = made(node, keys)
+        node = node_like(node, keys)
         wanted = {"service": extends} if extends.is_text else extends.entries()
         home, base = file, text(wanted, "service")
         for place in _paths(wanted, "file", file.folder):
@@ -192,11 +194,11 @@ class Project:
         return node
 
 
-def _paths(keys: Keys, key: str, folder: str) -> list[Node]:
-    found: list[Node] = []
+def _paths(keys: Keys, key: str, folder: str) -> list[YamlNode]:
+    found: list[YamlNode] = []
     for item in items(keys, key):
         if REMOTE.match(item.text()):
             item.problem("cloudlet downloads no files; save this file, and write its path here")
         else:
-            found.append(made(item, located(folder, item.text())))
+            found.append(node_like(item, normalize_path(folder, item.text())))
     return found

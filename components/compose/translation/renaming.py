@@ -5,10 +5,10 @@ from __future__ import annotations
 import hashlib
 import re
 
-from components.compose.names import LONGEST_SERVICE
+from components.compose.identifiers import LONGEST_SERVICE
 
 from .draft import Draft
-from .nodes import entries, made, text
+from .nodes import entries, node_like, text
 
 _RENAMED = "names that Swarm refuses, so that cloudlet changes them"
 
@@ -38,14 +38,14 @@ def rename(draft: Draft) -> None:
         service = draft.services[name]
         if needs := entries(service, "depends_on"):
             renamed = {keys.get(other, other): need for other, need in needs.items()}
-            service["depends_on"] = made(service["depends_on"], renamed)
+            service["depends_on"] = node_like(service["depends_on"], renamed)
         if key != name:
-            draft.add("services", key, made(draft.places[name], draft.services.pop(name)))
+            draft.add("services", key, node_like(draft.places[name], draft.services.pop(name)))
             draft.note(_RENAMED, f"the service {name} is {draft.stack}_{key}")
     for key, node in draft.objects["networks"].items():
         network = node.entries()
         name = text(network, "name") or ("" if "external" in network else f"{draft.stack}_{key}")
         if swarm_name(name) != name:
-            network["name"] = made(network.get("name", node), swarm_name(name))
-            draft.objects["networks"][key] = made(node, network)
+            network["name"] = node_like(network.get("name", node), swarm_name(name))
+            draft.objects["networks"][key] = node_like(node, network)
             draft.note(_RENAMED, f"the network {key} is {network['name'].bare}")

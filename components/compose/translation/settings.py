@@ -4,10 +4,22 @@ from __future__ import annotations
 
 import re
 
-from components.compose.node import Node
+from components.compose.node import YamlNode
 
 from .draft import Draft
-from .nodes import Keys, append, entries, flag, ignore, items, made, mapping, put, text, without
+from .nodes import (
+    Keys,
+    append,
+    entries,
+    flag,
+    ignore,
+    items,
+    mapping,
+    node_like,
+    put,
+    text,
+    without,
+)
 
 _MOVED = {
     "cpus": ("resources", "limits", "cpus"),
@@ -50,7 +62,7 @@ def translate_settings(draft: Draft) -> None:
         if "build" in service:
             build = entries(service, "build")
             ignore(build, "labels", "network")
-            service["build"] = made(service["build"], build)
+            service["build"] = node_like(service["build"], build)
         for key, path in _MOVED.items():
             if (node := service.pop(key, None)) and node.scalar() != "-1":
                 put(service, ("deploy", *path), node)
@@ -64,7 +76,9 @@ def translate_settings(draft: Draft) -> None:
             service["healthcheck"] = without(service["healthcheck"], ("test",))
         for key in ("secrets", "configs"):
             if key in service:
-                service[key] = made(service[key], [_octal(item) for item in items(service, key)])
+                service[key] = node_like(
+                    service[key], [_octal(item) for item in items(service, key)]
+                )
 
 
 def _without_reservations(name: str, draft: Draft) -> None:
@@ -84,7 +98,7 @@ def _restart(name: str, draft: Draft, *, is_awaited: bool) -> None:
     policy = entries(entries(service, "deploy"), "restart_policy")
     if meant := _CONDITIONS.get(text(policy, "condition")):
         service["deploy"] = without(service["deploy"], ("restart_policy", "condition"))
-        put(service, (*path, "condition"), made(policy["condition"], meant))
+        put(service, (*path, "condition"), node_like(policy["condition"], meant))
     if node is None and "restart_policy" not in entries(service, "deploy"):
         draft.without_restart.add(name)
     if node is not None and node.value in ("no", False):
@@ -112,7 +126,7 @@ def _in_memory(service: Keys, draft: Draft) -> None:
             draft.note(_SWARMS, key)
 
 
-def _tmpfs(item: Node) -> Node:
+def _tmpfs(item: YamlNode) -> YamlNode:
     target, _, written = item.text().partition(":")
     options = {key: value for key, _, value in (it.partition("=") for it in written.split(","))}
     # The folder belongs to root, so a different user can write only if everybody can.
@@ -126,8 +140,8 @@ def _tmpfs(item: Node) -> Node:
     return mapping(item, type="tmpfs", target=target, read_only="ro" in options, tmpfs=inner)
 
 
-def _octal(node: Node) -> Node:
+def _octal(node: YamlNode) -> YamlNode:
     mode = node.entries().get("mode") if node.is_mapping else None
     if mode is None or not mode.is_text or not _OCTAL.fullmatch(mode.text()):
         return node
-    return made(node, node.entries() | {"mode": made(mode, int(mode.text(), 8))})
+    return node_like(node, node.entries() | {"mode": node_like(mode, int(mode.text(), 8))})

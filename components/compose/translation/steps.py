@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from components.compose.node import Node
+from components.compose.node import YamlNode
 from components.compose.report import Report
 from components.compose.sections import Part
 
@@ -14,7 +14,7 @@ from .disk import Disk
 from .draft import Draft
 from .folders import translate_folders
 from .networking import translate_networking
-from .nodes import Keys, entries, flag, items, made, text, without
+from .nodes import Keys, entries, flag, items, node_like, text, without
 from .overriding import remove_repeats
 from .project import Project, Scope
 from .renaming import rename
@@ -41,15 +41,15 @@ def translate(
     paths: Sequence[str], *, stack: str, variables: Mapping[str, str], disk: Disk, report: Report
 ) -> Translation:
     """Notes mistakes in ``report``. Raises ComposeError only for a file that is not YAML."""
-    root = Node(value=None, path="", report=report)
+    root = YamlNode(value=None, path="", report=report)
     project = Project(disk)
     scope = project.scope(
-        Scope(variables=variables, report=report), [made(root, ".env")], required=False
+        Scope(variables=variables, report=report), [node_like(root, ".env")], required=False
     )
     scope = replace(scope, variables={"COMPOSE_PROJECT_NAME": stack, **scope.variables})
     if len(paths) == 1 and scope.variables.get("COMPOSE_FILE", paths[0]) != paths[0]:
         report.warn("", f"cloudlet ignores COMPOSE_FILE; list its files in stacks.{stack}.compose")
-    whole = project.merged([made(root, path) for path in paths], ".", scope).entries()
+    whole = project.merged([node_like(root, path) for path in paths], ".", scope).entries()
     places = {
         name: node
         for name, node in entries(whole, "services").items()
@@ -77,9 +77,9 @@ def translate(
     translate_networking(draft)
     translate_folders(draft, disk)
     rename(draft)
-    services = {name: made(places[name], keys) for name, keys in draft.services.items()}
+    services = {name: node_like(places[name], keys) for name, keys in draft.services.items()}
     part = {
-        section: made(root.at(section, None), found)
+        section: node_like(root.at(section, None), found)
         for section, found in {"services": services, **draft.objects}.items()
     }
     return Translation(part=part, variables=for_contents, project=project, draft=draft)
@@ -109,7 +109,7 @@ def _choose_services(draft: Draft, profiles: str) -> None:
                 need.problem(f"no profile of {name} is active; add one to COMPOSE_PROFILES")
             needs[name] = without(need, ("restart",))
         if "depends_on" in service:
-            service["depends_on"] = made(service["depends_on"], needs)
+            service["depends_on"] = node_like(service["depends_on"], needs)
 
 
 def _used_contents(draft: Draft, project: Project) -> dict[str, str]:

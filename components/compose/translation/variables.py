@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from components.compose.node import Node
+from components.compose.node import YamlNode
 from components.compose.templates import literal
 
 from .dotenv import parse_env, parse_raw
-from .nodes import Keys, entries, flag, items, made, text
+from .nodes import Keys, entries, flag, items, node_like, text
 from .project import Project, Scope
 
 
@@ -18,38 +18,38 @@ def inherit(service: Keys, scope: Scope) -> None:
         service["environment"] = _inherited(service["environment"], scope)
     if "args" in (build := entries(service, "build")):
         build["args"] = _inherited(build["args"], scope)
-        service["build"] = made(service["build"], build)
+        service["build"] = node_like(service["build"], build)
 
 
-def _inherited(node: Node, scope: Scope) -> Node:
+def _inherited(node: YamlNode, scope: Scope) -> YamlNode:
     found = node.entries()
     for name, each in found.items():
         if each.value is None and name in scope.variables:
-            found[name] = made(each, scope.variables[name])
+            found[name] = node_like(each, scope.variables[name])
             scope.report.used.add(name)
-    return made(node, found)
+    return node_like(node, found)
 
 
-def read_env_files(service: Keys, place: Node, scope: Scope, project: Project) -> None:
+def read_env_files(service: Keys, place: YamlNode, scope: Scope, project: Project) -> None:
     """Replaces ``env_file`` and ``label_file`` by their values."""
     written = entries(service, "environment")
     known = {name: each.scalar() for name, each in written.items() if each.value is not None}
     found = _from_files(items(service, "env_file"), {**known, **scope.variables}, scope, project)
     environment = {
-        name: each if each.value is None else made(each, literal(each.scalar()))
+        name: each if each.value is None else node_like(each, literal(each.scalar()))
         for name, each in (found | written).items()
         # The loader warns of `- NAME: value` in quotes.
         if each.value is not None or ": " in name
     }
-    service["environment"] = made(service.get("environment", place), environment)
+    service["environment"] = node_like(service.get("environment", place), environment)
     if labels := _from_files(items(service, "label_file"), {}, scope, project):
-        service["labels"] = made(service["label_file"], labels | entries(service, "labels"))
+        service["labels"] = node_like(service["label_file"], labels | entries(service, "labels"))
     service.pop("env_file", None)
     service.pop("label_file", None)
 
 
 def _from_files(
-    files: list[Node], variables: Mapping[str, str], scope: Scope, project: Project
+    files: list[YamlNode], variables: Mapping[str, str], scope: Scope, project: Project
 ) -> Keys:
     found: Keys = {}
     for file in files:
@@ -67,7 +67,7 @@ def _from_files(
             values = parse_env(content, variables, report, earlier)
         project.env_values.update(values.values())
         for name, value in values.items():
-            found[name] = made(
+            found[name] = node_like(
                 file, scope.variables[name] if _lab_wins(name, path, scope) else value
             )
     return found

@@ -9,7 +9,7 @@ from labkit import wait_for
 
 from cloudlet.operations.lifecycle.summary import summary
 from cloudlet.simulator import registry
-from cloudlet.simulator.engine import Engine
+from cloudlet.simulator.engine import LocalDaemon
 from cloudlet.simulator.images import build
 from cloudlet.simulator.images.catalogue import DebianImage
 from cloudlet.simulator.images.needed import CADDY
@@ -37,7 +37,7 @@ services:
 
 @pytest.fixture(scope="module")
 def visitor(lab):
-    docker = Engine(log=print).ensure()
+    docker = LocalDaemon(log=print).ensure()
     registry.put(docker, NAMES, build(print, docker, [MINIFLUX, CADDY]), print)
     made = Visitor()
     made.arrive()

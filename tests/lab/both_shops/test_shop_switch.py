@@ -16,7 +16,7 @@ from labkit import LOOPBACK, NAME, Lab, LabNames
 from shopkit import ORIGINAL, OURS, PROGRAMS, Customer
 
 from cloudlet.simulator import registry
-from cloudlet.simulator.docker import Docker
+from cloudlet.simulator.docker import DockerCli
 
 pytestmark = pytest.mark.slow
 
@@ -36,7 +36,7 @@ def original(lab: Lab, tmp_path: Path) -> Iterator[list[Path]]:
     if shopkit.ORIGINAL_SOURCE:
         images = shopkit.build_original(tmp_path)
         public = {f"docker.io/{image}": image for image in images.values()}
-        registry.put(Docker(), LabNames(name=NAME), public, print)
+        registry.put(DockerCli(), LabNames(name=NAME), public, print)
         shopkit.docker("rmi", *images.values())
         files.append(tmp_path / "images.yml")
         services = {name: {"image": image} for name, image in images.items()}

@@ -13,8 +13,8 @@ import pytest
 from labkit import LOOPBACK, NAME, ROOT, Lab
 
 from cloudlet.simulator import arguments, kinds, machine_images
-from cloudlet.simulator.names import USER
-from cloudlet.simulator.names import Lab as LabNames
+from cloudlet.simulator.topology import USER
+from cloudlet.simulator.topology import SimulatedLab as LabNames
 from cloudlet.simulator.virtual.phone import VirtualPhone
 from cloudlet.simulator.virtual.place import CABLE_PORT
 from components.remote import shell

@@ -9,7 +9,7 @@ import pytest
 from labkit import NAME, LabNames, wait_for
 
 from cloudlet.simulator import registry
-from cloudlet.simulator.engine import Engine
+from cloudlet.simulator.engine import LocalDaemon
 from cloudlet.simulator.images import build
 from cloudlet.simulator.images.catalogue import DebianImage
 
@@ -36,7 +36,7 @@ def app(lab):
     roles = {"phone-1": "manager", "phone-2": "worker"}
     datakit.configure(lab, services, roles, swarm={"heartbeat": "15s"})
     lab.lab_up()
-    docker = Engine(log=print).ensure()
+    docker = LocalDaemon(log=print).ensure()
     registry.put(docker, LabNames(name=NAME), build(print, docker, [NGINX]), print)
     lab.up().ok()
     return lab

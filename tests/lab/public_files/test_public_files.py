@@ -20,7 +20,7 @@ from labkit import PHONES, Lab, Run, wait_for
 from parity import Objects, differences
 
 from components.compose import ComposeError, StackSpec
-from components.compose.image_names import registry_of
+from components.compose.image_references import registry_of
 from components.compose.stack_conflicts import conflicts
 
 pytestmark = pytest.mark.slow

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from labkit import BACKUP_PASSPHRASE, LOOPBACK, NAME, PHONES, Lab, command_lines, wait_for
 
-from cloudlet.simulator.names import Lab as LabNames
+from cloudlet.simulator.topology import SimulatedLab as LabNames
 
 FIFTH_PORT = 2205
 

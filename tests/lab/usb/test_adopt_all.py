@@ -18,7 +18,7 @@ from labkit import KINDS, NAME, ROOT, SECONDS, Lab, Run, cloudlet, command_lines
 
 from cloudlet.simulator import kinds
 from cloudlet.simulator.commands import locked
-from cloudlet.simulator.names import Lab as LabNames
+from cloudlet.simulator.topology import SimulatedLab as LabNames
 
 pytestmark = pytest.mark.slow
 

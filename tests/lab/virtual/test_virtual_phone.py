@@ -15,7 +15,7 @@ from httpskit import make_authority
 from labkit import LOOPBACK, NAME, ROOT, Lab, wait_for
 from securitykit import logs_in
 
-from cloudlet.simulator import names
+from cloudlet.simulator import topology
 from cloudlet.simulator.virtual.phone import VirtualPhone
 from cloudlet.simulator.virtual.place import (
     ADDRESS,
@@ -35,7 +35,7 @@ CABLE = Host(
     name="phone-1",
     host=LOOPBACK,
     port=CABLE_PORT,
-    user=names.USER,
+    user=topology.USER,
     key_file=str(ROOT / ".cloudlet" / "labs" / NAME / "id_ed25519"),
 )
 
@@ -102,7 +102,7 @@ def test_a_wifi_that_gives_no_address_is_reported_and_left(phone: Lab) -> None:
 
 
 def test_it_returns_to_a_wifi_whose_handshake_broke(phone: Lab) -> None:
-    machine = VirtualPhone(lab=names.Lab(name=NAME), log=print)
+    machine = VirtualPhone(lab=topology.SimulatedLab(name=NAME), log=print)
 
     def restart_router(edit: str) -> None:
         machine.air("cloudlet", on=False)

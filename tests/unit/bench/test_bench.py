@@ -13,9 +13,9 @@ from bench.cluster import ROOT, STEPS, Cluster
 from bench.measure import Line, Measured, measure
 from bench.network import Speeds
 from bench.results import Result
-from cloudlet.simulator.docker import Docker
-from cloudlet.simulator.names import Lab
+from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.system import Completed
+from cloudlet.simulator.topology import SimulatedLab
 from components import compose, config
 from tests.unit.lab_machine import Machine
 
@@ -151,7 +151,9 @@ def test_a_slow_network_limits_docker_hub_and_both_directions_of_each_phones_wif
         return Completed(code=0, out="17\n") if "cat" in command else None
 
     machine = Machine(programs={"docker"}, answer=answer)
-    network.limit(Docker(system=machine), Lab(name="slow"), 2, Speeds(uplink=20, wifi=30))
+    network.limit(
+        DockerCli(system=machine), SimulatedLab(name="slow"), 2, Speeds(uplink=20, wifi=30)
+    )
     hub, *phones, outside = (
         command for command in machine.commands if "tc qdisc" in " ".join(command)
     )

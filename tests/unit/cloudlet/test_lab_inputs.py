@@ -9,7 +9,7 @@ import pulumi
 import pytest
 
 from cloudlet import lab_inputs
-from components.stack import in_order
+from components.stack import in_dependency_order
 from tests.unit.keys import private_key
 
 VALUES = {
@@ -41,7 +41,7 @@ def read(root: Path, **changes: str) -> lab_inputs.LabArgs:
 
 def test_a_stack_is_given_the_labs_secrets_and_its_entry_address(root: Path) -> None:
     lab = read(root)
-    (web,) = in_order(lab.stacks["shop"].services)
+    (web,) = in_dependency_order(lab.stacks["shop"].services)
     assert web.environment == {"TOKEN": "top-secret-token", "HOST": "10.0.0.1"}
     assert lab.secret_values == {"top-secret-token"}
 

@@ -14,7 +14,7 @@ from components.compose.model import ENDLESS, IMAGE_CHECK
 from components.compose.units import SECOND
 from components.names import one_machine
 from components.names.proxy import Route
-from components.services.docker_spec import Surroundings, service_spec
+from components.services.docker_spec import ServiceReferences, service_spec
 from components.services.drift import changed_keys
 from components.services.fingerprints import spec_digest
 from tests.unit.compose.test_translation import app, mounts
@@ -98,7 +98,7 @@ def test_digests_of_services_that_need_no_correction_are_those_of_the_third_rele
 
 
 def test_the_times_for_an_images_check_do_not_restart_a_service_that_is_taken_over():
-    around = Surroundings(
+    around = ServiceReferences(
         stack="app", networks={"default": "n"}, secrets={}, configs={}, conceal=str
     )
     web = ours(app("")).services["web"]

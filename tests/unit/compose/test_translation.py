@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from components.compose import ComposeError, StackSpec
-from components.compose.storage import with_home
+from components.compose.storage import volumes_to_pin
 from components.compose.translation.folders import key_of
 from components.services.fingerprints import content_name, spec_digest
 from tests.unit.compose_comparison import GOLDEN, ours
@@ -123,8 +123,8 @@ def test_only_what_a_service_can_see_of_a_folder_is_sent(tmp_path: Path) -> None
 def test_a_folders_files_are_on_each_phone_that_may_run_the_service(deploy: str) -> None:
     spec = ours(app(f"volumes: [./www:/www], deploy: {{{deploy}}}", files={"www/a": "a"}))
     web, filler = spec.services["web"], spec.services["dir-www"]
-    assert with_home(filler) == with_home(web)
-    assert with_home(web) or filler.mode == "global"
+    assert volumes_to_pin(filler) == volumes_to_pin(web)
+    assert volumes_to_pin(web) or filler.mode == "global"
 
 
 def test_a_file_can_ask_for_the_phones_own_folder() -> None:

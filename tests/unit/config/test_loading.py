@@ -12,13 +12,13 @@ from config_mistakes_lab import LAB
 from config_mistakes_phones import PHONES
 from config_samples import ED25519, GONE, changed, handed, problems
 
-from components.config import ConfigError, Lab, load
+from components.config import ConfigError, LabConfig, load
 
 CHECKOUT = Path(__file__).parents[3]
 MISTAKES = LAB | PHONES
 
 
-def sound(root: Path, **changes: Any) -> Lab:
+def sound(root: Path, **changes: Any) -> LabConfig:
     paths = {path.replace("__", "/"): value for path, value in changes.items()}
     return load(handed(changed(paths)), root=root)
 

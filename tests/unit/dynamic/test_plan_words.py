@@ -20,7 +20,7 @@ SECRETS = frozenset({'hun"ter2'})
 
 def told(was: Service, is_: Service, *contents: str) -> list[str]:
     before, after = spec_parts(was, [], SECRETS), spec_parts(is_, contents, SECRETS)
-    return plan_words.service(before, after)
+    return plan_words.service_changes(before, after)
 
 
 def test_each_part_is_called_as_the_compose_file_calls_it() -> None:
@@ -35,7 +35,7 @@ def test_each_part_is_called_as_the_compose_file_calls_it() -> None:
 
 def test_a_preview_does_not_fail_where_an_image_is_yet_to_be_built() -> None:
     unknown = rpc.deserialize_property(rpc.UNKNOWN, keep_unknowns=True)
-    assert plan_words.service(spec_parts(WEB, [], SECRETS), unknown) == []
+    assert plan_words.service_changes(spec_parts(WEB, [], SECRETS), unknown) == []
 
 
 def test_a_scaling_is_no_other_definition() -> None:

@@ -50,7 +50,7 @@ def read(root: Path, web: str = WEB, more: str = "", **changes: Any) -> lab_inpu
     return lab_inputs.read(texts, encrypted=encrypted, project="cloudlet", root=root)
 
 
-def configured(root: Path) -> config.Lab:
+def configured(root: Path) -> config.LabConfig:
     values = {"phones": PHONES, "ssh": SSH, "names": {"wiki": "wiki_web"}}
     return config.load({key: json.dumps(value) for key, value in values.items()}, root=root)
 

@@ -98,7 +98,7 @@ def test_pulumi_reads_a_file_that_is_unusual_or_wrong(stack: PulumiStack, change
     ("modules", "slow"),
     [
         (
-            "reach services.ps services.service_names services.task_exec services.logs "
+            "reach services.ps services.service_lookup services.task_exec services.logs "
             "lifecycle.after_up",
             {"pulumi", "pydantic", "jinja2"},
         ),

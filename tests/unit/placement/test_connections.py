@@ -6,7 +6,7 @@ import yaml
 from components import compose
 from components.dynamic import plan_words
 from components.placement.pipeline import Ingress, place
-from components.services.docker_spec import Surroundings, service_spec
+from components.services.docker_spec import ServiceReferences, service_spec
 from components.services.fingerprints import first_spec_digest, spec_digest, spec_parts
 
 SYSCTLS = {"net.ipv4.tcp_keepalive_time": "30", "net.ipv4.tcp_retries2": "8"}
@@ -28,7 +28,7 @@ def placed(routing="mesh", **services):
 def sent(service):
     """Endpoint mode and sysctls, as Docker gets them."""
     networks = dict.fromkeys(("default", *NETWORKS), "id")
-    around = Surroundings(stack="app", networks=networks, secrets={}, configs={}, conceal=str)
+    around = ServiceReferences(stack="app", networks=networks, secrets={}, configs={}, conceal=str)
     spec = service_spec(service, service.image, [], around)
     return spec["EndpointSpec"]["Mode"], spec["TaskTemplate"]["ContainerSpec"].get("Sysctls")
 
@@ -122,6 +122,6 @@ def test_the_plan_says_that_a_running_service_restarts_once():
     old, new = loaded(**services).services["web"], placed(**services)["web"]
     assert spec_digest(old, []) != spec_digest(new, [])
     assert first_spec_digest(old, []) != first_spec_digest(new, [])
-    assert plan_words.service(spec_parts(old, [], ()), spec_parts(new, [], ())) == [
+    assert plan_words.service_changes(spec_parts(old, [], ()), spec_parts(new, [], ())) == [
         "restarts once to keep idle or interrupted database connections open"
     ]

@@ -102,5 +102,5 @@ def test_an_upgrade_adds_the_guard_and_its_plan_names_the_restart():
     spec = stack(db=DATA)
     old, new = spec.services["db"], add_guards({"s": spec})["s"].services["db"]
     assert first_spec_digest(old, []) != first_spec_digest(new, [])
-    (words,) = plan_words.service(spec_parts(old, [], []), spec_parts(new, [], []))
+    (words,) = plan_words.service_changes(spec_parts(old, [], []), spec_parts(new, [], []))
     assert words.startswith("restarts once")

@@ -19,7 +19,7 @@ from components.phone import Phone
 from components.phones import battery
 from components.placement.pipeline import Ingress, place
 from components.services.fingerprints import fingerprint, spec_digest
-from components.stack import Stack, StackArgs, in_order
+from components.stack import Stack, StackArgs, in_dependency_order
 from components.swarm import Member, Swarm, SwarmArgs
 
 DATABASE_PASSWORD = "database-pass"
@@ -282,7 +282,7 @@ def test_services_come_after_those_they_depend_on() -> None:
         "  b: {image: x, depends_on: [c]}\n"
         "  c: {image: x}\n"
     ).services
-    assert [service.name for service in in_order(services)] == ["c", "b", "a"]
+    assert [service.name for service in in_dependency_order(services)] == ["c", "b", "a"]
 
 
 def test_a_secrets_name_changes_with_its_content_and_does_not_hold_it() -> None:

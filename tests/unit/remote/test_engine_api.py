@@ -62,7 +62,7 @@ def answering(status: int, message: str, monkeypatch: pytest.MonkeyPatch) -> Eng
         "rpc error: code = Unavailable desc = connection error: transport: Error while dialing",
     ],
 )
-def test_a_lost_majority_is_told_with_the_two_ways_out(
+def test_a_lost_majority_is_reported_with_the_two_ways_out(
     words: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with pytest.raises(NoLeaderError) as caught:
@@ -82,7 +82,7 @@ def test_a_slow_phone_gets_no_advice_to_recover(monkeypatch: pytest.MonkeyPatch)
     assert "recover" not in str(caught.value)
 
 
-def test_any_other_refusal_is_told_in_dockers_words(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_any_other_refusal_is_reported_in_dockers_words(monkeypatch: pytest.MonkeyPatch) -> None:
     with pytest.raises(EngineError, match="phone-1: Docker says: no such service") as caught:
         answering(404, "no such service", monkeypatch).get("/services/x")
     assert caught.value.status == 404
@@ -98,7 +98,7 @@ def test_any_other_refusal_is_told_in_dockers_words(monkeypatch: pytest.MonkeyPa
         (ConnectionResetError(104, "Connection reset by peer"), "Connection reset by peer"),
     ],
 )
-def test_a_docker_that_gives_no_answer_is_told_with_the_reason(
+def test_a_docker_that_gives_no_answer_is_reported_with_the_reason(
     error: Exception, words: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     assert words in reason(error)

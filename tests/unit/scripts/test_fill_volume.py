@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from cloudlet.app_folder import AppFolder
-from components.compose.translation.packing import content, packed
+from components.compose.translation.packing import content, pack
 from tests.unit.needed_programs import needed
 
 SCRIPT = Path(__file__).parents[3] / "components" / "scripts" / "fill_volume.sh"
@@ -23,7 +23,7 @@ def fill(volume: Path, files: dict[str, str], modes: Mapping[str, int] = {}) -> 
         for name, mode in modes.items():
             Path(folder, name).chmod(mode)
         disk, archive = AppFolder(Path(folder), Path(folder)), Path(folder, "archive")
-        archive.write_bytes(packed(disk, content(disk, ".", ())))
+        archive.write_bytes(pack(disk, content(disk, ".", ())))
         script = SCRIPT.read_text() + SCRIPT.with_name("keep_modes.sh").read_text()
         command = [needed("busybox"), "sh", "-c", script, "fill", archive, volume, str(os.getuid())]
         return subprocess.run(command, capture_output=True, text=True, check=True).stderr

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from components.services.convergence import explain, judge, log_lines
+from components.services.convergence import assess, explain, log_lines
 
 TEMPLATE = {"ContainerSpec": {"Image": "web:2"}, "ForceUpdate": 0}
 
@@ -35,22 +35,22 @@ def task(
 
 
 def test_a_service_with_all_tasks_running_is_converged() -> None:
-    assert judge(service(), [task("a", "running"), task("b", "running")]).converged
+    assert assess(service(), [task("a", "running"), task("b", "running")]).converged
 
 
 def test_a_task_whose_health_check_has_not_passed_does_not_count() -> None:
-    assert not judge(service(), [task("a", "running"), task("b", "starting")]).converged
+    assert not assess(service(), [task("a", "running"), task("b", "starting")]).converged
 
 
 def test_tasks_of_the_version_before_do_not_count() -> None:
     tasks = [task("a", "running"), task("b", "running", image="web:1")]
-    assert judge(service(), tasks).running == 1
+    assert assess(service(), tasks).running == 1
 
 
 def test_a_running_update_is_waited_for() -> None:
     tasks = [task("a", "running"), task("b", "running")]
-    assert not judge(service(update="updating"), tasks).converged
-    assert judge(service(update="completed"), tasks).converged
+    assert not assess(service(update="updating"), tasks).converged
+    assert assess(service(update="completed"), tasks).converged
 
 
 def test_an_update_that_waits_for_a_phone_which_died_is_over_for_the_others() -> None:
@@ -61,25 +61,25 @@ def test_an_update_that_waits_for_a_phone_which_died_is_over_for_the_others() ->
     }
     dead = {**task("c", "running", image="web:1", desired="shutdown"), "NodeID": "dead"}
     tasks = [task("a", "running"), task("b", "running"), dead]
-    assert judge(found, tasks, {"dead"}).converged
-    assert judge(found, tasks, {"dead"}).watched_seconds == 5
-    assert not judge(found, tasks).converged
-    assert not judge(found, [*tasks[1:], task("a", "starting")], {"dead"}).converged
-    assert not judge(found, tasks[:2], {"dead"}).converged, "nobody dead keeps it"
+    assert assess(found, tasks, {"dead"}).converged
+    assert assess(found, tasks, {"dead"}).watched_seconds == 5
+    assert not assess(found, tasks).converged
+    assert not assess(found, [*tasks[1:], task("a", "starting")], {"dead"}).converged
+    assert not assess(found, tasks[:2], {"dead"}).converged, "nobody dead keeps it"
     # In between Swarm itself asks for no task.
     found["ServiceStatus"]["DesiredTasks"] = 0
     before = [task("d", "running", image="web:1", desired="shutdown")]
-    assert not judge(found, [*before, dead], {"dead"}).converged
-    assert not judge(found, [task("e", "ready", desired="ready"), dead], {"dead"}).converged
+    assert not assess(found, [*before, dead], {"dead"}).converged
+    assert not assess(found, [task("e", "ready", desired="ready"), dead], {"dead"}).converged
     found["ServiceStatus"]["DesiredTasks"] = 2
     found["Spec"]["UpdateConfig"] = {"Monitor": 1_000_000_000}
-    assert judge(found, tasks, {"dead"}).watched_seconds == 1
+    assert assess(found, tasks, {"dead"}).watched_seconds == 1
     found["UpdateStatus"]["State"] = "completed"
-    assert judge(found, tasks, {"dead"}).watched_seconds == 0
+    assert assess(found, tasks, {"dead"}).watched_seconds == 0
 
 
 def test_a_rolled_back_update_is_a_failure_although_all_tasks_run() -> None:
-    progress = judge(service(update="rollback_completed"), [task("a", "running")] * 2)
+    progress = assess(service(update="rollback_completed"), [task("a", "running")] * 2)
     assert not progress.converged
     assert "rolled back (because)" in explain("web", progress, [])
 
@@ -95,32 +95,32 @@ def test_a_rolled_back_update_is_reported_with_the_error_of_what_was_taken_back(
         failed("c", "web:1", "of the old version", "2026-11-30T00:00:02.12Z"),
     ]
     for state in ("rollback_started", "rollback_completed", "rollback_paused"):
-        assert judge(service(update=state), tasks).failed == {"d": "task: non-zero exit (3)"}
-    assert judge(service(update="completed"), tasks).failed == {"b": "of long ago"}
+        assert assess(service(update=state), tasks).failed == {"d": "task: non-zero exit (3)"}
+    assert assess(service(update="completed"), tasks).failed == {"b": "of long ago"}
 
 
 def test_a_service_scaled_to_nothing_is_converged_without_tasks() -> None:
-    assert judge(service(replicas=0), []).converged
+    assert assess(service(replicas=0), []).converged
 
 
 def test_a_global_service_runs_where_swarm_says_it_should() -> None:
     spec = {"TaskTemplate": TEMPLATE, "Mode": {"Global": {}}}
     found = {"Spec": spec, "ServiceStatus": {"DesiredTasks": 3}}
-    assert judge(found, [task(key, "running") for key in "abc"]).converged
-    assert not judge(found, [task("a", "running")]).converged
+    assert assess(found, [task(key, "running") for key in "abc"]).converged
+    assert not assess(found, [task("a", "running")]).converged
 
 
 def test_of_an_update_the_message_says_that_the_new_version_is_counted() -> None:
     tasks = [task("a", "running", image="web:1"), task("b", "failed", desired="shutdown")]
     for state in ("updating", "paused"):
-        text = explain("web", judge(service(update=state), tasks), [])
+        text = explain("web", assess(service(update=state), tasks), [])
         assert text.startswith("web: 0 of 2 tasks run the new version; ")
-    text = explain("web", judge(service(update="completed"), tasks), [])
+    text = explain("web", assess(service(update="completed"), tasks), [])
     assert text.startswith("web: 0 of 2 tasks run; ")
 
 
 def test_after_a_rollback_the_message_says_that_the_old_version_is_counted() -> None:
-    progress = judge(service(update="rollback_completed"), [task("a", "running")] * 2)
+    progress = assess(service(update="rollback_completed"), [task("a", "running")] * 2)
     assert explain("web", progress, []).startswith("web: 2 of 2 tasks run the old version; ")
 
 
@@ -134,12 +134,12 @@ def test_of_a_global_service_the_phones_are_counted_that_where_it_failed_among_t
     tasks = [{**task(key, "running", image="web:1"), "NodeID": key} for key in "abc"]
     tasks += [{**task("d1", "failed", desired="shutdown"), "NodeID": "d"}]
     tasks += [{**task("old", "failed", image="web:0", desired="shutdown"), "NodeID": "gone"}]
-    text = explain("agent", judge(found, tasks), [])
+    text = explain("agent", assess(found, tasks), [])
     assert text.startswith("agent: 0 of 4 phones run the new version; the update was paused")
     del found["UpdateStatus"]
     found["ServiceStatus"]["DesiredTasks"] = 4
     tasks = [{**task(key, "running"), "NodeID": key} for key in "abc"]
-    assert explain("agent", judge(found, tasks), []) == "agent: 3 of 4 phones run it"
+    assert explain("agent", assess(found, tasks), []) == "agent: 3 of 4 phones run it"
 
 
 def test_a_port_that_another_service_has_is_named() -> None:
@@ -147,18 +147,18 @@ def test_a_port_that_another_service_has_is_named() -> None:
     wanted = service(replicas=1)
     ports = [{"PublishedPort": 8080, "PublishMode": "host"}, {"PublishedPort": 81}]
     wanted["Spec"]["EndpointSpec"] = {"Ports": ports}
-    progress = judge(wanted, [task("a", "pending", error=reason)])
+    progress = assess(wanted, [task("a", "pending", error=reason)])
     assert "(port 8080 already in use on 1 node)" in explain("shop_web", progress, [])
 
 
 def test_the_schedulers_reason_is_shown() -> None:
     reason = "no suitable node (3 nodes lack linux/arm/v7)"
-    progress = judge(service(replicas=1), [task("a", "pending", error=reason)])
+    progress = assess(service(replicas=1), [task("a", "pending", error=reason)])
     assert explain("go_coffee_web", progress, []) == f"go_coffee_web: 0 of 1 tasks run; {reason}"
 
 
 def test_a_task_that_never_gets_healthy_is_named_as_that() -> None:
-    progress = judge(service(replicas=1), [task("a", "starting")])
+    progress = assess(service(replicas=1), [task("a", "starting")])
     assert explain("db", progress, []) == (
         "db: 0 of 1 tasks run; 1 started, but the health check has not passed"
     )
@@ -166,7 +166,7 @@ def test_a_task_that_never_gets_healthy_is_named_as_that() -> None:
 
 def test_the_last_error_and_the_log_are_shown() -> None:
     failed = task("a", "failed", desired="shutdown", error="task: non-zero exit (1)")
-    text = explain("web", judge(service(replicas=1), [failed]), ["no database", "bye"])
+    text = explain("web", assess(service(replicas=1), [failed]), ["no database", "bye"])
     assert text == (
         "web: 0 of 1 tasks run; its last task failed: task: non-zero exit (1)\nthe last lines of "
         "the log:\n  no database\n  bye"
@@ -192,7 +192,7 @@ def test_what_docker_says_of_a_log_that_it_cannot_get_is_no_line_of_it() -> None
 def test_of_an_interface_that_docker_left_over_the_message_says_what_removes_it() -> None:
     error = "subnet sandbox join failed: error creating vxlan interface: file exists"
     failed = task("a", "failed", desired="shutdown", error=error)
-    text = explain("web", judge(service(replicas=1), [failed]), [])
+    text = explain("web", assess(service(replicas=1), [failed]), [])
     assert text.endswith(
         "a restart of Docker left a network interface on the phone; `make refresh up` removes it"
     )
@@ -208,18 +208,18 @@ def once(state: str) -> dict[str, Any]:
 def test_an_update_to_a_task_that_ends_well_is_done_though_swarm_pauses_it() -> None:
     updated = service(replicas=1, update="paused")
     updated["Spec"]["TaskTemplate"] = {**TEMPLATE, "RestartPolicy": {"Condition": "on-failure"}}
-    assert judge(updated, [once("complete")]).converged
-    assert not judge(updated, [once("failed")]).converged
+    assert assess(updated, [once("complete")]).converged
+    assert not assess(updated, [once("failed")]).converged
 
 
 def test_a_service_that_ends_by_itself_and_is_started_again_gets_advice_what_to_write() -> None:
     tasks = [task("a", "complete", desired="shutdown"), task("b", "starting")]
-    progress = judge(service(replicas=1), tasks)
+    progress = assess(service(replicas=1), tasks)
     assert progress.failed.keys() == {"a"}
     assert "write deploy.restart_policy.condition: on-failure" in explain("web", progress, [])
 
 
 def test_a_mount_that_a_phone_does_not_share_is_explained() -> None:
     error = "path / is mounted on / but it is not a shared or slave mount"
-    progress = judge(service(replicas=1), [task("a", "failed", desired="shutdown", error=error)])
+    progress = assess(service(replicas=1), [task("a", "failed", desired="shutdown", error=error)])
     assert "remove the propagation, such as `rslave`" in explain("web", progress, [])

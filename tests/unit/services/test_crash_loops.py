@@ -11,7 +11,7 @@ from components.compose.model import ENDLESS
 from components.remote.ssh import PhoneError
 from components.services import activity
 from components.services import waiting as converging
-from components.services.activity import at_work, quiet_seconds
+from components.services.activity import busy, idle_seconds
 
 TEMPLATE: dict[str, Any] = {"ContainerSpec": {"Image": "app"}}
 DELAY = 5
@@ -82,8 +82,8 @@ def test_a_service_that_fails_alone_is_given_half_a_minute(clock: Clock) -> None
     assert 20 < seconds_until_it_fails(clock, app(clock, error="task: non-zero exit (1)")) < 40
 
 
-def test_a_command_that_is_not_there_is_told_after_a_few_seconds(clock: Clock) -> None:
-    with at_work():
+def test_a_command_that_is_not_there_is_reported_after_a_few_seconds(clock: Clock) -> None:
+    with busy():
         for error in ("task: non-zero exit (127)", 'exec: "srv": executable file not found'):
             assert seconds_until_it_fails(clock, app(clock, error=error)) < 15
 
@@ -91,13 +91,13 @@ def test_a_command_that_is_not_there_is_told_after_a_few_seconds(clock: Clock) -
 def test_a_service_that_waits_for_its_database_is_given_time_while_that_is_pulled(
     clock: Clock,
 ) -> None:
-    with at_work():
+    with busy():
         converging.wait_converged(app(clock, error="exit (1)", works_after=900), "app")
     assert clock.now > 1900
 
 
 def test_a_service_is_given_time_after_its_database_runs(clock: Clock) -> None:
-    with at_work():
+    with busy():
         clock.sleep(10)
     converging.wait_converged(app(clock, error="exit (1)", works_after=60), "app")
     clock.sleep(1000)
@@ -105,7 +105,7 @@ def test_a_service_is_given_time_after_its_database_runs(clock: Clock) -> None:
 
 
 def test_two_that_fail_do_not_wait_for_each_other(clock: Clock) -> None:
-    with at_work() as other:
+    with busy() as other:
         other.stuck = True
         assert seconds_until_it_fails(clock, app(clock, error="exit (1)")) < 40
 
@@ -162,14 +162,14 @@ def unhealthy(clock: Clock, *, output: str, every: int = 95, listed: int = 5) ->
     return manager
 
 
-def test_a_health_check_that_fails_is_told_with_what_it_printed(clock: Clock) -> None:
+def test_a_health_check_that_fails_is_reported_with_what_it_printed(clock: Clock) -> None:
     begun = clock.now
     with pytest.raises(PhoneError, match=r"its health check printed:\n  no database at db:5432"):
         converging.wait_converged(unhealthy(clock, output="\nno database at db:5432\n"), "app")
     assert 190 <= clock.now - begun < 195, "as soon as it has failed twice"
 
 
-def test_a_failed_task_that_swarm_has_put_away_counts_too(clock: Clock) -> None:
+def test_a_failed_task_that_swarm_has_pruned_counts_too(clock: Clock) -> None:
     begun = clock.now
     with pytest.raises(PhoneError, match="its health check printed:\n  no database"):
         converging.wait_converged(unhealthy(clock, output="no database", listed=0), "app")
@@ -178,12 +178,12 @@ def test_a_failed_task_that_swarm_has_put_away_counts_too(clock: Clock) -> None:
 
 def test_a_health_check_whose_program_the_image_lacks_is_tried_once(clock: Clock) -> None:
     begun = clock.now
-    with at_work(), pytest.raises(PhoneError, match="curl: not found"):
+    with busy(), pytest.raises(PhoneError, match="curl: not found"):
         converging.wait_converged(unhealthy(clock, output="/bin/sh: curl: not found"), "app")
     assert 95 <= clock.now - begun < 100
 
 
-def test_what_ends_is_waited_for_to_its_end_where_others_need_that(clock: Clock) -> None:
+def test_a_one_time_task_is_awaited_if_others_depend_on_it(clock: Clock) -> None:
     template = TEMPLATE | {"RestartPolicy": {"Condition": "none"}}
     begun = clock.now
 
@@ -202,16 +202,16 @@ def test_what_ends_is_waited_for_to_its_end_where_others_need_that(clock: Clock)
     assert clock.now - begun > 700
 
 
-def test_it_is_quiet_from_the_end_of_the_last_work_on(clock: Clock) -> None:
-    with at_work() as mine:
-        assert quiet_seconds(mine) == float("inf")
-        with at_work() as other:
-            assert quiet_seconds(mine) == 0
+def test_idle_time_counts_from_the_end_of_the_last_work(clock: Clock) -> None:
+    with busy() as mine:
+        assert idle_seconds(mine) == float("inf")
+        with busy() as other:
+            assert idle_seconds(mine) == 0
             other.stuck = True
-            assert quiet_seconds(mine) == float("inf")
+            assert idle_seconds(mine) == float("inf")
             other.stuck = False
         clock.sleep(7)
-        assert quiet_seconds(mine) == 7
+        assert idle_seconds(mine) == 7
 
 
 @pytest.mark.parametrize(("seconds_ago", "tried_again"), [(5, False), (50, True)])
@@ -233,7 +233,7 @@ def test_work_that_failed_is_tried_again_by_the_next_up(
     }
     info = {"SystemTime": "2026-11-30T09:00:55.1Z"}
     manager: Any = Manager(services=[found], services__app=found, tasks=[failed], info=info)
-    converging.resume(manager, "app", as_seen=False, takes_back=False)
+    converging.resume(manager, "app", as_seen=False, rolls_back=False)
     sent = [body["TaskTemplate"].get("ForceUpdate") for _, body, _ in manager.sent]
     assert sent == ([1] if tried_again else [])
 
@@ -325,7 +325,7 @@ def test_a_slow_server_gets_its_time_even_after_it_has_failed_for_a_while(
     clock: Clock, crashes_for: float
 ) -> None:
     begun, lines = clock.now, set()
-    with at_work():
+    with busy():
         pass  # Its database has just started.
     server = slow_server(clock, crashes_for=crashes_for, healthy_after=crashes_for + 120)
     converging.wait_converged(server, "app", echo=lines.add)

@@ -22,9 +22,9 @@ from components.compose import (
     load,
 )
 from components.compose.model import Ulimit
-from components.services.docker_spec import Surroundings, service_spec
+from components.services.docker_spec import ServiceReferences, service_spec
 
-AROUND = Surroundings(
+AROUND = ServiceReferences(
     stack="shop",
     networks={"net": "net-id", "other": "other-id"},
     secrets={"s": ("s-id", "s-1"), "t": ("t-id", "t-1")},
@@ -160,7 +160,7 @@ def test_each_setting_of_a_service_reaches_docker(name: str) -> None:
 
 
 @pytest.mark.parametrize(("part", "name"), NESTED)
-def test_each_setting_of_a_part_of_it_reaches_docker(part: str, name: str) -> None:
+def test_each_nested_setting_of_a_service_reaches_docker(part: str, name: str) -> None:
     value = PARTS[part]
     changed = "x" if name in TEXTS else other(name, getattr(value, name))
     assert sent(having(part, replace(value, **{name: changed}))) != sent(having(part, value))

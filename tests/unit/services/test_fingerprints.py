@@ -11,6 +11,7 @@ from dataclasses import field, make_dataclass, replace
 import pytest
 
 from components.compose import Content, Network, Service
+from components.compose.identifiers import NAMESPACE_LABEL
 from components.compose.model import (
     Attachment,
     FileReference,
@@ -24,11 +25,10 @@ from components.compose.model import (
     Ulimit,
     UpdatePolicy,
 )
-from components.compose.names import NAMESPACE_LABEL
 from components.services.fingerprints import (
     content_name,
     first_spec_digest,
-    network_mark,
+    network_suffix,
     spec_digest,
     spec_parts,
 )
@@ -139,7 +139,7 @@ def test_the_parts_that_a_plan_compares_stay_too() -> None:
     ids=["plain", "attachable", "options"],
 )
 def test_a_network_that_did_not_change_keeps_its_name(network: Network, mark: str) -> None:
-    assert network_mark(network) == mark
+    assert network_suffix(network) == mark
 
 
 def test_a_secret_that_did_not_change_keeps_its_name() -> None:
@@ -156,9 +156,9 @@ def test_a_later_field_counts_only_where_a_file_sets_it() -> None:
         kw_only=True,
     )
     known = Network(name="shop_default", labels=OWN, attachable=True)
-    assert network_mark(later(**vars(known))) == network_mark(known)
-    assert network_mark(later(**vars(known), scope="local")) != network_mark(known)
-    assert network_mark(later(**vars(known), more={"a": "b"})) != network_mark(known)
+    assert network_suffix(later(**vars(known))) == network_suffix(known)
+    assert network_suffix(later(**vars(known), scope="local")) != network_suffix(known)
+    assert network_suffix(later(**vars(known), more={"a": "b"})) != network_suffix(known)
 
 
 def test_a_service_of_the_first_release_is_known_by_what_that_release_read() -> None:

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from fake_manager import ACCESS
 
-from components.compose.names import NAMESPACE_LABEL
+from components.compose.identifiers import NAMESPACE_LABEL
 from components.remote.engine_api import EngineError
 from components.remote.ssh import PhoneError
 from components.services import leftovers

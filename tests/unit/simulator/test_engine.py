@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from cloudlet.simulator.engine import Engine
+from cloudlet.simulator.engine import LocalDaemon
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.system import Completed
 from tests.unit.lab_machine import Answer, Machine
@@ -19,8 +19,8 @@ NO_ENGINE = Completed(code=1, error="Cannot connect to the Docker daemon")
 RUNS = Completed(code=0, out="26.1.5\n")
 
 
-def engine(machine: Machine, folder: Path, said: list[str] | None = None) -> Engine:
-    return Engine(
+def engine(machine: Machine, folder: Path, said: list[str] | None = None) -> LocalDaemon:
+    return LocalDaemon(
         log=(said if said is not None else []).append, system=machine, folder=folder / "engine"
     )
 

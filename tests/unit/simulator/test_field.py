@@ -8,7 +8,7 @@ from collections.abc import Sequence
 import pytest
 
 from cloudlet.simulator import field
-from cloudlet.simulator.docker import Docker
+from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.field import WifiNetwork
 from cloudlet.simulator.system import Completed
@@ -49,16 +49,16 @@ def phone() -> Phone:
 
 
 @pytest.fixture
-def docker(phone: Phone) -> Docker:
-    return Docker(system=phone)
+def docker(phone: Phone) -> DockerCli:
+    return DockerCli(system=phone)
 
 
-def test_a_clock_is_wrong_by_as_much_as_is_asked_for(phone: Phone, docker: Docker) -> None:
+def test_a_clock_is_wrong_by_as_much_as_is_asked_for(phone: Phone, docker: DockerCli) -> None:
     field.set_clock(docker, "phone", -7200)
     assert phone.files[field.CLOCK] == "-7200\n"
 
 
-def test_a_network_appears_beside_the_others(phone: Phone, docker: Docker) -> None:
+def test_a_network_appears_beside_the_others(phone: Phone, docker: DockerCli) -> None:
     field.add_network(docker, "phone", WifiNetwork(ssid="island", password="12345678", route=False))
     assert phone.air.keys() == {"home", "campus", "island"}
     assert phone.air["island"]["psk"] == "12345678"
@@ -66,14 +66,14 @@ def test_a_network_appears_beside_the_others(phone: Phone, docker: Docker) -> No
     assert len({each["bssid"] for each in phone.air.values()}) == 3
 
 
-def test_a_network_of_the_same_name_is_replaced(phone: Phone, docker: Docker) -> None:
+def test_a_network_of_the_same_name_is_replaced(phone: Phone, docker: DockerCli) -> None:
     field.add_network(docker, "phone", WifiNetwork(ssid="home", signal=5))
     assert phone.air.keys() == {"home", "campus"}
     assert phone.air["home"]["signal"] == 5
     assert "psk" not in phone.air["home"]
 
 
-def test_a_network_vanishes_and_can_not_vanish_twice(phone: Phone, docker: Docker) -> None:
+def test_a_network_vanishes_and_can_not_vanish_twice(phone: Phone, docker: DockerCli) -> None:
     field.remove_network(docker, "phone", "campus")
     assert phone.air.keys() == {"home"}
     with pytest.raises(LabError, match=r"no network 'campus', only home"):
@@ -94,7 +94,7 @@ def test_a_network_that_can_not_be_is_refused(values: dict[str, str], message: s
         WifiNetwork(**values)  # pyright: ignore[reportArgumentType]
 
 
-def test_the_radio_is_switched_as_a_person_would(phone: Phone, docker: Docker) -> None:
+def test_the_radio_is_switched_as_a_person_would(phone: Phone, docker: DockerCli) -> None:
     field.switch_wifi(docker, "phone", on=False)
     assert phone.ran("exec", "phone", "nmcli", "radio", "wifi", "off")
     assert phone.ran("exec", "phone", "ip", "link", "set", "wlan0", "down")

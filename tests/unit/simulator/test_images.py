@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 
-from cloudlet.simulator.docker import Docker
+from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.images import building
 from cloudlet.simulator.images.archive import archive
@@ -193,7 +193,7 @@ class Engine(System):
 def test_a_second_build_only_asks_what_is_there() -> None:
     tags = [stand_in_tag(image, "amd64") for image in IMAGES]
     engine = Engine(tags)
-    built = building.build(print, Docker(system=engine))
+    built = building.build(print, DockerCli(system=engine))
     assert built == {image.reference: tag for image, tag in zip(IMAGES, tags, strict=True)}
     assert engine.asked == ["version", "image"]
 
@@ -202,4 +202,4 @@ def test_a_public_image_that_was_pulled_wins_over_its_stand_in() -> None:
     postgres = "docker.io/library/postgres:14-alpine"
     tags = [stand_in_tag(image, "amd64") for image in IMAGES]
     engine = Engine([*tags, pulled_tag(postgres)])
-    assert building.build(print, Docker(system=engine))[postgres] == pulled_tag(postgres)
+    assert building.build(print, DockerCli(system=engine))[postgres] == pulled_tag(postgres)

@@ -9,14 +9,14 @@ from pathlib import Path
 import pytest
 
 from cloudlet.simulator import kinds, lifecycle, machine_images, newer_docker, registry, ssh
-from cloudlet.simulator.engine import Engine
+from cloudlet.simulator.engine import LocalDaemon
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.lifecycle import Lifecycle
-from cloudlet.simulator.names import Lab
 from cloudlet.simulator.system import Completed
+from cloudlet.simulator.topology import SimulatedLab
 from tests.unit.lab_machine import Machine
 
-LAB = Lab(name="unit")
+LAB = SimulatedLab(name="unit")
 READS = {"info", "ps", "ls", "inspect"}
 
 
@@ -109,7 +109,7 @@ def nothing_but_docker(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
 
 def lab(host: Host, tmp_path: Path, said: list[str] | None = None) -> Lifecycle:
     log = (said if said is not None else []).append
-    engine = Engine(log=log, system=host, folder=tmp_path / "engine")
+    engine = LocalDaemon(log=log, system=host, folder=tmp_path / "engine")
     return Lifecycle(lab=LAB, engine=engine, log=log)
 
 

@@ -9,7 +9,7 @@ import pytest
 
 from cloudlet.simulator import machine_images
 from cloudlet.simulator.base import debian_mirror
-from cloudlet.simulator.docker import Docker
+from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.machine_images import fingerprint
 from cloudlet.simulator.registry import mirror_name
@@ -129,7 +129,7 @@ def have(engine: Engine, tag: str = "cloudlet-lab/x:1") -> bool:
         built.append(tag)
         engine.images.add(tag)
 
-    machine_images.ensure_cached(Docker(system=engine), lambda _: None, tag, "x", build)
+    machine_images.ensure_cached(DockerCli(system=engine), lambda _: None, tag, "x", build)
     return bool(built)
 
 

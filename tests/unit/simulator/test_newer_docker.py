@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from cloudlet.simulator import newer_docker
-from cloudlet.simulator.docker import Docker
+from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.system import Completed
 from tests.unit.lab_machine import Machine
@@ -42,17 +42,17 @@ def test_the_engine_is_built_for_the_machine_of_the_phones_and_once_only(
     compiler: Compiler, tmp_path: Path
 ) -> None:
     (tmp_path / "older").mkdir()
-    made = newer_docker.ensure(Docker(system=compiler), lambda _: None)
+    made = newer_docker.ensure(DockerCli(system=compiler), lambda _: None)
     assert (made / "dockerd").read_text() == "program"
     assert compiler.ran("GOARCH=arm64", "build")
     assert list(tmp_path.iterdir()) == [made]
     compiler.trouble = "must not be built again"
-    assert newer_docker.ensure(Docker(system=compiler), lambda _: None) == made
+    assert newer_docker.ensure(DockerCli(system=compiler), lambda _: None) == made
 
 
 def test_a_build_that_fails_is_reported_in_gos_words_and_tried_again(compiler: Compiler) -> None:
     compiler.trouble = "go: module lookup disabled"
     with pytest.raises(LabError, match="Docker 29 could not be built: go: module lookup disabled"):
-        newer_docker.ensure(Docker(system=compiler), lambda _: None)
+        newer_docker.ensure(DockerCli(system=compiler), lambda _: None)
     compiler.trouble = ""
-    assert newer_docker.ensure(Docker(system=compiler), lambda _: None).exists()
+    assert newer_docker.ensure(DockerCli(system=compiler), lambda _: None).exists()

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from cloudlet.simulator.docker import Docker
+from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.ports import is_free, listening_inodes, publishing_container, require_free
 from cloudlet.simulator.system import Completed, System
@@ -55,7 +55,7 @@ def test_a_taken_port_is_an_error_that_names_port_and_holder() -> None:
         assert not is_free("127.0.0.1", port)
         name = Path("/proc/self/comm").read_text().strip()
         with pytest.raises(LabError, match=rf"^{name} \(process .* uses port 127.0.0.1:{port}"):
-            require_free(Docker(system=NoDocker()), "127.0.0.1", [port])
+            require_free(DockerCli(system=NoDocker()), "127.0.0.1", [port])
 
 
 def test_a_port_that_was_just_given_back_is_free() -> None:

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from cloudlet.simulator import system
-from cloudlet.simulator.docker import Docker
+from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.images.pulling import pull
 from cloudlet.simulator.system import TIMED_OUT, Completed, System
 
@@ -101,7 +101,7 @@ esac
     )
     monkeypatch.setattr("cloudlet.simulator.images.pulling._ANSWER_SECONDS", 0.5)
     said: list[str] = []
-    tag = pull(Docker(command=command), "docker.io/library/postgres:14", said.append)
+    tag = pull(DockerCli(command=command), "docker.io/library/postgres:14", said.append)
     assert tag == "cloudlet-lab/postgres:14"
     assert said == ["docker.io/library/postgres:14: pulling the public image"]
 
@@ -113,7 +113,7 @@ def test_a_registry_that_never_answers_is_given_up(
     computer.program("docker", "#!/bin/sh\n[ $1 = pull ] && exec sleep 30\nexit 1\n")
     monkeypatch.setattr("cloudlet.simulator.images.pulling._ANSWER_SECONDS", 0.5)
     began = time.monotonic()
-    assert pull(Docker(command=command), "docker.io/library/postgres:14", print) is None
+    assert pull(DockerCli(command=command), "docker.io/library/postgres:14", print) is None
     assert time.monotonic() - began < 10
 
 
@@ -127,7 +127,7 @@ echo "#7 [2/3] RUN true"
 """,
     )
     said: list[str] = []
-    Docker().build("a:b", ".", said.append, what="phone image")
+    DockerCli().build("a:b", ".", said.append, what="phone image")
     assert said == ["phone image: step 2/3"]
 
 
@@ -136,7 +136,7 @@ def test_a_phone_of_a_kind_that_only_a_newer_checkout_knows_is_listed(computer: 
     row = {"Names": "n", "Image": "i", "State": "running", "Status": "Up"}
     listed = json.dumps({**row, "Labels": "cloudlet.kind=doas+submarine,cloudlet.lab=x"})
     computer.program("docker", f"#!/bin/sh\necho '{listed}'\n")
-    (phone,) = Docker().containers()
+    (phone,) = DockerCli().containers()
     assert phone.kind.words == ("doas", "submarine")
 
 

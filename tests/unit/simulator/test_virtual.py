@@ -15,20 +15,20 @@ from lab_machine import Machine as Computer
 
 from cloudlet.simulator.base import KEYRING
 from cloudlet.simulator.errors import LabError
-from cloudlet.simulator.names import Lab
 from cloudlet.simulator.system import Completed
+from cloudlet.simulator.topology import SimulatedLab
 from cloudlet.simulator.virtual import disk_image
 from cloudlet.simulator.virtual.place import ADDRESS, CABLE_PORT, WIFI_PORT, Place, configuration
 from cloudlet.simulator.virtual.qemu import Machine
 
-PLACE = Place(lab=Lab(name="attic"))
+PLACE = Place(lab=SimulatedLab(name="attic"))
 
 
 def machine(folder: Path) -> Machine:
     return Machine(name=PLACE.name, folder=folder, image=folder, networks=PLACE.networks)
 
 
-def test_its_ports_are_on_the_labs_loopback_address_and_nothing_else_gets_out(
+def test_the_virtual_phones_ports_are_on_the_labs_loopback_address_and_nothing_else_gets_out(
     tmp_path: Path,
 ) -> None:
     command = " ".join(machine(tmp_path).command())
@@ -38,12 +38,12 @@ def test_its_ports_are_on_the_labs_loopback_address_and_nothing_else_gets_out(
     assert command.count("-netdev user") == command.count("restrict=on") == 2
 
 
-def test_its_ports_are_none_of_a_simulated_phone() -> None:
+def test_the_virtual_phones_ports_are_none_of_a_simulated_phone() -> None:
     simulated = {port for phone in PLACE.lab.phones(99) for port in phone.ports}
     assert not simulated & set(PLACE.ports)
 
 
-def test_its_configuration_reaches_it_over_the_wifi() -> None:
+def test_the_configuration_reaches_the_virtual_phone_over_the_wifi() -> None:
     config = yaml.safe_load(configuration(PLACE))["config"]
     assert config["cloudlet:phones"]["phone-1"] == {
         "address": ADDRESS,
@@ -85,7 +85,7 @@ def test_a_phone_that_is_off_runs_no_script(tmp_path: Path) -> None:
     assert machine(tmp_path).run("true").code == 124
 
 
-def test_what_qemu_refuses_is_told_in_its_words(tmp_path: Path) -> None:
+def test_what_qemu_refuses_is_reported_in_its_words(tmp_path: Path) -> None:
     def control(line: bytes) -> bytes:
         if json.loads(line)["execute"] == "qmp_capabilities":
             return b'{"return": {}}\n'

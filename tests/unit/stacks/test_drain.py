@@ -7,7 +7,7 @@ from contextlib import nullcontext
 import pytest
 from fake_manager import ACCESS, Manager
 
-from components.compose.names import NAMESPACE_LABEL
+from components.compose.identifiers import NAMESPACE_LABEL
 from components.remote import swarm_api
 from components.services import leftovers
 from components.stacks import drain

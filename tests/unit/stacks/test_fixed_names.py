@@ -6,13 +6,13 @@ import pytest
 
 from components.compose import Content, StackSpec
 from components.remote.ssh import PhoneError
-from components.stacks.fixed_names import FixedNamesProvider, fixed
+from components.stacks.fixed_names import FixedNamesProvider, fixed_contents
 
 
 def stack(name: str, data: bytes, *, pinned: bool = True) -> dict[str, object]:
     content = Content(name=name, data=data, pinned_name=pinned)
     spec = StackSpec(name="shop", services={}, configs={"page": content})
-    return {"stack": "shop", "contents": fixed(spec)}
+    return {"stack": "shop", "contents": fixed_contents(spec)}
 
 
 def test_new_content_under_the_old_name_is_refused_with_what_to_write() -> None:

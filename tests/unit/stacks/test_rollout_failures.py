@@ -48,11 +48,11 @@ def failing(manager: Manager) -> Manager:
     return manager
 
 
-def update(digest: str, *, takes_back: bool, **seen: Any) -> Any:
+def update(digest: str, *, rolls_back: bool, **seen: Any) -> Any:
     """The service runs what is asked for already: an `up` before this one had sent it."""
     olds = {"service": "s", "replicas": 1, "spec_digest": "a", "start_seconds": 0, **ACCESS}
     olds |= {"spec": spec("web:1"), "parts": {}}
-    news = olds | {"spec": spec("web:2"), "spec_digest": digest, "takes_back": takes_back}
+    news = olds | {"spec": spec("web:2"), "spec_digest": digest, "takes_back": rolls_back}
     return rollout.RolloutProvider().update("s", olds | seen, news)
 
 
@@ -69,7 +69,7 @@ def no_waiting(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_an_update_that_fails_is_rolled_back_and_says_so(talk: Any) -> None:
     manager = talk(failing(Manager()))
     with pytest.raises(PhoneError) as caught:
-        update("b", takes_back=True)
+        update("b", rolls_back=True)
     assert "the update was paused (task 1 failed)" in str(caught.value)
     assert "the old version runs again" in str(caught.value)
     assert [query["rollback"] for _, _, query in rollbacks(manager)] == ["previous"]
@@ -81,7 +81,7 @@ def test_an_update_that_has_failed_before_it_is_looked_at_is_still_rolled_back_t
     """Swarm keeps one spec to go back to: to order the same again puts the failed one there."""
     manager = talk(failing(Manager()))
     with pytest.raises(PhoneError, match="the old version runs again"):
-        update("b", takes_back=True)
+        update("b", rolls_back=True)
     assert manager.sent == rollbacks(manager)
 
 
@@ -111,7 +111,7 @@ def test_the_log_of_a_task_that_swarm_has_pruned_is_reported_all_the_same(talk: 
 
     manager.answers["/services"] = look
     with pytest.raises(PhoneError, match=r"non-zero exit(.|\n)*no database"):
-        update("b", takes_back=False)
+        update("b", rolls_back=False)
 
 
 def test_a_log_that_a_busy_phone_sends_late_is_printed(talk: Any) -> None:
@@ -125,7 +125,7 @@ def test_a_log_that_a_busy_phone_sends_late_is_printed(talk: Any) -> None:
     manager = talk(failing(Busy()))
     manager.answers["/tasks"] = [FAILURE]
     with pytest.raises(PhoneError, match=r"non-zero exit(.|\n)*no database"):
-        update("b", takes_back=False)
+        update("b", rolls_back=False)
 
 
 def test_the_reason_why_an_update_was_cancelled_may_come_a_moment_later(
@@ -136,7 +136,7 @@ def test_the_reason_why_an_update_was_cancelled_may_come_a_moment_later(
     looks = iter([[], [], [FAILURE]])
     manager.answers["/tasks"] = lambda _manager: next(looks)
     with pytest.raises(PhoneError, match=r"its last task failed: task: non-zero exit \(3\)"):
-        update("b", takes_back=False)
+        update("b", rolls_back=False)
 
 
 def test_a_failed_task_that_swarm_has_pruned_unseen_leaves_its_reason_to_the_next(
@@ -148,16 +148,16 @@ def test_a_failed_task_that_swarm_has_pruned_unseen_leaves_its_reason_to_the_nex
     looks = iter([[starting], [], []])
     manager.answers["/tasks"] = lambda _manager: next(looks, [FAILURE])
     with pytest.raises(PhoneError, match=r"its last task failed: task: non-zero exit \(3\)"):
-        update("b", takes_back=False)
+        update("b", rolls_back=False)
 
 
-@pytest.mark.parametrize(("digest", "takes_back"), [("b", False), ("a", True)])
+@pytest.mark.parametrize(("digest", "rolls_back"), [("b", False), ("a", True)])
 def test_what_the_file_wants_paused_or_nobody_changed_is_not_rolled_back(
-    talk: Any, digest: str, takes_back: bool
+    talk: Any, digest: str, rolls_back: bool
 ) -> None:
     manager = talk(failing(Manager()))
     with pytest.raises(PhoneError, match="the update was paused"):
-        update(digest, takes_back=takes_back)
+        update(digest, rolls_back=rolls_back)
     assert rollbacks(manager) == []
 
 
@@ -170,7 +170,7 @@ def test_what_was_rolled_back_is_sent_once_more_by_the_next_up(talk: Any) -> Non
 
     manager = talk(Manager(tasks=[TASK]))
     manager.answers |= {"/services/s": now, "/services": lambda it: [now(it)]}
-    update("b", takes_back=True)
+    update("b", rolls_back=True)
     ((path, sent, query),) = manager.sent
     assert (path, query) == ("/services/id/update", {"version": 7})
     assert sent["TaskTemplate"]["ContainerSpec"]["Image"] == "web:2"

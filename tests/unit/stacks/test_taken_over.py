@@ -9,11 +9,11 @@ import pytest
 from fake_manager import ACCESS, Manager
 
 from components.compose import Network
-from components.compose.names import NAMESPACE_LABEL
+from components.compose.identifiers import NAMESPACE_LABEL
 from components.dynamic import memo
 from components.images import image
 from components.remote.swarm_api import NoManagerError
-from components.services.adoption import can_adopt, network_spec, sparing_tasks
+from components.services.adoption import can_adopt, keep_equivalent_parts, network_spec
 from components.stacks import taken_over, templated_content
 from components.stacks.taken_over import TakenOverProvider
 
@@ -61,7 +61,7 @@ def test_a_default_that_docker_left_out_restarts_no_task(grace: int, stays: bool
         "Mode": {"Replicated": {"Replicas": 2}},
         "TaskTemplate": {"ContainerSpec": {"StopGracePeriod": grace}},
     }
-    sent = sparing_tasks(wanted, running)
+    sent = keep_equivalent_parts(wanted, running)
     assert sent["Mode"] == wanted["Mode"]
     assert sent["TaskTemplate"] == (running if stays else wanted)["TaskTemplate"]
 

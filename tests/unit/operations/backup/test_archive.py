@@ -15,7 +15,7 @@ import pyrage
 import pytest
 
 from cloudlet.operations.backup import age_file, archive
-from cloudlet.operations.backup.archive import Volume
+from cloudlet.operations.backup.archive import BackupVolume
 from cloudlet.operations.errors import OperationError
 from tests.unit.operations_samples import a_backup
 
@@ -138,7 +138,7 @@ def test_a_backups_time_is_kept_to_the_second(tmp_path: Path) -> None:
     assert archive.read(tmp_path / "backup", lambda: "x").made == moment
 
 
-DATABASE = Volume(
+DATABASE = BackupVolume(
     name="shop_data",
     stack="shop",
     phone="phone-1",

@@ -13,9 +13,9 @@ from cloudlet.operations import prompts
 from cloudlet.operations.backup import age_file, archive, backup
 from cloudlet.operations.backup.backup import choose_manager, costs_majority
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.labs import Lab
+from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.nodes import SwarmNode
-from cloudlet.operations.volumes.inventory import Found, MountedVolume, PhoneVolume
+from cloudlet.operations.volumes.inventory import MountedVolume, PhoneVolume, VolumeInventory
 from components.remote.ssh import Host
 from tests.unit.operations_samples import lab, manager, node
 
@@ -85,7 +85,7 @@ class Phones:
         monkeypatch.setattr(backup, "engine", self.engine)
         monkeypatch.setattr(backup, "swarm_state", lambda _: {"Cluster": {"ID": "ours"}})
         monkeypatch.setattr(backup.swarm_folder, "download", self.take)
-        self.found = Found(held=(), used={}, silent={})
+        self.found = VolumeInventory(held=(), used={}, silent={})
         monkeypatch.setattr(backup.inventory, "find", lambda _lab: self.found)
         monkeypatch.setattr(age_file, "_WORK", 1)
         monkeypatch.setenv(prompts.PASSPHRASE, "correct horse")
@@ -162,10 +162,10 @@ DATABASE = MountedVolume(name="shop_data", stack="shop", services=("shop_db",))
 PAGE = MountedVolume(name="page_data", stack="page", services=("page_web",))
 
 
-def saving(monkeypatch: pytest.MonkeyPatch, folder: Path, silent: dict[str, str]) -> Lab:
+def saving(monkeypatch: pytest.MonkeyPatch, folder: Path, silent: dict[str, str]) -> DeployedLab:
     """A lab whose phone-1 has the page's volume; the database's is on no phone that answers."""
     phones = Phones(monkeypatch, THREE)
-    phones.found = Found(
+    phones.found = VolumeInventory(
         held=(PhoneVolume(volume=PAGE, phone="phone-1"),),
         used={"shop_data": DATABASE, "page_data": PAGE},
         silent=silent,
@@ -173,7 +173,7 @@ def saving(monkeypatch: pytest.MonkeyPatch, folder: Path, silent: dict[str, str]
     monkeypatch.setattr(
         backup.volume_files,
         "describe",
-        lambda host, held: archive.Volume(
+        lambda host, held: archive.BackupVolume(
             name=held.volume.name, stack="page", phone=host.name, owner="0:0", mode="755"
         ),
     )

@@ -16,7 +16,7 @@ import pytest
 from cloudlet.operations.configuration import image_tags, lock
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
-from components.config.lab import Lab
+from components.config.lab import LabConfig
 from components.images import image_lock
 from components.images.image_lock import Locked
 from components.images.upstream import endpoints
@@ -168,7 +168,7 @@ def test_the_labs_mirror_is_asked_as_its_owner_gave_it_by_its_own_name_too() -> 
 # The file
 
 
-def lab(file: Path | None) -> Lab:
+def lab(file: Path | None) -> LabConfig:
     engine = SimpleNamespace(registry_mirror=None)
     return cast("Any", SimpleNamespace(lock=file, logins={}, engine=engine))
 

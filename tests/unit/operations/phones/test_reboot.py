@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.labs import Lab
+from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.nodes import SwarmNode
 from cloudlet.operations.phones import reboot
 from components.remote.ssh import Host, UnreachableError
@@ -69,7 +69,7 @@ class Story:
         told: list[str] = []
         return reboot.drill(self.lab, phone, told.append), told
 
-    lab: Lab
+    lab: DeployedLab
 
 
 Echo = Callable[..., Story]

@@ -14,7 +14,7 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.nodes import SwarmNode
 from cloudlet.operations.phones import upgrade
 from cloudlet.operations.services.running import SwarmService, SwarmSnapshot
-from cloudlet.operations.volumes.inventory import Found, MountedVolume, PhoneVolume
+from cloudlet.operations.volumes.inventory import MountedVolume, PhoneVolume, VolumeInventory
 from components.remote.ssh import Host, PhoneError
 from tests.unit.operations_samples import lab, manager, node
 
@@ -98,7 +98,9 @@ def phones(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Phones:
     monkeypatch.setattr(upgrade, "wait_drained", lambda *_: None)
     monkeypatch.setattr(upgrade, "await_tasks", lambda *_: None)
     monkeypatch.setattr(upgrade, "first_answer", made.ask)
-    monkeypatch.setattr(upgrade.inventory, "find", lambda _: Found(held=(), used={}, silent={}))
+    monkeypatch.setattr(
+        upgrade.inventory, "find", lambda _: VolumeInventory(held=(), used={}, silent={})
+    )
     return made
 
 
@@ -210,7 +212,7 @@ def test_a_service_that_could_lose_sight_of_its_volume_needs_a_yes(
         held("agents", "phone-2", everywhere=True),
         held("elsewhere", "phone-3"),
     )
-    found = Found(held=volumes, used={}, silent={})
+    found = VolumeInventory(held=volumes, used={}, silent={})
     monkeypatch.setattr(upgrade.inventory, "find", lambda _: found)
     assert upgrade.unpinned_volumes(phones.lab, found, ["phone-2"]) == ["free"]
     with pytest.raises(OperationError, match="YES=1"):

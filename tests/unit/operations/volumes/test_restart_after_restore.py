@@ -4,7 +4,7 @@ from contextlib import nullcontext
 from types import SimpleNamespace
 
 from cloudlet.operations.volumes import volume_restore
-from cloudlet.operations.volumes.inventory import Found
+from cloudlet.operations.volumes.inventory import VolumeInventory
 from components.services.convergence import Progress
 
 SERVICE = {
@@ -19,7 +19,7 @@ def task(name, state, node="ready"):
     return {"ID": name, "ServiceID": "s", "NodeID": node, "Status": {"State": state}}
 
 
-def test_it_waits_for_a_task_that_started_after_the_restore_began(monkeypatch):
+def test_restore_waits_for_a_task_that_started_after_the_restore_began(monkeypatch):
     """A backup restarts Docker on a single manager, so its tasks start again seconds later."""
     dead = task("on a dead phone", "running", "down")
     moments = [
@@ -46,12 +46,12 @@ def test_it_waits_for_a_task_that_started_after_the_restore_began(monkeypatch):
         lambda _, name: Progress(running=1, desired=1, updating=False, ended=name == "notes_setup"),
     )
     monkeypatch.setattr(volume_restore, "wait_until", wait_until)
-    found = Found(
+    found = VolumeInventory(
         held=(),
         used={"notes_data": SimpleNamespace(services=["notes_pad", "notes_setup"])},
         silent={},
     )
     lab = SimpleNamespace(managers=(), swarm_id="")
-    volume_restore.restart_with(lab, found, {"notes_data"}, print)
+    volume_restore.restart_services_of(lab, found, {"notes_data"}, print)
     assert len(moments) == 1
     assert restarted == ["/services/notes_pad"]

@@ -7,11 +7,11 @@ from typing import Any
 
 import pytest
 
-from cloudlet.operations.backup.archive import Volume
+from cloudlet.operations.backup.archive import BackupVolume
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.volumes import inventory, volume_restore
-from cloudlet.operations.volumes.inventory import MountedVolume, chosen, parse
-from cloudlet.operations.volumes.volume_restore import Plan, place, plan
+from cloudlet.operations.volumes.inventory import MountedVolume, parse, select_volumes
+from cloudlet.operations.volumes.volume_restore import RestorePlan, plan, target_phone
 from tests.unit.operations_samples import a_backup, lab
 
 PHONES = {"phone-1": "manager", "phone-2": "worker", "phone-3": "worker"}
@@ -66,21 +66,21 @@ KNOWN = {"shop_data": "shop", "shop_page": "shop", "watch_log": "watch"}
     ],
 )
 def test_volumes_are_chosen_by_their_names_or_their_stacks(words: str, names: set[str]) -> None:
-    assert chosen(words, KNOWN) == names
+    assert select_volumes(words, KNOWN) == names
 
 
 def test_a_name_that_is_wrong_is_reported_with_those_that_are_right() -> None:
     with pytest.raises(OperationError) as caught:
-        chosen("shop shpo", KNOWN)
+        select_volumes("shop shpo", KNOWN)
     assert str(caught.value) == (
         "VOLUMES: there is no stack or volume shpo; there is shop, shop_data, shop_page, "
         "watch, watch_log"
     )
 
 
-def volume(name: str = "shop_data", **changes: Any) -> Volume:
+def volume(name: str = "shop_data", **changes: Any) -> BackupVolume:
     values: dict[str, Any] = {"phone": "phone-3", "owner": "0:0", "mode": "755", "size": 2_000_000}
-    return Volume(name=name, stack="shop", **{**values, **changes})
+    return BackupVolume(name=name, stack="shop", **{**values, **changes})
 
 
 @pytest.mark.parametrize(
@@ -99,14 +99,16 @@ def volume(name: str = "shop_data", **changes: Any) -> Volume:
 def test_a_volume_comes_back_where_its_service_will_run(
     changes: dict[str, Any], phone: str, tmp_path: Path
 ) -> None:
-    assert place(lab(tmp_path, PHONES), volume(**changes), "phone-1", set(PHONES)) == phone
+    assert target_phone(lab(tmp_path, PHONES), volume(**changes), "phone-1", set(PHONES)) == phone
 
 
 def test_a_volume_that_a_phone_still_has_is_newer_and_stays(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     monkeypatch.setattr(
-        volume_restore, "_there", lambda _hosts: {"phone-2": {"shop_data"}, "phone-3": set[str]()}
+        volume_restore,
+        "_volumes_by_phone",
+        lambda _hosts: {"phone-2": {"shop_data"}, "phone-3": set[str]()},
     )
     backup = a_backup(volumes=(volume(), volume("shop_page"), volume("log", everywhere=True)))
     found = plan(lab(tmp_path, PHONES), backup, "", {"phone-1", "phone-2"})
@@ -115,11 +117,11 @@ def test_a_volume_that_a_phone_still_has_is_newer_and_stays(
         "- shop_data stays as it is on phone-2",
         "- log is not restored, because no phone that may have it answers",
     ]
-    assert plan(lab(tmp_path, PHONES), backup, "none", set(PHONES)) == Plan()
+    assert plan(lab(tmp_path, PHONES), backup, "none", set(PHONES)) == RestorePlan()
 
 
 def test_sizes_are_human_readable() -> None:
-    assert [inventory.size(count) for count in (0, 999, 45_678_901, 2_340_000_000)] == [
+    assert [inventory.format_size(count) for count in (0, 999, 45_678_901, 2_340_000_000)] == [
         "0 bytes",
         "999 bytes",
         "46 MB",

@@ -49,7 +49,7 @@ class SimulatedPhone:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Lab:
+class SimulatedLab:
     """A lab, by its name; raises LabError for a wrong name."""
 
     name: str

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from .node import Node
+    from .node import YamlNode
 
 # `docker stack deploy` sets these labels on everything that it makes for a stack. So does cloudlet.
 NAMESPACE_LABEL = "com.docker.stack.namespace"
@@ -42,12 +42,12 @@ _LONGEST_CONTENT = 64
 _FINGERPRINT = 9
 
 
-def own_name(fields: Mapping[str, Node]) -> str | None:
+def own_name(fields: Mapping[str, YamlNode]) -> str | None:
     """The entry's ``name``, or ``None`` if it is missing or empty."""
     return fields["name"].text() or None if "name" in fields else None
 
 
-def check_service_name(node: Node, key: str, stack: str) -> None:
+def check_service_name(node: YamlNode, key: str, stack: str) -> None:
     """Reports a name that Swarm would refuse for the service ``<stack>_<key>``."""
     if not _SERVICE.fullmatch(key):
         node.report.problem(
@@ -61,7 +61,7 @@ def check_service_name(node: Node, key: str, stack: str) -> None:
         )
 
 
-def check_content_name(node: Node, name: str, *, pinned: bool) -> None:
+def check_content_name(node: YamlNode, name: str, *, pinned: bool) -> None:
     """Reports a name that Swarm would refuse for a secret or config.
 
     cloudlet adds a fingerprint to the name, unless it is ``pinned``.
@@ -79,7 +79,7 @@ def check_content_name(node: Node, name: str, *, pinned: bool) -> None:
         )
 
 
-def check_network_name(node: Node, name: str) -> None:
+def check_network_name(node: YamlNode, name: str) -> None:
     """Reports a name that Swarm would refuse for a network."""
     if not _SERVICE.fullmatch(name):
         node.problem("Swarm refuses this name; write letters, digits, and - or _ between them")
@@ -90,7 +90,7 @@ def check_network_name(node: Node, name: str) -> None:
         )
 
 
-def external_name(key: str, fields: Mapping[str, Node]) -> str | None:
+def external_name(key: str, fields: Mapping[str, YamlNode]) -> str | None:
     """The name of an object that exists outside of the stack, or ``None`` if the stack makes it."""
     external = fields.get("external")
     if external is None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from components.compose.image_names import familiar, hub_repository
+from components.compose.image_references import familiar, hub_repository
 
 DIGEST = "sha256:" + "a" * 64
 

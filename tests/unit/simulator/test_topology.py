@@ -8,10 +8,10 @@ import yaml
 from cloudlet.simulator import arguments, configuration, kinds
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.kinds import Kind
-from cloudlet.simulator.names import Lab
+from cloudlet.simulator.topology import SimulatedLab
 
-DEV = Lab(name="dev")
-TEST = Lab(name="test")
+DEV = SimulatedLab(name="dev")
+TEST = SimulatedLab(name="test")
 
 
 def test_dev_and_test_have_the_documented_addresses() -> None:
@@ -38,12 +38,12 @@ def test_phone_one_publishes_ssh_and_the_entry_ports_the_others_only_ssh() -> No
 
 
 def test_labs_of_other_names_get_addresses_of_their_own() -> None:
-    other = Lab(name="bench")
+    other = SimulatedLab(name="bench")
     assert other.index not in (1, 2)
     assert 3 <= other.index <= 252
     assert other.subnet == f"10.213.{other.index}.0/24"
     assert other.loopback == f"127.0.0.{other.index}"
-    assert Lab(name="bench") == other
+    assert SimulatedLab(name="bench") == other
 
 
 def test_most_phones_fit_into_the_subnet_and_never_share_a_port() -> None:
@@ -56,7 +56,7 @@ def test_most_phones_fit_into_the_subnet_and_never_share_a_port() -> None:
 @pytest.mark.parametrize("name", ["", "Dev", "1st", "a_b", "x" * 21, "../x"])
 def test_a_name_that_docker_would_not_take_is_refused(name: str) -> None:
     with pytest.raises(LabError, match="lab name"):
-        Lab(name=name)
+        SimulatedLab(name=name)
 
 
 @pytest.mark.parametrize("count", [0, -1, 100])
