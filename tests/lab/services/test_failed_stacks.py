@@ -38,7 +38,7 @@ def test_removing_stacks_that_never_started_does_not_restart_dockerd(lab, tmp_pa
         (tmp_path / f"{name}.yml").write_text(text)
     lab.configure(stacks={})
     lab.up().ok()
-    dockerd = lab.on("phone-1", "pidof dockerd")
+    dockerd = lab.on("phone-1", "cat /var/run/docker.pid")
 
     # Each `up` adds five stacks that fail, and removes the five of the `up` before.
     for number in range(ROUNDS + 1):
@@ -46,7 +46,7 @@ def test_removing_stacks_that_never_started_does_not_restart_dockerd(lab, tmp_pa
         stacks = {f"{name}{number}": {"file": str(tmp_path / f"{name}.yml")} for name in names}
         lab.configure(stacks=stacks)
         run = lab.pulumi("up", "--yes", "--skip-preview", "--continue-on-error")
-        assert lab.on("phone-1", "pidof dockerd") == dockerd
+        assert lab.on("phone-1", "cat /var/run/docker.pid") == dockerd
         assert (run.status != 0) == bool(stacks), run.output
         assert all(f"{name}_app: 0 of " in run.output for name in stacks), run.output
         assert "still run" not in run.output
