@@ -16,6 +16,9 @@ from paramiko.common import AUTH_FAILED, AUTH_SUCCESSFUL, OPEN_SUCCEEDED
 
 PASSWORD = "let-me-in"
 
+# paramiko cannot match answers to several global requests.
+_ONE_REQUEST = threading.Lock()
+
 
 @dataclass(kw_only=True)
 class Answer:
@@ -88,8 +91,10 @@ class _Session(paramiko.ServerInterface):
 
 
 def _run(channel: Any, answer: Answer) -> None:
-    # The server confirms that it has started the command before the command can end.
-    time.sleep(0.02)
+    # The server must confirm the start before the command ends. The thread that confirms it reads
+    # the answer to this request only afterwards.
+    with _ONE_REQUEST, contextlib.suppress(EOFError, OSError):
+        channel.get_transport().global_request("keepalive@openssh.com", wait=True)
     if answer.hold is not None:
         answer.hold.wait(10)
     # Who asked may be gone, and the connection with it.
