@@ -188,6 +188,9 @@ class FakePhone:
             "date": _DATE,
             "chown": "",
         }
+        if kind == "dash":
+            # This shell finds the computer's own programs; no script may install a package there.
+            bodies |= {"apt-get": "exit 100\n", "busybox": "exit 1\n"}
         for name, body in bodies.items():
             self.program(name, body)
         (self.state / "clock").write_text("1000")
@@ -215,19 +218,24 @@ class FakePhone:
         )
         file.chmod(0o755)
 
-    def without_docker(self, *managers: str) -> None:
-        """Docker is in the packages of those programs, as ``apk``; nothing of this machine's own is
-        there but what each phone has."""
+    def with_few_programs(self) -> None:
+        """Nothing of this machine's own is there but what each phone has."""
         tools = self.root.parent / "tools"
-        packages = self.root.parent / "packages"
         tools.mkdir()
-        packages.mkdir()
+        for name in ("apt-get", "busybox"):
+            (self._bin / name).unlink(missing_ok=True)
         common = "sh cat sed grep tr awk cut head mkdir mv chmod touch rm basename base64 sort tail"
         for name in (*common.split(), "flock"):
             found = shutil.which(name)
             assert found, name
             (tools / name).symlink_to(found)
         self._path = str(tools)
+
+    def without_docker(self, *managers: str) -> None:
+        """Docker is in the packages of those programs, as ``apk``."""
+        self.with_few_programs()
+        packages = self.root.parent / "packages"
+        packages.mkdir()
         for name in ("docker", "dockerd"):
             (self._bin / name).rename(packages / name)
         for name in managers:

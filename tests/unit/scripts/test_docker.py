@@ -394,6 +394,7 @@ def test_a_docker_that_makes_no_rules_lacks_none(phone: FakePhone) -> None:
 
 def test_busybox_is_installed_where_it_is_missing_and_a_failure_stops_nothing(tmp_path):
     phone = FakePhone(tmp_path, "dash")
+    phone.with_few_programs()
     phone.program("apk", "false")
     assert "without BusyBox" in phone.succeeds(*ENGINE)
     assert [call[-1] for call in phone.calls() if call[0] == "apk"] == ["busybox"]
