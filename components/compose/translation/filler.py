@@ -94,7 +94,9 @@ def finish_fillers(services: Mapping[str, Service], fillers: Iterable[str]) -> d
         if any(key in each.depends_on and not volumes_to_pin(each) for each in services.values()):
             found[key] = replace(found[key], mode="global")
         fill = _script("fill_volume.sh")
-        command = (it + _script("keep_modes.sh") if it == fill else it for it in found[key].command)
+        command = (
+            it + _script("include/keep_modes.sh") if it == fill else it for it in found[key].command
+        )
         found[key] = with_defaults(found[key], command=tuple(command))
     return found
 

@@ -24,7 +24,7 @@ def fill(volume: Path, files: dict[str, str], modes: Mapping[str, int] = {}) -> 
             Path(folder, name).chmod(mode)
         disk, archive = AppFolder(Path(folder), Path(folder)), Path(folder, "archive")
         archive.write_bytes(pack(disk, content(disk, ".", ())))
-        script = SCRIPT.read_text() + SCRIPT.with_name("keep_modes.sh").read_text()
+        script = SCRIPT.read_text() + (SCRIPT.parent / "include/keep_modes.sh").read_text()
         command = [needed("busybox"), "sh", "-c", script, "fill", archive, volume, str(os.getuid())]
         return subprocess.run(command, capture_output=True, text=True, check=True).stderr
 

@@ -163,6 +163,7 @@ def test_each_host_gets_a_name_and_a_path_gets_a_warning(lab):
     assert lab.environment("app") == {
         "API": "wss://app-api-school.local/x",
         "SITE": "app-school.local",
+        "HOSTNAME": "0.0.0.0",
     }
     assert "sends the path /api to app_api:2" in printed
 
