@@ -62,8 +62,9 @@ def read(stack: PulumiStack, root: Path) -> Catalogue:
         templates = _templates(dict(_files(place, root)))
     except (OSError, EOFError, ValueError, HTTPException, tarfile.TarError, zlib.error) as error:
         raise OperationError(
-            f"cannot read the catalogue {place}: {reason(error)}. Under cloudlet:catalogue, you "
-            "can write a folder with templates, or the path or address of their .tar.gz file"
+            f"cannot read the catalogue {place}: {reason(error)}. In the lab's file, "
+            "cloudlet:catalogue can name a folder with templates, or the path or address of their "
+            ".tar.gz file"
         ) from None
     with suppress(OSError):
         if cache:
