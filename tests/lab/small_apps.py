@@ -5,8 +5,9 @@ from composekit import CHECKED, App, ends, stays
 HEALTHY = {"condition": "service_healthy"}
 DONE = {"condition": "service_completed_successfully"}
 READY = "test -e /tmp/ready"
-# In an image, cloudlet would not see the variable's name.
-NEXT_JS = 'serve "$(env | sed -n s/^HOST.AME=//p):3000"'
+# In an image, cloudlet would not see the variable's name. Node resolves it; BusyBox's httpd cannot.
+NEXT_JS = """host=$(env | sed -n s/^HOST.AME=//p)
+address=$(grep -w "$host" /etc/hosts | head -1 | cut -f1); serve "${address:-$host}":3000"""
 WRITE = "try writes touch /data/new"
 
 
