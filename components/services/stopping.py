@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Generator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
@@ -20,6 +21,8 @@ from .docker_spec import Spec
 NOWHERE = "node.id == drained-by-cloudlet"
 # Docker's own, for a service whose file sets none.
 GRACE_SECONDS = 10.0
+# Enough for Swarm to act on a change of a service.
+SETTLE_SECONDS = 5.0
 PARALLEL = 64
 TASK_LABEL = "com.docker.swarm.task.id"
 
@@ -76,19 +79,28 @@ def _stop_tasks(manager: Engine, service: str) -> None:
     https://github.com/moby/swarmkit/blob/master/manager/orchestrator/service.go
     """
     listed: set[str] = set()
+    sent = changed = time.monotonic()
 
     def at_rest() -> bool:
-        nonlocal listed
+        nonlocal listed, sent, changed
         nodes = nodes_by_id(manager)
         # The managers report tasks on a dead phone as running, as long as it is down.
         down = {key for key, node in nodes.items() if node["Status"]["State"] == "down"}
         tasks = manager.get("/tasks", filters={"service": [service]})
         tasks = [task for task in tasks if task.get("NodeID") not in down]
-        before, listed = listed, {task["ID"] for task in tasks}
+        before, listed, now = listed, {task["ID"] for task in tasks}, time.monotonic()
+        changed = changed if listed == before else now
+        desired = {task["DesiredState"] for task in tasks}
+        if desired & {"ready", "running"} and now - sent > SETTLE_SECONDS:
+            # Swarm still wants a task. Each update makes it compare the tasks with the spec again.
+            update_spec(manager, f"/services/{service}", _without_tasks, even_unchanged=True)
+            sent = now
         return not (
             # Swarm trims a service's history a quarter of a second after it made a task.
             (listed and listed != before)
-            or any(t["Status"]["State"] in ALIVE or t["DesiredState"] == "remove" for t in tasks)
+            or any(task["Status"]["State"] in ALIVE for task in tasks)
+            # It may forget to drop a task: https://github.com/moby/swarmkit/issues/2555
+            or ("remove" in desired and now - changed < SETTLE_SECONDS)
             or manager.get("/containers/json", all=True, filters=containers)
         )
 

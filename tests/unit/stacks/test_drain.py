@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 from contextlib import nullcontext
+from itertools import count
+from types import SimpleNamespace
 
 import pytest
 from fake_manager import ACCESS, Manager
 
 from components.compose.identifiers import NAMESPACE_LABEL
 from components.remote import swarm_api
-from components.services import leftovers
+from components.services import leftovers, stopping
 from components.stacks import drain
 
 
@@ -71,6 +73,26 @@ def test_a_drain_waits_until_the_history_is_trimmed_but_not_for_a_dead_phone(del
     swarm = Swarm({"Global": {}}, [old, new, dead], [new, dead], [new, dead])
     delete(swarm, "id1")
     assert swarm.lists == []
+
+
+@pytest.fixture
+def slow_polls(monkeypatch):
+    """Two seconds pass between two looks at the tasks."""
+    monkeypatch.setattr(stopping, "time", SimpleNamespace(monotonic=count(0, 2).__next__))
+
+
+def test_a_task_that_swarm_forgets_to_drop_delays_a_removal_only_for_seconds(delete, slow_polls):
+    swarm = Swarm({"Replicated": {"Replicas": 1}}, *[[task("a", "rejected", "remove")]] * 4)
+    delete(swarm, "id1")
+    assert swarm.lists == []
+
+
+def test_a_service_that_still_gets_new_tasks_is_scaled_again(delete, slow_polls):
+    restarts = [[task(name, "pending", "ready")] for name in "abc"]
+    swarm = Swarm({"Replicated": {"Replicas": 1}}, *restarts, [])
+    delete(swarm, "id1")
+    # The last update takes the service out of its networks.
+    assert [spec["Mode"]["Replicated"]["Replicas"] for _, spec, _ in swarm.sent] == [0, 0, 0]
 
 
 def test_a_job_that_failed_is_stopped_and_then_deleted(delete):
