@@ -1,7 +1,5 @@
 """python -m bench: measures cloudlet. It keeps the results, so that later runs add to them."""
 
-from __future__ import annotations
-
 import argparse
 import os
 import subprocess

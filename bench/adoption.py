@@ -1,7 +1,5 @@
 """Measures ``adopt --all`` with one simulated phone and with many, each on its own cable."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Makes the same cluster with Ansible, for comparison."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """Makes a simulated lab for the benchmark, and measures commands on it."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

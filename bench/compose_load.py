@@ -1,7 +1,5 @@
 """Prints the processor time for reading an application: ``python -m bench.compose_load``."""
 
-from __future__ import annotations
-
 import statistics
 import tempfile
 import time

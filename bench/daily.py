@@ -1,7 +1,5 @@
 """Measures what a user does every day: change one variable, and look at the lab."""
 
-from __future__ import annotations
-
 import http.client
 import shlex
 import sys

@@ -1,7 +1,5 @@
 """Measures the memory and the writes to flash of a lab's phones, while nobody uses it."""
 
-from __future__ import annotations
-
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Makes images as large as those of real applications, and puts them into the lab's registry."""
 
-from __future__ import annotations
-
 import os
 import sys
 import tempfile

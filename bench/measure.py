@@ -1,7 +1,5 @@
 """Measures one command: its time, its memory, and when it printed which line."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import threading

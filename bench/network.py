@@ -1,7 +1,5 @@
 """Limits how fast data reaches the simulated phones, as the internet and the wifi of a home do."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from cloudlet.simulator import machine_images

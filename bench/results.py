@@ -1,7 +1,5 @@
 """Keeps measurements as JSON, and shows them as a table."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Sequence
 from dataclasses import asdict, dataclass

@@ -1,7 +1,5 @@
 """Measures how fast the stand-in services answer each kind of request."""
 
-from __future__ import annotations
-
 import http.client
 import json
 import threading

@@ -1,7 +1,5 @@
 """Draws when each resource of one `up` started and ended, from Pulumi's output."""
 
-from __future__ import annotations
-
 import io
 import re
 from collections.abc import Iterable, Sequence

@@ -1,7 +1,5 @@
 """Gives the translation of compose files an application's folder on this computer."""
 
-from __future__ import annotations
-
 import errno
 import os
 import posixpath

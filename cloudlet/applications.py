@@ -1,7 +1,5 @@
 """The output ``applications``: where each stack answers, and how to log in. Pure."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any

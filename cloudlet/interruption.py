@@ -4,8 +4,6 @@ The engine interrupts the program when a resource has failed. The program itself
 lab's file has a mistake.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

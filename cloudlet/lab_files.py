@@ -1,7 +1,5 @@
 """Finds mistakes in a lab's files before a command installs or starts anything."""
 
-from __future__ import annotations
-
 import os
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Checks that the user's key can log in and stays admitted, before anything changes."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import pulumi

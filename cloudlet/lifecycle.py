@@ -1,7 +1,5 @@
 """Runs ``up``, ``refresh``, ``down`` and ``clean`` for a lab."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import signal

@@ -1,7 +1,5 @@
 """The outputs of a lab, which `pulumi stack output` prints: its pages and its phones."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

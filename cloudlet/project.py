@@ -1,7 +1,5 @@
 """Writes the Pulumi project for labs outside of a checkout."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 from typing import Final

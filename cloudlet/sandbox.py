@@ -1,7 +1,5 @@
 """Finds what a stack would get of its phone, of other stacks, and of this computer."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator, Mapping

@@ -1,7 +1,5 @@
 """The variables that a stack's files see, and where the lab's file has each one. Pure."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 

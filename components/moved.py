@@ -4,8 +4,6 @@ Pulumi stores a provider as the name of its module and class, and cannot delete 
 module it cannot import. So a provider keeps its stored name when its file moves: add a line here.
 """
 
-from __future__ import annotations
-
 import importlib
 import sys
 from importlib.abc import Loader, MetaPathFinder

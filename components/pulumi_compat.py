@@ -3,8 +3,6 @@
 tests/unit/dynamic runs each patch against the real SDK, so a test fails when the SDK changes.
 """
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import re

@@ -1,7 +1,5 @@
 """Completes names when the user presses TAB. It reads only files, so it is quick."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Any, cast

@@ -1,7 +1,5 @@
 """Asks before `up` or `down` removes something from real phones."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """A lab from its file and from Pulumi's state, with a way to reach its phones."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Reads the list of nodes from the managers. Only this list decides who is a member."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any

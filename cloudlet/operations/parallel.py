@@ -1,7 +1,5 @@
 """Asks many phones at the same time, with a time limit."""
 
-from __future__ import annotations
-
 import queue
 import threading
 import time

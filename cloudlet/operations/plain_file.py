@@ -1,7 +1,5 @@
 """Reads the lab's file without Pulumi, which needs about a second to start and to decrypt."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any, Final, cast
 

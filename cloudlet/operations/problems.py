@@ -1,7 +1,5 @@
 """What a check of the lab finds."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 

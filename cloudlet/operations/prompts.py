@@ -3,8 +3,6 @@
 Ctrl-D works like Ctrl-C.
 """
 
-from __future__ import annotations
-
 import getpass
 import os
 import sys

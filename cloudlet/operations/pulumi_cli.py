@@ -1,7 +1,5 @@
 """Runs Pulumi's own commands, with the same engine, state and passphrase as ``make``."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

@@ -3,8 +3,6 @@
 Checking the whole lab's file would take longer than such a command itself.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path

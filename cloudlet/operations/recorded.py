@@ -1,7 +1,5 @@
 """Reads from Pulumi's state what the last `up` made. It decrypts nothing."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field

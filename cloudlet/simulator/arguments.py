@@ -1,7 +1,5 @@
 """Makes the arguments of the docker commands for a lab. Pure."""
 
-from __future__ import annotations
-
 import ipaddress
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path

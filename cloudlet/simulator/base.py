@@ -4,8 +4,6 @@ The lab pulls it, or makes it with mmdebstrap if no registry answers. All images
 called cloudlet-lab/..., so that `lab down` removes only these.
 """
 
-from __future__ import annotations
-
 import re
 from threading import Lock
 

@@ -1,7 +1,5 @@
 """Makes the `config:` block of a Pulumi stack file for a lab, and finds the lab's phones in one."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Runs the docker command, and shortens its errors."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Sequence

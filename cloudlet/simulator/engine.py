@@ -4,8 +4,6 @@ It never changes an engine that was already there. `lab down` stops an engine th
 .cloudlet/engine/started.json remembers that engine.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

@@ -1,7 +1,5 @@
 """The error of the lab's commands, which is printed without a traceback."""
 
-from __future__ import annotations
-
 
 class LabError(Exception):
     """One line for each problem, with what to do about it."""

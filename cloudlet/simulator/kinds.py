@@ -1,7 +1,5 @@
 """The kinds of simulated phones, which differ as real phones do."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 

@@ -4,8 +4,6 @@ Each step looks first, and does only what is missing. So you can repeat a comman
 interrupted.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import time

@@ -4,8 +4,6 @@ A tag changes with the files of its image, so that an older container can be rec
 built images stay in .cloudlet/cache, because `lab down` removes the images from the engine.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from pathlib import Path
 

@@ -4,8 +4,6 @@ Debian has no package of it. The command `docker` and the program that starts co
 Debian's.
 """
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

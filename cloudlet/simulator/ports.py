@@ -1,7 +1,5 @@
 """Checks that the ports of a lab are free, before anything starts."""
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import re

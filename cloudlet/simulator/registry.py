@@ -4,8 +4,6 @@ Its storage is .cloudlet/cache/registry. All labs of a checkout share it, and it
 removed. If the registry does not have an image, a phone's Docker asks Docker Hub itself.
 """
 
-from __future__ import annotations
-
 import http.client
 import json
 import time

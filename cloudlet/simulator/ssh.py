@@ -1,7 +1,5 @@
 """Makes the key of the lab's user, and checks whether a phone answers."""
 
-from __future__ import annotations
-
 import os
 import socket
 import time

@@ -1,7 +1,5 @@
 """Makes the table that `lab status` prints."""
 
-from __future__ import annotations
-
 from concurrent.futures import ThreadPoolExecutor
 
 from cloudlet.simulator import machine_images

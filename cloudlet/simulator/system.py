@@ -1,7 +1,5 @@
 """Runs commands on this computer, as root if needed. Tests replace it."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

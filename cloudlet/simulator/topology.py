@@ -4,8 +4,6 @@ A lab has one subnet 10.213.X.0/24 and one loopback address 127.0.0.X. So severa
 the same time with the same port numbers.
 """
 
-from __future__ import annotations
-
 import re
 import zlib
 from dataclasses import dataclass

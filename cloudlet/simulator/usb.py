@@ -4,8 +4,6 @@ The computer is a container that only holds a network namespace, so this compute
 does not change. It reaches the cables and the lab's wifi, and has no route to anything else.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Sequence

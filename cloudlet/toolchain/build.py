@@ -1,7 +1,5 @@
 """Builds the `pulumi` command line from its Go module."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import shutil

@@ -5,8 +5,6 @@ between, the file is empty, incomplete or missing, and every later command fails
 for the two files ``….attrs`` beside them, which nobody needs.
 """
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 All other variables stay, because the image builder and the user's own providers need them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Final

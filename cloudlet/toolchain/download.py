@@ -1,7 +1,5 @@
 """Downloads the official release of Pulumi, if the internet answers."""
 
-from __future__ import annotations
-
 import hashlib
 import platform
 import shutil

@@ -1,7 +1,5 @@
 """Makes Pulumi and its plugins ready, and installs only what is missing."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """The environment in which Pulumi runs for a lab."""
 
-from __future__ import annotations
-
 import locale
 import os
 from collections.abc import Mapping

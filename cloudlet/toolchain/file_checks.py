@@ -1,7 +1,5 @@
 """Finds mistakes in a lab's file for which Pulumi's own error would mislead."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Callable, Sequence

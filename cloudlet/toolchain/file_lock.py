@@ -1,7 +1,5 @@
 """Lets two commands that write the same files wait for each other."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 import time

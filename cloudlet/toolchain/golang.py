@@ -1,7 +1,5 @@
 """Finds a Go compiler that is new enough, or installs one from a Python package."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Explains YAML mistakes in a lab's file, because Pulumi names a wrong line and no remedy."""
 
-from __future__ import annotations
-
 import codecs
 from pathlib import Path
 from typing import Any, cast

@@ -1,7 +1,5 @@
 """Writes the small programs with which Pulumi's engine starts our stand-ins."""
 
-from __future__ import annotations
-
 import shlex
 from pathlib import Path
 from typing import Final

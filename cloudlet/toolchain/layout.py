@@ -1,7 +1,5 @@
 """The places of generated files: all in `.cloudlet` in the lab's folder, which git ignores."""
 
-from __future__ import annotations
-
 import sys
 from dataclasses import dataclass, field
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Reads the locks that runs leave in Pulumi's state, and checks whether these runs still live."""
 
-from __future__ import annotations
-
 import json
 import os
 import socket

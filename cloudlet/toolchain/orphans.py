@@ -4,8 +4,6 @@ Official plugins do not watch the engine. They would keep their memory, and migh
 phone during the next run. Only Linux shows the environment of other processes in /proc.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import signal

@@ -9,8 +9,6 @@ refresh, which are its result. While phones change, such messages tell how far t
 are printed at once, and not again.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import signal

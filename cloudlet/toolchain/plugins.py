@@ -1,7 +1,5 @@
 """Installs Pulumi's plugins: the official ones if possible, otherwise our stand-ins."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """Prints lines while something takes long."""
 
-from __future__ import annotations
-
 import sys
 import threading
 import time

@@ -1,7 +1,5 @@
 """Finds out which project and stack a `pulumi` command line means."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass

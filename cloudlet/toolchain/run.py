@@ -1,7 +1,5 @@
 """Runs `pulumi`, and continues after a run that was interrupted."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

@@ -1,7 +1,5 @@
 """Prints tables on a terminal."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 

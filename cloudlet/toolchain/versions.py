@@ -1,7 +1,5 @@
 """Decides which versions of Pulumi work with this checkout."""
 
-from __future__ import annotations
-
 import re
 from importlib import metadata
 from typing import Final

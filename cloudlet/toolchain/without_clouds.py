@@ -4,8 +4,6 @@
 knows it. A folder with a go.mod replaces a whole module, which Go then need not download.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

@@ -1,7 +1,5 @@
 """Reads a service's ``build``."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 

@@ -4,8 +4,6 @@ The rule is the Docker CLI's (``mergeSlice`` in its ``cli/compose/loader/merge.g
 mounts, secrets and configs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import TypeAlias, TypeVar
 

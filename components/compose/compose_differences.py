@@ -1,7 +1,5 @@
 """Warns where ``docker compose`` would read the files of a stack with ``file:`` differently."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 
 from .model import StackSpec

@@ -1,7 +1,5 @@
 """Reads ``depends_on``: which services of a stack wait for which."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 

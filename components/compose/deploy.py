@@ -1,7 +1,5 @@
 """Reads a service's ``deploy``: how many tasks, where, and how Swarm replaces them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Literal, TypeAlias

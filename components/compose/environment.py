@@ -1,7 +1,5 @@
 """Reads a service's environment: ``env_file`` first, then ``environment``."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Mapping
 

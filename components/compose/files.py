@@ -1,7 +1,5 @@
 """Reads secrets and configs, and how each service uses them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Literal
 

@@ -1,7 +1,5 @@
 """Checks that a config is YAML or JSON, if its entry says so. Docker knows nothing like it."""
 
-from __future__ import annotations
-
 import json
 
 import yaml

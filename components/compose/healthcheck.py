@@ -1,7 +1,5 @@
 """Reads a service's ``healthcheck``."""
 
-from __future__ import annotations
-
 from .deploy import duration
 from .model import Healthcheck
 from .node import YamlNode

@@ -3,8 +3,6 @@
 The grammar is that of github.com/distribution/reference.
 """
 
-from __future__ import annotations
-
 import re
 
 _LABEL = r"[A-Za-z0-9](?:[A-Za-z0-9-]*[A-Za-z0-9])?"

@@ -10,8 +10,6 @@ The forms are the Compose specification's, which include all that ``docker stack
 A word may contain variables, too. An undefined ``${NAME}`` is empty.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ The ignored and refused keys are those of the Docker CLI (its "unsupported", "de
 "forbidden" properties), and more from the Compose specification.
 """
 
-from __future__ import annotations
-
 from .report import USE_COMPOSE
 
 SERVICE_KEYS = frozenset(

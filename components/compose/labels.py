@@ -1,7 +1,5 @@
 """Finds labels for cloudlet that cloudlet does not read where they are."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable, Sequence
 
 from .identifiers import (

@@ -1,7 +1,5 @@
 """Reads compose files into a typed stack. Files for ``docker compose`` are translated first."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 

@@ -8,8 +8,6 @@ Ports, mounts, secrets and configs have rules of their own (``collapse.py``). Th
 complete in each file before it is merged.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TypeAlias
 

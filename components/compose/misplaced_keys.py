@@ -1,7 +1,5 @@
 """Finds the right place for a key that is in a wrong one, by the Compose specification's schema."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from functools import cache
 from typing import Any, TypeAlias, cast

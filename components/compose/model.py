@@ -7,8 +7,6 @@ A new field needs a default. ``services/fingerprints.py`` ignores a field with i
 an upgrade restarts no service.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, Literal

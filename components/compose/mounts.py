@@ -1,7 +1,5 @@
 """Reads volumes, and a service's volumes, binds and tmpfs mounts."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 

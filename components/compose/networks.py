@@ -1,7 +1,5 @@
 """Reads networks, and how each service joins them."""
 
-from __future__ import annotations
-
 import ipaddress
 from collections.abc import Mapping
 

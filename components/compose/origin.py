@@ -1,7 +1,5 @@
 """Says where a variable has its value, so that a message can name the key to correct."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 

@@ -1,8 +1,6 @@
 """Services that work only if enough phones of one kind run them, such as the replicas of a
 database. Docker knows nothing like it."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from .node import YamlNode

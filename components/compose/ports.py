@@ -1,7 +1,5 @@
 """Reads published ports, in the short form (``8080:80/tcp``, ranges) and the long one."""
 
-from __future__ import annotations
-
 import ipaddress
 from collections.abc import Iterable, Iterator
 from typing import Literal

@@ -1,7 +1,5 @@
 """Checks how secrets, configs and the variables of services begin. Docker knows nothing like it."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 

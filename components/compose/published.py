@@ -1,7 +1,5 @@
 """Loads the published schema of the Compose specification (see ``schema/README.md``)."""
 
-from __future__ import annotations
-
 import json
 from importlib import resources
 from typing import Any

@@ -1,8 +1,6 @@
 """Services that another one stands in for, as where a shop's own database gives way to one of the
 lab. Docker knows nothing like it, so there the service runs."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import cast
 

@@ -1,7 +1,5 @@
 """Merges the sections of several compose files, as ``docker stack deploy -c one -c two`` does."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import TypeAlias
 

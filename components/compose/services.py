@@ -1,7 +1,5 @@
 """Reads one service of a compose file."""
 
-from __future__ import annotations
-
 import ipaddress
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Finds the word that somebody probably meant. Imports nothing of ours."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from difflib import get_close_matches

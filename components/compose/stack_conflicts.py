@@ -1,7 +1,5 @@
 """Finds conflicts between the stacks of a lab, such as two that publish the same port."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from ipaddress import ip_network

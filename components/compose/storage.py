@@ -3,8 +3,6 @@
 Placement, draining, upgrades, copies and restore all follow these rules.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 
 from .identifiers import LEAVES_VOLUME_LABEL, ON, VOLUME_LABEL

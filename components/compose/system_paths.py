@@ -1,7 +1,5 @@
 """Knows which paths of a server belong to its system, and which hold an application's data."""
 
-from __future__ import annotations
-
 import re
 
 _SYSTEM = re.compile(

@@ -1,7 +1,5 @@
 """Keeps Swarm from reading an application's own ``{{…}}`` as one of its Go templates."""
 
-from __future__ import annotations
-
 import re
 
 # A template that prints two braces.

@@ -3,8 +3,6 @@
 The functions raise :class:`ValueError`. Its text says what to write, and never repeats the value.
 """
 
-from __future__ import annotations
-
 import re
 from fractions import Fraction
 from typing import Any, cast

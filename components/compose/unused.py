@@ -1,7 +1,5 @@
 """Finds variables that no compose file uses: most are misspelt. Pure."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable
 

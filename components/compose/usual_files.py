@@ -1,7 +1,5 @@
 """The files that ``docker compose`` reads if nobody names one."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 _MAIN = ("compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml")

@@ -4,8 +4,6 @@ Python's ``shlex`` differs in two points: it reads ``#`` inside a word as a comm
 backslash before an ordinary letter in double quotes.
 """
 
-from __future__ import annotations
-
 import re
 
 _BETWEEN = re.compile(r"[ \t\r\n]+|#[^\n]*")

@@ -1,7 +1,5 @@
 """Explains PyYAML's errors, with the line that the user must correct."""
 
-from __future__ import annotations
-
 import re
 
 import yaml

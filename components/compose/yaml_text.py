@@ -4,8 +4,6 @@ Docker's YAML library differs from PyYAML in compose files: ``yes`` and ``on`` a
 is text and no number, the same key twice is an error, and a number with a leading zero is octal.
 """
 
-from __future__ import annotations
-
 import codecs
 import math
 import re

@@ -1,7 +1,5 @@
 """Checks the addresses, networks and ports in a lab's file."""
 
-from __future__ import annotations
-
 from ipaddress import IPv4Address, IPv4Network
 from typing import Annotated
 

@@ -1,7 +1,5 @@
 """Checks the names and public keys under ``ssh.admins``, as :mod:`.fields` checks other values."""
 
-from __future__ import annotations
-
 import base64
 from typing import Annotated
 

@@ -4,8 +4,6 @@ The checks skip values that are already known to be wrong. So each mistake is re
 hides no other.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from ipaddress import IPv4Address, IPv4Network
 from os.path import normpath

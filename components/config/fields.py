@@ -5,8 +5,6 @@ Each check takes a text and returns it in one fixed spelling. For a mistake, it 
 could be secret.
 """
 
-from __future__ import annotations
-
 import base64
 import binascii
 import re

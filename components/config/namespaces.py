@@ -1,7 +1,5 @@
 """Finds keys that are meant for cloudlet but begin with a name that nobody reads."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from components.compose.spelling import TYPING_MISTAKE, nearest

@@ -1,7 +1,5 @@
 """Writes paths so that they are right on every machine with this checkout. Pure."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 

@@ -1,7 +1,5 @@
 """Explains the mistakes that pydantic finds in a configuration."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 Run ``python -m components.config.schema`` after a change. It writes docs/Pulumi.schema.json.
 """
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -4,8 +4,6 @@ Pulumi locks a state, but two admins may each have their own. So the managers ke
 stamp (:mod:`.revisions`), as files: Docker may be down. The lock lasts as long as this process.
 """
 
-from __future__ import annotations
-
 import getpass
 import hashlib
 import os

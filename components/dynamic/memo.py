@@ -3,8 +3,6 @@
 Pulumi's provider process serves all resources of a run, each in a thread, and ends with the run.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass, field

@@ -3,8 +3,6 @@
 It leaves out values that a preview does not know yet.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, cast
 

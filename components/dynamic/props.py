@@ -4,8 +4,6 @@ Each provider has a TypedDict for its inputs, and one for its outputs if these h
 that an older release did not store is ``NotRequired``. Pulumi returns every number as a float.
 """
 
-from __future__ import annotations
-
 from typing import TypedDict
 
 

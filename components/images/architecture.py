@@ -4,8 +4,6 @@ Registries and Docker write a platform as ``linux/arm/v7``. Nodes report the ker
 processor, such as ``armv7l``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
 

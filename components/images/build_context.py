@@ -1,7 +1,5 @@
 """Reads the folder from which an image is built, and makes one digest of it."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

@@ -1,7 +1,5 @@
 """Warns if the arguments of a build contain a secret of the lab. Pure."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Iterator
 

@@ -5,8 +5,6 @@ command line. The others stay on the command line, so that an argument named PAT
 the builder's own PATH.
 """
 
-from __future__ import annotations
-
 import json
 import platform
 import shutil

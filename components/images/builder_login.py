@@ -4,8 +4,6 @@ The logins are in files that only the user can read. Other users may read a comm
 environment.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Mapping

@@ -1,8 +1,6 @@
 """Runs a builder. Prints its steps, reports its last lines as the error, and masks secrets in
 both."""
 
-from __future__ import annotations
-
 import os
 import platform as machine
 import re

@@ -4,8 +4,6 @@ A registry that is a cache downloads a missing image again for each phone that a
 all phones of a service ask at the same moment.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 from typing import TypedDict

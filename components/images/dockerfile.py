@@ -3,8 +3,6 @@
 It reads only the FROM lines, and reports nothing if a line could be right.
 """
 
-from __future__ import annotations
-
 import re
 
 from components.compose.node import one_of

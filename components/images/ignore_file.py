@@ -4,8 +4,6 @@ Docker and BuildKit use the rules of github.com/moby/patternmatcher. Git has oth
 Docker, ``*`` matches only names at the top.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator

@@ -5,8 +5,6 @@ Services get this digest. With a tag alone, the official docker provider would p
 restart every task.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from typing import Any, NotRequired

@@ -5,8 +5,6 @@ It has the files of ``docker save``: ``manifest.json`` for Docker's own image st
 Docker finds them by their digests.
 """
 
-from __future__ import annotations
-
 import json
 import tarfile
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence

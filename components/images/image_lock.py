@@ -4,8 +4,6 @@ With a lock file, a plan asks no registry. If somebody moves a tag, nothing chan
 file changes, and everybody can read that in a commit.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Reads from a lab's configuration where its registry is and which images its stacks build."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path

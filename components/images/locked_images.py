@@ -3,8 +3,6 @@
 Swarm would accept a lost digest, and its tasks would fail for minutes with "No such image".
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial

@@ -1,7 +1,5 @@
 """Reads from a registry which builds of an image the phones need."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Collection
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The names that registries use for lists of builds, builds and layers. Pure."""
 
-from __future__ import annotations
-
 INDEX = "application/vnd.oci.image.index.v1+json"
 INDEXES = (INDEX, "application/vnd.docker.distribution.manifest.list.v2+json")
 # For a request: all kinds that describe an image.

@@ -1,7 +1,5 @@
 """Finds out why a phone cannot pull an image, and what the user can do about it."""
 
-from __future__ import annotations
-
 import re
 
 from components.project.hints import hint

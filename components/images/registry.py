@@ -4,8 +4,6 @@ It is a container of the phone's own Docker, not a service of the swarm: it must
 swarm runs anything, and stay with its volume.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from threading import Lock

@@ -3,8 +3,6 @@
 It has only what Docker has no command for: listing and deleting images, and uploading an archive.
 """
 
-from __future__ import annotations
-
 import hashlib
 import http.client
 import json

@@ -1,7 +1,5 @@
 """The container and the volume of the lab's registry, and how to remove them."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from components.remote.engine_api import Engine, EngineError

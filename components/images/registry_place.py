@@ -1,7 +1,5 @@
 """The addresses of a lab's registry, and the settings of Docker for them. Pure."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The request that makes the container of the lab's registry, and its login."""
 
-from __future__ import annotations
-
 import hashlib
 import io
 import json

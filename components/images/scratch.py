@@ -1,7 +1,5 @@
 """A temporary folder for one build. Also removes what killed builds left."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import tempfile

@@ -4,8 +4,6 @@ So the lab's uplink carries each image only once. The images come one after the 
 first services start early.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Collection, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor

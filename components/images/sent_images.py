@@ -3,8 +3,6 @@
 Otherwise each phone would pull its images through the lab's uplink, and only when a service starts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, TypedDict

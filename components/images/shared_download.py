@@ -1,7 +1,5 @@
 """A download that several readers follow while it comes in."""
 
-from __future__ import annotations
-
 import os
 import tempfile
 from collections.abc import Iterator

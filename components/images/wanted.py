@@ -1,7 +1,5 @@
 """Decides which images this computer sends to which phones. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 

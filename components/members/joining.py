@@ -1,7 +1,5 @@
 """How a phone joins the swarm, even if it believes that it belongs to another one."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import Any
 

@@ -5,8 +5,6 @@ new manager would change every membership, service and image in a plan. The reco
 phones that are not managers yet, and is renewed only when few managers are left in it.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Sequence
 from typing import Any, TypedDict

@@ -4,8 +4,6 @@ This process changes one manager at a time. It checks the majority before each c
 after it until the managers agree on the result.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Collection
 from typing import Any

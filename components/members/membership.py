@@ -3,8 +3,6 @@
 A phone is a member if a manager lists its node id, and the phone itself reports the same id.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass

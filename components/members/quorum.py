@@ -1,7 +1,5 @@
 """The majority that a swarm's managers need, with sentences that explain it. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass
 

@@ -3,8 +3,6 @@
 Pulumi then skips the services and memberships, which would go one after the other.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any, NotRequired, cast

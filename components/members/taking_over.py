@@ -1,7 +1,5 @@
 """Checks a swarm that runs before the state knows it, and lists what it has."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any, TypedDict
 

@@ -7,8 +7,6 @@ later. Swarm removes such a member only when another manager becomes the leader 
 listed managers cannot lose one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from components import dial

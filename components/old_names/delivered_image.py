@@ -1,7 +1,5 @@
 """States of older labs name this provider; the next `up` removes its resources."""
 
-from __future__ import annotations
-
 from components.dynamic import Provider
 
 

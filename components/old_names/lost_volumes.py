@@ -1,7 +1,5 @@
 """States of older labs name this provider. ``volume_homes.py`` takes over its resource."""
 
-from __future__ import annotations
-
 from components.dynamic import Provider
 
 

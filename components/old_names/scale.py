@@ -1,7 +1,5 @@
 """Only for states of the first release, which have these resources; the next `up` removes them."""
 
-from __future__ import annotations
-
 from components.dynamic import Provider
 
 

@@ -4,8 +4,6 @@ Each release of postmarketOS has one of the three. With doas, ``sudo`` is a smal
 few options and does not pass on a password.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from dataclasses import dataclass

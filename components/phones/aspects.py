@@ -1,7 +1,5 @@
 """Describes a phone's wanted and real condition in words that a plan can show. Pure."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from typing import Any, cast

@@ -1,7 +1,5 @@
 """The limits of batteries, and what to say of a phone that cannot keep to one. Pure."""
 
-from __future__ import annotations
-
 FULL = 100
 # No battery is hotter than this.
 HOTTEST = 100

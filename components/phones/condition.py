@@ -5,8 +5,6 @@ this one resource. It shows changes in a plan, in words, and repairs only those,
 scripts.
 """
 
-from __future__ import annotations
-
 import contextlib
 import time
 from collections.abc import Callable, Mapping

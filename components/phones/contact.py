@@ -4,8 +4,6 @@ This is a dynamic resource, because it must read the phone's host key. At the en
 phone's old settings, and it must not fail or wait forever if the phone is dead.
 """
 
-from __future__ import annotations
-
 import base64
 import time
 from collections.abc import Iterable, Sequence

@@ -1,7 +1,5 @@
 """Merges our keys into a phone's ``daemon.json``, and removes them again. Pure."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator, Mapping

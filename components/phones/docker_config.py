@@ -1,8 +1,6 @@
 """A phone's ``daemon.json`` as a resource: cloudlet merges its keys into the owner's file, and
 removes them at the end."""
 
-from __future__ import annotations
-
 from threading import Lock
 from typing import Any, NotRequired, TypedDict
 

@@ -1,7 +1,5 @@
 """Versions of Docker whose swarms have a known fault, and what helps. Pure."""
 
-from __future__ import annotations
-
 import re
 
 from components.project.hints import hint

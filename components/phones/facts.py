@@ -1,7 +1,5 @@
 """A phone's model, processor, memory and so on, as a resource that ``pulumi refresh`` updates."""
 
-from __future__ import annotations
-
 from typing import Any, TypedDict
 
 import pulumi

@@ -1,7 +1,5 @@
 """What the resources share whose script installs packages and a service on one phone."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, NotRequired, TypedDict
 

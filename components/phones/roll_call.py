@@ -1,8 +1,6 @@
 """Checks that every phone answers, accepts the login and can be prepared, before any phone
 changes. As the first resource of each `up`, it also locks the lab and checks the state's age."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Container, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor

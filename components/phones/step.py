@@ -4,8 +4,6 @@ Unlike a command (:mod:`.commands`), a step records its change for the lab's oth
 has only the script's digest.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any, TypedDict

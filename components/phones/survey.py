@@ -3,8 +3,6 @@
 All resources share the answer, so that each phone is asked once in a run.
 """
 
-from __future__ import annotations
-
 import base64
 import time
 from collections.abc import Mapping

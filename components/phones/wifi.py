@@ -6,8 +6,6 @@ standard input. The phone keeps the new network only if :class:`WifiJoined` reac
 new connection. Otherwise it goes back to its old profile.
 """
 
-from __future__ import annotations
-
 import time
 from dataclasses import dataclass
 from typing import Any, TypedDict

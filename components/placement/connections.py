@@ -5,8 +5,6 @@ fault, but it changes with the task, and nginx resolves a name only once. So onl
 brokers lose their virtual IP (docs/decisions/15-connections-in-the-mesh.md).
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Decides which phones meet the constraints of a service, as Swarm does. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from ipaddress import ip_address, ip_network

@@ -1,7 +1,5 @@
 """Finds mistakes and surprises in the stacks that :func:`pipeline.place` returns. Pure."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Container, Iterable, Iterator, Sequence
 from dataclasses import replace

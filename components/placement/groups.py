@@ -1,7 +1,5 @@
 """Finds the volumes and services that must be on one phone. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 

@@ -5,8 +5,6 @@ that meet all constraints, Swarm chooses. Two rules are elsewhere: ``compose/sto
 local data, and ``volumes/choosing.py`` chooses the home of a volume.
 """
 
-from __future__ import annotations
-
 import zlib
 from collections.abc import Container, Iterable, Mapping
 from dataclasses import dataclass, replace

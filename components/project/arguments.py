@@ -1,7 +1,5 @@
 """Checks the arguments of components, for programs that no type checker has read."""
 
-from __future__ import annotations
-
 from typing import get_args
 
 

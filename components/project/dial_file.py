@@ -1,7 +1,5 @@
 """Keeps a copy of ``dial.py`` in a project whose cloudlet was installed by pip."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Finds the folder with a lab's files, which is the folder of its Pulumi.yaml."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Final
 

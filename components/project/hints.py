@@ -1,7 +1,5 @@
 """Names commands in messages as their reader types them."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

@@ -1,7 +1,5 @@
 """Fills the templates of our HTML pages. Jinja2 escapes every value that is not marked ``safe``."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 

@@ -1,7 +1,5 @@
 """Takes a lab's secrets, keys and wifi names out of text that may leave the computer. Pure."""
 
-from __future__ import annotations
-
 import base64
 import html
 import json

@@ -4,8 +4,6 @@
 ``<lab>.debug.log`` also gets each script and request, if :data:`DEBUG` is set.
 """
 
-from __future__ import annotations
-
 import os
 import time
 import traceback

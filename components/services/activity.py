@@ -3,8 +3,6 @@
 All resources of a run are in one process of Pulumi, each in its own thread.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Generator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Decides what of a running stack can stay as it is. Pure."""
 
-from __future__ import annotations
-
 from components.compose import Network, Service
 from components.compose.identifiers import NAMESPACE_LABEL
 

@@ -1,7 +1,5 @@
 """Decides from Docker's answers whether a service runs, and explains why it does not. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any

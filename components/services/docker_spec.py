@@ -4,8 +4,6 @@
 are left out, and lists have Docker's order, so that another order in the file restarts no task.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, replace
 from typing import Any

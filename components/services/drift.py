@@ -3,8 +3,6 @@
 Docker's answers include defaults and have other orders of lists. Neither is a difference.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Mapping
 from typing import Any, cast

@@ -5,8 +5,6 @@ rollout only then. If an early start fails, the rollout sends the spec as usual,
 errors.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Short hashes that change with a service, network, secret or config. Pure."""
 
-from __future__ import annotations
-
 import functools
 import hashlib
 import json

@@ -3,8 +3,6 @@
 It also runs the checks that Swarm must not see (``compose/translation/run_time.py``).
 """
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Finds the folders that an image declares with ``VOLUME``, and that no mount covers."""
 
-from __future__ import annotations
-
 import posixpath
 from collections.abc import Iterable
 from typing import Any

@@ -5,8 +5,6 @@ creates an object, this module deletes an old one with the same name and this st
 deletes no other objects, and never a volume.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial

@@ -1,7 +1,5 @@
 """Keeps services that end, such as migrations, from running more often than their file says."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from datetime import datetime

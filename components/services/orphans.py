@@ -1,7 +1,5 @@
 """Removes a network, secret or config that a stack made for others, after its last user."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Finds the services of other stacks that a compose file names. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from components.compose import Service, StackSpec

@@ -1,7 +1,5 @@
 """Finds ports and networks that the phones need themselves, so that no stack uses them. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from ipaddress import ip_address, ip_network

@@ -1,7 +1,5 @@
 """Sends a service's complete spec through Docker's API, as ``docker stack deploy`` does."""
 
-from __future__ import annotations
-
 import json
 
 from components.remote.engine_api import Engine, EngineError

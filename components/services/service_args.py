@@ -1,7 +1,5 @@
 """The arguments of the docker provider for a service. The rollout sends everything else."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, Final
 

@@ -4,8 +4,6 @@ A rollout waits only for services that it changes. Without this, an `up` that re
 would end while services still lack tasks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 

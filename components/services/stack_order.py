@@ -1,8 +1,6 @@
 """Decides in which order the stacks of a lab are made, because one may use another's network.
 Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import pairwise

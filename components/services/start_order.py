@@ -4,8 +4,6 @@ The needed service may become healthy, or stop failing, only after the other one
 rollout would never end.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Stops services in order: one that goes, or all of a lab at once."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Generator, Sequence
 from concurrent.futures import ThreadPoolExecutor

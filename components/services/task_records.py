@@ -1,7 +1,5 @@
 """Reads Swarm's records of tasks, as ``GET /tasks`` returns them. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

@@ -4,8 +4,6 @@ Swarm restarts a failing service forever, and many services use this to wait for
 service may fail while others are pulled or started, and for a while after that.
 """
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Callable

@@ -4,8 +4,6 @@ It only checks, and never shows a change in a plan. Each preview and each `up` c
 the platforms and processors that are known by then.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, NotRequired, TypedDict

@@ -4,8 +4,6 @@ Pulumi records no resource whose creation fails, so such a service has no ``Roll
 is created before the rollout, and its creation cannot fail.
 """
 
-from __future__ import annotations
-
 from typing import TypedDict
 
 import pulumi

@@ -6,8 +6,6 @@ with the last stack that uses it. So is a network that no stack makes: this modu
 like a typing mistake: services would run on different networks, and not find each other.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any, NotRequired
 

@@ -4,8 +4,6 @@ Swarm cannot change a secret or config, so new content needs a new object with a
 resource only checks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, TypedDict
 

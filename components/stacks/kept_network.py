@@ -4,8 +4,6 @@ Docker refuses a second network with the same name. So a stack that comes back u
 again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from typing import Any
 

@@ -5,8 +5,6 @@ program. So if the stack that makes the object leaves first, the object stays, a
 the last stack that uses it.
 """
 
-from __future__ import annotations
-
 from typing import NotRequired
 
 import pulumi

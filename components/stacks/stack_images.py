@@ -1,7 +1,5 @@
 """Looks up or builds the images of one stack, and fills the lab's cache with them."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Lets stacks of one lab use each other's networks, and wait for each other's services."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any

@@ -4,8 +4,6 @@ The docker provider cannot take these over; docs/decisions/14-taking-over.md say
 stack, this resource has the provider's job: it uses the object that exists, or makes it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any

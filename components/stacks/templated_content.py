@@ -3,8 +3,6 @@
 The docker provider cannot make such objects.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass

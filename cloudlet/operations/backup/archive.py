@@ -5,8 +5,6 @@ volume are a tar in parts: ``cat volumes/phone-1/go_coffee_postgres/* | tar -x``
 needs memory or disk for a whole volume at once.
 """
 
-from __future__ import annotations
-
 import gzip
 import io
 import json

@@ -1,8 +1,6 @@
 """Saves a lab in one encrypted file: the volumes of its stacks, the swarm as a manager has it,
 Pulumi's state, the lab's file."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace

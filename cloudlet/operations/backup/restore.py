@@ -3,8 +3,6 @@
 `up` does the rest: it prepares replaced phones and joins all phones again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, replace
 from functools import cache, partial

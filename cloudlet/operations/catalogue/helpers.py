@@ -1,8 +1,6 @@
 """Makes the values of a template's helpers, such as ``${password:32}``, as Dokploy does
 (https://github.com/Dokploy/dokploy/blob/canary/packages/server/src/templates/processors.ts)."""
 
-from __future__ import annotations
-
 import base64
 import hmac
 import json

@@ -1,7 +1,5 @@
 """Finds templates by their names and descriptions."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from difflib import get_close_matches

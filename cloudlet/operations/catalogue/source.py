@@ -1,7 +1,5 @@
 """Reads a catalogue in the layout of https://github.com/Dokploy/templates."""
 
-from __future__ import annotations
-
 import json
 import re
 import tarfile

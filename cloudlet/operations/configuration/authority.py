@@ -1,7 +1,5 @@
 """Saves a new authority in the lab's file."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 from cloudlet.operations.labs import configured

@@ -3,8 +3,6 @@
 If the registry wants a login, it gets the one from the lab's file.
 """
 
-from __future__ import annotations
-
 import hashlib
 from typing import Any
 

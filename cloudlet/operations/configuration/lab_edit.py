@@ -1,7 +1,5 @@
 """Changes a lab's file as a whole or not at all."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any, TypeAlias, cast

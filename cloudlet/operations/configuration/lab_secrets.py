@@ -1,7 +1,5 @@
 """Reads and writes the secrets of the lab's file by their plain names."""
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Collection, Mapping

@@ -1,7 +1,5 @@
 """``make lock``: writes the build that each image's tag means now into the lab's lock file."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path

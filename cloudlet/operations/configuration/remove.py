@@ -1,7 +1,5 @@
 """Takes an application out of a lab's file."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

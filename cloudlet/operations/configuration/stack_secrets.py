@@ -1,7 +1,5 @@
 """Gives a stack secrets of its own, without a change of the values that it has."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from cloudlet import lab_stacks

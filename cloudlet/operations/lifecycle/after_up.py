@@ -4,8 +4,6 @@ Pulumi compares only files and state, so it misses a service that has failed or 
 the last `up`.
 """
 
-from __future__ import annotations
-
 from cloudlet.operations import recorded
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.monitoring import service_problems, task_reports

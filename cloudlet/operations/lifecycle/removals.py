@@ -1,7 +1,5 @@
 """Says what `down` and `up` will remove, for a question before they start. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 

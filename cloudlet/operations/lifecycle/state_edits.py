@@ -4,8 +4,6 @@ Everything about the old machine is removed from the state, so the next `up` pre
 machine like a new phone. Nothing is deleted on any phone.
 """
 
-from __future__ import annotations
-
 import copy
 import json
 from collections.abc import Collection, Mapping

@@ -3,8 +3,6 @@
 ``python -m operations.summary STACK`` reads ``pulumi stack output --json`` on standard input.
 """
 
-from __future__ import annotations
-
 import json
 import signal
 import sys

@@ -1,7 +1,5 @@
 """Handles a state that is older than the running lab."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping
 from datetime import UTC, datetime

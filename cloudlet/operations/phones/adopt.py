@@ -3,8 +3,6 @@
 Then the phone is on the lab's wifi with our key, and the lab's file has its address and host key.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import replace

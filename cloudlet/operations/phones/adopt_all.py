@@ -1,7 +1,5 @@
 """First contact with all phones on USB, one batch after the other."""
 
-from __future__ import annotations
-
 import select
 import sys
 import threading

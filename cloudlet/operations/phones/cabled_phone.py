@@ -1,7 +1,5 @@
 """The steps of ``adopt --all`` for one phone: it looks at the phone, then adopts it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 

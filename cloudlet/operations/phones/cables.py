@@ -1,7 +1,5 @@
 """Finds the phones on this computer's USB ports, and an address that leads to just one of them."""
 
-from __future__ import annotations
-
 import fcntl
 import re
 import socket

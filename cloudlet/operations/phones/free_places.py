@@ -1,7 +1,5 @@
 """Chooses names and fixed addresses for new phones. Pure."""
 
-from __future__ import annotations
-
 import itertools
 import re
 from collections.abc import Collection, Iterator

@@ -1,7 +1,5 @@
 """Lets a phone show which one it is."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from cloudlet.operations.errors import OperationError

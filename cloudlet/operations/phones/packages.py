@@ -1,7 +1,5 @@
 """The packages of a phone: which have a newer version, and their upgrade."""
 
-from __future__ import annotations
-
 import time
 
 from components.remote.scripts import run_script

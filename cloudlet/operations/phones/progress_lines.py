@@ -1,7 +1,5 @@
 """Shows one line for each of several jobs that run side by side."""
 
-from __future__ import annotations
-
 import shutil
 import sys
 from collections.abc import Callable, Sequence

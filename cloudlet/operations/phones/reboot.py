@@ -1,7 +1,5 @@
 """Reboots a phone, and checks that it comes back to the swarm by itself, in time."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """Runs the ``ssh`` command with the lab's key, and accepts only the phone's recorded host key."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import shutil

@@ -1,7 +1,5 @@
 """Upgrades the packages of the phones, one phone after the other, while the others do its work."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from typing import Any

@@ -3,8 +3,6 @@
 Pulumi's Automation API reads the same option, ``--event-log``.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """Collects the text of a report. Each section stands alone, because anything may be broken."""
 
-from __future__ import annotations
-
 import os
 import platform
 import re

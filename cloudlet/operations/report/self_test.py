@@ -1,7 +1,5 @@
 """Tries on a running lab what the docs mark as not tried, if that does no harm."""
 
-from __future__ import annotations
-
 import socket
 import time
 from collections.abc import Callable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Opens a port on this computer that leads into a task, also to a port that is not published."""
 
-from __future__ import annotations
-
 import socket
 import threading
 from collections.abc import Callable

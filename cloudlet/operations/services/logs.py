@@ -1,7 +1,5 @@
 """Prints the log of a service or a stack, from all tasks, through any manager that answers."""
 
-from __future__ import annotations
-
 import os
 from dataclasses import dataclass
 

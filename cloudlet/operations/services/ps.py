@@ -1,7 +1,5 @@
 """Lists the services, or the tasks of some of them. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Replaces the tasks of services by new ones, as ``docker service update --force`` does."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from cloudlet.operations.errors import OperationError

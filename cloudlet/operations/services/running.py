@@ -1,7 +1,5 @@
 """Asks a manager which services run, and on which nodes."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime

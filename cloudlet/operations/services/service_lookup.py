@@ -1,7 +1,5 @@
 """Finds the services and tasks that the user means by a name. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from cloudlet.operations.errors import OperationError

@@ -1,7 +1,5 @@
 """Runs a command in a task of a service, on whichever phone the task is."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NoReturn
 

@@ -1,7 +1,5 @@
 """Lets one manager continue alone if the managers lost their majority and will not come back."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from cloudlet.operations.errors import OperationError

@@ -1,7 +1,5 @@
 """Makes one manager the only one of its swarm, with its own data (``--force-new-cluster``)."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from cloudlet.operations.errors import OperationError

@@ -1,7 +1,5 @@
 """Copies the folder in which a manager's Docker keeps the swarm, from a phone or to a phone."""
 
-from __future__ import annotations
-
 import base64
 import binascii
 

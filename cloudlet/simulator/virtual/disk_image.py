@@ -1,7 +1,5 @@
 """Builds the virtual phone's disk, kernel and initrd from Debian's packages, once."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Starts and stops a lab's virtual phone, and switches its access points."""
 
-from __future__ import annotations
-
 import shlex
 import shutil
 import time

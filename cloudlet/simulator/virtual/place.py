@@ -1,7 +1,5 @@
 """The ports, files and configuration of a lab's virtual phone."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path

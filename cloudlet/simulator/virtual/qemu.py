@@ -1,7 +1,5 @@
 """Runs one QEMU process, and talks to it through two sockets in its folder."""
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import json

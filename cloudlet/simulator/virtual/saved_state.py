@@ -1,7 +1,5 @@
 """Boots a virtual machine once and saves it, so that later starts take seconds."""
 
-from __future__ import annotations
-
 import hashlib
 import shutil
 from dataclasses import replace

@@ -3,8 +3,6 @@
 No stand-in: the official program of this name is a script that runs the same module.
 """
 
-from __future__ import annotations
-
 import runpy
 
 from cloudlet.toolchain.stand_ins import protocol

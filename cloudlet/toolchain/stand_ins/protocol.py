@@ -1,7 +1,5 @@
 """Lets a plugin import Pulumi's protocol without the SDK around it, which takes twice as long."""
 
-from __future__ import annotations
-
 import importlib
 import sys
 from importlib.util import find_spec

@@ -1,7 +1,5 @@
 """Turns a volume that only binds a folder (``o: bind``) into mounts of that folder."""
 
-from __future__ import annotations
-
 from components.compose.node import YamlNode
 
 from .disk import normalize_path

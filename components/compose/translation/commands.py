@@ -1,7 +1,5 @@
 """Splits ``command`` and ``entrypoint`` into words as Compose does, with go-shellwords."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 

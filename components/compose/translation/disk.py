@@ -1,7 +1,5 @@
 """What the translation needs from an application's folder."""
 
-from __future__ import annotations
-
 import posixpath
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ python-dotenv differs in ``$NAME``, ``$$``, single quotes and ``NAME: value``, a
 would change a password.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 

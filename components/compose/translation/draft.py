@@ -1,7 +1,5 @@
 """The file for Swarm while the translation writes it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 

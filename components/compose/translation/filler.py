@@ -5,8 +5,6 @@ files visible beside them. The service keeps running, so that Swarm starts it ag
 volume is made anew.
 """
 
-from __future__ import annotations
-
 import gzip
 import hashlib
 import re

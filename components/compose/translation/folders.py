@@ -1,7 +1,5 @@
 """Turns mounts of folders into named volumes, and mounts of files into configs."""
 
-from __future__ import annotations
-
 import hashlib
 import posixpath
 import re

@@ -1,7 +1,5 @@
 """Gives each key of a service one form, with paths that start at the application's folder."""
 
-from __future__ import annotations
-
 import re
 
 from components.compose.build import REMOTE

@@ -1,7 +1,5 @@
 """Translates networks, ``network_mode``, the other names of a service, and ports."""
 
-from __future__ import annotations
-
 import ipaddress
 import re
 

@@ -1,7 +1,5 @@
 """Merges files and services as Compose does (``override/`` of compose-go)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from components.compose.node import YamlNode

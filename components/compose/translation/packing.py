@@ -1,7 +1,5 @@
 """Packs the files of a folder into one archive that fits into a config of Swarm."""
 
-from __future__ import annotations
-
 import gzip
 import io
 import posixpath

@@ -1,7 +1,5 @@
 """Joins an application's files: ``.env``, later files, ``include`` and ``extends``."""
 
-from __future__ import annotations
-
 import posixpath
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace

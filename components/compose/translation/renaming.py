@@ -1,7 +1,5 @@
 """Renames the services and networks whose names Compose takes and Swarm refuses."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 

@@ -4,8 +4,6 @@ Compose only reports a container's health. Swarm kills a container that is unhea
 service's name until its check passes.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable
 from dataclasses import replace

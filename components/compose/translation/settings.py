@@ -1,7 +1,5 @@
 """Translates the keys of a service that Swarm has under a different name."""
 
-from __future__ import annotations
-
 import re
 
 from components.compose.node import YamlNode

@@ -1,7 +1,5 @@
 """The steps of the translation, in their order."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 

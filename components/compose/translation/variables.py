@@ -1,7 +1,5 @@
 """Completes a service's environment, labels and build arguments from variables and env files."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from components.compose.node import YamlNode

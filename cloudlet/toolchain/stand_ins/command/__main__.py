@@ -1,7 +1,5 @@
 """Entry of the command plugin. Its argument is the address of the engine."""
 
-from __future__ import annotations
-
 import logging
 import sys
 from collections.abc import Sequence

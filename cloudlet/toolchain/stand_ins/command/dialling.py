@@ -1,7 +1,5 @@
 """Connects by SSH to a phone that may be slow, off, or silent."""
 
-from __future__ import annotations
-
 import socket
 import threading
 import time

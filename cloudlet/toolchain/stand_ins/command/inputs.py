@@ -1,7 +1,5 @@
 """Checks a remote command's inputs, adds defaults, and marks secrets."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Reads SSH keys from text: the one to log in with, and the one that a phone must show."""
 
-from __future__ import annotations
-
 import base64
 import io
 import os

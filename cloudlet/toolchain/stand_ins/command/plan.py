@@ -1,7 +1,5 @@
 """Decides what a change of inputs means, and which outputs a preview can know."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Removes a command's secrets from everything that is shown."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 

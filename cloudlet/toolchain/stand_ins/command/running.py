@@ -1,7 +1,5 @@
 """Runs one command on one phone, with its environment and its standard streams."""
 
-from __future__ import annotations
-
 import codecs
 import contextlib
 import json

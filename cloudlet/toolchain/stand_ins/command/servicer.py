@@ -1,7 +1,5 @@
 """The provider protocol for `command:remote:Command`."""
 
-from __future__ import annotations
-
 import contextlib
 import secrets
 import threading

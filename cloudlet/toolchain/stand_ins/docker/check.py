@@ -1,7 +1,5 @@
 """Checks a program's inputs as the official plugin does, and fills in the same defaults."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 from dataclasses import dataclass, field

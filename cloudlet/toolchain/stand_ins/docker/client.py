@@ -1,7 +1,5 @@
 """Sends requests to the Docker Engine, with a time limit, over a small pool of connections."""
 
-from __future__ import annotations
-
 import http.client
 import json
 import re

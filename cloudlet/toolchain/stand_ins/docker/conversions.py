@@ -1,7 +1,5 @@
 """Converts the properties whose values have another form in the Engine's API. Pure."""
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from . import durations

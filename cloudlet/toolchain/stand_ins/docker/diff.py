@@ -1,7 +1,5 @@
 """Finds what an update changes, and whether that needs a new resource."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from difflib import SequenceMatcher

@@ -1,7 +1,5 @@
 """Reads and writes durations as Go does, for the state and for the Engine."""
 
-from __future__ import annotations
-
 import re
 from fractions import Fraction
 from typing import Final

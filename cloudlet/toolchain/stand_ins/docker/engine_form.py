@@ -3,8 +3,6 @@
 Field by field, the result is what the official plugin sends and reads.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from cloudlet.toolchain.stand_ins.plugin.properties import UNKNOWN

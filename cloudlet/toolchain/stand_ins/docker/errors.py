@@ -1,7 +1,5 @@
 """The errors that the person who runs Pulumi reads."""
 
-from __future__ import annotations
-
 
 class PluginError(Exception):
     """One readable sentence; no secret in it."""

@@ -5,8 +5,6 @@ specs in order, so another order would restart every task at the next update. An
 a set sorted by another key; the same order there keeps a refresh free of noise.
 """
 
-from __future__ import annotations
-
 import json
 import zlib
 from typing import Any, cast

@@ -1,7 +1,5 @@
 """Looks up an image's digest and platforms when a service is created."""
 
-from __future__ import annotations
-
 import base64
 import json
 import re

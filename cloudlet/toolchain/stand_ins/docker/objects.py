@@ -1,7 +1,5 @@
 """Creates, reads and deletes networks, secrets and configs. Docker cannot update them."""
 
-from __future__ import annotations
-
 import base64
 import time
 from typing import Any, Final, Protocol

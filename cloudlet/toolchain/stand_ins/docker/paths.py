@@ -1,7 +1,5 @@
 """Reads property paths such as `taskSpec.containerSpec.mounts[0]` and `env["a.b"]`."""
 
-from __future__ import annotations
-
 import re
 from typing import Any, Final, cast
 

@@ -4,8 +4,6 @@ A property that the program does not mention keeps what it has if the Engine may
 its default if it has one, and is emptied otherwise. Null, empty, zero and false count as equal.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, cast
 

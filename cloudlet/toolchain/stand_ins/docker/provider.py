@@ -1,7 +1,5 @@
 """Checks the provider's own configuration, and makes a client from it."""
 
-from __future__ import annotations
-
 import json
 import os
 from typing import Any, Final, cast

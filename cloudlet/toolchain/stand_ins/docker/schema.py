@@ -1,7 +1,5 @@
 """The types that describe a resource's properties. Check, plan and diff use them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The properties of networks, secrets and configs, as pulumi-docker 5.1.0 has them."""
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from .conversions import LABELS

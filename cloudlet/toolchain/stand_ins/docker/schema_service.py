@@ -1,7 +1,5 @@
 """The properties of a service, as pulumi-docker 5.1.0 has them."""
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from . import conversions as to

@@ -1,7 +1,5 @@
 """Creates, updates, reads and deletes services."""
 
-from __future__ import annotations
-
 import contextlib
 import time
 from collections.abc import Mapping

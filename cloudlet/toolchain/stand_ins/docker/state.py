@@ -1,7 +1,5 @@
 """Writes the state of a resource as the official plugin does."""
 
-from __future__ import annotations
-
 import json
 from typing import Any, Final, cast
 

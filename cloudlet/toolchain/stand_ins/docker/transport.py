@@ -4,8 +4,6 @@ The ssh command is the one that Docker's own client runs, so what reaches a host
 reaches it here: the user's ssh configuration, agent and known hosts apply, passwords do not.
 """
 
-from __future__ import annotations
-
 import contextlib
 import http.client
 import os

@@ -1,7 +1,5 @@
 """Checks of single values. Each says in words what is wrong, or None; no value of a secret."""
 
-from __future__ import annotations
-
 import base64
 import binascii
 from typing import Any

@@ -1,7 +1,5 @@
 """Entry of the language host. Its argument is the address of the engine."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """Lists the Python packages beside the program for the engine."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

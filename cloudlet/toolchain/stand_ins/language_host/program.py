@@ -1,7 +1,5 @@
 """Runs a Pulumi program once, inside this process."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

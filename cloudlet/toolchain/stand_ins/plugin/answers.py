@@ -1,7 +1,5 @@
 """Reads requests of the provider protocol, and makes answers."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NoReturn
 

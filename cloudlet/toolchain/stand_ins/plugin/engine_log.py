@@ -1,7 +1,5 @@
 """Sends messages from a plugin to the person who runs `pulumi`."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import threading

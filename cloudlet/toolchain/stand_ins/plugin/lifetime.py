@@ -1,7 +1,5 @@
 """Ends a plugin when the engine asks for it, or is gone."""
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

@@ -1,7 +1,5 @@
 """Converts a resource's properties to plain Python, with secrets and unknown values."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final

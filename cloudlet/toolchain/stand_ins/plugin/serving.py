@@ -1,7 +1,5 @@
 """Starts a plugin's server for the engine."""
 
-from __future__ import annotations
-
 import argparse
 from collections.abc import Callable, Sequence
 from concurrent import futures
