@@ -1,6 +1,6 @@
 # A simulated phone: a bare OS with Docker installed, neither running nor enabled.
-# /usr/local/lib/phone/packages has the files of Docker and restic once more, as hard links, for phones on
-# which they are yet to be installed.
+# /usr/local/lib/phone/packages has the files of Docker, restic and btrfs-progs once more, as hard links, for
+# phones on which they are yet to be installed.
 ARG BASE=debian:trixie-slim
 FROM ${BASE}
 ENV DEBIAN_FRONTEND=noninteractive
@@ -9,14 +9,14 @@ ENV DEBIAN_FRONTEND=noninteractive
 RUN printf '#!/bin/sh\nexit 101\n' >/usr/sbin/policy-rc.d && chmod +x /usr/sbin/policy-rc.d \
  && apt-get update -q \
  && apt-get install -y -q --no-install-recommends \
-      openrc systemd systemd-oomd dbus openssh-server sudo sudo-rs opendoas docker.io docker-cli crun restic \
+      openrc systemd systemd-oomd dbus openssh-server sudo sudo-rs opendoas docker.io docker-cli crun restic btrfs-progs \
       network-manager python3-gi gir1.2-glib-2.0 \
       avahi-daemon avahi-utils keepalived iproute2 iptables nftables iputils-ping kmod procps busybox curl ca-certificates faketime \
  && cd /tmp && apt-get download -q libpam-systemd && dpkg -x libpam-systemd_*.deb / && rm *.deb \
  && carry() { name=$1; shift; mkdir -p "/usr/local/lib/phone/packages/$name"; \
       dpkg -L "$@" | while read -r file; do \
         [ ! -f "$file" ] || cp -al --parents "$file" "/usr/local/lib/phone/packages/$name"; done; } \
- && carry docker docker.io docker-cli containerd runc tini && carry restic restic \
+ && carry docker docker.io docker-cli containerd runc tini && carry restic restic && carry btrfs-progs btrfs-progs \
  && rm -f /usr/sbin/policy-rc.d && rm -rf /var/lib/apt/lists/* /var/cache/apt/archives/*.deb
 # What must differ between phones is made at a phone's first boot, not here.
 RUN rm -f /etc/ssh/ssh_host_* /etc/machine-id /var/lib/dbus/machine-id /etc/runlevels/*/* \
