@@ -49,6 +49,18 @@ have() { command -v "$1" >/dev/null 2>&1; }
 
 booted_with_systemd() { [ -d /run/systemd/system ]; }
 
+# On a busy phone, OpenRC can miss the end of a service's script. It then has no child, and waits forever for the
+# exit status on its own pipe: https://github.com/OpenRC/openrc/issues/895
+wake_openrc() {
+	pids=$(pidof openrc-run) || return
+	for pid in $pids; do
+		if grep -qs "^PPid:.$pid\$" /proc/[0-9]*/status; then continue; fi
+		for pipe in "/proc/$pid/fd/"[3-9]; do
+			if [ -p "$pipe" ]; then printf '\0\0\0\0' >"$pipe" && break; fi
+		done
+	done
+}
+
 # service_do start|stop|restart|status NAME
 service_do() {
 	if booted_with_systemd; then
@@ -57,7 +69,11 @@ service_do() {
 		*) systemctl "$1" "$2" ;;
 		esac
 	else
-		rc-service "$2" "$1"
+		while sleep 4 && wake_openrc; do :; done &
+		rc_status=0
+		rc-service "$2" "$1" || rc_status=$?
+		kill -9 $! || true
+		return "$rc_status"
 	fi </dev/null >/dev/null 2>&1
 }
 

@@ -7,6 +7,7 @@ import re
 import signal
 import stat
 import subprocess
+import sys
 
 import pytest
 from fake_phone import DAEMON_JSON, FakePhone, wait_for
@@ -379,3 +380,16 @@ def test_a_kernel_without_a_charge_limit_is_left_alone(phone: FakePhone) -> None
     changed = phone.files()
     del changed[f"root/{BATTERY}/capacity"], changed[f"root/{BATTERY}/type"]
     assert changed == before
+
+
+# As openrc-run after it has missed its child's end: it waits on a pipe of its own.
+_STUCK_OPENRC = "import os, sys; sys.exit(any(os.read(os.pipe()[0], 4)))"
+
+
+def test_a_step_goes_on_if_openrc_misses_the_end_of_its_script(phone: FakePhone) -> None:
+    stuck = f'echo $$ >"$STATE/pid"; exec {sys.executable} -c "{_STUCK_OPENRC}"\n'
+    phone.program("rc-service", stuck)
+    phone.program("pidof", 'cat "$STATE/pid" || true\n')
+    script = shell.needed_parts(shell.text("lib.sh"), "service_do").replace("sleep 4", "sleep 0.2")
+    done = phone.sh(phone.text(script) + "service_do start docker && echo started\n")
+    assert done.stdout == "started\n", done.stderr
