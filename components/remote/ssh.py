@@ -34,6 +34,8 @@ BANNER_SECONDS = 10.0
 # A busy phone has to start a session, and its PAM modules.
 LOGIN_SECONDS = 40.0
 COMMAND_SECONDS = 120.0
+# A phone that loses its power does not close the connection, so a long command checks for it.
+KEEPALIVE_SECONDS = 90.0
 HOST_KEY_TYPE = "ssh-ed25519"
 # The status of a command whose connection ended first.
 LOST = 255
@@ -158,6 +160,7 @@ class Session:
     def _run(self, command: str, stdin: str, seconds: float) -> Result:
         channel = self.open_channel(command)
         deadline = time.monotonic() + seconds
+        keepalive = time.monotonic() + KEEPALIVE_SECONDS
         try:
             channel.settimeout(seconds)
             if stdin:
@@ -179,6 +182,10 @@ class Session:
                     )
                 if channel.closed:
                     break
+                if time.monotonic() > keepalive and deadline > keepalive + KEEPALIVE_SECONDS:
+                    if not self.answers(KEEPALIVE_SECONDS):
+                        break
+                    keepalive = time.monotonic() + KEEPALIVE_SECONDS
                 if not moved:
                     channel.status_event.wait(0.01)
             while _drain(channel, output, errors):

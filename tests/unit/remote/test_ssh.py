@@ -106,6 +106,23 @@ def test_a_command_that_does_not_end_is_given_up(host: Host, server_key: paramik
                 session.run("sleep", seconds=0.2)
 
 
+@pytest.mark.parametrize(("silent", "status"), [(True, ssh.LOST), (False, 0)])
+def test_a_long_command_ends_early_only_if_its_phone_falls_silent(
+    host, server_key, monkeypatch, silent, status
+):
+    monkeypatch.setattr(ssh, "KEEPALIVE_SECONDS", 0.4)
+    ended = threading.Event()
+
+    def answer(_command):
+        served.silent = silent
+        threading.Timer(1.5, ended.set).start()
+        return Answer(hold=ended)
+
+    with phone(answer, key=server_key) as served:
+        with ssh.connect(replace(host, port=served.port), PASSWORD) as session:
+            assert session.run("apk add docker", seconds=3600).status == status
+
+
 def test_a_command_that_is_cut_off_counts_as_lost(host: Host, server_key: paramiko.PKey) -> None:
     with phone(lambda _: Answer(status=None), key=server_key) as served:
         with ssh.connect(replace(host, port=served.port), PASSWORD) as session:
