@@ -161,12 +161,17 @@ class Lab:
         )
         assert process.stdout is not None
         seen = ""
-        for line in process.stdout:
-            seen += line
-            if text in line:
-                break
-        else:
-            raise AssertionError(seen)
+        limit = threading.Timer(self.seconds, os.killpg, (process.pid, signal.SIGKILL))
+        limit.start()
+        try:
+            for line in process.stdout:
+                seen += line
+                if text in line:
+                    break
+            else:
+                raise AssertionError(seen + self.processes())
+        finally:
+            limit.cancel()
         yield process
         process.communicate(timeout=self.seconds)
 
@@ -191,6 +196,16 @@ class Lab:
         )
         assert done.returncode == 0, f"{phone}: {command}: {done.stderr}"
         return done.stdout
+
+    def processes(self) -> str:
+        """What runs on each phone, to find out where a command hangs."""
+        commands = (
+            ["docker", "exec", f"cloudlet-{NAME}-{one}", "ps", "axf"] for one in self.phones
+        )
+        return "".join(
+            subprocess.run(each, capture_output=True, text=True, timeout=60, check=False).stdout
+            for each in commands
+        )
 
     def tasks(self) -> list[str]:
         """Ids of all running tasks."""
