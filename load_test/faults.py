@@ -2,16 +2,15 @@
 
 from __future__ import annotations
 
-import subprocess
-import sys
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import AbstractContextManager, ExitStack
 from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
-from cloudlet.operations.pulumi_cli import ROOT
+from cloudlet.simulator.faults import Faults
 from components.compose.identifiers import PHONE_LABEL
 from components.project.hints import hint
 from components.remote.engine_api import Engine
@@ -29,7 +28,6 @@ DOOR = f"{STACK}_proxy"
 # Without one of these the shop is closed.
 PARTS = {DOOR: "the proxy", DATABASE: "the database", f"{STACK}_rabbitmq": "the broker"}
 CUT_SECONDS = 60.0
-_SWITCH_SECONDS = 180
 _MOVING = f"""
 ip -4 -o address show | grep -qF " $1/" && echo "the lab's address"
 replica=$(docker ps -q --filter name=^{STACK}_replicas)
@@ -94,11 +92,7 @@ def killed(lab: DeployedLab, phone: str, what: str, simulated: str | None) -> Fa
     It reboots a real phone instead, because nobody could switch it on again from here.
     """
     if simulated:
-        return Fault(
-            title=f"{what} killed",
-            do=partial(_switch, simulated, "kill", phone),
-            repair=partial(_switch, simulated, "start", phone),
-        )
+        return _simulated(f"{what} killed", Faults(simulated).power(phone), Fault.least)
 
     def reboot() -> None:
         with connect(lab.host(phone)) as session:
@@ -114,12 +108,7 @@ def cut_off(lab: DeployedLab, phone: str, what: str, simulated: str | None) -> F
     """
     title = f"{what} cut off"
     if simulated:
-        return Fault(
-            title=title,
-            do=partial(_switch, simulated, "wifi", phone, "off"),
-            repair=partial(_switch, simulated, "wifi", phone, "on"),
-            least=CUT_SECONDS,
-        )
+        return _simulated(title, Faults(simulated).wifi(phone), CUT_SECONDS)
 
     def cut() -> None:
         with connect(lab.host(phone)) as session:
@@ -209,17 +198,9 @@ def seen(lab: DeployedLab) -> Sight:
         return look(manager)
 
 
-def _switch(lab_name: str, action: str, phone: str, *rest: str) -> None:
-    done = subprocess.run(
-        [sys.executable, "-m", "cloudlet", "lab", "--name", lab_name, action, phone, *rest],
-        cwd=ROOT,
-        capture_output=True,
-        text=True,
-        timeout=_SWITCH_SECONDS,
-        check=False,
-    )
-    if done.returncode != 0:
-        raise OperationError(f"{phone}: {action} failed: {done.stderr.strip()}")
+def _simulated(title: str, fault: AbstractContextManager[None], least: float) -> Fault:
+    held = ExitStack()
+    return Fault(title=title, do=lambda: held.enter_context(fault), repair=held.close, least=least)
 
 
 def _node(manager: Engine, phone: str) -> str:

@@ -7,9 +7,11 @@ import time
 from collections.abc import Iterable, Sequence
 
 import yaml
-from asking import container
-from labkit import PHONES, Lab, python_on
+from labkit import NAME, PHONES, Lab, python_on
 
+from cloudlet.simulator.faults import Faults
+
+FAULTS = Faults(NAME)
 PROMISED_SECONDS = 120
 # Swarm may still replace a task that has just answered.
 CALM_SECONDS = 15
@@ -49,12 +51,12 @@ def deploy(lab: Lab) -> None:
 
 
 def cut_power(phones: Iterable[str] = PHONES) -> None:
-    subprocess.run(["docker", "kill", *map(container, phones)], check=True, capture_output=True)
+    FAULTS.switch("kill", *phones)
 
 
 def switch_on(*phones: str) -> None:
     """Unlike `lab start`, this does not wait until the phones have booted."""
-    subprocess.run(["docker", "start", *map(container, phones)], check=True, capture_output=True)
+    FAULTS.switch("start", *phones)
 
 
 def first_fault(phones: Iterable[str] = PHONES, asked: Sequence[str] = _ASKED) -> str:

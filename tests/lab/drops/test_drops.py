@@ -20,6 +20,7 @@ from statistics import median
 
 import pytest
 from labkit import LOOPBACK, NAME, PHONES, Lab, python_on
+from powerkit import FAULTS
 from stackkit import tiny_images
 
 from load_test import record
@@ -91,11 +92,6 @@ def shop(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Lab:
     return lab
 
 
-def switch_wifi(lab: Lab, phone: str, state: str) -> None:
-    """At once: a command of the lab would wait for those of other labs."""
-    lab.on(phone, f"nmcli radio wifi {state}")
-
-
 Missing = Callable[[], dict[str, set[str]]]
 
 
@@ -129,12 +125,11 @@ def looking() -> Iterator[Missing]:
         yield missing
 
 
-def drop(lab: Lab, phone: str, away: float, missing: Missing) -> Seen:
+def drop(phone: str, away: float, missing: Missing) -> Seen:
     """Takes a phone off the wifi, and waits until all names have been there for a while."""
     gone = time.time()
-    switch_wifi(lab, phone, "off")
-    time.sleep(max(0.0, away - (time.time() - gone)))
-    switch_wifi(lab, phone, "on")
+    with FAULTS.wifi(phone):
+        time.sleep(max(0.0, away - (time.time() - gone)))
     back = last = time.time()
     before = {}
     while time.time() - last < CALM_SECONDS:
@@ -215,7 +210,7 @@ def drops(lab: Lab, count: int, folder: Path) -> list[Drop]:
         for number in range(count):
             phone = PHONES[-1 - number % len(PHONES)]
             away = SHORTEST_SECONDS * (LONGEST_SECONDS / SHORTEST_SECONDS) ** chance.random()
-            one = drop(lab, phone, away, missing)
+            one = drop(phone, away, missing)
             print(f"{number + 1}: {phone}, {away:.0f} s; names {one.names:.1f} s", flush=True)
             seen.append(one)
     requests = record.read(folder / "requests.csv")

@@ -17,6 +17,7 @@ from itertools import pairwise
 import imagekit
 import pytest
 from labkit import NAME, ROOT, Lab, coffee, http, wait_for
+from powerkit import FAULTS
 
 pytestmark = pytest.mark.slow
 
@@ -102,7 +103,7 @@ def follow(lab: Lab) -> int:
 def kill(lab: Lab, phone: str, customer: Customer) -> str:
     """Takes the power from a phone and gives it back. Returns how long everything took."""
     killed = time.time()
-    subprocess.run(["docker", "kill", f"cloudlet-{NAME}-{phone}"], check=True, capture_output=True)
+    FAULTS.switch("kill", phone)
     assert wait_for(lambda: customer.times[-1] > killed + 1, 90), f"no order since {phone} died"
     again = next(moment for moment in customer.times if moment > killed + 1) - killed
     lab.lab("start", phone).ok()
