@@ -1,0 +1,65 @@
+# pyright: reportMissingTypeStubs=false, reportUnknownMemberType=false
+"""A client on this computer, where no fault reaches its records."""
+
+import threading
+import time
+from collections.abc import Callable, Generator
+from contextlib import closing, contextmanager, suppress
+from dataclasses import dataclass, field
+from typing import Any, cast
+
+from pg8000.native import Connection, Error
+
+from cloudlet.operations.parallel import in_background
+
+SECONDS = 5
+# Its start and the next attempt's start in Unix time, and its error, which may be empty.
+Attempt = tuple[float, float, str]
+
+
+@dataclass
+class Database:
+    """A PostgreSQL behind this port. ``acknowledged`` has each write's Unix time in nanoseconds."""
+
+    port: int
+    password: str
+    acknowledged: set[int] = field(default_factory=set[int])
+
+    def write(self, address: str) -> str:
+        """Stores one new number. Returns why that failed, or an empty text."""
+        number, table = time.time_ns(), "create table if not exists writes (number bigint)"
+        try:
+            self._ask(address, f"{table}; insert into writes values ({number})")  # noqa: S608
+        except (OSError, Error) as error:
+            return f"a write through {address} failed: {error}"
+        self.acknowledged.add(number)
+        return ""
+
+    def lost(self, address: str) -> set[int] | None:
+        """The acknowledged writes that the database lacks; None if it does not answer."""
+        with suppress(OSError, Error):
+            return {*self.acknowledged} - {row[0] for row in self._ask(address, "table writes")}
+
+    def _ask(self, address: str, query: str) -> list[Any]:
+        login = Connection("postgres", address, None, self.port, self.password, timeout=SECONDS)
+        with closing(login):
+            return cast("list[Any]", login.run(query))
+
+
+@contextmanager
+def recording(attempt: Callable[[], str]) -> Generator[list[Attempt]]:
+    """Calls ``attempt``, which returns its error, about twice a second."""
+    attempts, stop = list[Attempt](), threading.Event()
+
+    def repeat() -> None:
+        while not stop.is_set():
+            start, error = time.time(), attempt()
+            stop.wait(0.5)
+            attempts.append((start, time.time(), error))
+
+    join = in_background(repeat)
+    try:
+        yield attempts
+    finally:
+        stop.set()
+        join()
