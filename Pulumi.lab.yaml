@@ -25,6 +25,8 @@ config:
   # mesh: published ports are open on every phone. Kernels without ip_vs need host: then
   # they are open on the first manager only.
   cloudlet:routing: mesh
+  # A service with a name cannot connect to those of other stacks.
+  cloudlet:proxyNetwork: perStack
   # The secrets are missing here. `make preview STACK=<lab>` names them; set each one as in
   #   pulumi config set --stack <lab> --secret wifiPassword
   #   pulumi config set --stack <lab> --secret --path secrets.POSTGRES_PASSWORD

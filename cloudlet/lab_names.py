@@ -11,7 +11,7 @@ import pulumi
 
 from components import config
 from components.config.names import Names
-from components.names import certificates, site
+from components.names import certificates, public, site
 from components.names.certificates import CertificateError, ServerCertificate
 from components.names.proxy import Route
 from components.names.proxy_site import ProxySite, ProxySiteArgs
@@ -49,10 +49,11 @@ def read(lab: config.LabConfig, stacks: LabStacks) -> LabNames | None:
         return None
     front_page, address = names.front_page(name), lab.proxy_address
     secrets = lab.secret_values.union(*(spec.secret_values for spec in stacks.specs.values()))
-    by_host = {names.host(route.name, name): _public(route, secrets) for route in stacks.routes}
+    sites = site.by_host(stacks.routes, lambda each: names.host(each, name))
+    by_host = {host: _without_secrets(routes[-1], secrets) for host, routes in sites.items()}
     hosts = [front_page, *by_host]
     served = _certificate(names, hosts, now)
-    notes: list[str] = []
+    notes = [*public.notes(sites, stacks.specs)]
     if served is _NOT_SIGNED:
         notes.append(f"names: `{hint('up')}` makes the lab's authority, and saves it in its file")
     if names.domain:
@@ -62,8 +63,12 @@ def read(lab: config.LabConfig, stacks: LabStacks) -> LabNames | None:
         site=ProxySiteArgs(
             address=address,
             announced=[] if names.domain else hosts,
-            routes={host: f"{route.service}:{route.port}" for host, route in by_host.items()},
-            caddyfile=site.caddyfile(front_page, by_host),
+            routes={
+                host + route.path: route.target + (" (public)" if route.public else "")
+                for host, routes in sites.items()
+                for route in routes
+            },
+            caddyfile=site.caddyfile(front_page, sites),
             page=site.page(name, by_host, root_for=None if names.certificate else names.suffix),
             chain=served.chain,
             key=served.key,
@@ -102,7 +107,7 @@ def make(names: LabNames | None, phones: Mapping[str, Phone]) -> list[pulumi.Res
     ]
 
 
-def _public(route: Route, secrets: Collection[str]) -> Route:
+def _without_secrets(route: Route, secrets: Collection[str]) -> Route:
     """Everybody on the wifi reads the front page, and a title may come from a variable."""
     is_secret = any(secret in route.title for secret in secrets if secret)
     return replace(route, title=route.name) if is_secret else route

@@ -12,7 +12,7 @@ from components.compose import StackSpec
 from components.compose.compose_differences import unmade_folders, unread_files
 from components.config.paths import portable
 from components.images import build_secrets, lab_images
-from components.names import one_machine, proxy
+from components.names import one_machine, proxy, public
 from components.placement import diagnostics
 from components.placement.constraints import Node
 from components.placement.pipeline import Ingress, place
@@ -24,7 +24,7 @@ from .app_folder import AppFolder
 
 @dataclass(frozen=True, kw_only=True)
 class LabStacks:
-    """``specs`` have the changes for the lab's routing and names. In a lab with names, two of them
+    """``specs`` have the changes for the lab's routing and names. In a lab with names, some of them
     are the proxy's, which the lab's file does not list."""
 
     specs: dict[str, StackSpec]
@@ -67,19 +67,19 @@ def read_stacks(lab: config.LabConfig, root: Path) -> LabStacks:
     unused += compose.misspelt_secrets(lab.secrets, texts)
     problems += [line for name in specs for line in sandbox.problems(lab.stacks[name], specs)]
     published = _with_ports(specs)
-    routes: list[proxy.Route] = []
-    wrong: list[str] = []
+    routes, wrong = list[proxy.Route](), list[str]()
     if lab.names:
-        routes, wrong = proxy.routes(lab.names.targets, specs, unread=lab.stacks.keys() - specs)
-        problems += wrong
+        routes, wrong = proxy.routes(lab.names, specs, unread=lab.stacks.keys() - specs)
+        problems += [*wrong, *public.problems(lab.names, routes, specs, secrets)]
     expected = [line for spec in specs.values() for line in one_machine.warnings(spec, routes)]
-    entry = lab.floating_address or lab.managers[0].address
-    gateway = entry if lab.routing == "host" else None
+    gateway = (lab.floating_address or lab.managers[0].address) if lab.routing == "host" else None
     specs = {name: one_machine.adapted(spec, routes, gateway) for name, spec in specs.items()}
     if lab.names:
-        specs = proxy.behind_proxy(specs, routes)
+        expected += proxy.warnings(lab.names, routes, specs)
+        specs = proxy.behind_proxy(specs, routes, shared=lab.names.is_shared)
         if not wrong:
-            specs |= proxy.own_stacks(specs)
+            specs |= proxy.own_stacks(specs, routes, shared=lab.names.is_shared)
+            specs |= public.own_stacks(lab, lab.names, routes, specs)
     problems += compose.conflicts(specs, on_one_phone=lab.routing == "host")
     reserved = Reserved(
         addresses={name: phone.address for name, phone in lab.phones.items()},

@@ -233,8 +233,18 @@ def _lab_secrets(stack: WrittenStack, *, has_own: bool) -> tuple[str, ...] | Non
 def _names(written: Configuration) -> Names | None:
     if not written.names:
         return None
+    targets = {
+        name: replace(
+            Target.of(entry.service),
+            paths={path: Target.of(target) for path, target in entry.paths.items()},
+            public=entry.public,
+            force=entry.force,
+        )
+        for name, entry in sorted(written.names.items())
+    }
     return Names(
-        targets={name: Target.of(target) for name, target in sorted(written.names.items())},
+        targets=targets,
+        network=written.proxy_network,
         domain=written.domain or "",
         authority=written.authority,
         certificate=written.certificate,

@@ -12,7 +12,7 @@ from pydantic.alias_generators import to_camel
 
 from . import addresses, fields
 from .admins import AdminName, PublicKey
-from .names import Domain, Name, WrittenTarget
+from .names import Domain, Name, UrlPath, WrittenTarget, with_service
 
 Role = Literal["manager", "worker"]
 Availability = Literal["active", "pause", "drain"]
@@ -219,6 +219,32 @@ class WrittenStack(_Written):
     )
 
 
+class WrittenName(_Written):
+    """One entry of ``names``, in its long form."""
+
+    service: WrittenTarget = Field(
+        description="the service and its container's port, as in wiki_web:80, or "
+        "https://wiki_web:443 if the service speaks only HTTPS"
+    )
+    paths: dict[UrlPath, WrittenTarget] = Field(
+        default_factory=dict[str, str],
+        description="paths that lead to different services, as in {/api: wiki_api:3000}",
+    )
+    public: bool = Field(
+        default=False, description="whether a tunnel lets everybody on the internet open the name"
+    )
+    force: bool = Field(
+        default=False,
+        description="whether the name may be public although its stack controls Docker, or has a "
+        "password that is not a secret",
+    )
+
+
+NameEntry = Annotated[
+    WrittenName, BeforeValidator(with_service, json_schema_input_type=WrittenTarget | WrittenName)
+]
+
+
 class WrittenEngine(_Written):
     """Settings of Docker on every phone. ``registry_mirror`` is a URL without a path. Sizes are in
     Docker's spelling."""
@@ -413,12 +439,17 @@ class Configuration(_Written):
             "services, if entryAddress is missing"
         ),
     )
-    names: dict[Name, WrittenTarget] = Field(
-        default_factory=dict[str, str],
+    names: dict[Name, NameEntry] = Field(
+        default_factory=dict[str, WrittenName],
         description=(
             "names for applications, each with a service and its container's port. With "
             "{wiki: wiki_web:80}, the lab school serves this port at https://wiki-school.local"
         ),
+    )
+    proxy_network: Literal["perStack", "shared"] | None = Field(
+        default=None,
+        description="perStack keeps stacks with names apart. With shared, their named services "
+        "reach all ports of each other. The default is shared, unless a name is public",
     )
     domain: Domain | None = Field(
         default=None,
@@ -491,6 +522,7 @@ TEXT_KEYS = frozenset(
         "lock",
         "catalogue",
         "routing",
+        "proxyNetwork",
         "entryAddress",
         "floatingAddress",
         "domain",

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Annotated
 
 from pydantic import AfterValidator, BeforeValidator, SecretStr
@@ -18,22 +18,27 @@ FRONT_PAGE = "lab"
 # A name, a hyphen and the lab's name must fit into the 63 characters of one DNS label.
 _LONGEST_LAB = 32
 _NAME = r"^[a-z0-9]([a-z0-9-]{0,28}[a-z0-9])?$"
-_TARGET = r"^([A-Za-z0-9][A-Za-z0-9_-]*)(?::([0-9]{1,5}))?$"
+PATH = r"^(/\.?[A-Za-z0-9_~-][A-Za-z0-9._~-]*)+$"
+_TARGET = r"^(?:https://)?([A-Za-z0-9][A-Za-z0-9_-]*)(?::([0-9]{1,5}))?$"
 _DOMAIN = r"^(?=.{1,220}$)([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)+[a-z]([a-z0-9-]{0,61}[a-z0-9])?$"
 
 
 @dataclass(frozen=True, kw_only=True)
 class Target:
     """``service`` is Swarm's name. ``port`` is the container's, or ``None`` for the only port that
-    the service publishes."""
+    the service publishes. Only a name's own target has ``paths``, ``public`` and ``force``."""
 
     service: str
     port: int | None
+    https: bool = False
+    paths: Mapping[str, Target] = field(default_factory=dict[str, "Target"])
+    public: bool = False
+    force: bool = False
 
     @classmethod
     def of(cls, written: str) -> Target:
-        service, _, port = written.partition(":")
-        return cls(service=service, port=int(port) if port else None)
+        service, _, port = written.removeprefix("https://").partition(":")
+        return cls(service=service, port=int(port) if port else None, https="/" in written)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -41,13 +46,20 @@ class Names:
     """``targets`` is sorted by name, and never empty. ``domain`` is empty for mDNS.
 
     ``authority`` and ``certificate`` are PEM texts with a key. ``authority`` is missing until the
-    first `up`, and is not used if the owner gives a ``certificate``.
+    first `up`, and is not used if the owner gives a ``certificate``. ``network`` is
+    ``proxyNetwork``, which an older lab lacks.
     """
 
     targets: Mapping[str, Target]
     domain: str
     authority: SecretStr | None
     certificate: SecretStr | None
+    network: str | None = None
+
+    @property
+    def is_shared(self) -> bool:
+        is_public = any(target.public for target in self.targets.values())
+        return self.network == "shared" or (self.network is None and not is_public)
 
     @property
     def suffix(self) -> str:
@@ -110,7 +122,21 @@ def _domain(value: str) -> str:
     return value
 
 
+def _path(value: str) -> str:
+    if not re.fullmatch(PATH, value):
+        raise ValueError("is not a path; write one like /api, with no / or * at the end")
+    return value
+
+
+def with_service(value: object) -> object:
+    """Turns a name's short form into a map. A mistake in it then has the name as its key."""
+    if isinstance(value, str | int):
+        return {"service": _target(str(_not_only_port(value)))}
+    return value
+
+
 Name = Annotated[str, AfterValidator(_name), text_like(_NAME)]
+UrlPath = Annotated[str, AfterValidator(_path), text_like(PATH)]
 WrittenTarget = Annotated[
     str, BeforeValidator(_not_only_port), AfterValidator(_target), text_like(_TARGET)
 ]

@@ -43,7 +43,8 @@ def _maps(
 
 
 def _by_name(value: Mapping[str, Any]) -> list[Mapping[str, Any]]:
-    return [*value.get("patternProperties", {}).values()]
+    entries = value.get("patternProperties", {}).values()
+    return [form for entry in entries for form in entry.get("anyOf", [entry])]
 
 
 def _items(node: Mapping[str, Any]) -> Iterator[tuple[str, Mapping[str, Any], bool]]:
@@ -78,8 +79,7 @@ def _kind(value: Mapping[str, Any]) -> str:
     if "$ref" in value:
         return "a map"
     if _by_name(value):
-        inner = _kind(_by_name(value)[0])
-        return "maps, by name" if inner == "a map" else f"{inner}, by name"
+        return " or ".join(map(_kind, _by_name(value))).replace("a map", "maps") + ", by name"
     if value.get("type") == "array":
         return f"a list of {_kind(value['items'])}"
     if value.get("type") == "boolean":

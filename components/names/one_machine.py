@@ -42,7 +42,9 @@ def warnings(spec: StackSpec, routes: Sequence[Route]) -> Iterator[str]:
     for service in spec.services.values():
         if service.as_compose:
             named = _named_ports(service, spec, routes)
-            for line in (*_of_addresses(service, spec, named), *_of_docker(service, spec, named)):
+            plain = _named_ports(service, spec, [each for each in routes if not each.https])
+            lines = (*_of_https(service, spec, plain), *_of_addresses(service, spec, named))
+            for line in (*lines, *_of_docker(service, spec, named)):
                 yield f"stacks.{spec.name}: services.{service.name}: {line}"
 
 
@@ -70,15 +72,19 @@ def _listening_everywhere(service: Service, spec: StackSpec, *, is_named: bool) 
     return change(service, hostname=name, extra_hosts=hosts)
 
 
+def _of_https(service: Service, spec: StackSpec, plain: set[int]) -> Iterator[str]:
+    text = settings_of(service, spec)
+    for port in sorted(plain):
+        if port in _HTTPS_PORTS or re.search(rf"https://(localhost|127\.0\.0\.1):{port}\b", text):
+            yield (
+                f"port {port} seems to speak HTTPS; if it does, write "
+                f"https://{spec.name}_{service.name}:{port} under cloudlet:names"
+            )
+
+
 def _of_addresses(service: Service, spec: StackSpec, named: set[int]) -> Iterator[str]:
     text = settings_of(service, spec)
     published = {port.published for port in service.ports}
-    for port in sorted(named):
-        if port in _HTTPS_PORTS or re.search(rf"https://(localhost|127\.0\.0\.1):{port}\b", text):
-            yield (
-                f"port {port} seems to speak HTTPS, but the proxy speaks only HTTP to a service; "
-                "let the name lead to a port with HTTP, or publish this port without a name"
-            )
     for key, value in service.environment.items():
         url = _LOCAL_URL.fullmatch(value)
         port = int(url[1] or 80) if url else 0

@@ -1,31 +1,33 @@
 """Adds the proxy to a lab's stacks, and moves the named services behind it. Pure.
 
-The proxy's service is the same for all names. It reads its configuration from a folder of the
-phone, and the named services join its network. So a new name or certificate restarts no proxy.
+The proxy reads its configuration from a folder of the phone, so a new name or certificate restarts
+no proxy. It shares one network with each stack that has names, so a new such stack does.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from components import compose
 from components.compose import Attachment, Network, Port, Service, StackSpec
-from components.compose.identifiers import NAMESPACE_LABEL, PAGE_LABEL
+from components.compose.identifiers import LONGEST_SERVICE, NAMESPACE_LABEL, PAGE_LABEL
 from components.compose.spelling import nearest
-from components.config.names import Target
+from components.config.names import Names, Target
 
 STACK = "cloudlet-names"
 NETWORK = "cloudlet-names"
 # The network exists before the named services, and the proxy starts after them.
 _NETWORKS_STACK = "cloudlet-network"
-STACKS = (STACK, _NETWORKS_STACK)
+PUBLIC_STACK = "cloudlet-public"
+STACKS = (STACK, _NETWORKS_STACK, PUBLIC_STACK)
+IMAGE = "docker.io/library/caddy:2.11.2-alpine"
 PORTS = (80, 443)
 # names.sh writes the folder, and finds the container by the service's name.
 _COMPOSE_FILE = f"""
 services:
   proxy:
-    image: docker.io/library/caddy:2.11.2-alpine
+    image: {IMAGE}
     command: [caddy, run, --config, /names/Caddyfile, --adapter, caddyfile]
     environment: {{GOMEMLIMIT: 20MiB, GOGC: "50"}}
     read_only: true
@@ -39,29 +41,38 @@ services:
       - {{target: 80, published: 80, mode: host}}
       - {{target: 443, published: 443, mode: host}}
     # Docker publishes no port of a container that has only internal networks.
-    networks: [default, applications]
+    networks: [default]
     deploy:
       mode: global
       placement: {{constraints: [node.role == manager]}}
       restart_policy: {{delay: 1s}}
       resources: {{limits: {{memory: 256M}}}}
-networks:
-  applications: {{name: {NETWORK}, external: true}}
 """
+# Otherwise a container could send packets through the proxy into the network of a different stack.
+NO_ROUTER = {"net.ipv4.ip_forward": "0"}
 
 
 @dataclass(frozen=True, kw_only=True)
 class Route:
-    """``service`` is Swarm's name, and ``port`` the container's. ``title`` is any text."""
+    """``service`` is Swarm's name, and ``port`` the container's. ``title`` is any text.
+    ``path`` is empty for the service that gets all other paths of the name."""
 
     name: str
     service: str
     port: int
     title: str
+    path: str = ""
+    https: bool = False
+    public: bool = False
+
+    @property
+    def target(self) -> str:
+        """As the lab's file has it."""
+        return f"{'https://' if self.https else ''}{self.service}:{self.port}"
 
 
 def routes(
-    targets: Mapping[str, Target], stacks: Mapping[str, StackSpec], *, unread: Iterable[str] = ()
+    names: Names, stacks: Mapping[str, StackSpec], *, unread: Iterable[str] = ()
 ) -> tuple[list[Route], list[str]]:
     """Where each name leads, and a line for each mistake. ``stacks`` are as their files have them.
 
@@ -74,43 +85,106 @@ def routes(
     }
     found: list[Route] = []
     problems: list[str] = []
-    for name, target in targets.items():
+    every = [
+        (name, path, target)
+        for name, main in names.targets.items()
+        for path, target in {"": main, **main.paths}.items()
+    ]
+    for name, path, target in every:
+        key = f"names.{name}.paths.{path}" if path else f"names.{name}"
         if target.service not in services:
             if not target.service.startswith(tuple(f"{stack}_" for stack in unread)):
-                problems.append(f"names.{name}: {_unknown(target.service, [*services])}")
-        elif mistake := _mistake(target, *services[target.service]):
-            problems.append(f"names.{name}: {mistake}")
+                problems.append(f"{key}: {_unknown(target.service, [*services])}")
+        elif mistake := _mistake(target, *services[target.service], shared=names.is_shared):
+            problems.append(f"{key}: {mistake}")
         else:
             service = services[target.service][1]
             port = target.port or _tcp(service)[0].target
             titles = (service.labels.get(_page(each)) for each in _tcp(service, port))
             title = next(filter(None, titles), name)
-            found.append(Route(name=name, service=target.service, port=port, title=title))
-    problems += _conflicts(stacks, {target.service for target in targets.values()})
+            route = Route(name=name, service=target.service, port=port, title=title, path=path)
+            found.append(replace(route, https=target.https, public=names.targets[name].public))
+    problems += _conflicts(stacks, {target.service for _, _, target in every})
     return found, problems
 
 
-def own_stacks(others: Mapping[str, StackSpec]) -> dict[str, StackSpec]:
-    """The proxy's network, and one Caddy on each manager.
+def warnings(names: Names, named: Sequence[Route], stacks: Mapping[str, StackSpec]) -> list[str]:
+    """One line for an older lab in which several stacks share the proxy's network."""
+    line = (
+        "proxyNetwork: all services with names reach all ports of each other; to separate the "
+        "stacks, write cloudlet:proxyNetwork: perStack, which restarts these services and the "
+        "proxy once. To end this warning only, write shared"
+    )
+    is_older = names.is_shared and names.network is None
+    return [line] if is_older and len(stacks_of(named, stacks)) > 1 else []
+
+
+def stacks_of(named: Sequence[Route], stacks: Mapping[str, StackSpec]) -> list[StackSpec]:
+    """The stacks into which the routes lead."""
+    return [spec for spec in stacks.values() if _served(spec, named)]
+
+
+def network_of(stack: StackSpec) -> str:
+    """The network that only this stack's named services and the proxies share."""
+    return f"{NETWORK}-{stack.name}"
+
+
+def own_stacks(
+    others: Mapping[str, StackSpec], named: Sequence[Route] = (), *, shared: bool = True
+) -> dict[str, StackSpec]:
+    """The proxy's networks, and one Caddy on each manager.
 
     The proxy starts after the services of ``others``, because one of them may give up port 80 in
     the same `up`. Until then, Swarm refuses a second service with that port.
     """
     spec = compose.load(_COMPOSE_FILE, source=STACK, stack=STACK, variables={}, read=str)
     before = tuple(f"{stack.name}_{key}" for stack in others.values() for key in stack.services)
+    service = replace(spec.services["proxy"], depends_on_outside=before)
+    spec = replace(spec, services={"proxy": replace(service, sysctls={} if shared else NO_ROUTER)})
+    names = [NETWORK] if shared else [*map(network_of, stacks_of(named, others))]
+    for name in names:
+        # Running labs have this key and alias; different ones would restart their proxies.
+        released = Attachment(network="applications", aliases=("proxy",))
+        spec = join(spec, ["proxy"], name, released if shared else None)
     # Internal, so that a service in a closed network gets no way out by its name.
-    network = Network(name=NETWORK, internal=True, labels={NAMESPACE_LABEL: _NETWORKS_STACK})
+    labels = {NAMESPACE_LABEL: _NETWORKS_STACK}
+    made = {
+        name.removeprefix("cloudlet-"): Network(name=name, internal=True, labels=labels)
+        for name in names
+    }
     return {
-        _NETWORKS_STACK: StackSpec(name=_NETWORKS_STACK, services={}, networks={"names": network}),
-        STACK: replace(
-            spec, services={"proxy": replace(spec.services["proxy"], depends_on_outside=before)}
-        ),
+        _NETWORKS_STACK: StackSpec(name=_NETWORKS_STACK, services={}, networks=made),
+        STACK: spec,
     }
 
 
-def behind_proxy(stacks: Mapping[str, StackSpec], named: Sequence[Route]) -> dict[str, StackSpec]:
+def behind_proxy(
+    stacks: Mapping[str, StackSpec], named: Sequence[Route], *, shared: bool = True
+) -> dict[str, StackSpec]:
     """The stacks without the ports that the proxy serves."""
-    return {name: _stack(spec, named) for name, spec in stacks.items()}
+    changed = dict(stacks)
+    for spec in stacks_of(named, stacks):
+        served = _served(spec, named)
+        closed = {key: _without_ports(spec.services[key], ports) for key, ports in served.items()}
+        network = NETWORK if shared else network_of(spec)
+        changed[spec.name] = join(
+            replace(spec, services={**spec.services, **closed}), served, network
+        )
+    return changed
+
+
+def join(
+    spec: StackSpec, keys: Collection[str], network: str, how: Attachment | None = None
+) -> StackSpec:
+    """Attaches the services with these keys to a network of a different stack."""
+    # Without an alias, because two stacks may both have a service `web`.
+    how = how or Attachment(network=network)
+    networks = {**spec.networks, how.network: Network(name=network, external=True)}
+    services = dict(spec.services)
+    for key in keys:
+        every = sorted((*services[key].attachments, how), key=lambda it: networks[it.network].name)
+        services[key] = replace(services[key], attachments=tuple(every))
+    return replace(spec, services=services, networks=networks)
 
 
 def _unknown(service: str, known: Sequence[str]) -> str:
@@ -119,13 +193,15 @@ def _unknown(service: str, known: Sequence[str]) -> str:
     return f"the lab has no service {service}; {remedy}"
 
 
-def _mistake(target: Target, stack: StackSpec, service: Service) -> str:
+def _mistake(target: Target, stack: StackSpec, service: Service, *, shared: bool) -> str:
     name, ports = target.service, _tcp(service)
     if any(stack.networks[each.network].name == "host" for each in service.attachments):
         return (
             f"{name} uses its phone's own network, so it cannot join the proxy's network; remove "
             "the network host from the service"
         )
+    if len(network_of(stack)) > LONGEST_SERVICE and not shared:
+        return f"the name {network_of(stack)} is too long for a network; shorten the stack's name"
     if target.port is None and len({port.target for port in ports}) != 1:
         return (
             f"{name} publishes {'several ports' if ports else 'no port'}; add the port on which "
@@ -145,7 +221,7 @@ def _conflicts(stacks: Mapping[str, StackSpec], named: set[str]) -> Iterator[str
         if stack.name in STACKS:
             yield f"stacks.{stack.name}: the proxy for names uses this name; rename the stack"
         for key, network in stack.networks.items():
-            if NETWORK in (key, network.name):
+            if {key, network.name} & {NETWORK, *map(network_of, stacks.values())}:
                 yield (
                     f"stacks.{stack.name}: networks.{key}: the proxy's network has this name; "
                     "rename the network"
@@ -161,33 +237,23 @@ def _conflicts(stacks: Mapping[str, StackSpec], named: set[str]) -> Iterator[str
                 )
 
 
-def _stack(spec: StackSpec, named: Sequence[Route]) -> StackSpec:
-    changed = {
-        key: _service(service, ports, spec)
-        for key, service in spec.services.items()
+def _served(spec: StackSpec, named: Sequence[Route]) -> dict[str, set[int]]:
+    """The ports to which routes lead, by the key of their service."""
+    return {
+        key: ports
+        for key in spec.services
         if (ports := {route.port for route in named if route.service == f"{spec.name}_{key}"})
     }
-    if not changed:
-        return spec
-    return replace(
-        spec,
-        services={**spec.services, **changed},
-        networks={**spec.networks, NETWORK: Network(name=NETWORK, external=True)},
-    )
 
 
-def _service(service: Service, served: set[int], spec: StackSpec) -> Service:
+def _without_ports(service: Service, served: set[int]) -> Service:
     # Many applications publish 443 beside 80. The proxy does that job now.
     closed = [port for port in _tcp(service) if port.target in served or port.published in PORTS]
     pages = {_page(port) for port in closed}
-    in_swarm = {key: network.name for key, network in spec.networks.items()} | {NETWORK: NETWORK}
-    # Without an alias, because two stacks may both have a service `web`.
-    attachments = (*service.attachments, Attachment(network=NETWORK))
     return replace(
         service,
         ports=tuple(port for port in service.ports if port not in closed),
         labels={key: value for key, value in service.labels.items() if key not in pages},
-        attachments=tuple(sorted(attachments, key=lambda each: in_swarm[each.network])),
     )
 
 

@@ -17,7 +17,7 @@ NAME_OF_VARIABLE = (
 KEYS = (
     "authority, backup, backupPassword, battery, catalogue, certificate, cleanup, domain, engine, "
     "entryAddress, floatingAddress, lock, logins, names, password, phonePasswords, phones, "
-    "registry, routing, "
+    "proxyNetwork, registry, routing, "
     "secrets, ssh, stackSecrets, stacks, swarm, tokenEpoch, wifi, wifiPassword"
 )
 BLANKS = (

@@ -18,6 +18,7 @@ from cloudlet.operations.pulumi_cli import PulumiStack
 from components.compose.report import one_line
 from components.config.fields import compose_files
 from components.config.paths import portable
+from components.names.passwords import fixed_passwords
 from components.project.hints import hint, option_hint
 
 from . import review, search, source
@@ -73,7 +74,10 @@ def install(
                     raise OperationError(f"the lab already has the name {taken[0]}; {other_name}")
                 edit.set(("stacks", name, "sandbox"), True)
                 for key, target in application.names.items():
-                    edit.set(("names", key), target)
+                    paths = application.paths.get(key, {})
+                    edit.set(("names", key, "service") if paths else ("names", key), target)
+                    for path, other in paths.items():
+                        edit.set(("names", key, "paths", path), other)
             for key in sorted(application.secrets.keys() - kept.keys()):
                 edit.set_secret(("stackSecrets", name, key), application.secrets[key])
             _review(edit, name, application, show, yes=yes)
@@ -129,7 +133,7 @@ def _review(
     }
     warnings = [*application.warnings, *review.images(spec, lab, processors)]
     warnings += review.plain_addresses(spec, stack_variables.hosts(lab, name).values())
-    if fixed := review.fixed_passwords(spec, application.fixed, lab.secret_values):
+    if fixed := fixed_passwords(spec, application.fixed, lab.secret_values):
         warnings.append(
             f"everybody who reads the template knows the password in {', '.join(fixed)}; change "
             f"it in the application's files before the first `{hint('up')}`"

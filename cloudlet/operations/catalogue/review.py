@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Collection, Mapping
 from concurrent.futures import ThreadPoolExecutor
 
@@ -13,25 +12,7 @@ from components.compose import StackSpec
 from components.images import architecture, lab_images
 from components.images.registry_login import login_for
 
-_PASSWORD = re.compile(r"(PASSWORD|PASSWD|(?<![A-Z])PASS|PWD|SECRET|SECRET_KEY)$", re.IGNORECASE)
-_IN_ADDRESS = re.compile(r"://[^/:@\s]*:[^/@\s]+@")
-_SWITCH = re.compile(r"|true|false|yes|no|on|off|null|[01]", re.IGNORECASE)
 _USUAL_PHONE = "aarch64"
-
-
-def fixed_passwords(
-    spec: StackSpec, variables: Mapping[str, str], secrets: Collection[str]
-) -> list[str]:
-    """Names of passwords that are the same for everybody. ``variables`` are the template's."""
-    environments = [each.environment for each in spec.services.values()]
-    found = {
-        name.upper(): name
-        for values in (variables, *environments)
-        for name, value in values.items()
-        if (_IN_ADDRESS.search(value) or (_PASSWORD.search(name) and not _SWITCH.fullmatch(value)))
-        and not any(secret in value for secret in secrets)
-    }
-    return sorted(found.values())
 
 
 def plain_addresses(spec: StackSpec, hosts: Collection[str]) -> list[str]:

@@ -20,6 +20,7 @@ from pydantic import BaseModel, Field, ValidationError
 from cloudlet import sandbox, stack_variables
 from components.compose.identifiers import LONGEST_SERVICE
 from components.compose.translation.renaming import swarm_name
+from components.config.names import PATH
 
 from . import helpers, source
 
@@ -58,11 +59,13 @@ class _Settings(BaseModel):
 @dataclass(frozen=True, kw_only=True)
 class Application:
     """``files`` by their paths in the stack's folder. ``names`` has ``STACK_SERVICE:PORT`` by name.
-    ``fixed`` are the template's variables that have the same value for everybody."""
+    ``paths`` has the same by name and path. ``fixed`` are the template's variables that have the
+    same value for everybody."""
 
     files: Mapping[str, str]
     secrets: Mapping[str, str]
     names: Mapping[str, str]
+    paths: Mapping[str, Mapping[str, str]]
     fixed: Mapping[str, str]
     warnings: list[str]
 
@@ -83,7 +86,7 @@ def convert(files: Mapping[str, str], stack: str, kept: Mapping[str, str]) -> Ap
     for name in re.findall(r"\$\{([A-Za-z_][A-Za-z0-9_]*)\}", compose):
         if name.upper() in known:
             environment.setdefault(name, known[name.upper()])
-    names, hosts, warnings = _names(settings.config, marks, stack)
+    names, paths, hosts, warnings = _names(settings.config, marks, stack)
     secret_names = marks.name_secrets(environment, compose)
 
     def finished(text: str, write: Callable[[str], str]) -> str:
@@ -105,6 +108,7 @@ def convert(files: Mapping[str, str], stack: str, kept: Mapping[str, str]) -> Ap
         files=made | {".env": "".join(lines), COMPOSE_FILE: compose},
         secrets=marks.make_secrets(secret_names, kept),
         names=names,
+        paths=paths,
         fixed={name: value for name, value in variables.items() if "\0" not in value},
         warnings=warnings,
     )
@@ -239,21 +243,25 @@ def _path(written: str) -> str:
 
 def _names(
     config: _Config, marks: _Marks, stack: str
-) -> tuple[dict[str, str], dict[str, tuple[str, int]], list[str]]:
-    """The entries of ``names``, the variable and port of each marked host, and warnings."""
+) -> tuple[dict[str, str], dict[str, dict[str, str]], dict[str, tuple[str, int]], list[str]]:
+    """``names`` and ``paths``, the variable and port of each marked host, and warnings."""
     names: dict[str, str] = {}
     hosts: dict[str, tuple[str, int]] = {}
-    targets: dict[str, str] = {}
+    paths: dict[str, dict[str, str]] = {}
+    name_of: dict[str, str] = {}
     warnings: list[str] = []
     for domain in sorted(config.domains, key=lambda it: it.path not in ("", "/")):
         service = swarm_name(domain.service, LONGEST_SERVICE - len(f"{stack}_"))
         host, target = marks.fill(domain.host, "host"), f"{stack}_{service}:{domain.port}"
-        if not domain.service or targets.get(host) == target:
+        if not domain.service or names.get(name_of.get(host, "")) == target:
             continue
-        if host in targets:
+        if host in name_of and re.fullmatch(PATH, path := domain.path.rstrip("/*")):
+            paths.setdefault(name_of[host], {})[path] = target
+            continue
+        if host in name_of:
             warnings.append(
-                f"the template sends the path {domain.path} to {target}, but a name leads to one "
-                "service only; that part of the application will not work"
+                f"the template sends the path {domain.path} to {target}, but a name cannot have "
+                "this path twice or in this form; that part of the application will not work"
             )
             continue
         wanted = f"{stack}-{domain.service}" if names else stack
@@ -263,8 +271,8 @@ def _names(
         if _DOMAIN.search(host):
             variable = stack_variables.host_variable(name) if names else stack_variables.HOST
             hosts[host] = (variable, domain.port)
-        names[name] = targets[host] = target
-    return names, hosts, warnings
+        names[name], name_of[host] = target, name
+    return names, paths, hosts, warnings
 
 
 def _secured(text: str, host: str, port: int) -> str:

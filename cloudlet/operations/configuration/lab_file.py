@@ -138,6 +138,8 @@ def text(answers: Answers, name: str = "") -> str:
         "  # mesh: published ports are open on every phone. Kernels without ip_vs need host: then",
         "  # they are open on the first manager only.",
         "  cloudlet:routing: mesh",
+        "  # A service with a name cannot connect to those of other stacks.",
+        "  cloudlet:proxyNetwork: perStack",
     ]
     return "\n".join(lines) + "\n" + ("" if name else _SECRETS)
 

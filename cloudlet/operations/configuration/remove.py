@@ -25,7 +25,10 @@ def remove(stack: PulumiStack, name: str, root: Path, show: Callable[[str], None
         near = nearest(name, stacks)
         advice = f"did you mean {near}?" if near else f"it has {', '.join(stacks) or 'none'}"
         raise OperationError(f"{stack.file.name} has no stack {name}; {advice}")
-    names = [key for key, to in edit.get("names").items() if owner(str(to), stacks) == name]
+    targets = {
+        key: edit.get("names", key).get("service", to) for key, to in edit.get("names").items()
+    }
+    names = [key for key, to in targets.items() if owner(str(to).split("/")[-1], stacks) == name]
     volumes = _volumes(edit, name)
     edit.remove("names", names)
     edit.remove("stacks", [name])

@@ -123,6 +123,26 @@ def test_a_title_stays_text_and_a_secret_stays_off_the_page(tmp_path: Path) -> N
         ({"names": {"a": "wiki_web"}}, "names.a: wiki_web publishes several ports"),
         ({"names": {"a": "notes_web:8080"}}, "write the container's port, as in notes_web:80"),
         ({"names": {"a": "notes_web"}}, "uses port 80; write wiki_web:80 under cloudlet:names"),
+        ({"names": {"a": {"public": True}}}, "names.a.service: is missing: the service and its"),
+        ({"names": {"a": {"service": "notes_web", "pubic": True}}}, "did you mean public?"),
+        ({"names": {"a": ["notes_web"]}}, "names.a: must be a map, not a list; write {service"),
+        ({"names": {"a": "http://notes_web"}}, "is not a service with a port"),
+        *(
+            (
+                {"names": {"a": {"service": "wiki_web:80", "paths": {path: "notes_web"}}}},
+                "not a path",
+            )
+            for path in ("api", "/", "/api/", "/api*", "/..", "/a {", "/a\n", "/{env.HOME}")
+        ),
+        (
+            {"names": {"a": {"service": "wiki_web:80", "paths": {"/api": "notes_wep"}}}},
+            "names.a.paths./api: the lab has no service notes_wep; did you mean notes_web?",
+        ),
+        (
+            {"stacks": {"w" * 49: {"file": "notes.yml"}}, "names": {"a": "w" * 49 + "_web"}}
+            | {"proxyNetwork": "perStack"},
+            "is too long for a network; shorten the stack's name",
+        ),
         ({"domain": "school.local"}, "domain: clients ask no name server"),
         ({"domain": "a.org {"}, "domain: 'a.org {' is not a domain"),
         ({"certificate": "text"}, "certificate: needs a domain"),

@@ -36,7 +36,7 @@ COFFEE = GoImage(
 )
 
 
-def test_every_image_of_the_stacks_but_grafana_is_in_the_lab() -> None:
+def test_every_image_of_the_stacks_but_grafana_and_tunnels_is_in_the_lab() -> None:
     used: set[str] = set()
     for stack in (ROOT / "stacks").glob("*.yml"):
         for name in re.findall(r"^ +image: *(\S+)", stack.read_text(), re.MULTILINE):
@@ -50,9 +50,14 @@ def test_every_image_of_the_stacks_but_grafana_is_in_the_lab() -> None:
             f"docker.io/library/{stage}" for _, stage in stages
         }
     # Debian has no Grafana from which to build a stand-in, so phones pull it from Docker Hub.
+    # A tunnel needs the internet anyway.
     assert {
         name.split(":")[0] for name in used - {image.reference for image in (*IMAGES, GOLANG)}
-    } == {"docker.io/grafana/grafana"}
+    } == {
+        "docker.io/grafana/grafana",
+        "docker.io/cloudflare/cloudflared",
+        "docker.io/library/docker",
+    }
 
 
 @pytest.mark.parametrize(

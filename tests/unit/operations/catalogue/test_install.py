@@ -149,23 +149,31 @@ def test_a_templates_folder_keeps_its_sandbox_when_it_is_added_as_a_folder(lab):
     assert lab.written["stacks"]["app"]["sandbox"] is True
 
 
-def test_each_host_gets_a_name_and_a_path_gets_a_warning(lab):
+def test_each_host_gets_a_name_and_each_path_its_service(lab):
     settings = """
     variables = {main = "${domain}"}
     config.env = ["API=ws://api-${main}/x", "SITE=${main}"]
     config.domains = [
       {serviceName = "api", port = 2, host = "${main}", path = "/api"},
+      {serviceName = "api", port = 3, host = "${main}", path = "/.well-known/"},
+      {serviceName = "api", port = 4, host = "${main}", path = "/a b"},
       {serviceName = "web", port = 1, host = "${main}"},
       {serviceName = "api", port = 2, host = "api-${main}"},
     ]"""
     printed = added(lab, settings, "services: {web: {image: a, env_file: .env}, api: {image: b}}")
-    assert lab.written["names"] == {"app": "app_web:1", "app-api": "app_api:2"}
+    assert lab.written["names"] == {
+        "app": {
+            "service": "app_web:1",
+            "paths": {"/api": "app_api:2", "/.well-known": "app_api:3"},
+        },
+        "app-api": "app_api:2",
+    }
     assert lab.environment("app") == {
         "API": "wss://app-api-school.local/x",
         "SITE": "app-school.local",
         "HOSTNAME": "0.0.0.0",
     }
-    assert "sends the path /api to app_api:2" in printed
+    assert "sends the path /a b to app_api:4" in printed
 
 
 def test_a_name_leads_to_a_service_that_swarm_renames(lab):

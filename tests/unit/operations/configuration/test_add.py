@@ -137,6 +137,7 @@ def test_a_script_adds_its_folder_with_dockers_socket_but_a_person_is_asked(lab,
 def test_remove_leaves_the_names_of_a_stack_that_begins_alike(lab):
     run(lab, "image: web", "shop_old")
     lab.set_all({"cloudlet:names.a": "shop_web:80", "cloudlet:names.b": "shop_old_web:80"})
+    lab.set_all({"cloudlet:names.c.service": "https://shop_web:443"})
     (lab.root / "shop.yml").unlink()
     lines = []
     remove(lab, "shop", lab.root, lines.append)

@@ -1,0 +1,37 @@
+"""Finds passwords that a stack's files have as plain text. Pure."""
+
+import re
+from collections.abc import Collection, Mapping
+
+from components.compose import StackSpec
+
+_PASSWORD = re.compile(r"(PASSWORD|PASSWD|(?<![A-Z])PASS|PWD|SECRET|SECRET_KEY)$", re.IGNORECASE)
+_IN_ADDRESS = re.compile(r"://[^/:@\s]*:[^/@\s]+@")
+_SWITCH = re.compile(r"|true|false|yes|no|on|off|null|[01]", re.IGNORECASE)
+# A line of a file, or an option of a command. With $, { or / it only says where the value is.
+_SETTING = re.compile(
+    r"""^[ \t"'-]*(\w[\w.-]*)["']? *[:=] *["']?([^\s"'${/].*?)["',;]*$""", re.MULTILINE
+)
+
+
+def fixed_passwords(
+    spec: StackSpec, variables: Mapping[str, str], secrets: Collection[str]
+) -> list[str]:
+    """Names of passwords that are the same for everybody. ``variables`` are the template's."""
+    environments = [each.environment for each in spec.services.values()]
+    found = {
+        name.upper(): name
+        for values in (variables, *environments)
+        for name, value in values.items()
+        if (_IN_ADDRESS.search(value) or (_PASSWORD.search(name) and not _SWITCH.fullmatch(value)))
+        and not any(secret in value for secret in secrets)
+    }
+    return sorted(found.values())
+
+
+def settings(spec: StackSpec) -> dict[str, str]:
+    """The lines of the stack's commands, configs and secrets that look like NAME=VALUE."""
+    files = (*spec.configs.values(), *spec.secrets.values())
+    texts = [each.data.decode(errors="replace") for each in files if each.data]
+    texts += [word for service in spec.services.values() for word in service.command]
+    return dict(_SETTING.findall("\n".join(texts)))

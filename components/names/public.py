@@ -1,0 +1,112 @@
+"""Adds a second proxy, which knows only the public names, and refuses dangerous ones. Pure.
+
+Tunnels share a network with this proxy only. A second listener of the first proxy would not do,
+because a container reaches all listeners of its neighbour.
+"""
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from ipaddress import IPv4Network
+
+from components import compose
+from components.compose import StackSpec
+from components.config import LabConfig
+from components.config.names import Names
+
+from . import passwords, proxy, site
+from .proxy import PUBLIC_STACK, Route
+
+# Users' compose files have the network's name and the alias.
+NETWORK = "cloudlet-public"
+_COMPOSE_FILE = f"""
+services:
+  proxy:
+    image: {proxy.IMAGE}
+    command: [caddy, run, --config, /Caddyfile, --adapter, caddyfile]
+    environment: {{GOMEMLIMIT: 20MiB, GOGC: "50"}}
+    read_only: true
+    cap_drop: [ALL]
+    cap_add: [NET_BIND_SERVICE]
+    sysctls: {proxy.NO_ROUTER}
+    configs: [{{source: caddyfile, target: /Caddyfile}}]
+    volumes: [{{type: tmpfs, target: /config}}, {{type: tmpfs, target: /data}}]
+    networks: {{tunnels: {{aliases: [public-names]}}}}
+    deploy:
+      mode: global
+      placement: {{constraints: [node.role == manager]}}
+      restart_policy: {{delay: 1s}}
+      resources: {{limits: {{memory: 256M}}}}
+configs:
+  caddyfile: {{file: Caddyfile}}
+networks:
+  tunnels: {{name: {NETWORK}, internal: true, ipam: {{config: [subnet: $SUBNET]}}}}
+"""
+
+
+def own_stacks(
+    lab: LabConfig, names: Names, routes: Sequence[Route], stacks: Mapping[str, StackSpec]
+) -> dict[str, StackSpec]:
+    """The proxy stays while the lab has a tunnel, so that the last name can become private."""
+    public = [route for route in routes if route.public]
+    if not public and not _tunnels(stacks):
+        return {}
+    # The proxy must know the tunnels by their addresses. Swarm gives the pool's last subnet last.
+    last = IPv4Network(lab.swarm.address_pool).broadcast_address
+    subnet = str(IPv4Network((last, lab.swarm.address_pool_mask), strict=False))
+    text = site.public_caddyfile(site.by_host(public, lambda it: names.host(it, lab.name)), subnet)
+    spec = compose.load(
+        _COMPOSE_FILE.replace("$SUBNET", subnet),
+        source=PUBLIC_STACK,
+        stack=PUBLIC_STACK,
+        variables={},
+        read=lambda _: text,
+    )
+    for stack in proxy.stacks_of(public, stacks):
+        spec = proxy.join(spec, ["proxy"], proxy.network_of(stack))
+    return {PUBLIC_STACK: spec}
+
+
+def problems(
+    names: Names, routes: Sequence[Route], stacks: Mapping[str, StackSpec], secrets: Collection[str]
+) -> Iterator[str]:
+    """A line for each reason why a name may not be public."""
+    for name, target in names.targets.items():
+        if not target.public:
+            continue
+        key = f"names.{name}.public"
+        if not names.domain:
+            yield f"{key}: a name with .local cannot be public; write cloudlet:domain"
+        if names.is_shared:
+            yield f"{key}: would open all named services; remove cloudlet:proxyNetwork: shared"
+        own = proxy.stacks_of([route for route in routes if route.name == name], stacks)
+        for spec in () if target.force else own:
+            for danger in _dangers(spec, secrets):
+                yield f"{key}: {spec.name} {danger}. To insist, write force: true beside public"
+
+
+def notes(sites: site.Sites, stacks: Mapping[str, StackSpec]) -> Iterator[str]:
+    """A line of the plan for each public name."""
+    tunnels = " and ".join(_tunnels(stacks))
+    way = f"through the stack {tunnels}" if tunnels else "as soon as the lab has a tunnel"
+    for host, routes in sites.items():
+        if open_ := " and ".join(route.target for route in routes if route.public):
+            yield f"names: https://{host} is PUBLIC: the whole internet reaches {open_} {way}"
+
+
+def _tunnels(stacks: Mapping[str, StackSpec]) -> list[str]:
+    return [
+        name
+        for name, spec in stacks.items()
+        if any(each.external and each.name == NETWORK for each in spec.networks.values())
+    ]
+
+
+def _dangers(spec: StackSpec, secrets: Collection[str]) -> Iterator[str]:
+    services = spec.services.values()
+    has_socket = any(it.source.endswith("docker.sock") for each in services for it in each.mounts)
+    if has_socket or any("portainer" in each.image for each in services):
+        yield "controls Docker, so whoever breaks in gets the whole lab; keep the name private"
+    if fixed := passwords.fixed_passwords(spec, passwords.settings(spec), secrets):
+        yield (
+            f"has {', '.join(fixed)} as plain text, which strangers may know; make each password "
+            "a secret with a new value"
+        )

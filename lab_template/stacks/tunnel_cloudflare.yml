@@ -1,0 +1,1 @@
+../../stacks/tunnel_cloudflare.yml
