@@ -150,3 +150,37 @@ def test_a_name_that_is_taken_is_refused_in_docker_s_words_and_nothing_is_touche
     with pytest.raises(ApiError, match=r"^n already exists$"):
         manager.create(client, values)
     assert not [asked for asked in engine.asked if asked.startswith("DELETE")]
+
+
+def test_a_connection_that_sshd_turns_away_is_tried_again(tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.setattr("time.sleep", lambda _seconds: None)
+    script = f"echo >>{tmp_path}/tries; echo 'kex_exchange_identification: closed' >&2"
+    client = Client(Address(url="ssh://u@h", command=("sh", "-c", script)))
+    with pytest.raises(PluginError, match="kex_exchange_identification"):
+        client.get("/tasks")
+    assert (tmp_path / "tries").read_text() == "\n" * 3
+
+
+def test_a_connection_that_the_engine_has_closed_is_replaced(
+    engine: _Engine, client: Client, monkeypatch
+) -> None:
+    closed = threading.Event()
+    monkeypatch.setattr(_Handler, "timeout", 0.2)
+    monkeypatch.setattr(engine, "close_request", lambda ended: (ended.close(), closed.set()))
+    engine.answers["/tasks"] = (200, [1])
+    assert client.get("/tasks") == [1]
+    assert closed.wait(10)
+    monkeypatch.setattr(_Handler, "timeout", None)
+    assert client.get("/tasks") == [1]
+
+
+def test_a_request_after_one_without_an_answer_works(
+    engine: _Engine, client: Client, monkeypatch
+) -> None:
+    engine.answers["/tasks"] = (200, [1])
+    over = threading.Event()
+    monkeypatch.setattr(_Handler, "do_POST", lambda _self: over.wait(10))
+    with pytest.raises(PluginError, match="no answer within"):
+        client.post("/services/create", None, limit=0.05)
+    assert client.get("/tasks") == [1]
+    over.set()

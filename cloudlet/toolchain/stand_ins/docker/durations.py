@@ -1,35 +1,17 @@
 """Reads and writes durations as Go does, for the state and for the Engine."""
 
-import re
 from fractions import Fraction
-from typing import Final
 
-_UNITS: Final[dict[str, int]] = {
-    "ns": 1,
-    "us": 10**3,
-    "µs": 10**3,
-    "ms": 10**6,
-    "s": 10**9,
-    "m": 60 * 10**9,
-    "h": 3600 * 10**9,
-}
-_PART: Final = re.compile(r"(\d+(?:\.\d*)?|\.\d+)(ns|us|µs|ms|s|m|h)")
+from components.compose.units import parse_duration
 
 
 def parse(text: str) -> int | None:
     """Nanoseconds, or None where Go would not read the text as a duration."""
     sign, rest = (-1, text[1:]) if text.startswith("-") else (1, text.removeprefix("+"))
-    if rest == "0":
-        return 0
-    total, position = Fraction(0), 0
-    for match in _PART.finditer(rest):
-        if match.start() != position:
-            return None
-        total += Fraction(match[1].rstrip(".")) * _UNITS[match[2]]
-        position = match.end()
-    if position == 0 or position != len(rest):
+    try:
+        return sign * parse_duration(rest)
+    except ValueError:
         return None
-    return sign * int(total)
 
 
 def show(nanoseconds: int) -> str:

@@ -24,36 +24,29 @@ class Manager(Protocol):
 
     resource: Resource
 
-    def create(self, client: Client, values: Values, /) -> Values:
-        """Creates what a plan says; the values read back, `id` among them."""
+    def create(self, client: Client, values: Values, /) -> str:
+        """Creates what a plan says, and returns its id."""
         ...
 
     def read(self, client: Client, resource_id: str, values: Values, /) -> Values | None:
         """What is there, or None if it is gone. Raises when that cannot be told."""
         ...
 
-    def update(self, client: Client, resource_id: str, values: Values, /) -> Values: ...
+    def update(self, _client: Client, _resource_id: str, _values: Values, /) -> None:
+        raise PluginError(f"a {self.resource.title} cannot be updated, only replaced")
 
     def delete(self, client: Client, resource_id: str, values: Values, /) -> None:
         """Removes it; that it is gone already is fine."""
         ...
 
 
-class _Fixed:
-    resource: Resource
-
-    def update(self, _client: Client, _resource_id: str, _values: Values) -> Values:
-        raise PluginError(f"a {self.resource.title} cannot be updated, only replaced")
-
-
-class Networks(_Fixed):
+class Networks(Manager):
     """Networks, of a swarm or of one Engine."""
 
     resource = NETWORK
 
-    def create(self, client: Client, values: Values) -> Values:
-        network_id = client.post("/networks/create", network_request(values))["Id"]
-        return _required(self.read(client, network_id, values), "network", values)
+    def create(self, client: Client, values: Values) -> str:
+        return client.post("/networks/create", network_request(values))["Id"]
 
     def read(self, client: Client, resource_id: str, _values: Values) -> Values | None:
         deadline = time.monotonic() + _ALLOCATION_LIMIT
@@ -82,16 +75,15 @@ class Networks(_Fixed):
             time.sleep(_RELEASE_PAUSE)
 
 
-class _Contents(_Fixed, Manager):
+class _Contents(Manager):
     """What secrets and configs have in common."""
 
-    def create(self, client: Client, values: Values) -> Values:
-        title, data = self.resource.title, values.get("data")
+    def create(self, client: Client, values: Values) -> str:
+        data = values.get("data")
         if values.get("dataRaw") is not None:
             data = base64.b64encode(values["dataRaw"].encode()).decode()
         body = {"Name": values["name"], "Data": data, "Labels": LABELS.send(values.get("labels"))}
-        docker_id = client.post(f"/{title}s/create", body)["ID"]
-        return _required(self.read(client, docker_id, values), title, values)
+        return client.post(f"/{self.resource.title}s/create", body)["ID"]
 
     def delete(self, client: Client, resource_id: str, _values: Values) -> None:
         client.delete(f"/{self.resource.title}s/{resource_id}")
@@ -128,12 +120,6 @@ class Configs(_Contents):
             result = {"data": values.get("data"), "dataRaw": raw}
         labels = LABELS.read(spec.get("Labels") or {})
         return {"id": config["ID"], "name": spec["Name"], "labels": labels, **result}
-
-
-def _required(values: Values | None, title: str, planned: Values) -> Values:
-    if values is None:
-        raise PluginError(f"{title} {planned['name']} was gone right after it was created")
-    return values
 
 
 def network_by_name(client: Client, name: str) -> Values:

@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import Any, Literal, NamedTuple
 
 Kind = Literal["string", "int", "bool", "map", "list", "set"]
@@ -57,11 +57,6 @@ class Attr:
     def scalar(self) -> bool:
         return self.kind in ("string", "int", "bool")
 
-    @property
-    def many(self) -> bool:
-        """A list or set that Pulumi shows as an array."""
-        return self.kind in ("list", "set") and not self.one
-
     def zero(self) -> Any:
         """What upstream's readers give for this property when nothing is stored."""
         if self.one:
@@ -82,7 +77,7 @@ class Resource:
     title: str
     attrs: Block
     schema_version: int = 0
-    exactly_one_of: tuple[str, ...] = field(default=())
+    exactly_one_of: tuple[str, ...] = ()
 
 
 def tf_name(key: str, attr: Attr) -> str:

@@ -98,6 +98,13 @@ class Server(ResourceProviderServicer):
             raise PluginError("the docker provider was not configured")
         return self._client
 
+    def _read_back(self, manager: Manager, resource_id: str, planned: Values) -> Values:
+        read = manager.read(self._connected, resource_id, _known(planned))
+        if read is None:
+            what = f"{manager.resource.title} {planned['name']}"
+            raise PluginError(f"{what} vanished while it was set up")
+        return settle(manager.resource, read, planned, applied=True)
+
     def GetPluginInfo(self, request: Any, context: grpc.ServicerContext) -> Any:
         return plugin_pb2.PluginInfo(version=self._version)
 
@@ -182,9 +189,9 @@ class Server(ResourceProviderServicer):
         planned = plan(manager.resource, None, _given(request.properties))
         if request.preview:
             return provider_pb2.CreateResponse(properties=encode(stored(manager.resource, planned)))
-        read = manager.create(self._connected, _known(planned))
-        settled = stored(manager.resource, settle(manager.resource, read, planned, applied=True))
-        return provider_pb2.CreateResponse(id=read["id"], properties=encode(settled))
+        created = manager.create(self._connected, _known(planned))
+        settled = stored(manager.resource, self._read_back(manager, created, planned))
+        return provider_pb2.CreateResponse(id=settled["id"], properties=encode(settled))
 
     @_answers
     def Read(self, request: Any, context: grpc.ServicerContext) -> Any:
@@ -213,8 +220,8 @@ class Server(ResourceProviderServicer):
         olds, news = _plain(request.olds), _given(request.news)
         planned = plan(manager.resource, olds, news, list(request.ignoreChanges))
         if not request.preview:
-            read = manager.update(self._connected, request.id, _known(planned))
-            planned = settle(manager.resource, read, planned, applied=True)
+            manager.update(self._connected, request.id, _known(planned))
+            planned = self._read_back(manager, request.id, planned)
         return provider_pb2.UpdateResponse(properties=encode(stored(manager.resource, planned)))
 
     @_answers

@@ -28,13 +28,11 @@ class Services:
     def __init__(self, credentials: Mapping[str, Values]) -> None:
         self._credentials = credentials
 
-    def create(self, client: Client, values: Values) -> Values:
+    def create(self, client: Client, values: Values) -> str:
         spec = service_spec(values)
         auth = self._auth(values)
         pin(client, spec, auth)
-        headers = {"X-Registry-Auth": auth}
-        service_id: str = client.post("/services/create", spec, headers=headers)["ID"]
-        return self._read_back(client, service_id, values)
+        return client.post("/services/create", spec, headers={"X-Registry-Auth": auth})["ID"]
 
     def read(self, client: Client, resource_id: str, values: Values) -> Values | None:
         service = self._find(client, resource_id, values.get("name", ""))
@@ -44,7 +42,7 @@ class Services:
         own = {key: values.get(key) for key in ("auth", "convergeConfig")}
         return service_state(service) | own
 
-    def update(self, client: Client, resource_id: str, values: Values) -> Values:
+    def update(self, client: Client, resource_id: str, values: Values) -> None:
         before = client.get(f"/services/{resource_id}")
         client.post(
             f"/services/{resource_id}/update",
@@ -52,7 +50,6 @@ class Services:
             {"version": before["Version"]["Index"]},
             headers={"X-Registry-Auth": self._auth(values)},
         )
-        return self._read_back(client, resource_id, values)
 
     def delete(self, client: Client, resource_id: str, values: Values) -> None:
         client.delete(f"/services/{resource_id}")
@@ -64,12 +61,6 @@ class Services:
     def _auth(self, values: Values) -> str:
         image: str = values["taskSpec"]["containerSpec"]["image"]
         return registry_auth(image, values.get("auth"), self._credentials)
-
-    def _read_back(self, client: Client, service_id: str, values: Values) -> Values:
-        result = self.read(client, service_id, values)
-        if result is None:
-            raise PluginError(f"service {values['name']} vanished while it was set up")
-        return result
 
     def _find(self, client: Client, service_id: str, name: str) -> Values | None:
         deadline = time.monotonic() + _SETTLE_LIMIT

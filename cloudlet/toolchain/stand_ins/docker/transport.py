@@ -7,17 +7,22 @@ reaches it here: the user's ssh configuration, agent and known hosts apply, pass
 import contextlib
 import http.client
 import os
+import re
+import select
 import shlex
-import signal
 import socket
 import subprocess
 import tempfile
+import time
 import urllib.parse
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from pathlib import Path
+from typing import IO, Final
 
 from .errors import PluginError
+
+# sshd drops what is idle on flaky links without telling; a fresh connection is cheap.
+_IDLE_LIMIT: Final = 30.0
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -62,14 +67,14 @@ def parse_address(url: str, ssh_options: Sequence[str]) -> Address:
 
 
 class Connection(http.client.HTTPConnection):
-    """One keep-alive HTTP connection to an Engine; to be ended with `end`."""
+    """One keep-alive HTTP connection to an Engine. After `end`, it may connect again."""
 
-    def __init__(self, address: Address, timeout: float) -> None:
-        super().__init__("docker", timeout=timeout)
+    def __init__(self, address: Address) -> None:
+        super().__init__("docker")
         self._address = address
         self._process: subprocess.Popen[bytes] | None = None
-        # Not a pipe: nobody reads it while the connection works, and ssh must not block on it.
-        self._stderr = _nameless_file() if address.command else None
+        self._stderr: IO[bytes] | None = None
+        self._usable_until = 0.0
 
     def connect(self) -> None:
         if not self._address.command:
@@ -77,7 +82,10 @@ class Connection(http.client.HTTPConnection):
             self.sock.settimeout(self.timeout)
             self.sock.connect(self._address.socket_path)
             return
-        ours, theirs = socket.socketpair()
+        self.sock, theirs = socket.socketpair()
+        self.sock.settimeout(self.timeout)
+        # Not a pipe: nobody reads it while the connection works, and ssh must not block on it.
+        self._stderr = tempfile.TemporaryFile()  # noqa: SIM115  (`end` closes it)
         try:
             # The process stays in the plugin's group: the engine ends that as a whole. And should
             # nobody be left to end it, the closed socket does.
@@ -88,63 +96,80 @@ class Connection(http.client.HTTPConnection):
                 stderr=self._stderr,
             )
         except OSError as error:
-            ours.close()
             raise PluginError(f"cannot run ssh for {self._address.url}: {error}") from None
         finally:
             theirs.close()
-        ours.settimeout(self.timeout)
-        self.sock = ours
 
-    def set_timeout(self, seconds: float) -> None:
-        """Sets the timeout of the next requests, on an open connection too."""
-        self.timeout = seconds
-        if self.sock is not None:
-            self.sock.settimeout(seconds)
+    def exchange(
+        self, method: str, target: str, data: bytes | None, headers: Mapping[str, str], limit: float
+    ) -> tuple[http.client.HTTPResponse, bytes]:
+        """The answer and its body. Raises PluginError if none comes within `limit` seconds."""
+        self._usable_until, self.timeout = 0.0, limit
+        try:
+            if self.sock is not None:
+                self.sock.settimeout(limit)
+            self.request(method, target, data, headers)
+            response = self.getresponse()
+            body = response.read()
+        except (OSError, http.client.HTTPException) as error:
+            message = self._failure(error)
+            self.end()
+            raise PluginError(message) from None
+        self._usable_until = time.monotonic() + _IDLE_LIMIT
+        return response, body
 
     def usable(self) -> bool:
-        """Whether an idle connection is still open: nothing has come, not even its end."""
+        """Whether the last request worked a moment ago, and nothing came since, not even an end."""
         if self.sock is None or (self._process and self._process.poll() is not None):
             return False
-        try:
-            self.sock.setblocking(False)
-            self.sock.recv(1, socket.MSG_PEEK)
-        except BlockingIOError:
-            return True
-        except OSError:
-            return False
-        finally:
-            with contextlib.suppress(OSError):
-                self.sock.settimeout(self.timeout)
-        return False
+        has_input = select.select([self.sock], [], [], 0)[0]
+        return time.monotonic() < self._usable_until and not has_input
 
-    def complaint(self) -> str:
+    def end(self) -> None:
+        """Closes the connection and ends its ssh process.
+
+        Not `close`: that is called by http.client while an answer is still to be read.
+        """
+        self.close()
+        if process := self._process:
+            process.terminate()
+            try:
+                process.wait(timeout=2)
+            except subprocess.TimeoutExpired:
+                process.kill()
+                process.wait()
+        if self._stderr is not None:
+            self._stderr.close()
+        self._process = self._stderr = None
+
+    def _complaint(self) -> str:
         """What ssh said on its error output, in one line; empty for a socket or a silent ssh."""
         if self._process is None or self._stderr is None:
             return ""
         with contextlib.suppress(subprocess.TimeoutExpired):
             self._process.wait(timeout=1)
-        lines = os.pread(self._stderr, 4096, 0).decode(errors="replace").splitlines()
+        lines = os.pread(self._stderr.fileno(), 4096, 0).decode(errors="replace").splitlines()
         return "; ".join(line.strip() for line in lines if line.strip())
 
-    def end(self) -> None:
-        """Closes the connection for good and ends its ssh process.
+    def _failure(self, error: Exception) -> str:
+        url, complaint = self._address.url, self._complaint()
+        if isinstance(error, TimeoutError):
+            reason = f"no answer within {self.timeout:.0f} s"
+        elif complaint:
+            reason = complaint
+        elif isinstance(error, FileNotFoundError | PermissionError | ConnectionRefusedError):
+            reason = (error.strerror or "refused").lower()
+        else:
+            reason = "the connection ended before an answer came"
+        return f"cannot reach the Docker Engine at {url}: {reason}; check {self._advice(complaint)}"
 
-        Not `close`: that is called by http.client while an answer is still to be read.
-        """
-        self.close()
-        if self._process is not None and self._process.poll() is None:
-            self._process.send_signal(signal.SIGTERM)
-            try:
-                self._process.wait(timeout=2)
-            except subprocess.TimeoutExpired:
-                self._process.kill()
-                self._process.wait()
-        if self._stderr is not None:
-            os.close(self._stderr)
-            self._stderr = None
-
-
-def _nameless_file() -> int:
-    descriptor, path = tempfile.mkstemp(prefix="ssh-stderr-")
-    Path(path).unlink()
-    return descriptor
+    def _advice(self, complaint: str) -> str:
+        if not self._address.command:
+            return "that the Docker Engine runs here and that you may use its socket"
+        if "Permission denied" in complaint:
+            return "the user name and that its key is installed on the host"
+        if "Host key verification failed" in complaint:
+            return "the host key: it is not the known one, or not known yet"
+        if re.search(r"docker.*not found|dial-stdio|docker daemon|docker\.sock", complaint):
+            return "that Docker is installed and running there and that the user may use it"
+        return "that the host is on, that sshd answers and that Docker runs there"

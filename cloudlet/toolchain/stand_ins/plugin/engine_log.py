@@ -34,14 +34,8 @@ class EngineLog:
                 f"{name}: cloudlet's stand-in, because the official plugin could not be downloaded"
             )
 
-    def info(self, message: str, *, urn: str = "") -> None:
-        self._send(engine_pb2.INFO, message, urn, fleeting=False)
-
     def warning(self, message: str, *, urn: str = "") -> None:
         self._send(engine_pb2.WARNING, message, urn, fleeting=False)
-
-    def error(self, message: str, *, urn: str = "") -> None:
-        self._send(engine_pb2.ERROR, message, urn, fleeting=False)
 
     def status(self, message: str, *, urn: str = "") -> None:
         """A line shown beside the resource while it is worked on, and not kept."""
