@@ -31,10 +31,7 @@ class SshConnection:
     @classmethod
     def of(cls, inputs: Mapping[str, Any]) -> SshConnection:
         """The connection in checked inputs, with or without markers of secrets."""
-        return cls._of(public(inputs["connection"]))
-
-    @classmethod
-    def _of(cls, given: Mapping[str, Any]) -> SshConnection:
+        given = public(inputs["connection"])
         proxy = given.get("proxy")
         return cls(
             host=given["host"],
@@ -47,7 +44,7 @@ class SshConnection:
             host_key=given.get("hostKey"),
             dial_error_limit=int(given.get("dialErrorLimit", 10)),
             per_dial_seconds=int(given.get("perDialTimeout", 15)),
-            proxy=cls._of(proxy) if proxy else None,
+            proxy=cls.of({"connection": proxy}) if proxy else None,
         )
 
     @property

@@ -1,11 +1,11 @@
 """Runs one command on one phone, with its environment and its standard streams."""
 
-import codecs
 import contextlib
 import json
 import threading
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
+from concurrent.futures import ThreadPoolExecutor, wait
 from dataclasses import dataclass, field
 from typing import Any, Final
 
@@ -14,9 +14,7 @@ from paramiko.common import cMSG_CHANNEL_REQUEST
 
 from components.remote.channels import open_session
 
-_BLOCK: Final = 32768
 _OPEN_SECONDS: Final = 30.0
-_LOOK_SECONDS: Final = 0.2
 _SHOWN_OF_COMMAND: Final = 120
 # sshd reports a process that was killed without a status.
 _NO_STATUS: Final = -1
@@ -64,27 +62,20 @@ def run(
         channel.exec_command(job.command)
     except (paramiko.SSHException, OSError, EOFError) as error:
         raise CommandError(f"the command could not be started: {error}") from None
-    together: list[str] = []
-    out = _Stream(channel.recv, listener.stdout, together)
-    err = _Stream(channel.recv_stderr, listener.stderr, together)
-    threads = [
-        threading.Thread(target=_feed, args=(channel, job.stdin), daemon=True),
-        threading.Thread(target=out.read, daemon=True),
-        threading.Thread(target=err.read, daemon=True),
-    ]
-    for thread in threads:
-        thread.start()
     # The feeder is not waited for: a command need not read what it is given.
-    for thread in threads[1:]:
-        while thread.is_alive():
-            thread.join(_LOOK_SECONDS)
-            if deadline is not None and time.monotonic() >= deadline:
-                channel.close()
-                raise CommandError(f"context deadline exceeded: {_describe(job, together)}")
+    threading.Thread(target=_feed, args=(channel, job.stdin), daemon=True).start()
+    together: list[str] = []
+    with ThreadPoolExecutor(2) as pool:
+        out = pool.submit(_read, channel.makefile("rb"), listener.stdout, together)
+        err = pool.submit(_read, channel.makefile_stderr("rb"), listener.stderr, together)
+        if late := wait([out, err], deadline and deadline - time.monotonic()).not_done:
+            channel.close()
+    if late:
+        raise CommandError(f"context deadline exceeded: {_describe(job, together)}")
     status = channel.recv_exit_status()
     if status != 0:
         raise CommandError(f"{_end(status, transport)}: {_describe(job, together)}")
-    return Printed(stdout=out.text.removesuffix("\n"), stderr=err.text.removesuffix("\n"))
+    return Printed(stdout=out.result(), stderr=err.result())
 
 
 def _open(transport: paramiko.Transport, job: Job, listener: Listener) -> paramiko.Channel:
@@ -138,39 +129,16 @@ def _feed(channel: paramiko.Channel, text: str) -> None:
         channel.shutdown_write()
 
 
-class _Stream:
-    """One of a command's streams: collected, and handed on line by line."""
-
-    def __init__(
-        self,
-        receive: Callable[[int], bytes],
-        hear: Callable[[str], None] | None,
-        together: list[str],
-    ) -> None:
-        self._receive = receive
-        self._hear = hear
-        self._together = together
-        self.text = ""
-
-    def read(self) -> None:
-        decoder = codecs.getincrementaldecoder("utf-8")("replace")
-        parts: list[str] = []
-        rest = ""
-        with contextlib.suppress(OSError):
-            while block := self._receive(_BLOCK):
-                text = decoder.decode(block)
-                parts.append(text)
-                self._together.append(text)
-                *lines, rest = (rest + text).split("\n")
-                self._echo(lines)
-        last = decoder.decode(b"", final=True)
-        self.text = "".join([*parts, last])
-        self._echo([rest + last] if rest + last else [])
-
-    def _echo(self, lines: list[str]) -> None:
-        if self._hear is not None:
-            for line in lines:
-                self._hear(line.rstrip("\r"))
+def _read(stream: Iterable[Any], hear: Callable[[str], None] | None, together: list[str]) -> str:
+    """All of a command's stream, without its last line break. Hands on each line as it comes."""
+    lines: list[str] = []
+    with contextlib.suppress(OSError):
+        for line in (each.decode(errors="replace") for each in stream):
+            lines.append(line)
+            together.append(line)
+            if hear is not None:
+                hear(line.rstrip("\r\n"))
+    return "".join(lines).removesuffix("\n")
 
 
 def _end(status: int, transport: paramiko.Transport) -> str:

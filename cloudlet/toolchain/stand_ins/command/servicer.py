@@ -80,8 +80,7 @@ class CommandProvider(provider_pb2_grpc.ResourceProviderServicer):
         if request.preview:
             outputs = plan.preview_create(given)
         else:
-            printed = self._run(request, context, given, "create")
-            outputs = {**given, **(printed or dict.fromkeys(plan.OUTPUTS, ""))}
+            outputs = given | self._run(request, context, given, "create", {})
         name = request.urn.rsplit("::", 1)[-1]
         return provider_pb2.CreateResponse(
             id=name + secrets.token_hex(4), properties=encode(outputs)
@@ -93,9 +92,8 @@ class CommandProvider(provider_pb2_grpc.ResourceProviderServicer):
         if request.preview:
             return provider_pb2.UpdateResponse(properties=encode(plan.preview_update(state, given)))
         text = "update" if "update" in given else "create"
-        before = {name: public(state.get(name, "")) for name in plan.OUTPUTS}
-        printed = self._run(request, context, given, text, before)
-        return provider_pb2.UpdateResponse(properties=encode({**given, **(printed or before)}))
+        printed = self._run(request, context, given, text, state)
+        return provider_pb2.UpdateResponse(properties=encode(given | printed))
 
     def Read(self, request: Any, context: Any) -> Any:
         return provider_pb2.ReadResponse(
@@ -104,8 +102,7 @@ class CommandProvider(provider_pb2_grpc.ResourceProviderServicer):
 
     def Delete(self, request: Any, context: Any) -> Any:
         state = decode(request.properties)
-        before = {name: public(state.get(name, "")) for name in plan.OUTPUTS}
-        self._run(request, context, state, "delete", before)
+        self._run(request, context, state, "delete", state)
         return empty_pb2.Empty()
 
     def _run(
@@ -114,28 +111,14 @@ class CommandProvider(provider_pb2_grpc.ResourceProviderServicer):
         context: Any,
         given: Mapping[str, Any],
         text: str,
-        before: Mapping[str, str] | None = None,
-    ) -> dict[str, str] | None:
-        """Run the command named by `text` and return what it printed; nothing without one."""
+        state: Mapping[str, Any],
+    ) -> dict[str, str]:
+        """Run the command named by `text` and return what it printed; without one, as before."""
+        before = {name: public(state.get(name, "")) for name in plan.OUTPUTS}
         if text not in given:
-            return None
+            return before
         redact = Redaction(given, text)
         deadline = time.monotonic() + request.timeout if request.timeout else None
-        try:
-            return vars(self._run_there(request.urn, given, text, before or {}, deadline, redact))
-        except (DialError, running.CommandError) as error:
-            message = redact(str(error))
-        return answers.abort(context, message)
-
-    def _run_there(
-        self,
-        urn: str,
-        given: Mapping[str, Any],
-        text: str,
-        before: Mapping[str, str],
-        deadline: float | None,
-        redact: Redaction,
-    ) -> running.Printed:
         plain = public(dict(given))
         offered = plain.get("addPreviousOutputInEnv", True)
         job = running.Job(
@@ -143,23 +126,25 @@ class CommandProvider(provider_pb2_grpc.ResourceProviderServicer):
             hidden=redact.all_hidden,
             stdin=plain.get("stdin", ""),
             environment=plain.get("environment", {}),
-            previous={
-                name: before.get(output, "") for name, output in _PREVIOUS.items() if offered
-            },
+            previous={name: before[output] for name, output in _PREVIOUS.items() if offered},
         )
 
         def echo(line: str) -> None:
-            self._log.status(redact(line), urn=urn)
+            self._log.status(redact(line), urn=request.urn)
 
         logging = "none" if redact.all_hidden else plain.get("logging", "stdoutAndStderr")
         listener = running.Listener(
             stdout=echo if logging in ("stdout", "stdoutAndStderr") else None,
             stderr=echo if logging in ("stderr", "stdoutAndStderr") else None,
-            warning=lambda line: self._log.warning(line, urn=urn),
+            warning=lambda line: self._log.warning(line, urn=request.urn),
         )
         patience = Deadline(deadline=deadline, cancelled=self._cancelled)
-        with contextlib.closing(dial(SshConnection.of(plain), patience, echo)) as transport:
-            return running.run(transport, job, listener, deadline=deadline)
+        try:
+            with contextlib.closing(dial(SshConnection.of(plain), patience, echo)) as transport:
+                return vars(running.run(transport, job, listener, deadline=deadline))
+        except (DialError, running.CommandError) as error:
+            message = redact(str(error))
+        return answers.abort(context, message)
 
 
 def _demand_command(urn: str, context: Any) -> None:
