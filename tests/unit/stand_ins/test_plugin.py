@@ -27,12 +27,14 @@ from cloudlet.toolchain.stand_ins.plugin.properties import (
 SECRET = {"4dabf18193072939515e22adb298388d": "1b47061264138c4ac30d75fd1eb44270"}
 OUTPUT = {"4dabf18193072939515e22adb298388d": "d0e6a833031e9bbcd3f4e8bde6ca49a4"}
 PLUGIN = """
-import sys, threading
+import time
 from cloudlet.toolchain.stand_ins.plugin import lifetime
 lifetime._LOOK_SECONDS = 0.05
 lifetime.end_with_engine(lambda: print("last", flush=True))
 print("up", flush=True)
-threading.Event().wait()
+# As gRPC's server waits: Python misses a signal that comes just before an endless wait.
+while True:
+    time.sleep(0.1)
 """
 
 
@@ -116,8 +118,10 @@ def _plugin(*parent: str) -> Iterator[subprocess.Popen[str]]:
     assert process.stdout is not None
     with process, process.stdout:
         assert process.stdout.readline() == "up\n"
-        yield process
-        process.kill()
+        try:
+            yield process
+        finally:
+            process.kill()
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
