@@ -11,15 +11,16 @@ from .translation.dotenv import parse_env, parse_raw
 Read = Callable[[str], "bytes | str"]
 
 
-def read_bytes(path: str, read: Read, node: YamlNode) -> bytes | None:
+def read_bytes(path: str, read: Read, node: YamlNode, *, required: bool = True) -> bytes | None:
     """The content of a file that the compose file names. If it cannot be read, returns ``None`` and
-    reports that at ``node``."""
+    reports that at ``node``, unless the file is only missing and not ``required``."""
     try:
         content = read(path)
         return content.encode() if isinstance(content, str) else content
     except OSError as error:
         reason = error.strerror or "it cannot be read"
-        node.problem(f"file {node.shown}: {reason}; write the path of a file beside this one")
+        if required or not isinstance(error, FileNotFoundError):
+            node.problem(f"file {node.shown}: {reason}; write the path of a file beside this one")
     except ValueError:
         node.problem(f"file {node.shown} is not a path; write the path of a file")
     return None
@@ -117,19 +118,11 @@ def _from_file(node: YamlNode, variables: Mapping[str, str], read: Read) -> dict
     path = path_node.name()
     if not path.strip():
         return {}
-    if not required:
-        try:
-            content = read(path)
-        except FileNotFoundError:
-            return {}
-        except (OSError, ValueError):
-            content = read_bytes(path, read, path_node)
-    else:
-        content = read_bytes(path, read, path_node)
+    content = read_bytes(path, read, path_node, required=required)
     if content is None:
         return {}
     try:
-        text = content if isinstance(content, str) else content.decode("utf-8-sig")
+        text = content.decode("utf-8-sig")
     except UnicodeDecodeError:
         path_node.problem(f"file {path_node.shown} is not UTF-8 text; write one that is")
         return {}

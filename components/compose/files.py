@@ -10,7 +10,7 @@ from .environment import Read, read_bytes
 from .formats import FORMAT, check_format
 from .identifiers import NAMESPACE_LABEL, check_content_name, external_name, own_name
 from .model import Content, FileReference
-from .node import YamlNode, no_such
+from .node import Fields, YamlNode, no_such
 from .prefixes import BEGINS_WITH, missing_prefix, warn_of_address
 from .report import as_secret
 from .substitution import Text
@@ -90,10 +90,9 @@ def _content(
     return Content(
         name=name,
         data=data,
-        labels=(fields["labels"].string_map() if "labels" in fields else {})
-        | {NAMESPACE_LABEL: stack},
+        labels=fields.string_map("labels") | {NAMESPACE_LABEL: stack},
         pinned_name=given_name is not None,
-        template_driver=fields["template_driver"].text() if "template_driver" in fields else "",
+        template_driver=fields.read("template_driver", YamlNode.text, ""),
     )
 
 
@@ -153,20 +152,13 @@ def references(
                 f"a second {kind} at the same target; write a different target for this one"
             )
         targets.add(reference.target)
-    return tuple(
-        sorted(
-            (reference for reference, _ in found),
-            key=lambda reference: known[reference.source].name,
-        )
-    )
+    used = (reference for reference, _ in found)
+    return tuple(sorted(used, key=lambda reference: known[reference.source].name))
 
 
 def _reference(node: YamlNode, kind: Kind, known: Mapping[str, Content]) -> FileReference | None:
-    fields = (
-        node.fields({"source", "target", "uid", "gid", "mode"})
-        if node.is_mapping
-        else {"source": node}
-    )
+    keys = {"source", "target", "uid", "gid", "mode"}
+    fields = node.fields(keys) if node.is_mapping else Fields(source=node)
     if "source" not in fields:
         node.problem(f"has no source; write source: with the {kind}'s name")
         return None
@@ -177,10 +169,10 @@ def _reference(node: YamlNode, kind: Kind, known: Mapping[str, Content]) -> File
         return None
     return FileReference(
         source=source,
-        target=fields["target"].name() if "target" in fields else source,
-        uid=fields["uid"].scalar() if "uid" in fields else "0",
-        gid=fields["gid"].scalar() if "gid" in fields else "0",
-        mode=_mode(fields["mode"]) if "mode" in fields else 0o444,
+        target=fields.read("target", YamlNode.name, source),
+        uid=fields.read("uid", YamlNode.scalar, "0"),
+        gid=fields.read("gid", YamlNode.scalar, "0"),
+        mode=fields.read("mode", _mode, 0o444),
     )
 
 

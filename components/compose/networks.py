@@ -29,9 +29,7 @@ _ATTACHMENT_REFUSED: Mapping[str, str] = dict.fromkeys(
 
 def networks(entries: Mapping[str, YamlNode], stack: str) -> dict[str, Network]:
     """The file's networks by key, even unused ones. ``default`` is always among them."""
-    found: dict[str, Network] = {}
-    for key, entry in entries.items():
-        found[key] = _network(key, entry, stack)
+    found = {key: _network(key, entry, stack) for key, entry in entries.items()}
     found.setdefault(DEFAULT, Network(name=f"{stack}_{DEFAULT}", labels={NAMESPACE_LABEL: stack}))
     return found
 

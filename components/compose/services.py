@@ -18,7 +18,7 @@ from .merge import merged
 from .model import Build, Content, Logging, Network, RestartPolicy, Service, Ulimit
 from .mounts import Volume, mounts
 from .networks import attachments
-from .node import YamlNode
+from .node import Fields, YamlNode
 from .ports import ports
 from .report import USE_COMPOSE
 from .spelling import misspelt
@@ -70,7 +70,7 @@ def service(nodes: Sequence[YamlNode], name: str, around: FileContext) -> Servic
         )
         for each in nodes
     ]
-    fields = merged(layers)
+    fields = Fields(merged(layers))
     if "devices" in fields:
         node.report.warn(fields["devices"].path, _NO_DEVICES)
     for each in nodes:
@@ -95,15 +95,10 @@ def service(nodes: Sequence[YamlNode], name: str, around: FileContext) -> Servic
         check_names(on_service, mounted, around.stack)
         check_pages(on_service, published)
     own = {NAMESPACE_LABEL: around.stack}
-    text = _Texts(fields)
-    added, dropped = _capabilities(text.many("cap_add"), text.many("cap_drop"))
-    legacy_restart = restart(fields["restart"]) if "restart" in fields else None
-    needed = (
-        depends_on(fields["depends_on"], around.services)
-        if "depends_on" in fields
-        else Dependencies()
-    )
-    command = _command(fields["command"]) if "command" in fields else ()
+    added, dropped = _capabilities(fields)
+    legacy_restart = fields.read("restart", restart, None)
+    needed = fields.read("depends_on", lambda it: depends_on(it, around.services), Dependencies())
+    command = fields.read("command", _command, ())
     return Service(
         name=name,
         image=image,
@@ -112,28 +107,24 @@ def service(nodes: Sequence[YamlNode], name: str, around: FileContext) -> Servic
         command=command,
         environment=environment(layers, around.variables, around.read),
         labels=dict(deployed.labels) | own | {IMAGE_LABEL: image},
-        container_labels=text.mapping("labels") | own,
-        hostname=text.one("hostname"),
-        user=text.one("user"),
-        group_add=tuple(item.scalar() for item in fields["group_add"].items())
-        if "group_add" in fields
-        else (),
-        working_dir=text.one("working_dir"),
-        stop_signal=text.one("stop_signal"),
-        stop_grace_period=duration(fields["stop_grace_period"])
-        if "stop_grace_period" in fields
-        else _DEFAULT_GRACE,
-        init=fields["init"].boolean() if "init" in fields else None,
-        read_only=text.flag("read_only"),
+        container_labels=fields.string_map("labels") | own,
+        hostname=fields.read("hostname", YamlNode.text, None),
+        user=fields.read("user", YamlNode.text, None),
+        group_add=fields.read("group_add", lambda it: tuple(map(YamlNode.scalar, it.items())), ()),
+        working_dir=fields.read("working_dir", YamlNode.text, None),
+        stop_signal=fields.read("stop_signal", YamlNode.text, None),
+        stop_grace_period=fields.read("stop_grace_period", duration, _DEFAULT_GRACE),
+        init=fields.read("init", YamlNode.boolean, None),
+        read_only=fields.read("read_only", YamlNode.boolean, False),
         cap_add=added,
         cap_drop=dropped,
-        sysctls=text.mapping("sysctls"),
-        dns=_addresses(fields["dns"]) if "dns" in fields else (),
-        dns_search=text.one_or_many("dns_search"),
-        dns_options=text.one_or_many("dns_opt"),
-        extra_hosts=_extra_hosts(fields["extra_hosts"]) if "extra_hosts" in fields else (),
-        isolation=text.one("isolation"),
-        healthcheck=healthcheck(fields["healthcheck"]) if "healthcheck" in fields else None,
+        sysctls=fields.string_map("sysctls"),
+        dns=fields.read("dns", _addresses, ()),
+        dns_search=fields.read("dns_search", YamlNode.text_or_texts, ()),
+        dns_options=fields.read("dns_opt", YamlNode.text_or_texts, ()),
+        extra_hosts=fields.read("extra_hosts", _extra_hosts, ()),
+        isolation=fields.read("isolation", YamlNode.text, None),
+        healthcheck=fields.read("healthcheck", healthcheck, None),
         mounts=mounted,
         attachments=attachments(fields.get("networks"), name, around.networks),
         ports=published,
@@ -147,40 +138,16 @@ def service(nodes: Sequence[YamlNode], name: str, around: FileContext) -> Servic
         resources=deployed.resources,
         placement=deployed.placement,
         endpoint_mode=deployed.endpoint_mode,
-        logging=_logging(fields["logging"]) if "logging" in fields else None,
+        logging=fields.read("logging", _logging, None),
         depends_on=needed.inside,
         depends_on_done=needed.done,
         depends_on_started=needed.started,
         depends_on_outside=needed.outside,
-        ulimits=_ulimits(fields["ulimits"]) if "ulimits" in fields else (),
-        tty=text.flag("tty"),
-        stdin_open=text.flag("stdin_open"),
-        oom_score_adj=fields["oom_score_adj"].integer(minimum=-1000, maximum=1000)
-        if "oom_score_adj" in fields
-        else 0,
+        ulimits=fields.read("ulimits", _ulimits, ()),
+        tty=fields.read("tty", YamlNode.boolean, False),
+        stdin_open=fields.read("stdin_open", YamlNode.boolean, False),
+        oom_score_adj=fields.read("oom_score_adj", _oom_score, 0),
     )
-
-
-class _Texts:
-    """Short names for reading a service's plain values."""
-
-    def __init__(self, fields: Mapping[str, YamlNode]) -> None:
-        self._fields = fields
-
-    def one(self, key: str) -> str | None:
-        return self._fields[key].text() if key in self._fields else None
-
-    def flag(self, key: str) -> bool:
-        return key in self._fields and self._fields[key].boolean()
-
-    def many(self, key: str) -> tuple[str, ...]:
-        return self._fields[key].texts() if key in self._fields else ()
-
-    def one_or_many(self, key: str) -> tuple[str, ...]:
-        return self._fields[key].text_or_texts() if key in self._fields else ()
-
-    def mapping(self, key: str) -> dict[str, str]:
-        return self._fields[key].string_map() if key in self._fields else {}
 
 
 def _build(
@@ -222,6 +189,10 @@ def _image(nodes: Sequence[YamlNode], fields: Mapping[str, YamlNode], of_build: 
     return ""
 
 
+def _oom_score(node: YamlNode) -> int:
+    return node.integer(minimum=-1000, maximum=1000)
+
+
 def _entrypoint(node: YamlNode, command: tuple[str, ...]) -> tuple[str, ...]:
     if words := _command(node):
         return words
@@ -246,13 +217,11 @@ def _command(node: YamlNode) -> tuple[str, ...]:
         return ()
 
 
-def _capabilities(
-    add: tuple[str, ...], drop: tuple[str, ...]
-) -> tuple[tuple[str, ...], tuple[str, ...]]:
+def _capabilities(fields: Fields) -> tuple[tuple[str, ...], tuple[str, ...]]:
     """The capabilities as the Docker CLI writes them: with prefix, sorted, and never both added and
     dropped."""
-    added = {_capability(name) for name in add}
-    dropped = {_capability(name) for name in drop}
+    added = {_capability(name) for name in fields.read("cap_add", YamlNode.texts, ())}
+    dropped = {_capability(name) for name in fields.read("cap_drop", YamlNode.texts, ())}
     if "ALL" in added:
         added = {"ALL"}
     if "ALL" in dropped:
@@ -317,10 +286,7 @@ def _ulimits(node: YamlNode) -> tuple[Ulimit, ...]:
 
 def _logging(node: YamlNode) -> Logging:
     fields = node.fields({"driver", "options"}, optional={"driver"})
-    driver = fields["driver"].text() if "driver" in fields else ""
+    driver = fields.read("driver", YamlNode.text, "")
     if driver not in _LOG_DRIVERS and (near := misspelt(driver, _LOG_DRIVERS)):
         node.report.warn(fields["driver"].path, f"Docker has no such driver; did you mean {near}?")
-    return Logging(
-        driver=driver,
-        options=fields["options"].string_map() if "options" in fields else {},
-    )
+    return Logging(driver=driver, options=fields.string_map("options"))
