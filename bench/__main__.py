@@ -14,9 +14,11 @@ from bench.cluster import PREVIEW, ROOT, UP, Cluster, lifecycle, many
 from bench.measure import Measured
 from bench.network import Speeds
 from bench.results import Result
+from cloudlet.cli.root import echo
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import open_lab
 from cloudlet.operations.pulumi_cli import PulumiStack
+from cloudlet.simulator.errors import LabError
 from components.remote.ssh import PhoneError
 from load_test import page
 from load_test.run import Load, judged, locust, new_folder
@@ -93,7 +95,7 @@ def _run(arguments: argparse.Namespace) -> None:
         for _ in range(arguments.runs):
             load = os.getloadavg()[0]
             try:
-                done = lifecycle(cluster, phones, _echo)
+                done = lifecycle(cluster, phones, echo)
             finally:
                 cluster.gone()
             for step, measured in done.items():
@@ -113,7 +115,7 @@ def _preview(arguments: argparse.Namespace) -> None:
         for _ in range(arguments.runs):
             load = os.getloadavg()[0]
             done = cluster.pulumi(PREVIEW)
-            _echo(f"{phones} phones out of reach: {done.seconds:.1f} s, {done.peak_mb:.0f} MB")
+            echo(f"{phones} phones out of reach: {done.seconds:.1f} s, {done.peak_mb:.0f} MB")
             _keep(arguments, "cloudlet", "preview, none in reach", phones, done, load)
 
 
@@ -131,7 +133,7 @@ def _ansible(arguments: argparse.Namespace) -> None:
                     done = ansible.play(cluster, program, phones)
                     if step == "nothing to change" and ansible.changed(done):
                         raise RuntimeError(f"the playbook changes something twice:\n{done.output}")
-                    _echo(f"{phones} phones, Ansible, {step}: {done.seconds:.1f} s")
+                    echo(f"{phones} phones, Ansible, {step}: {done.seconds:.1f} s")
                     name = f"up, {step}{_speeds(cluster)}"
                     _keep(arguments, "Ansible", name, phones, done, load)
             finally:
@@ -154,7 +156,7 @@ def _daily(arguments: argparse.Namespace) -> None:
     older, load = len(results.read(file)), os.getloadavg()[0]
     try:
         for tool, step, done in daily.loop(cluster, max(arguments.runs, 1)):
-            _echo(f"{tool}, {step}: {done.seconds:.2f} s")
+            echo(f"{tool}, {step}: {done.seconds:.2f} s")
             _keep(arguments, tool, step, daily.PHONES, done, load)
     finally:
         cluster.gone()
@@ -165,7 +167,7 @@ def _stack(arguments: argparse.Namespace) -> None:
     cluster = _cluster(arguments)
     load = os.getloadavg()[0]
     try:
-        done = many(cluster, arguments.services, arguments.runs, _echo)
+        done = many(cluster, arguments.services, arguments.runs, echo)
     finally:
         cluster.gone()
     for step, measured in done:
@@ -180,20 +182,20 @@ def _plain(arguments: argparse.Namespace) -> None:
         tags=tuple(arguments.tags.split()),
     )
     folder = new_folder("plain")
-    with plain.shop(_echo) as shop:
+    with plain.shop(echo) as shop:
         began = time.time()
         with locust(shop.api, load, folder) as process:
             process.wait(load.climb + load.hold + 120)
         done = judged(shop, load, folder, None, began=began, lost_earlier=0)
     for line in page.lines(done):
-        _echo(line)
-    _echo(f"wrote {page.write(done, folder)}")
+        echo(line)
+    echo(f"wrote {page.write(done, folder)}")
 
 
 def _services(_arguments: argparse.Namespace) -> None:
-    with plain.shop(_echo):
+    with plain.shop(echo):
         for name, speed in services.speeds().items():
-            _echo(
+            echo(
                 f"{name}: {speed.rate:.0f}/s over {services.CONNECTIONS} connections, "
                 f"p95 {speed.p95:.0f} ms, {speed.failures} failed"
             )
@@ -201,7 +203,7 @@ def _services(_arguments: argparse.Namespace) -> None:
 
 def _idle(arguments: argparse.Namespace) -> None:
     lab = open_lab(PulumiStack(name=arguments.stack, config_file=arguments.config_file))
-    _echo(idle.measured(lab, arguments.minutes))
+    echo(idle.measured(lab, arguments.minutes))
 
 
 def _report(arguments: argparse.Namespace) -> None:
@@ -221,16 +223,10 @@ def _keep(
     measured: Measured,
     load: float,
 ) -> None:
-    commit = subprocess.run(
-        ["git", "rev-parse", "--short", "HEAD"],
-        cwd=ROOT,
-        capture_output=True,
-        text=True,
-        check=True,
-    )
+    commit = subprocess.check_output(["git", "rev-parse", "--short", "HEAD"], cwd=ROOT, text=True)
     result = Result(
         at=f"{datetime.now(UTC):%Y-%m-%d %H:%M}",
-        commit=commit.stdout.strip(),
+        commit=commit.strip(),
         tool=tool,
         step=step,
         phones=phones,
@@ -261,16 +257,12 @@ def _numbers(text: str) -> list[int]:
     return [int(word) for word in text.replace(",", " ").split()]
 
 
-def _echo(line: str) -> None:
-    print(line, flush=True)
-
-
 def main(argv: Sequence[str] | None = None) -> int:
     """The exit code: 1 for a failed step, 130 for Ctrl-C."""
     arguments = parser().parse_args(argv)
     try:
         return arguments.do(arguments) or 0
-    except (RuntimeError, OperationError, PhoneError) as error:
+    except (RuntimeError, LabError, OperationError, PhoneError) as error:
         print(error, file=sys.stderr)
         return 1
     except KeyboardInterrupt:

@@ -44,9 +44,7 @@ def _adopt(cluster: Cluster, count: int) -> float:
     cloudlet = [*entry, sys.executable, "-m", "cloudlet"]
     # A user's `new-lab` has made the Pulumi stack before.
     for words in (["pulumi", "--", "stack", "export"], ["adopt", "--all", "--yes"]):
-        done = measure([*cloudlet, *words, "--stack", "dev"], ROOT, environment)
-        if done.status != 0:
-            raise RuntimeError(f"{words[0]} failed:\n{done.output}")
+        done = measure([*cloudlet, *words, "--stack", "dev"], ROOT, environment).checked(words[0])
     return done.seconds
 
 

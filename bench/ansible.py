@@ -48,10 +48,7 @@ def play(cluster: Cluster, program: Path, phones: int) -> Measured:
         "ANSIBLE_CONFIG": str(configuration),
         "PATH": f"{program.parent}{os.pathsep}{os.environ['PATH']}",
     }
-    done = measure(command, ROOT, environment)
-    if done.status != 0:
-        raise RuntimeError(f"ansible-playbook failed:\n{done.output}")
-    return done
+    return measure(command, ROOT, environment).checked("ansible-playbook")
 
 
 def forget_host_keys(cluster: Cluster) -> None:

@@ -108,10 +108,6 @@ class Cluster:
         stack.write_text(yaml.safe_dump({"services": dict.fromkeys(names, service)}))
         self.set_stacks({"many": {"file": str(stack)}})
 
-    def without_stacks(self) -> None:
-        """Removes all stacks from the configuration."""
-        self.set_stacks({})
-
     def gone(self) -> None:
         """Removes all phones. Their images stay."""
         self._lab("down", "--keep-images")
@@ -120,10 +116,7 @@ class Cluster:
         """Runs one step with plain `pulumi`. If it fails, raises RuntimeError with the output."""
         command = ["pulumi", *step.arguments]
         options = ["--stack", "dev", "--non-interactive", "--config-file", str(self.config)]
-        done = measure([*command, *options], ROOT, self.environment())
-        if done.status != 0:
-            raise RuntimeError(f"{step.name} failed:\n{done.output}")
-        return done
+        return measure([*command, *options], ROOT, self.environment()).checked(step.name)
 
     def environment(self) -> Mapping[str, str]:
         """As after `eval "$(make -s env)"`, but with the state in the folder. The secrets are those
@@ -191,7 +184,7 @@ def many(
 ) -> list[tuple[str, Measured]]:
     """Measures the plan and the start of a stack with many services, on four phones."""
     cluster.bare(4)
-    cluster.without_stacks()
+    cluster.set_stacks({})
     cluster.pulumi(UP)
     found: list[tuple[str, Measured]] = []
     for _ in range(runs):
@@ -200,6 +193,6 @@ def many(
             done = cluster.pulumi(step)
             found.append((f"{step.name}, {services} services", done))
             echo(f"{found[-1][0]}: {done.seconds:.1f} s, {done.peak_mb:.0f} MB")
-        cluster.without_stacks()
+        cluster.set_stacks({})
         cluster.pulumi(UP)
     return found

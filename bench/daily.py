@@ -90,10 +90,7 @@ def _with_docker(cluster: Cluster, word: str) -> Callable[[], Measured]:
 
 def _run(cluster: Cluster, command: Sequence[str]) -> Measured:
     own = {"STACK": "dev", "PULUMI_OPTION_CONFIG_FILE": str(cluster.config)}
-    done = measure(command, ROOT, {**cluster.environment(), **own})
-    if done.status != 0:
-        raise RuntimeError(f"{shlex.join(command)} failed:\n{done.output}")
-    return done
+    return measure(command, ROOT, {**cluster.environment(), **own}).checked(shlex.join(command))
 
 
 def _waiter(address: str, port: int, word: str) -> Callable[[], float]:

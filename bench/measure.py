@@ -5,10 +5,14 @@ import subprocess
 import threading
 import time
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Self
 
 import psutil
+
+from cloudlet.operations.parallel import in_background
 
 # Each look at the memory takes the command some 10 ms of a processor.
 EVERY_SECONDS = 0.5
@@ -38,6 +42,12 @@ class Measured:
     def output(self) -> str:
         return "".join(line.text for line in self.lines)
 
+    def checked(self, what: str) -> Self:
+        """Raises RuntimeError with the output if the command, which is ``what``, has failed."""
+        if self.status != 0:
+            raise RuntimeError(f"{what} failed:\n{self.output}")
+        return self
+
 
 def measure(command: Sequence[str], cwd: Path, environment: Mapping[str, str]) -> Measured:
     """Runs the command. Kills it after a quarter of an hour."""
@@ -51,8 +61,8 @@ def measure(command: Sequence[str], cwd: Path, environment: Mapping[str, str]) -
         stderr=subprocess.STDOUT,
         text=True,
     )
-    peak = _Peak(process.pid)
-    peak.start()
+    ended = threading.Event()
+    peak = in_background(lambda: _peak_bytes(process.pid, ended))
     stop = threading.Timer(MOST_SECONDS, process.kill)
     stop.start()
     assert process.stdout is not None
@@ -60,12 +70,11 @@ def measure(command: Sequence[str], cwd: Path, environment: Mapping[str, str]) -
     status = process.wait()
     seconds = time.monotonic() - started
     stop.cancel()
-    peak.ended.set()
-    peak.join()
+    ended.set()
     return Measured(
         status=status,
         seconds=seconds,
-        peak_mb=peak.megabytes,
+        peak_mb=peak() / 1e6,
         lines=lines,
         cpu_seconds=_cpu_of_children() - cpu,
     )
@@ -77,30 +86,19 @@ def _cpu_of_children() -> float:
     return used.children_user + used.children_system
 
 
-class _Peak(threading.Thread):
-    def __init__(self, pid: int) -> None:
-        super().__init__(daemon=True)
-        self.ended = threading.Event()
-        self.megabytes = 0.0
-        self._pid = pid
-
-    def run(self) -> None:
-        while not self.ended.is_set():
-            self.megabytes = max(self.megabytes, _held(self._pid) / 1e6)
-            self.ended.wait(EVERY_SECONDS)
+def _peak_bytes(pid: int, ended: threading.Event) -> int:
+    peak = _held(pid)
+    while not ended.wait(EVERY_SECONDS):
+        peak = max(peak, _held(pid))
+    return peak
 
 
 def _held(pid: int) -> int:
-    try:
-        root = psutil.Process(pid)
-        family = [root, *root.children(recursive=True)]
-    except psutil.NoSuchProcess:
-        return 0
     total = 0
-    for one in family:
-        try:
-            total += one.memory_full_info().pss
-        except psutil.Error:
-            # The process ended meanwhile.
-            continue
+    # A process may end meanwhile.
+    with suppress(psutil.NoSuchProcess):
+        root = psutil.Process(pid)
+        for one in (root, *root.children(recursive=True)):
+            with suppress(psutil.Error):
+                total += one.memory_full_info().pss
     return total

@@ -6,16 +6,14 @@ bridge network.
 
 from __future__ import annotations
 
-import importlib
-import subprocess
 import time
 from collections.abc import Callable, Generator, Mapping
 from contextlib import contextmanager
-from pathlib import Path
 
 from bench.cluster import ROOT
 from cloudlet.operations.errors import OperationError
 from cloudlet.simulator.docker import DockerCli
+from cloudlet.simulator.images import build
 from components import compose
 from load_test.shop import Shop, ask
 
@@ -26,6 +24,7 @@ READY_SECONDS = 120.0
 # These passwords protect nothing: the containers run for minutes, on this computer's loopback
 # address.
 PASSWORD = "plain"
+_DOCKER = DockerCli()
 
 
 @contextmanager
@@ -33,11 +32,9 @@ def shop(echo: Callable[[str], None]) -> Generator[Shop]:
     """Runs the shop during the block. Afterwards, removes it with all its data.
 
     Raises:
-        RuntimeError: it does not come up.
+        RuntimeError, LabError: it does not come up.
     """
-    images: dict[str, str] = importlib.import_module("cloudlet.simulator.images").build(
-        echo, DockerCli()
-    )
+    images = build(echo, _DOCKER)
     file = ROOT / "stacks" / "go_coffee.yml"
     spec = compose.load(
         file.read_text(),
@@ -52,9 +49,9 @@ def shop(echo: Callable[[str], None]) -> Generator[Shop]:
     )
     _gone()
     try:
-        _docker("network", "create", NAME)
+        _DOCKER.run("network", "create", NAME)
         for service in spec.services.values():
-            _docker(*run_arguments(service, images[service.image]))
+            _DOCKER.run(*run_arguments(service, images[service.image]))
         made = Shop(
             api=f"http://{ADDRESS}:5000",
             broker=f"http://{ADDRESS}:15672",
@@ -85,7 +82,7 @@ def run_arguments(service: compose.Service, image: str) -> list[str]:
 
 def containers() -> Mapping[str, str]:
     """The ids of the containers, by service."""
-    listed = _docker("ps", "--all", f"--filter=name=^{NAME}-", "--format={{.ID}} {{.Names}}")
+    listed = _DOCKER.run("ps", "--all", f"--filter=name=^{NAME}-", "--format={{.ID}} {{.Names}}")
     pairs = (line.split() for line in listed.splitlines())
     return {name.removeprefix(f"{NAME}-"): key for key, name in pairs}
 
@@ -106,15 +103,6 @@ def _await(made: Shop) -> None:
 def _gone() -> None:
     there = list(containers().values())
     if there:
-        _docker("rm", "--force", "--volumes", *there)
-    if _docker("network", "ls", "--quiet", f"--filter=name=^{NAME}$"):
-        _docker("network", "rm", NAME)
-
-
-def _docker(*arguments: str) -> str:
-    done = subprocess.run(
-        ["docker", *arguments], capture_output=True, text=True, cwd=Path("/"), check=False
-    )
-    if done.returncode != 0:
-        raise RuntimeError(f"docker {arguments[0]} failed: {done.stderr.strip()}")
-    return done.stdout.strip()
+        _DOCKER.run("rm", "--force", "--volumes", *there)
+    if _DOCKER.run("network", "ls", "--quiet", f"--filter=name=^{NAME}$"):
+        _DOCKER.run("network", "rm", NAME)
