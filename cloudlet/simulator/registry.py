@@ -17,17 +17,12 @@ from cloudlet.simulator.images import build
 from cloudlet.simulator.images.catalogue import SHOP, Image
 from cloudlet.simulator.system import STATE, Log
 from cloudlet.simulator.topology import REGISTRY_PUSH_PORT, SimulatedLab
+from components.images.media_types import ACCEPT
 
 _RECORD = STATE / "cache" / "registry.json"
 _HUB = "docker.io/"
 _ANSWER_SECONDS = 15
 _PUSHES_AT_ONCE = 3
-_MANIFESTS = (
-    "application/vnd.docker.distribution.manifest.v2+json, "
-    "application/vnd.docker.distribution.manifest.list.v2+json, "
-    "application/vnd.oci.image.manifest.v1+json, "
-    "application/vnd.oci.image.index.v1+json"
-)
 
 
 def prepare(docker: DockerCli, log: Log, images: Sequence[Image]) -> None:
@@ -123,7 +118,7 @@ def _await(lab: SimulatedLab) -> None:
 def _head(lab: SimulatedLab, path: str) -> int | None:
     connection = http.client.HTTPConnection(lab.loopback, REGISTRY_PUSH_PORT, timeout=5)
     try:
-        connection.request("HEAD", path, headers={"Accept": _MANIFESTS})
+        connection.request("HEAD", path, headers={"Accept": ACCEPT})
         return connection.getresponse().status
     except (OSError, http.client.HTTPException):
         return None

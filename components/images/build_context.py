@@ -15,7 +15,6 @@ from .ignore_file import IgnoreError, IgnorePatterns, Met, parse
 
 # A new number makes every image be built again.
 _FORMAT = "2"
-_BLOCK = 1 << 20
 
 
 class ContextError(Exception):
@@ -136,8 +135,5 @@ def _file_kind(path: Path) -> bytes:
 
 
 def _content(path: Path) -> bytes:
-    digest = hashlib.sha256()
     with path.open("rb") as file:
-        while block := file.read(_BLOCK):
-            digest.update(block)
-    return digest.digest()
+        return hashlib.file_digest(file, "sha256").digest()
