@@ -26,11 +26,26 @@ open_port() {
 	port=$(sed -n 's/.*"network-diagnostic-port" *: *\([0-9]*\).*/\1/p' /etc/docker/daemon.json)
 	[ -n "$port" ] || return
 	ask ready >/dev/null || {
-		docker version >/dev/null 2>&1 || return
+		timeout 30 docker version >/dev/null 2>&1 || return
 		kill -HUP "$(pidof dockerd)"
 		sleep 1
 	}
 }
+
+# The addresses of the phones that Docker reaches, and this one's.
+members() { ask clusterpeers | sed -n 's/.* -> //p'; }
+
+# join_phones LINES, each with an address
+join_phones() { ask "join?members=$(printf '%s' "$1" | tr '\n' ,)"; }
+
+# When a phone joins a network, Docker exchanges all lists with its members. cloudlet-names is for that only.
+# Docker retries only the addresses of its last join. So a phone that is alone must not join itself.
+exchange() {
+	reached=$(members)
+	[ "$(echo "$reached" | wc -l)" -lt 2 ] || join_phones "$reached"
+	ask 'leavenetwork?nid=cloudlet-names'
+	ask 'joinnetwork?nid=cloudlet-names'
+} >/dev/null
 
 about_docker() { timeout 30 docker info --format "$1" 2>/dev/null; }
 

@@ -14,28 +14,11 @@
 set +e
 . include/dockerd.sh
 
-# When a phone joins a network, Docker exchanges all lists with its members. This network is for that only, so each
-# phone joins it as soon as it is in the swarm.
-network=cloudlet-names
 # What the log said in the last seconds; and whether somebody looks at it already.
 news=/run/cloudlet-exchange-names.news
 busy=/run/cloudlet-exchange-names.busy
 # This file is there if Docker has started or lost a phone since the last check for missing managers.
 changed=/run/cloudlet-exchange-names.changed
-
-# The addresses of the phones that Docker reaches, and this one's.
-members() { ask clusterpeers | sed -n 's/.* -> //p'; }
-
-# join_phones LINES, each with an address
-join_phones() { ask "join?members=$(printf '%s' "$1" | tr '\n' ,)"; }
-
-# Docker retries only the addresses of its last join. So a phone that is alone must not join itself.
-exchange() {
-	known=$(members)
-	[ "$(echo "$known" | wc -l)" -lt 2 ] || join_phones "$known"
-	ask "leavenetwork?nid=$network"
-	ask "joinnetwork?nid=$network"
-} >/dev/null
 
 # A phone that was away has suspected several others of being away, or finds nobody again, as it missed nobody.
 # The others have suspected only that phone. They find it again, and leave the exchange to it.
@@ -80,15 +63,6 @@ keep_checking() {
 	done
 }
 
-# After a boot, Docker leaves and joins each network while it replaces the old tasks. A phone that misses the join
-# ignores the new tasks' names until the next exchange.
-exchange_while_tasks_start() {
-	for _ in 1 2 3; do
-		sleep 25
-		if open_port; then exchange; fi
-	done
-}
-
 # The second time is for phones that came back a little later.
 look() {
 	mkdir "$busy" 2>/dev/null || return
@@ -117,7 +91,6 @@ watch() {
 		*'API listen on'* | *'Initializing Libnetwork Agent'*)
 			touch "$changed"
 			note started
-			case $line in *Libnetwork*) exchange_while_tasks_start & ;; esac
 			;;
 		*', left gossip cluster'*)
 			touch "$changed"
@@ -133,10 +106,7 @@ watch() {
 main() {
 	stop_children_at_end
 	rm -rf "$busy" "$news"
-	if open_port; then
-		exchange
-		if members | grep -q .; then exchange_while_tasks_start & fi
-	fi
+	if open_port; then exchange; fi
 	keep_checking &
 	watch &
 	wait

@@ -1,6 +1,10 @@
 #!/bin/sh
 # Made by cloudlet. `cloudlet:engine: {watchdog: false}` in the lab's file removes it.
 #
+# If this phone's tasks cannot find or reach what the other phones can, the phone exchanges the names of services. If
+# that does not help, it restarts its Docker. It also does so if Docker hangs, or if a restart of the firewall has
+# deleted Docker's rules, which closes all published ports. /var/lib/cloudlet/repairs lists all restarts.
+#
 # If a phone comes back just when its last heartbeat expires, Swarm keeps it "down" until its Docker restarts. Only
 # the managers' leader can see this. So the leader puts the phone on a list, and the phone restarts its Docker. This
 # stops no task, because Swarm runs none on a phone that is down.
@@ -11,16 +15,15 @@
 # If one handshake with the router breaks, NetworkManager takes the wifi's password for wrong, and never retries. So
 # a phone that is on no wifi makes NetworkManager try again.
 #
-# A restart of the firewall deletes Docker's rules, which closes all published ports. Only a restart of Docker makes
-# the rules again, so the phone restarts its Docker.
-#
 # Docker's load balancers forget a connection that is idle, or that a wifi drop interrupts. So the phone lets them
 # continue such a connection.
 set +e
 . include/dockerd.sh
+. include/repair.sh
 
 stuck='nid=cloudlet-stuck&tname=nodes&unsafe'
-# The log's reader leaves marks: `.registers` if this phone registers anew, `.join` if it may have missed entries.
+# The log's reader leaves marks: `.registers` if this phone registers anew, `.join` if it may have missed entries,
+# `.leaderless` if no leader answers it.
 marks=/run/cloudlet-watchdog
 
 is_down() { [ "$(docker node inspect --format '{{.Status.State}}' "$1" 2>/dev/null)" = down ]; }
@@ -39,18 +42,21 @@ report_if_stuck() {
 	ask "deleteentry?$entry"
 } >/dev/null
 
-# restart_once KEY REASON
-restart_once() {
-	mkdir "$marks.restarted-$1" 2>/dev/null || return 0
-	logger -t cloudlet "$2, so Docker restarts"
+# restart_docker REASON. survey.sh prints the file as it is.
+restart_docker() {
+	logger -t cloudlet "Docker restarts, because $1"
+	echo "repair_$(date +%s)=$1" >>"$HELD/repairs"
 	docker_restart
 }
+
+# restart_once KEY REASON
+restart_once() { ! mkdir "$marks.restarted-$1" 2>/dev/null || restart_docker "$2"; }
 
 restart_if_stuck() {
 	if [ -e "$marks.join" ] && open_port; then rm "$marks.join" && ask "joinnetwork?$stuck" >/dev/null; fi
 	list=$(ask "gettable?$stuck" | grep down) && node=$(about_docker '{{.Swarm.NodeID}}' | grep .) || return
 	entry=$(printf '%s\n' "$list" | grep -o "$node-[0-9]*" | sort -r | head -n 1)
-	[ -z "$entry" ] || restart_once "$entry" 'Swarm keeps this phone down although it is connected'
+	[ -z "$entry" ] || restart_once "$entry" 'Swarm kept it down although it was connected'
 }
 
 restart_if_clock_was_behind() {
@@ -68,8 +74,8 @@ watch() {
 			report_if_stuck "${line%% *}" &
 			;;
 		*'API listen on'*) restart_if_clock_was_behind & ;;
-		*'Initializing Libnetwork Agent'* | *'agent: session failed'* | *'memberlist: Refuting a'*)
-			touch "$marks.join" "$marks.registers" ;;
+		*'agent: session failed'*) touch "$marks.join" "$marks.registers" "$marks.leaderless" ;;
+		*'Initializing Libnetwork Agent'* | *'memberlist: Refuting a'*) touch "$marks.join" "$marks.registers" ;;
 		*', joined gossip cluster'*) touch "$marks.join" ;;
 		esac
 	done
@@ -88,21 +94,6 @@ keep_checking() {
 keep_retrying_wifi() {
 	while sleep 30; do
 		case $(wifi_device) in *' ') timeout 10 nmcli agent secret </dev/null >/dev/null 2>&1 ;; esac
-	done
-}
-
-# Only after two checks in a row, because a Docker that starts has no rules yet. If a restart does not help, no second
-# one follows. Without pidof, a request would start a Docker that the owner has stopped.
-keep_firewall_rules() {
-	missed=0
-	while sleep 10; do
-		if pidof dockerd >/dev/null && docker_rules_are_gone && about_docker '{{.ID}}' >/dev/null; then
-			[ "$((missed += 1))" -eq 2 ] || continue
-			logger -t cloudlet "Docker's firewall rules are gone, so Docker restarts"
-			docker_restart
-			docker_rules_are_gone && continue
-		fi
-		missed=0
 	done
 }
 
@@ -135,8 +126,8 @@ main() {
 	stop_children_at_end
 	touch "$marks.join" "$marks.registers"
 	restart_if_clock_was_behind &
-	keep_firewall_rules &
 	keep_connections &
+	keep_repairing &
 	keep_retrying_wifi &
 	keep_checking &
 	watch &

@@ -40,9 +40,7 @@ EXCHANGED = [
 ]
 
 
-def orders(
-    phone: FakePhone, *log: str, wget: str = _WGET, later: bool = False, program: str = PROGRAM
-) -> list[str]:
+def orders(phone: FakePhone, *log: str, wget: str = _WGET, program: str = PROGRAM) -> list[str]:
     """What the program orders of Docker while Docker's log gets these lines."""
     phone.write(DAEMON_JSON, '{\n  "log-driver": "local",\n  "network-diagnostic-port": 7945\n}\n')
     phone.write("run/empty", "")
@@ -50,8 +48,7 @@ def orders(
     phone.program("curl", "exit 7\n")
     phone.program("tail", "\n".join(["cat <<'END'", *log, "END", ""]))
     # All lines are there before somebody looks at them.
-    text = phone.text(program).replace("sleep 25", ":" if later else "return")
-    text = re.sub("sleep [35]", ":", text).replace("sleep 2", "sleep 0.5")
+    text = re.sub(r"sleep [35]\b", ":", phone.text(program)).replace("sleep 2", "sleep 0.5")
     done = phone.sh(text.replace("keep_checking &", "check_swarm; check_swarm"))
     assert done.returncode == 0, done.stderr
     before = "http://127.0.0.1:7945/"
@@ -62,7 +59,7 @@ def orders(
 def watchdog_orders(phone: FakePhone, *log: str, wget: str = _WGET) -> list[str]:
     """Only the log makes it check, and its loops end after two rounds."""
     text = WATCHDOG.replace('\ttouch "$marks.join" "$marks.registers"\n', "checks=0\n")
-    text = re.sub(r"keep_firewall_rules &[^}]*watch &", "watch; keep_checking", text)
+    text = re.sub(r"keep_connections &[^}]*watch &", "watch; keep_checking", text)
     text = text.replace("while sleep 10", 'round=0; while [ "$((round += 1))" -le 2 ]')
     return orders(phone, *log, wget=wget, program=text)
 
@@ -138,14 +135,6 @@ def test_only_the_listed_phone_restarts_its_docker_and_only_once(
     assert phone.read("asked").split() == wanted
 
 
-@pytest.mark.parametrize(("log", "more"), [([], 3), ([MISSED], 3), ([STARTED, IN_SWARM], 6)])
-def test_three_more_exchanges_follow_each_start_but_no_wifi_drop(
-    phone: FakePhone, log: list[str], more: int
-) -> None:
-    at_once = orders(phone, *log).count(EXCHANGED[-1])
-    assert orders(phone, *log, later=True).count(EXCHANGED[-1]) == at_once + more
-
-
 def test_a_phone_that_is_alone_keeps_the_addresses_that_docker_retries(phone: FakePhone) -> None:
     alone = "case $* in *clusterpeers) echo '0) d -> 10.0.0.14' ;; esac\n"
     assert orders(phone, IN_SWARM, wget=alone) == 3 * EXCHANGED[1:]
@@ -212,39 +201,6 @@ def test_only_a_phone_on_no_wifi_makes_networkmanager_try_again(
     done = phone.sh(once.replace('main "$@"', "keep_retrying_wifi"))
     assert done.stdout + done.stderr == "", "the real nmcli prints the wifi's password"
     assert (["nmcli", "agent", "secret"] in phone.calls()) == retries
-
-
-@pytest.mark.parametrize(
-    ("runs", "flushes", "helps", "restarts"),
-    [
-        (True, "", True, 0),
-        (True, "1", True, 1),
-        (True, "1 3", True, 2),
-        (True, "1", False, 1),
-        (False, "1", True, 0),
-    ],
-    ids=["rules are there", "gone", "gone twice", "a restart does not help", "Docker is stopped"],
-)
-def test_docker_restarts_once_for_each_loss_of_its_firewall_rules(
-    phone: FakePhone, runs: bool, flushes: str, helps: bool, restarts: int
-) -> None:
-    flushed = phone.state / "flushed"
-    phone.write("asked", "")
-    phone.program("docker", "")
-    phone.program("logger", "")
-    phone.program("pidof", "echo $PPID\n" if runs else "exit 1\n")
-    repair = f"rm -f {flushed}" if helps else ":"
-    phone.program("rc-service", f"echo $2 >>{phone.root}/asked; {repair}\n")
-    rounds = f"""
-        next_round() {{
-            round=$((${{round-0}} + 1))
-            case ' {flushes} ' in *" $round "*) touch {flushed} ;; esac
-            [ $round -le 6 ]
-        }}
-        keep_firewall_rules"""
-    text = phone.text(WATCHDOG).replace("while sleep 10", "while next_round")
-    phone.sh(text.replace('main "$@"', rounds))
-    assert phone.read("asked").split() == ["stop", "start"] * restarts
 
 
 @pytest.mark.parametrize(("fails", "times"), [(False, 1), (True, 3)])

@@ -1,0 +1,193 @@
+"""When the watchdog restarts Docker for a symptom, and when it must not."""
+
+from __future__ import annotations
+
+from itertools import pairwise
+
+import pytest
+from fake_phone import DAEMON_JSON, FakePhone
+
+from components.remote import shell
+
+# Each fault is a file in $STATE. This phone is 10.0.0.11, and its network has four phones.
+_DOCKER = """
+[ ! -e $STATE/hung ] || exit 124
+case $* in
+*NodeAddr*) printf '%s\\n' 10.0.0.11 10.0.0.11:2377 10.0.0.12:2377 ;;
+*ControlAvailable*) [ -e $STATE/managers ] && echo true || echo false ;;
+'node ls'*) tr ' ' '\\n' <$STATE/managers ;;
+'network inspect'*)
+	printf '%s\\n' 'network abcdefghijkl web' 'peer 10.0.0.12' 'peer unknown' 'address 10.20.1.2/24'
+	[ -e $STATE/two_phones ] || printf 'peer %s\\n' 10.0.0.13 10.0.0.14
+	[ -e $STATE/dropped_itself ] || echo peer 10.0.0.11
+	case $* in *--verbose*) echo name web_db ;; esac ;;
+esac
+"""
+_BUSYBOX = """
+case $* in
+*' neigh') [ -e $STATE/no_link ] || printf '10.20.1.%s dev vxlan0 PERMANENT\\n' 3 9 ;;
+*ping*unknown) exit 1 ;;
+*ping*10.20.1.3) [ ! -e $STATE/no_link ] && [ ! -e $STATE/no_route ] ;;
+*ping*10.20.1.9) [ ! -e $STATE/leftover ] ;;
+*ping*10.0.0.12) [ ! -e $STATE/split ] ;;
+*nslookup*) [ -e $STATE/no_name ] || echo 'Name: web_db' ;;
+arping*) [ ! -e $STATE/locked ] || echo 'Unicast reply from 198.51.100.1' ;;
+esac
+"""
+_WGET = """
+case $* in
+*clusterpeers) echo '0) a -> 10.0.0.11'; [ -e $STATE/alone ] || echo '1) b -> 10.0.0.12' ;;
+*overlay_peer_table*) printf 'k:`e1` -> v:`\\n\\01410.20.1.3/24\\022\\02102:42\\t10.0.0.12`\\n' ;;
+*gettable*) cat $STATE/others 2>/dev/null ;;
+*leavenetwork*) [ ! -e $STATE/exchange_helps ] || rm $STATE/no_name ;;
+esac
+"""
+# The loop's pause moves the clock, and ends the loop. `faults` may change the phone before a check.
+_DRIVER = """
+clock=1000
+next_check() {{ clock=$((clock + $1)); {faults}; [ $clock -le {end} ]; }}
+seconds_up() {{ echo $clock; }}
+date() {{ echo $clock; }}
+sleep() {{ [ "$1" != 300 ]; }}
+kill() {{ :; }}
+service_do() {{ [ -e $STATE/docker.on ]; }}
+docker_restart() {{ {restart}; }}
+docker_is_back_in_swarm() {{ :; }}
+keep_repairing
+"""
+
+
+def restarts(
+    phone: FakePhone,
+    *files: str,
+    seconds: int = 130,
+    faults: str = ":",
+    restart: str = ":",
+    **texts: str,
+) -> dict[int, str]:
+    """The reasons of the restarts in so many seconds, by their time."""
+    phone.write(DAEMON_JSON, '{"network-diagnostic-port": 7945}')
+    for file in ("netns/1-abcdefghij", "netns/lb_abcdefghi"):
+        phone.write(f"run/docker/{file}", "")
+    phone.write("var/lib/cloudlet/repairs", "")
+    for name, body in {"docker": _DOCKER, "busybox": _BUSYBOX, "wget": _WGET, "logger": ""}.items():
+        phone.program(name, body)
+    for file, text in (dict.fromkeys(("docker.on", *files), "") | texts).items():
+        (phone.state / file).write_text(text)
+    text = phone.text(shell.program("watchdog.sh"))
+    text = text.replace('while sleep "$((checks', 'while next_check "$((checks')
+    driver = _DRIVER.format(end=1000 + seconds, faults=faults, restart=restart)
+    done = phone.sh(text.replace('main "$@"', f"STATE={phone.state}{phone.text(driver)}"))
+    assert not done.stderr
+    lines = shell.parse_facts(phone.read("var/lib/cloudlet/repairs"))
+    return {int(key.removeprefix("repair_")) - 1000: why for key, why in lines.items()}
+
+
+def missed_by(*phones: int) -> str:
+    return "".join(f"0) k:`10.0.0.{it}` -> v:`,10.20.1.3,` owner:`1f`\n" for it in phones)
+
+
+@pytest.mark.parametrize(
+    ("fault", "target"),
+    [
+        ("no_name", "web_db"),
+        ("no_route", "10.20.1.3"),
+        ("no_link", "10.20.1.3"),
+        ("dropped_itself", "the network web"),
+        ("alone", "the other phones"),
+        ("hung", "its Docker"),
+    ],
+)
+def test_a_miss_that_lasts_restarts_docker(phone: FakePhone, fault: str, target: str) -> None:
+    assert restarts(phone, fault, seconds=60) == {60: f"it could not reach {target}"}
+    assert phone.read("run/cloudlet-watchdog.unreached") == f"unreached={target}\n"
+    assert phone.calls()[-1] == ["ip", "address", "del", "198.51.100.1/32", "dev", "lo"]
+
+
+def test_docker_stays_if_the_exchange_of_names_helps(phone: FakePhone) -> None:
+    assert not restarts(phone, "no_name", "exchange_helps")
+    assert not (phone.state / "no_name").exists()
+
+
+@pytest.mark.parametrize(
+    ("files", "others", "restarted"),
+    [
+        ((), missed_by(12), True),
+        ((), missed_by(11, 12), True),
+        ((), missed_by(12, 13), False),
+        (("two_phones",), "", True),
+        (("two_phones",), missed_by(12), False),
+    ],
+    ids=["half", "its own entry", "most", "one of two", "both"],
+)
+def test_a_target_that_most_phones_miss_restarts_no_docker(
+    phone: FakePhone, files: tuple[str, ...], others: str, restarted: bool
+) -> None:
+    assert bool(restarts(phone, "no_route", *files, seconds=60, others=others)) == restarted
+
+
+@pytest.mark.parametrize(
+    "faults",
+    [
+        "touch $STATE/split",
+        "touch $STATE/locked",
+        "touch /run/cloudlet-watchdog.leaderless",
+        "rm -f $STATE/docker.on; touch $STATE/flushed",
+        "rm -f $STATE/docker.on; touch $STATE/hung",
+    ],
+    ids=["wifi", "a different phone restarts", "no leader", "stopped", "stopped and silent"],
+)
+def test_docker_stays_while_a_restart_is_useless_or_unsafe(phone: FakePhone, faults: str) -> None:
+    assert not restarts(phone, "no_route", seconds=100, faults=faults)
+
+
+@pytest.mark.parametrize(
+    ("managers", "restarted"),
+    [
+        ("Leader Reachable Reachable ", True),
+        ("Leader Reachable Reachable Reachable Unreachable", True),
+        ("Leader Reachable Unreachable ", False),
+        ("Leader Reachable  ", False),
+        ("Leader   ", False),
+        ("", False),
+    ],
+)
+def test_a_manager_restarts_only_if_the_others_are_a_majority(
+    phone: FakePhone, managers: str, restarted: bool
+) -> None:
+    assert bool(restarts(phone, "no_name", seconds=60, managers=managers)) == restarted
+
+
+@pytest.mark.parametrize(
+    ("managers", "times"),
+    [("Leader  ", [30]), ("Leader Reachable Reachable", [30]), ("Leader Reachable Down", [])],
+)
+def test_lost_firewall_rules_restart_docker_at_the_second_check(
+    phone: FakePhone, managers: str, times: list[int]
+) -> None:
+    found = restarts(phone, "flushed", seconds=70, restart="rm $STATE/flushed", managers=managers)
+    assert found == dict.fromkeys(times, "it could not reach its published ports")
+
+
+def test_the_pauses_grow_while_restarts_do_not_help(phone: FakePhone) -> None:
+    times = list(restarts(phone, "hung", seconds=2000))
+    pauses = [later - earlier for earlier, later in pairwise(times)]
+    assert len(pauses) == 4
+    assert all(later >= 2 * earlier for earlier, later in pairwise(pauses))
+
+
+def test_a_restart_that_helped_does_not_delay_the_next_repair(phone: FakePhone) -> None:
+    again = "case $clock in 1060 | 1170 | 1280 | 1390) touch $STATE/hung ;; esac"
+    times = restarts(phone, seconds=430, faults=again, restart="rm $STATE/hung")
+    assert list(times) == [100, 210, 320, 430]
+
+
+@pytest.mark.parametrize("fault", ["none", "leftover", "no_route"])
+def test_a_phone_with_nothing_to_repair_gives_docker_nothing_to_log(
+    phone: FakePhone, fault: str
+) -> None:
+    """Docker logs orders and verbose inspections, so only the first check has them."""
+    assert not restarts(phone, fault, seconds=200, others=missed_by(12, 13))
+    calls = [" ".join(call) for call in phone.calls()]
+    assert sum("--verbose" in call for call in calls) == 1
+    assert sum("wget" in call for call in calls) <= 7
