@@ -1,7 +1,5 @@
 """Prepares one phone as a Docker host for the swarm."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
@@ -60,8 +58,9 @@ class PhoneArgs:
     exchange_names: bool = False
     """Whether phones exchange Swarm's DNS records as soon as one is back on the network."""
     watchdog: bool | None = None
-    """Whether the phone restarts a Docker that cannot return to the swarm, and retries a wifi
-    whose handshake broke. ``None`` means the value of ``exchange_names``."""
+    """Whether the phone restarts a Docker that cannot return to the swarm, retries a wifi whose
+    handshake broke, and keeps memory and disk for SSH and Docker. ``None`` means the value of
+    ``exchange_names``."""
     ceiling: int = battery.FULL
     """The percentage at which the battery stops charging, if the kernel can do that."""
     untried_switches: bool = False
@@ -240,9 +239,11 @@ class Phone(pulumi.ComponentResource):
 
 
 def _enabled_programs(args: PhoneArgs) -> list[str]:
+    watchdog = args.exchange_names if args.watchdog is None else args.watchdog
     switches = {
         "exchange_names": args.exchange_names,
-        "watchdog": args.exchange_names if args.watchdog is None else args.watchdog,
+        "watchdog": watchdog,
+        "keep_reserves": watchdog,
         "limit_charging": args.ceiling < battery.FULL,
         "drain_phones": battery.drains(args.drain_below, args.drain_above),
     }

@@ -53,6 +53,8 @@ END
 # A stopped Docker may leave a link of an overlay network. The next Docker could not make that network.
 # shellcheck disable=SC2016
 CLEAR_LINKS='for link in /sys/class/net/vx-*; do ip link delete "${link##*/}" 2>/dev/null; done'
+# Docker cannot start on a full disk.
+RELEASE_RESERVE="/bin/sh $HELD/keep-reserves release"
 
 await_wifi_with_openrc() {
 	if put_file "$WIFI_ONLINE" 755 "$(wifi_online)"; then changed=yes; fi
@@ -61,6 +63,7 @@ await_wifi_with_openrc() {
 		cat <<-END
 			$SETTINGS_BEGIN
 			pidof dockerd >/dev/null || $CLEAR_LINKS
+			pidof dockerd >/dev/null || $RELEASE_RESERVE 2>/dev/null
 			rc_need="\${rc_need-} ${WIFI_ONLINE##*/}"
 			respawn_delay=10
 			respawn_max=0
@@ -81,6 +84,7 @@ StartLimitIntervalSec=0
 
 [Service]
 ExecStartPre=-/bin/sh -c '$(printf '%s' "$CLEAR_LINKS" | sed 's/\$/$$/g')'
+ExecStartPre=-$RELEASE_RESERVE
 RestartSec=10"; then changed=yes; fi
 }
 

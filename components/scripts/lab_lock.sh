@@ -35,12 +35,11 @@ release() {
 	if is_mine; then rm -f "$LOCK"; fi
 }
 
-# A phone that is in no lab gets no stamp, because nothing would remove it.
+# A phone that is in no lab gets no stamp, because nothing would remove it. A full disk must not end the lock: the
+# other phones have the stamp, too.
 stamp() {
-	if [ -d "$HELD" ]; then
-		printf '%s\n' "$1" >"$STAMP.new"
-		mv "$STAMP.new" "$STAMP"
-	fi
+	make_room
+	if [ -d "$HELD" ] && printf '%s\n' "$1" >"$STAMP.new"; then mv "$STAMP.new" "$STAMP"; fi
 	echo stamped
 }
 

@@ -237,6 +237,18 @@ docker_root() {
 	printf '%s\n' "${folder:-/}"
 }
 
+free_mb() { df -Pm "$1" | awk 'NR == 2 { print $4 }'; }
+
+reserve_folder() { printf '%s\n' "$(docker_root '')/cloudlet-reserve"; }
+
+# make_room [LAST]: on a full disk, frees one of the files 1 to LAST of keep_reserves.sh; those above 8 are for Docker's
+# starts. Only one, because a service may take it at once. df cannot say whether root may still write, so this tries.
+make_room() (
+	cd "$(reserve_folder)" 2>/dev/null && [ "$(free_mb .)" -lt 8 ] || return 0
+	fallocate -l 4M probe || for part in $(seq "${1:-8}"); do if rm "$part"; then break; fi; done
+	rm -f probe
+) 2>/dev/null
+
 # Docker's command line, with a NUL after each word. If Docker does not run, the one that OpenRC would use.
 docker_command_line() {
 	for pid in $(pidof dockerd); do
@@ -300,8 +312,9 @@ firewall_removals() {
 # put_file FILE MODE TEXT: writes the file in one step; fails if it has this text already
 put_file() {
 	[ "$(cat "$1" 2>/dev/null)" != "$3" ] || return 1
-	mkdir -p "${1%/*}"
-	printf '%s\n' "$3" >"$1.new"
+	make_room
+	# Callers use this function as a condition, so `set -e` would not keep half a file from replacing the old one.
+	{ mkdir -p "${1%/*}" && printf '%s\n' "$3" >"$1.new"; } || die "cannot write $1; check that the phone's disk is not full"
 	chmod "$2" "$1.new"
 	mv "$1.new" "$1"
 }

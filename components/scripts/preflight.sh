@@ -58,7 +58,7 @@ main() {
 	'active '*) ;;
 	*)
 		root=$(docker_root "${info#* }")
-		disk=$(df -Pm "$root" | awk 'NR == 2 { print $4 }')
+		disk=$(free_mb "$root")
 		[ "$disk" -ge "$MIN_DISK_MB" ] || lacks "$disk MB free under $root, but it needs $MIN_DISK_MB"
 		;;
 	esac

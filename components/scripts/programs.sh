@@ -26,6 +26,8 @@ main() {
 	if [ -n "${EXCHANGE_NAMES-}${WATCHDOG-}${DRAIN_PHONES-}" ]; then need_http_client; fi
 	keep exchange-names "${EXCHANGE_NAMES-}" "Exchanges the names of services with phones that are back on the wifi"
 	keep watchdog "${WATCHDOG-}" "Restarts a Docker that cannot return to the swarm"
+	keep keep-reserves "${KEEP_RESERVES-}" "Keeps memory and disk for SSH and Docker"
+	[ -n "${KEEP_RESERVES-}" ] || rm -rf "$(reserve_folder)"
 	keep limit-charging "${LIMIT_CHARGING-}" "Stops charging the battery at $1 percent" "$1${UNTRIED_SWITCHES:+ untried}"
 	keep drain-phones "${DRAIN_PHONES-}" "Moves services away from phones that are hot or nearly empty" "$2 $3"
 	# After all files are written, because each init system then reads all services anew.

@@ -92,7 +92,8 @@ main() {
 		return
 	fi
 	shift
-	for program in watchdog exchange-names limit-charging drain-phones; do remove_program "$program"; done
+	for program in watchdog exchange-names limit-charging drain-phones keep-reserves; do remove_program "$program"; done
+	rm -rf "$(reserve_folder)"
 	remove_leavings
 	remove_registry
 	case " $* " in *' images '*) docker image prune -af >/dev/null ;; esac

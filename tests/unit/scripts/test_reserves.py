@@ -1,0 +1,81 @@
+"""The memory and the disk that a phone keeps from its services."""
+
+import pytest
+
+from components.remote import shell
+
+RESERVE = "var/lib/docker/cloudlet-reserve"
+GROUP = "sys/fs/cgroup/docker"
+PROGRAM = shell.program("keep_reserves.sh")
+
+
+def one_round(phone, *arguments):
+    text = phone.text(PROGRAM).replace("while :;", "for once in 1;").replace("sleep 5", "true")
+    phone.sh(text.replace("$PATH:/usr/sbin:/sbin", "$PATH"), *arguments)
+
+
+def parts(phone):
+    return sorted(int(file.name) for file in (phone.root / RESERVE).iterdir())
+
+
+@pytest.fixture
+def filled(phone):
+    phone.program("fallocate", '[ ! -e "$STATE/full" ] && echo blocks >"$3"\n')
+    one_round(phone)
+    return phone
+
+
+def fill_disk(phone):
+    (phone.state / "free_disk").write_text("0")
+    (phone.state / "full").touch()
+
+
+@pytest.mark.parametrize(
+    ("total_mb", "used_mb", "limit_mb"), [(600, 0, 500), (8000, 7000, 7616), (600, 520, None)]
+)
+def test_containers_get_a_common_limit_unless_they_use_more_now(phone, total_mb, used_mb, limit_mb):
+    phone.write("proc/meminfo", f"MemTotal: {total_mb * 1024} kB\n")
+    phone.write(f"{GROUP}/memory.stat", f"anon {used_mb << 20}\nfile {9000 << 20}\n")
+    phone.write(f"{GROUP}/memory.max", "max\n")
+    (phone.state / "free_disk").write_text("0")
+    one_round(phone)
+    assert phone.read(f"{GROUP}/memory.max") == f"{limit_mb << 20 if limit_mb else 'max'}\n"
+
+
+def test_with_systemd_and_cgroups_2_the_daemons_get_a_minimum(phone):
+    phone.with_systemd()
+    phone.program("systemctl", 'echo "$*" >>"$STATE/set"\n')
+    (phone.state / "free_disk").write_text("0")
+    one_round(phone)
+    orders = (phone.state / "set").read_text()
+    assert "set-property --runtime system.slice MemoryMin=208M\n" in orders
+    assert "set-property --runtime docker MemoryMin=128M\n" in orders
+    assert not (phone.root / GROUP).exists()
+
+
+def test_the_reserve_stays_while_root_can_still_write(filled):
+    (filled.state / "free_disk").write_text("0")
+    one_round(filled, "release")
+    assert parts(filled) == list(range(1, 17))
+
+
+def test_up_uses_only_half_of_the_reserve_and_docker_gets_the_rest(filled):
+    fill_disk(filled)
+    for number in range(10):
+        filled.succeeds("programs.sh", str(50 + number), "0", "100", KEEP_RESERVES=f"# {number}")
+    assert parts(filled) == list(range(9, 17))
+    one_round(filled, "release")
+    assert parts(filled) == list(range(10, 17))
+
+
+def test_a_full_disk_does_not_replace_a_file_by_half_of_one(phone):
+    phone.write("etc/conf.d/docker", "DOCKER_OPTS=--debug\n")
+    (phone.root / "etc/conf.d/docker.new").symlink_to("/dev/full")
+    done = phone.run("engine.sh", "cloudlet")
+    assert "check that the phone's disk is not full" in done.stderr
+    assert phone.read("etc/conf.d/docker") == "DOCKER_OPTS=--debug\n"
+
+
+def test_without_the_program_the_reserve_goes(filled):
+    filled.succeeds("programs.sh", "100", "0", "100")
+    assert not (filled.root / RESERVE).exists()
