@@ -71,7 +71,7 @@ service_do() {
 	else
 		while sleep 4 && wake_openrc; do :; done &
 		rc_status=0
-		rc-service "$2" "$1" || rc_status=$?
+		setsid rc-service "$2" "$1" || rc_status=$? # or the service would end with the caller's process group
 		kill -9 $! || true
 		return "$rc_status"
 	fi </dev/null >/dev/null 2>&1

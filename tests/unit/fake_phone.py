@@ -225,7 +225,7 @@ class FakePhone:
         for name in ("apt-get", "busybox"):
             (self._bin / name).unlink(missing_ok=True)
         common = "sh cat sed grep tr awk cut head mkdir mv chmod touch rm basename base64 sort tail"
-        for name in (*common.split(), "flock"):
+        for name in (*common.split(), "flock", "setsid"):
             found = shutil.which(name)
             assert found, name
             (tools / name).symlink_to(found)
