@@ -155,13 +155,13 @@ define install
 endef
 
 ready-load: ready
-	$(call install,load_test,locust and matplotlib)
+	$(call install,load_test,the tools for load and faults)
 
 ready-tests: ready-load
 	$(call install,tests,the tools for tests)
 	@sh cloudlet/toolchain/test-programs.sh
 
-##@ The shop under load: load load-ui drill
+##@ Load and faults: load load-ui drill campaign
 
 load: ready-load # send users to the shop, count orders (USERS=300 TIME=180)
 	$(FORWARD) $(call option,USERS,--users) $(call option,CLIMB,--climb) $(call option,TIME,--time) $(call option,TAGS,--tags)
@@ -171,6 +171,9 @@ load-ui: ready-load # control the load from a web page
 
 drill: ready-load # lose each phone under load, or PHONE=..., and count lost orders
 	$(FORWARD) $(call option,USERS,--users) $(call option,TAGS,--tags) $(call option,PHONE,--phone)
+
+campaign: ready-load # cause mixed faults on simulated phones (SEED=1 ROUNDS=10, or ROUND=3)
+	$(FORWARD) $(call option,SEED,--seed) $(call option,ROUNDS,--rounds) $(call option,ROUND,--round)
 
 # cloudlet itself
 

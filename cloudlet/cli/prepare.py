@@ -96,12 +96,12 @@ def skip_slow_imports() -> None:
     cast("dict[str, object]", sys.modules).setdefault("invoke", None)
 
 
-def load_test() -> ModuleType:
+def load_test(module: str = "commands") -> ModuleType:
     """pip installs it inside our package, because its name is too general."""
     try:
-        return import_module(f"{'' if is_checkout(SOURCE) else 'cloudlet.'}load_test.commands")
+        return import_module(f"{'' if is_checkout(SOURCE) else 'cloudlet.'}load_test.{module}")
     except ModuleNotFoundError as error:
         raise ToolchainError(
             f"{error.name} is not installed; install what the load test needs: "
-            "python -m pip install locust matplotlib"
+            "python -m pip install locust matplotlib pg8000"
         ) from None

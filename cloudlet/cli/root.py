@@ -34,7 +34,7 @@ class Section(Enum):
     APPLICATIONS = "Applications"
     DATA = "Data"
     PHONES = "Phones"
-    LOAD = "The shop under load"
+    LOAD = "Load and faults"
     TOOLS = "Tools"
 
 

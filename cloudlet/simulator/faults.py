@@ -25,7 +25,7 @@ _HOG = """
 mkdir -p /run/hog && touch /run/hog/on && docker run -d --rm -v /run/hog:/hog busybox:1 \
 sh -c 'ulimit -v 4194304; while [ -e /hog/on ]; do tail /dev/zero; sleep 2; done'
 """
-_LOGS = "exec 2>&1; journalctl -q --since=-20min; tail -vn 5000 /var/log/*.log; timeout 9 docker ps"
+_LOGS = "journalctl -q -S -20min; tail -n 5000 /var/log/docker.log /var/lib/cloudlet/repairs"
 
 
 class Faults:

@@ -27,6 +27,8 @@ SOURCES = [
 # Variables of make whose parameter has a different name.
 PARAMETERS = {"usb": "cable", "list": "show", "phone_user": "user", "time": "seconds"}
 PARAMETERS |= {"all": "every", "json": "as_json", "get": "name", "set": "name", "task_user": "user"}
+PARAMETERS |= {"round": "only"}
+NUMBERS = {"seed": "3", "round": "7"}
 
 
 def parse(program, *words):
@@ -106,7 +108,7 @@ def advised_by_messages():
                 {
                     key.arg: key.value.value
                     if isinstance(key.value, ast.Constant)
-                    else f"a {key.arg}"
+                    else NUMBERS.get(key.arg, f"a {key.arg}")
                     for key in call.keywords
                 },
             )
@@ -197,6 +199,7 @@ def test_each_command_in_the_manual_is_understood():
         ("restore PHONE=p AT=3h LIST=1", "restore --phone p --at 3h --list"),
         ("load USERS=3 CLIMB=4 TIME=5 TAGS=menu", "load --users 3 --climb 4 --time 5s --tags menu"),
         ("drill USERS=3 TAGS=list PHONE=p", "drill --users 3 --tags list --phone p"),
+        ("campaign SEED=4 ROUNDS=9 ROUND=2", "campaign --seed 4 --rounds 9 --round 2"),
         ("new-lab NAME=n PHONES=2 ADDRESS=a SHOP=s", "new-lab n --phones 2 --address a --shop s"),
         ("new-lab NAME=n GATEWAY=g SSID=s FORGET=f", "new-lab n --gateway g --ssid s --forget f"),
         ("new-lab NAME=n PHONE_USER=u KEY_FILE=k", "new-lab n --user u --key-file k --stack x"),

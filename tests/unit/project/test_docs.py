@@ -73,6 +73,7 @@ ELSEWHERE = {
     "add": "tests/lab/apps/test_usual_style.py",
     "backup-test": "tests/lab/restore/test_copies.py",
     "bench": "it takes hours: docs/performance.md shows what it wrote",
+    "campaign": "tests/lab/campaign/test_campaign.py",
     "clean": "tests/unit/project/test_makefile.py",
     "drill": "tests/lab/shop/test_load.py",
     "help": "below",
@@ -104,7 +105,7 @@ def test_help_names_every_target() -> None:
         ["make", "-s", "help"], cwd=ROOT, capture_output=True, text=True, check=True
     ).stdout.splitlines()
     told = {line.split()[0] for line in lines if line.startswith("  ")}
-    told |= set(lines[-2].removeprefix("The shop under load: ").split())
+    told |= set(lines[-2].removeprefix("Load and faults: ").split())
     itself = set(lines[-1].removeprefix("cloudlet itself: ").split())
     assert told | itself == TARGETS
     assert not told & itself
