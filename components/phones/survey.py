@@ -101,7 +101,8 @@ class Survey:
     if we may not read it. ``clock_off`` is how many seconds the phone's clock is ahead of ours.
     ``facts`` has only those :data:`FACTS` that the phone reported. ``battery_can_stop``: the kernel
     can stop charging before the battery is full. ``battery_untried_switch``: the charger has a
-    switch that cloudlet uses only on request.
+    switch that cloudlet uses only on request. ``repairs`` are the watchdog's restarts of Docker in
+    the last day, with their time and reason; ``unreached`` is why it would restart Docker now.
     """
 
     facts: Mapping[str, str]
@@ -116,6 +117,8 @@ class Survey:
     battery_celsius: float | None
     battery_can_stop: bool = True
     battery_untried_switch: bool = False
+    repairs: tuple[tuple[int, str], ...] = ()
+    unreached: str = ""
 
     @property
     def memory_mb(self) -> int | None:
@@ -211,6 +214,13 @@ def parse(text: str, *, asked_at: float, answered_at: float) -> Survey:
         battery_celsius=_tenths(reported.get("battery_decidegrees", "")),
         battery_can_stop=reported.get("battery_can_stop") != "no",
         battery_untried_switch=reported.get("battery_untried_switch") == "yes",
+        repairs=tuple(
+            (at, reason)
+            for key, reason in reported.items()
+            if (at := _integer(key.removeprefix("repair_")))
+            and 0 <= float(reported["clock"]) - at < 24 * 3600
+        ),
+        unreached=reported.get("unreached", ""),
     )
 
 

@@ -145,6 +145,7 @@ main() {
 	disk
 	wifi
 	firewall
+	tail -q -n 100 "$HELD/repairs" /run/cloudlet-watchdog.unreached 2>/dev/null || true
 	# shellcheck disable=SC2086
 	[ -z "$links" ] || printf 'docker_links_left=%s\n' "$(links_left $links | xargs)"
 }

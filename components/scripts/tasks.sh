@@ -1,9 +1,12 @@
 # As root. Looks at Swarm's tasks on this phone, and changes nothing. It brings the phone's own programs into a task's
 # network, because many images have no shell.
-#   report [PID,CONTAINER,NAME]...   prints `now SECONDS`, Docker's log lines about failed tasks, and
+#   report [PID,CONTAINER,NAME]...   prints `now SECONDS`, Docker's log lines about failed tasks, `unhealthy SERVICE`, and
 #                                    `name NAME ADDRESS...` with what each name means to the task with that process
 #   connect PID CONTAINER PORT       connects standard input and output to this port of the task
 # shellcheck shell=sh
+
+# Under `compose:`, a health check has endless retries, so Docker still calls such a task healthy.
+UNHEALTHY='{{if ge .State.Health.FailingStreak 3}}unhealthy {{index .Config.Labels "com.docker.swarm.service.name"}}{{end}}'
 
 # is_there PID CONTAINER: the task may have ended, and a different process may have its number now.
 is_there() { grep -qsF "$2" "/proc/$1/cgroup"; }
@@ -34,6 +37,8 @@ look_up() {
 report() {
 	printf 'now %s\n' "$(date -u +%s)"
 	failures
+	# shellcheck disable=SC2046
+	bounded 10 docker inspect --format "$UNHEALTHY" $(bounded 10 docker ps -q -f health=healthy) 2>/dev/null || true
 	asking=''
 	for question; do
 		rest=${question#*,}

@@ -15,6 +15,7 @@ from cloudlet.operations.recorded import RecordedState, not_up
 from cloudlet.operations.services import running
 from cloudlet.operations.services.running import SwarmSnapshot
 from cloudlet.operations.volumes import copies
+from components.phones.survey import Survey
 from components.project.hints import hint
 from components.remote.ssh import PhoneError
 
@@ -41,6 +42,12 @@ class HealthReport:
     @property
     def answered(self) -> dict[str, TaskReport]:
         return {name: it for name, it in self.reports.items() if isinstance(it, TaskReport)}
+
+    @property
+    def repairs(self) -> list[tuple[int, str, str]]:
+        """The restarts of Docker in the last day: time, phone and reason."""
+        phones = {name: it for name, it in self.cluster.phones.items() if isinstance(it, Survey)}
+        return sorted((at, name, why) for name, it in phones.items() for at, why in it.repairs)
 
 
 def collect(lab: DeployedLab, recorded: RecordedState) -> HealthReport:
@@ -81,6 +88,7 @@ def _services(seen: HealthReport) -> Iterator[Problem]:
             seen.lab.configured.stacks, seen.running, seen.recorded
         )
         yield from service_problems.of_services(seen.running, seen.recorded, failures)
+        yield from task_reports.unhealthy_services(seen.answered)
 
 
 def _dns(seen: HealthReport) -> Iterable[Problem]:
@@ -147,4 +155,5 @@ def notes(seen: HealthReport) -> list[str]:
     return [
         *status.batteries(limits.ceiling, seen.cluster, untried=limits.untried_switches),
         *copies.shrink_warnings(seen.copied, time.time()),
+        *(f"{time.ctime(at)}: {it} restarted Docker, as {why}" for at, it, why in seen.repairs),
     ]

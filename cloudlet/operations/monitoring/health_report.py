@@ -56,6 +56,7 @@ def as_json(seen: HealthReport, problems: Sequence[Problem]) -> str:
             "well": not problems,
             "problems": [asdict(problem) for problem in problems],
             "notes": health.notes(seen),
+            "repairs": [{"at": at, "phone": it, "reason": why} for at, it, why in seen.repairs],
             "phones": [_phone(seen, *row[:4]) for row in _rows(seen)],
             "services": ps.records(seen.running, seen.recorded) if seen.running else None,
             "pages": [

@@ -42,7 +42,8 @@ def of_pages(
     for title, fault in faults.items():
         if fault:
             advice = (
-                f"`{hint('logs', service=services[title])}` shows what its service prints"
+                f"`{hint('logs', service=services[title])}` shows what its service prints, and "
+                f"`{hint('restart', service=services[title])}` starts it anew"
                 if title in services
                 else f"`{hint('ps')}` shows whether its service runs"
             )

@@ -69,10 +69,11 @@ def _fault(
     service: SwarmService, running: SwarmSnapshot, replicas: int, failures: Sequence[TaskFailure]
 ) -> tuple[str, str] | None:
     logs = f"`{hint('logs', service=service.name)}` shows what it prints"
+    mend = f"{logs}. Remove the cause, and run `{hint('refresh up')}`"
     if not service.given_up and not service.ended and keeps_restarting(failures, service.wanted):
         return "service-restarts", (
             f"keeps restarting: {len(failures)} tasks failed, the last one on {failures[-1].phone} "
-            f"with: {failures[-1].error}; {logs}"
+            f"with: {failures[-1].error}; {mend}"
         )
     if service.wanted < replicas and not service.job:
         return "service-scaled-down", (
@@ -85,15 +86,15 @@ def _fault(
     if service.waiting:
         why = (
             f"no phone can take a task: {service.waiting}; start the phone that it needs, or "
-            f"change its placement or resources and run `{hint('up')}`"
+            f"change its placement or resources and run `{hint('refresh up')}`"
         )
     elif error := service.error or (failures[-1].error if failures else ""):
-        why = f"its last task failed with: {error}; {logs}"
+        why = f"its last task failed with: {error}; {logs if service.given_up else mend}"
         if service.given_up:
             again = hint("restart", service=service.name)
             why += f". Swarm does not start it again, but `{again}` does"
     else:
         states = {task.state for task in running.of(service.name)} - {"running"}
         said = f"a task is in the state {' or '.join(sorted(states))}; " if states else ""
-        why = f"{said}if this does not change, {logs}"
+        why = f"{said}if this does not change, {mend}"
     return "service-lacks-tasks", f"runs {service.running} of {service.wanted} tasks: {why}"

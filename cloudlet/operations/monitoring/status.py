@@ -168,7 +168,7 @@ def _of_member(phone: PhoneConfig, seen: Survey | PhoneError, node: SwarmNode | 
     if works and (node.state != "ready" or (node.role == "manager" and not node.reachable)):
         return (
             "answers you, but the managers do not reach it; if this does not change, check its "
-            f"wifi, and run {repair}"
+            f"wifi, and run `{hint('drill-reboot', phone=node.phone)}`"
         )
     if node.availability != phone.availability:
         return (
@@ -203,6 +203,9 @@ def _of_phones(cluster: ClusterStatus) -> Iterator[Problem]:
 def _conditions(phone: str, seen: Survey) -> Iterator[tuple[str, str]]:
     if why := _without_docker(phone, seen.docker.state):
         yield "docker", why
+    elif seen.unreached:
+        reboot = hint("drill-reboot", phone=phone)
+        yield "overlay", f"it cannot reach {seen.unreached}; if this lasts, run `{reboot}`"
     if seen.battery_celsius is not None and seen.battery_celsius >= HOT_CELSIUS:
         yield "battery-hot", f"its battery has {seen.battery_celsius:.0f} °C; cool the phone"
     if seen.battery_percent is not None and seen.battery_percent < EMPTY_PERCENT:

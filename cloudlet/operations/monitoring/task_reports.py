@@ -38,6 +38,7 @@ class TaskReport:
     now: float
     failures: Sequence[TaskFailure]
     found: Mapping[str, set[str]]
+    unhealthy: Sequence[str] = ()
 
 
 def collect(
@@ -97,7 +98,8 @@ def parse(phone: str, text: str) -> TaskReport:
                 with suppress(KeyError, ValueError):
                     failed.append(_failure(phone, line, now))
     recent = [failure for failure in failed if failure.ago < FAILURE_SECONDS]
-    return TaskReport(now=now, failures=recent, found=found)
+    unhealthy = re.findall(r"^unhealthy (\S+)$", text, re.MULTILINE)
+    return TaskReport(now=now, failures=recent, found=found, unhealthy=unhealthy)
 
 
 def _failure(phone: str, line: str, now: float) -> TaskFailure:
@@ -126,9 +128,19 @@ def unresolved_services(
             and report.now - oldest > SPREAD_SECONDS
         ]
         if phones:
+            # If most phones miss the name, the service's own phone does not announce it.
+            most = 2 * len(phones) > sum(service.name in it.found for it in reports.values())
+            reboot = hint("drill-reboot", phone=running.phone_of(tasks[0]) if most else phones[0])
             yield Problem(
                 kind="name-lost",
                 subject=service.name,
                 message=f"the name {service.name} does not resolve on {', '.join(phones)}; if "
-                f"this does not change in a minute, run `{hint('restart', service=service.name)}`",
+                f"this does not change in three minutes, run `{reboot}`",
             )
+
+
+def unhealthy_services(reports: Mapping[str, TaskReport]) -> Iterator[Problem]:
+    """The services with a task that was healthy, and that Swarm does not replace."""
+    for name, phone in {it: at for at in reports for it in reports[at].unhealthy}.items():
+        text = f"{name} fails its health check on {phone}; run `{hint('restart', service=name)}`"
+        yield Problem(kind="service-unhealthy", subject=name, message=text)

@@ -32,7 +32,11 @@ def drill(
     managers = [manager for manager in lab.managers if manager.name != phone] or [host]
     with connect(host) as session:
         booted = run_script(session, "boot_identity.sh", root=False)
-        node_id = swarm_state(Engine(session))["NodeID"]
+        try:
+            node_id = swarm_state(Engine(session, ANSWER_SECONDS))["NodeID"]
+        except PhoneError:
+            # `status` advises a reboot for a Docker that hangs.
+            node_id = next((it.id for it in list_nodes(managers) if it.phone == phone), "")
         before = _entry(managers, node_id)
         if before is None:
             raise OperationError(f"{phone} is not in the swarm; run `{hint('up')}` to add it")

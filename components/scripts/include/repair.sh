@@ -7,6 +7,7 @@
 MUTEX=198.51.100.1
 HUNG='its Docker' CLOSED='its published ports'
 
+seconds_up() { cut -d . -f 1 /proc/uptime; }
 unlock() { ip address del "$MUTEX/32" dev lo 2>/dev/null; }
 
 # The address comes first, so that two phones cannot both find it free.
@@ -85,8 +86,6 @@ repair() {
 	fi
 	unlock
 }
-
-seconds_up() { cut -d . -f 1 /proc/uptime; }
 
 # Five checks take about a minute, in which Docker repairs most misses itself.
 keep_repairing() {

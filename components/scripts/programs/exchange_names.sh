@@ -88,14 +88,8 @@ watch() {
 			continue
 			;;
 		*', joined gossip cluster'*) note found ;;
-		*'API listen on'* | *'Initializing Libnetwork Agent'*)
-			touch "$changed"
-			note started
-			;;
-		*', left gossip cluster'*)
-			touch "$changed"
-			continue
-			;;
+		*'API listen on'* | *'Initializing Libnetwork Agent'*) touch "$changed" && note started ;;
+		*', left gossip cluster'*) touch "$changed" && continue ;;
 		*'memberlist: Refuting a'*) note missed ;;
 		*) continue ;;
 		esac

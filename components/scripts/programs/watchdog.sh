@@ -5,9 +5,8 @@
 # that does not help, it restarts its Docker. It also does so if Docker hangs, or if a restart of the firewall has
 # deleted Docker's rules, which closes all published ports. /var/lib/cloudlet/repairs lists all restarts.
 #
-# If a phone comes back just when its last heartbeat expires, Swarm keeps it "down" until its Docker restarts. Only
-# the managers' leader can see this. So the leader puts the phone on a list, and the phone restarts its Docker. This
-# stops no task, because Swarm runs none on a phone that is down.
+# If a phone comes back just when its last heartbeat expires, Swarm keeps it "down", without tasks. Only the managers'
+# leader can see this. So the leader puts the phone on a list, and the phone restarts its Docker.
 #
 # If a phone boots with its clock in the past, Docker refuses its own certificate and never retries. So the phone
 # restarts its Docker when the clock is right. No task runs until then.
@@ -22,8 +21,7 @@ set +e
 . include/repair.sh
 
 stuck='nid=cloudlet-stuck&tname=nodes&unsafe'
-# The log's reader leaves marks: `.registers` if this phone registers anew, `.join` if it may have missed entries,
-# `.leaderless` if no leader answers it.
+# Marks from the log: this phone `.registers` anew, must `.join` as it may have missed entries, or is `.leaderless`.
 marks=/run/cloudlet-watchdog
 
 is_down() { [ "$(docker node inspect --format '{{.Status.State}}' "$1" 2>/dev/null)" = down ]; }

@@ -48,6 +48,12 @@ firewall_at_boot=
 """
 
 
+def test_only_the_repairs_of_the_last_day_are_reported() -> None:
+    lines = [f"repair_{at}=it could not reach a={at}" for at in (13599, 13601, 100001, "")]
+    found = parse("\n".join(["clock=100000", *lines, "unreached=db"]), asked_at=0, answered_at=0)
+    assert (found.repairs, found.unreached) == (((13601, "it could not reach a=13601"),), "db")
+
+
 def test_a_survey_has_numbers_in_their_units() -> None:
     seen = parse(ALREADY_REPORTED, asked_at=980, answered_at=990.5)
     assert seen.facts["architecture"] == "armv7l"

@@ -88,7 +88,8 @@ def test_a_service_that_runs_now_but_will_fail_again_is_named(replicas, failed, 
     lines = named(swarm([web], [task(web, slot + 1) for slot in range(replicas)]), failed)
     assert lines == restarts * [
         f"service-restarts: shop_web keeps restarting: {len(failed)} tasks failed, the last one "
-        f"on phone-2 with: {EXIT}; `make logs SERVICE=shop_web` shows what it prints"
+        f"on phone-2 with: {EXIT}; `make logs SERVICE=shop_web` shows what it prints. Remove the "
+        "cause, and run `make refresh up`"
     ]
 
 
@@ -131,6 +132,25 @@ def test_a_name_must_give_an_address_of_its_service(answer: str, ago: int, lost:
     ]
 
 
+@pytest.mark.parametrize(("missing", "rebooted"), [("1", "1"), ("13", "2"), ("123", "2")])
+def test_a_name_that_most_phones_miss_is_the_fault_of_its_own_phone(missing, rebooted) -> None:
+    found = swarm([WEB, DB], [task(WEB), task(DB, 2, ago=600)])
+    reports = {
+        f"phone-{it}": task_reports.parse(
+            "", f"now {NOW:.0f}\nname shop_db {'' if it in missing else '10.0.2.7'}\n"
+        )
+        for it in "123"
+    }
+    (problem,) = task_reports.unresolved_services(found, reports)
+    assert f"`make drill-reboot PHONE=phone-{rebooted}`" in problem.message
+
+
+def test_a_service_is_unhealthy_once_however_many_tasks_fail_their_check() -> None:
+    text = f"now {NOW:.0f}\n\nunhealthy shop_db\nunhealthy shop_db\nunhealthy \n"
+    (problem,) = task_reports.unhealthy_services({"phone-2": task_reports.parse("phone-2", text)})
+    assert (problem.kind, problem.subject) == ("service-unhealthy", "shop_db")
+
+
 def fault_of(address: str) -> str:
     return page_problems.fault_of(address, lambda at: socket.create_connection(("127.0.0.1", at)))
 
@@ -157,5 +177,6 @@ def test_a_closed_page_is_named_with_the_service_to_look_at() -> None:
     (problem,) = page_problems.of_pages({"The shop": address}, faults, swarm([web], []))
     assert problem.message == (
         f'the page "The shop" does not answer at {address}: connection refused; '
-        "`make logs SERVICE=shop_web` shows what its service prints"
+        "`make logs SERVICE=shop_web` shows what its service prints, and "
+        "`make restart SERVICE=shop_web` starts it anew"
     )

@@ -14,7 +14,7 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.nodes import SwarmNode
 from cloudlet.operations.phones import reboot
-from components.remote.ssh import Host, UnreachableError
+from components.remote.ssh import Host, PhoneError, UnreachableError
 from tests.unit.operations_samples import lab, manager, node
 
 ACTIVE = {"LocalNodeState": "active", "NodeID": "id-phone-2"}
@@ -144,6 +144,18 @@ def test_a_manager_is_back_only_when_the_others_reach_it(story: Echo) -> None:
         "services continue"
     )
     assert told[-1].endswith("the other managers do not reach it yet")
+
+
+def test_a_phone_whose_docker_hangs_is_rebooted(story: Echo, monkeypatch) -> None:
+    hung = story(Moment(), BACK)
+
+    def state(_engine):
+        if "reboot.sh" not in hung.scripts:
+            raise PhoneError("phone-2: Docker does not answer")
+        return ACTIVE
+
+    monkeypatch.setattr(reboot, "swarm_state", state)
+    assert hung.drill()[1] == ["phone-2: rebooting"]
 
 
 def test_a_phone_that_is_no_member_is_not_rebooted(story: Echo) -> None:
