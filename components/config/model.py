@@ -266,9 +266,9 @@ class WrittenEngine(_Written):
     )
     watchdog: bool | None = Field(
         default=None,
-        description="whether a phone restarts its Docker if Swarm keeps the phone down although it "
-        "is connected, if Docker started before the clock was right, or if Docker's firewall rules "
-        "are gone; and whether it retries a wifi whose handshake broke, and keeps the mesh's "
+        description="whether a phone restarts its Docker if its tasks do not reach what others do, "
+        "or if Docker hangs, lacks its firewall rules or does not return to the swarm by "
+        "itself; and whether it retries a wifi whose handshake broke, and keeps the mesh's "
         "connections open; by default, the value of exchangeNames",
     )
 
