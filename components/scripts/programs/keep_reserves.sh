@@ -35,14 +35,16 @@ fill_reserve() {
 
 main() {
 	if [ "${1-}" = release ]; then make_room 16 && return; fi
-	group=/sys/fs/cgroup/memory/docker limit=memory.limit_in_bytes none=-1 protected=''
+	group=/sys/fs/cgroup/memory/docker limit=memory.limit_in_bytes none=-1 protected='' served=''
 	[ ! -e /sys/fs/cgroup/cgroup.controllers ] || group=/sys/fs/cgroup/docker limit=memory.max none=max
 	trap 'echo "$none" >"$group/$limit"; exit 0' TERM
 	while :; do
 		if [ -z "$protected" ] && protect_memory; then protected=yes; fi
 		lower_oom_scores
 		# OpenRC starts a crashed Docker again after 10 s, without `release`.
-		if pidof dockerd >/dev/null; then fill_reserve; else make_room 16; fi
+		if dockerd=$(pidof dockerd); then fill_reserve; else make_room 16; fi
+		# A manager that starts takes up to 64 MB for Raft's log, so its tasks need room afterwards.
+		if [ "${dockerd:-$served}" != "$served" ] && docker_is_back_in_swarm >/dev/null; then make_room 16 && served=$dockerd; fi
 		sleep 5 &
 		wait $!
 	done 2>/dev/null
