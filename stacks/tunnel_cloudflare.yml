@@ -1,6 +1,7 @@
 # A tunnel for the lab's public names, through Cloudflare, which can read all their traffic. It has
 # never run against Cloudflare. docs/public.md in cloudlet's repository has the steps.
 #
+# Variable: TUNNEL_REPLICAS: "1" in a lab with only one 64-bit phone.
 # Secret: TUNNEL_TOKEN. At Cloudflare, each public host leads to http://public-names.
 
 services:
@@ -19,9 +20,10 @@ services:
     secrets: [token]
     networks: [default, public]
     deploy:
-      replicas: 2
+      replicas: ${TUNNEL_REPLICAS:-2}
       # The image has no build for 32-bit ARM: https://github.com/cloudflare/cloudflared/issues/1074
       placement:
+        max_replicas_per_node: 1
         constraints: [node.labels.cloudlet.arch != armv7l, node.labels.cloudlet.arch != armv8l]
       resources:
         limits: {memory: 128M}

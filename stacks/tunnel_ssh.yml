@@ -1,8 +1,9 @@
 # A tunnel for the lab's public names, by SSH to a server of your own. docs/public.md in cloudlet's
 # repository sets up that server.
 #
-# Variables: TUNNEL_SERVER (its host), TUNNEL_HOST_KEY (ssh-ed25519 AAAA…), and TUNNEL_SSH_PORT if
-# that is not 22. Secret: TUNNEL_KEY, a private key without a passphrase.
+# Variables: TUNNEL_SERVER (its host), TUNNEL_HOST_KEY (ssh-ed25519 AAAA…), TUNNEL_SSH_PORT if that
+# is not 22, and TUNNEL_REPLICAS: "1" in a lab of one phone.
+# Secret: TUNNEL_KEY, a private key without a passphrase.
 
 services:
   ssh:
@@ -33,7 +34,9 @@ services:
     secrets: [{source: key, uid: "65534", mode: 0400}]
     networks: [default, public]
     deploy:
-      replicas: 2
+      replicas: ${TUNNEL_REPLICAS:-2}
+      # After a wifi drop, Swarm would start both on the first phone that is back.
+      placement: {max_replicas_per_node: 1}
       # Longer than ConnectTimeout, so that `up` fails if the server does not answer.
       update_config: {monitor: 10s}
       resources:

@@ -46,6 +46,10 @@ VARIABLES = {
     "PORTAINER_AGENT_SECRET": "agents-only",
     "POSTGRES_PASSWORD": "postgresSecret",
     "RABBITMQ_PASSWORD": "rabbitSecret",
+    "TUNNEL_HOST_KEY": "ssh-ed25519 AAAA",
+    "TUNNEL_KEY": "the tunnel's key",
+    "TUNNEL_SERVER": "203.0.113.7",
+    "TUNNEL_TOKEN": "the tunnel's token",
 }
 
 
