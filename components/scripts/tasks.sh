@@ -16,7 +16,7 @@ failures() {
 		journalctl --quiet --unit=docker --output=cat --since=-1h
 	else
 		tail -n 3000 /var/log/docker.log
-	fi 2>/dev/null | grep -F 'fatal task error' | tail -n 200
+	fi 2>/dev/null | grep -E 'fatal task error|API listen on' | grep -vF 'No such container' | tail -n 200
 }
 
 # look_up PID CONTAINER NAME. Docker answers at once for its own names, and asks the router for all others.

@@ -25,6 +25,8 @@ SCRIPT = "tasks.sh"
 SECONDS = 30.0
 # Older failures say nothing about a service now.
 FAILURE_SECONDS = 3600.0
+# Around its start, Docker reports the tasks that ended with it. Their services are not at fault.
+START_SECONDS = 30.0
 # Docker needs a moment to bring a new task's name to all phones.
 SPREAD_SECONDS = 5.0
 _FIELD = re.compile(r'([\w.]+)=(?:"((?:[^"\\]|\\.)*)"|(\S*))')
@@ -97,7 +99,9 @@ def parse(phone: str, text: str) -> TaskReport:
                 # The owner may have given Docker's log a different format.
                 with suppress(KeyError, ValueError):
                     failed.append(_failure(phone, line, now))
-    recent = [failure for failure in failed if failure.ago < FAILURE_SECONDS]
+    starts = [*map(seconds_of, re.findall(r'time="(\S+)" \S+ msg="API listen on', text))]
+    own = [it for it in failed if all(abs(it.at - start) > START_SECONDS for start in starts)]
+    recent = [failure for failure in own if failure.ago < FAILURE_SECONDS]
     unhealthy = re.findall(r"^unhealthy (\S+)$", text, re.MULTILINE)
     return TaskReport(now=now, failures=recent, found=found, unhealthy=unhealthy)
 

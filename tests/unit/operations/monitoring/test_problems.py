@@ -104,6 +104,15 @@ def test_failures_are_read_from_dockers_log_and_other_formats_are_skipped() -> N
     assert failure.error == 'exec: "nope": not found'
 
 
+def test_tasks_that_ended_with_their_docker_are_no_failures_of_the_service() -> None:
+    failed = 'time="{}" level=error msg="fatal task error" error="exit (137)" service.id=s1'
+    started = 'time="{}" level=info msg="API listen on /run/docker.sock"'
+    lines = [failed.format(time(ago)) for ago in (910, 297, 100)]
+    lines += [started.format(time(ago)) for ago in (900, 300)]
+    (failure,) = task_reports.parse("phone-2", "\n".join([f"now {NOW:.0f}", *lines])).failures
+    assert round(failure.ago) == 100
+
+
 def test_a_phone_is_asked_only_for_names_that_its_tasks_can_know() -> None:
     apart = service("wiki_web")
     found = swarm([WEB, DB, apart], [task(WEB), task(DB, 2), task(apart, 2, network="wiki")])
