@@ -3,7 +3,7 @@
 #   report [PID,CONTAINER,NAME]...   prints `now SECONDS`, Docker's log lines about failed tasks, `unhealthy SERVICE`, and
 #                                    `name NAME ADDRESS...` with what each name means to the task with that process
 #   connect PID CONTAINER PORT       connects standard input and output to this port of the task
-# shellcheck shell=sh
+# shellcheck shell=sh disable=SC2046
 
 # Under `compose:`, a health check has endless retries, so Docker still calls such a task healthy.
 UNHEALTHY='{{if ge .State.Health.FailingStreak 3}}unhealthy {{index .Config.Labels "com.docker.swarm.service.name"}}{{end}}'
@@ -37,7 +37,6 @@ look_up() {
 report() {
 	printf 'now %s\n' "$(date -u +%s)"
 	failures
-	# shellcheck disable=SC2046
 	bounded 10 docker inspect --format "$UNHEALTHY" $(bounded 10 docker ps -q -f health=healthy) 2>/dev/null || true
 	asking=''
 	for question; do

@@ -23,7 +23,6 @@ fact() { printf '%s\n' "$facts" | sed -n "s/^$1 \([^/]*\).*/\1/p"; }
 
 # answers NAMESPACE ADDRESS. A task's kernel answers a ping, whatever its program does.
 answers() { for _ in 1 2 3; do busybox nsenter "-n$1" busybox ping -c 1 -W 1 "$2" >/dev/null && return; done; }
-
 resolves() { busybox nsenter "-n$inside" busybox nslookup -type=a -timeout=3 "$1." 127.0.0.11 | grep -q ^Name:; }
 
 # Prints lines that change if the network changes or breaks. Docker logs nothing for this.

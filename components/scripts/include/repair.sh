@@ -87,15 +87,17 @@ repair() {
 	unlock
 }
 
-# Five checks take about a minute, in which Docker repairs most misses itself.
+# Five checks take about a minute, in which Docker repairs most misses itself. A busy phone makes only three.
 keep_repairing() {
 	trap 'unlock; exit' TERM
 	unlock
-	own_address='' misses='' counts='' known='' checks=0 restarted=0 pause=0
+	own_address='' misses='' counts='' known='' checks=0 since=0 restarted=0 pause=0
 	while sleep "$((checks == 0 ? 20 : checks < 30 ? 10 : 120))" && now=$(seconds_up); do
+		[ "$checks" -gt 0 ] || since=$now
 		check
 		oldest=$(echo "${counts:-0 }" | head -n 1)
 		checks=${oldest%% *} target=${oldest#* }
+		if [ "$checks" -ge 3 ] && [ "$((now - since))" -ge 60 ] && [ "$target" != "$HUNG" ]; then checks=$((checks + 2)); fi
 		if [ "$checks" -ge 5 ]; then echo "unreached=$target"; fi >"$marks.unreached"
 		if [ "$checks" -ge 5 ] && [ "$now" -ge "$((restarted + pause))" ]; then
 			repair "$target"

@@ -104,6 +104,10 @@ def test_a_miss_that_lasts_restarts_docker(phone: FakePhone, fault: str, target:
     assert phone.calls()[-1] == ["ip", "address", "del", "198.51.100.1/32", "dev", "lo"]
 
 
+def test_a_phone_whose_checks_are_slow_restarts_after_three_of_them(phone: FakePhone) -> None:
+    assert list(restarts(phone, "no_name", seconds=150, faults="clock=$((clock + 35))")) == [145]
+
+
 def test_docker_stays_if_the_exchange_of_names_helps(phone: FakePhone) -> None:
     assert not restarts(phone, "no_name", "exchange_helps")
     assert not (phone.state / "no_name").exists()
