@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from typing import Any, NotRequired
 
 import pulumi
-from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
+from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
-from components.dynamic import Provider, changed_keys, echo_once, plan_words, repair_hint
+from components.dynamic import changed_keys, echo_once, plan_words
 from components.phones import installed
 from components.phones.installed import DRIFT, INSTALL_SECONDS
 from components.project.hints import hint
@@ -29,9 +29,11 @@ class _Props(installed.InstalledProps):
     needs_proxy: NotRequired[bool]
 
 
-class FloatingAddressProvider(Provider):
+class FloatingAddressProvider(installed.Installer):
     """The inputs are those of :class:`FloatingAddressArgs`."""
 
+    # A phone that is off keeps the service, but without our swarm it never takes the address.
+    script = SCRIPT
     updates = ("phone", "address", "own_address", "priority", "others", "swarm_id", PROXY, DRIFT)
 
     def reasons(self, olds: _Props, news: _Props) -> Iterable[str]:
@@ -40,15 +42,10 @@ class FloatingAddressProvider(Provider):
         if olds.get(PROXY) != news.get(PROXY):
             needs = "needs" if news.get(PROXY) else "no longer needs"
             yield f"floatingAddress: a manager {needs} a running proxy to keep it"
-        if DRIFT in olds:
-            yield f"{olds[DRIFT]}; {repair_hint()}"
 
     def create(self, props: _Props) -> CreateResult:
         _install(props)
         return CreateResult(props["phone"]["name"], dict(props))
-
-    def read(self, id_: str, props: _Props) -> ReadResult:
-        return installed.read(id_, props, lambda: installed.run(props, SCRIPT, "state"))
 
     def update(self, _id: str, _olds: _Props, _news: _Props) -> UpdateResult:
         try:
@@ -60,10 +57,6 @@ class FloatingAddressProvider(Provider):
             echo_once(f"{error} It gets this change of the address at the next `{hint('up')}`.")
             return UpdateResult(dict(_olds))
         return UpdateResult(dict(_news))
-
-    def delete(self, _id: str, _props: _Props) -> None:
-        # A phone that is off keeps the service, but without our swarm it never takes the address.
-        installed.uninstall(_props, SCRIPT)
 
 
 @dataclass(frozen=True, kw_only=True)

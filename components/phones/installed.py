@@ -1,14 +1,15 @@
 """What the resources share whose script installs packages and a service on one phone."""
 
-from collections.abc import Callable
-from typing import Any, NotRequired, TypedDict
+from collections.abc import Iterable
+from typing import Any, ClassVar, NotRequired, TypedDict
 
-from pulumi.dynamic import ReadResult
+from pulumi.dynamic import CreateResult, ReadResult, UpdateResult
 
-from components.dynamic import echo, echo_once
+from components.dynamic import Provider, echo, echo_once, repair_hint
 from components.dynamic.props import HostProps
+from components.project.hints import hint
 from components.remote.scripts import run_script
-from components.remote.ssh import Host, PhoneError, connect
+from components.remote.ssh import COMMAND_SECONDS, Host, PhoneError, UnreachableError, connect
 
 # All phones download their packages at the same time, over one wifi.
 INSTALL_SECONDS = 3600.0
@@ -23,21 +24,54 @@ class InstalledProps(TypedDict):
     amiss: NotRequired[str]
 
 
+class Installer(Provider):
+    """The base of providers whose ``script`` has the actions serve, state and remove. For a phone
+    that is off, it prints what it ``installs``, and the next plan shows the change again."""
+
+    script: ClassVar[str]
+    installs: ClassVar[str]
+
+    def call(self, action: str, props: Any, seconds: float = COMMAND_SECONDS) -> str:
+        return run(props, self.script, action, seconds=seconds)
+
+    def reasons(self, olds: Any, news: Any) -> Iterable[str]:
+        yield from super().reasons(olds, news)
+        if DRIFT in olds:
+            yield f"{olds[DRIFT]}; {repair_hint()}"
+
+    def read(self, id_: str, props: Any) -> ReadResult:
+        """Records what ``state`` prints. For a phone that is off, the state stays as it is."""
+        try:
+            wrong = self.call("state", props).strip()
+        except PhoneError as error:
+            echo_once(str(error))
+            return ReadResult(id_, dict(props))
+        known = {key: value for key, value in props.items() if key != DRIFT}
+        return ReadResult(id_, {**known, **({DRIFT: f"{id_}: {wrong}"} if wrong else {})})
+
+    def create(self, props: Any) -> CreateResult:
+        outs = dict(props) if self._serve(props) else {**props, "script": ""}
+        return CreateResult(props["phone"]["name"], outs)
+
+    def update(self, _id: str, _olds: Any, _news: Any) -> UpdateResult:
+        return UpdateResult(dict(_news if self._serve(_news) else _olds))
+
+    def _serve(self, props: Any) -> bool:
+        try:
+            self.call("serve", props, INSTALL_SECONDS)
+        except UnreachableError as error:
+            echo_once(f"{error} It gets {self.installs} at the next `{hint('up')}`.")
+            return False
+        return True
+
+    def delete(self, _id: str, _props: Any) -> None:
+        uninstall(_props, self.script)
+
+
 def run(props: InstalledProps, script: str, *arguments: str, **options: Any) -> str:
     """As :func:`run_script`, on the resource's phone."""
     with connect(Host.from_inputs(props["phone"])) as session:
         return run_script(session, script, *arguments, **options)
-
-
-def read(id_: str, props: InstalledProps, problem: Callable[[], str]) -> ReadResult:
-    """Records what ``problem`` returns. For a phone that is off, the state stays as it is."""
-    try:
-        wrong = problem().strip()
-    except PhoneError as error:
-        echo_once(str(error))
-        return ReadResult(id_, dict(props))
-    known = {key: value for key, value in props.items() if key != DRIFT}
-    return ReadResult(id_, {**known, **({DRIFT: f"{id_}: {wrong}"} if wrong else {})})
 
 
 def uninstall(props: InstalledProps, script: str) -> None:

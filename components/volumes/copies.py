@@ -12,14 +12,13 @@ from typing import Any
 import pulumi
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
-from pulumi.dynamic import CreateResult, Resource, UpdateResult
+from pulumi.dynamic import Resource
 
-from components.dynamic import Provider, echo, echo_once, plan_words
+from components.dynamic import echo, echo_once, plan_words
 from components.phones import installed
 from components.phones.copy_places import are_external
-from components.project.hints import hint
 from components.remote import shell
-from components.remote.ssh import Host, UnreachableError
+from components.remote.ssh import COMMAND_SECONDS, Host
 
 from .on_phones import FILES
 
@@ -41,9 +40,10 @@ class _Props(installed.InstalledProps):
     known_hosts: list[str]
 
 
-class CopiesProvider(Provider):
+class CopiesProvider(installed.Installer):
     """Inputs: the fields of :class:`CopiesArgs`, and ``scripts``, which changes with a release."""
 
+    script, installs = SETUP, "the settings for copies of volumes"
     updates = (
         "phone",
         "phones",
@@ -56,6 +56,7 @@ class CopiesProvider(Provider):
         "password",
         "environment",
         "scripts",
+        "script",
     )
 
     def reasons(self, olds: _Props, news: _Props) -> Iterable[str]:
@@ -63,30 +64,11 @@ class CopiesProvider(Provider):
         for key in ("every", "keep", "copies"):
             yield from plan_words.difference(f"backup: {key}", olds.get(key), news.get(key))
 
-    def create(self, props: _Props) -> CreateResult:
-        name = props["phone"]["name"]
-        try:
-            _install(props)
-        except UnreachableError as error:
-            _leave_for_later(error)
-            return CreateResult(name, {**props, "scripts": ""})
-        return CreateResult(name, dict(props))
-
-    def update(self, _id: str, _olds: _Props, _news: _Props) -> UpdateResult:
-        try:
-            _install(_news)
-        except UnreachableError as error:
-            _leave_for_later(error)
-            return UpdateResult(dict(_olds))
-        return UpdateResult(dict(_news))
-
-    def delete(self, _id: str, _props: _Props) -> None:
-        installed.uninstall(_props, SETUP)
-
-
-def _leave_for_later(error: UnreachableError) -> None:
-    """A dead phone must not stop the others. The state then makes the next plan show the change."""
-    echo_once(f"{error} It gets the settings for copies of volumes at the next `{hint('up')}`")
+    def call(self, action: str, props: _Props, seconds: float = COMMAND_SECONDS) -> str:
+        """The script has no action ``state``, so a refresh finds nothing."""
+        if action == "serve":
+            _install(props, seconds)
+        return ""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -166,7 +148,7 @@ def _scripts() -> dict[str, str]:
     return {"COPIES_SCRIPT": shell.program("copies.sh"), "VOLUME_SCRIPT": shell.script(FILES)}
 
 
-def _install(props: _Props) -> None:
+def _install(props: _Props, seconds: float) -> None:
     host = Host.from_inputs(props["phone"])
     every, password = int(props["every"]), props["password"]
     private = phone_key(password, host.name).private_bytes(
@@ -203,7 +185,7 @@ def _install(props: _Props) -> None:
             "KNOWN_HOSTS": "\n".join(props["known_hosts"]),
             **_scripts(),
         },
-        seconds=installed.INSTALL_SECONDS,
+        seconds=seconds,
     )
     for line in printed.splitlines():
         echo(f"{host.name}: {line}")
