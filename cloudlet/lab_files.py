@@ -25,7 +25,7 @@ def lacks_authority(file: Path) -> bool:
     Pulumi would add a second to each `up`."""
     text = file.read_text("utf-8", "replace") if file.is_file() else ""
     keys = set(re.findall(r"^ +[\"']?cloudlet:(\w+)", text, re.MULTILINE))
-    return "names" in keys and not keys & {"authority", "certificate"}
+    return "names" in keys and not keys & {"authority", "certificate", "acme"}
 
 
 def check(stack: str) -> None:

@@ -11,7 +11,7 @@ import pulumi
 
 from components import config
 from components.config.names import Names
-from components.names import certificates, public, site
+from components.names import acme, certificates, public, site
 from components.names.certificates import CertificateError, ServerCertificate
 from components.names.proxy import Route
 from components.names.proxy_site import ProxySite, ProxySiteArgs
@@ -21,7 +21,7 @@ from components.project.hints import hint, set_secret
 from .lab_stacks import LabStacks
 
 FRONT_PAGE_TITLE = "All applications"
-# For a preview before the first `up` has made the authority.
+# For a preview before the first `up` has made the authority, and for `acme`.
 _NOT_SIGNED = ServerCertificate(chain="", key="", expires=datetime.fromtimestamp(0, UTC))
 
 
@@ -31,6 +31,7 @@ class LabNames:
     lab's output ``names``. ``notes`` and ``warnings`` are lines for the user."""
 
     site: ProxySiteArgs
+    acme: Mapping[str, str] | None
     managers: Mapping[str, str]
     pages: Mapping[str, str]
     output: Mapping[str, str]
@@ -52,9 +53,11 @@ def read(lab: config.LabConfig, stacks: LabStacks) -> LabNames | None:
     sites = site.by_host(stacks.routes, lambda each: names.host(each, name))
     by_host = {host: _without_secrets(routes[-1], secrets) for host, routes in sites.items()}
     hosts = [front_page, *by_host]
-    served = _certificate(names, hosts, now)
+    ordered = acme.settings(lab)
+    served = _NOT_SIGNED if ordered else _certificate(names, hosts, now)
+    root_for = None if names.certificate or ordered else names.suffix
     notes = [*public.notes(sites, stacks.specs)]
-    if served is _NOT_SIGNED:
+    if served is _NOT_SIGNED and not ordered:
         notes.append(f"names: `{hint('up')}` makes the lab's authority, and saves it in its file")
     if names.domain:
         notes.append(f"names: your name server needs this entry: *.{names.domain}. A {address}")
@@ -68,19 +71,20 @@ def read(lab: config.LabConfig, stacks: LabStacks) -> LabNames | None:
                 for host, routes in sites.items()
                 for route in routes
             },
-            caddyfile=site.caddyfile(front_page, sites),
-            page=site.page(name, by_host, root_for=None if names.certificate else names.suffix),
+            caddyfile=site.caddyfile(front_page, sites, ordered["ID"] if ordered else "proxy"),
+            page=site.page(name, by_host, root_for=root_for),
             chain=served.chain,
             key=served.key,
             root=served.root,
             expires=int(served.expires.timestamp()),
         ),
+        acme=ordered,
         managers={phone.name: phone.address for phone in lab.managers},
         # Over HTTP, because a visitor gets the root there.
         pages={FRONT_PAGE_TITLE: f"http://{front_page}", **_pages(by_host)},
         output={
             "address": address,
-            "certificateExpires": served.expires.isoformat(),
+            "certificateExpires": "" if ordered else served.expires.isoformat(),
             "rootFingerprint": served.fingerprint,
         },
         notes=notes,
@@ -88,7 +92,9 @@ def read(lab: config.LabConfig, stacks: LabStacks) -> LabNames | None:
     )
 
 
-def make(names: LabNames | None, phones: Mapping[str, Phone]) -> list[pulumi.Resource]:
+def make(
+    names: LabNames | None, phones: Mapping[str, Phone], ordered: Sequence[pulumi.Resource]
+) -> list[pulumi.Resource]:
     """Makes the resources that the proxy's stack needs first, and exports the output ``names``."""
     if names is None:
         return []
@@ -101,7 +107,7 @@ def make(names: LabNames | None, phones: Mapping[str, Phone]) -> list[pulumi.Res
         ProxySite(
             f"{name}-names",
             replace(names.site, phone=phones[name].host, own_address=own_address),
-            pulumi.ResourceOptions(depends_on=[phones[name]]),
+            pulumi.ResourceOptions(depends_on=[phones[name], *ordered]),
         )
         for name, own_address in names.managers.items()
     ]

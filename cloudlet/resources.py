@@ -17,6 +17,7 @@ from components.images.sent_images import SentImages
 from components.images.wanted import plan_transfers
 from components.members.docker_host import provider
 from components.names import proxy
+from components.names.acme import Acme
 from components.names.floating_address import FloatingAddress, FloatingAddressArgs
 from components.phone import Phone
 from components.phones.copy_places import are_external
@@ -81,7 +82,13 @@ def make() -> tuple[dict[str, Phone], Swarm, dict[str, Stack], docker.Provider]:
     )
     docker_provider = provider("entry", access=swarm.access, after=swarm)
     labels = _volume_labels(lab, swarm, linked, volumes) if volumes else None
-    before = {proxy.STACK: lab_names.make(lab.names, phones)}
+    ordered: list[pulumi.Resource] = []
+    if lab.names and lab.names.acme:
+        for name in lab.names.managers:
+            ordered += [Acme(name, phones[name].host, lab.names.acme, after=[swarm, *ordered])]
+    # So a failed order changes neither names nor stacks.
+    before = dict.fromkeys(lab.stacks, ordered)
+    before[proxy.STACK] = lab_names.make(lab.names, phones, ordered)
     registry = _registry(lab, phones)
     stacks = _stacks(lab, plan, swarm, docker_provider, registry, images, labels, before=before)
     _floating_address(lab, phones, swarm, [stacks[proxy.STACK]] if lab.names else [])

@@ -341,6 +341,9 @@ _SECRET = WithJsonSchema(_ENCRYPTED)
 PhoneName = Annotated[str, _phone_name, text_like(_PHONE_NAME)]
 StackName = Annotated[str, _stack_name, text_like(_STACK_NAME)]
 Variable = Annotated[str, _variable, text_like(_VARIABLE)]
+DnsProvider = Annotated[str, matching("[a-z0-9-]+", "{} is not a code; write one like desec")]
+HttpsUrl = Annotated[str, matching(r"https://[!-~]+", "must begin with https://, without spaces")]
+Line = Annotated[str, matching(r"[^\r\n\0]*", "has several lines; write only one")]
 VariableValue = Annotated[str, WithJsonSchema({"anyOf": [{"type": "string"}, _ENCRYPTED]})]
 Label = Annotated[
     str, AfterValidator(_label), text_like(_LABEL.replace("^", r"^(?!cloudlet\.)", 1))

@@ -10,6 +10,7 @@ from pydantic import SecretStr
 
 from components.project.hints import DEFAULT_STACK
 
+from . import model
 from .model import Availability, Battery, Cleanup, Role, Routing, WrittenEngine, WrittenSwarm
 from .names import Names
 
@@ -158,6 +159,8 @@ class LabConfig:
     cleanup: frozenset[Cleanup]
     warnings: tuple[str, ...]
     names: Names | None = None
+    acme: model.WrittenAcme | None = None
+    dns_token: SecretStr | None = None
     name: str = DEFAULT_STACK
 
     @property

@@ -221,6 +221,8 @@ def _lab(written: Configuration, root: Path, *, plain_stacks: bool) -> LabConfig
         cleanup=frozenset(written.cleanup),
         warnings=_warnings(written, managers),
         names=_names(written),
+        acme=written.acme,
+        dns_token=written.dns_token,
     )
 
 

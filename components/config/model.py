@@ -337,6 +337,22 @@ class WrittenBackup(_Written):
     )
 
 
+class WrittenAcme(_Written):
+    """``acme``: a certificate that the phones renew; the token is a key of its own."""
+
+    provider: fields.DnsProvider = Field(description="lego's code of the DNS provider, as in desec")
+    token_variable: fields.Variable | None = Field(
+        default=None, description="lego's variable for the token, if it is not PROVIDER_TOKEN"
+    )
+    server: fields.HttpsUrl = Field(
+        default="https://acme-v02.api.letsencrypt.org/directory",
+        description="the ACME directory of the authority",
+    )
+    environment: dict[fields.Variable, fields.Line] = Field(
+        default_factory=dict[str, str], description="more variables for lego; none is secret"
+    )
+
+
 class WrittenLogin(_Written):
     """One entry of ``logins``."""
 
@@ -466,6 +482,13 @@ class Configuration(_Written):
         default=None,
         description="your own certificate for the domain, with its chain and key as PEM (secret)",
     )
+    acme: WrittenAcme | None = Field(
+        default=None,
+        description="gets a certificate for the domain from Let's Encrypt, as in {provider: desec}",
+    )
+    dns_token: fields.Secret | None = Field(
+        default=None, description="the token of the DNS provider under acme (secret)"
+    )
     engine: WrittenEngine = Field(
         default_factory=WrittenEngine, description="settings of Docker on every phone"
     )
@@ -528,9 +551,10 @@ TEXT_KEYS = frozenset(
         "domain",
         "authority",
         "certificate",
+        "dnsToken",
     }
 )
 SECRET_KEYS = (
     *("password", "wifiPassword", "backupPassword", "secrets", "stackSecrets", "logins"),
-    *("authority", "certificate", "phonePasswords"),
+    *("authority", "certificate", "dnsToken", "phonePasswords"),
 )

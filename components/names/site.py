@@ -17,9 +17,11 @@ Sites = Mapping[str, Sequence[Route]]
 _FOLDER = Path(__file__).parent
 
 
-def caddyfile(front_page: str, sites: Sites) -> str:
+def caddyfile(front_page: str, sites: Sites, certificate: str = "proxy") -> str:
     """A request over HTTP for any other host gets the front page."""
-    return render(_FOLDER / "Caddyfile.jinja", front_page=front_page, sites=sites)
+    return render(
+        _FOLDER / "Caddyfile.jinja", front_page=front_page, sites=sites, certificate=certificate
+    )
 
 
 def public_caddyfile(sites: Sites, tunnels: str) -> str:

@@ -115,6 +115,8 @@ class Survey:
     free_memory_mb: int | None
     battery_percent: int | None
     battery_celsius: float | None
+    # With `acme`: its end, its lifetime in seconds, and lego's last error.
+    certificate: str = ""
     battery_can_stop: bool = True
     battery_untried_switch: bool = False
     repairs: tuple[tuple[int, str], ...] = ()
@@ -199,6 +201,7 @@ def parse(text: str, *, asked_at: float, answered_at: float) -> Survey:
     reported = shell.parse_facts(text)
     return Survey(
         facts=_facts(reported),
+        certificate=reported.get("certificate", ""),
         root=reported.get("root") == "yes",
         clock_off=_clock_offset(float(reported["clock"]), asked_at, answered_at),
         docker=_docker(reported),

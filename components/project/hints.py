@@ -26,7 +26,9 @@ _ARGUMENTS: Final = {
     "word": (),
 }
 # For the command `secret`, every other plain name is one under `secrets`.
-SECRET_SETTINGS = ("password", "wifiPassword", "backupPassword", "certificate", "authority")
+SECRET_SETTINGS = (
+    *("password", "wifiPassword", "backupPassword", "certificate", "authority", "dnsToken"),
+)
 
 
 def hint(words: str, *, stack: str | None = None, cmd: str = "", **variables: str | bool) -> str:

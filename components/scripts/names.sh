@@ -3,8 +3,8 @@
 # shellcheck shell=sh disable=SC2153
 . include/services.sh
 . include/firewall.sh
+. include/proxy.sh
 
-FOLDER=$HELD/names
 # This file is there while the proxy may still run with older files.
 RELOAD_DUE=$FOLDER/reload-due
 # This file is there if Avahi did not start at boot before.
@@ -30,13 +30,6 @@ write_file() {
 }
 
 name_changed_file() { if differs "$@"; then echo "somebody changed $1"; fi; }
-
-# A proxy that does not run reads the files when it starts. One that has just started does not answer yet.
-try_reload() {
-	for container in $(docker ps -q --filter label=com.docker.swarm.service.name=cloudlet-names_proxy); do
-		docker exec "$container" caddy reload --force --config /names/Caddyfile --adapter caddyfile || return
-	done
-}
 
 reload() {
 	[ -e "$RELOAD_DUE" ] || return 0

@@ -143,6 +143,7 @@ main() {
 	device=${profile%% *} profile=${profile#* }
 	docker_settings "$1"
 	disk
+	printf 'certificate=%s\n' "$(cat "$HELD/acme/validity" "$HELD/acme/error" 2>/dev/null | tr '\n' ' ')"
 	wifi
 	firewall
 	tail -q -n 100 "$HELD/repairs" /run/cloudlet-watchdog.unreached 2>/dev/null || true

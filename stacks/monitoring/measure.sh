@@ -81,8 +81,10 @@ copy_ages() {
 	done <"$copies/in_use"
 }
 
-# Only managers of a lab with names have this file.
+# Only managers of a lab with names have one of these files. With cloudlet:acme, a certificate may last only days.
 certificate_days() {
+	read -r expires life </host/var/lib/cloudlet/acme/validity &&
+		echo "cloudlet_certificate_percent_left $(((expires - $(date +%s)) * 100 / life))"
 	read -r expires </host/var/lib/cloudlet/names/expires || return 0
 	echo "cloudlet_certificate_days_left $(((expires - $(date +%s)) / 86400))"
 }

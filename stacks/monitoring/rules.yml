@@ -105,6 +105,13 @@ groups:
         annotations:
           summary: "The certificate for HTTPS has {{ $value }} days left. `make up` renews it. If it is your own, first write a new one into cloudlet:certificate."
 
+      # lego renews a certificate before this. `make status` has the same number.
+      - alert: CertificateNotRenewed
+        expr: min(cloudlet_certificate_percent_left) < 25
+        for: 5m
+        annotations:
+          summary: "The certificate for HTTPS was not renewed, and has {{ $value }} percent of its time left. `make status` prints the reason."
+
       # The page of the last day shows this alert, even if no message reaches you.
       - alert: MessagesFail
         expr: sum(increase(alertmanager_notifications_failed_total[15m])) > 0

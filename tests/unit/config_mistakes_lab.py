@@ -15,7 +15,8 @@ NAME_OF_VARIABLE = (
     "start with a digit"
 )
 KEYS = (
-    "authority, backup, backupPassword, battery, catalogue, certificate, cleanup, domain, engine, "
+    "acme, authority, backup, backupPassword, battery, catalogue, certificate, cleanup, dnsToken, "
+    "domain, engine, "
     "entryAddress, floatingAddress, lock, logins, names, password, phonePasswords, phones, "
     "proxyNetwork, registry, routing, "
     "secrets, ssh, stackSecrets, stacks, swarm, tokenEpoch, wifi, wifiPassword"

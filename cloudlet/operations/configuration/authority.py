@@ -16,8 +16,8 @@ def ensure(stack: PulumiStack) -> None:
     Raises:
         OperationError: the lab's file has a mistake.
     """
-    names = configured(stack).names
-    if names is None or names.authority or names.certificate:
+    lab = configured(stack)
+    if (names := lab.names) is None or names.authority or names.certificate or lab.acme:
         return
     made = certificates.new_authority(stack.name, names.suffix, datetime.now(UTC))
     stack.set_secret("cloudlet:authority", made)

@@ -112,6 +112,10 @@ def _copies(seen: HealthReport) -> Iterable[Problem]:
 def _certificate(seen: HealthReport) -> Iterator[Problem]:
     for text in https_status.expiring(seen.lab.configured, seen.recorded.outputs):
         yield Problem(kind="certificate-expires", subject="", message=text)
+    for phone, it in seen.cluster.phones.items():
+        if not isinstance(it, PhoneError):
+            for text in https_status.not_renewed(phone, it.certificate, time.time()):
+                yield Problem(kind="certificate-expires", subject=phone, message=text)
 
 
 def _unchecked(seen: HealthReport) -> Iterator[Problem]:

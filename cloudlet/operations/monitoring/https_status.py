@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import re
+from collections.abc import Iterator, Mapping
 from datetime import UTC, datetime
 from typing import Any
 from urllib.parse import urlsplit
@@ -14,7 +15,7 @@ from components.project.hints import hint
 
 def expiring(lab: LabConfig, outputs: Mapping[str, Any]) -> list[str]:
     """A sentence if the certificate from the last `up` expires soon."""
-    if lab.names is None or "names" not in outputs:
+    if lab.names is None or lab.acme or "names" not in outputs:
         return []
     expires = datetime.fromisoformat(outputs["names"]["certificateExpires"])
     ends = expiry(expires, datetime.now(UTC))
@@ -22,6 +23,18 @@ def expiring(lab: LabConfig, outputs: Mapping[str, Any]) -> list[str]:
     if lab.names.certificate:
         remedy = f"write a new one into cloudlet:certificate, and run `{hint('up')}`"
     return [f"the certificate for HTTPS {ends}; {remedy}"] if ends else []
+
+
+def not_renewed(phone: str, surveyed: str, now: float) -> Iterator[str]:
+    """A sentence in the last quarter of the life, as with the alert CertificateNotRenewed."""
+    found = re.match(r"(\d+) (\d+) ?(.*)", surveyed)
+    if found and (left := int(found[1]) - now) < int(found[2]) / 4:
+        yield (
+            f"the certificate for HTTPS on {phone} {'expires' if left > 0 else 'expired'} on "
+            f"{datetime.fromtimestamp(int(found[1]), UTC):%Y-%m-%d %H:%M} UTC"
+            f"{found[3] and f', and lego failed: {found[3]}'}; check the internet and "
+            f"cloudlet:dnsToken, and run `{hint('refresh up')}`"
+        )
 
 
 def address_to_ask(lab: LabConfig, page: str) -> str:

@@ -196,6 +196,18 @@ tests:
           - exp_annotations:
               summary: "The certificate for HTTPS has 29 days left. `make up` renews it. If it is your own, first write a new one into cloudlet:certificate."
 
+  - name: a certificate of a few days that lego does not renew
+    interval: 30s
+    input_series:
+      - {series: 'cloudlet_certificate_percent_left{phone="phone-1"}', values: 25x20 24x40}
+    alert_rule_test:
+      - {alertname: CertificateNotRenewed, eval_time: 9m}
+      - alertname: CertificateNotRenewed
+        eval_time: 20m
+        exp_alerts:
+          - exp_annotations:
+              summary: "The certificate for HTTPS was not renewed, and has 24 percent of its time left. `make status` prints the reason."
+
   - name: a message that nobody accepts
     interval: 30s
     input_series:

@@ -95,6 +95,15 @@ def test_a_manager_measures_the_days_until_its_certificate_expires(container: Co
     assert "cloudlet_certificate_days_left 12" in measured(container)
 
 
+def test_a_manager_with_acme_measures_how_much_life_its_certificate_has_left(
+    container: Container,
+) -> None:
+    for program in ("wget", "nslookup", "nmcli"):
+        container.program(program, "exit 1")
+    container.write("var/lib/cloudlet/acme/validity", f"{time.time() + 86400:.0f} {6 * 86400}\n")
+    assert "cloudlet_certificate_percent_left 16" in measured(container)
+
+
 def test_a_battery_value_that_cannot_be_read_hides_no_other(container: Container) -> None:
     for program in ("wget", "nslookup", "nmcli"):
         container.program(program, "exit 1")

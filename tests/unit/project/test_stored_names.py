@@ -20,6 +20,7 @@ from components import moved
 # By module and class in `components`, the resource's name in its type. Never rename one: Pulumi
 # cannot delete a resource whose module it cannot import.
 PROVIDERS = {
+    ("names.acme", "AcmeProvider"): "Acme",
     ("built_image", "BuiltImageProvider"): "BuiltImage",
     ("cached_image", "CachedImageProvider"): "CachedImage",
     ("compatibility", "CompatibilityProvider"): "Compatibility",

@@ -1,0 +1,80 @@
+"""The settings of `acme`, and when `status` warns of its certificate."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from cloudlet import lab_files
+from cloudlet.operations.monitoring import https_status
+from components import config
+from components.names import acme
+
+DAY = 86400
+LAB = {
+    "phones": {"phone-1": {"address": "10.0.0.1", "role": "manager"}},
+    "ssh": {"user": "cloudlet", "privateKeyFile": "no/key"},
+    "names": {"wiki": "wiki_web:80"},
+    "domain": "school.dedyn.io",
+    "acme": {"provider": "desec"},
+    "dnsToken": " hush\n",
+}
+
+
+def settings(encrypted: tuple[str, ...] = ("dnsToken", "certificate"), **changes: Any) -> Any:
+    values = {key: it for key, it in (LAB | changes).items() if it is not None}
+    texts = {key: it if isinstance(it, str) else json.dumps(it) for key, it in values.items()}
+    return acme.settings(config.load(texts, root=Path(), encrypted=encrypted))
+
+
+def test_a_provider_and_a_token_are_enough_for_lets_encrypt() -> None:
+    found = settings()
+    assert (found["TOKEN_VARIABLE"], found["TOKEN"]) == ("DESEC_TOKEN", "hush")
+    assert found["SERVER"] == "https://acme-v02.api.letsencrypt.org/directory"
+
+
+def test_only_a_different_domain_or_authority_needs_a_different_certificate() -> None:
+    same = settings(dnsToken="new", acme={"provider": "duckdns"}, names={"a": "a_web:80"})
+    staging = settings(acme={"provider": "desec", "server": "https://ca.test/dir"})
+    assert settings()["ID"] == same["ID"]
+    assert len({each["ID"] for each in (same, staging, settings(domain="a.test"))}) == 3
+
+
+@pytest.mark.parametrize(
+    ("changes", "line"),
+    [
+        ({"domain": None}, "acme: needs a domain"),
+        ({"dnsToken": None}, "dnsToken: is missing, but acme needs it; run .*secret.*dnsToken"),
+        ({"dnsToken": " "}, "dnsToken: is "),
+        ({"encrypted": ()}, "dnsToken: is in plain text"),
+        ({"certificate": "x"}, "certificate: acme gets one, too"),
+        ({"acme": {"provider": "deSEC"}}, "acme.provider: 'deSEC' is not a code"),
+        ({"acme": {"provider": "desec", "server": "ca.test"}}, "acme.server: must begin"),
+        ({"acme": {"provider": "desec", "environment": {"A": "1\nB=2"}}}, "A: has several lines"),
+    ],
+)
+def test_a_mistake_names_its_key_and_not_the_token(changes: dict[str, Any], line: str) -> None:
+    with pytest.raises(config.ConfigError, match=line) as raised:
+        settings(**changes)
+    assert "hush" not in str(raised.value)
+
+
+def test_a_lab_with_acme_needs_no_authority_of_its_own(tmp_path: Path) -> None:
+    file = tmp_path / "Pulumi.school.yaml"
+    file.write_text("config:\n  cloudlet:names: {}\n  cloudlet:acme: {}\n")
+    assert not lab_files.lacks_authority(file)
+
+
+@pytest.mark.parametrize(
+    ("life", "left", "word"),
+    [(90, 23, ""), (90, 22, "expires"), (6, 2, ""), (6, 1, "expires"), (6, -1, "expired")],
+)
+def test_status_warns_in_the_last_quarter_of_a_certificates_life(life, left, word) -> None:
+    start = f"on phone-1 {word} on 1970-04-11 00:00 UTC, and lego failed: KO"
+    warned = https_status.not_renewed("phone-1", f"{100 * DAY} {life * DAY} KO", (100 - left) * DAY)
+    assert [line.partition(";")[0].partition("HTTPS ")[2] for line in warned] == (
+        [start] if word else []
+    )
