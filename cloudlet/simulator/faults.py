@@ -17,7 +17,7 @@ _IS_BOUNDED = "findmnt -no SOURCE /var/lib/docker | grep -q ^/dev/loop"
 # Unwritten blocks take no space on this computer. dd takes those that fallocate leaves.
 _FILL = f"""
 {_IS_BOUNDED} || {{ echo "the phone's disk is this computer's; bound it first" >&2; exit 1; }}
-cd /var/lib/docker && fallocate -l 1T filler
+cd /var/lib/docker && fallocate -l 9G filler
 dd if=/dev/zero of=filler.rest bs=4k count=50000 || true
 """
 # A file ends it, because Docker may not answer then. ulimit is twice the phone's memory.
