@@ -33,16 +33,23 @@ fill_reserve() {
 	done
 }
 
+# Containers outlive a crashed Docker, and would take its room. Docker would end them at its start anyway.
+release() {
+	[ "$(free_mb "$(reserve_folder)")" -lt 8 ] || return 0
+	cat "$group"/*/cgroup.procs /sys/fs/cgroup/system.slice/docker-*.scope/cgroup.procs | xargs -r kill -9
+	make_room 16
+} 2>/dev/null
+
 main() {
-	if [ "${1-}" = release ]; then make_room 16 && return; fi
 	group=/sys/fs/cgroup/memory/docker limit=memory.limit_in_bytes none=-1 protected='' served=''
 	[ ! -e /sys/fs/cgroup/cgroup.controllers ] || group=/sys/fs/cgroup/docker limit=memory.max none=max
+	if [ "${1-}" = release ]; then release && return; fi
 	trap 'echo "$none" >"$group/$limit"; exit 0' TERM
 	while :; do
 		if [ -z "$protected" ] && protect_memory; then protected=yes; fi
 		lower_oom_scores
-		# OpenRC starts a crashed Docker again after 10 s, without `release`.
-		if dockerd=$(pidof dockerd); then fill_reserve; else make_room 16; fi
+		# OpenRC starts a crashed Docker again after 10 s, without the argument `release`.
+		if dockerd=$(pidof dockerd); then fill_reserve; else release; fi
 		# A manager that starts takes up to 64 MB for Raft's log, so its tasks need room afterwards.
 		if [ "${dockerd:-$served}" != "$served" ] && docker_is_back_in_swarm >/dev/null; then make_room 16 && served=$dockerd; fi
 		sleep 5 &
