@@ -40,20 +40,12 @@ _NEWEST: Mapping[str, str] = {
 }
 
 
-def platform(*, os: str, architecture: str, variant: str = "") -> str:
-    """``linux/arm/v7``; without the variant if there is only one (every arm64 is v8)."""
-    named = variant if architecture == "arm" else ""
-    return "/".join(part for part in (os, architecture, named) if part)
-
-
 def platform_name(build: Mapping[str, Any]) -> str:
-    """The :func:`platform` of a build from a registry's or Docker's answer, where keys may be
-    missing or empty."""
-    return platform(
-        os=build.get("os") or "linux",
-        architecture=build.get("architecture") or UNKNOWN,
-        variant=build.get("variant") or "",
-    )
+    """``linux/arm/v7`` for a build in a registry's or Docker's answer, where keys may be missing or
+    empty; without the variant if there is only one (every arm64 is v8)."""
+    architecture = build.get("architecture") or UNKNOWN
+    variant = build.get("variant") if architecture == "arm" else ""
+    return "/".join(filter(None, (build.get("os") or "linux", architecture, variant)))
 
 
 def is_described(build: Mapping[str, Any]) -> bool:

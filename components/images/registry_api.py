@@ -68,7 +68,7 @@ class RegistryApi:
 
     def keep(self, repository: str, tags: Iterable[str]) -> bool:
         """Deletes all other tags, and the builds that only they have. Returns whether there were
-        any."""
+        any. Their data stays until the registry is cleaned."""
         kept = set(tags)
         held: set[str] = set()
         gone: set[str] = set()
@@ -79,16 +79,8 @@ class RegistryApi:
                 digests = {digest, *(each["digest"] for each in builds)}
                 held, gone = (held | digests, gone) if tag in kept else (held, gone | digests)
         for digest in sorted(gone - held):
-            self.remove(repository, digest)
+            self._ask("DELETE", _manifest(repository, digest), (202, 404))
         return bool(gone - held)
-
-    def remove(self, repository: str, digest: str) -> None:
-        """Deletes a manifest. Its data stays until the registry is cleaned."""
-        self._ask("DELETE", _manifest(repository, digest), (202, 404))
-
-    def has(self, repository: str, digest: str) -> bool:
-        """Whether the registry has a blob."""
-        return self._ask("HEAD", f"/v2/{repository}/blobs/{digest}", (200, 404))[0] == 200
 
     def put_blob(self, repository: str, digest: str, size: int, data: IO[bytes]) -> None:
         _, headers, _ = self._ask("POST", f"/v2/{repository}/blobs/uploads/", (202,))
@@ -124,7 +116,8 @@ class RegistryApi:
             self._put(tar, repository, build, build["digest"])
         if "config" in document:
             for blob in (document["config"], *document["layers"]):
-                if not self.has(repository, blob["digest"]):
+                path = f"/v2/{repository}/blobs/{blob['digest']}"
+                if self._ask("HEAD", path, (200, 404))[0] == 404:
                     with _blob(tar, blob["digest"]) as data:
                         self.put_blob(repository, blob["digest"], blob["size"], data)
         self.put_manifest(repository, tag, body, what["mediaType"])

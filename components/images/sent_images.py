@@ -54,11 +54,11 @@ class SentImagesProvider(Provider):
 
     def create(self, props: _Inputs) -> CreateResult:
         _send(props, [each for each in props["images"] if each["phones"]])
-        return CreateResult("images", _outputs(props))
+        return CreateResult("images", {"images": props["images"]})
 
     def update(self, _id: str, _olds: _Outputs, _news: _Inputs) -> UpdateResult:
         _send(_news, _new_images(_olds, _news))
-        return UpdateResult(_outputs(_news))
+        return UpdateResult({"images": _news["images"]})
 
 
 def _new_images(olds: _Outputs, news: _Inputs) -> list[_Image]:
@@ -66,10 +66,6 @@ def _new_images(olds: _Outputs, news: _Inputs) -> list[_Image]:
     # The outputs lack images that came when there was nothing to send.
     known = {each["image"] for each in (recorded_inputs() or olds)["images"]}
     return [each for each in news["images"] if each["phones"] and each["image"] not in known]
-
-
-def _outputs(props: _Inputs) -> dict[str, Any]:
-    return {"images": props["images"]}
 
 
 class SentImages(Resource, module="cloudlet", name="SentImages"):

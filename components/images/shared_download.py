@@ -21,7 +21,7 @@ class SharedDownload:
     def __init__(self) -> None:
         self._file = tempfile.TemporaryFile()  # noqa: SIM115  (close does it)
         self._news = Condition()
-        self._size = 0
+        self.size = 0
         self._ended = False
         self._is_whole = False
 
@@ -29,14 +29,9 @@ class SharedDownload:
         self._file.write(data)
         self._file.flush()
         with self._news:
-            self._size += len(data)
+            self.size += len(data)
             self._news.notify_all()
         return len(data)
-
-    @property
-    def size(self) -> int:
-        """How many bytes were written."""
-        return self._size
 
     def end(self, *, is_whole: bool) -> None:
         """Tells the readers that nothing more will come. Only the first call counts."""
@@ -66,8 +61,8 @@ class SharedDownload:
     def _more_than(self, place: int) -> tuple[int, bool]:
         """Waits for data after ``place``. Returns how much there is, and whether that is all."""
         with self._news:
-            self._news.wait_for(lambda: self._ended or self._size > place)
-            return self._size, self._ended
+            self._news.wait_for(lambda: self._ended or self.size > place)
+            return self.size, self._ended
 
     def close(self) -> None:
         self._file.close()

@@ -10,7 +10,7 @@ from components.images.architecture import (
     choose_platforms,
     compatibility_warning,
     incompatibility,
-    platform,
+    platform_name,
     platform_of,
     platforms_to_build,
     runs,
@@ -48,8 +48,8 @@ def test_a_processor_runs_builds_for_it_and_for_older_ones(
 
 
 def test_a_platform_is_named_as_registries_name_it() -> None:
-    assert platform(os="linux", architecture="arm", variant="v7") == "linux/arm/v7"
-    assert platform(os="linux", architecture="arm64", variant="v8") == "linux/arm64"
+    assert platform_name({"os": "linux", "architecture": "arm", "variant": "v7"}) == "linux/arm/v7"
+    assert platform_name({"architecture": "arm64", "variant": "v8"}) == "linux/arm64"
 
 
 def test_an_image_without_a_build_for_a_phone_names_image_phone_and_architectures() -> None:
