@@ -1,7 +1,5 @@
 """Makes the networks, secrets, configs and services of one compose file."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from threading import Event
@@ -116,6 +114,7 @@ class Stack(pulumi.ComponentResource):
                 else []
             ),
             *images.locked(name, spec.services.values()),
+            images.cleanup(name, (reference for reference, _ in found.values())),
             Compatibility(
                 f"{name}-compatibility",
                 stack=spec.name,

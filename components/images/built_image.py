@@ -3,13 +3,11 @@
 It builds only if the files or the phones' processors have changed.
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import json
 import time
-from collections.abc import Generator, Mapping, Sequence
+from collections.abc import Generator, Mapping
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -36,7 +34,6 @@ from components.services.activity import busy
 from . import builder
 from .build_context import Context
 from .builder import BuildError, BuildRequest, TunnelPorts
-from .phone_images import remove_old_builds
 from .registry import PUSH_LOCK, Registry, collect_garbage, place_of
 from .registry_api import RegistryApi
 from .registry_container import CONTAINER
@@ -64,7 +61,6 @@ class _Stored(TypedDict):
     place: PlaceProps  # this and the next two are the registry's
     phone: HostProps
     storage: str
-    phones: NotRequired[list[HostProps]]
 
 
 class _Inputs(_Stored):
@@ -104,9 +100,7 @@ class BuiltImageProvider(Provider):
 
     def update(self, _id: str, _olds: _Outputs, _news: _Inputs) -> UpdateResult:
         before = [_olds["tag"], *_olds["earlier"]]
-        made = _build_and_push(_news, before[:_KEPT_BUILDS])
-        remove_old_builds(made["phones"], {_repository(_olds), _repository(_news)})
-        return UpdateResult(made)
+        return UpdateResult(_build_and_push(_news, before[:_KEPT_BUILDS]))
 
     def read(self, id_: str, props: _Outputs) -> ReadResult:
         wanted = props["reference"].rpartition("@")[2]
@@ -124,7 +118,6 @@ class BuiltImageProvider(Provider):
         try:
             with PUSH_LOCK, _registry(_props) as (session, api):
                 _sweep(session, api, _props["repository"], [])
-            remove_old_builds(_props.get("phones", []), {_repository(_props)})
         except PhoneError as error:
             echo_once(str(error))
 
@@ -133,8 +126,7 @@ class BuiltImageProvider(Provider):
 class BuiltImageArgs:
     """Paths in ``context`` start at the folder of ``Pulumi.yaml``, where providers run.
 
-    ``phones`` are the properties of all hosts that may have pulled the image. ``logins`` are for
-    private registries with images that the Dockerfile uses.
+    ``logins`` are for private registries with images that the Dockerfile uses.
     """
 
     stack: str
@@ -147,7 +139,6 @@ class BuiltImageArgs:
     hidden: pulumi.Input[list[str]]
     platforms: pulumi.Input[list[str]]
     registry: Registry
-    phones: Sequence[pulumi.Input[dict[str, Any]]]
     logins: Mapping[str, pulumi.Input[str]] = field(default_factory=dict[str, pulumi.Input[str]])
 
 
@@ -180,7 +171,6 @@ class BuiltImage(Resource, module="cloudlet", name="BuiltImage"):
                 "place": args.registry.place.to_inputs(),
                 "phone": args.registry.phone,
                 "storage": args.registry.storage,
-                "phones": list(args.phones),
                 _PREVIEW: pulumi.runtime.is_dry_run(),
                 "reference": None,
                 "tag": None,
@@ -213,7 +203,7 @@ def _existing_build(props: _Inputs) -> dict[str, Any] | None:
 def _outputs(props: _Inputs, digest: str | None, earlier: list[str]) -> dict[str, Any]:
     kept = {key: value for key, value in props.items() if key not in (*_SECRET, _PREVIEW)}
     tag = _tag(props)
-    reference = f"{_repository(props)}:{tag}@{digest}"
+    reference = f"{place_of(props['place']).images}/{props['repository']}:{tag}@{digest}"
     return {**kept, "reference": reference, "tag": tag, "earlier": earlier}
 
 
@@ -262,11 +252,6 @@ def _build_and_push(props: _Inputs, earlier: list[str]) -> dict[str, Any]:
     seconds = time.monotonic() - started
     echo(f"{what}: built for {platforms} and in the registry after {seconds:.1f} s")
     return _outputs(props, digest, earlier)
-
-
-def _repository(props: _Stored) -> str:
-    """The image's name as the phones pull it, with the registry."""
-    return f"{place_of(props['place']).images}/{props['repository']}"
 
 
 def _tag(props: _Stored) -> str:

@@ -9,7 +9,7 @@ from typing import Any
 from components.remote.engine_api import Engine, EngineError, engine
 from components.remote.ssh import Host, PhoneError, connect
 
-from . import image_archive
+from . import image_archive, image_cleanup
 from .architecture import platform_of
 from .manifests import Manifest
 from .registry_login import auth_headers
@@ -77,6 +77,11 @@ class Receiver:
         """The layers of the image that the phone does not have."""
         pairs = zip(build.layers, build.chains, strict=True)
         return [layer for layer, chain in pairs if chain not in self._layers]
+
+    def claim(self, build: PlatformImage) -> None:
+        """Lets the phone record that the image comes from cloudlet, before it arrives."""
+        names = (f"{name}={build.top}" for name in build.names)
+        self._queue.submit(image_cleanup.run, self._host, "claim", "", *names)
 
     def enqueue(self, build: PlatformImage, downloads: Mapping[str, SharedDownload]) -> Future[str]:
         """Sends an image after those before it. The result is the reason if that fails, or an empty

@@ -69,6 +69,8 @@ class _Run:
         if len(able) - len(lacking) >= wanted.tasks or len(lacking) < 2:
             arrivals.resolve(wanted.image, is_there=not lacking)
             return
+        for phone in lacking:
+            phone.claim(builds[phone.platform])
         layers = {
             layer["digest"]: layer["size"]
             for phone in lacking

@@ -16,6 +16,7 @@ from components.images.build_secrets import secrets_in
 from components.images.built_image import BuiltImage, BuiltImageArgs
 from components.images.cached_image import CachedImage
 from components.images.image import Image
+from components.images.image_cleanup import ImageCleanup, ImageCleanupProvider
 from components.images.image_lock import Lock
 from components.images.locked_images import LockedImages
 from components.images.registry import Registry
@@ -94,6 +95,14 @@ class Images:
             )
         ]
 
+    def cleanup(self, name: str, references: Iterable[pulumi.Input[str]]) -> ImageCleanup:
+        """Removes old images. When the whole lab goes, the setting `cleanup` decides instead."""
+        swarm, known = self.swarm, pulumi.Output.all(*references)
+        digests = known.apply(lambda names: sorted({it.partition("@")[2] for it in names} - {""}))
+        inputs = {"stack": self.stack, "digests": digests, **swarm.access.to_inputs()}
+        opts = pulumi.ResourceOptions(self.parent, depends_on=[swarm], deleted_with=swarm.end)
+        return ImageCleanup(ImageCleanupProvider(), f"{name}-image-cleanup", inputs, opts)
+
     def cached(
         self,
         name: str,
@@ -141,7 +150,6 @@ class Images:
                 hidden=pulumi.Output.secret(hidden) if hidden else [],
                 platforms=platforms,
                 registry=self.registry,
-                phones=list(self.swarm.hosts.values()),
                 logins=self.registry_auth,
             ),
             pulumi.ResourceOptions(

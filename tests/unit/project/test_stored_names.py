@@ -34,6 +34,7 @@ PROVIDERS = {
     ("fixed_names", "FixedNamesProvider"): "FixedNames",
     ("floating_address", "FloatingAddressProvider"): "FloatingAddress",
     ("image", "ImageProvider"): "Image",
+    ("images.image_cleanup", "ImageCleanupProvider"): "ImageCleanup",
     ("kept_network", "KeptNetworkProvider"): "KeptNetwork",
     ("known_managers", "KnownManagersProvider"): "KnownManagers",
     ("locked_images", "LockedImagesProvider"): "LockedImages",

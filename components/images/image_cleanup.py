@@ -1,0 +1,77 @@
+"""Claims a stack's images on the phones before its services start, and removes old ones afterwards.
+
+Pulumi deletes a replaced resource after all updates, and after the services that are removed. So
+each new image replaces this resource, and the deletion of the old one removes images.
+"""
+
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from typing import Any
+
+from pulumi.dynamic import CreateResult, DiffResult, Resource
+
+from components.compose import Placement
+from components.compose.storage import strip_home_constraints
+from components.dynamic import Provider, echo_once
+from components.dynamic.props import SwarmProps
+from components.placement.constraints import Node, candidates
+from components.remote.host_cache import host_of
+from components.remote.logins import connect
+from components.remote.scripts import run_script
+from components.remote.ssh import Host, PhoneError
+from components.remote.swarm_api import manager_of, name_of
+
+
+class _Props(SwarmProps):
+    stack: str
+    digests: list[str]
+
+
+class ImageCleanupProvider(Provider):
+    """Skips phones that are down. The next change of an image reaches them."""
+
+    def diff(self, _id: str, _olds: _Props, _news: _Props) -> DiffResult:
+        if changes := _olds["digests"] != _news["digests"]:
+            echo_once(f"{_id}: the phones remove images that no service needs any more")
+        return DiffResult(changes, ["digests"] if changes else [], delete_before_replace=False)
+
+    def create(self, props: _Props) -> CreateResult:
+        with manager_of(props) as manager, ThreadPoolExecutor(16) as pool:
+            for host, _ in _phones(manager.get("/nodes")):
+                pool.submit(run, host, "claim", props["stack"], *props["digests"])
+        return CreateResult(props["stack"], dict(props))
+
+    def delete(self, _id: str, _props: _Props) -> None:
+        with suppress(PhoneError), manager_of(_props) as manager, ThreadPoolExecutor(16) as pool:
+            services = manager.get("/services")
+            for host, node in _phones(manager.get("/nodes")):
+                pool.submit(run, host, "remove", *_needed(services, node))
+
+
+class ImageCleanup(Resource, module="cloudlet", name="ImageCleanup"):
+    """The stack's services must depend on it."""
+
+
+def run(host: Host, *arguments: str) -> None:
+    """Runs ``images.sh``. A failure only leaves images, so it is no error."""
+    with suppress(PhoneError), connect(host) as session:
+        run_script(session, "images.sh", *arguments)
+
+
+def _phones(nodes: list[dict[str, Any]]) -> Iterator[tuple[Host, Node]]:
+    for node in nodes:
+        if (host := host_of(name_of(node))) and node["Status"]["State"] != "down":
+            yield (
+                host,
+                Node(name=host.name, role=node["Spec"]["Role"], labels=node["Spec"]["Labels"]),
+            )
+
+
+def _needed(services: list[dict[str, Any]], node: Node) -> Iterator[str]:
+    """The digests that the node may run, also after a rollback, or after a volume has moved."""
+    for spec in (it[key] for it in services for key in ("Spec", "PreviousSpec") if key in it):
+        task = spec["TaskTemplate"]
+        constraints = strip_home_constraints(task.get("Placement", {}).get("Constraints", ()))
+        if candidates(Placement(constraints=constraints), [node]) != []:
+            yield task["ContainerSpec"]["Image"].partition("@")[2]
