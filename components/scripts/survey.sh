@@ -1,4 +1,4 @@
-# survey.sh USER [facts]: prints the phone's facts and state as name=value lines, or only the facts. It changes
+# survey.sh USER [facts|space]: prints the phone's facts and state as name=value lines, or only the facts. It changes
 # nothing and never fails: it leaves out what it cannot read. Only root can read the firewall.
 # SECONDS_FOR_ONE, in a line before this text, limits how long Docker and NetworkManager may take.
 # shellcheck shell=sh
@@ -48,8 +48,7 @@ battery() {
 }
 
 disk() {
-	df -Pm "$(docker_root "$(printf '%s\n' "$info" | sed -n 's/^docker_root=//p')")" 2>/dev/null |
-		awk 'NR == 2 { print "free_disk_mb=" $4 }'
+	free_mb "$(docker_root "$(printf '%s\n' "$info" | sed -n 's/^docker_root=//p')")" 2>/dev/null | sed 's/^/free_disk_mb=/'
 }
 
 # docker_info SECONDS
@@ -126,7 +125,15 @@ firewall() {
 	printf 'containers_get_out=%s\n' "$(yes_or_no containers_get_out)"
 }
 
+# The MB that are used on Docker's disk besides the reserve, and those of each container's logs.
+space() {
+	cd "$(docker info --format '{{.DockerRootDir}}')/containers" || exit
+	df -Pm . | awk -v reserve="$(du -sm "$(reserve_folder)")" 'NR == 2 { print $3 - reserve, "used" }'
+	du -smx -- * || true
+}
+
 main() {
+	if [ "${2-}" = space ]; then space && return; fi
 	# First the clock, because cloudlet compares it with its own at once.
 	printf 'clock=%s\n' "$(date -u +%s)"
 	if [ "$(id -u)" = 0 ]; then root=yes; else root=no; fi

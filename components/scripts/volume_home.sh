@@ -16,7 +16,7 @@ is_empty() { [ -d "$1" ] && entries=$(ls -A "$1") && [ -z "$entries" ]; }
 
 report() {
 	volumes=$(docker volume ls -q) || die "Docker does not answer"
-	df -Pm "$1" | awk 'NR == 2 { print $4 }'
+	free_mb "$1"
 	awk '/^MemAvailable:/ { printf "%d\n", $2 / 1024 }' /proc/meminfo
 	[ -n "$volumes" ] || return 0
 	# A task that ends meanwhile takes its anonymous volume along.

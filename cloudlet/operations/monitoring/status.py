@@ -1,9 +1,7 @@
 """Looks at all phones as they are now, for the table and the problems of `status`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 
 from cloudlet.operations.nodes import WHAT, SwarmNode, first_list, list_nodes_from
@@ -17,6 +15,8 @@ from components.phones import battery
 from components.phones.survey import Survey, survey
 from components.project.hints import hint
 from components.remote.ssh import Host, PhoneError
+
+from . import disk_usage
 
 # Longer than we wait for a phone that is off or whose Docker does not answer, so that the table has
 # the real reason.
@@ -43,12 +43,14 @@ class ClusterStatus:
 
     ``nodes`` is ``None`` if no manager gave its list; then ``no_nodes`` has the reason. ``listing``
     are the managers that gave their list, even if they answer other questions slowly.
+    ``full_disks`` has the advice for each phone whose disk is full.
     """
 
     phones: Mapping[str, Survey | PhoneError]
     nodes: Sequence[SwarmNode] | None
     no_nodes: str
     listing: frozenset[str] = frozenset()
+    full_disks: Mapping[str, str] = field(default_factory=dict[str, str])
 
 
 def collect(
@@ -81,7 +83,13 @@ def collect(
         nodes=nodes,
         no_nodes="" if nodes is not None else no_answer(WHAT, speaking, lists, seconds),
         listing=frozenset(name for name, got in lists.items() if not isinstance(got, PhoneError)),
+        full_disks={it.name: disk_usage.advice(it) for it in hosts if _is_full(phones[it.name])},
     )
+
+
+def _is_full(seen: Survey | PhoneError) -> bool:
+    free = seen.free_disk_mb if isinstance(seen, Survey) else None
+    return free is not None and free < FULL_DISK_MB
 
 
 def rows(phones: Mapping[str, PhoneConfig], cluster: ClusterStatus) -> Iterator[tuple[str, ...]]:
@@ -196,11 +204,11 @@ def _of_phones(cluster: ClusterStatus) -> Iterator[Problem]:
         if isinstance(seen, PhoneError):
             yield Problem(kind="phone-silent", subject=name, message=str(seen))
             continue
-        for kind, fault in _conditions(name, seen):
+        for kind, fault in _conditions(name, seen, cluster.full_disks.get(name, "")):
             yield Problem(kind=kind, subject=name, message=f"{name}: {fault}")
 
 
-def _conditions(phone: str, seen: Survey) -> Iterator[tuple[str, str]]:
+def _conditions(phone: str, seen: Survey, full_disk: str) -> Iterator[tuple[str, str]]:
     if why := _without_docker(phone, seen.docker.state):
         yield "docker", why
     elif seen.unreached:
@@ -210,9 +218,8 @@ def _conditions(phone: str, seen: Survey) -> Iterator[tuple[str, str]]:
         yield "battery-hot", f"its battery has {seen.battery_celsius:.0f} °C; cool the phone"
     if seen.battery_percent is not None and seen.battery_percent < EMPTY_PERCENT:
         yield "battery-low", f"its battery has {seen.battery_percent} %; check its charger"
-    if seen.free_disk_mb is not None and seen.free_disk_mb < FULL_DISK_MB:
-        prune = hint("shell", phone=phone, cmd="docker image prune -a")
-        yield "disk-full", f"its disk has {seen.free_disk_mb} MB free; `{prune}` removes old images"
+    if _is_full(seen):
+        yield "disk-full", f"its disk has {seen.free_disk_mb} MB free; {full_disk}"
 
 
 def _without_docker(phone: str, state: str) -> str:
