@@ -1,7 +1,5 @@
 """Chooses the home of each group, and refuses changes that part a service from its data. Pure."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -83,7 +81,7 @@ def notes(choice: Choice, scan: VolumeScan) -> Iterator[str]:
     elif choice.home:
         (phone,) = choice.home
         if phone in scan.silent:
-            yield f"{phone} has {group.label} and does not answer, so {group.users} must wait"
+            yield f"{phone} has {group.label}, so {group.users} must wait. {scan.why_silent(phone)}"
         if line := drain_warning(group, phone, scan.nodes):
             yield line
     for volume, found in choice.found.items():

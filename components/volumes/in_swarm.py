@@ -1,7 +1,5 @@
 """Puts a volume's label on the node of its home, and stops its services while the home changes."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from functools import partial
 from typing import Any

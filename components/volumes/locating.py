@@ -4,8 +4,6 @@ A file beside the volume holds its *generation*, a number that grows with each n
 phones themselves know the home, also after `down` and after a killed `move`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 
@@ -55,13 +53,24 @@ class StoredHomes:
 @dataclass(frozen=True, kw_only=True)
 class VolumeScan:
     """``nodes`` are the phones of the lab's file. ``inventories`` and ``silent`` also have phones
-    that were just taken out of the file. ``replaced`` phones are new machines with an old name."""
+    that were just taken out of the file. ``replaced`` phones are new machines with an old name.
+    ``faults`` are the errors of those silent phones that are on."""
 
     nodes: Mapping[str, Node]
     inventories: Mapping[str, Inventory]
     silent: Collection[str] = ()
     replaced: Collection[str] = ()
     record: StoredHomes = field(default_factory=StoredHomes)
+    faults: Mapping[str, str] = field(default_factory=dict[str, str])
+
+    def why_silent(self, *phones: str) -> str:
+        """What is wrong with these silent phones, and what helps."""
+        return ". ".join(
+            f"{self.faults[phone]}; `{hint('refresh up')}` starts a stopped Docker"
+            if phone in self.faults
+            else f"{phone} does not answer; switch it on"
+            for phone in phones
+        )
 
     def holders(self, volume: str) -> dict[str, LocalVolume]:
         return {
@@ -107,8 +116,8 @@ def locate(volume: str, group: VolumeGroup, scan: VolumeScan) -> list[str]:
         found = [phone for phone, each in held.items() if each.generation == newest]
     elif not used and (silent := scan.unreachable_holders(volume) if held else waited_for):
         raise HomeError(
-            f"{volume} may be on {' or '.join(silent)}, which does not answer. Switch the phone "
-            f"on. Or, if it does not have the data, choose a phone: `{choose_hint(volume)}`"
+            f"{volume} may be on {' or '.join(silent)}. {scan.why_silent(*silent)}. Or, if it "
+            f"does not have the data, choose a phone: `{choose_hint(volume)}`"
         )
     else:
         found = used or list(held)

@@ -1,7 +1,5 @@
 """Asks the phones for their volumes, and records a volume's home on its phone."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -12,7 +10,7 @@ from components.dynamic.props import HostProps
 from components.placement.constraints import Node
 from components.remote.engine_api import engine
 from components.remote.scripts import run_script
-from components.remote.ssh import Host, PhoneError, connect
+from components.remote.ssh import Host, PhoneError, UnreachableError, connect
 
 from .locating import Inventory, LocalVolume, StoredHomes, VolumeScan
 
@@ -74,11 +72,16 @@ def scan_volumes(
     hosts |= {name: replace(gone[name], key_file=key_file) for name in gone if name not in renamed}
     with ThreadPoolExecutor(PARALLEL) as pool:
         answers = dict(zip(hosts, pool.map(_try_inventory, hosts.values()), strict=True))
-    inventories = {name: answer for name, answer in answers.items() if answer}
+    inventories = {
+        name: answer for name, answer in answers.items() if isinstance(answer, Inventory)
+    }
     scan = VolumeScan(
-        nodes={phone["name"]: _with_facts(phone, answers[phone["name"]]) for phone in phones},
+        nodes={
+            phone["name"]: _with_facts(phone, inventories.get(phone["name"])) for phone in phones
+        },
         inventories=inventories,
         silent=[name for name in hosts if name not in inventories],
+        faults={name: it for name, it in answers.items() if it and isinstance(it, str)},
         replaced=replaced,
         record=StoredHomes(
             homes={
@@ -99,11 +102,12 @@ def _with_facts(phone: PhoneProps, answer: Inventory | None) -> Node:
     return replace(node_of(phone), architecture=facts.get("node.platform.arch", ""), facts=facts)
 
 
-def _try_inventory(host: Host) -> Inventory | None:
+def _try_inventory(host: Host) -> Inventory | str:
+    """The inventory, or else the error if the phone is on."""
     try:
         return inventory(host)
-    except PhoneError:
-        return None
+    except PhoneError as error:
+        return "" if isinstance(error, UnreachableError) else str(error)
 
 
 def inventory(host: Host) -> Inventory:
@@ -140,7 +144,7 @@ def users(host: Host) -> dict[str, set[str]]:
     found: dict[str, set[str]] = {}
     with engine(host) as client:
         for container in client.get("/containers/json"):
-            name = container["Labels"].get(_SERVICE_LABEL) or container["Id"][:12]
+            name = container["Labels"].get(_SERVICE_LABEL) or container["Names"][0].lstrip("/")
             for mount in container["Mounts"]:
                 found.setdefault(mount.get("Name", ""), set()).add(name)
     return found

@@ -1,7 +1,5 @@
 """Fills a volume that no phone has from its newest copy, before its services start."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
@@ -111,7 +109,7 @@ class Recovery:
             )
         if silent := [phone for phone in self.scan.silent if phone in self.scan.nodes]:
             yield (
-                f"warning: {' or '.join(silent)} does not answer, and may have a newer copy. When "
+                f"warning: {self.scan.why_silent(*silent)}. It may have a newer copy. When "
                 f"it is back, `{hint('restore', volumes=volume, phone=copy.maker)}` looks for it"
             )
 

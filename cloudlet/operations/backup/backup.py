@@ -104,7 +104,7 @@ def _save(
 
 
 def _copy_swarm_folder(host: Host, echo: Callable[[str], None]) -> bytes:
-    echo(f"stopping Docker on {host.name} to copy the swarm's data")
+    echo(f"stopping Docker and all tasks on {host.name} to copy the swarm's data")
     started = time.monotonic()
     swarm = swarm_folder.download(host)
     echo(f"Docker on {host.name} runs again, after {time.monotonic() - started:.0f} s")

@@ -1,7 +1,5 @@
 """The copies of volumes that the phones make on schedule: how old they are, and what failed."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """Lists the scheduled copies of volumes, and restores the newest one or that of a given time."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace

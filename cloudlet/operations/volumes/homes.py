@@ -1,7 +1,5 @@
 """Lists the volumes of a lab with their phones, sizes, services and copies."""
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Iterable, Mapping
@@ -108,7 +106,7 @@ def report(
         for volume, held in inventory.volumes.items()
         if not _ANONYMOUS.fullmatch(volume)
     }
-    notes = [f"{phone} does not answer." for phone in scan.silent]
+    notes = [f"{scan.why_silent(phone)}." for phone in scan.silent]
     for group in homes.groups:
         try:
             found = {volume: locate(volume, group, scan) for volume in group.volumes}

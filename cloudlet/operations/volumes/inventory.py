@@ -1,8 +1,6 @@
 """Finds the volumes of a lab's stacks and the phones that have them, and reads the user's
 choice."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, replace
 from functools import partial

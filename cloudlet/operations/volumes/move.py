@@ -4,8 +4,6 @@ One rename on the new phone completes the move. Until then the old phone has the
 and after it the new one. So after a kill, `move` and `up` both find the complete data.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, suppress
@@ -78,10 +76,7 @@ def check_target(group: VolumeGroup, phone: str, scan: VolumeScan) -> None:
     """Raises OperationError if the group's services could not run on the phone."""
     node = scan.nodes[phone]
     if phone in scan.silent:
-        raise OperationError(
-            f"{phone} or its Docker does not answer; switch it on, or run `{hint('up')}` if the "
-            "phone is new"
-        )
+        raise OperationError(f"{scan.why_silent(phone)}. If it is new, run `{hint('up')}`")
     if unmet := group.unmet_constraint(node):
         raise OperationError(
             f"{unmet}, so it cannot run on {phone}. First change the constraint, or the phone's "
@@ -113,7 +108,7 @@ def _source(volume: str, group: VolumeGroup, scan: VolumeScan) -> str:
     phones = locate(volume, group, scan) or scan.unreachable_holders(volume)
     if silent := [phone for phone in phones if phone in scan.silent]:
         raise HomeError(
-            f"{volume} is on {silent[0]}, which does not answer; switch it on. If it is lost for "
+            f"{volume} is on {silent[0]}. {scan.why_silent(silent[0])}. If it is lost for "
             f"good, take it out of the lab's file: `{hint('up')}` then looks for a copy"
         )
     if len(phones) > 1:

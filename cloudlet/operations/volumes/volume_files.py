@@ -1,7 +1,5 @@
 """Copies the files of a volume from a phone or onto a phone."""
 
-from __future__ import annotations
-
 from collections.abc import Generator, Iterable
 from contextlib import suppress
 from itertools import chain

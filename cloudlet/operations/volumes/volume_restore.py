@@ -1,7 +1,5 @@
 """Restores volumes from a backup, onto blank phones or into a running lab."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass

@@ -8,7 +8,7 @@ import pytest
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.volumes import move
 from components.placement.groups import VolumeGroup
-from components.remote.ssh import Host, PhoneError
+from components.remote.ssh import Host, PhoneError, UnreachableError
 from components.volumes import on_phones
 from components.volumes.locating import HomeError, Inventory, LocalVolume
 from components.volumes.volume_homes import VolumesProvider
@@ -25,6 +25,7 @@ class Phones:
         self.room = {"a": (9000, 200), "b": (8000, 1500), "c": (500, 1800)}
         self.keys = {name: name for name in "abc"}
         self.off = set()
+        self.without_docker = set()
         self.copy_by = ""
         self.unreadable = False
         self.restored = []
@@ -32,7 +33,9 @@ class Phones:
 
     def inventory(self, host):
         if host.name in self.off:
-            raise PhoneError("off")
+            raise UnreachableError("off")
+        if host.name in self.without_docker:
+            raise PhoneError(f"{host.name}: Docker did not answer")
         disk, memory = self.room[host.name]
         return Inventory(
             volumes=dict(self.volumes[host.name]),
@@ -136,8 +139,15 @@ def test_replicas_that_an_older_lab_has_spread_keep_their_phones(phones):
 
 def test_a_silent_phone_that_may_have_the_data_stops_up(phones):
     phones.off = {"c"}
-    with pytest.raises(HomeError, match="may be on c, which does not answer"):
+    with pytest.raises(HomeError, match=r"may be on c\. c does not answer; switch it on"):
         phones.up()
+
+
+def test_nobody_is_asked_to_switch_on_a_phone_whose_docker_is_stopped(phones):
+    phones.without_docker = {"c"}
+    with pytest.raises(HomeError, match=r"Docker did not answer; `make refresh up` starts") as got:
+        phones.up()
+    assert "switch" not in str(got.value).lower()
 
 
 def test_a_silent_phone_that_never_had_a_volume_does_not_stop_it(running):
@@ -241,8 +251,8 @@ def test_an_older_lab_whose_service_has_left_a_lost_phone_hears_of_the_copy(phon
         ("data", "a", "", f"did you mean {DATA}"),
         ("shop_db", "a", "", f"did you mean {DATA}"),
         (DATA, "c", "", "shop_db needs node.hostname != host-c"),
-        (DATA, "a", "a", "a or its Docker does not answer"),
-        (DATA, "a", "b", "is on b, which does not answer"),
+        (DATA, "a", "a", "a does not answer; switch it on"),
+        (DATA, "a", "b", "is on b. b does not answer"),
     ],
 )
 def test_an_impossible_move_is_refused_with_the_reason(running, volume, target, off, words):
