@@ -268,8 +268,8 @@ class WrittenEngine(_Written):
         default=None,
         description="whether a phone restarts its Docker if its tasks do not reach what others do, "
         "or if Docker hangs, lacks its firewall rules or does not return to the swarm by "
-        "itself; and whether it retries a wifi whose handshake broke, and keeps the mesh's "
-        "connections open; by default, the value of exchangeNames",
+        "itself; and whether it retries a broken wifi, keeps the mesh's connections open, and "
+        "reserves memory and disk for SSH and Docker; by default, the value of exchangeNames",
     )
 
 
