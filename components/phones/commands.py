@@ -4,8 +4,6 @@ The state has a command's input twice, and Pulumi writes the whole state at each
 uploads the script just before the command, and the command has only the script's path.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Sequence
 from typing import Any

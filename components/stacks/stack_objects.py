@@ -1,7 +1,5 @@
 """Makes the networks, secrets and configs of a stack."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Callable, Sequence
 from typing import Any, Literal, cast

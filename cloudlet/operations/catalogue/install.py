@@ -1,7 +1,5 @@
 """``add NAME``: writes a template into a folder, and its stack into the lab's file."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """Fetches the graphs of the last day, which the stack monitoring draws."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from urllib.parse import urlsplit

@@ -1,7 +1,5 @@
 """Makes the web page of a lab, as one HTML file that needs no other file. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime

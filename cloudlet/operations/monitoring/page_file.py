@@ -1,7 +1,5 @@
 """Writes the web page of a lab into a file."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import datetime
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Asks each page of the lab whether it answers."""
 
-from __future__ import annotations
-
 import http.client
 import socket
 import ssl

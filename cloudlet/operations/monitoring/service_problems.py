@@ -1,7 +1,5 @@
 """Decides which services are missing, lack tasks or keep restarting. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 

@@ -3,8 +3,6 @@
 cloudlet lets Swarm keep no old tasks, so only Docker's log on each phone has past failures.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
