@@ -75,6 +75,31 @@ def configure(lab: Lab, stacks: list[str], **changes: Any) -> None:
     )
 
 
+def phones_of(lab: Lab, service: str) -> list[str]:
+    """Where the service has a container."""
+    return [phone for phone in lab.phones if lab.on(phone, f"docker ps -q -f name={service}")]
+
+
+def container(service: str) -> str:
+    """For a shell on its phone."""
+    return f"$(docker ps -q -f name={service} | head -n 1)"
+
+
+def reaches(lab: Lab, source: str, target: str, port: int) -> list[str]:
+    """The addresses of a container of ``target`` to which one of ``source`` can connect."""
+    every = "{{range .NetworkSettings.Networks}}{{.IPAddress}} {{end}}"
+    here, there = phones_of(lab, source)[0], phones_of(lab, target)[0]
+    addresses = lab.on(there, f"docker inspect -f '{every}' {container(target)}").split()
+    assert {each[:6] for each in addresses} == {"10.20."}
+    # Otherwise a packet for a foreign overlay leaves the lab by the default route, and a
+    # transparent proxy in this computer's network may accept it.
+    lab.on(here, "ip route replace unreachable 10.20.0.0/16")
+    process = lab.on(here, f"docker inspect -f '{{{{.State.Pid}}}}' {container(source)}").strip()
+    connect = f"import socket, sys; socket.create_connection((sys.argv[1], {port}), 2); print(1)"
+    inside = f"nsenter -t {process} -n python3 -c '{connect}'"
+    return [each for each in addresses if lab.on(here, f"{inside} {each} || true")]
+
+
 class Visitor:
     """A container in the phones' network, which knows nothing of the lab."""
 

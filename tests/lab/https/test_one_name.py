@@ -2,7 +2,7 @@
 
 import pytest
 import swarmkit
-from httpskit import CATALOGUE, make_authority
+from httpskit import CATALOGUE, make_authority, reaches
 from labkit import wait_for
 from releases.test_wheel import PAGE
 
@@ -15,16 +15,27 @@ curl -fsS --cacert /tmp/root.crt --resolve page-dev.local:443:127.0.0.1 https://
 def test_a_visitor_who_trusts_the_labs_root_opens_an_application_by_name(lab):
     (lab.folder / "page.yml").write_text(PAGE)
     stacks = {"site": {"file": str(lab.folder / "page.yml")}}
-    settings = {"names": {"page": "site_page"}, "catalogue": str(CATALOGUE)}
+    settings = {
+        "names": {"page": "site_page"},
+        "catalogue": str(CATALOGUE),
+        "proxyNetwork": "perStack",
+    }
     swarmkit.configure(lab, {"phone-1": "manager"}, stacks=stacks, **settings)
     lab.lab_up()
     lab.operations("add", "greeter").ok()
+    lab.pulumi("config", "set", "--path", "cloudlet:names.both.service", "site_page").ok()
+    path = 'cloudlet:names.both.paths["/index.html"]'
+    lab.pulumi("config", "set", "--path", path, "greeter_web:8080").ok()
     make_authority(lab)
     lab.up().ok()
     assert lab.on("phone-1", ASK) == "hello\n"
     password = lab.operations("secret", "get", "greeter.ADMIN_PASSWORD").ok().output
     greeting = lab.on("phone-1", ASK.replace("page-dev", "greeter-dev"))
     assert greeting == f"https://greeter-dev.local {password}"
+    both = ASK.replace("page-dev", "both-dev")
+    assert [lab.on("phone-1", both + path) for path in ("", "index.html")] == ["hello\n", greeting]
+    assert reaches(lab, "site_page", "site_page", 8000)
+    assert not reaches(lab, "site_page", "greeter_web", 8080)
     lab.operations("status", "--check").ok()
     lab.on("phone-1", "docker service rm site_page")
     assert wait_for(lambda: not lab.on("phone-1", "docker ps -q -f name=site_page"), 30)

@@ -1,10 +1,16 @@
-"""An application on port 80 with a login, a WebSocket and an upload. It knows of no proxy."""
+"""An application on port 80 with a login, a WebSocket and an upload. It knows of no proxy.
+
+With a certificate in /tls.pem, it speaks only HTTPS.
+"""
 
 import base64
 import hashlib
+import json
 import os
 import secrets
+import ssl
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
 
 TITLE = os.environ["TITLE"]
 COOKIE = f"session={secrets.token_hex()}"
@@ -15,7 +21,11 @@ class Handler(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
 
     def do_GET(self):
-        if self.headers["Cookie"] != COOKIE:
+        if self.path.endswith("/headers"):
+            self.answer(
+                200, json.dumps([["title", TITLE], ["path", self.path], *self.headers.items()])
+            )
+        elif self.headers["Cookie"] != COOKIE:
             self.answer(200, f"<title>{TITLE}</title>{LOGIN}")
         elif self.headers["Upgrade"] == "websocket":
             self.echo()
@@ -56,4 +66,11 @@ class Handler(BaseHTTPRequestHandler):
         self.close_connection = True
 
 
-ThreadingHTTPServer(("", 80), Handler).serve_forever()
+server = ThreadingHTTPServer(("", 80), Handler)
+if Path("/tls.pem").exists():
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain("/tls.pem")
+    server.socket = context.wrap_socket(
+        server.socket, server_side=True, do_handshake_on_connect=False
+    )
+server.serve_forever()
