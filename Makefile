@@ -132,6 +132,9 @@ volumes: ready ## list the volumes with their phones, sizes, services and copies
 move: ready ## move VOLUME=... with its services to PHONE=...
 	$(FORWARD) "$$VOLUME" "$$PHONE" $(call flag,NO_COPY,--no-copy) $(call flag,YES,--yes)
 
+failover: ready ## let the standby of APP=... take over
+	$(FORWARD) "$$APP" $(call flag,YES,--yes)
+
 backup: ready ## save the lab and its volumes in one encrypted FILE=...
 	$(NO_VOLUME)
 	$(FORWARD) $(call option,FILE,--file) $(call option,VOLUMES,--volumes) $(call flag,YES,--yes)

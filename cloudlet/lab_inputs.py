@@ -50,7 +50,8 @@ class LabArgs:
     text: never print one. ``backup`` has what each phone needs to copy its volumes; it is empty if
     the lab makes no copies. ``ssh_places`` are where the phones reach each other's SSH servers, as
     ``known_hosts`` has them. ``address_holders`` are the own addresses of the managers that may
-    have ``floating_address``, the best one first.
+    have ``floating_address``, the best one first. ``stores`` has the megabytes that each protected
+    stack reserves.
     """
 
     phones: Mapping[str, PhoneArgs]
@@ -62,6 +63,7 @@ class LabArgs:
     stacks: Mapping[str, StackSpec]
     contexts: Mapping[str, Mapping[str, Context]]
     backup: Mapping[str, CopiesArgs]
+    stores: Mapping[str, int]
     ssh_places: Mapping[str, str]
     registry: RegistryPlace | None
     cache_mb: int
@@ -117,6 +119,7 @@ def read(
         stacks=specs,
         contexts=contexts,
         backup=_backup(lab, specs),
+        stores=lab.stores,
         ssh_places={name: ssh_place(phone) for name, phone in lab.phones.items()},
         registry=registry_place(lab),
         cache_mb=lab.registry.cache_mb if lab.registry else 0,

@@ -13,7 +13,7 @@ from components.compose.compose_differences import unmade_folders, unread_files
 from components.config.paths import portable
 from components.images import build_secrets, lab_images
 from components.names import one_machine, proxy, public
-from components.placement import diagnostics
+from components.placement import diagnostics, protection
 from components.placement.constraints import Node
 from components.placement.pipeline import Ingress, place
 from components.services.reserved import Reserved
@@ -107,13 +107,17 @@ def read_stacks(lab: config.LabConfig, root: Path) -> LabStacks:
         Node(name=name, role=phone.role, labels=phone.labels, availability=phone.availability)
         for name, phone in lab.phones.items()
     ]
-    problems += diagnostics.errors(specs.values(), ingress, nodes)
+    problems += [
+        *diagnostics.errors(specs.values(), ingress, nodes),
+        *protection.errors(specs, lab.stores, nodes),
+    ]
     if problems:
         # A variable may have no value because its name is misspelt in the lab's file.
         raise compose.ComposeError((*unused, *problems))
     warnings = [
         *unused,
         *expected,
+        *protection.warnings(specs, lab.stores),
         *(
             warning
             for spec in specs.values()

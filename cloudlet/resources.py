@@ -32,7 +32,7 @@ from components.volumes.copies import Copies
 from components.volumes.volume_homes import Volumes
 from components.volumes.volume_labels import VolumeLabels
 
-from . import interruption, lab_inputs, lab_names, outputs
+from . import interruption, lab_failover, lab_inputs, lab_names, outputs
 
 # The highest one that keepalived gives to a phone that does not own the address.
 HIGHEST_PRIORITY = 254
@@ -59,7 +59,7 @@ def make() -> tuple[dict[str, Phone], Swarm, dict[str, Stack], docker.Provider]:
     }
     images = _images(lab, plan, phones)
     copies = _copies(lab, phones)
-    linked = volume_groups(lab.stacks.values(), lab.secret_values)
+    linked = volume_groups(lab.stacks.values(), lab.secret_values, lab.stores)
     volumes = _volumes(lab, phones, linked, copies) if linked else None
     swarm = Swarm(
         "swarm",
@@ -209,6 +209,7 @@ def _volumes(
 def _volume_labels(
     lab: lab_inputs.LabArgs, swarm: Swarm, linked: Sequence[VolumeGroup], volumes: Volumes
 ) -> VolumeLabels:
+    standbys = lab_failover.make(lab, swarm, volumes, linked)
     # The record also has the volumes of removed stacks.
     used = {volume for group in linked for volume in group.volumes}
     return VolumeLabels(
@@ -218,7 +219,8 @@ def _volume_labels(
         users=sorted(service for group in linked for service in group.services),
         services=[f"{stack.name}_{key}" for stack in lab.stacks.values() for key in stack.services],
         access=swarm.access,
-        opts=pulumi.ResourceOptions(depends_on=[swarm]),
+        protected=sorted(name for group in linked if group.failover for name in group.volumes),
+        opts=pulumi.ResourceOptions(depends_on=[swarm, *standbys]),
     )
 
 

@@ -92,6 +92,8 @@ class StackConfig:
     lab_secrets: tuple[str, ...] | None = None
     sandbox: bool = False
     allow: tuple[str, ...] = ()
+    failover: bool = False
+    failover_mb: int = 0
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -168,6 +170,11 @@ class LabConfig:
         """The secrets of the lab and of its stacks, as plain text: never print one."""
         owners = (self, *self.stacks.values())
         return frozenset(it.get_secret_value() for each in owners for it in each.secrets.values())
+
+    @property
+    def stores(self) -> dict[str, int]:
+        """The megabytes that each protected stack reserves."""
+        return {name: stack.failover_mb for name, stack in self.stacks.items() if stack.failover}
 
     @property
     def managers(self) -> tuple[PhoneConfig, ...]:

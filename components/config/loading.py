@@ -197,6 +197,8 @@ def _lab(written: Configuration, root: Path, *, plain_stacks: bool) -> LabConfig
                     lab_secrets=_lab_secrets(stack, has_own=name in written.stack_secrets),
                     sandbox=stack.sandbox,
                     allow=tuple(stack.allow),
+                    failover=stack.failover,
+                    failover_mb=_megabytes(stack.failover_size),
                 )
                 for name, stack in sorted(written.stacks.items())
             }
@@ -266,12 +268,15 @@ def _static(written: WrittenStatic | None) -> StaticConfig | None:
 def _registry(written: WrittenRegistry | None) -> RegistryConfig | None:
     if written is None:
         return None
-    number, unit = int(written.cache_size[:-1]), written.cache_size[-1]
     return RegistryConfig(
         phone=written.phone,
         port=written.port,
-        cache_mb=number * (1024 if unit == "g" else 1),
+        cache_mb=_megabytes(written.cache_size),
     )
+
+
+def _megabytes(size: str) -> int:
+    return int(size[:-1]) * (1024 if size[-1] == "g" else 1)
 
 
 def _backup(written: Configuration) -> BackupConfig | None:

@@ -217,6 +217,15 @@ class WrittenStack(_Written):
         description="what a stack with sandbox may have of its phone, as in "
         "[/var/run/docker.sock, NET_ADMIN]",
     )
+    failover: bool = Field(
+        default=False,
+        description="whether a second phone keeps a standby of the stack's volumes",
+    )
+    failover_size: fields.CacheSize = Field(
+        default="2g",
+        description="the disk that a stack with failover reserves on each of the two phones: at "
+        "least twice its data. It can only grow",
+    )
 
 
 class WrittenName(_Written):

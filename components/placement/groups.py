@@ -14,12 +14,14 @@ class VolumeGroup:
 
     ``volumes`` has the labels of each volume, and ``services`` the constraints of each service.
     ``has_replicas``: a service has several tasks, which an older lab may run on several phones.
+    ``failover``: the group has all volumes of a protected stack.
     """
 
     stack: str
     volumes: Mapping[str, Mapping[str, str]]
     services: Mapping[str, Sequence[str]]
     has_replicas: bool = False
+    failover: bool = False
 
     @property
     def label(self) -> str:
@@ -44,8 +46,11 @@ def meets(node: Node, constraints: Iterable[str]) -> bool:
     return candidates(placement, [replace(node, availability="active")]) != []
 
 
-def volume_groups(stacks: Iterable[StackSpec], secrets: Collection[str] = ()) -> list[VolumeGroup]:
-    """The groups of placed stacks. They leave out labels with one of the ``secrets``."""
+def volume_groups(
+    stacks: Iterable[StackSpec], secrets: Collection[str] = (), protected: Collection[str] = ()
+) -> list[VolumeGroup]:
+    """The groups of placed stacks. They leave out labels with one of the ``secrets``. Each of the
+    stacks ``protected`` has only one group."""
     found: list[VolumeGroup] = []
     for stack in sorted(stacks, key=lambda each: each.name):
         hidden = [secret for secret in (*secrets, *stack.secret_values) if secret]
@@ -65,12 +70,19 @@ def volume_groups(stacks: Iterable[StackSpec], secrets: Collection[str] = ()) ->
                 },
                 services={f"{stack.name}_{key}": list(service.placement.constraints)},
                 has_replicas=service.replicas > 1,
+                failover=stack.name in protected,
             )
-            for linked in [each for each in found if each.volumes.keys() & group.volumes.keys()]:
+            for linked in [each for each in found if _are_linked(each, group)]:
                 found.remove(linked)
                 group = _joined(linked, group)
             found.append(group)
     return found
+
+
+def _are_linked(one: VolumeGroup, other: VolumeGroup) -> bool:
+    return bool(one.volumes.keys() & other.volumes.keys()) or (
+        other.failover and one.stack == other.stack
+    )
 
 
 def _joined(one: VolumeGroup, other: VolumeGroup) -> VolumeGroup:
@@ -81,4 +93,5 @@ def _joined(one: VolumeGroup, other: VolumeGroup) -> VolumeGroup:
         volumes={name: labels or one.volumes.get(name, {}) for name, labels in volumes.items()},
         services={**one.services, **other.services},
         has_replicas=one.has_replicas or other.has_replicas,
+        failover=one.failover or other.failover,
     )

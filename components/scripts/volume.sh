@@ -3,7 +3,8 @@
 #   volume.sh look VOLUME            prints user:group, mode and size in KB
 #   volume.sh take VOLUME CONTAINER...
 #       prints the files as a tar, and pauses these containers meanwhile. If COMMAND is set, it runs in
-#       the first container instead, prints the tar itself, and nothing is paused.
+#       the first container instead, prints the tar itself, and nothing is paused. A protected volume is read
+#       from a snapshot, without a pause.
 #   volume.sh release                unpauses the containers that a killed take left paused, and ends its COMMAND
 #   volume.sh unpack VOLUME STACK USER:GROUP MODE
 #       unpacks a tar from standard input beside the volume's present files
@@ -24,18 +25,13 @@ COMMAND_START=600
 # Has a folder for each take, with the containers that it paused. No trap runs after SIGKILL.
 TAKES=/run/cloudlet-copies.takes
 
-# finish_swap FOLDER: a swap that was killed between its two steps left the volume without a folder
-finish_swap() {
-	[ ! -d "$1" ] && [ -d "${1%/*}/$NEW" ] || return 0
-	mv "${1%/*}/$NEW" "$1"
-	rm -f "${1%/*}/$WAITS"
-}
-
 list() {
 	volumes=$(docker volume ls -q) || die "Docker does not answer"
 	[ -n "$volumes" ] || return 0
 	# shellcheck disable=SC2086
 	docker volume inspect --format '{{.Name}} {{.Mountpoint}}' $volumes | while read -r name folder; do
+		# The files of a sealed volume are in a store.
+		if [ -L "$folder" ] && [ ! -e "$folder" ]; then continue; fi
 		finish_swap "$folder"
 		# Docker may have started a service with the empty volume: then it has newer data.
 		[ -e "${folder%/*}/$WAITS" ] && [ -z "$(docker ps -aq --filter "volume=$name")" ] || echo "$name"
@@ -73,6 +69,10 @@ release() {
 	done
 	for record in $ended; do
 		if mark=$(grep -s . "$record/command"); then end_command "$mark"; fi
+		if snapshot=$(grep -s . "$record/snapshot"); then
+			rm -f "${snapshot%/store/*}/in_flight.${snapshot##*/}"
+			btrfs -q subvolume delete "$snapshot" 2>/dev/null || true
+		fi
 		containers=$(cat "$record/paused" 2>/dev/null || true)
 		for container in $containers; do
 			# `make backup` and a scheduled copy may read one volume at the same time.
@@ -124,6 +124,13 @@ take() {
 			die "the command that copies $volume failed"
 		rm "$own/command"
 		return
+	fi
+	if store=$(grep -s . "${folder%/*}/$PROTECTED"); then
+		snapshot=$store/snapshots/${own##*/}
+		echo "$snapshot" >"$own/snapshot"
+		echo "${own##*/}" >"${store%/*}/in_flight.${own##*/}"
+		# A full store takes no snapshot, so the containers pause as usual.
+		if btrfs -q subvolume snapshot -r "$store/live" "$snapshot"; then folder=$snapshot/$volume/_data && set --; fi
 	fi
 	if [ $# -eq 0 ]; then
 		# No service waits, so a slow wifi may take its time.

@@ -10,8 +10,6 @@
 # shellcheck shell=sh
 . include/volumes.sh
 
-GENERATION=cloudlet.generation
-
 is_empty() { [ -d "$1" ] && entries=$(ls -A "$1") && [ -z "$entries" ]; }
 
 report() {
@@ -30,6 +28,8 @@ report() {
 
 claim() {
 	folder=$(folder_of "$1") || die "the volume $1 is not here"
+	# The volume is sealed, and its store is lost (store.sh).
+	if [ -L "$folder" ] && [ ! -e "$folder" ]; then rm "$folder" && mkdir "$folder"; fi
 	file=${folder%/*}/$GENERATION
 	echo "$2" >"$file.new"
 	mv "$file.new" "$file"

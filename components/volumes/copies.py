@@ -132,6 +132,16 @@ def _derive_key(password: str) -> bytes:
     return hashlib.scrypt(password.encode(), salt=_SALT, n=1 << 15, r=8, p=1, maxmem=1 << 26)
 
 
+def private_key(password: str, phone: str) -> str:
+    """The text of the phone's key file."""
+    private = phone_key(password, phone).private_bytes(
+        serialization.Encoding.PEM,
+        serialization.PrivateFormat.OpenSSH,
+        serialization.NoEncryption(),
+    )
+    return private.decode().strip()
+
+
 def public_keys(password: str, phones: Sequence[str]) -> str:
     """A line for each phone, as ``authorized_keys`` has it."""
     return "\n".join(
@@ -151,11 +161,6 @@ def _scripts() -> dict[str, str]:
 def _install(props: _Props, seconds: float) -> None:
     host = Host.from_inputs(props["phone"])
     every, password = int(props["every"]), props["password"]
-    private = phone_key(password, host.name).private_bytes(
-        serialization.Encoding.PEM,
-        serialization.PrivateFormat.OpenSSH,
-        serialization.NoEncryption(),
-    )
     places: Sequence[str] = props["places"]
     by_ssh_away = are_external(places) and any(" sftp://" in place for place in places)
     settings = {
@@ -180,7 +185,7 @@ def _install(props: _Props, seconds: float) -> None:
                 f"export {line}\n" for line in shell.assignments(environment).splitlines()
             ),
             "PASSWORD": password,
-            "KEY": private.decode().strip(),
+            "KEY": private_key(password, host.name),
             "PUBLIC_KEYS": public_keys(password, props["phones"]),
             "KNOWN_HOSTS": "\n".join(props["known_hosts"]),
             **_scripts(),

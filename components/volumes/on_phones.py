@@ -4,7 +4,7 @@ import time
 from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
-from typing import TypedDict
+from typing import Any, TypedDict
 
 from components.dynamic.props import HostProps
 from components.placement.constraints import Node
@@ -40,6 +40,7 @@ class RecordProps(TypedDict, total=False):
     """The outputs of ``Volumes`` from which :class:`StoredHomes` is made."""
 
     phones: list[PhoneProps]
+    groups: list[dict[str, Any]]
     homes: dict[str, list[str]]
     generations: dict[str, float]
     seen: dict[str, list[str]]

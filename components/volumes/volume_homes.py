@@ -18,7 +18,7 @@ from components.remote.engine_api import engine
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import name_of, nodes_by_id
 
-from . import choosing, on_phones
+from . import choosing, on_phones, standby
 from .locating import MOVING, UNSETTLED, VolumeScan
 from .recovery import Recovery
 
@@ -47,7 +47,8 @@ class VolumesProvider(Provider):
             return
         nodes = {phone["name"]: on_phones.node_of(phone) for phone in news["phones"]}
         homes: Mapping[str, Sequence[str]] = olds.get("homes", {})
-        for group in (VolumeGroup(**each) for each in news["groups"]):
+        # The state does not know whether the phones have changed the home of a protected stack.
+        for group in (VolumeGroup(**each) for each in news["groups"] if "failover" not in each):
             for phone in sorted({one for name in group.volumes for one in homes.get(name, ())}):
                 if line := choosing.drain_warning(group, phone, nodes):
                     yield line
@@ -59,10 +60,11 @@ class VolumesProvider(Provider):
     def create(self, props: _Inputs) -> CreateResult:
         scan, hosts = on_phones.scan_volumes(props["phones"], {})
         scan = replace(scan, silent=[*scan.silent, *_removed_members(scan, hosts)])
-        return CreateResult("volumes", _assign_homes(props, scan, hosts))
+        return CreateResult("volumes", _assign_homes(props, {}, scan, hosts))
 
     def update(self, _id: str, _olds: _Outputs, _news: _Inputs) -> UpdateResult:
-        return UpdateResult(_assign_homes(_news, *on_phones.scan_volumes(_news["phones"], _olds)))
+        scan, hosts = on_phones.scan_volumes(_news["phones"], _olds)
+        return UpdateResult(_assign_homes(_news, _olds, scan, hosts))
 
 
 class Volumes(Resource, module="cloudlet", name="Volumes"):
@@ -94,7 +96,11 @@ class Volumes(Resource, module="cloudlet", name="Volumes"):
             name,
             {
                 "phones": [dict(phone) for phone in phones],
-                "groups": [asdict(group) for group in groups],
+                # Without a new key for a stack that has no failover, so that its plan stays empty.
+                "groups": [
+                    {key: it for key, it in asdict(group).items() if it or key != "failover"}
+                    for group in groups
+                ],
                 "copies": copies,
                 "away": away,
                 "homes": None,
@@ -103,9 +109,15 @@ class Volumes(Resource, module="cloudlet", name="Volumes"):
         )
 
 
-def _assign_homes(props: _Inputs, scan: VolumeScan, hosts: Mapping[str, Host]) -> dict[str, Any]:
+def _assign_homes(
+    props: _Inputs, stored: _Outputs, scan: VolumeScan, hosts: Mapping[str, Host]
+) -> dict[str, Any]:
     """Gives each volume its home, and returns the outputs."""
-    choices = choosing.choose([VolumeGroup(**each) for each in props["groups"]], scan)
+    groups = [VolumeGroup(**each) for each in props["groups"]]
+    protected = standby.ask_about(groups, stored, {name: hosts[name] for name in scan.inventories})
+    standby.check(protected, groups, scan)
+    scan = standby.with_recorded_homes(scan, protected)
+    choices = choosing.choose(groups, scan)
     recovery = Recovery(scan=scan, hosts=hosts, has_copies=props["copies"], away=props["away"])
     homes, generations = dict(scan.record.homes), dict(scan.record.generations)
     for choice in choices:

@@ -28,13 +28,14 @@ class _Props(SwarmProps):
     nodes: list[str]
     users: list[str]
     services: list[str]
+    protected: NotRequired[list[str]]
     mislabelled: NotRequired[list[str]]  # only as an output
 
 
 class VolumeLabelsProvider(Provider):
     """The inputs are those of :class:`VolumeLabels`."""
 
-    updates = ("homes", "nodes", "users", "managers", MOVING, MISLABELLED)
+    updates = ("homes", "nodes", "users", "managers", "protected", MOVING, MISLABELLED)
 
     def reasons(self, olds: _Props, news: _Props) -> Iterable[str]:  # noqa: ARG002
         for volume in olds.get(MISLABELLED, ()):
@@ -56,13 +57,14 @@ class VolumeLabelsProvider(Provider):
             echo_once(str(error))
             return ReadResult(id_, dict(props))
         known = {key: value for key, value in props.items() if key != MISLABELLED}
-        wrong = sorted(name for name, home in props["homes"].items() if found.get(name) != home)
+        wrong = sorted(name for name, home in _labelled(props).items() if found.get(name) != home)
         return ReadResult(id_, {**known, MISLABELLED: wrong} if wrong else known)
 
 
 class VolumeLabels(Resource, module="cloudlet", name="VolumeLabels"):
     """``nodes`` are the members' ids: a phone that joins again needs its labels again. ``users``
-    are the services of the volumes, and ``services`` all services of the lab."""
+    are the services of the volumes, and ``services`` all services of the lab. The phones
+    themselves label the homes of the volumes ``protected``."""
 
     def __init__(
         self,
@@ -73,15 +75,22 @@ class VolumeLabels(Resource, module="cloudlet", name="VolumeLabels"):
         users: Sequence[str],
         services: Sequence[str],
         access: Access,
+        protected: Sequence[str] = (),
         opts: pulumi.ResourceOptions | None = None,
     ) -> None:
         inputs = {"homes": homes, "nodes": [*nodes], "users": [*users], "services": [*services]}
+        if protected:
+            inputs["protected"] = [*protected]
         super().__init__(VolumeLabelsProvider(), name, inputs | access.to_inputs(), opts)
+
+
+def _labelled(props: _Props) -> dict[str, list[str]]:
+    return {key: it for key, it in props["homes"].items() if key not in props.get("protected", ())}
 
 
 def _apply(props: _Props, old_users: Iterable[str]) -> None:
     with manager_of(props) as manager:
-        changed = in_swarm.label(manager, props["homes"])
+        changed = in_swarm.label(manager, _labelled(props))
         if in_swarm.resume(manager, props["homes"]) or changed:
             await_tasks(manager)
         if {*props["users"]} - {*old_users}:

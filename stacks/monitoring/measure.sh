@@ -81,6 +81,19 @@ copy_ages() {
 	done <"$copies/in_use"
 }
 
+# From what failover.sh reports. A standby's age counts in the time after which the home gives it up.
+standbys() {
+	for report in /host/run/cloudlet-failover/*/report; do
+		awk -F '[= ]' '{ fact[$1] = $2 } $1 == "record" { standby = $4 } END {
+			label = "{stack=\"" fact["stack"] "\"}"
+			if (fact["role"] != "none" && "used" in fact) print "cloudlet_store_used_percent" label, fact["used"]
+			if (fact["role"] != "home") exit
+			print "cloudlet_standby_lateness" label, standby == "-" ? 1 : fact["lag"] / fact["late"]
+			print "cloudlet_failover_age_seconds" label, fact["took_over"]
+		}' "$report"
+	done
+}
+
 # Only managers of a lab with names have one of these files. With cloudlet:acme, a certificate may last only days.
 certificate_days() {
 	read -r expires life </host/var/lib/cloudlet/acme/validity &&
@@ -128,6 +141,7 @@ measure() {
 	flash_worn
 	phones_found
 	copy_ages
+	standbys
 	certificate_days
 	pages_answer
 }

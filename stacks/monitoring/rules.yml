@@ -97,6 +97,23 @@ groups:
         annotations:
           summary: "{{ $labels.phone }}: the newest copy of the volume {{ $labels.volume }} is late. `make status` has the reason."
 
+      - alert: StandbyLate
+        expr: cloudlet_standby_lateness >= 0.5
+        for: 5m
+        annotations:
+          summary: "{{ $labels.phone }}: {{ $labels.stack }} has no standby, or an old one. `make status` has the reason."
+
+      - alert: StoreNearlyFull
+        expr: cloudlet_store_used_percent >= 85
+        for: 2m
+        annotations:
+          summary: "{{ $labels.phone }}: the store of {{ $labels.stack }} is {{ $value }} % full. Raise the stack's failoverSize, and run `make up`."
+
+      - alert: FailedOver
+        expr: cloudlet_failover_age_seconds < 900
+        annotations:
+          summary: "{{ $labels.phone }} has taken over {{ $labels.stack }}, because its old home was silent. The last writes may be missing: `make volumes` lists them when that phone is back."
+
   - name: lab
     rules:
       - alert: CertificateExpires

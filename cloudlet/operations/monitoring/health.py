@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 
 from cloudlet.operations.errors import OperationError
@@ -14,10 +14,11 @@ from cloudlet.operations.problems import Problem
 from cloudlet.operations.recorded import RecordedState, not_up
 from cloudlet.operations.services import running
 from cloudlet.operations.services.running import SwarmSnapshot
-from cloudlet.operations.volumes import copies
+from cloudlet.operations.volumes import copies, standbys
 from components.phones.survey import Survey
 from components.project.hints import hint
 from components.remote.ssh import PhoneError
+from components.volumes.standby import Protected
 
 from . import https_status, page_problems, service_problems, status, task_reports
 from .task_reports import TaskReport
@@ -38,6 +39,7 @@ class HealthReport:
     reports: Mapping[str, TaskReport | PhoneError]
     pages: Mapping[str, str]
     copied: Sequence[copies.LastCopy]
+    protected: Mapping[str, Protected] = field(default_factory=dict[str, Protected])
 
     @property
     def answered(self) -> dict[str, TaskReport]:
@@ -55,6 +57,7 @@ def collect(lab: DeployedLab, recorded: RecordedState) -> HealthReport:
     swarm = in_background(partial(_swarm, lab))
     pages = in_background(partial(page_problems.probe_pages, lab))
     kept = in_background(lambda: copies.collect_reports(lab) if lab.configured.backup else {})
+    protected = in_background(partial(standbys.collect, lab))
     cluster = status.collect(list(lab.hosts.values()), lab.managers)
     found, reports = swarm()
     return HealthReport(
@@ -65,6 +68,7 @@ def collect(lab: DeployedLab, recorded: RecordedState) -> HealthReport:
         reports=reports,
         pages=pages(),
         copied=copies.newest(kept()),
+        protected=protected(),
     )
 
 
@@ -143,6 +147,7 @@ CHECKS: Sequence[Callable[[HealthReport], Iterable[Problem]]] = (
     _dns,
     _pages,
     _copies,
+    lambda seen: standbys.problems(seen.protected),
     _certificate,
     _unchecked,
 )

@@ -10,7 +10,7 @@ from typing import Any
 
 from cloudlet.operations.problems import Problem
 from cloudlet.operations.services import ps
-from cloudlet.operations.volumes import copies
+from cloudlet.operations.volumes import copies, standbys
 from cloudlet.toolchain.tables import table
 from components.project.hints import DEFAULT_STACK, simulator_hint
 from components.remote.ssh import PhoneError
@@ -43,6 +43,7 @@ def text(seen: HealthReport, problems: Sequence[Problem]) -> str:
         [headline(seen, problems), *(f"- {problem.message}" for problem in problems)],
         table([status.COLUMNS, *status.rows(configured.phones, seen.cluster)]),
         [copies.report(seen.copied, time.time())] if configured.backup else [],
+        standbys.report(seen.protected),
         notes,
     ]
     return "\n\n".join("\n".join(lines) for lines in parts if lines)

@@ -3,7 +3,7 @@
 import re
 import time
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from typing import cast
 
@@ -19,10 +19,10 @@ from components.dynamic.props import HostProps
 from components.placement.groups import VolumeGroup, volume_groups
 from components.project.hints import hint
 from components.remote.ssh import Host, PhoneError
-from components.volumes import choosing, on_phones
+from components.volumes import choosing, on_phones, standby
 from components.volumes.locating import HomeError, VolumeScan, locate
 
-from . import copies
+from . import copies, standbys
 from .inventory import format_size
 
 COLUMNS = ("volume", "phone", "size", "services", "copies")
@@ -38,6 +38,7 @@ class Homes:
     scan: VolumeScan
     hosts: Mapping[str, Host]
     swarm_id: str
+    protected: Mapping[str, standby.Protected] = field(default_factory=dict[str, standby.Protected])
 
 
 def find_homes(lab: DeployedLab) -> Homes:
@@ -70,9 +71,13 @@ def find_homes(lab: DeployedLab) -> Homes:
         *state_edits.resources_of_type(state, "Volumes"),
         *state_edits.resources_of_type(state, "LostVolumes"),
     ]
-    scan, hosts = on_phones.scan_volumes(phones, stored[0]["outputs"] if stored else {})
+    outputs: on_phones.RecordProps = stored[0]["outputs"] if stored else {}
+    scan, hosts = on_phones.scan_volumes(phones, outputs)
+    groups = volume_groups(specs.values(), protected=lab.configured.stores)
+    protected = standby.ask_about(groups, outputs, {name: hosts[name] for name in scan.inventories})
+    scan = standby.with_recorded_homes(scan, protected)
     swarm_id = next((each["id"] for each in state_edits.resources_of_type(state, "SwarmInit")), "")
-    return Homes(groups=volume_groups(specs.values()), scan=scan, hosts=hosts, swarm_id=swarm_id)
+    return Homes(groups=groups, scan=scan, hosts=hosts, swarm_id=swarm_id, protected=protected)
 
 
 def listing(lab: DeployedLab) -> str:
@@ -92,6 +97,9 @@ def listing(lab: DeployedLab) -> str:
     text = report(homes, sizes, copied)
     if not lab.configured.backup and homes.groups:
         text += "\nThe phones make no copies, because the lab's file has no cloudlet:backup."
+    if homes.protected:
+        lines = [problem.message for problem in standbys.problems(homes.protected)]
+        text += "\n\n" + "\n".join([*standbys.report(homes.protected), *lines])
     return text
 
 

@@ -28,6 +28,7 @@ from components.volumes import in_swarm, on_phones
 from components.volumes.locating import HomeError, VolumeScan, choose_hint, locate
 
 from . import homes, volume_files
+from .failover import hand_over
 from .inventory import MountedVolume, PhoneVolume, format_size
 
 # Added to a service's stop_grace_period.
@@ -53,6 +54,15 @@ def move(lab: DeployedLab, volume: str, phone: str, echo: Print, *, copy: bool, 
         found = homes.find_homes(lab)
         group = group_of(volume, found.groups)
         check_target(group, phone, found.scan)
+        protected = found.protected.get(group.stack)
+        if protected and protected.is_in_force(found.scan):
+            if not copy:
+                raise OperationError(
+                    f"{group.stack} has failover, so only its standby has data to use; run "
+                    f"`{hint('failover', app=group.stack)}`"
+                )
+            hand_over(lab, protected, phone, echo)
+            return
         origins = sources(group, volume, found.scan, copy=copy)
         if not copy:
             confirm(question(group, origins, phone, found.scan), yes=yes)

@@ -8,5 +8,16 @@ OLD=cloudlet.old
 PART=cloudlet.part
 # Stands beside a volume that unpack made, until it gets its files: an interrupted restore must not look done.
 WAITS=cloudlet.waits
+GENERATION=cloudlet.generation
+# Stands beside a volume that is in the store of a protected stack, and has the store's path (store.sh).
+PROTECTED=cloudlet.protected
+
+# finish_swap FOLDER: a swap that was killed between its two steps left the volume without a folder
+finish_swap() {
+	[ ! -d "$1" ] && [ -d "${1%/*}/$NEW" ] || return 0
+	rm -f "$1"
+	mv "${1%/*}/$NEW" "$1"
+	rm -f "${1%/*}/$WAITS"
+}
 
 folder_of() { docker volume inspect --format '{{.Mountpoint}}' "$1" 2>/dev/null; }

@@ -221,3 +221,32 @@ tests:
             exp_annotations:
               summary: "The lab could not send a message. Check ALERTS_TO and LIFE_SIGNS_TO. `make logs SERVICE=monitoring_alertmanager` shows the reason."
       - {alertname: MessagesFail, eval_time: 25m}
+
+  - name: a stack that has failed over, and then lacks a standby and room
+    interval: 30s
+    input_series:
+      - {series: 'cloudlet_failover_age_seconds{phone="phone-2", stack="wiki"}', values: 30+30x60}
+      - {series: 'cloudlet_standby_lateness{phone="phone-2", stack="wiki"}', values: 1x6 0.1x13 1x40}
+      - {series: 'cloudlet_store_used_percent{phone="phone-2", stack="wiki"}', values: 84x20 90x40}
+    alert_rule_test:
+      - alertname: FailedOver
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {phone: phone-2, stack: wiki}
+            exp_annotations:
+              summary: "phone-2 has taken over wiki, because its old home was silent. The last writes may be missing: `make volumes` lists them when that phone is back."
+      - {alertname: FailedOver, eval_time: 20m}
+      - {alertname: StandbyLate, eval_time: 9m}
+      - alertname: StandbyLate
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {phone: phone-2, stack: wiki}
+            exp_annotations:
+              summary: "phone-2: wiki has no standby, or an old one. `make status` has the reason."
+      - {alertname: StoreNearlyFull, eval_time: 9m}
+      - alertname: StoreNearlyFull
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {phone: phone-2, stack: wiki}
+            exp_annotations:
+              summary: "phone-2: the store of wiki is 90 % full. Raise the stack's failoverSize, and run `make up`."

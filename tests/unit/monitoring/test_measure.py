@@ -208,3 +208,29 @@ def test_the_page_has_a_graph_of_each_figure_and_the_alerts(container: Container
     assert table.startswith("<table")
     assert table.endswith("</table>\n")
     assert table in page
+
+
+@pytest.mark.parametrize(
+    ("record", "role", "figures"),
+    [
+        (
+            "5 a b -",
+            "home",
+            ["store_used_percent 12", "standby_lateness 0.1", "failover_age_seconds 70"],
+        ),
+        (
+            "5 a - b",
+            "home",
+            ["store_used_percent 12", "standby_lateness 1", "failover_age_seconds 70"],
+        ),
+        ("5 b a -", "standby", ["store_used_percent 12"]),
+        ("5 b c -", "none", []),
+    ],
+)
+def test_a_phone_reports_its_part_in_a_protected_stack(container, record, role, figures):
+    for name in ("nmcli", "wget", "nslookup"):
+        container.program(name, "exit 1")
+    facts = f"stack=s\nrecord={record}\nrole={role}\nlag=30\nlate=300\ntook_over=70\nused=12\n"
+    container.write("run/cloudlet-failover/s/report", facts)
+    expected = ["cloudlet_" + line.replace(" ", '{stack="s"} ') for line in figures]
+    assert measured(container) == ["cloudlet_phones_found 0", *expected]

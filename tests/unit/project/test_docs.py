@@ -76,6 +76,7 @@ ELSEWHERE = {
     "campaign": "tests/lab/campaign/test_campaign.py",
     "clean": "tests/unit/project/test_makefile.py",
     "drill": "tests/lab/shop/test_load.py",
+    "failover": "tests/lab/standby_commands/test_commands.py",
     "help": "below",
     "lint": "make test",
     "ready": "make test",

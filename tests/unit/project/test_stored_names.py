@@ -55,6 +55,8 @@ PROVIDERS = {
     ("templated_content", "TemplatedContentProvider"): "TemplatedContent",
     ("volume_homes", "VolumesProvider"): "Volumes",
     ("volume_labels", "VolumeLabelsProvider"): "VolumeLabels",
+    ("volumes.failover", "FailoverProvider"): "Failover",
+    ("volumes.failover", "StandbyProvider"): "Standby",
     ("wifi", "WifiProvider"): "WifiJoined",
 }
 

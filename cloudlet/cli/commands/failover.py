@@ -1,0 +1,15 @@
+import click
+
+from cloudlet.cli import options, prepare
+from cloudlet.cli.root import Section, command, echo
+
+
+@command(Section.DATA)
+@click.argument("app", callback=options.not_empty("a stack with failover", app="notes"))
+@options.yes
+@options.stack
+def run(app: str, yes: bool, stack: str) -> None:
+    """Let the standby of a protected stack take over."""
+    from cloudlet.operations.volumes.failover import fail_over
+
+    fail_over(prepare.lab(stack), app, echo, yes=yes)

@@ -1,0 +1,54 @@
+"""The resources for a lab's stacks with ``failover: true``."""
+
+import os
+from collections.abc import Sequence
+
+import pulumi
+
+from components.placement.groups import VolumeGroup
+from components.remote import shell
+from components.swarm import Swarm
+from components.volumes import failover
+from components.volumes.failover import Failover, StackProps, Standby
+from components.volumes.standby import SETUP
+from components.volumes.volume_homes import Volumes
+
+from .lab_inputs import LabArgs
+
+
+def make(
+    lab: LabArgs, swarm: Swarm, volumes: Volumes, groups: Sequence[VolumeGroup]
+) -> list[Standby]:
+    """The services of these stacks must wait for the returned resources."""
+    stacks = {
+        group.stack: StackProps(
+            volumes=sorted(group.volumes),
+            constraints=sorted({each for own in group.services.values() for each in own}),
+            megabytes=lab.stores[group.stack],
+        )
+        for group in groups
+        if group.failover
+    }
+    if not stacks:
+        return []
+    common = {"phones": swarm.hosts, **swarm.access.to_inputs()}
+    inputs = {
+        "places": dict(lab.ssh_places),
+        "nodes": swarm.nodes,
+        "stacks": stacks,
+        # Whoever has this token can become a manager, so the phones' keys add no secret.
+        "secret": swarm.manager_token,
+        # All timers of failover_rules.sh follow from these seconds. Tests shorten them.
+        "tick": os.environ.get("CLOUDLET_FAILOVER_TICK", "10"),
+        "scripts": shell.digest(shell.script(SETUP) + shell.program("failover.sh")),
+    }
+    after = pulumi.ResourceOptions(depends_on=[swarm])
+    programs = Failover(failover.FailoverProvider(), "failover", common | inputs, after)
+    after = pulumi.ResourceOptions(depends_on=[programs])
+
+    def standby(name: str, stack: StackProps) -> Standby:
+        homes = volumes.homes.apply(lambda homes: homes.get(stack["volumes"][0], []))
+        own = common | {"stack": name, "settings": stack, "homes": homes}
+        return Standby(failover.StandbyProvider(), f"{name}-standby", own, after)
+
+    return [standby(name, stack) for name, stack in stacks.items()]

@@ -1,0 +1,77 @@
+"""Finds what keeps a stack from failing over to a different phone. Pure."""
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+
+from components.compose import StackSpec, storage
+from components.compose.identifiers import LEAVES_VOLUME_LABEL
+from components.compose.translation.run_time import is_on_host
+
+from .constraints import Node
+from .groups import volume_groups
+
+# With fewer, the swarm loses its majority with one phone.
+MANAGERS = 3
+
+
+def errors(
+    stacks: Mapping[str, StackSpec], protected: Collection[str], nodes: Sequence[Node]
+) -> Iterator[str]:
+    """A line for each reason why one of the placed stacks ``protected`` cannot have failover."""
+    for name in sorted({*protected} & stacks.keys()):
+        for reason in _reasons(stacks[name], stacks, nodes):
+            yield f"stacks.{name}.failover: {reason}"
+
+
+def warnings(stacks: Mapping[str, StackSpec], protected: Collection[str]) -> Iterator[str]:
+    """A line for each service that Swarm may not start again. A one-time service needs no start."""
+    for name in protected:
+        services = stacks[name].services
+        awaited = {key for service in services.values() for key in service.depends_on_done}
+        for key, service in services.items():
+            is_limited = service.restart.condition != "any" or service.restart.max_attempts
+            if service.pinned_volumes and is_limited and key not in awaited:
+                yield (
+                    f"stacks.{name}: services.{key}: its restart policy may keep it stopped when "
+                    "failover moves its data. Unless it runs only once, let it restart always"
+                )
+
+
+def _reasons(
+    stack: StackSpec, stacks: Mapping[str, StackSpec], nodes: Sequence[Node]
+) -> Iterator[str]:
+    if (managers := sum(node.role == "manager" for node in nodes)) < MANAGERS:
+        yield (
+            f"the lab has {managers} of the {MANAGERS} managers that must agree on a new home; "
+            "write role: manager for more phones"
+        )
+    group = next(iter(volume_groups([stack], protected=[stack.name])), None)
+    if group is None:
+        yield "the stack has no volume with a home, so Swarm moves it by itself; remove failover"
+        return
+    unmet = [reason for node in nodes if (reason := group.unmet_constraint(node))]
+    if unmet and len(nodes) - len(unmet) <= 1:
+        yield (
+            f"no second phone may run {group.users}, because {unmet[0]}. Change the constraint or "
+            "the labels. With routing: host, give the service a name instead of its ports"
+        )
+    for other in stacks.values():
+        for key, service in other.services.items():
+            shared = sorted({mount.source for mount in service.mounts} & group.volumes.keys())
+            if shared and not (other is stack and service.pinned_volumes):
+                yield (
+                    f"{other.name}_{key} also uses {shared[0]}, and would not move with it. Make "
+                    f"it a service of {stack.name} that runs on one phone"
+                )
+    for key, service in stack.services.items():
+        left = sorted({*storage.writable_sources(service)} - group.volumes.keys())
+        if left and storage.needs_its_data(service):
+            yield (
+                f"{key} writes to {left[0]}, which gets no standby. Use a named volume on one "
+                f'phone; or, if the data may be lost, write {LEAVES_VOLUME_LABEL}: "yes" under '
+                "deploy.labels"
+            )
+        if service.pinned_volumes and is_on_host(service, stack):
+            yield (
+                f"{key} is on the host's network, where an old home cannot be cut off from its "
+                "clients. Publish its ports instead"
+            )

@@ -1,0 +1,163 @@
+"""Failover fits the other commands, and none of them loses a write. The tests run in this order."""
+
+import time
+
+import databasekit
+import datakit
+import pytest
+import standbykit
+import swarmkit
+from labkit import PHONES, wait_for
+from standbykit import VOLUMES, await_standby, await_writes, missing, pair, read, running_on
+
+pytestmark = pytest.mark.slow
+
+BATTERY = "/sys/class/power_supply/battery"
+NEWER = "/var/lib/phone/newer-packages"
+STORES = "/var/lib/docker/cloudlet-failover"
+
+
+def configure(lab, **changes):
+    """Beside the databases runs a stack that has a volume and no failover."""
+    standbykit.configure(lab, more=swarmkit.STACKS, **changes)
+
+
+@pytest.fixture(scope="module")
+def began(lab):
+    lab.environment["CLOUDLET_FAILOVER_TICK"] = "5"
+    databasekit.push_image()
+    configure(lab, failover=False)
+    lab.up().ok()
+    await_writes(lab, 0)
+    return 0
+
+
+@pytest.fixture
+def whole(lab, began):
+    """After the test, the databases have every write that was ever acknowledged."""
+    yield
+    await_writes(lab, time.time())
+    assert missing(lab, began) == []
+
+
+def other_tasks(lab):
+    return lab.on(swarmkit.KEEPER, "docker ps -q -f name=still_")
+
+
+def is_plain(lab):
+    return not any(read(lab, it, f"ls -d {STORES} /var/lib/cloudlet-failover; :") for it in PHONES)
+
+
+def test_up_refuses_a_kernel_without_btrfs_and_changes_nothing(lab, began):
+    lab.on("phone-3", "mv /dev/loop-control /dev/away")
+    configure(lab)
+    tasks, done = lab.tasks(), lab.up()
+    lab.on("phone-3", "mv /dev/away /dev/loop-control")
+    assert "stacks.db.failover: the kernel of phone-3 lacks btrfs" in done.output
+    assert done.status
+    assert lab.tasks() == tasks
+    assert is_plain(lab)
+
+
+def test_volumes_on_several_phones_must_first_come_together(lab, whole):
+    assert "must have all volumes on one phone" in lab.up().output
+    lab.operations("move", "db_postgres", "phone-4").ok()
+    for phone in PHONES:
+        if standbykit.set_aside(lab, phone):
+            standbykit.remove_set_aside(lab, phone)
+
+
+@pytest.mark.parametrize("later", [0, 2, 5])
+def test_switching_on_and_off_may_be_killed(lab, whole, later):
+    tasks = other_tasks(lab)
+    configure(lab)
+    lab.kill_up_when("copies their data into its store", later=later)
+    configure(lab, failover=False)
+    lab.kill_up_when("copies their data out of its store", later=later)
+    lab.up().ok()
+    assert is_plain(lab)
+    assert other_tasks(lab) == tasks
+
+
+def test_switching_on_survives_a_power_cut_during_the_copy(lab, whole):
+    configure(lab)
+    lab.kill_up_when("copies their data into its store", later=2)
+    assert wait_for(lambda: read(lab, "phone-4", f"ls -d {VOLUMES}/db_*/cloudlet.plain"), 60)
+    with standbykit.power_cut("phone-4"):
+        pass
+    await_writes(lab, time.time())
+    lab.up().ok()
+    assert await_standby(lab).home == "phone-4"
+
+
+def test_volumes_and_status_show_the_standby(lab, whole):
+    old = await_standby(lab)
+    rows = [line.split()[:3] for line in lab.operations("volumes").ok().output.splitlines()]
+    assert ["db", old.standby, "standby"] in rows
+    assert ["db_postgres", old.home] in [row[:2] for row in rows]
+    assert ["db", old.standby, "standby"] in [
+        line.split()[:3] for line in lab.operations("status").output.splitlines()
+    ]
+
+
+def test_failover_swaps_the_roles_and_up_accepts_the_new_home(lab, whole):
+    old = await_standby(lab)
+    lab.operations("failover", "db").ok()
+    assert running_on(lab) == old.standby
+    assert await_standby(lab).standby == old.home
+    tasks = lab.tasks()
+    configure(lab, size="1200m")
+    lab.pulumi("up", "--refresh", "--yes", "--skip-preview").ok()
+    assert lab.tasks() == tasks
+    assert lab.on(old.standby, f"stat -c %s {STORES}/db.btrfs") == f"{1200 * 2**20}\n"
+
+
+def test_move_takes_the_stack_to_a_third_phone(lab, whole):
+    old = await_standby(lab)
+    third = next(it for it in PHONES if it not in old)
+    lab.operations("move", "db_sqlite", third).ok()
+    assert running_on(lab) == third
+    assert "only its standby" in lab.operations("move", "db_sqlite", old.home, "--no-copy").output
+
+
+def test_take_over_keeps_the_home_and_its_tasks(lab, whole):
+    old, tasks = await_standby(lab), lab.tasks()
+    (lab.folder / "state" / ".pulumi").rename(lab.folder / "lost-state")
+    lab.up().ok()
+    assert (pair(lab), lab.tasks()) == (old, tasks)
+
+
+def test_down_leaves_plain_volumes_and_up_protects_them_again(lab, whole):
+    home = pair(lab).home
+    lab.destroy().ok()
+    assert is_plain(lab)
+    assert datakit.holders(lab, "db_postgres") == [home]
+    assert not any(read(lab, it, "grep -s failover /proc/mounts /root/.ssh/*; :") for it in PHONES)
+    lab.up().ok()
+    assert await_standby(lab).home == home
+
+
+def test_backup_pauses_nothing_and_restore_reaches_the_standby(lab, began):
+    home, file = await_standby(lab).home, str(lab.folder / "backup")
+    start = int(time.time())
+    lab.operations("backup", "--file", file, "--volumes", "db_postgres db_sqlite", "--yes").ok()
+    pauses = f"docker events --since {start} --until {int(time.time())} -f event=pause"
+    assert lab.on(home, pauses) == ""
+    marker = f"{VOLUMES}/db_sqlite/_data/newer"
+    lab.on(home, f"touch {marker}")
+    lab.operations("restore", file, "--volumes", "db_postgres db_sqlite", "--yes").ok()
+    await_standby(lab)
+    lab.operations("failover", "db").ok()
+    assert not read(lab, running_on(lab), f"ls {marker}")
+    assert [it for it in missing(lab, began) if it.acknowledged < start] == []
+    standbykit.assert_consistent(lab)
+
+
+def test_by_hand_a_standby_takes_over_from_a_dead_home_after_a_question(lab, began):
+    old = await_standby(lab)
+    with standbykit.power_cut(old.home):
+        assert "Newer writes stay on" in lab.operations("failover", "db").output
+        lab.operations("failover", "db", "--yes").ok()
+        assert running_on(lab) == old.standby
+    assert wait_for(lambda: standbykit.set_aside(lab, old.home), 120)
+    assert "keeps old data as db_postgres.moved-" in lab.operations("volumes").ok().output

@@ -1,0 +1,192 @@
+"""What `preview`, `up` and `status` make of a stack with failover."""
+
+import json
+
+import pulumi
+import pytest
+from keys import private_key
+
+from cloudlet import lab_inputs
+from cloudlet.operations.volumes import standbys
+from components.placement.constraints import Node
+from components.placement.groups import VolumeGroup, volume_groups
+from components.remote.ssh import PhoneError
+from components.volumes import choosing, standby
+from components.volumes.failover import FailoverProvider
+from components.volumes.locating import HomeError, Inventory, LocalVolume, StoredHomes, VolumeScan
+
+DATA = "volumes: ['one:/d']"
+GROUP = VolumeGroup(stack="s", volumes={"s_one": {}}, services={"s_db": []}, failover=True)
+
+
+@pytest.fixture
+def read(tmp_path):
+    def read(*services, managers=3, routing="mesh", other="image: web"):
+        lines = "".join(f"  s{n}: {{image: db, {keys}}}\n" for n, keys in enumerate(services))
+        (tmp_path / "s.yml").write_text(
+            f"services:\n{lines}volumes: {{one: {{}}, two: {{}}}}\n"
+            "networks: {outside: {external: true, name: host}}"
+        )
+        (tmp_path / "o.yml").write_text(
+            f"services: {{web: {{{other}}}}}\nvolumes: {{s_one: {{external: true}}}}"
+        )
+        private_key(tmp_path / "id")
+        phones = {
+            f"p{n}": {"address": f"10.0.0.{n}", "role": "manager" if n <= managers else "worker"}
+            for n in (1, 2, 3)
+        }
+        values = {
+            "cloudlet:phones": json.dumps(phones),
+            "cloudlet:ssh": json.dumps({"user": "me", "privateKeyFile": "id"}),
+            "cloudlet:routing": routing,
+            "cloudlet:stacks": json.dumps(
+                {"s": {"file": "s.yml", "failover": True}, "o": {"file": "o.yml"}}
+            ),
+        }
+        return lab_inputs.read(values, encrypted=(), project="cloudlet", root=tmp_path)
+
+    return read
+
+
+def test_all_volumes_of_a_protected_stack_have_one_home(read):
+    lab = read(DATA, "volumes: ['two:/d']")
+    (group,) = volume_groups(lab.stacks.values(), protected=lab.stores)
+    assert (group.label, group.failover, lab.stores) == ("s_one, s_two", True, {"s": 2048})
+
+
+@pytest.mark.parametrize(
+    ("service", "lab", "reason"),
+    [
+        (DATA, {"managers": 1}, "the lab has 1 of the 3 managers"),
+        ("init: true", {}, "the stack has no volume with a home"),
+        (
+            DATA + ", deploy: {placement: {constraints: [node.labels.cloudlet.phone == p1]}}",
+            {},
+            "no second phone may run s_s0, because s_s0 needs node.labels.cloudlet.phone == p1",
+        ),
+        (DATA + ", ports: ['80:80']", {"routing": "host"}, "no second phone .* give the service a"),
+        ("volumes: ['one:/d', '/srv/x:/x']", {}, "s0 writes to /srv/x, which gets no standby"),
+        (DATA + ", networks: [outside]", {}, "s0 is on the host's network"),
+        (DATA, {"other": "image: web, volumes: ['s_one:/d']"}, "o_web also uses s_one"),
+    ],
+)
+def test_the_preview_refuses_what_cannot_work(read, service, lab, reason):
+    with pytest.raises(pulumi.RunError, match=f"stacks.s.failover: {reason}"):
+        read(service, **lab)
+
+
+def test_the_preview_warns_of_a_service_that_may_stay_stopped(read):
+    lab = read(DATA + ", deploy: {restart_policy: {condition: on-failure}}")
+    assert any("may keep it stopped" in line for line in lab.warnings)
+    assert not any("may keep it stopped" in line for line in read(DATA).warnings)
+
+
+def test_the_preview_refuses_32_bits_beside_64_unless_a_constraint_parts_them():
+    kinds = {"a": "armv7l", "b": "aarch64", "c": "aarch64"}
+    nodes = [
+        {"name": name, "role": "manager", "labels": {"kind": kind}, "architecture": kind}
+        for name, kind in kinds.items()
+    ]
+
+    def check(*constraints):
+        FailoverProvider().check(
+            {}, {"nodes": nodes, "stacks": {"s": {"constraints": constraints}}}
+        )
+
+    check("node.labels.kind == aarch64")
+    with pytest.raises(PhoneError, match=r"stacks.s.failover: 32-bit phones \(a\) and 64-bit"):
+        check()
+
+
+def protected(record, lacking=(), **phones):
+    usual = {"record": record, "volumes": "s_one", "role": "none", "lag": "20", "late": "300"}
+    reports = {name: usual | {"data": "none"} | own for name, own in phones.items()}
+    return {"s": standby.Protected(stack="s", reports=reports, without_btrfs=lacking)}
+
+
+def scan(held, names="abc", silent="", replaced=""):
+    """The state still has the home ``a``."""
+    return VolumeScan(
+        nodes={name: Node(name=name, role="manager") for name in names},
+        inventories={
+            name: Inventory(volumes={"s_one": LocalVolume(generation=5)} if name in held else {})
+            for name in "abc"
+            if name not in silent
+        },
+        silent=[*silent],
+        replaced=[*replaced],
+        record=StoredHomes(homes={"s_one": ["a"]}, generations={"s_one": 5}),
+    )
+
+
+@pytest.mark.parametrize(
+    ("found", "phones"),
+    [
+        pytest.param(scan("b", silent="a"), {"b": {"data": "live"}}, id="the old home is off"),
+        pytest.param(scan("b", "bc", "a"), {"b": {"data": "live"}}, id="it left the file"),
+        pytest.param(scan(""), {"b": {"data": "live"}}, id="the new home has just booted"),
+        pytest.param(scan("", silent="b"), {"a": {}}, id="the new home is off"),
+        pytest.param(
+            scan("ab"),
+            {"a": {"data": "live", "record": "1 a b -"}, "b": {"data": "live"}},
+            id="the old home has not heard of it",
+        ),
+    ],
+)
+def test_up_accepts_the_home_that_the_phones_chose(found, phones):
+    known = protected("2 b - a", **phones)
+    standby.check(known, [GROUP], found)
+    (choice,) = choosing.choose([GROUP], standby.with_recorded_homes(found, known))
+    assert (choice.home, choice.found) == (["b"], {"s_one": ["b"]})
+
+
+def test_the_old_record_of_a_phone_that_was_off_hides_no_plain_volume():
+    known = protected("2 b c -", b={"record": "0 - - -"}, c={"data": "snapshot"})
+    (choice,) = choosing.choose([GROUP], standby.with_recorded_homes(scan("a"), known))
+    assert choice.home == ["a"]
+
+
+@pytest.mark.parametrize("found", [scan("", "bc", "a"), scan("", replaced="a")])
+def test_up_restores_no_copy_while_a_standby_has_newer_data(found):
+    with pytest.raises(HomeError, match=r"a is still the home of s. Run .*failover"):
+        standby.check(protected("2 a b -", b={"data": "snapshot"}), [GROUP], found)
+
+
+def test_up_refuses_a_kernel_without_btrfs_only_on_a_phone_that_fits():
+    known = protected("0 - - -", lacking=["c"])
+    elsewhere = VolumeGroup(
+        stack="s", volumes={}, services={"s_db": ["node.role == worker"]}, failover=True
+    )
+    standby.check(known, [elsewhere], scan("a"))
+    with pytest.raises(HomeError, match="the kernel of c lacks btrfs"):
+        standby.check(known, [GROUP], scan("a"))
+
+
+@pytest.mark.parametrize(
+    ("record", "home", "expected"),
+    [
+        ("2 a b -", {"used": "84"}, None),
+        ("2 a b -", {"used": "85"}, ("store-full", "raise stacks.s.failoverSize")),
+        ("2 a b -", {"lag": "150", "transfer.error": "No space"}, ("standby-late", "(No space)")),
+        ("2 a - b", {}, ("standby-late", "s has no standby")),
+        ("2 c a -", {}, ("standby-late", "c, which does not answer")),
+        ("0 - - -", {}, ("standby-late", "is not protected yet")),
+    ],
+)
+def test_status_reports_a_late_standby_and_a_full_store(record, home, expected):
+    found = list(standbys.problems(protected(record, a=home)))
+    assert [(it.kind, expected[1] in it.message) for it in found] == (
+        [(expected[0], True)] if expected else []
+    )
+
+
+def test_the_table_has_the_age_of_the_standby_and_the_writes_of_both_phones():
+    known = protected(
+        "2 a b -",
+        a={"role": "home", "used": "12", "written": "1460000000"},
+        b={"role": "standby", "used": "9", "written": "0"},
+    )
+    assert [" ".join(line.split()) for line in standbys.report(known)[1:]] == [
+        "s a home - 12 % full 1460 MB",
+        "s b standby 20 s 9 % full 0 MB",
+    ]
