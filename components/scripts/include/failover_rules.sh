@@ -33,7 +33,10 @@ may_serve() { [ "$role" = home ] && [ "$pledged" = no ] && [ "$lease_age" -lt "$
 
 may_take_over() {
 	[ "$silence" -ge "$TAKEOVER" ] && [ "$active" = yes ] || return 1
-	[ "$wanted" = "$PHONE" ]
+	[ "$wanted" != "$PHONE" ] || return 0
+	[ "$role" = standby ] && [ "$armed" = yes ] && [ "$contact" -ge "$SETTLE" ] || return 1
+	# After a power cut of all phones, the home may only be slow to boot.
+	[ "$heard" = yes ] || [ "$silence" -ge $((3 * TAKEOVER)) ]
 }
 
 # Prints the next record that this phone proposes: home, standby and spare. Mostly it prints nothing.

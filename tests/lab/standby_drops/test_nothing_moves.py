@@ -1,0 +1,78 @@
+"""Faults that pass move nothing, and lose no write. The timers are the usual ones."""
+
+import os
+import random
+import time
+from contextlib import ExitStack
+from itertools import pairwise
+
+import pytest
+import standbykit
+from labkit import PHONES
+from standbykit import FAULTS, await_standby, await_writes, missing, pair, record
+
+pytestmark = pytest.mark.slow
+
+# The manual's figures come from 10 and 3.
+DROPS = int(os.environ.get("CLOUDLET_STANDBY_DROPS", "3"))
+CUTS = int(os.environ.get("CLOUDLET_STANDBY_CUTS", "1"))
+
+
+@pytest.fixture(scope="module")
+def protected(lab):
+    return standbykit.deploy(lab)
+
+
+@pytest.fixture
+def home(protected):
+    """Afterwards it must still be the home, with every write."""
+    began, before = time.time(), await_standby(protected)
+    await_writes(protected, began)
+    yield before.home
+    assert pair(protected).home == before.home
+    assert not any(standbykit.set_aside(protected, phone) for phone in PHONES)
+    assert missing(protected, began) == []
+    standbykit.assert_consistent(protected)
+
+
+@pytest.mark.parametrize("trial", range(DROPS))
+def test_a_wifi_drop_of_the_home(lab, home, trial):
+    seconds = random.Random(trial).uniform(20, 50) if trial else 50
+    with FAULTS.wifi(home):
+        time.sleep(seconds)
+    # The old tasks answer at first, before Swarm replaces them.
+    record("wifi drop", seconds=seconds, back=20 + await_writes(lab, time.time() + 20))
+
+
+@pytest.mark.parametrize("trial", range(CUTS))
+def test_a_power_cut_of_all_phones(lab, home, trial):
+    with standbykit.power_cut(*PHONES):
+        time.sleep(5 + trial)
+    record("power cut", back=await_writes(lab, time.time(), 300))
+
+
+@pytest.mark.usefixtures("home")
+def test_a_reboot_of_the_router(lab):
+    with ExitStack() as faults:
+        for phone in PHONES:
+            faults.enter_context(FAULTS.wifi(phone))
+        time.sleep(130)
+    record("router", back=await_writes(lab, time.time()))
+
+
+def test_a_dead_standby_stops_nothing(lab, home):
+    dead = pair(lab).standby
+    tasks = "docker ps -q -f name=db_postgres -f name=db_mariadb -f name=db_sqlite"
+    before, began = lab.on(home, tasks), time.time()
+    with standbykit.power_cut(dead):
+        await_standby(lab, [it for it in PHONES if it != dead])
+        time.sleep(max(0, began + 120 - time.time()))
+        assert lab.on(home, tasks) == before
+    times = [
+        it.acknowledged
+        for it in standbykit.writes(lab, 600)
+        if (it.phone, it.database) == (home, "postgres") and it.acknowledged > began - 5
+    ]
+    gap = max(later - earlier for earlier, later in pairwise(times))
+    record("dead standby", longest_gap=gap)
+    await_writes(lab, time.time())

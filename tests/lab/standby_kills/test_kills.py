@@ -1,0 +1,61 @@
+"""The home dies again and again, and nobody acts. The timers are the usual ones."""
+
+import os
+import time
+
+import pytest
+import standbykit
+from labkit import wait_for
+from standbykit import await_standby, await_writes, leader, missing, read, record
+
+pytestmark = pytest.mark.slow
+
+# The manual's figures come from 10.
+KILLS = int(os.environ.get("CLOUDLET_KILLS", "3"))
+WORKER = "phone-4"
+
+
+@pytest.fixture(scope="module")
+def protected(lab):
+    """The worker is the home in every second trial, so the leader can die with it."""
+    standbykit.deploy(lab).operations("move", "db_postgres", WORKER).ok()
+    return lab
+
+
+@pytest.fixture(scope="module")
+def starts():
+    """When each home began to serve."""
+    return [time.time()]
+
+
+@pytest.mark.parametrize("trial", range(KILLS))
+def test_the_databases_come_back_with_all_but_the_last_writes(protected, starts, trial):
+    lab, in_transfer = protected, trial % 3 == 1
+    await_standby(lab)
+    # So that some writes are old enough, and the kill comes at a different moment of the period.
+    time.sleep(max(0, starts[-1] + 95 + trial * 7 % 20 - time.time()))
+    old, leading = await_standby(lab), leader(lab)
+    victims = {old.home, leading} - {old.standby} if old.home == WORKER else {old.home}
+    if in_transfer:
+        standbykit.await_slow_transfer(lab, old)
+    with standbykit.power_cut(*victims):
+        died = time.time()
+        back = await_writes(lab, died, 300)
+        starts.append(time.time())
+        assert standbykit.running_on(lab) == old.standby
+    standbykit.assert_consistent(lab)
+    read(lab, old.standby, "nft delete table ip slow")
+    assert wait_for(lambda: len(standbykit.set_aside(lab, old.home)) == 3 or time.sleep(3), 180)
+    lost = missing(lab, starts[-2])
+    oldest = max((died - it.acknowledged for it in lost), default=0.0)
+    record(
+        f"kill {trial}",
+        with_leader=leading in victims,
+        in_transfer=in_transfer,
+        back=back,
+        oldest_lost=oldest,
+    )
+    await_standby(lab, [old.home])
+    standbykit.remove_set_aside(lab, old.home)
+    assert back <= standbykit.BACK_SECONDS
+    assert oldest < standbykit.LOST_SECONDS
