@@ -19,6 +19,9 @@ config:
     go_coffee: {file: stacks/go_coffee.yml}
   # Phones copy each volume to other phones, encrypted with the secret backupPassword.
   # cloudlet:backup: {every: 6h, keep: 14}
+  # The managers share this address, so that the entry phone may die. Before you use
+  # it, make sure that the router gives it to no other machine.
+  # cloudlet:floatingAddress: 192.168.8.10
   # With a registry on a phone, stacks may have build:, and the lab downloads each image
   # of Docker Hub once for all phones.
   # cloudlet:registry: {phone: phone-1}

@@ -61,7 +61,7 @@ def separation_problem(group: VolumeGroup, phone: str, nodes: Mapping[str, Node]
 
 def drain_warning(group: VolumeGroup, phone: str, nodes: Mapping[str, Node]) -> str:
     """What a drain of ``phone`` means for the group; empty if the phone is not drained."""
-    if phone not in nodes or nodes[phone].availability != "drain":
+    if group.failover or phone not in nodes or nodes[phone].availability != "drain":
         return ""
     return (
         f"{group.users} will not run while {phone} is drained, because {phone} has {group.label}. "

@@ -57,6 +57,13 @@ class Answers:
         """Whether the new lab copies its volumes on schedule."""
         return self.phones >= _FOR_COPIES
 
+    @property
+    def floating_address(self) -> str:
+        """A proposal, if there are three managers. Later phones get higher addresses."""
+        first, last = addresses(self)[0], addresses(self)[-1]
+        is_free = first.packed[-1] > 1 and str(first - 1) != self.gateway
+        return str(first - 1 if is_free else last + 1) if self.phones >= _MANAGERS else ""
+
 
 # The question and an example for each field of the answers.
 QUESTIONS = {
@@ -130,6 +137,12 @@ def text(answers: Answers, name: str = "") -> str:
             "  # Phones copy each volume to other phones, encrypted with the secret "
             "backupPassword.",
             f"  {off}cloudlet:backup: {{every: 6h, keep: 14}}",
+        ]
+    if answers.floating_address:
+        lines += [
+            "  # The managers share this address, so that the entry phone may die. Before you use",
+            "  # it, make sure that the router gives it to no other machine.",
+            f"  # cloudlet:floatingAddress: {answers.floating_address}",
         ]
     lines += [
         "  # With a registry on a phone, stacks may have build:, and the lab downloads each image",

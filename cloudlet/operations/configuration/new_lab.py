@@ -87,6 +87,11 @@ def new_lab(stack: PulumiStack, given: Mapping[str, str], echo: Callable[[str], 
             f"The phones will copy each volume to two other phones. Keep {stack.file.name} in a "
             "second place, because it has the password of these copies."
         )
+    if answers.floating_address:
+        echo(
+            f"If no machine has {answers.floating_address}, remove the # before floatingAddress in "
+            f"{stack.file.name}. Then browsers still reach the lab when phone-1 dies."
+        )
     if not Path(answers.key_file).expanduser().exists():
         echo(
             f"You have no {answers.key_file} yet. To make one, run ssh-keygen -t ed25519 -f "

@@ -10,7 +10,7 @@ from cloudlet.operations.nodes import LIST_SECONDS, SwarmNode, list_nodes
 from cloudlet.operations.parallel import first_answer
 from cloudlet.operations.prompts import confirm
 from cloudlet.operations.services.running import read_from
-from cloudlet.operations.volumes import inventory
+from cloudlet.operations.volumes import failover, inventory, standbys
 from components.compose import Placement
 from components.members.leaving import wait_drained
 from components.phones import aspects
@@ -175,6 +175,10 @@ def _upgrade_phone(lab: DeployedLab, node: SwarmNode, echo: Echo, seconds: float
     """Drains, upgrades, reboots and checks one phone, and puts it back into service."""
     host = lab.host(node.phone)
     before = _condition(lab, host)
+    # The drain would do this, too, but the reboot must not come first.
+    for protected in standbys.collect(lab).values():
+        if protected.record.home == node.phone and protected.record.has_standby:
+            failover.hand_over(lab, protected, protected.record.standby, echo)
     _drain(lab, node, echo)
     try:
         _install(host)

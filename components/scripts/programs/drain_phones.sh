@@ -72,20 +72,24 @@ others_for() {
 		--format '{{.ID}} {{.Status}} {{.Availability}}' | grep -v "^$2" | grep -q 'Ready Active'
 }
 
-# What a service of the phone needs there: `volume`, and its constraints.
+# What a service of the phone needs there: `volume NAME`, and its constraints.
 # shellcheck disable=SC2016
 needs_of_service='{{if .Spec.Mode.Replicated}}{{$leaves := lower (index .Spec.Labels "cloudlet.leaves-volume")}}
 {{if not (eq $leaves "true" "yes" "on" "1")}}
-{{range .Spec.TaskTemplate.ContainerSpec.Mounts}}{{if eq .Type "volume"}}volume{{println}}{{end}}{{end}}{{end}}
+{{range .Spec.TaskTemplate.ContainerSpec.Mounts}}{{if eq .Type "volume"}}volume {{println .Source}}{{end}}{{end}}{{end}}
 {{with .Spec.TaskTemplate.Placement}}{{range .Constraints}}{{println .}}{{end}}{{end}}{{end}}'
 
 # can_move NODE: whether all services there can go on elsewhere, with their data
 can_move() {
 	services=$(docker node ps --filter desired-state=running --format '{{.Name}}' "$1" | sed 's/\.[^.]*$//' | sort -u)
 	[ -n "$services" ] || return 0
+	# A drained home hands these volumes over to their standby.
+	movable=$(sh "/var/lib/cloudlet-failover/failover.sh" movable 2>/dev/null | tr '\n' ' ')
 	# shellcheck disable=SC2086
 	docker service inspect --format "$needs_of_service" $services | while read -r constraint; do
-		[ "$constraint" != volume ] && others_for "$constraint" "$1" || exit 1
+		volume=${constraint#*volume[ .]}
+		case " $movable" in *" ${volume% == true} "*) continue ;; esac
+		[ "${constraint%% *}" != volume ] && others_for "$constraint" "$1" || exit 1
 	done
 }
 

@@ -362,6 +362,7 @@ tick_as_home() {
 		wait_for 1 is_open && view
 		return
 	fi
+	[ "$contact" -lt 0 ] || ! is_drained "$PHONE" || wanted=${wanted:-$standby}
 	if [ "$wanted" = "$standby" ] && is_active "$standby" && [ "$lease_age" -lt "$TICK" ]; then
 		job data hand_over
 	elif [ "$standby" != - ] && is_due send; then
@@ -459,6 +460,15 @@ prepare_off() {
 
 # want PHONE RECORD
 want() { target=$1 && shift && learn "$@" && rm -f "$RUN"/*.error "$RUN"/refused.* "$RUN/recruit" && note wanted "$target"; }
+
+# For drain_phones.sh on a manager: the volumes whose standby can take over.
+movable() {
+	for folder in "$PLACE"/stacks/*; do
+		use_stack "${folder##*/}"
+		members=$(answer_view closed) || continue
+		! is_active "$(echo "$members" | awk '{ print $3; exit }')" || echo "$VOLUMES"
+	done
+}
 
 on() { use_stack "$1" && shift && locked "$@"; }
 

@@ -120,6 +120,33 @@ def test_move_takes_the_stack_to_a_third_phone(lab, whole):
     assert "only its standby" in lab.operations("move", "db_sqlite", old.home, "--no-copy").output
 
 
+def test_a_drained_home_hands_over(lab, whole):
+    old = await_standby(lab)
+    datakit.edit_phone(lab, old.home, availability="drain")
+    lab.up().ok()
+    assert wait_for(lambda: pair(lab).home != old.home, 120), standbykit.logs(lab)
+    datakit.edit_phone(lab, old.home, availability="active")
+    lab.up().ok()
+
+
+def test_a_hot_home_hands_over(lab, whole):
+    if pair(lab).home == swarmkit.KEEPER:
+        lab.operations("move", "db_sqlite", "phone-4").ok()
+    old = await_standby(lab)
+    lab.on(old.home, f"echo 520 >{BATTERY}/temp")
+    assert wait_for(lambda: pair(lab).home != old.home, 400), standbykit.logs(lab)
+    lab.on(old.home, f"echo 296 >{BATTERY}/temp")
+    assert wait_for(lambda: " active " in swarmkit.members(lab)[old.home], 300)
+
+
+def test_upgrade_hands_over_before_the_reboot(lab, whole):
+    lab.operations("move", "db_sqlite", "phone-3").ok()
+    await_standby(lab)
+    lab.on("phone-3", f"mkdir -p {NEWER} && echo true >{NEWER}/busybox")
+    assert "phone-3 hands db over" in lab.operations("upgrade", "phone-3").ok().output
+    assert pair(lab).home != "phone-3"
+
+
 def test_take_over_keeps_the_home_and_its_tasks(lab, whole):
     old, tasks = await_standby(lab), lab.tasks()
     (lab.folder / "state" / ".pulumi").rename(lab.folder / "lost-state")

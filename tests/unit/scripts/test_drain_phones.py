@@ -134,3 +134,12 @@ def test_a_service_that_another_phone_may_run_keeps_no_phone_in_service(phone: F
     asked = looks(phone, 50)
     assert updates(asked) == [DRAIN]
     assert any("--filter node.label=storage=true" in line for line in asked)
+
+
+@pytest.mark.parametrize(("movable", "expected"), [("shop_data other", [DRAIN]), ("other", [])])
+def test_a_volume_with_a_standby_keeps_no_hot_phone_in_service(phone, movable, expected):
+    needs = "\nvolume shop_data\nnode.labels.cloudlet.volume.shop_data == true\n"
+    (phone.state / "entries").write_text(entry("hot"))
+    (phone.state / "needs").write_text(needs)
+    phone.write("var/lib/cloudlet-failover/failover.sh", f"echo {movable}\n")
+    assert updates(looks(phone, 50)) == expected

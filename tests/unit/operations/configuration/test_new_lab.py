@@ -279,3 +279,16 @@ def test_an_unknown_shop_is_refused_with_the_choices(stack: Stack, shop: str) ->
     ):
         make(stack, {"shop": shop})
     assert not stack.file.exists()
+
+
+@pytest.mark.parametrize(
+    ("answers", "proposed"),
+    [
+        (Answers(), "192.168.8.10"),
+        (Answers(address="192.168.8.2"), "192.168.8.6"),
+        (Answers(phones=2), None),
+    ],
+)
+def test_a_lab_with_three_managers_is_offered_a_floating_address(answers, proposed):
+    text = lab_file.text(answers).replace("# cloudlet:floatingAddress", "cloudlet:floatingAddress")
+    assert config.load(values(text) | SECRETS, root=ROOT).floating_address == proposed
