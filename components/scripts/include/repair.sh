@@ -38,7 +38,8 @@ share_misses() {
 count_misses() {
 	echo "$misses" | sort -u -k 2 | while read -r phones target; do
 		[ "$((2 * ($(echo "$1" | grep -cF ",$target,") + 1)))" -le "${phones:-0}" ] || continue
-		echo "$(($(echo "$counts" | sed -n "s/^\([0-9]*\) $target\$/\1/p") + 1)) $target"
+		case $target in "$CLOSED") weight=3 ;; 'the network '*) weight=2 ;; *) weight=1 ;; esac # waiting mends neither
+		echo "$(($(echo "$counts" | sed -n "s/^\([0-9]*\) $target\$/\1/p") + weight)) $target"
 	done | sort -rn
 }
 
@@ -60,8 +61,7 @@ check() {
 		misses="2 $HUNG" known=''
 		counts=$(count_misses '')
 	elif docker_rules_are_gone; then
-		# Waiting does not help, so the second check is the last.
-		misses="2 $CLOSED" counts=${counts:-3 $CLOSED} known=''
+		misses="2 $CLOSED" known=''
 		counts=$(count_misses '')
 	elif rm "$marks.leaderless" 2>/dev/null ||
 		{ state=$(each_overlay overlay_state | sort) && echo "$state" | grep -q ^unreachable; }; then

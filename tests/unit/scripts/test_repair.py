@@ -99,7 +99,8 @@ def missed_by(*phones: int) -> str:
     ],
 )
 def test_a_miss_that_lasts_restarts_docker(phone: FakePhone, fault: str, target: str) -> None:
-    assert restarts(phone, fault, seconds=60) == {60: f"it could not reach {target}"}
+    due = 40 if fault == "dropped_itself" else 60
+    assert restarts(phone, fault, seconds=due) == {due: f"it could not reach {target}"}
     assert phone.read("run/cloudlet-watchdog.unreached") == f"unreached={target}\n"
     assert phone.calls()[-1] == ["ip", "address", "del", "198.51.100.1/32", "dev", "lo"]
 
