@@ -1,0 +1,34 @@
+"""Each kind of problem has a row in the manual, and a lab test that follows its advice."""
+
+import re
+from pathlib import Path
+
+ROOT = Path(__file__).parents[4]
+# Kinds that `advicekit.follow` does not get, with the lab test that follows their advice.
+ELSEWHERE = {
+    "disk-full": "space/test_hogs.py",
+    "standby-late": "standby_costs/test_idle_and_full.py",
+    "store-full": "standby_costs/test_idle_and_full.py",
+}
+# A module makes a Problem itself, or yields or returns its kind in front of the message.
+_MADE = re.compile(r'(?:kind=|(?:yield|return) \(?\s*)"([a-z]+(?:-[a-z]+)*)",')
+
+
+def kinds() -> set[str]:
+    texts = (file.read_text() for file in (ROOT / "cloudlet").rglob("*.py"))
+    return {kind for text in texts if "Problem(" in text for kind in _MADE.findall(text)}
+
+
+def test_the_manual_lists_just_the_kinds_that_exist() -> None:
+    table = (ROOT / "docs/monitoring.md").read_text().partition("| kind |")[2].partition("\n\n")[0]
+    cells = " ".join(re.findall(r"^\| (.*?) \|", table, re.MULTILINE))
+    assert set(re.findall("`(.*?)`", cells)) == kinds()
+
+
+def test_a_lab_test_follows_the_advice_for_each_kind() -> None:
+    lab_tests = ROOT / "tests/lab"
+    text = "".join(file.read_text() for file in lab_tests.glob("*/test_*.py"))
+    followed = set(re.findall(r'\bfollow\(\s*\w+,\s*"([a-z-]+)"', text))
+    elsewhere = kinds() & ELSEWHERE.keys()
+    followed |= {it for it in elsewhere if it in (lab_tests / ELSEWHERE[it]).read_text()}
+    assert not kinds() - followed, "call advicekit.follow for these kinds in a lab test"
