@@ -23,7 +23,7 @@ dd if=/dev/zero of=filler.rest bs=4k count=50000 || true
 # A file ends it, because Docker may not answer then. ulimit is twice the phone's memory.
 _HOG = """
 mkdir -p /run/hog && touch /run/hog/on && docker run -d --rm -v /run/hog:/hog busybox:1 \
-sh -c 'ulimit -v 4194304; while [ -e /hog/on ]; do tail /dev/zero; sleep 2; done'
+sh -c 'ulimit -v 4194304; while [ -e /hog/on ]; do pidof tail || tail /dev/zero & sleep 2; done'
 """
 _LOGS = "journalctl -q -S -20min; tail -n 5000 /var/log/docker.log /var/lib/cloudlet/repairs"
 
