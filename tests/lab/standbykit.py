@@ -133,7 +133,7 @@ def assert_consistent(lab):
 
 
 def set_aside(lab, phone):
-    return [name for name in lab.on(phone, "docker volume ls -q").split() if ".moved-" in name]
+    return [name for name in read(lab, phone, "docker volume ls -q").split() if ".moved-" in name]
 
 
 def remove_set_aside(lab, phone):
