@@ -16,6 +16,7 @@ LONGEST_FILES = (
     "test_running_cluster.py",
     "test_lab_survives.py",
     "test_one_alert.py",
+    "test_one_failover.py",
     "test_without_a_computer.py",
     "test_one_application.py",
     "test_phones.py",

@@ -1,13 +1,10 @@
 """A phone dies, and its service comes back with its data on the standby. The timers are short."""
 
 import datakit
-import pytest
 import standbykit
 import swarmkit
 from labkit import PHONES, wait_for
 from standbykit import await_standby, pair, read
-
-pytestmark = pytest.mark.slow
 
 LOG = f"{standbykit.VOLUMES}/app_data/_data/log"
 
