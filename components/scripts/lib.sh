@@ -243,11 +243,13 @@ reserve_folder() { printf '%s\n' "$(docker_root '')/cloudlet-reserve"; }
 
 # make_room [LAST]: on a full disk, frees one of the files 1 to LAST of keep_reserves.sh; those above 8 are for Docker's
 # starts. Only one, because a service may take it at once. df cannot say whether root may still write, so this tries.
-make_room() (
-	cd "$(reserve_folder)" 2>/dev/null && [ "$(free_mb .)" -lt 8 ] || return 0
-	fallocate -l 4M probe || for part in $(seq "${1:-8}"); do if rm "$part"; then break; fi; done
-	rm -f probe
-) 2>/dev/null
+make_room() {
+	(
+		cd "$(reserve_folder)" && [ "$(free_mb .)" -lt 8 ] || exit 0
+		fallocate -l 4M probe || for part in $(seq "${1:-8}"); do if rm "$part"; then break; fi; done
+		rm -f probe
+	) 2>/dev/null
+}
 
 # Docker's command line, with a NUL after each word. If Docker does not run, the one that OpenRC would use.
 docker_command_line() {
