@@ -1,18 +1,23 @@
 """Asks the phones for their volumes, and records a volume's home on its phone."""
 
+from __future__ import annotations
+
 import time
 from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
-from typing import Any, TypedDict
+from typing import TYPE_CHECKING, Any, TypedDict
 
-from components.dynamic.props import HostProps
 from components.placement.constraints import Node
 from components.remote.engine_api import engine
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, UnreachableError, connect
 
 from .locating import Inventory, LocalVolume, StoredHomes, VolumeScan
+
+# `status` uses this module, and starts sooner without Pulumi.
+if TYPE_CHECKING:
+    from components.dynamic.props import HostProps
 
 HOME = "volume_home.sh"
 FILES = "volume.sh"
