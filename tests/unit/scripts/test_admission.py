@@ -20,8 +20,10 @@ if [ -e "$STATE/includes" ]; then head -n 2 "$root"/etc/ssh/sshd_config.d/*; fi
 def contacted(phone: FakePhone, request: pytest.FixtureRequest) -> FakePhone:
     if request.param == "systemd":
         phone.with_systemd()
-    for name, body in {"sshd.pam": SSHD, "getent": "", "setsid": "", "systemd-run": ""}.items():
+    for name, body in {"sshd.pam": SSHD, "getent": "", "systemd-run": ""}.items():
         phone.program(name, body)
+    # No timer starts.
+    phone.program("setsid", '[ "$1" = sh ] || exec "$@"\n')
     for state in ("sshd.on", "includes"):
         (phone.state / state).touch()
     phone.write("etc/passwd", f"me:x:1000:1000::{phone.root}/home:/bin/sh\n")
@@ -49,7 +51,8 @@ def look(phone: FakePhone, passwords: str, **admins: str) -> str:
 
 
 def reloads(phone: FakePhone) -> int:
-    return sum("sshd" in call and "reload" in " ".join(call) for call in phone.calls())
+    calls = (call for call in phone.calls() if call[0] != "setsid")
+    return sum("sshd" in call and "reload" in " ".join(call) for call in calls)
 
 
 def test_the_list_replaces_first_contacts_and_keeps_the_owners_lines(contacted: FakePhone) -> None:
