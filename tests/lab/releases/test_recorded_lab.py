@@ -23,6 +23,7 @@ NEWER_STEPS = (
     "::images",
     "-locked-images",
     "-drain",
+    "-image-cleanup",
     "::volumes",
     "::volume-labels",
 )
