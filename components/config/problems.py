@@ -160,6 +160,8 @@ def _instead(path: Path, value: object, model: type[BaseModel]) -> str:
         return f"for a secret of this stack, run {set_secret(f'{path[1]}.NAME')}"
     if path[0] == "phones" and path[2:] in (("password",), ("ssh", "password")):
         return f"for this phone's own password, run {set_secret(f'phonePasswords.{path[1]}')}"
+    if path[0] == "acme" and str(path[-1]).lower().endswith("token"):
+        return f"the token is a secret, so run {set_secret('dnsToken')}"
     if meant := _suggest_key(path, model):
         return f"did you mean {meant}?"
     if place := _suggest_path(path, model):

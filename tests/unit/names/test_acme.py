@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from config_samples import handed
 
 from cloudlet import lab_files
 from cloudlet.operations.monitoring import https_status
@@ -78,3 +79,15 @@ def test_status_warns_in_the_last_quarter_of_a_certificates_life(life, left, wor
     assert [line.partition(";")[0].partition("HTTPS ")[2] for line in warned] == (
         [start] if word else []
     )
+
+
+def test_a_token_under_acme_gets_the_advice_to_save_it_as_a_secret():
+    lab = {
+        "phones": {"phone-1": {"address": "10.0.0.1", "role": "manager"}},
+        "acme": {"provider": "desec", "token": "hush"},
+    }
+    with pytest.raises(config.ConfigError) as raised:
+        config.load(handed(lab), root=Path(), encrypted=())
+    (advice,) = (line for line in raised.value.problems if line.startswith("acme.token"))
+    assert "dnsToken" in advice
+    assert "hush" not in str(raised.value)
