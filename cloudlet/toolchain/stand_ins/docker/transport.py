@@ -21,7 +21,7 @@ from typing import IO, Final
 
 from .errors import PluginError
 
-# sshd drops what is idle on flaky links without telling; a fresh connection is cheap.
+# A bad link can end an idle connection, and ssh does not report that. A new connection is cheap.
 _IDLE_LIMIT: Final = 30.0
 
 
