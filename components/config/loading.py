@@ -357,8 +357,6 @@ def _warnings(written: Configuration, managers: Sequence[PhoneConfig]) -> tuple[
             f"swarm.heartbeat: Swarm notices a dead phone only after three times "
             f"{written.swarm.heartbeat}; 30s is enough for a bad wifi"
         )
-    if written.wifi is None and written.wifi_password is not None:
-        warnings.append("wifiPassword: is not used, because wifi is missing")
     mirror = urlsplit(written.engine.registry_mirror or "").hostname or ""
     if mirror == "localhost" or mirror.startswith("127."):
         warnings.append(
@@ -369,10 +367,18 @@ def _warnings(written: Configuration, managers: Sequence[PhoneConfig]) -> tuple[
         warnings.append(
             f"backup.to: the bucket needs a login; write {' and '.join(missing)} under secrets"
         )
-    if written.backup is None and written.backup_password is not None:
-        warnings.append("backupPassword: is not used, because backup is missing")
-    if written.domain and not written.names:
-        warnings.append("domain: is not used, because names is missing")
+    unused = {
+        ("wifiPassword", "wifi"): written.wifi_password and not written.wifi,
+        ("backupPassword", "backup"): written.backup_password and not written.backup,
+        ("domain", "names"): written.domain and not written.names,
+        ("acme", "names"): written.acme and not written.names,
+        ("dnsToken", "acme"): written.dns_token and not written.acme,
+    }
+    warnings += [
+        f"{key}: is not used, because {needed} is missing"
+        for (key, needed), is_unused in unused.items()
+        if is_unused
+    ]
     return tuple(warnings)
 
 

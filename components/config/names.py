@@ -130,6 +130,11 @@ def _path(value: str) -> str:
 
 def with_service(value: object) -> object:
     """Turns a name's short form into a map. A mistake in it then has the name as its key."""
+    if isinstance(value, bool):
+        raise ValueError(
+            "is true or false, but a name needs a service; to make a name public, write "
+            'wiki: {service: "wiki_web:80", public: true}'
+        )
     if isinstance(value, str | int):
         return {"service": _target(str(_not_only_port(value)))}
     return value

@@ -162,6 +162,10 @@ def _instead(path: Path, value: object, model: type[BaseModel]) -> str:
         return f"for this phone's own password, run {set_secret(f'phonePasswords.{path[1]}')}"
     if path[0] == "acme" and str(path[-1]).lower().endswith("token"):
         return f"the token is a secret, so run {set_secret('dnsToken')}"
+    if path == ("acme", "email"):
+        return "write environment: {LEGO_EMAIL: …}"
+    if path[0] == "names" and path[2:] == ("port",):
+        return "write the port after the service, as in wiki_web:80"
     if meant := _suggest_key(path, model):
         return f"did you mean {meant}?"
     if place := _suggest_path(path, model):

@@ -14,6 +14,8 @@ from components.remote import shell
 from components.remote.ssh import COMMAND_SECONDS
 
 PROGRAM = "renew_certificate.sh"
+# Endings that no public name server knows.
+_PRIVATE = (".internal", ".home.arpa", ".lan", ".home", ".test")
 
 
 class AcmeProvider(installed.Installer):
@@ -51,10 +53,16 @@ def settings(lab: LabConfig) -> dict[str, str] | None:
         return None
     acme, domain = lab.acme, lab.names.domain
     token = lab.dns_token.get_secret_value().strip() if lab.dns_token else ""
+    variable = acme.token_variable or f"{acme.provider.upper()}_TOKEN"
+    set_token = set_secret("cloudlet:dnsToken")
     checks = {
         "acme: needs a domain; write cloudlet:domain": domain,
         "certificate: acme gets one, too; remove one of these two keys": not lab.names.certificate,
-        f"dnsToken: is missing, but acme needs it; run {set_secret('cloudlet:dnsToken')}": token,
+        f"dnsToken: is missing, but acme needs it; run {set_token}": token,
+        f"acme.environment.{variable}: would be plain in the state; remove it, and run "
+        f"{set_token}": variable not in acme.environment,
+        f"domain: Let's Encrypt gives no certificate for {domain}; write a domain that you own, "
+        "or remove acme": not (domain.endswith(_PRIVATE) and ".letsencrypt.org/" in acme.server),
     }
     if problems := [text for text, is_right in checks.items() if not is_right]:
         raise ConfigError(problems)
@@ -63,7 +71,7 @@ def settings(lab: LabConfig) -> dict[str, str] | None:
         "DOMAIN": domain,
         "SERVER": acme.server,
         "PROVIDER": acme.provider,
-        "TOKEN_VARIABLE": acme.token_variable or f"{acme.provider.upper()}_TOKEN",
+        "TOKEN_VARIABLE": variable,
         "TOKEN": token,
         "ENVIRONMENT": "\n".join(map("=".join, sorted(acme.environment.items()))),
     }

@@ -41,7 +41,7 @@ def test_only_a_different_domain_or_authority_needs_a_different_certificate() ->
     same = settings(dnsToken="new", acme={"provider": "duckdns"}, names={"a": "a_web:80"})
     staging = settings(acme={"provider": "desec", "server": "https://ca.test/dir"})
     assert settings()["ID"] == same["ID"]
-    assert len({each["ID"] for each in (same, staging, settings(domain="a.test"))}) == 3
+    assert len({each["ID"] for each in (same, staging, settings(domain="a.org"))}) == 3
 
 
 @pytest.mark.parametrize(
@@ -55,6 +55,14 @@ def test_only_a_different_domain_or_authority_needs_a_different_certificate() ->
         ({"acme": {"provider": "deSEC"}}, "acme.provider: 'deSEC' is not a code"),
         ({"acme": {"provider": "desec", "server": "ca.test"}}, "acme.server: must begin"),
         ({"acme": {"provider": "desec", "environment": {"A": "1\nB=2"}}}, "A: has several lines"),
+        (
+            {"acme": {"provider": "desec", "environment": {"DESEC_TOKEN": "hush"}}},
+            "acme.environment.DESEC_TOKEN: would be plain in the state; .*secret.*dnsToken",
+        ),
+        ({"acme": {"provider": "desec", "email": "a@b.org"}}, "environment: {LEGO_EMAIL: …}"),
+        ({"domain": "school.internal"}, "domain: Let's Encrypt gives no certificate"),
+        ({"names": {"wiki": {"service": "wiki_web", "port": 80}}}, "port: .* as in wiki_web:80"),
+        ({"names": {"wiki": "wiki_web:80", "public": True}}, "names.public: is true or false"),
     ],
 )
 def test_a_mistake_names_its_key_and_not_the_token(changes: dict[str, Any], line: str) -> None:
@@ -91,3 +99,15 @@ def test_a_token_under_acme_gets_the_advice_to_save_it_as_a_secret():
     (advice,) = (line for line in raised.value.problems if line.startswith("acme.token"))
     assert "dnsToken" in advice
     assert "hush" not in str(raised.value)
+
+
+def test_an_authority_of_your_own_may_sign_a_private_domain() -> None:
+    own = {"provider": "httpreq", "server": "https://ca.internal/dir"}
+    assert settings(domain="school.internal", acme=own)["DOMAIN"] == "school.internal"
+
+
+@pytest.mark.parametrize(("missing", "unused"), [("names", "acme"), ("acme", "dnsToken")])
+def test_a_setting_that_has_no_effect_gets_a_warning(missing: str, unused: str) -> None:
+    values = {key: it for key, it in LAB.items() if key != missing}
+    lab = config.load(handed(values), root=Path(), encrypted=("dnsToken",))
+    assert f"{unused}: is not used, because {missing} is missing" in lab.warnings
