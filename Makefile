@@ -208,9 +208,11 @@ lint: ready-tests #@ formatting, lint, types and the shell scripts
 # A lab test mostly waits for phones, so two cores are enough for four labs.
 SIDE_BY_SIDE = -n 4 --dist loadfile --no-loadscope-reorder
 
-test: lint test-unit test-lab #@ everything that CI runs; under 25 minutes on a fresh machine
+# The lab tests first wait minutes for Docker and for images, so the other checks run meanwhile.
+test: ready-tests #@ everything that CI runs; under 25 minutes on a fresh machine
+	@$(MAKE) --no-print-directory --jobs=2 test-lab lint test-unit
 
-test-unit: ready-tests #@ all tests that need no phone and no Docker; about a minute
+test-unit: ready-tests #@ all tests that need no phone and no Docker; some minutes
 	@$(UNIT_TESTS) -m "not slow"
 
 test-lab: ready-tests #@ the real Pulumi engine against simulated phones

@@ -20,8 +20,6 @@ LONGEST_FILES = (
     "test_without_a_computer.py",
     "test_one_application.py",
     "test_phones.py",
-    "test_members.py",
-    "test_as_stack_deploy.py",
     "test_volume_homes.py",
 )
 

@@ -4,7 +4,7 @@ import composekit
 import pytest
 from small_apps import QUICK
 
-pytestmark = pytest.mark.phones(1)
+pytestmark = [pytest.mark.slow, pytest.mark.phones(1)]
 
 
 def test_applications_observe_the_same_as_with_compose(lab):

@@ -137,6 +137,7 @@ def test_a_survey_reports_what_a_phone_of_each_kind_has(phones: Lab) -> None:
     assert [one.firewall is not None for one in seen] == ["firewall" in KINDS[p] for p in PHONES]
 
 
+@pytest.mark.slow
 def test_drift_is_shown_in_words_and_only_that_is_repaired(
     phones: Lab,
 ) -> None:

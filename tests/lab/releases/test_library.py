@@ -11,7 +11,7 @@ from releases.test_installed import wheel
 from releases.test_wheel import with_our_packages
 from securitykit import PASSWORD
 
-pytestmark = pytest.mark.phones(1)
+pytestmark = [pytest.mark.slow, pytest.mark.phones(1)]
 
 
 def block(kind):

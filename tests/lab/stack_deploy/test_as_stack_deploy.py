@@ -49,6 +49,7 @@ def check(lab: Lab, names: list[str]) -> set[str]:
     return {each.explained.why for each in found if each.explained}
 
 
+@pytest.mark.slow
 def test_a_few_real_stacks_are_what_docker_stack_deploy_makes_of_them_and_plan_nothing_more(
     swarm: Lab,
 ) -> None:

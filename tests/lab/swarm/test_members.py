@@ -11,6 +11,8 @@ from labkit import Lab
 from phonekit import docker_inventory
 from swarmkit import USUAL, ask, configure, make_whole, node_id, settle, switch_off
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def cluster(lab: Lab) -> Lab:
@@ -45,14 +47,12 @@ def test_a_plan_shows_the_phone_that_goes_and_the_one_that_is_promoted_alone(clu
     assert docker_inventory(cluster, "phone-4")["swarm"] == "inactive\n"
 
 
-@pytest.mark.slow
 def test_four_managers_are_warned_of_with_what_they_cost(cluster: Lab) -> None:
     configure(cluster, dict.fromkeys(USUAL, "manager"))
     shown = cluster.pulumi("preview").ok().output
     assert "4 managers survive the loss of 1, and 3 do the same; choose 3" in shown
 
 
-@pytest.mark.slow
 def test_a_manager_that_left_by_hand_and_a_worker_removed_by_hand_are_members_again(
     cluster: Lab,
 ) -> None:
