@@ -4,7 +4,7 @@ import re
 import shlex
 from collections.abc import Callable, Mapping
 
-from dailykit import named, problems
+from dailykit import STATUS_PAUSE, named, problems
 from labkit import Lab, wait_for
 
 
@@ -29,7 +29,8 @@ def follow(
     assert steps, message
     for _, step in sorted(steps.items()):
         step()
-    assert wait_for(lambda: (kind, subject) not in problems(lab), 180), problems(lab)
+    is_gone = wait_for(lambda: (kind, subject) not in problems(lab), 180, pause=STATUS_PAUSE)
+    assert is_gone, problems(lab)
 
 
 def run(lab: Lab, line: str) -> None:

@@ -12,6 +12,8 @@ from contextlib import contextmanager
 import yaml
 from labkit import ROOT, Lab, wait_for
 
+# One `status` after the other would take a whole core from the phones.
+STATUS_PAUSE = 4
 _STAY = "trap exit TERM; while :; do sleep 1; done"
 
 
@@ -77,13 +79,13 @@ def named(lab: Lab, kind: str, subject: str, words: str = "", seconds: float = 9
         seen.update(problems(lab))
         return (kind, subject) in seen and words in seen[kind, subject]
 
-    assert wait_for(is_named, seconds), seen
+    assert wait_for(is_named, seconds, pause=STATUS_PAUSE), seen
     print(seen[kind, subject])
     return seen[kind, subject]
 
 
 def becomes_well(lab: Lab) -> None:
-    assert wait_for(lambda: not problems(lab), 150), problems(lab)
+    assert wait_for(lambda: not problems(lab), 150, pause=STATUS_PAUSE), problems(lab)
 
 
 @contextmanager

@@ -287,13 +287,13 @@ def coffee(member: str, **more: Any) -> dict[str, Any]:
     }
 
 
-def wait_for(condition: Any, seconds: float) -> bool:
+def wait_for(condition: Any, seconds: float, *, pause: float = 0.5) -> bool:
     """Whether ``condition`` became true in time."""
     deadline = time.monotonic() + seconds
     while not condition():
         if time.monotonic() > deadline:
             return False
-        time.sleep(0.5)
+        time.sleep(pause)
     return True
 
 

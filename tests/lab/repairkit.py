@@ -41,11 +41,10 @@ def unreached(lab: Lab) -> dict[str, list[str]]:
     def ask(own: str) -> list[str]:
         script = f"""
             task=$(timeout 10 docker ps -q -f name=web_{own} | head -n 1)
-            for name in {" ".join(NAMES)}; do
-                timeout 10 docker exec "$task" wget -q -T 3 -O - "http://$name/" 2>&1 |
-                    grep -q here || echo "$name" &
-            done; wait"""
-        return sorted(lab.on(NAMES[own], script).split())
+            timeout 10 docker exec "$task" sh -c 'for name in {" ".join(NAMES)}; do
+                wget -q -T 3 -O - "http://$name/" 2>&1 | grep -q here && echo "$name" &
+            done; wait' || true"""
+        return sorted(NAMES.keys() - lab.on(NAMES[own], script).split())
 
     with ThreadPoolExecutor() as pool:
         found = zip(NAMES.values(), pool.map(ask, NAMES), strict=True)
