@@ -13,10 +13,10 @@ ask() {
 	set -- "http://127.0.0.1:$port/$1"
 	if have wget; then
 		wget -q -T 60 -O - "$1"
-	elif have curl; then
-		curl -s -m 60 "$1"
-	else
+	elif have busybox; then
 		timeout 60 busybox wget -q -O - "$1"
+	else
+		curl -s -m 60 "$1"
 	fi 2>/dev/null
 }
 

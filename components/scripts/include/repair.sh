@@ -43,11 +43,14 @@ count_misses() {
 	done | sort -rn
 }
 
+# find_misses LINES: probes the networks that begin these lines, and those that had a miss.
 find_misses() {
 	addresses=$(about_docker '{{println .Swarm.NodeAddr}}{{range .Swarm.RemoteManagers}}{{println .Addr}}{{end}}')
 	own_address=$(echo "$addresses" | head -n 1 | grep .) && open_port || return
+	facts=$(describe --verbose $(printf '%s\n' "$1" "$found" | cut -d ' ' -f 1 | sort -u))
+	found=$(each_overlay overlay_misses)
 	shared=$misses misses=$(
-		each_overlay overlay_misses --verbose
+		echo "$found" | sed -n 's/^[^ ]* //p'
 		echo "$addresses" | grep -qvE "^$own_address(:|\$)" && [ "$(members | wc -l)" -le 1 ] && echo '2 the other phones'
 	)
 	counts=$(count_misses "$([ -z "$misses$shared" ] || share_misses)")
@@ -55,21 +58,19 @@ find_misses() {
 
 # Sets $counts. No restart helps while the wifi fails, and without a leader nobody would start the tasks again.
 check() {
-	if ! service_do status docker; then
-		counts='' known=''
-	elif ! timeout 15 docker version >/dev/null 2>&1; then
+	if ! timeout 15 docker version >/dev/null 2>&1; then
 		misses="2 $HUNG" known=''
-		counts=$(count_misses '')
+		counts=$(! service_do status docker || count_misses '')
 	elif docker_rules_are_gone; then
 		misses="2 $CLOSED" known=''
-		counts=$(count_misses '')
-	elif rm "$marks.leaderless" 2>/dev/null ||
-		{ state=$(each_overlay overlay_state | sort) && echo "$state" | grep -q ^unreachable; }; then
+		counts=$(! service_do status docker || count_misses '')
+	elif rm "$marks.leaderless" 2>/dev/null || { facts=$(describe $(overlays)); [ -n "$(unreachable_peers)" ]; }; then
 		counts='' known=''
 	else
-		# Not every miss changes the state, so it also counts as changed four times an hour.
-		state="$state $((now / 900))"
-		[ -z "$counts" ] && [ "$state" = "$known" ] || { find_misses && known=$state; } || counts=''
+		# Not every miss changes the state, so all of it also counts as changed four times an hour.
+		state=$({ echo "$facts" && each_overlay overlay_state; } | sed "s/\$/ $((now / 900))/" | sort -u)
+		changed=$(printf '%s\n' "$known" "$state" | sort | uniq -u)
+		[ -z "$counts$changed" ] || { find_misses "$changed" && known=$state; } || counts=''
 		[ -n "$counts" ] || pause=$((pause / 2))
 	fi
 }
@@ -91,7 +92,7 @@ repair() {
 keep_repairing() {
 	trap 'unlock; exit' TERM
 	unlock
-	own_address='' misses='' counts='' known='' checks=0 since=0 restarted=0 pause=0
+	own_address='' found='' misses='' counts='' known='' checks=0 since=0 restarted=0 pause=0
 	while sleep "$((checks == 0 ? 20 : checks < 30 ? 10 : 120))" && now=$(seconds_up); do
 		[ "$checks" -gt 0 ] || since=$now
 		check

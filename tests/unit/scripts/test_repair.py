@@ -17,10 +17,14 @@ case $* in
 *ControlAvailable*) [ -e $STATE/managers ] && echo true || echo false ;;
 'node ls'*) tr ' ' '\\n' <$STATE/managers ;;
 'network inspect'*)
-	printf '%s\\n' 'network abcdefghijkl web' 'peer 10.0.0.12' 'peer unknown' 'address 10.20.1.2/24'
-	[ -e $STATE/two_phones ] || printf 'peer %s\\n' 10.0.0.13 10.0.0.14
-	[ -e $STATE/dropped_itself ] || echo peer 10.0.0.11
-	case $* in *--verbose*) echo name web_db ;; esac ;;
+	for id in abcdefghij quietquiet; do
+		case "$* " in *" $id "*) ;; *) continue ;; esac
+		printf "$id %s\\n" "network ${id}kl web" 'peer 10.0.0.12' 'peer unknown' 'address 10.20.1.2'
+		[ -e $STATE/two_phones ] || printf "$id peer %s\\n" 10.0.0.13 10.0.0.14
+		[ -e $STATE/dropped_itself ] || echo $id peer 10.0.0.11
+		[ $id = quietquiet ] || [ ! -e $STATE/new_task ] || echo $id address 10.20.1.4
+		case $* in *--verbose*) echo $id name web_db ;; esac
+	done ;;
 esac
 """
 _BUSYBOX = """
@@ -28,7 +32,7 @@ case $* in
 *' neigh') [ -e $STATE/no_link ] || printf '10.20.1.%s dev vxlan0 PERMANENT\\n' 3 9 ;;
 *ping*unknown) exit 1 ;;
 *ping*10.20.1.3) [ ! -e $STATE/no_link ] && [ ! -e $STATE/no_route ] ;;
-*ping*10.20.1.9) [ ! -e $STATE/leftover ] ;;
+*ping*10.20.1.9) [ ! -e $STATE/leftover ] && [ ! -e $STATE/no_route ] ;;
 *ping*10.0.0.12) [ ! -e $STATE/split ] ;;
 *nslookup*) [ -e $STATE/no_name ] || echo 'Name: web_db' ;;
 arping*) [ ! -e $STATE/locked ] || echo 'Unicast reply from 198.51.100.1' ;;
@@ -196,3 +200,17 @@ def test_a_phone_with_nothing_to_repair_gives_docker_nothing_to_log(
     calls = [" ".join(call) for call in phone.calls()]
     assert sum("--verbose" in call for call in calls) == 1
     assert sum("wget" in call for call in calls) <= 7
+
+
+def test_a_network_that_breaks_without_a_change_restarts_docker(phone: FakePhone) -> None:
+    later = "[ $clock -lt 1060 ] || touch $STATE/no_route"
+    assert restarts(phone, seconds=100, faults=later) == {100: "it could not reach 10.20.1.3"}
+
+
+def test_a_change_of_one_network_probes_no_other_one_in_full(phone: FakePhone) -> None:
+    phone.write("run/docker/netns/1-quietquiet", "")
+    assert not restarts(phone, seconds=60, faults="[ $clock -lt 1040 ] || touch $STATE/new_task")
+    calls = phone.calls()
+    full = [call[call.index("--verbose") + 1 :] for call in calls if "--verbose" in call]
+    assert full == [["abcdefghij", "quietquiet"], ["abcdefghij"]]
+    assert sum(call[:2] == ["docker", "network"] for call in calls) == 3 + len(full)
