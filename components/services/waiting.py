@@ -265,7 +265,8 @@ class _Failures:
 
     def explain(self, progress: Progress) -> str:
         # Swarm stops an update after its first failure; otherwise we have read several logs.
-        ran = any(not _HOPELESS.search(error) for error in self.errors.values())
+        # Between two of our requests, Swarm may have listed the failed task and deleted it.
+        ran = not self.errors or not all(map(_HOPELESS.search, self.errors.values()))
         for _ in range(LOG_POLLS if progress.verdict and ran else 1):
             if self._read_log():
                 break
@@ -275,7 +276,7 @@ class _Failures:
             found = self._prober.failure(self.manager) or last_failed_check(self.manager, self.name)
             check = found or check
         with_errors = replace(progress, failed=self.errors)
-        if self.errors and not check:
+        if (self.errors or progress.verdict) and not check:
             # A task without a health check is "starting" for a moment, too.
             with_errors = replace(with_errors, starting_tasks=frozenset())
         log = (check and check.log) or self._log

@@ -340,3 +340,16 @@ def test_a_server_that_swarm_never_kills_fails_after_its_time_and_five_minutes(
     with pytest.raises(PhoneError, match="the health check has not passed"):
         converging.wait_converged(slow_server(clock, crashes_for=0, healthy_after=9999), "app")
     assert clock.now - begun == pytest.approx(325, abs=1)
+
+
+def test_a_paused_update_shows_the_log_even_if_swarm_never_listed_the_failed_task(clock):
+    manager = app(clock, error="")
+    manager.answers["/services/app"]["UpdateStatus"] = {"State": "paused", "Message": "t0 failed"}
+    task = {"ID": "t1", "DesiredState": "running", "Spec": TEMPLATE}
+    manager.answers["/tasks"] = [{**task, "Status": {"State": "starting"}}]
+    ends = clock.now + converging.REASON_SECONDS + 3
+    frame = b"\2\0\0\0\0\0\0\11wrong key"
+    manager.request = lambda *_: frame if clock.now > ends else b""
+    with pytest.raises(PhoneError, match="the last lines of the log:\n  wrong key") as raised:
+        converging.wait_converged(manager, "app")
+    assert "health check" not in str(raised.value)
