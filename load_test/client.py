@@ -41,8 +41,9 @@ class Database:
             return {*self.acknowledged} - {row[0] for row in self._ask(address, "table writes")}
 
     def _ask(self, address: str, query: str) -> list[Any]:
-        login = Connection("postgres", address, None, self.port, self.password, timeout=SECONDS)
-        with closing(login):
+        # For TLS, pg8000 would read all root certificates, which takes 50 ms for each connection.
+        place = address, None, self.port, self.password
+        with closing(Connection("postgres", *place, ssl_context=False, timeout=SECONDS)) as login:
             return cast("list[Any]", login.run(query))
 
 
