@@ -53,13 +53,13 @@ class HealthReport:
 
 
 def collect(lab: DeployedLab, recorded: RecordedState) -> HealthReport:
-    """Asks phones, managers and pages at the same time."""
+    """Asks phones, managers and pages at once. It waits for slow managers, but not dead ones."""
     swarm = in_background(partial(_swarm, lab))
     pages = in_background(partial(page_problems.probe_pages, lab))
     kept = in_background(lambda: copies.collect_reports(lab) if lab.configured.backup else {})
     protected = in_background(partial(standbys.collect, lab))
     cluster = status.collect(list(lab.hosts.values()), lab.managers)
-    found, reports = swarm()
+    found, reports = (None, {}) if cluster.nodes is None else swarm()
     return HealthReport(
         lab=lab,
         recorded=recorded,
@@ -74,7 +74,7 @@ def collect(lab: DeployedLab, recorded: RecordedState) -> HealthReport:
 
 def _swarm(lab: DeployedLab) -> tuple[SwarmSnapshot | None, Mapping[str, TaskReport | PhoneError]]:
     try:
-        _, found = running.ask_manager(lab.managers, status.SECONDS)
+        _, found = running.ask_manager(lab.managers, status.SLOW_SECONDS)
     except OperationError:
         return None, {}
     return found, task_reports.collect(lab.hosts, found)
