@@ -20,6 +20,8 @@ ROUNDS = int(os.environ.get("CLOUDLET_ROUNDS", "6"))
 
 @pytest.fixture(scope="module")
 def phones(lab: Lab) -> Lab:
+    if os.environ.get("CLOUDLET_LIGHT"):
+        lab.configure(stacks=None, secrets=None)
     if kind := os.environ.get("CLOUDLET_KIND"):
         for phone in PHONES:
             lab.lab("replace", phone, "--kind", f"{KINDS[phone]},{kind}").ok()
