@@ -75,7 +75,10 @@ def read_stacks(lab: config.LabConfig, root: Path) -> LabStacks:
     gateway = (lab.floating_address or lab.managers[0].address) if lab.routing == "host" else None
     specs = {name: one_machine.adapted(spec, routes, gateway) for name, spec in specs.items()}
     if lab.names:
-        expected += proxy.warnings(lab.names, routes, specs)
+        expected += [
+            *proxy.warnings(lab.names, routes, specs),
+            *public.warnings(lab, lab.names, specs),
+        ]
         specs = proxy.behind_proxy(specs, routes, shared=lab.names.is_shared)
         if not wrong:
             specs |= proxy.own_stacks(specs, routes, shared=lab.names.is_shared)

@@ -35,3 +35,5 @@ secrets:
   token:
     external: true
     x-cloudlet-environment: TUNNEL_TOKEN
+    # A token is JSON in Base64. The dashboard shows it at the end of a command.
+    x-cloudlet-begins-with: [eyJ]

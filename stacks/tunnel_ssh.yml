@@ -28,6 +28,8 @@ services:
       HOST_KEY: ${TUNNEL_HOST_KEY:?}
       # Each replica has its own port on the server, so one works while the other's port is stale.
       PORT: "808{{.Task.Slot}}"
+    x-cloudlet-begins-with:
+      HOST_KEY: [ssh-ed25519 AAAA, ssh-rsa AAAA, ecdsa-sha2-<curve> AAAA]
     user: "65534:65534"
     read_only: true
     cap_drop: [ALL]
@@ -49,3 +51,4 @@ secrets:
   key:
     external: true
     x-cloudlet-environment: TUNNEL_KEY
+    x-cloudlet-begins-with: ["-----BEGIN"]

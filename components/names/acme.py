@@ -15,7 +15,7 @@ from components.remote.ssh import COMMAND_SECONDS
 
 PROGRAM = "renew_certificate.sh"
 # Endings that no public name server knows.
-_PRIVATE = (".internal", ".home.arpa", ".lan", ".home", ".test")
+PRIVATE = (".internal", ".home.arpa", ".lan", ".home", ".test")
 
 
 class AcmeProvider(installed.Installer):
@@ -62,7 +62,7 @@ def settings(lab: LabConfig) -> dict[str, str] | None:
         f"acme.environment.{variable}: would be plain in the state; remove it, and run "
         f"{set_token}": variable not in acme.environment,
         f"domain: Let's Encrypt gives no certificate for {domain}; write a domain that you own, "
-        "or remove acme": not (domain.endswith(_PRIVATE) and ".letsencrypt.org/" in acme.server),
+        "or remove acme": not (domain.endswith(PRIVATE) and ".letsencrypt.org/" in acme.server),
     }
     if problems := [text for text, is_right in checks.items() if not is_right]:
         raise ConfigError(problems)

@@ -11,8 +11,9 @@ from components import compose
 from components.compose import StackSpec
 from components.config import LabConfig
 from components.config.names import Names
+from components.project.hints import set_secret
 
-from . import passwords, proxy, site
+from . import acme, passwords, proxy, site
 from .proxy import PUBLIC_STACK, Route
 
 # Users' compose files have the network's name and the alias.
@@ -81,6 +82,21 @@ def problems(
         for spec in () if target.force else own:
             for danger in _dangers(spec, secrets):
                 yield f"{key}: {spec.name} {danger}. To insist, write force: true beside public"
+
+
+def warnings(lab: LabConfig, names: Names, stacks: Mapping[str, StackSpec]) -> Iterator[str]:
+    """Likely mistakes. A different tunnel or name server may make them right."""
+    domain = names.domain
+    if domain.endswith(acme.PRIVATE) and any(it.public for it in names.targets.values()):
+        yield f"domain: the internet cannot look up {domain}; for a public name, write one you own"
+    for stack in (lab.stacks[name] for name in _tunnels(stacks)):
+        key = f"stacks.{stack.name}.variables"
+        if stack.variables.get("TUNNEL_SERVER", "").lower().endswith(f".{domain}"):
+            yield f"{key}.TUNNEL_SERVER: *.{domain} leads to the phones; write the server's address"
+        for name in ("TUNNEL_KEY", "TUNNEL_TOKEN"):
+            if name in stack.variables and stack.plain_variables:
+                command = set_secret(f"{stack.name}.{name}")
+                yield f"{key}.{name}: is plain text in the lab's file; remove it, and run {command}"
 
 
 def notes(sites: site.Sites, stacks: Mapping[str, StackSpec]) -> Iterator[str]:

@@ -47,9 +47,9 @@ VARIABLES = {
     "POSTGRES_PASSWORD": "postgresSecret",
     "RABBITMQ_PASSWORD": "rabbitSecret",
     "TUNNEL_HOST_KEY": "ssh-ed25519 AAAA",
-    "TUNNEL_KEY": "the tunnel's key",
+    "TUNNEL_KEY": "-----BEGIN the tunnel's key",
     "TUNNEL_SERVER": "203.0.113.7",
-    "TUNNEL_TOKEN": "the tunnel's token",
+    "TUNNEL_TOKEN": "eyJ the tunnel's token",
 }
 
 

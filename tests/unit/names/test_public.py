@@ -17,17 +17,20 @@ TUNNELS = {
     "ssh": ("TUNNEL_KEY", {"TUNNEL_SERVER": "example.org", "TUNNEL_HOST_KEY": "ssh-ed25519 AAAA"}),
     "cloudflare": ("TUNNEL_TOKEN", {}),
 }
+SECRETS = {"ssh": "-----BEGIN OPENSSH PRIVATE KEY-----\nhidden", "cloudflare": "eyJhidden"}
 
 
 def published(root, web=WEB, more="", *, wiki=PUBLIC, **changes):
     return read(root, web, more, **{"names": TWO | {"wiki": wiki}, "domain": "a.org"} | changes)
 
 
-def with_tunnel(root, kind, **changes):
+def with_tunnel(root, kind, value=None, written=(), **changes):
     secret, variables = TUNNELS[kind]
+    variables = variables | dict(written)
     stacks = {name: {"file": f"{name}.yml"} for name in TWO}
     stacks["tunnel"] = {"file": str(STACKS / f"tunnel_{kind}.yml"), "variables": variables}
-    return published(root, stacks=stacks, stackSecrets={"tunnel": {secret: "hidden"}}, **changes)
+    own = {} if secret in variables else {"tunnel": {secret: value or SECRETS[kind]}}
+    return published(root, stacks=stacks, stackSecrets=own, **changes)
 
 
 def neighbours(lab, service):
@@ -90,7 +93,7 @@ def test_a_tunnel_meets_only_a_proxy_that_knows_no_private_name(tmp_path, kind, 
     assert "notes" not in public_caddyfile(lab)
     assert "lab.a.org" not in public_caddyfile(lab)
     assert "hidden" not in repr(lab.stacks["tunnel"].services)
-    assert [each.data for each in lab.stacks["tunnel"].secrets.values()] == [b"hidden"]
+    assert [each.data.decode() for each in lab.stacks["tunnel"].secrets.values()] == [SECRETS[kind]]
     assert lab.warnings == stack_order.arrange(lab.stacks).warnings == ()
 
 
@@ -161,3 +164,46 @@ def test_a_public_name_needs_a_domain_and_no_shared_network(tmp_path):
         "names.wiki.public: a name with .local cannot be public; write cloudlet:domain",
         "names.wiki.public: would open all named services; remove cloudlet:proxyNetwork: shared",
     ]
+
+
+@pytest.mark.parametrize("key", ["SHA256:n4bQgYhM", "AAAAC3Nza", "203.0.113.7 ssh-ed25519 AAAA"])
+def test_the_plan_refuses_what_is_no_host_key(tmp_path, key):
+    with pytest.raises(pulumi.RunError, match=r"HOST_KEY.* must begin with .ssh-ed25519 AAAA"):
+        with_tunnel(tmp_path, "ssh", written={"TUNNEL_HOST_KEY": key})
+
+
+@pytest.mark.parametrize("kind", ["ssh-ed25519", "ssh-rsa", "ecdsa-sha2-nistp256"])
+def test_a_host_key_may_have_its_comment(tmp_path, kind):
+    lab = with_tunnel(tmp_path, "ssh", written={"TUNNEL_HOST_KEY": f"{kind} AAAA root@server"})
+    assert lab.warnings == ()
+
+
+@pytest.mark.parametrize(
+    ("kind", "value"),
+    [("ssh", "ssh-ed25519 AAAAhidden"), ("cloudflare", "cloudflared service install eyJhidden")],
+)
+def test_the_plan_refuses_a_public_key_or_a_command_as_the_secret(tmp_path, kind, value):
+    with pytest.raises(pulumi.RunError, match=r"TUNNEL_\w+. must begin with") as caught:
+        with_tunnel(tmp_path, kind, value)
+    assert "hidden" not in str(caught.value)
+
+
+@pytest.mark.parametrize("kind", TUNNELS)
+def test_the_plan_warns_of_a_tunnels_secret_among_the_variables(tmp_path, kind):
+    name = TUNNELS[kind][0]
+    (line,) = with_tunnel(tmp_path, kind, written={name: SECRETS[kind]}).warnings
+    assert line.startswith(f"stacks.tunnel.variables.{name}: is plain text")
+    assert f"SET=tunnel.{name}" in line
+    assert "hidden" not in line
+
+
+def test_the_plan_warns_of_a_server_whose_name_leads_to_the_phones(tmp_path):
+    (line,) = with_tunnel(tmp_path, "ssh", written={"TUNNEL_SERVER": "wiki.A.org"}).warnings
+    assert line.startswith("stacks.tunnel.variables.TUNNEL_SERVER: ")
+    assert with_tunnel(tmp_path, "ssh", written={"TUNNEL_SERVER": "data.org"}).warnings == ()
+
+
+def test_the_plan_warns_of_a_public_name_in_a_private_domain(tmp_path):
+    (line,) = published(tmp_path, domain="school.internal").warnings
+    assert line.startswith("domain: the internet cannot look up school.internal")
+    assert read(tmp_path, domain="school.internal").warnings == ()
