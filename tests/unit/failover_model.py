@@ -46,7 +46,7 @@ class Rules:
 class Phone:
     def __init__(self, name, world):
         self.name, self.world, self.rules = name, world, world.rules
-        self.record, self.pledged, self.armed = Record(0, "-", "-", "-"), set(), set()
+        self.record, self.resigned, self.armed = Record(0, "-", "-", "-"), set(), set()
         # The epoch from which this phone has served, and the time of its snapshot.
         self.term = self.snapshot = None
         self.is_frozen = False
@@ -56,7 +56,7 @@ class Phone:
         self.is_on, self.is_open, self.heard, self.viewed = True, False, False, False
         self.spoke = self.learned = self.world.now
         self.lease = self.fence = self.sent = NEVER
-        self.synced, self.recruited, self.wanted = {}, {}, ""
+        self.synced, self.seeded, self.wanted = {}, {}, ""
         self.contact, self.contact_since = -1, None
         self.steps = self.loop()
 
@@ -69,21 +69,21 @@ class Phone:
         return {self.record.home: "home", self.record.standby: "standby"}.get(self.name, "none")
 
     @property
-    def is_pledged(self):
-        return self.record.epoch in self.pledged
+    def has_resigned(self):
+        return self.record.epoch in self.resigned
 
     def age(self, then):
         # Timers are whole ticks, so this changes no answer, and saves calls of the shell.
         return min(self.world.now - then, LONGEST) // TICK * TICK
 
     def may_serve(self, lease):
-        facts = {"role": self.role, "pledged": self.is_pledged, "lease_age": self.age(lease)}
+        facts = {"role": self.role, "resigned": self.has_resigned, "lease_age": self.age(lease)}
         return self.rules.holds("may_serve", **facts)
 
     @property
     def acknowledges(self):
         """Its containers know nothing of the record. Only the lease's end stops them."""
-        facts = {"role": "home", "pledged": False, "lease_age": self.age(self.fence)}
+        facts = {"role": "home", "resigned": False, "lease_age": self.age(self.fence)}
         return self.runs and self.is_open and self.rules.holds("may_serve", **facts)
 
     def learn(self, record):
@@ -98,7 +98,7 @@ class Phone:
         if record != self.record:
             return False
         self.spoke, self.heard = self.world.now, True
-        if self.rules.holds("may_grant", role=self.role, pledged=self.is_pledged):
+        if self.rules.holds("may_grant", role=self.role, resigned=self.has_resigned):
             self.armed.add(record.epoch)
             return True
         return False
@@ -133,7 +133,7 @@ class Phone:
     def propose(self):
         yield from self.view()
         record = self.record
-        synced = self.recruited.get(record.epoch, "")
+        synced = self.seeded.get(record.epoch, "")
         proposed = self.rules.proposal(
             PHONE=self.name,
             **{key: getattr(record, key) for key in ("home", "standby", "spare")},
@@ -143,7 +143,7 @@ class Phone:
             lag=self.age(max(self.learned, self.synced.get(record.standby, NEVER)))
             if self.role == "home"
             else 0,
-            pledged=self.is_pledged,
+            resigned=self.has_resigned,
             armed=record.epoch in self.armed and self.snapshot is not None,
             heard=self.heard,
             active=True,
@@ -152,7 +152,7 @@ class Phone:
         )
         if proposed:
             if self.role != "home":
-                self.pledged.add(record.epoch)
+                self.resigned.add(record.epoch)
             yield
             self.world.write(self.name, Record(record.epoch + 1, *proposed))
             yield from self.view()
@@ -160,7 +160,7 @@ class Phone:
     def replicate(self, target):
         if other := self.world.reach(self.name, target):
             other.learn(self.record)
-            if other.record.home == self.name and other.term is None and not other.is_pledged:
+            if other.record.home == self.name and other.term is None and not other.has_resigned:
                 other.snapshot = self.synced[target] = self.world.now
                 return True
         return False
@@ -181,13 +181,13 @@ class Phone:
             self.is_open, self.wanted = False, ""
             if self.replicate(record.standby):
                 self.armed.add(record.epoch + 1)
-                self.pledged.add(record.epoch)
+                self.resigned.add(record.epoch)
         elif self.age(self.sent) >= PERIOD:
             self.sent = self.world.now
             self.replicate(record.standby)
             for other in (record.spare, *(PHONES if record.standby == "-" else ())):
                 if other not in (self.name, record.standby) and self.replicate(other):
-                    self.recruited[record.epoch] = other
+                    self.seeded[record.epoch] = other
                     break
 
     def loop(self):

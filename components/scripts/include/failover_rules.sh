@@ -6,7 +6,7 @@
 #   contact              for which a manager has answered without a break; -1 if none answers
 #   lease_age            since the home asked for its last lease
 #   lag                  since the home last knew that the standby has all data
-#   pledged              yes: the phone has proposed a different home, and gives up its role in this record
+#   resigned             yes: the phone has proposed a different home, and gives up its role in this record
 #   armed                yes: the home has spoken to this standby under this record, and the standby has a snapshot
 #   heard, viewed        yes: the home has spoken, or a manager has answered, since this phone's boot
 #   active               yes: Swarm may start tasks on this phone
@@ -24,12 +24,12 @@ SETTLE=$((4 * TICK))
 PERIOD=$((6 * TICK))
 LATE=$((30 * TICK))
 
-may_grant() { [ "$role" = standby ] && [ "$pledged" = no ]; }
+may_grant() { [ "$role" = standby ] && [ "$resigned" = no ]; }
 
 # Without a standby, no phone takes over by itself.
 may_renew_alone() { [ "$standby" = - ] && [ "$viewed" = yes ]; }
 
-may_serve() { [ "$role" = home ] && [ "$pledged" = no ] && [ "$lease_age" -lt "$LEASE" ]; }
+may_serve() { [ "$role" = home ] && [ "$resigned" = no ] && [ "$lease_age" -lt "$LEASE" ]; }
 
 may_take_over() {
 	[ "$silence" -ge "$TAKEOVER" ] && [ "$active" = yes ] || return 1
@@ -44,7 +44,7 @@ proposal() {
 	[ "$contact" -ge 0 ] || return 0
 	if [ "$role" != home ]; then
 		if may_take_over; then echo "$PHONE - $home"; fi
-	elif [ "$pledged" = yes ]; then
+	elif [ "$resigned" = yes ]; then
 		echo "$standby $PHONE -"
 	elif [ -n "$synced" ]; then
 		if [ "$synced" = "$spare" ]; then echo "$PHONE $synced -"; else echo "$PHONE $synced $spare"; fi

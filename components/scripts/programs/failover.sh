@@ -10,6 +10,9 @@ PLACE=/var/lib/cloudlet-failover
 # shellcheck source=/dev/null
 . "$PLACE/settings"
 . include/failover_rules.sh
+. include/failover_protocol.sh
+. include/failover_lease.sh
+. include/failover_replication.sh
 . include/store.sh
 
 # Seconds for a request that moves no data. ssh notices a dead phone sooner.
@@ -42,11 +45,11 @@ age() {
 # Reads what the rules need. The time comes first: if the phone freezes here, a lease only gets shorter.
 load() {
 	read -r now _ </proc/uptime
-	now=${now%.*} epoch=0 home=- standby=- spare=- role=none wanted='' pledged=no armed=no heard=no viewed=no
+	now=${now%.*} epoch=0 home=- standby=- spare=- role=none wanted='' resigned=no armed=no heard=no viewed=no
 	[ ! -s "$KEPT/record" ] || read -r epoch home standby spare <"$KEPT/record"
 	case $PHONE in "$home") role=home ;; "$standby") role=standby ;; esac
 	[ ! -s "$RUN/wanted" ] || read -r wanted <"$RUN/wanted"
-	[ ! -e "$KEPT/pledged.$epoch" ] || pledged=yes
+	[ ! -e "$KEPT/resigned.$epoch" ] || resigned=yes
 	[ ! -e "$KEPT/armed.$epoch" ] || [ ! -s "$STORE/pins/latest" ] || armed=yes
 	[ ! -e "$RUN/heard" ] || heard=yes
 	[ ! -e "$RUN/viewed" ] || viewed=yes
@@ -68,192 +71,12 @@ job() {
 	) 9>"$RUN/$1.lock" &
 }
 
-# learn EPOCH HOME STANDBY SPARE, while locked
-learn() {
-	[ "$1" -gt "$epoch" ] || return 0
-	note spoke "$now" && note learned "$now" || return
-	if [ "$2" != "$home" ]; then
-		rm -f "$RUN/lease" "$RUN/wanted" "$RUN/closing" "$RUN"/synced.* "$RUN"/*.error
-		[ "$2 $3 $4" != "$PHONE - $home" ] || [ "$home" = - ] || note took_over "$now"
-	fi
-	keep "$KEPT/record" "$*" && rm -f "$KEPT/pledged.$epoch" "$KEPT/armed.$epoch" && load
-}
-
-# call PHONE REQUEST ARGUMENT...: over a connection that stays, because sshd logs each login to the flash
-call() {
-	peer=$1 request="$2 $STACK"
-	shift 2
-	if [ "$peer" = "$PHONE" ]; then
-		SSH_ORIGINAL_COMMAND="$request $*" timeout "$PATIENCE" sh "$PLACE/failover.sh" answer "$PHONE"
-	else
-		timeout "$PATIENCE" ssh -F "$PLACE/ssh_config" "$peer" "$request $*"
-	fi </dev/null
-}
-
-# What a manager answers.
-
-# Without a leader, Docker would wait for a long time.
-records() { timeout 10 docker config ls --filter "label=cloudlet.failover=$STACK" --format "$1"; }
-
-# Prints for each node: phone, state/availability, id, and the keys of its labels.
-nodes() {
-	# shellcheck disable=SC2016
-	docker node ls -q | xargs docker node inspect --format '{{index .Spec.Labels "cloudlet.phone"}}
-{{- ""}} {{.Status.State}}/{{.Spec.Availability}} {{.ID}} {{range $key, $_ := .Spec.Labels}}{{$key}} {{end}}'
-}
-
-# Gives the volumes' labels to the caller. Removing comes first, so that a volume never has two homes.
-relabel() {
-	for change in rm add; do
-		echo "$listed" | while read -r phone _ node labels; do
-			options=''
-			for volume in $VOLUMES; do
-				case " $labels " in *" cloudlet.volume.$volume "*) has=yes ;; *) has=no ;; esac
-				case $change/$has/$phone in
-				rm/yes/"$caller") ;;
-				rm/yes/*) options="$options --label-rm cloudlet.volume.$volume" ;;
-				add/no/"$caller") options="$options --label-add cloudlet.volume.$volume=true" ;;
-				esac
-			done
-			[ -z "$options" ] || docker node update $options "$node" || exit
-		done || return
-	done
-}
-
-# answer_view open|closed: prints the record, and in a second line each phone with its state
-answer_view() {
-	all=$(records '{{.Label "cloudlet.record"}}') && listed=$(nodes) || return
-	record=$(echo "$all" | sort -n | tail -n 1)
-	case $1/${record#* } in "open/${caller-} "*) relabel >/dev/null ;; esac
-	echo "${record:-0 - - -}"
-	echo "$listed" | awk '{ printf " %s/%s", $1, $2 } END { print " " }'
-}
-
-# answer_propose EPOCH HOME STANDBY SPARE. Swarm gives a name to one config only, so one proposal wins each epoch.
-answer_propose() {
-	echo "$*" | docker config create --label "cloudlet.failover=$STACK" --label "cloudlet.record=$*" \
-		"failover.$STACK.$1" - >/dev/null || return
-	records '{{.Label "cloudlet.record"}} {{.ID}}' | sort -n | sed '$d; s/.* //' | xargs -r docker config rm >/dev/null
-}
-
-answer_images() {
-	docker service ls -q --filter "label=com.docker.stack.namespace=$STACK" |
-		xargs -r docker service inspect --format '{{.Spec.TaskTemplate.ContainerSpec.Image}}'
-}
-
-# What a standby answers. Each of these requests begins with the home's record.
-
-grant() {
-	learn "$@" && [ "$epoch $home" = "$1 $caller" ] && note spoke "$now" && note heard '' || return
-	rm -f "$RUN/wanted"
-	may_grant && { [ -e "$KEPT/armed.$epoch" ] || keep "$KEPT/armed.$epoch" ''; }
-}
-
-is_from_home() { [ "$home" = "$caller" ] && [ "$pledged" = no ] && [ ! -d "$STORE/live" ]; }
-
-answer_latest() { locked learn "$@" && load && is_from_home && locked make_store && { pinned latest || true; }; }
-
-accept() { is_from_home && keep "$STORE/pins/latest" "$1" && prune; }
-
-# sshd notices a broken connection only after hours.
-end_receiver() {
-	earlier=$(cat "$RUN/receiver" 2>/dev/null) && grep -qs "$STORE/snapshots" "/proc/$earlier/cmdline" && kill -9 "$earlier"
-	rm -f "$RUN/receiver" "$RUN/in_flight._received"
-}
-
-# answer_receive ID <STREAM. btrfs makes the snapshot read-only when the stream is complete.
-answer_receive() {
-	is_from_home && has_store || return
-	end_receiver
-	note in_flight._received "$1" && locked prune || return
-	if sh -c 'echo $$ >"$1" && exec btrfs -q receive --chroot "$2"' sh "$RUN/receiver" "$STORE/snapshots" &&
-		[ "$(subvolume_fact "snapshots/$1" Flags)" = readonly ] && btrfs -q filesystem sync "$STORE"; then
-		locked accept "$1"
-	else
-		btrfs -q subvolume delete "$STORE/snapshots/$1" 2>/dev/null
-		return 1
-	fi
-}
-
-answer() {
-	caller=$1
-	case ${SSH_ORIGINAL_COMMAND-} in '' | *[!a-zA-Z0-9_.\ -]*) die "this is no request" ;; esac
-	set -- $SSH_ORIGINAL_COMMAND
-	request=$1
-	use_stack "${2-}"
-	shift 2
-	is_among "$caller" "$FITTING $home $standby" || die "$caller may not run $STACK"
-	case $request/$# in
-	view/1 | propose/4 | images/0 | latest/4 | receive/1) "answer_$request" "$@" ;;
-	grant/4 | learn/4) locked "$request" "$@" ;;
-	*) die "this is no request" ;;
-	esac
-}
-
-# What the home does.
-
-# Over a connection of its own, so that no lease waits behind the data.
-send() {
-	btrfs -q subvolume snapshot -r "$STORE/live" "$STORE/snapshots/$id" || return 2
-	btrfs -q send ${parent:+-p "$STORE/snapshots/$parent"} "$STORE/snapshots/$id" |
-		ssh -F "$PLACE/ssh_config" -CS none -oServerAliveInterval=15 "$target" receive "$STACK" "$id" &&
-		locked keep "$STORE/pins/sent.$target" "$id"
-}
-
-# replicate PHONE: gives it the present data
-replicate() {
-	target=$1 began=$now
-	parent=$(call "$target" latest "$epoch" "$home" "$standby" "$spare") || return
-	[ -n "$parent" ] && [ "$(subvolume_fact "snapshots/$parent" Flags 2>/dev/null)" = readonly ] || parent=''
-	if ! is_unchanged_since "$parent"; then
-		read -r id </proc/sys/kernel/random/uuid
-		note "in_flight.to.$target" "$(printf '%s\n' "$id" "$parent")" && send
-		status=$?
-		# ssh ends with 255 if the connection broke. A different failure, such as a full store, would come again.
-		[ "$status" -ne 1 ] || note "refused.$target" "$now"
-		rm -f "$RUN/in_flight.to.$target" && locked prune
-		[ "$status" -eq 0 ] || return
-	fi
-	note "synced.$target" "$began"
-}
-
 # is_among WORD LIST
 is_among() { case " $2 " in *" $1 "*) ;; *) return 1 ;; esac; }
 
 is_active() { is_among "$1" "$FITTING" && is_among "$1/ready/active" "$members"; }
 
 is_drained() { is_among "$1/ready/drain" "$members"; }
-
-# Sends to the first phone that would be a better standby. One that was off the wifi gets some time to return.
-recruit() {
-	others=$FITTING
-	if [ "$standby" = - ]; then
-		[ "$spare" = - ] || [ "$silence" -ge "$PERIOD" ] || others=''
-	elif is_among "$standby" "$FITTING" && ! is_drained "$standby"; then
-		others=''
-	fi
-	for candidate in ${wanted:-$spare $others}; do
-		if ! is_active "$candidate" || is_among "$candidate" "$PHONE $standby"; then continue; fi
-		age "refused.$candidate"
-		[ "$age" -ge $((3 * LATE)) ] || { echo "the last snapshot for $candidate failed; its store may be full" >&2 && continue; }
-		# The first transfer may be long, so a short one follows.
-		replicate "$candidate" && load && replicate "$candidate" && note "recruited.$epoch" "$candidate" && return
-	done
-	[ "$standby" != - ] || [ -s "$RUN/search.new" ] || echo "no other phone that fits is ready" >&2
-	[ "$standby" != - ] && [ "${wanted:-$standby}" = "$standby" ]
-}
-
-# The kernel drops what these containers send after the lease's end, even if this program is frozen then.
-fence() {
-	[ -n "$containers" ] || return 0
-	end=$(($(sed -n 's/^btime //p' /proc/stat) + now - lease_age + LEASE))
-	for namespace in $(timeout "$PATIENCE" docker inspect --format '{{.NetworkSettings.SandboxKey}}' $containers); do
-		[ "${namespace##*/}" = default ] || nsenter "-n$namespace" nft "add table inet cloudlet
-add chain inet cloudlet lease { type filter hook output priority 0; policy drop; }
-flush chain inet cloudlet lease
-add rule inet cloudlet lease meta time < $end accept"
-	done
-}
 
 may_open() { may_serve && [ ! -e "$RUN/closing" ]; }
 
@@ -268,12 +91,9 @@ open_volumes() {
 	done
 }
 
-# pledge EPOCH
-pledge() { [ "$epoch" = "$1" ] && keep "$KEPT/armed.$((epoch + 1))" '' && keep "$KEPT/pledged.$epoch" ''; }
-
 # Stops the services, and gives the standby their last writes.
 hand_over() {
-	note closing '' && close_volumes && (flock 7 && replicate "$standby") 7>"$RUN/transfer.lock" && locked pledge "$epoch"
+	note closing '' && close_volumes && (flock 7 && replicate "$standby") 7>"$RUN/transfer.lock" && locked resign "$epoch"
 	status=$?
 	rm -f "$RUN/closing" "$RUN/wanted"
 	return "$status"
@@ -295,48 +115,6 @@ switch_off() {
 	btrfs -q subvolume delete -c "$STORE/live"
 }
 
-# Each tick.
-
-# Learns the record and the members from any manager.
-view() {
-	if may_open && is_open; then state=open; else state=closed; fi
-	for manager in $(echo "$manager $MANAGERS" | awk '{ for (i = 1; i <= NF; i++) if (!seen[$i]++) print $i }'); do
-		seen=$(call "$manager" view "$state") || continue
-		members=$(echo "$seen" | sed 1d) record=$(echo "$seen" | head -n 1)
-		locked learn $record
-		note viewed '' && load
-		# A swarm from a backup has an older record.
-		[ "$role" != home ] || [ "${record%% *}" -ge "$epoch" ] || call "$manager" propose "$epoch" "$home" "$standby" "$spare"
-		: "${contact_since:=$now}"
-		contact=$((now - contact_since)) active=$(yes_or_no is_active "$PHONE")
-		return
-	done
-	manager=$PHONE contact=-1 contact_since=''
-}
-
-renew() {
-	load
-	[ "$role" = home ] || return
-	may_renew_alone && note lease "$now" && return
-	[ "$standby" != - ] && call "$standby" grant "$epoch" "$home" "$standby" "$spare" || return
-	note lease "$now" && note spoke "$now"
-}
-
-# While locked, so that no lease is granted between the decision and the pledge.
-decide() {
-	synced=$(cat "$RUN/recruited.$epoch" 2>/dev/null)
-	age "synced.$synced" && [ "$age" -lt "$PERIOD" ] || synced=''
-	next=$(proposal | grep .) || return
-	[ "$role" = home ] || keep "$KEPT/pledged.$epoch" '' || return
-	echo "$((epoch + 1)) $next"
-}
-
-# Only the answer of a view counts, because a proposal may win although its request failed.
-propose() {
-	next=$(locked decide) && call "$manager" propose $next && view || return
-	[ "$role" != standby ] || call "$home" learn $next
-}
-
 # is_due NAME: true once in each period
 is_due() { age "$1" && [ "$age" -ge $((PERIOD - TICK / 2)) ] && note "$1" "$now"; }
 
@@ -348,8 +126,8 @@ tick_as_home() {
 		return
 	fi
 	# While all is well, the managers are seldom asked.
-	if renew && [ -n "$containers" ] && [ "$lag" -lt "$LATE" ] && [ ! -e "$RUN/recruited.$epoch" ] &&
-		[ -z "$wanted" ] && [ "$pledged" = no ] && ! is_due look; then
+	if renew && [ -n "$containers" ] && [ "$lag" -lt "$LATE" ] && [ ! -e "$RUN/seeded.$epoch" ] &&
+		[ -z "$wanted" ] && [ "$resigned" = no ] && ! is_due look; then
 		contact=-1 contact_since=''
 	else
 		view && propose
@@ -370,7 +148,7 @@ tick_as_home() {
 		# Other pins would keep old data for ever.
 		find "$STORE/pins" -name 'sent.*' ! -name "sent.$standby" -mmin +60 -delete
 	fi
-	! is_due recruit || job search recruit
+	! is_due seed || job search seed_standby
 }
 
 pull_images() {
@@ -459,7 +237,7 @@ prepare_off() {
 }
 
 # want PHONE RECORD
-want() { target=$1 && shift && learn "$@" && rm -f "$RUN"/*.error "$RUN"/refused.* "$RUN/recruit" && note wanted "$target"; }
+want() { target=$1 && shift && learn "$@" && rm -f "$RUN"/*.error "$RUN"/refused.* "$RUN/seed" && note wanted "$target"; }
 
 # For drain_phones.sh on a manager: the volumes whose standby can take over.
 movable() {
