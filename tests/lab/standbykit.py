@@ -18,6 +18,7 @@ STACK = Path(__file__).parent / "standby" / "stack.yml"
 DATABASES = ("postgres", "mariadb", "sqlite")
 VOLUMES = "/var/lib/docker/volumes"
 PROGRAM = "sh /var/lib/cloudlet-failover/failover.sh"
+CONTAINERS = "docker ps --format '{{.Names}} {{.Status}}'"
 # What the manual promises.
 BACK_SECONDS, LOST_SECONDS = 180, 90
 FAULTS = Faults(NAME)
@@ -50,6 +51,11 @@ def deploy(lab, **changes):
     return lab
 
 
+def poll(condition, seconds):
+    """Seldom, because each question to the phones takes processor time from them."""
+    return wait_for(lambda: condition() or time.sleep(4), seconds)
+
+
 def read(lab, phone, command):
     """Nothing if the phone is off or frozen."""
     with suppress(AssertionError, subprocess.TimeoutExpired):
@@ -73,12 +79,14 @@ def await_standby(lab, wanted=None, stack="db", seconds=400):
         latest = f"/run/cloudlet-failover/{stack}/store/pins/latest"
         return now.standby in (wanted or PHONES) and read(lab, now.standby, f"{armed} {latest}")
 
-    assert wait_for(lambda: is_armed() or time.sleep(2), seconds), logs(lab, stack)
+    assert poll(is_armed, seconds), logs(lab, stack)
     return pair(lab, stack)
 
 
 def logs(lab, stack="db"):
-    command = f"{PROGRAM} on {stack} report; tail /run/cloudlet-failover/{stack}/*.log; docker ps"
+    command = (
+        f"{PROGRAM} on {stack} report; tail /run/cloudlet-failover/{stack}/*.log; {CONTAINERS}"
+    )
     return "\n".join(f"== {phone}\n{read(lab, phone, f'{command}; true')}" for phone in PHONES)
 
 
@@ -103,8 +111,25 @@ def await_writes(lab, since, seconds=BACK_SECONDS, *, without=()):
         new = [it for it in found if it.number / 1e6 > since]
         return [[it.acknowledged for it in new if it.database == name] for name in DATABASES]
 
-    assert wait_for(lambda: all(firsts(1)) or time.sleep(3), seconds), logs(lab)
+    assert poll(lambda: all(firsts(1)), seconds), logs(lab)
     return max(map(min, firsts(1000))) - since
+
+
+def await_recovery(lab):
+    """After a fault of the network, the old tasks answer until Swarm replaces them. Returns the
+    seconds until the databases had answered for the first time."""
+    ended, expected = time.time(), ["Running"] * (len(DATABASES) + len(PHONES))
+    tasks = "docker stack ps db -f desired-state=running --format {{.CurrentState}} | cut -d' ' -f1"
+
+    def all_run():
+        with suppress(AssertionError):
+            is_ready = all(" ready " in it for it in swarmkit.members(lab).values())
+            return is_ready and swarmkit.ask(lab, tasks).split() == expected
+
+    time.sleep(20)
+    assert poll(all_run, BACK_SECONDS), logs(lab)
+    await_writes(lab, time.time())
+    return await_writes(lab, ended)
 
 
 def in_task(lab, phone, service, command):
@@ -150,7 +175,7 @@ def await_slow_transfer(lab, pair):
         "cd /run/cloudlet-failover/db; id=$(cat in_flight._received) && "
         '[ "$id" != "$(cat store/pins/latest)" ] && ls store/snapshots/$id'
     )
-    assert wait_for(lambda: read(lab, pair.standby, partial) or time.sleep(1.5), 90)
+    assert poll(lambda: read(lab, pair.standby, partial), 90), logs(lab)
 
 
 def leader(lab):

@@ -1,19 +1,23 @@
 """Failover fits the other commands, and none of them loses a write. The tests run in this order."""
 
+import json
+import os
+import signal
 import time
 
+import advicekit
 import databasekit
 import datakit
+import packagekit
 import pytest
 import standbykit
 import swarmkit
 from labkit import PHONES, wait_for
-from standbykit import VOLUMES, await_standby, await_writes, missing, pair, read, running_on
+from standbykit import VOLUMES, await_standby, await_writes, missing, pair, poll, read, running_on
 
 pytestmark = pytest.mark.slow
 
 BATTERY = "/sys/class/power_supply/battery"
-NEWER = "/var/lib/phone/newer-packages"
 STORES = "/var/lib/docker/cloudlet-failover"
 
 
@@ -40,8 +44,17 @@ def whole(lab, began):
     assert missing(lab, began) == []
 
 
-def other_tasks(lab):
-    return lab.on(swarmkit.KEEPER, "docker ps -q -f name=still_")
+@pytest.fixture
+def undisturbed(lab, began):
+    """After the test, the stack without failover has the same containers."""
+
+    def containers():
+        return "".join(lab.on(it, "docker ps -q -f name=still_") for it in PHONES).split()
+
+    before = containers()
+    assert len(before) == swarmkit.REPLICAS + 1
+    yield
+    assert containers() == before
 
 
 def is_plain(lab):
@@ -68,21 +81,20 @@ def test_volumes_on_several_phones_must_first_come_together(lab, whole):
 
 
 @pytest.mark.parametrize("later", [0, 2, 5])
-def test_switching_on_and_off_may_be_killed(lab, whole, later):
-    tasks = other_tasks(lab)
+def test_switching_on_and_off_may_be_killed(lab, whole, undisturbed, later):
     configure(lab)
     lab.kill_up_when("copies their data into its store", later=later)
     configure(lab, failover=False)
     lab.kill_up_when("copies their data out of its store", later=later)
     lab.up().ok()
     assert is_plain(lab)
-    assert other_tasks(lab) == tasks
 
 
 def test_switching_on_survives_a_power_cut_during_the_copy(lab, whole):
     configure(lab)
-    lab.kill_up_when("copies their data into its store", later=2)
-    assert wait_for(lambda: read(lab, "phone-4", f"ls -d {VOLUMES}/db_*/cloudlet.plain"), 60)
+    with lab.running_up("copies their data into its store") as up:
+        assert wait_for(lambda: read(lab, "phone-4", f"ls -d {VOLUMES}/db_*/cloudlet.plain"), 60)
+        os.killpg(up.pid, signal.SIGKILL)
     with standbykit.power_cut("phone-4"):
         pass
     await_writes(lab, time.time())
@@ -98,9 +110,14 @@ def test_volumes_and_status_show_the_standby(lab, whole):
     assert ["db", old.standby, "standby"] in [
         line.split()[:3] for line in lab.operations("status").output.splitlines()
     ]
+    listed = json.loads(lab.operations("status", "--json").output)["protected"]
+    assert [(it["phone"], it["role"]) for it in listed] == [
+        (old.home, "home"),
+        (old.standby, "standby"),
+    ]
 
 
-def test_failover_swaps_the_roles_and_up_accepts_the_new_home(lab, whole):
+def test_failover_swaps_the_roles_and_up_accepts_the_new_home(lab, whole, undisturbed):
     old = await_standby(lab)
     lab.operations("failover", "db").ok()
     assert running_on(lab) == old.standby
@@ -112,19 +129,22 @@ def test_failover_swaps_the_roles_and_up_accepts_the_new_home(lab, whole):
     assert lab.on(old.standby, f"stat -c %s {STORES}/db.btrfs") == f"{1200 * 2**20}\n"
 
 
-def test_move_takes_the_stack_to_a_third_phone(lab, whole):
+def test_move_takes_the_stack_to_a_third_phone(lab, whole, undisturbed):
     old = await_standby(lab)
     third = next(it for it in PHONES if it not in old)
     lab.operations("move", "db_sqlite", third).ok()
     assert running_on(lab) == third
-    assert "only its standby" in lab.operations("move", "db_sqlite", old.home, "--no-copy").output
+    for phone in PHONES:
+        refused = lab.operations("move", "db_sqlite", phone, "--no-copy", "--yes")
+        assert refused.status
+        assert "only its standby" in refused.output
 
 
 def test_a_drained_home_hands_over(lab, whole):
     old = await_standby(lab)
     datakit.edit_phone(lab, old.home, availability="drain")
     lab.up().ok()
-    assert wait_for(lambda: pair(lab).home != old.home, 120), standbykit.logs(lab)
+    assert poll(lambda: pair(lab).home != old.home, 120), standbykit.logs(lab)
     datakit.edit_phone(lab, old.home, availability="active")
     lab.up().ok()
 
@@ -134,20 +154,22 @@ def test_a_hot_home_hands_over(lab, whole):
         lab.operations("move", "db_sqlite", "phone-4").ok()
     old = await_standby(lab)
     lab.on(old.home, f"echo 520 >{BATTERY}/temp")
-    assert wait_for(lambda: pair(lab).home != old.home, 400), standbykit.logs(lab)
+    assert poll(lambda: pair(lab).home != old.home, 400), standbykit.logs(lab)
     lab.on(old.home, f"echo 296 >{BATTERY}/temp")
-    assert wait_for(lambda: " active " in swarmkit.members(lab)[old.home], 300)
+    assert poll(lambda: " active " in swarmkit.members(lab)[old.home], 300)
 
 
 def test_upgrade_hands_over_before_the_reboot(lab, whole):
     lab.operations("move", "db_sqlite", "phone-3").ok()
     await_standby(lab)
-    lab.on("phone-3", f"mkdir -p {NEWER} && echo true >{NEWER}/busybox")
+    packagekit.offer(lab, "phone-3", "busybox", "true")
     assert "phone-3 hands db over" in lab.operations("upgrade", "phone-3").ok().output
     assert pair(lab).home != "phone-3"
 
 
 def test_take_over_keeps_the_home_and_its_tasks(lab, whole):
+    # A phone that has left the pair returns to it, and that changes the record.
+    assert poll(lambda: pair(lab).spare == "-", 180), standbykit.logs(lab)
     old, tasks = await_standby(lab), lab.tasks()
     (lab.folder / "state" / ".pulumi").rename(lab.folder / "lost-state")
     lab.up().ok()
@@ -164,12 +186,18 @@ def test_down_leaves_plain_volumes_and_up_protects_them_again(lab, whole):
     assert await_standby(lab).home == home
 
 
+def pauses(lab, phone, since):
+    names = " ".join(f"-f container=db_{name}" for name in standbykit.DATABASES)
+    return lab.on(
+        phone, f"docker events --since {since} --until $(date +%s) -f event=pause {names}"
+    )
+
+
 def test_backup_pauses_nothing_and_restore_reaches_the_standby(lab, began):
     home, file = await_standby(lab).home, str(lab.folder / "backup")
     start = int(time.time())
     lab.operations("backup", "--file", file, "--volumes", "db_postgres db_sqlite", "--yes").ok()
-    pauses = f"docker events --since {start} --until {int(time.time())} -f event=pause"
-    assert lab.on(home, pauses) == ""
+    assert pauses(lab, home, start) == ""
     marker = f"{VOLUMES}/db_sqlite/_data/newer"
     lab.on(home, f"touch {marker}")
     lab.operations("restore", file, "--volumes", "db_postgres db_sqlite", "--yes").ok()
@@ -180,11 +208,29 @@ def test_backup_pauses_nothing_and_restore_reaches_the_standby(lab, began):
     standbykit.assert_consistent(lab)
 
 
+def test_a_scheduled_copy_pauses_nothing(lab, began):
+    home, start = await_standby(lab).home, int(time.time())
+    configure(lab, size="1200m", backup={"every": "12h"})
+    lab.pulumi("config", "set", "--secret", "cloudlet:backupPassword", "a-second-drawer").ok()
+    lab.up().ok()
+    lab.on(home, f"sh {datakit.COPIES} now")
+    assert pauses(lab, home, start) == ""
+    assert "db_sqlite" in lab.operations("restore", "--list").ok().output
+
+
 def test_by_hand_a_standby_takes_over_from_a_dead_home_after_a_question(lab, began):
     old = await_standby(lab)
     with standbykit.power_cut(old.home):
+        # After its own boot, the standby waits three times as long before it acts by itself.
+        with standbykit.power_cut(old.standby):
+            pass
+        assert poll(lambda: read(lab, old.standby, "docker ps"), 60)
         assert "Newer writes stay on" in lab.operations("failover", "db").output
-        lab.operations("failover", "db", "--yes").ok()
+        agrees = {"`make failover APP=db`": lambda: lab.operations("failover", "db", "--yes").ok()}
+        advicekit.follow(lab, "standby-late", "db", "not answer", by_hand=agrees, commands=False)
         assert running_on(lab) == old.standby
-    assert wait_for(lambda: standbykit.set_aside(lab, old.home), 120)
+        assert await_standby(lab).standby != old.home
+        lab.up().ok()
+        assert running_on(lab) == old.standby
+    await_standby(lab, [old.home])
     assert "keeps old data as db_postgres.moved-" in lab.operations("volumes").ok().output

@@ -9,7 +9,7 @@ from itertools import pairwise
 import pytest
 import standbykit
 from labkit import PHONES
-from standbykit import FAULTS, await_standby, await_writes, missing, pair, record
+from standbykit import FAULTS, await_recovery, await_standby, await_writes, missing, pair, record
 
 pytestmark = pytest.mark.slow
 
@@ -40,15 +40,14 @@ def test_a_wifi_drop_of_the_home(lab, home, trial):
     seconds = random.Random(trial).uniform(20, 50) if trial else 50
     with FAULTS.wifi(home):
         time.sleep(seconds)
-    # The old tasks answer at first, before Swarm replaces them.
-    record("wifi drop", seconds=seconds, back=20 + await_writes(lab, time.time() + 20))
+    record("wifi drop", seconds=seconds, back=await_recovery(lab))
 
 
 @pytest.mark.parametrize("trial", range(CUTS))
 def test_a_power_cut_of_all_phones(lab, home, trial):
     with standbykit.power_cut(*PHONES):
         time.sleep(5 + trial)
-    record("power cut", back=await_writes(lab, time.time(), 300))
+    record("power cut", back=await_recovery(lab))
 
 
 @pytest.mark.usefixtures("home")
@@ -57,7 +56,7 @@ def test_a_reboot_of_the_router(lab):
         for phone in PHONES:
             faults.enter_context(FAULTS.wifi(phone))
         time.sleep(130)
-    record("router", back=await_writes(lab, time.time()))
+    record("router", back=await_recovery(lab))
 
 
 def test_a_dead_standby_stops_nothing(lab, home):
@@ -73,6 +72,8 @@ def test_a_dead_standby_stops_nothing(lab, home):
         for it in standbykit.writes(lab, 600)
         if (it.phone, it.database) == (home, "postgres") and it.acknowledged > began - 5
     ]
-    gap = max(later - earlier for earlier, later in pairwise(times))
+    gap = max(later - earlier for earlier, later in pairwise([*times, time.time()]))
     record("dead standby", longest_gap=gap)
-    await_writes(lab, time.time())
+    await_recovery(lab)
+    # A lease that had ended would leave a gap of one tick at least.
+    assert gap < 10

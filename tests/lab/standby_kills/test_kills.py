@@ -5,8 +5,7 @@ import time
 
 import pytest
 import standbykit
-from labkit import wait_for
-from standbykit import await_standby, await_writes, leader, missing, read, record
+from standbykit import await_standby, await_writes, leader, missing, poll, read, record
 
 pytestmark = pytest.mark.slow
 
@@ -45,7 +44,7 @@ def test_the_databases_come_back_with_all_but_the_last_writes(protected, starts,
         assert standbykit.running_on(lab) == old.standby
     standbykit.assert_consistent(lab)
     read(lab, old.standby, "nft delete table ip slow")
-    assert wait_for(lambda: len(standbykit.set_aside(lab, old.home)) == 3 or time.sleep(3), 180)
+    assert poll(lambda: len(standbykit.set_aside(lab, old.home)) == 3, 180), standbykit.logs(lab)
     lost = missing(lab, starts[-2])
     oldest = max((died - it.acknowledged for it in lost), default=0.0)
     record(
@@ -59,3 +58,10 @@ def test_the_databases_come_back_with_all_but_the_last_writes(protected, starts,
     standbykit.remove_set_aside(lab, old.home)
     assert back <= standbykit.BACK_SECONDS
     assert oldest < standbykit.LOST_SECONDS
+
+
+def test_the_next_up_accepts_the_home_that_the_phones_chose(protected):
+    lab = protected
+    home, tasks = await_standby(lab).home, lab.tasks()
+    lab.pulumi("up", "--refresh", "--yes", "--skip-preview").ok()
+    assert (standbykit.running_on(lab), lab.tasks()) == (home, tasks)

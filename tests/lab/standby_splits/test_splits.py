@@ -6,8 +6,8 @@ from datetime import datetime
 
 import pytest
 import standbykit
-from labkit import PHONES, wait_for
-from standbykit import FAULTS, await_standby, await_writes, missing, pair, record
+from labkit import PHONES
+from standbykit import FAULTS, await_recovery, await_standby, await_writes, missing, pair, record
 
 pytestmark = pytest.mark.slow
 
@@ -42,11 +42,16 @@ def cut_off(home):
 
 
 @contextmanager
+def frozen(home):
+    with FAULTS.frozen(home):
+        time.sleep(FROZEN_SECONDS)
+    yield
+
+
+@contextmanager
 def frozen_and_then_cut_off(home):
     """After the thaw, no phone can inform the home, and its own client sends requests at once."""
-    with cut_off(home):
-        with FAULTS.frozen(home):
-            time.sleep(FROZEN_SECONDS)
+    with cut_off(home), frozen(home):
         time.sleep(20)
         yield
 
@@ -57,7 +62,7 @@ def first_start(lab, phone):
     return min(datetime.fromisoformat(each).timestamp() for each in times)
 
 
-@pytest.mark.parametrize("fault", [frozen_and_then_cut_off, cut_off, deaf, mute])
+@pytest.mark.parametrize("fault", [frozen_and_then_cut_off, cut_off, deaf, mute, frozen])
 def test_the_old_home_stops_before_the_new_one_starts(protected, fault):
     lab, old = protected, await_standby(protected)
     began = time.time()
@@ -66,16 +71,17 @@ def test_the_old_home_stops_before_the_new_one_starts(protected, fault):
     with fault(old.home):
         await_writes(lab, cut + 30, without=[old.home])
         started = first_start(lab, old.standby)
-    assert wait_for(lambda: standbykit.set_aside(lab, old.home), 180), standbykit.logs(lab)
-    await_standby(lab, [old.home])
+    assert await_standby(lab, [old.home]).home == old.standby
+    await_recovery(lab)
     # The new home has none of the writes that the old home acknowledged after its last snapshot.
     lost = missing(lab, began)
     # A frozen client notes the time of an earlier answer only after the thaw.
-    is_late = fault is frozen_and_then_cut_off
-    last = max(it.number / 1e6 if is_late else it.acknowledged for it in lost)
+    is_late = fault in (frozen, frozen_and_then_cut_off)
+    last = max((it.number / 1e6 if is_late else it.acknowledged for it in lost), default=cut)
     record(fault.__name__, old_home_stopped=last - cut, new_home_started=started - cut)
     assert last < started
     standbykit.assert_consistent(lab)
+    assert len(standbykit.set_aside(lab, old.home)) == 3
     standbykit.remove_set_aside(lab, old.home)
 
 
@@ -85,6 +91,6 @@ def test_a_split_between_home_and_standby_alone_moves_nothing(protected, fault):
     began = time.time()
     with fault(old.standby, old.home):
         time.sleep(150)
-    await_writes(lab, time.time())
+    await_recovery(lab)
     assert pair(lab).home == old.home
     assert missing(lab, began) == []
