@@ -53,14 +53,15 @@ def move(lab: DeployedLab, volume: str, phone: str, echo: Print, *, copy: bool, 
     with exclusive(lock, lambda: echo("waiting until a different move has ended")):
         found = homes.find_homes(lab)
         group = group_of(volume, found.groups)
-        check_target(group, phone, found.scan)
         protected = found.protected.get(group.stack)
-        if protected and protected.is_in_force(found.scan):
-            if not copy:
-                raise OperationError(
-                    f"{group.stack} has failover, so only its standby has data to use; run "
-                    f"`{hint('failover', app=group.stack)}`"
-                )
+        is_protected = protected and protected.is_in_force(found.scan)
+        if is_protected and not copy:
+            raise OperationError(
+                f"{group.stack} has failover, so only its standby has data to use; run "
+                f"`{hint('failover', app=group.stack)}`"
+            )
+        check_target(group, phone, found.scan)
+        if protected and is_protected:
             hand_over(lab, protected, phone, echo)
             return
         origins = sources(group, volume, found.scan, copy=copy)
