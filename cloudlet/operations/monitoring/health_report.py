@@ -68,6 +68,9 @@ def as_json(seen: HealthReport, problems: Sequence[Problem]) -> str:
                 {"volume": it.volume, "phone": it.phone, "made": it.made, "places": it.places}
                 for it in seen.copied
             ],
+            "protected": [
+                dict(zip(standbys.KEYS, row, strict=True)) for row in standbys.rows(seen.protected)
+            ],
         },
         indent=2,
     )

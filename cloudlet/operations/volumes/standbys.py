@@ -11,6 +11,7 @@ from components.volumes import standby
 from components.volumes.standby import Protected
 
 COLUMNS = ("protected", "phone", "role", "age", "store", "written a day")
+KEYS = ("stack", "phone", "role", "ageSeconds", "usedPercent", "writtenMBPerDay")
 # The alerts of stacks/monitoring/rules.yml have the same limits.
 FULL_PERCENT = 85
 LATE_SHARE = 0.5
@@ -21,16 +22,22 @@ def collect(lab: DeployedLab) -> dict[str, Protected]:
     return standby.ask(lab.hosts, lab.configured.stores) if lab.configured.stores else {}
 
 
+def rows(stacks: Mapping[str, Protected]) -> Iterator[tuple[str, str, str, int | None, int, int]]:
+    """The home and the standby of each stack. `status --json` gives the values their ``KEYS``."""
+    for stack, each in stacks.items():
+        lag = each.fact(each.record.home, "lag")
+        for phone, it in each.pair.items():
+            age = int(lag) if lag and it["role"] == "standby" else None
+            yield stack, phone, it["role"], age, int(it["used"]), int(it["written"]) // 10**6
+
+
 def report(protected: Mapping[str, Protected]) -> list[str]:
-    """The lines of a table, with the home and the standby of each stack."""
-    rows = [
-        (stack, phone, it["role"], age, f"{it['used']} % full", f"{int(it['written']) // 10**6} MB")
-        for stack, each in protected.items()
-        for lag in [each.fact(each.record.home, "lag")]
-        for phone, it in each.pair.items()
-        for age in [format_duration(int(lag)) if lag and it["role"] == "standby" else "-"]
+    """The lines of a table."""
+    cells = [
+        (*names, "-" if age is None else format_duration(age), f"{used} % full", f"{written} MB")
+        for *names, age, used, written in rows(protected)
     ]
-    return list(table([COLUMNS, *rows])) if rows else []
+    return list(table([COLUMNS, *cells])) if cells else []
 
 
 def problems(protected: Mapping[str, Protected]) -> Iterator[Problem]:
