@@ -132,8 +132,9 @@ def await_recovery(lab):
     return await_writes(lab, ended)
 
 
-def in_task(lab, phone, service, command):
-    return lab.on(phone, f"docker exec $(docker ps -q -f name=db_{service} | head -n 1) {command}")
+def in_task(lab, phone, service, command, stack="db"):
+    container = f"$(docker ps -q -f name={stack}_{service} | head -n 1)"
+    return lab.on(phone, f"docker exec {container} {command}")
 
 
 def missing(lab, since):

@@ -1,5 +1,6 @@
-"""``write`` stores a number a second in each database, and records each acknowledged one with the
-time of its answer. The number is the time of the request. ``read`` prints what the databases have.
+"""``write`` stores a number in each database every 2 s, and records each acknowledged one with the
+time of its answer. The number is the time of the request. ``read`` prints what the databases have,
+and ``time`` the median microseconds of 300 commits.
 """
 # pyright: reportMissingImports=false, reportMissingModuleSource=false
 
@@ -9,6 +10,8 @@ import threading
 import time
 from contextlib import suppress
 from pathlib import Path
+from statistics import median
+from timeit import repeat
 from urllib.request import urlopen
 
 import psycopg2
@@ -63,15 +66,20 @@ def write(name):
             with suppress(Exception):
                 store, _ = DATABASES[name]()
                 while time.monotonic() < END:
-                    if not (FOLDER / "idle").exists():
-                        number = time.time_ns() // 1000
-                        store(number)
-                        print(number, time.time(), file=file)
-                    time.sleep(1)
-            time.sleep(1)
+                    number = time.time_ns() // 1000
+                    store(number)
+                    print(number, time.time(), file=file)
+                    time.sleep(2)
+            time.sleep(2)
 
 
-if sys.argv[1] == "write":
+def microseconds(store):
+    return 1e6 * median(repeat(lambda: store(time.time_ns() // 1000), number=1, repeat=300))
+
+
+if sys.argv[1] == "time":
+    print(json.dumps({name: microseconds(connect()[0]) for name, connect in DATABASES.items()}))
+elif sys.argv[1] == "write":
     for each in DATABASES:
         threading.Thread(target=write, args=(each,)).start()
 else:

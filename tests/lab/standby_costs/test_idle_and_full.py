@@ -1,29 +1,103 @@
-"""What a store writes when nothing happens, and what a full store and a cut transfer leave."""
+"""What failover costs in flash, memory and speed, and what a full store and a cut transfer leave.
+The tests run in this order."""
 
 import json
 import os
 import time
+from concurrent.futures import ThreadPoolExecutor
 
+import advicekit
+import dailykit
 import pytest
 import standbykit
-from labkit import PHONES, wait_for
-from standbykit import FAULTS, VOLUMES, await_standby, await_writes, missing, read, record
+import yaml
+from labkit import PHONES
+from standbykit import (
+    FAULTS,
+    VOLUMES,
+    await_standby,
+    await_writes,
+    in_task,
+    missing,
+    poll,
+    read,
+    record,
+)
 
 pytestmark = pytest.mark.slow
 
 IDLE_SECONDS = int(os.environ.get("CLOUDLET_STANDBY_IDLE", "300"))
-RUN = "/run/cloudlet-failover/db"
+STORE = "/run/cloudlet-failover/db/store"
+PLAIN_HOME = "phone-4"
+# The program with its children, and the sshd processes that serve it.
+PROCESSES = "$(pgrep -f 'cloudlet-failove[r]|sshd.*: roo[t]')"
+# Unwritten blocks take no time. cat takes those that fallocate leaves.
+FILL = f"""cd {STORE} || exit
+for n in $(seq 120); do fallocate -l 10M filler.$n || break; done
+! cat /dev/zero >filler"""
 BALLAST = f"{VOLUMES}/db_sqlite/_data/ballast"
 
 
 @pytest.fixture(scope="module")
-def protected(lab):
-    return standbykit.deploy(lab)
+def more(lab):
+    """The same databases twice more: without failover, and with failover but without a client."""
+    stack = yaml.safe_load(standbykit.STACK.read_text())
+    del stack["volumes"]["acknowledged"]
+    client = stack["services"].pop("client")
+    (lab.folder / "idle.yml").write_text(json.dumps(stack | {"configs": {}}))
+    client["volumes"] = [{"type": "tmpfs", "target": "/acknowledged"}]
+    stack["configs"]["writer"]["file"] = str(standbykit.STACK.with_name("writer.py"))
+    stack["services"]["client"] = client
+    for service in stack["services"].values():
+        place = {"constraints": [f"node.labels.cloudlet.phone == {PLAIN_HOME}"]}
+        service["deploy"] = {"placement": place}
+    client["deploy"]["replicas"] = len(PHONES)
+    (lab.folder / "plain.yml").write_text(json.dumps(stack))
+    return {
+        "plain": {"file": str(lab.folder / "plain.yml")},
+        "idle": {"file": str(lab.folder / "idle.yml"), "failover": True, "failoverSize": "600m"},
+    }
 
 
-def store_bytes(lab, phone):
-    device = lab.on(phone, f"findmnt -no SOURCE {RUN}/store").strip().rpartition("/")[2]
+@pytest.fixture(scope="module")
+def protected(lab, more):
+    return standbykit.deploy(lab, more=more)
+
+
+@pytest.fixture(scope="module", autouse=True)
+def idle_writes(protected):
+    """Counts while the first tests run."""
+    lab, pair = protected, await_standby(protected, stack="idle")
+
+    def count():
+        phones = (pair.home, pair.standby)
+        stores = {f"store on {it}": store_bytes(lab, it, "idle") for it in phones}
+        return stores | {f"logs on {it}": other_bytes(lab, it) for it in phones}
+
+    def measure():
+        # PostgreSQL would write its next checkpoint within five minutes, and take 270 s for it.
+        command = "psql -U postgres -c vacuum -c checkpoint"
+        in_task(lab, pair.home, "postgres", command, stack="idle")
+        # Two more snapshots, and btrfs has deleted the older one.
+        time.sleep(160)
+        return a_day(count, IDLE_SECONDS)
+
+    with ThreadPoolExecutor(1) as pool:
+        yield pool.submit(measure)
+
+
+def store_bytes(lab, phone, stack):
+    mounted = lab.on(phone, f"findmnt -no SOURCE /run/cloudlet-failover/{stack}/store")
+    device = mounted.strip().rpartition("/")[2]
     return int(lab.on(phone, f"cat /sys/block/{device}/stat").split()[6]) * 512
+
+
+def plain_bytes(lab):
+    """What Linux counts for the processes of the databases without failover."""
+    names = " ".join(f"-f name=plain_{name}" for name in standbykit.DATABASES)
+    processes = f"$(docker ps -q {names} | xargs -I % docker top % -o pid | grep -v PID)"
+    each = f"for it in {processes}; do grep -s ^write_bytes /proc/$it/io; done; :"
+    return sum(int(line.split()[1]) for line in lab.on(PLAIN_HOME, each).splitlines())
 
 
 def other_bytes(lab, phone):
@@ -32,39 +106,72 @@ def other_bytes(lab, phone):
     return int(lab.on(phone, f"du -sbc {places} | tail -n 1").split()[0])
 
 
-def a_day(lab, pair, seconds):
-    """Megabytes on the home and on the standby."""
-    phones = (pair.home, pair.standby)
-    before = [store_bytes(lab, it) + other_bytes(lab, it) for it in phones]
+def a_day(count, seconds):
+    """The megabytes by which each number of ``count`` grows."""
+    before = count()
     time.sleep(seconds)
-    after = [store_bytes(lab, it) + other_bytes(lab, it) for it in phones]
-    return [(new - old) / 1e6 * 86400 / seconds for old, new in zip(before, after, strict=True)]
+    return {key: (it - before[key]) / 1e6 * 86400 / seconds for key, it in count().items()}
 
 
-def problems(lab):
-    found = json.loads(lab.operations("status", "--json").output)["problems"]
-    return {it["kind"]: it["message"] for it in found}
+def megabytes_of_memory(lab, phone):
+    shares = lab.on(
+        phone, f"for it in {PROCESSES}; do grep -s ^Pss: /proc/$it/smaps_rollup; done; :"
+    )
+    return sum(int(line.split()[1]) for line in shares.splitlines()) / 1024
 
 
 def latest(lab, phone):
-    return read(lab, phone, f"cat {RUN}/store/pins/latest").strip()
+    return read(lab, phone, f"cat {STORE}/pins/latest").strip()
 
 
-def test_an_idle_stack_writes_less_than_200_mb_a_day(protected):
+def test_a_stack_under_load_has_every_write_and_a_fresh_standby(protected):
+    """Prints the manual's figures. No count has the journal of the phone's own disk."""
+    lab, began, pair = protected, time.time(), await_standby(protected)
+    first = latest(lab, pair.standby)
+    assert poll(lambda: latest(lab, pair.standby) != first, standbykit.LOST_SECONDS)
+
+    def count():
+        stores = {it: store_bytes(lab, getattr(pair, it), "db") for it in ("home", "standby")}
+        return stores | {"plain": plain_bytes(lab)}
+
+    record("MB a day at 6 writes a second", **a_day(count, 60))
+    for stack, phone in [("db", pair.home), ("plain", PLAIN_HOME)] * 3:
+        timed = in_task(lab, phone, "client", "python3 /writer.py time", stack=stack)
+        record(f"{stack}: microseconds for a commit", **json.loads(timed))
+    memory = {it: megabytes_of_memory(lab, it) for it in PHONES}
+    record(f"MB of memory for {pair} and {standbykit.pair(lab, 'idle')}", **memory)
+    assert missing(lab, began) == []
+
+
+def test_a_full_store_is_reported_and_a_larger_one_loses_no_write(protected, more):
     lab, pair = protected, await_standby(protected)
-    time.sleep(70)
-    home, standby = a_day(lab, pair, 120)
-    record("12 writes a second, MB a day", home=home, standby=standby)
+    began = time.time()
+    await_writes(lab, began)
+    for phone in (pair.standby, pair.home):
+        lab.on(phone, FILL)
+    time.sleep(170)
+    print(standbykit.logs(lab))
+    dailykit.named(lab, "standby-late", "db", "the phones retry by themselves")
+    for phone in (pair.standby, pair.home):
+        lab.on(phone, f"btrfs scrub start -Br {STORE}")
+    larger = {
+        "raise stacks.db.failoverSize": lambda: standbykit.configure(lab, size="1500m", more=more)
+    }
+    advicekit.follow(lab, "store-full", "db", by_hand=larger)
+    # The full store was the cause.
+    assert poll(lambda: ("standby-late", "db") not in dailykit.problems(lab), 180)
+    lab.operations("failover", "db").ok()
+    await_writes(lab, time.time())
+    assert missing(lab, began) == []
+    standbykit.assert_consistent(lab)
+
+
+def test_an_idle_stack_writes_less_than_200_mb_a_day(idle_writes):
+    """The logs also have what the other stacks and tests cause."""
+    written = idle_writes.result()
+    record("idle, MB a day", **written)
     for phone in PHONES:
-        lab.on(phone, f"touch {VOLUMES}/db_acknowledged/_data/idle")
-    # PostgreSQL writes its next checkpoint within five minutes, and takes up to 270 s for it.
-    standbykit.in_task(lab, pair.home, "postgres", "psql -U postgres -c vacuum -c checkpoint")
-    time.sleep(200)
-    home, standby = a_day(lab, pair, IDLE_SECONDS)
-    for phone in PHONES:
-        lab.on(phone, f"rm {VOLUMES}/db_acknowledged/_data/idle")
-    record("idle, MB a day", home=home, standby=standby)
-    assert max(home, standby) < 200
+        assert sum(it for key, it in written.items() if key.endswith(phone)) < 200
 
 
 def test_a_cut_transfer_leaves_the_last_snapshot_and_the_next_one_arrives(protected):
@@ -74,33 +181,9 @@ def test_a_cut_transfer_leaves_the_last_snapshot_and_the_next_one_arrives(protec
         before = latest(lab, pair.standby)
         time.sleep(15)
         lab.on(pair.home, "kill $(pgrep -f 'receive d[b]')")
-        assert "ro=true" in lab.on(
-            pair.standby, f"btrfs property get {RUN}/store/snapshots/{before}"
-        )
+        assert "ro=true" in lab.on(pair.standby, f"btrfs property get {STORE}/snapshots/{before}")
     lab.on(pair.standby, "nft delete table ip slow")
     wanted = lab.on(pair.home, f"sha256sum <{BALLAST}")
-    copy = f"cd {RUN}/store; sha256sum <snapshots/$(cat pins/latest)/db_sqlite/_data/ballast"
-    assert wait_for(lambda: read(lab, pair.standby, copy) == wanted, 300), standbykit.logs(lab)
-    assert wait_for(lambda: len(lab.on(pair.standby, f"ls {RUN}/store/snapshots").split()) == 1, 90)
-
-
-def test_a_full_store_is_reported_and_a_larger_one_loses_no_write(protected):
-    lab, pair = protected, await_standby(protected)
-    began = time.time()
-    await_writes(lab, began)
-    for phone in (pair.standby, pair.home):
-        lab.on(phone, f"cd {RUN}/store; fallocate -l 2G filler; cat /dev/zero >filler.rest; :")
-    time.sleep(170)
-    found = problems(lab)
-    print(found, standbykit.logs(lab))
-    assert "raise stacks.db.failoverSize" in found["store-full"]
-    assert "standby-late" in found
-    for phone in (pair.standby, pair.home):
-        lab.on(phone, f"btrfs scrub start -Br {RUN}/store")
-    standbykit.configure(lab, size="1500m")
-    lab.up().ok()
-    assert wait_for(lambda: not {"store-full", "standby-late"} & problems(lab).keys(), 300)
-    lab.operations("failover", "db").ok()
-    await_writes(lab, time.time())
-    assert missing(lab, began) == []
-    standbykit.assert_consistent(lab)
+    copy = f"cd {STORE}; sha256sum <snapshots/$(cat pins/latest)/db_sqlite/_data/ballast"
+    assert poll(lambda: read(lab, pair.standby, copy) == wanted, 300), standbykit.logs(lab)
+    assert poll(lambda: len(lab.on(pair.standby, f"ls {STORE}/snapshots").split()) == 1, 90)
