@@ -1,13 +1,16 @@
 """What `preview`, `up` and `status` make of a stack with failover."""
 
 import json
+from contextlib import nullcontext
+from unittest.mock import Mock
 
 import pulumi
 import pytest
 from keys import private_key
 
 from cloudlet import lab_inputs
-from cloudlet.operations.volumes import standbys
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.volumes import homes, move, standbys
 from components.placement.constraints import Node
 from components.placement.groups import VolumeGroup, volume_groups
 from components.remote.ssh import PhoneError
@@ -190,3 +193,25 @@ def test_the_table_has_the_age_of_the_standby_and_the_writes_of_both_phones():
         "s a home - 12 % full 1460 MB",
         "s b standby 20 s 9 % full 0 MB",
     ]
+    assert [dict(zip(standbys.KEYS, row, strict=True)) for row in standbys.rows(known)][1] == {
+        "stack": "s",
+        "phone": "b",
+        "role": "standby",
+        "ageSeconds": 20,
+        "usedPercent": 9,
+        "writtenMBPerDay": 0,
+    }
+
+
+@pytest.mark.parametrize("target", "abc")
+def test_move_without_a_copy_refuses_a_protected_volume_even_for_a_silent_phone(
+    monkeypatch, target
+):
+    known = protected("2 a b -", a={"data": "live"}, b={"data": "snapshot"})
+    found = homes.Homes(
+        groups=[GROUP], scan=scan("a", silent="c"), hosts={}, swarm_id="", protected=known
+    )
+    monkeypatch.setattr(homes, "find_homes", lambda _lab: found)
+    monkeypatch.setattr(move, "exclusive", lambda *_: nullcontext())
+    with pytest.raises(OperationError, match="only its standby has data"):
+        move.move(Mock(swarm_id="x"), "s_one", target, print, copy=False, yes=True)
