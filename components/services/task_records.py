@@ -38,10 +38,12 @@ def starts_again(task: Mapping[str, Any]) -> bool:
 
 
 def is_given_up(task: Mapping[str, Any]) -> bool:
-    """Whether the task failed and Swarm does not replace it. Swarm makes a replacement at the
-    moment when it shuts the old task down."""
+    """Whether the task failed, or ended with its phone, and Swarm does not replace it. Swarm makes
+    a replacement at the moment when it shuts the old task down."""
+    state = task["Status"]["State"]
+    # A global service's task has no slot, and needs no replacement on a drained phone.
     return (
-        task["Status"]["State"] in FAILED
+        (state in FAILED or (state == "shutdown" and bool(task.get("Slot"))))
         and task["DesiredState"] == "shutdown"
         and (_restarts(task) == "none" or bool(_policy(task).get("MaxAttempts")))
     )

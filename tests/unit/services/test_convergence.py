@@ -223,3 +223,12 @@ def test_a_mount_that_a_phone_does_not_share_is_explained() -> None:
     error = "path / is mounted on / but it is not a shared or slave mount"
     progress = assess(service(replicas=1), [task("a", "failed", desired="shutdown", error=error)])
     assert "remove the propagation, such as `rslave`" in explain("web", progress, [])
+
+
+def test_a_replica_that_ended_with_its_phone_and_is_not_replaced_counts_as_given_up() -> None:
+    once = TEMPLATE | {"RestartPolicy": {"Condition": "none"}}
+    found = service(replicas=1)
+    found["Spec"]["TaskTemplate"] = once
+    ended = task("a", "shutdown", desired="shutdown") | {"Spec": once}
+    assert assess(found, [ended | {"Slot": 1}]).given_up
+    assert not assess(found, [ended | {"NodeID": "drained"}]).given_up
