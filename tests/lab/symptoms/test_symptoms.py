@@ -48,6 +48,8 @@ def delete_link(lab, phone):
 
 
 def delete_forwarding_entries(lab, phone):
+    # Otherwise the link learns an entry again from the next packet of that task.
+    in_overlay(lab, phone, "ip link set vxlan0 type vxlan nolearning")
     listed = in_overlay(lab, phone, "cat /proc/net/arp").splitlines()
     for mac in (line.split()[3] for line in listed if "vxlan0" in line):
         in_overlay(lab, phone, f"bridge fdb del {mac} dev vxlan0 self")
