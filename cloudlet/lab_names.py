@@ -84,7 +84,7 @@ def read(lab: config.LabConfig, stacks: LabStacks) -> LabNames | None:
         pages={FRONT_PAGE_TITLE: f"http://{front_page}", **_pages(by_host)},
         output={
             "address": address,
-            "certificateExpires": "" if ordered else served.expires.isoformat(),
+            "certificateExpires": served.expires.isoformat() if served.chain else "",
             "rootFingerprint": served.fingerprint,
         },
         notes=notes,
