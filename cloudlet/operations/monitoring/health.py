@@ -59,7 +59,8 @@ def collect(lab: DeployedLab, recorded: RecordedState) -> HealthReport:
     kept = in_background(lambda: copies.collect_reports(lab) if lab.configured.backup else {})
     protected = in_background(partial(standbys.collect, lab))
     cluster = status.collect(list(lab.hosts.values()), lab.managers)
-    found, reports = (None, {}) if cluster.nodes is None else swarm()
+    unknown: Mapping[str, TaskReport | PhoneError] = {}
+    found, reports = (None, unknown) if cluster.nodes is None else swarm()
     return HealthReport(
         lab=lab,
         recorded=recorded,
