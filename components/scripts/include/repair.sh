@@ -58,12 +58,14 @@ find_misses() {
 
 # Sets $counts. No restart helps while the wifi fails, and without a leader nobody would start the tasks again.
 check() {
-	if ! timeout 15 docker version >/dev/null 2>&1; then
+	if ! service_do status docker; then # first, because systemd's socket starts a stopped Docker at any request
+		counts='' known=''
+	elif ! timeout 15 docker version >/dev/null 2>&1; then
 		misses="2 $HUNG" known=''
-		counts=$(! service_do status docker || count_misses '')
+		counts=$(count_misses '')
 	elif docker_rules_are_gone; then
 		misses="2 $CLOSED" known=''
-		counts=$(! service_do status docker || count_misses '')
+		counts=$(count_misses '')
 	elif rm "$marks.leaderless" 2>/dev/null || { facts=$(describe $(overlays)); [ -n "$(unreachable_peers)" ]; }; then
 		counts='' known=''
 	else

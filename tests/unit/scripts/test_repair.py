@@ -214,3 +214,8 @@ def test_a_change_of_one_network_probes_no_other_one_in_full(phone: FakePhone) -
     full = [call[call.index("--verbose") + 1 :] for call in calls if "--verbose" in call]
     assert full == [["abcdefghij", "quietquiet"], ["abcdefghij"]]
     assert sum(call[:2] == ["docker", "network"] for call in calls) == 3 + len(full)
+
+
+def test_a_stopped_docker_gets_no_request_that_would_start_it(phone: FakePhone) -> None:
+    assert not restarts(phone, seconds=40, faults="rm -f $STATE/docker.on")
+    assert [call for call in phone.calls() if call[0] == "docker"] == []
