@@ -208,9 +208,10 @@ lint: ready-tests #@ formatting, lint, types and the shell scripts
 # A lab test mostly waits for phones, so two cores are enough for four labs.
 SIDE_BY_SIDE = -n 4 --dist loadfile --no-loadscope-reorder
 
-# The lab tests first wait minutes for Docker and for images, so the other checks run meanwhile.
-test: ready-tests #@ everything that CI runs; under 25 minutes on a fresh machine
-	@$(MAKE) --no-print-directory --jobs=2 test-lab lint test-unit
+# The lab tests first wait minutes for Docker and for images, so lint runs meanwhile.
+# The unit tests take longer, and would starve the phones.
+test: test-unit #@ everything that CI runs; under 25 minutes on a fresh machine
+	@$(MAKE) --no-print-directory --jobs=2 test-lab lint
 
 test-unit: ready-tests #@ all tests that need no phone and no Docker; some minutes
 	@$(UNIT_TESTS) -m "not slow"
