@@ -53,7 +53,7 @@ def deploy(lab, **changes):
 
 def poll(condition, seconds):
     """Seldom, because each question to the phones takes processor time from them."""
-    return wait_for(lambda: condition() or time.sleep(4), seconds)
+    return wait_for(condition, seconds, pause=4)
 
 
 def read(lab, phone, command):
