@@ -55,9 +55,8 @@ report() {
 forget() {
 	[ -s "$PLACE/stacks/$1/settings" ] || return 0
 	on "$1" remove_store
-	rm -rf "${PLACE:?}/stacks/$1"
 	remove_service failover
-	rm -rf "/run/cloudlet-failover/${1:?}"
+	rm -rf "/run/cloudlet-failover/${1:?}" "${PLACE:?}/stacks/$1"
 	if [ -n "$(ls "$PLACE/stacks")" ]; then start; else let_in '' && rm -rf "$PLACE" /run/cloudlet-failover; fi
 }
 
