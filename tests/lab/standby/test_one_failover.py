@@ -9,12 +9,16 @@ from standbykit import await_standby, pair, poll, read
 pytestmark = pytest.mark.phones(3)
 
 LOG = f"{standbykit.VOLUMES}/app_data/_data/log"
+# It syncs as a database does. Otherwise the power cut may take all writes since the last snapshot,
+# and the old home has none to set aside.
+WRITE = "while :; do echo $$TASK >>/data/log; sync /data/log; sleep 0.2; done"
 
 
 def test_the_standby_takes_over_and_the_old_home_sets_its_writes_aside(lab):
     lab.environment["CLOUDLET_FAILOVER_TICK"] = "3"
     roles = dict.fromkeys(lab.phones, "manager")
-    datakit.configure(lab, {"db": datakit.writer("data", init=True)}, roles)
+    writer = datakit.writer("data", init=True, command=["sh", "-c", WRITE])
+    datakit.configure(lab, {"db": writer}, roles)
     stacks = lab.value("stacks")
     stacks["app"] |= {"failover": True, "failoverSize": "200m"}
     swarmkit.configure(lab, roles, stacks=stacks)
