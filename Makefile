@@ -205,8 +205,8 @@ lint: ready-tests #@ formatting, lint, types and the shell scripts
 	@PATH="$$PWD/.venv/bin:$$PATH" shellcheck -P components/scripts components/scripts/*.sh components/scripts/*/*.sh bench/*.sh load_test/*.sh cloudlet/toolchain/*.sh \
 		$$(grep -rlE '^#!/(bin/sh|sbin/openrc-run)' cloudlet/simulator/phone/rootfs cloudlet/simulator/virtual/disk)
 
-# A lab test mostly waits for phones, so two cores are enough for four labs.
-SIDE_BY_SIDE = -n 4 --dist loadfile --no-loadscope-reorder
+# One lab for each core, and at most four. With more, RabbitMQ does not start within its time.
+SIDE_BY_SIDE = --numprocesses logical --maxprocesses 4 --dist loadfile --no-loadscope-reorder
 
 # The lab tests first wait minutes for Docker and for images, so lint runs meanwhile.
 # The unit tests take longer, and would starve the phones.
