@@ -39,6 +39,7 @@ _LONGEST_NAME = 255
 _ED25519_BLOB_HEAD = b"\x00\x00\x00\x0bssh-ed25519\x00\x00\x00\x20"
 _SECONDS = {"ms": 0.001, "s": 1.0, "m": 60.0, "h": 3600.0}
 _LONGEST_ECHO = 60
+_SMALLEST_STORE_MB = 100
 
 
 def quoted(text: str) -> str:
@@ -254,6 +255,17 @@ def _short_size(value: str) -> str:
     return value if number is None else number[0] + value[number.end() :].strip()[0].lower()
 
 
+def megabytes(size: str) -> int:
+    """Of a size as ``_short_size`` writes it."""
+    return int(size[:-1]) * (1024 if size[-1] == "g" else 1)
+
+
+def _store_size(size: str) -> str:
+    if megabytes(size) < _SMALLEST_STORE_MB:
+        raise ValueError(f"{size} is too small for btrfs; write {_SMALLEST_STORE_MB}m or more")
+    return size
+
+
 def _registry(name: str) -> str:
     host = re.sub(r"^[a-z]+://", "", name.strip().lower()).partition("/")[0]
     host = _DOCKER_HUB if host in _ALSO_DOCKER_HUB else host
@@ -374,6 +386,7 @@ Heartbeat = Annotated[str, AfterValidator(partial(_duration, "1s", "1h")), text_
 Expiry = Annotated[str, AfterValidator(partial(_duration, "1h", "876000h")), text_like(_DURATION)]
 LogSize = Annotated[str, _log_size, AfterValidator(_short_size), text_like(_SIZE)]
 CacheSize = Annotated[str, _cache_size, AfterValidator(_short_size), text_like(_CACHE_SIZE)]
+StoreSize = Annotated[CacheSize, AfterValidator(_store_size)]
 RegistryName = Annotated[str, AfterValidator(_registry), text_like(_REGISTRY)]
 LoginName = Annotated[str, _login_name, text_like(_LOGIN_NAME)]
 Ssid = Annotated[str, AfterValidator(_ssid)]

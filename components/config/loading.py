@@ -17,7 +17,7 @@ from components.members import quorum
 from components.project.hints import DEFAULT_STACK
 
 from . import checks
-from .fields import compose_files, from_root, seconds
+from .fields import compose_files, from_root, megabytes, seconds
 from .lab import (
     BackupConfig,
     LabConfig,
@@ -198,7 +198,7 @@ def _lab(written: Configuration, root: Path, *, plain_stacks: bool) -> LabConfig
                     sandbox=stack.sandbox,
                     allow=tuple(stack.allow),
                     failover=stack.failover,
-                    failover_mb=_megabytes(stack.failover_size),
+                    failover_mb=megabytes(stack.failover_size),
                 )
                 for name, stack in sorted(written.stacks.items())
             }
@@ -271,12 +271,8 @@ def _registry(written: WrittenRegistry | None) -> RegistryConfig | None:
     return RegistryConfig(
         phone=written.phone,
         port=written.port,
-        cache_mb=_megabytes(written.cache_size),
+        cache_mb=megabytes(written.cache_size),
     )
-
-
-def _megabytes(size: str) -> int:
-    return int(size[:-1]) * (1024 if size[-1] == "g" else 1)
 
 
 def _backup(written: Configuration) -> BackupConfig | None:
@@ -340,6 +336,11 @@ def _warnings(written: Configuration, managers: Sequence[PhoneConfig]) -> tuple[
         for name, stack in written.stacks.items()
         for each in stack.lab_secrets or ()
         if each not in written.secrets
+    ]
+    warnings += [
+        f"stacks.{name}.failoverSize protects nothing by itself; write failover: true beside it"
+        for name, stack in written.stacks.items()
+        if "failover_size" in stack.model_fields_set and "failover" not in stack.model_fields_set
     ]
     ready = [phone for phone in written.phones.values() if phone.availability != "drain"]
     if written.floating_address and len([each for each in ready if each.role == "manager"]) < 2:

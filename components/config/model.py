@@ -221,7 +221,7 @@ class WrittenStack(_Written):
         default=False,
         description="whether a second phone keeps a standby of the stack's volumes",
     )
-    failover_size: fields.CacheSize = Field(
+    failover_size: fields.StoreSize = Field(
         default="2g",
         description="the disk that a stack with failover reserves on each of the two phones: at "
         "least twice its data. It can only grow",

@@ -2,12 +2,12 @@
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 
-from components.compose import StackSpec, storage
+from components.compose import Placement, StackSpec, storage
 from components.compose.identifiers import LEAVES_VOLUME_LABEL
 from components.compose.translation.run_time import is_on_host
 
-from .constraints import Node
-from .groups import volume_groups
+from .constraints import Node, candidates
+from .groups import VolumeGroup, volume_groups
 
 # With fewer, the swarm loses its majority with one phone.
 MANAGERS = 3
@@ -46,14 +46,12 @@ def _reasons(
         )
     group = next(iter(volume_groups([stack], protected=[stack.name])), None)
     if group is None:
-        yield "the stack has no volume with a home, so Swarm moves it by itself; remove failover"
-        return
-    unmet = [reason for node in nodes if (reason := group.unmet_constraint(node))]
-    if unmet and len(nodes) - len(unmet) <= 1:
         yield (
-            f"no second phone may run {group.users}, because {unmet[0]}. Change the constraint or "
-            "the labels. With routing: host, give the service a name instead of its ports"
+            "the stack has no volume with a home. Keep its data in a named volume of a service "
+            "that runs on one phone; or, if it has no data, remove failover"
         )
+        return
+    yield from _placement_reasons(stack, group, nodes)
     for other in stacks.values():
         for key, service in other.services.items():
             shared = sorted({mount.source for mount in service.mounts} & group.volumes.keys())
@@ -75,3 +73,26 @@ def _reasons(
                 f"{key} is on the host's network, where an old home cannot be cut off from its "
                 "clients. Publish its ports instead"
             )
+
+
+def _placement_reasons(
+    stack: StackSpec, group: VolumeGroup, nodes: Sequence[Node]
+) -> Iterator[str]:
+    unmet = [reason for node in nodes if (reason := group.unmet_constraint(node))]
+    if unmet and len(nodes) - len(unmet) <= 1:
+        remedy = "Change the constraint or the labels"
+        if any(each.ports and each.pinned_volumes for each in stack.services.values()):
+            remedy += (
+                ". With routing: host, ports cause such a constraint; give the service a name "
+                "instead"
+            )
+        yield f"no second phone may run {group.users}, because {unmet[0]}. {remedy}"
+    # `up` learns each phone's processor before it chooses a standby, but no other fact.
+    phone = Node(name="any", role="manager", architecture="any")
+    for service, constraints in sorted(group.services.items()):
+        for constraint in constraints:
+            if candidates(Placement(constraints=(constraint,)), [phone]) is None:
+                yield (
+                    f"{service} needs {constraint}, and the lab's file does not say which phones "
+                    "meet that. Give these phones a label, and ask for node.labels.NAME instead"
+                )

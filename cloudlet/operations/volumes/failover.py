@@ -7,6 +7,7 @@ from functools import partial
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.prompts import confirm
+from components.compose.spelling import misspelt
 from components.project.hints import hint
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import any_manager, name_of, nodes_by_id, wait_until
@@ -25,9 +26,14 @@ def fail_over(lab: DeployedLab, stack: str, echo: Print, *, yes: bool) -> None:
     """Makes the standby the home; after a question, if the home cannot send its last writes."""
     found = standby.ask(lab.hosts)
     if stack not in found:
+        near = misspelt(stack, found)
+        remedy = (
+            f"`{hint('status')}` shows which phones answer. To protect a stack, write failover: "
+            f"true for it in the lab's file, and run `{hint('up')}`"
+        )
         raise OperationError(
-            f"the phones protect no stack {stack!r}, but {', '.join(found) or 'none at all'}; "
-            f"write failover: true for the stack in the lab's file, and run `{hint('up')}`"
+            f"no phone that answers protects {stack if found else 'a stack'}; "
+            + (f"did you mean {near}?" if near else remedy)
         )
     protected, record = found[stack], found[stack].record
     if protected.fact(record.home, "data") != "live":

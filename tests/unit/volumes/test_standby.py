@@ -10,7 +10,7 @@ from keys import private_key
 
 from cloudlet import lab_inputs
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.volumes import homes, move, standbys
+from cloudlet.operations.volumes import failover, homes, move, standbys
 from components.placement.constraints import Node
 from components.placement.groups import VolumeGroup, volume_groups
 from components.remote.ssh import PhoneError
@@ -24,7 +24,7 @@ GROUP = VolumeGroup(stack="s", volumes={"s_one": {}}, services={"s_db": []}, fai
 
 @pytest.fixture
 def read(tmp_path):
-    def read(*services, managers=3, routing="mesh", other="image: web"):
+    def read(*services, managers=3, routing="mesh", other="image: web", **own):
         lines = "".join(f"  s{n}: {{image: db, {keys}}}\n" for n, keys in enumerate(services))
         (tmp_path / "s.yml").write_text(
             f"services:\n{lines}volumes: {{one: {{}}, two: {{}}}}\n"
@@ -43,7 +43,7 @@ def read(tmp_path):
             "cloudlet:ssh": json.dumps({"user": "me", "privateKeyFile": "id"}),
             "cloudlet:routing": routing,
             "cloudlet:stacks": json.dumps(
-                {"s": {"file": "s.yml", "failover": True}, "o": {"file": "o.yml"}}
+                {"s": {"file": "s.yml", **(own or {"failover": True})}, "o": {"file": "o.yml"}}
             ),
         }
         return lab_inputs.read(values, encrypted=(), project="cloudlet", root=tmp_path)
@@ -62,6 +62,11 @@ def test_all_volumes_of_a_protected_stack_have_one_home(read):
     [
         (DATA, {"managers": 1}, "the lab has 1 of the 3 managers"),
         ("init: true", {}, "the stack has no volume with a home"),
+        ("volumes: ['/srv/x:/x']", {}, "the stack has no .* Keep its data in a named volume"),
+        *(
+            (f"{DATA}, deploy: {{placement: {{constraints: [{it}]}}}}", {}, f"s_s0 needs {it}, and")
+            for it in ("node.hostname == p1", "node.id != x", "engine.labels.disk == ssd")
+        ),
         (
             DATA + ", deploy: {placement: {constraints: [node.labels.cloudlet.phone == p1]}}",
             {},
@@ -76,6 +81,35 @@ def test_all_volumes_of_a_protected_stack_have_one_home(read):
 def test_the_preview_refuses_what_cannot_work(read, service, lab, reason):
     with pytest.raises(pulumi.RunError, match=f"stacks.s.failover: {reason}"):
         read(service, **lab)
+
+
+def test_a_constraint_on_the_processor_is_no_obstacle(read):
+    placed = ", deploy: {placement: {constraints: [node.platform.arch == aarch64]}}"
+    assert read(DATA + placed).stores == {"s": 2048}
+
+
+def test_the_preview_refuses_a_store_that_is_too_small_for_btrfs(read):
+    with pytest.raises(pulumi.RunError, match=r"stacks.s.failoverSize: .* write 100m or more"):
+        read(DATA, failover=True, failoverSize="8 MB")
+
+
+def test_the_preview_warns_of_a_size_without_failover(read):
+    warning = "stacks.s.failoverSize protects nothing"
+    assert any(warning in line for line in read(DATA, failoverSize="8g").warnings)
+    assert not any(warning in it for it in read(DATA, failover=False, failoverSize="8g").warnings)
+
+
+@pytest.mark.parametrize(
+    ("report", "reason"),
+    [
+        (PhoneError("a is off"), "no phone that answers protects a stack"),
+        ("btrfs\n\nstack=notes\n", "no phone that answers protects ntoes; did you mean notes"),
+    ],
+)
+def test_failover_by_hand_says_why_it_finds_no_stack(monkeypatch, report, reason):
+    monkeypatch.setattr(standby.on_phones, "run", Mock(side_effect=[report]))
+    with pytest.raises(OperationError, match=reason):
+        failover.fail_over(Mock(hosts={"a": None}), "ntoes", print, yes=True)
 
 
 def test_the_preview_warns_of_a_service_that_may_stay_stopped(read):
