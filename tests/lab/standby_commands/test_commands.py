@@ -153,7 +153,7 @@ def test_a_hot_home_hands_over(lab, whole):
     if pair(lab).home == swarmkit.KEEPER:
         lab.operations("move", "db_sqlite", "phone-4").ok()
     old = await_standby(lab)
-    lab.on(old.home, f"echo 520 >{BATTERY}/temp")
+    lab.on(old.home, f"echo 600 >{BATTERY}/temp")
     assert poll(lambda: pair(lab).home != old.home, 400), standbykit.logs(lab)
     lab.on(old.home, f"echo 296 >{BATTERY}/temp")
     assert poll(lambda: " active " in swarmkit.members(lab)[old.home], 300)
