@@ -129,6 +129,14 @@ def test_failover_swaps_the_roles_and_up_accepts_the_new_home(lab, whole, undist
     assert lab.on(old.standby, f"stat -c %s {STORES}/db.btrfs") == f"{1200 * 2**20}\n"
 
 
+def test_take_over_keeps_the_home_and_its_tasks(lab, whole):
+    """Before any drain, because the search for a new standby may end minutes after it."""
+    old, tasks = await_standby(lab), lab.tasks()
+    (lab.folder / "state" / ".pulumi").rename(lab.folder / "lost-state")
+    lab.up().ok()
+    assert (pair(lab), lab.tasks()) == (old, tasks)
+
+
 def test_move_takes_the_stack_to_a_third_phone(lab, whole, undisturbed):
     old = await_standby(lab)
     third = next(it for it in PHONES if it not in old)
@@ -165,15 +173,6 @@ def test_upgrade_hands_over_before_the_reboot(lab, whole):
     packagekit.offer(lab, "phone-3", "busybox", "true")
     assert "phone-3 hands db over" in lab.operations("upgrade", "phone-3").ok().output
     assert pair(lab).home != "phone-3"
-
-
-def test_take_over_keeps_the_home_and_its_tasks(lab, whole):
-    # A phone that has left the pair returns to it, and that changes the record.
-    assert poll(lambda: pair(lab).spare == "-", 180), standbykit.logs(lab)
-    old, tasks = await_standby(lab), lab.tasks()
-    (lab.folder / "state" / ".pulumi").rename(lab.folder / "lost-state")
-    lab.up().ok()
-    assert (pair(lab), lab.tasks()) == (old, tasks)
 
 
 def test_down_leaves_plain_volumes_and_up_protects_them_again(lab, whole):
