@@ -66,14 +66,18 @@ check() {
 	elif docker_rules_are_gone; then
 		misses="2 $CLOSED" known=''
 		counts=$(count_misses '')
-	elif rm "$marks.leaderless" 2>/dev/null || { facts=$(describe $(overlays)); [ -n "$(unreachable_peers)" ]; }; then
+	elif rm "$marks.leaderless" 2>/dev/null; then
 		counts='' known=''
 	else
+		facts=$(describe $(overlays))
+		split=$(unreachable_peers)
 		# Not every miss changes the state, so all of it also counts as changed four times an hour.
-		state=$({ echo "$facts" && each_overlay overlay_state; } | sed "s/\$/ $((now / 900))/" | sort -u)
+		state=$({ echo "$facts" && each_overlay overlay_state; } | sed "s/\$/ $((now / 900))${split:+ split}/" | sort -u)
 		changed=$(printf '%s\n' "$known" "$state" | sort | uniq -u)
 		[ -z "$counts$changed" ] || { find_misses "$changed" && known=$state; } || counts=''
-		[ -n "$counts" ] || pause=$((pause / 2))
+		[ -n "$counts$split" ] || pause=$((pause / 2))
+		# A phone that is split off still shares its misses, because silence would say that it reaches all targets.
+		[ -z "$split" ] || counts=''
 	fi
 }
 

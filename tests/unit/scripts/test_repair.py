@@ -219,3 +219,16 @@ def test_a_change_of_one_network_probes_no_other_one_in_full(phone: FakePhone) -
 def test_a_stopped_docker_gets_no_request_that_would_start_it(phone: FakePhone) -> None:
     assert not restarts(phone, seconds=40, faults="rm -f $STATE/docker.on")
     assert [call for call in phone.calls() if call[0] == "docker"] == []
+
+
+def test_a_phone_that_is_split_from_one_still_tells_the_others_its_misses(phone: FakePhone) -> None:
+    """Otherwise they take a task that answers no ping for a fault of their own."""
+    assert not restarts(phone, "no_route", "split", seconds=80)
+    calls = [" ".join(call) for call in phone.calls()]
+    assert sum("updateentry" in call and ",10.20.1.3," in call for call in calls) == 1
+
+
+def test_a_miss_that_outlasts_a_split_restarts_docker(phone: FakePhone) -> None:
+    ends = "[ $clock -lt 1060 ] || rm -f $STATE/split"
+    found = restarts(phone, "no_name", "split", seconds=100, faults=ends)
+    assert found == {100: "it could not reach web_db"}
