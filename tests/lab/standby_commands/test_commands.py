@@ -4,6 +4,7 @@ import json
 import os
 import signal
 import time
+from pathlib import Path
 
 import advicekit
 import databasekit
@@ -212,7 +213,8 @@ def test_a_scheduled_copy_pauses_nothing(lab, began):
     configure(lab, size="1200m", backup={"every": "12h"})
     lab.pulumi("config", "set", "--secret", "cloudlet:backupPassword", "a-second-drawer").ok()
     lab.up().ok()
-    lab.on(home, f"sh {datakit.COPIES} now")
+    made = f"cd {Path(datakit.COPIES).parent}/status && grep -l 'made=.' db_postgres db_sqlite"
+    assert poll(lambda: len(read(lab, home, made).split()) == 2, 300)
     assert pauses(lab, home, start) == ""
     assert "db_sqlite" in lab.operations("restore", "--list").ok().output
 
