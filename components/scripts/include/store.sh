@@ -59,10 +59,11 @@ remove_store() {
 
 subvolume_fact() { btrfs subvolume show "$STORE/$1" | sed -n "s/^[[:space:]]*$2:[[:space:]]*//p"; }
 
-# is_unchanged_since ID. A write counts only when btrfs has committed it.
+# is_unchanged_since ID. A write counts only when btrfs has committed it. On some kernels, a snapshot leaves the
+# generation of its source as it is.
 is_unchanged_since() {
 	[ -n "$1" ] && btrfs -q filesystem sync "$STORE" && generation=$(subvolume_fact live Generation | grep .) &&
-		[ "$generation" = "$(subvolume_fact "snapshots/$1" 'Gen at creation')" ]
+		taken=$(subvolume_fact "snapshots/$1" 'Gen at creation' | grep .) && [ "$generation" -le "$taken" ]
 }
 
 # Deletes each snapshot that has no pin and is not under way, and so each partial one.

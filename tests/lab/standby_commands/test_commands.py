@@ -123,6 +123,7 @@ def test_failover_swaps_the_roles_and_up_accepts_the_new_home(lab, whole, undist
     lab.operations("failover", "db").ok()
     assert running_on(lab) == old.standby
     assert await_standby(lab).standby == old.home
+    assert standbykit.set_aside(lab, old.home) == []
     tasks = lab.tasks()
     configure(lab, size="1200m")
     lab.pulumi("up", "--refresh", "--yes", "--skip-preview").ok()

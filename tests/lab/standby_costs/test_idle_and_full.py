@@ -75,11 +75,10 @@ def idle_writes(protected):
         return stores | {f"logs on {it}": other_bytes(lab, it) for it in phones}
 
     def measure():
-        # PostgreSQL would write its next checkpoint within five minutes, and take 270 s for it.
+        # A new PostgreSQL analyzes its catalogs, and writes the result with its next checkpoint.
         command = "psql -U postgres -c vacuum -c checkpoint"
         in_task(lab, pair.home, "postgres", command, stack="idle")
-        # Two more snapshots, and btrfs has deleted the older one.
-        time.sleep(160)
+        time.sleep(480)
         return a_day(count, IDLE_SECONDS)
 
     with ThreadPoolExecutor(1) as pool:
