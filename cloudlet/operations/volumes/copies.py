@@ -144,7 +144,7 @@ def problems(every: int, copied: Iterable[LastCopy], now: float) -> Iterator[Pro
                 f"unless {one.phone} is still copying, `{hint('drill-reboot', phone=one.phone)}` "
                 "restarts it with its program for copies"
                 if one.phone
-                else "the phone that uses the volume does not answer, so start it"
+                else "its phone reports no copy, so start that phone, or reboot it if it is on"
             )
             yield Problem(
                 kind="copy-late",

@@ -8,6 +8,7 @@ import swarmkit
 import yaml
 from advicekit import follow
 from dailykit import becomes_well
+from labkit import wait_for
 from phonekit import switch
 
 from components.names import certificates
@@ -102,6 +103,8 @@ def test_a_failed_copy(web):
 
 
 def test_a_late_copy(web):
+    made = "grep -s 'made=.' /var/lib/cloudlet/copies/status/web_data || true"
+    assert wait_for(lambda: web.on("phone-2", made), 120, pause=2)
     switch(web, "phone-2", "stop", "cloudlet-copies")
     follow(web, "copy-late", "web_data")
     # The reboot has ended the task that Swarm does not start again.

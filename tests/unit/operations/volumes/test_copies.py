@@ -57,8 +57,8 @@ def test_copies_of_a_phone_that_is_off_are_known_by_the_others() -> None:
     assert shown(phone_2=kept("shop_data", 14), phone_3=kept("shop_data", 13)) == [
         "volume     of phone  last copy  copies on",
         "shop_data  -         13 h ago   phone-2, phone-3",
-        "shop_data: a new copy is late (cloudlet makes one every 6 h); the phone that uses the "
-        "volume does not answer, so start it",
+        "shop_data: a new copy is late (cloudlet makes one every 6 h); its phone reports no "
+        "copy, so start that phone, or reboot it if it is on",
     ]
 
 
