@@ -123,7 +123,7 @@ def test_an_image_stays_where_its_service_may_move_and_goes_with_the_service(lab
 def test_old_builds_go_too_and_destroy_removes_no_image(lab, images, tmp_path):
     def builds(phone):
         shown = "docker images -aq | xargs docker image inspect -f '{{.Id}} {{.RepoDigests}}'"
-        return {line for line in lab.on(phone, shown).splitlines() if "/page/web@" in line}
+        return {line for line in lab.on(phone, shown).splitlines() if "/page/web" in line}
 
     imagekit.ensure_builder()
     page = imagekit.Page(lab, tmp_path)
