@@ -91,14 +91,6 @@ def store_bytes(lab, phone, stack):
     return int(lab.on(phone, f"cat /sys/block/{device}/stat").split()[6]) * 512
 
 
-def plain_bytes(lab):
-    """What Linux counts for the processes of the databases without failover."""
-    names = " ".join(f"-f name=plain_{name}" for name in standbykit.DATABASES)
-    processes = f"$(docker ps -q {names} | xargs -I % docker top % -o pid | grep -v PID)"
-    each = f"for it in {processes}; do grep -s ^write_bytes /proc/$it/io; done; :"
-    return sum(int(line.split()[1]) for line in lab.on(PLAIN_HOME, each).splitlines())
-
-
 def other_bytes(lab, phone):
     """The logs and the swarm's files, into which failover may write."""
     places = "/var/log /var/lib/docker/swarm /var/lib/cloudlet"
@@ -130,8 +122,7 @@ def test_a_stack_under_load_has_every_write_and_a_fresh_standby(protected):
     assert poll(lambda: latest(lab, pair.standby) != first, standbykit.LOST_SECONDS)
 
     def count():
-        stores = {it: store_bytes(lab, getattr(pair, it), "db") for it in ("home", "standby")}
-        return stores | {"plain": plain_bytes(lab)}
+        return {it: store_bytes(lab, getattr(pair, it), "db") for it in ("home", "standby")}
 
     record("MB a day at 6 writes a second", **a_day(count, 60))
     for stack, phone in [("db", pair.home), ("plain", PLAIN_HOME)] * 3:
