@@ -24,14 +24,20 @@ def protected(lab):
 
 
 @pytest.fixture
-def home(protected):
+def not_durable():
+    """The writes that their database has acknowledged before they were on its disk."""
+    return set()
+
+
+@pytest.fixture
+def home(protected, not_durable):
     """Afterwards it must still be the home, with every write."""
     began, before = time.time(), await_standby(protected)
     await_writes(protected, began)
     yield before.home
     assert pair(protected).home == before.home
     assert not any(standbykit.set_aside(protected, phone) for phone in PHONES)
-    assert missing(protected, began) == []
+    assert {*missing(protected, began)} <= not_durable
     standbykit.assert_consistent(protected)
 
 
@@ -44,10 +50,16 @@ def test_a_wifi_drop_of_the_home(lab, home, trial):
 
 
 @pytest.mark.parametrize("trial", range(CUTS))
-def test_a_power_cut_of_all_phones(lab, home, trial):
+def test_a_power_cut_of_all_phones(lab, home, not_durable, trial):
+    """By default, SQLite does not sync the removal of its journal. So it rolls its last commit
+    back, on ext4 too: https://www.sqlite.org/pragma.html#pragma_synchronous"""
     with standbykit.power_cut(*PHONES):
+        off = time.time()
         time.sleep(5 + trial)
     record("power cut", back=await_recovery(lab))
+    earlier = [it for it in standbykit.writes(lab) if it.acknowledged < off]
+    in_sqlite = [it for it in earlier if it.database == "sqlite"]
+    not_durable.add(max(in_sqlite, key=lambda it: it.acknowledged))
 
 
 @pytest.mark.usefixtures("home")
