@@ -20,7 +20,10 @@ CUTS = int(os.environ.get("CLOUDLET_STANDBY_CUTS", "1"))
 
 @pytest.fixture(scope="module")
 def protected(lab):
-    return standbykit.deploy(lab)
+    home = pair(standbykit.deploy(lab)).home
+    # Docker does not sync the image's files with which it fills a new volume.
+    lab.on(home, "sync -f /run/cloudlet-failover/db/store")
+    return lab
 
 
 @pytest.fixture
