@@ -1,7 +1,7 @@
 """Changes the home of a protected stack. The phones do the work, so a kill harms nothing."""
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from functools import partial
 
 from cloudlet.operations.errors import OperationError
@@ -26,15 +26,7 @@ def fail_over(lab: DeployedLab, stack: str, echo: Print, *, yes: bool) -> None:
     """Makes the standby the home; after a question, if the home cannot send its last writes."""
     found = standby.ask(lab.hosts)
     if stack not in found:
-        near = misspelt(stack, found)
-        remedy = (
-            f"`{hint('status')}` shows which phones answer. To protect a stack, write failover: "
-            f"true for it in the lab's file, and run `{hint('up')}`"
-        )
-        raise OperationError(
-            f"no phone that answers protects {stack if found else 'a stack'}; "
-            + (f"did you mean {near}?" if near else remedy)
-        )
+        raise OperationError(_why_unprotected(stack, lab.configured.stores))
     protected, record = found[stack], found[stack].record
     if protected.fact(record.home, "data") != "live":
         _take_over(lab, protected, echo, yes=yes)
@@ -42,6 +34,19 @@ def fail_over(lab: DeployedLab, stack: str, echo: Print, *, yes: bool) -> None:
         hand_over(lab, protected, record.standby, echo)
     else:
         raise OperationError(f"{stack} has no standby; `{hint('status')}` has the reason")
+
+
+def _why_unprotected(stack: str, configured: Collection[str]) -> str:
+    if stack in configured:
+        return (
+            f"no phone that answers protects {stack}; `{hint('status')}` shows which phones "
+            f"answer, and `{hint('up')}` switches failover on"
+        )
+    near = misspelt(stack, configured)
+    remedy = f"write failover: true for the stack, and run `{hint('up')}`"
+    return f"the lab's file protects no stack {stack}; " + (
+        f"did you mean {near}?" if near else remedy
+    )
 
 
 def hand_over(lab: DeployedLab, protected: Protected, target: str, echo: Print) -> None:

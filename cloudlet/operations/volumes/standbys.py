@@ -59,8 +59,10 @@ def _standby_fault(each: Protected) -> str:
     if not record.epoch or record.standby == standby.OFF:
         return f"is not protected yet; run `{hint('up')}`"
     if record.home not in each.reports:
+        wait = f"unless {record.standby} takes over within three minutes, "
         return (
-            f"has its home on {record.home}, which does not answer; switch the phone on, or run "
+            f"has its home on {record.home}, which does not answer; "
+            f"{wait if record.has_standby else ''}switch the phone on, or run "
             f"`{hint('failover', app=each.stack)}`"
         )
     lag, late = (int(each.fact(record.home, key)) for key in ("lag", "late"))

@@ -100,16 +100,18 @@ def test_the_preview_warns_of_a_size_without_failover(read):
 
 
 @pytest.mark.parametrize(
-    ("report", "reason"),
+    ("stack", "reason"),
     [
-        (PhoneError("a is off"), "no phone that answers protects a stack"),
-        ("btrfs\n\nstack=notes\n", "no phone that answers protects ntoes; did you mean notes"),
+        ("notes", "no phone that answers protects notes"),
+        ("ntoes", "the lab's file protects no stack ntoes; did you mean notes"),
+        ("shop", "the lab's file protects no stack shop; write failover: true"),
     ],
 )
-def test_failover_by_hand_says_why_it_finds_no_stack(monkeypatch, report, reason):
-    monkeypatch.setattr(standby.on_phones, "run", Mock(side_effect=[report]))
+def test_failover_by_hand_says_why_it_finds_no_stack(monkeypatch, stack, reason):
+    monkeypatch.setattr(standby.on_phones, "run", Mock(side_effect=PhoneError("a is off")))
+    lab = Mock(hosts={"a": None}, configured=Mock(stores={"notes": 2048}))
     with pytest.raises(OperationError, match=reason):
-        failover.fail_over(Mock(hosts={"a": None}), "ntoes", print, yes=True)
+        failover.fail_over(lab, stack, print, yes=True)
 
 
 def test_the_preview_warns_of_a_service_that_may_stay_stopped(read):
