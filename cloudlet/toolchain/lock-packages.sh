@@ -24,8 +24,7 @@ lock() {
 	)
 }
 
-# A checkout has the pip that came with its Python.
-lock . pyproject.toml --no-emit-package pip "$@"
+lock . pyproject.toml "$@"
 lock tests requirements.in "$@"
 # What load_test needs beside the packages of the first.
 .venv/bin/python -c 'import tomllib

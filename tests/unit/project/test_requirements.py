@@ -46,8 +46,7 @@ def wanted(lock: str) -> Iterator[Requirement]:
     """What a lock file was made from."""
     project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
     if lock == "requirements.txt":
-        # A checkout has the pip that came with its Python.
-        yield from (Requirement(one) for one in project["dependencies"] if one != "pip")
+        yield from map(Requirement, project["dependencies"])
     elif lock == "load_test/requirements.txt":
         yield from map(Requirement, project["optional-dependencies"]["load"])
     else:
