@@ -3,9 +3,8 @@
 from components.compose import Network, Service
 from components.compose.identifiers import NAMESPACE_LABEL
 
-from .docker_spec import Spec
+from .docker_spec import Conceal, Spec
 from .drift import changed_keys, touches
-from .service_args import Conceal
 from .stopping import NOWHERE
 
 # Swarm adds this option to each overlay network.

@@ -14,6 +14,8 @@ from components.compose.storage import home_constraint
 from components.compose.units import SECOND
 
 Spec = dict[str, Any]
+# Marks a text as secret if it contains a secret of the lab.
+Conceal = Callable[[str], Any]
 # Long enough for a manager to hear that a task has failed.
 PAUSE = 2 * SECOND
 
@@ -21,16 +23,13 @@ PAUSE = 2 * SECOND
 @dataclass(frozen=True, kw_only=True)
 class ServiceReferences:
     """The objects that a service uses, by key in the file: ids of networks, and (id, name) of
-    secrets and configs. They may be unknown in a preview.
-
-    ``conceal`` marks a text as secret if it contains a secret of the lab.
-    """
+    secrets and configs. They may be unknown in a preview."""
 
     stack: str
     networks: Mapping[str, Any]
     secrets: Mapping[str, tuple[Any, Any]]
     configs: Mapping[str, tuple[Any, Any]]
-    conceal: Callable[[str], Any]
+    conceal: Conceal
 
 
 def service_spec(service: Service, image: Any, platforms: Any, around: ServiceReferences) -> Spec:

@@ -1,6 +1,5 @@
 """The arguments of the docker provider for a service. The rollout sends everything else."""
 
-from collections.abc import Callable
 from typing import Any, Final
 
 import pulumi
@@ -11,7 +10,6 @@ from components.compose.identifiers import NAMESPACE_LABEL
 
 from .stopping import NOWHERE
 
-Conceal = Callable[[str], pulumi.Input[str]]
 # The rollout sets these. The mode is not among them: Swarm cannot change it, so the plan must show
 # a new service.
 IGNORED: Final = (

@@ -18,8 +18,8 @@ from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
 from components.services.adoption import network_spec
+from components.services.docker_spec import Conceal
 from components.services.leftovers import users_of
-from components.services.service_args import Conceal
 
 
 class _Inputs(SwarmProps):

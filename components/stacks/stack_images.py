@@ -23,7 +23,7 @@ from components.images.registry import Registry
 from components.images.registry_login import header_for
 from components.images.registry_place import repository
 from components.placement.constraints import Node
-from components.services.service_args import Conceal
+from components.services.docker_spec import Conceal
 from components.swarm import Swarm
 
 

@@ -10,8 +10,8 @@ import pulumi_docker as docker
 from components.compose import Content, Network, StackSpec
 from components.remote.swarm_api import Access
 from components.services.adoption import network_spec
+from components.services.docker_spec import Conceal
 from components.services.fingerprints import content_name, fingerprint, network_suffix
-from components.services.service_args import Conceal
 
 from .kept_network import KeptNetwork
 from .taken_over import adopt_or_create
