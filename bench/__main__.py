@@ -10,7 +10,18 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from bench import ansible, daily, idle, plain, results, services, timeline
-from bench.cluster import PREVIEW, ROOT, UP, Cluster, lifecycle, many
+from bench.cluster import (
+    AGAIN,
+    EMPTY,
+    PREVIEW,
+    REFRESH,
+    ROOT,
+    UP,
+    Cluster,
+    lifecycle,
+    many,
+    programs,
+)
 from bench.measure import Measured
 from bench.network import Speeds
 from bench.results import Result
@@ -101,6 +112,8 @@ def _run(arguments: argparse.Namespace) -> None:
             for step, measured in done.items():
                 name = f"{step}{kind}{_speeds(cluster)}"
                 _keep(arguments, "cloudlet", name, phones, measured, load)
+            for step in () if cluster.speeds else (AGAIN, PREVIEW, REFRESH):
+                _keep(arguments, EMPTY, step.name, phones, cluster.empty(step), load)
             steps = timeline.spans(done[UP.name].lines)
             title = f"up, {phones} bare phones: {done[UP.name].seconds:.1f} s"
             slow = "-slow" if cluster.speeds else ""
@@ -148,7 +161,7 @@ def _compare(arguments: argparse.Namespace) -> None:
     for _ in range(arguments.runs):
         _run(once)
         _ansible(once)
-    print(*results.ratios(results.read(file)[older:]), sep="\n")
+    print(programs(), *results.ratios(results.read(file)[older:]), sep="\n")
 
 
 def _daily(arguments: argparse.Namespace) -> None:
@@ -160,7 +173,7 @@ def _daily(arguments: argparse.Namespace) -> None:
             _keep(arguments, tool, step, daily.PHONES, done, load)
     finally:
         cluster.gone()
-    print(*daily.ratios(results.read(file)[older:]), sep="\n")
+    print(programs(), *daily.ratios(results.read(file)[older:]), sep="\n")
 
 
 def _stack(arguments: argparse.Namespace) -> None:
@@ -212,7 +225,7 @@ def _report(arguments: argparse.Namespace) -> None:
     drawn = arguments.folder / SHOWN
     if drawn.exists():
         (DOCS / SHOWN).write_bytes(drawn.read_bytes())
-    print(results.table(found))
+    print(results.tables(found))
 
 
 def _keep(
@@ -233,6 +246,7 @@ def _keep(
         seconds=measured.seconds,
         peak_mb=measured.peak_mb,
         load=load,
+        programs=programs(),
     )
     results.keep(arguments.folder / "results.jsonl", result)
 

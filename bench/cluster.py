@@ -41,6 +41,8 @@ PREVIEW = Step(name="preview", arguments=("preview",))
 REFRESH = Step(name="refresh", arguments=("refresh", "--yes"))
 DESTROY = Step(name="destroy", arguments=("destroy", "--yes", "--skip-preview"))
 STEPS = (UP, AGAIN, PREVIEW, REFRESH, DESTROY)
+# The tool's name in the results of `Cluster.empty`.
+EMPTY = "an empty program"
 # One stack with many services, on phones that are already a swarm.
 PREVIEW_STACK = Step(name="preview of a stack to come", arguments=PREVIEW.arguments)
 UP_STACK = Step(name="up of that stack", arguments=UP.arguments)
@@ -118,6 +120,21 @@ class Cluster:
         options = ["--stack", "dev", "--non-interactive", "--config-file", str(self.config)]
         return measure([*command, *options], ROOT, self.environment()).checked(step.name)
 
+    def empty(self, step: Step) -> Measured:
+        """Runs the step with a program that has no resources: the time that Pulumi itself needs."""
+        folder, environment = self.folder / "state" / "empty", self.environment()
+        if not folder.exists():
+            folder.mkdir()
+            project = yaml.safe_load((ROOT / "Pulumi.yaml").read_text())
+            project["runtime"]["options"]["virtualenv"] = sys.prefix
+            (folder / "Pulumi.yaml").write_text(
+                yaml.safe_dump({"name": "empty", "runtime": project["runtime"]})
+            )
+            (folder / "__main__.py").touch()
+            for first in (("stack", "init", "dev"), UP.arguments):
+                measure(["pulumi", *first], folder, environment).checked(EMPTY)
+        return measure(["pulumi", *step.arguments], folder, environment).checked(EMPTY)
+
     def environment(self) -> Mapping[str, str]:
         """As after `eval "$(make -s env)"`, but with the state in the folder. The secrets are those
         of the dev lab's file."""
@@ -163,6 +180,12 @@ class Cluster:
         if done.returncode != 0:
             raise RuntimeError(f"lab {' '.join(arguments)} failed:\n{done.stderr}")
         return done.stdout
+
+
+def programs() -> str:
+    """Says whether Pulumi's plugins are the official ones, because these start more slowly."""
+    lines = current_layout().report.read_text().splitlines()
+    return next((line for line in lines if line.startswith("Stand-ins")), "Official plugins")
 
 
 def lifecycle(cluster: Cluster, phones: int, echo: Callable[[str], None]) -> dict[str, Measured]:

@@ -9,7 +9,7 @@ from contextlib import closing, suppress
 from dataclasses import replace
 from statistics import median
 
-from bench.cluster import AGAIN, ROOT, UP, Cluster
+from bench.cluster import AGAIN, EMPTY, ROOT, UP, Cluster
 from bench.measure import Measured, measure
 from bench.results import Result
 from cloudlet.operations import plain_file
@@ -44,6 +44,7 @@ def loop(cluster: Cluster, runs: int) -> Iterator[tuple[str, str, Measured]]:
             yield tool, ANSWERS, replace(done, seconds=answered())
             yield tool, RETURNS, done
         yield "cloudlet", UNCHANGED, cluster.pulumi(AGAIN)
+        yield EMPTY, UNCHANGED, cluster.empty(AGAIN)
         for step, words in LOOKS.items():
             yield "cloudlet", step, _run(cluster, [sys.executable, "-m", "cloudlet", *words])
 
@@ -59,8 +60,11 @@ def ratios(results: Iterable[Result]) -> list[str]:
         return f"{step}: {ours:.2f} s, {ours / theirs:.2f} of {name} ({theirs:.2f} s)"
 
     again = ("cloudlet", UNCHANGED)
+    floor = median(times[EMPTY, UNCHANGED])
+    least = 1 + floor / median(times["Docker", ANSWERS])
     return [
         *(line(step, ("Docker", step), "docker stack deploy") for step in (ANSWERS, RETURNS)),
+        f"{EMPTY}: {floor:.2f} s, {least:.2f} of docker stack deploy if that followed it",
         line(ANSWERS, ("Docker", RETURNS), "all of docker stack deploy"),
         *(line(step, again, "an up without changes") for step in LOOKS),
     ]

@@ -10,7 +10,7 @@ from statistics import median
 @dataclass(frozen=True, kw_only=True)
 class Result:
     """One step of one run. ``load`` is the computer's load average before it; ``at`` is the
-    date."""
+    date. ``programs`` names Pulumi's plugins."""
 
     at: str
     commit: str
@@ -20,6 +20,7 @@ class Result:
     seconds: float
     peak_mb: float
     load: float
+    programs: str = "Plugins not recorded"
 
 
 def read(path: Path) -> list[Result]:
@@ -34,6 +35,14 @@ def keep(path: Path, result: Result) -> None:
     path.parent.mkdir(parents=True, exist_ok=True)
     with path.open("a") as file:
         file.write(json.dumps(asdict(result)) + "\n")
+
+
+def tables(results: Sequence[Result]) -> str:
+    """A table for each kind of plugins."""
+    return "\n".join(
+        f"{programs}\n\n{table(one for one in results if one.programs == programs)}"
+        for programs in dict.fromkeys(one.programs for one in results)
+    )
 
 
 def table(results: Iterable[Result]) -> str:
@@ -56,12 +65,12 @@ def table(results: Iterable[Result]) -> str:
 
 
 def ratios(results: Iterable[Result]) -> list[str]:
-    """A line for each step that both tools did: cloudlet's median, divided by Ansible's."""
+    """A line for each step that Ansible did, too: the tool's median, divided by Ansible's."""
     times = {key: median(one.seconds for one in those) for key, those in _groups(results).items()}
     return [
-        f"{phones} phones, {step}: {seconds / times['Ansible', step, phones]:.2f} of Ansible's time"
+        f"{tool}, {phones} phones, {step}: {seconds / theirs:.2f} of Ansible's time"
         for (tool, step, phones), seconds in times.items()
-        if tool == "cloudlet" and ("Ansible", step, phones) in times
+        if tool != "Ansible" and (theirs := times.get(("Ansible", step, phones)))
     ]
 
 

@@ -3,19 +3,21 @@ from __future__ import annotations
 import json
 import sys
 from collections.abc import Sequence
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 import yaml
 
 from bench import ansible, daily, network, plain, results, timeline
-from bench.cluster import ROOT, STEPS, Cluster
+from bench.cluster import EMPTY, ROOT, STEPS, Cluster, programs
 from bench.measure import Line, Measured, measure
 from bench.network import Speeds
 from bench.results import Result
 from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.system import Completed
 from cloudlet.simulator.topology import SimulatedLab
+from cloudlet.toolchain.layout import Layout
 from components import compose, config
 from tests.unit.lab_machine import Machine
 
@@ -73,7 +75,28 @@ def test_results_add_up_and_the_table_has_median_and_range(tmp_path: Path) -> No
 def test_medians_are_compared_where_both_tools_did_the_step() -> None:
     ours = [result(4, seconds, step="up") for seconds in (9.0, 10.0, 30.0)]
     found = [*ours, result(4, 20.0, "Ansible", "up"), result(4, 1.0), result(8, 1.0, step="up")]
-    assert results.ratios(found) == ["4 phones, up: 0.50 of Ansible's time"]
+    assert results.ratios([*found, result(4, 2.0, EMPTY, "up")]) == [
+        "cloudlet, 4 phones, up: 0.50 of Ansible's time",
+        "an empty program, 4 phones, up: 0.10 of Ansible's time",
+    ]
+
+
+def test_times_with_different_plugins_never_share_a_median() -> None:
+    found = [replace(result(4, 9.0), programs="Official plugins"), result(4, 3.0)]
+    official, older = results.tables(found).split("Plugins not recorded")
+    assert official.startswith("Official plugins")
+    assert ("9.0 s (one run)" in official, "3.0 s (one run)" in older) == (True, True)
+
+
+@pytest.mark.parametrize(
+    "stand_ins", ["", "Stand-ins for official plugins: pulumi-resource-docker"]
+)
+def test_the_benchmark_names_the_plugins_that_it_measures(tmp_path, monkeypatch, stand_ins) -> None:
+    layout = Layout(root=tmp_path)
+    layout.generated.mkdir()
+    layout.report.write_text(f"Pulumi: /usr/bin/pulumi\n{stand_ins}")
+    monkeypatch.setattr("bench.cluster.current_layout", lambda: layout)
+    assert programs() == (stand_ins or "Official plugins")
 
 
 def test_what_was_not_measured_is_said() -> None:
@@ -180,11 +203,15 @@ def test_the_daily_loop_is_compared_with_docker_and_with_an_up_without_changes()
         "exec": 3,
     }
     times = {("cloudlet", step): seconds for step, seconds in ours.items()}
-    times |= {("Docker", daily.ANSWERS): 4, ("Docker", daily.RETURNS): 10}
+    times |= {
+        ("Docker", daily.ANSWERS): 4,
+        ("Docker", daily.RETURNS): 10,
+        (EMPTY, daily.UNCHANGED): 1,
+    }
     known = {"at": "", "commit": "", "phones": 4, "peak_mb": 0, "load": 0}
     lines = daily.ratios(
         results.Result(tool=tool, step=step, seconds=seconds, **known)
         for (tool, step), seconds in times.items()
     )
     ratios = [line.split(" s, ")[1][:4] for line in lines]
-    assert ratios == ["1.50", "0.90", "0.60", "0.25", "0.50", "1.50"]
+    assert ratios == ["1.50", "0.90", "1.25", "0.60", "0.25", "0.50", "1.50"]
