@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Final
 
+from components.project import dial_file
 from components.project.folder import is_checkout
 
 from .layout import Layout
@@ -40,6 +41,7 @@ def pulumi_environment(
             continue
         environment.setdefault(name, value)
     environment["PATH"] = _path(layout, environment.get("PATH", os.defpath))
+    environment[dial_file.PYTHON] = str(layout.python)
     return environment | _proxy_exceptions(environment)
 
 
@@ -47,7 +49,7 @@ def speed_variables(layout: Layout, given: Mapping[str, str]) -> dict[str, str]:
     """More variables for one command of Pulumi. A shell must not get them, because they change
     what other programs do."""
     return {
-        # The docker provider starts python3 for each connection; that of pyenv is a slow script.
+        # With the state of an older release, the docker provider starts python3.
         "PATH": os.pathsep.join([str(layout.python.parent), given.get("PATH", os.defpath)]),
         # Pulumi makes a copy of the whole state before and after each step.
         "GOGC": given.get("GOGC", "300"),
@@ -88,6 +90,8 @@ def _defaults(layout: Layout) -> dict[str, str]:
         "PULUMI_BACKEND_URL": layout.state.as_uri(),
         "PULUMI_CONFIG_PASSPHRASE_FILE": str(layout.passphrase_file),
         "PULUMI_SKIP_UPDATE_CHECK": "true",
+        # Pulumi's own default is four steps for each core, but most steps wait for a phone.
+        "PULUMI_PARALLEL": str(4 * max(os.cpu_count() or 1, 8)),
         # Copilot and its hint are only for users with an account.
         "PULUMI_SUPPRESS_COPILOT_LINK": "true",
     }

@@ -11,13 +11,15 @@ import pulumi_docker as docker
 
 from components import dial
 from components.project import dial_file
-from components.project.dial_file import DIAL
+from components.project.dial_file import DIAL, PYTHON
 from components.project.folder import lab_folder
 from components.remote.ssh import Host
 from components.remote.swarm_api import Access
 
 # The provider must wait while dial.py looks for a manager. dial.py has its own time limits.
 PATIENCE_SECONDS = 60
+# ssh gives its command to the user's own shell, which may be fish or csh.
+_START_PYTHON = ("sh", "-c", f'exec "${{{PYTHON}:-python3}}" -IS "$@"', "dial")
 
 
 def provider(name: str, *, access: Access, after: pulumi.Resource) -> docker.Provider:
@@ -54,7 +56,7 @@ def ssh_options(swarm_id: str, phones: Sequence[Mapping[str, Any]]) -> list[str]
     places = [dial.entry(host.host, host.port, host.host_key) for host in hosts]
     # Pulumi starts its plugins in the folder of Pulumi.yaml. A path from there is the same on every
     # machine, and so is the plan.
-    command = ["python3", "-IS", DIAL, swarm_id, hosts[0].user, hosts[0].key_file, *places]
+    command = [*_START_PYTHON, DIAL, swarm_id, hosts[0].user, hosts[0].key_file, *places]
     options = [
         # ssh replaces texts that begin with a per cent sign.
         "ProxyCommand=" + shlex.join(command).replace("%", "%%"),

@@ -7,6 +7,8 @@ from .folder import SOURCE
 
 # Pulumi's docker provider starts it in the lab's folder; states name this path.
 DIAL: Final = "components/dial.py"
+# The environment variable with the Python that runs it. pyenv's python3 is a slow script.
+PYTHON: Final = "CLOUDLET_PYTHON"
 
 
 def update(folder: Path) -> None:

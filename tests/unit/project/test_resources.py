@@ -208,7 +208,8 @@ def test_docker_is_reached_through_whichever_manager_answers(made: Recorder) -> 
     (proxy,) = [option for option in options if option.startswith("ProxyCommand=")]
     place = f"127.0.0.1,2201,{HOST_KEY.split()[1]}"
     assert shlex.split(proxy.removeprefix("ProxyCommand=")) == [
-        *("python3", "-IS", "components/dial.py", "swarm-init-id", "cloudlet", "~/.ssh/id"),
+        *("sh", "-c", 'exec "${CLOUDLET_PYTHON:-python3}" -IS "$@"', "dial"),
+        *("components/dial.py", "swarm-init-id", "cloudlet", "~/.ssh/id"),
         *(place, place, place),
     ]
 

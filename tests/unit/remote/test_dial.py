@@ -16,6 +16,8 @@ from pathlib import Path
 
 import pytest
 
+from cloudlet.toolchain.environment import pulumi_environment
+from cloudlet.toolchain.layout import Layout
 from components import dial
 from components.members import docker_host
 from components.remote.ssh import Host
@@ -285,3 +287,21 @@ def test_options_know_every_managers_key_and_survive_a_per_cent_sign() -> None:
     assert shlex.split(known)[2:] == [r"%%s\n", "%H ssh-ed25519 a", "%H ssh-ed25519 b"]
     (proxy,) = [option for option in options if option.startswith("ProxyCommand=")]
     assert "~/50%%/key" in proxy
+
+
+@pytest.mark.parametrize("named", [True, False])
+def test_the_provider_dials_with_the_labs_python_or_else_with_python3(tmp_path, named) -> None:
+    for name in ("python3", "the lab's python"):
+        (tmp_path / name).write_text('#!/bin/sh\nprintf "%s\\n" "${0##*/}" "$@"\n')
+        (tmp_path / name).chmod(0o755)
+    host = Host(name="a", host="a", port=22, user="u", key_file="my key", host_key="ssh-ed25519 k")
+    proxy = docker_host.ssh_options("swarm", [host.to_inputs()])[1].removeprefix("ProxyCommand=")
+    environment = {"PATH": f"{tmp_path}:{os.defpath}"}
+    if named:
+        layout = Layout(root=tmp_path, python=tmp_path / "the lab's python")
+        environment = pulumi_environment(layout, environment)
+    printed = subprocess.check_output(["sh", "-c", f"exec {proxy}"], env=environment, text=True)
+    assert printed.splitlines() == [
+        "the lab's python" if named else "python3",
+        *("-IS", "components/dial.py", "swarm", "u", "my key", "a,22,k"),
+    ]

@@ -24,7 +24,14 @@ def test_everything_that_pulumi_keeps_is_inside_the_checkout(layout: Layout) -> 
 
 
 @pytest.mark.parametrize(
-    "name", ["PULUMI_HOME", "PULUMI_BACKEND_URL", "PULUMI_SKIP_UPDATE_CHECK", "PULUMI_OTHER"]
+    "name",
+    [
+        "PULUMI_HOME",
+        "PULUMI_BACKEND_URL",
+        "PULUMI_SKIP_UPDATE_CHECK",
+        "PULUMI_PARALLEL",
+        "PULUMI_OTHER",
+    ],
 )
 def test_what_the_user_set_wins(layout: Layout, name: str) -> None:
     assert pulumi_environment(layout, {name: "mine"})[name] == "mine"
@@ -70,3 +77,11 @@ def test_a_shell_gets_the_name_of_its_lab_and_gets_no_passphrase_but_the_simulat
     assert (dev["STACK"], passphrase in dev) == ("dev", True)
     school = difference(layout, {"PATH": "/a"}, stack="school")
     assert (school["STACK"], passphrase in school) == ("school", False)
+
+
+@pytest.mark.parametrize(("cores", "steps"), [(None, "32"), (2, "32"), (16, "64")])
+def test_a_small_computer_waits_for_as_many_phones_at_once_as_a_laptop(
+    layout: Layout, monkeypatch, cores, steps
+) -> None:
+    monkeypatch.setattr("os.cpu_count", lambda: cores)
+    assert difference(layout, {})["PULUMI_PARALLEL"] == steps
