@@ -7,8 +7,7 @@ import asyncio
 import inspect
 import re
 import sys
-from collections.abc import Generator
-from concurrent import futures
+from collections.abc import Generator, Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any
 
@@ -105,21 +104,34 @@ def _provider_process() -> Any:
 
 
 def serve_more_calls_at_once() -> None:
-    """A call mostly waits for a phone, so the SDK's four threads are too few for thirty phones."""
-    if host := _provider_process():
-        threads = futures.ThreadPoolExecutor(THREADS)
-        for name in ("Create", "Read", "Update", "Delete"):
-            getattr(host.DynamicResourceProviderServicer, name).experimental_thread_pool = threads
+    """A call mostly waits for a phone, so the SDK's four threads are too few for thirty phones.
+
+    Call this in one of these threads. In a refresh, many calls wait in their queue by then.
+    """
+    if not _provider_process():
+        return
+    for variables in _callers():
+        if "executor_reference" in variables:
+            pool = variables["executor_reference"]()
+            with pool._shutdown_lock:
+                pool._max_workers = THREADS
+                for _ in range(pool._work_queue.qsize()):
+                    pool._adjust_thread_count()
 
 
 def current_call() -> tuple[grpc.ServicerContext | None, Any]:
     """The gRPC call that this thread serves, and its request. The SDK passes on neither."""
-    frame = inspect.currentframe()
-    while frame is not None:
-        if isinstance(context := frame.f_locals.get("context"), grpc.ServicerContext):
-            return context, frame.f_locals.get("request")
-        frame = frame.f_back
+    for variables in _callers():
+        if isinstance(context := variables.get("context"), grpc.ServicerContext):
+            return context, variables.get("request")
     return None, None
+
+
+def _callers() -> Iterator[Mapping[str, Any]]:
+    """The local variables of this thread's functions, from the innermost one on."""
+    frame = inspect.currentframe()
+    while frame := frame and frame.f_back:
+        yield frame.f_locals
 
 
 def whole_configuration(request: Any) -> dict[str, Any]:

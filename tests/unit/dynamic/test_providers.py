@@ -107,6 +107,14 @@ def test_phones_are_not_waited_for_four_at_a_time(stub) -> None:
     assert {each.result(timeout=20).id for each in asked} == {"here"}
 
 
+def test_calls_that_arrive_before_cloudlet_is_imported_do_not_wait_for_each_other(stub) -> None:
+    """A refresh begins with all its reads."""
+    properties = Struct()
+    properties["__provider"] = serialized(Gathering())
+    asked = [stub.Create.future(CreateRequest(properties=properties)) for _ in range(CALLS)]
+    assert {each.result(timeout=20).id for each in asked} == {"here"}
+
+
 class Reporting(Provider):
     def read(self, *_):
         raise PhoneError(recorded_inputs()["asked"])
