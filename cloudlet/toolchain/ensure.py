@@ -134,11 +134,7 @@ def _use_installed(layout: Layout, program: Path) -> Path:
 def _use_bundled(layout: Layout, given: Mapping[str, str]) -> Path:
     program = layout.bin / "pulumi"
     lacks_clouds = layout.without_clouds.exists() and without_clouds.needed(layout, given)
-    if (
-        program.is_file()
-        and not lacks_clouds
-        and version_of(program) == versions.parse(versions.WANTED)
-    ):
+    if program.is_file() and not lacks_clouds and _is_wanted(program, layout.generated / "checked"):
         return program
     layout.without_clouds.unlink(missing_ok=True)
     if download.reachable(layout):
@@ -149,6 +145,18 @@ def _use_bundled(layout: Layout, given: Mapping[str, str]) -> Path:
         else:
             return program
     return build(layout)
+
+
+def _is_wanted(program: Path, record: Path) -> bool:
+    """Asks each file only once, because Pulumi starts slowly. That is safe only for our own copy:
+    the user's may be a shim, which stays the same for a different version."""
+    file = program.stat()
+    identity = f"{versions.WANTED} {file.st_dev} {file.st_ino} {file.st_size} {file.st_ctime_ns}"
+    if not record.is_file() or record.read_bytes() != identity.encode():
+        if version_of(program) != versions.parse(versions.WANTED):
+            return False
+        record.write_bytes(identity.encode())
+    return True
 
 
 def version_of(program: Path) -> tuple[int, int, int] | None:
