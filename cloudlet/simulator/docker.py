@@ -67,6 +67,11 @@ class DockerCli:
         if not done.ok:
             raise LabError(f"cannot build {what}: {done.last_line}")
 
+    def proxies(self) -> list[str]:
+        """The user's proxy variables, as NAME=VALUE."""
+        names = ("http_proxy", "https_proxy", "no_proxy")
+        return [f"{name}={value}" for name in names if (value := self.system.environment(name))]
+
     def has_image(self, reference: str) -> bool:
         return self.try_run("image", "inspect", "--format={{.Id}}", reference).ok
 

@@ -44,13 +44,8 @@ def ensure_registry(docker: DockerCli, log: Log) -> str:
 def _ensure(docker: DockerCli, log: Log, tag: str, folder: Path, what: str) -> str:
     def build() -> None:
         log(f"{what}: building it (about half a minute)")
-        proxies = [
-            f"{name}={docker.system.environment(name)}"
-            for name in ("http_proxy", "https_proxy", "no_proxy")
-            if docker.system.environment(name)
-        ]
         base = ensure_base(docker, log)
-        docker.build(tag, str(folder), log, [f"BASE={base}", *proxies], what=what)
+        docker.build(tag, str(folder), log, [f"BASE={base}", *docker.proxies()], what=what)
 
     ensure_cached(docker, log, tag, what, build)
     return tag

@@ -12,6 +12,7 @@ from typing import Final
 
 from . import without_clouds
 from .errors import ToolchainError
+from .file_lock import exclusive
 from .golang import compiler, telemetry_settings
 from .layout import Layout
 from .progress import ProgressCounter, print_stderr, reporting
@@ -21,21 +22,23 @@ _PACKAGE: Final = "github.com/pulumi/pulumi/pkg/v3/cmd/pulumi"
 _VERSION: Final = "github.com/pulumi/pulumi/sdk/v3/go/common/version.Version"
 # disable_grpc_modules leaves out a hundred packages that only Google's own data centres need.
 _TAGS: Final = "osusergo,grpcnotrace,disable_grpc_modules"
-# Compiling takes most of the time. Packages for clouds, for colours and for other languages are
+# Compiling takes most of the time. Packages for clouds, for colours and for the command line are
 # compiled without inlining, which halves their time. Nobody needs tables for a debugger.
 _OPTIMISED: Final = ("std", "github.com/pulumi/...", "golang.org/...", "google.golang.org/...")
 _COMPILED: Final = (
     "-gcflags=all=-dwarf=false -l",
     *(f"-gcflags={packages}=-dwarf=false" for packages in _OPTIMISED),
+    f"-gcflags={_PACKAGE}/...=-dwarf=false -l",
 )
 _KEPT_OF_OUTPUT: Final = 20
+CALLER_CLEANS: Final = "CLOUDLET_CALLER_CLEANS"
 
 
 def build(layout: Layout, environment: Mapping[str, str] | None = None) -> Path:
     """Builds `.cloudlet/bin/pulumi` and returns its path; raises `ToolchainError`.
 
-    It takes minutes. An interrupted build continues where it was. At the end, it deletes the
-    sources and compiled packages, which are some gigabytes.
+    It takes minutes. An interrupted build continues where it was. At the end, it calls `clean`,
+    unless the variable `CALLER_CLEANS` is set.
     """
     given = dict(os.environ if environment is None else environment)
     print_stderr(
@@ -44,27 +47,44 @@ def build(layout: Layout, environment: Mapping[str, str] | None = None) -> Path:
     )
     go = str(compiler(layout, given))
     go_environment = _environment(layout, given)
+    _scratch(layout).mkdir(parents=True, exist_ok=True)
     clouds = without_clouds.needed(layout, given)
     with reporting(ProgressCounter(what="fetching Pulumi's sources", unit="modules")) as progress:
         fetch = partial(_run, environment=go_environment, progress=progress)
         left_out = [] if clouds else without_clouds.flags(layout, _scratch(layout), go, fetch)
         selected = [*left_out, "-tags", _TAGS]
         packages = fetch([go, "list", *selected, "-deps", _PACKAGE])
+    go_build = [go, "build", *selected, "-v", "-trimpath", *_COMPILED]
+    standard = [name for name in packages if "." not in name.partition("/")[0]]
+    # The simulator's images need Go's library with the same flags, so their cache compiles it once.
+    # The rest of this build gets a copy, which it can delete.
+    shared = layout.cache / "go-build"
+    progress = ProgressCounter(what="building Go's standard library")
+    with reporting(progress), exclusive(shared.with_suffix(".lock"), lambda: None):
+        _run([*go_build, *standard], go_environment | {"GOCACHE": str(shared)}, progress)
+        shutil.copytree(shared, go_environment["GOCACHE"], dirs_exist_ok=True)
     layout.bin.mkdir(parents=True, exist_ok=True)
     fresh = _scratch(layout) / "pulumi"
     flags = f"-s -w -X {_VERSION}=v{WANTED}"
-    command = [go, "build", *selected, "-v", "-trimpath", *_COMPILED, "-ldflags", flags]
-    command += ["-o", str(fresh), _PACKAGE]
+    command = [*go_build, "-ldflags", flags, "-o", str(fresh), _PACKAGE]
     with reporting(
-        ProgressCounter(what="building Pulumi", unit="packages", total=len(packages))
+        ProgressCounter(
+            what="building Pulumi", unit="packages", total=len(packages) - len(standard)
+        )
     ) as progress:
         _run(command, go_environment, progress, done_before=_scratch(layout) / "done")
     fresh.replace(layout.bin / "pulumi")
     if not clouds:
         layout.without_clouds.touch()
     print_stderr(f"Built Pulumi {WANTED} ({progress.line().rpartition(', ')[2]}).")
-    shutil.rmtree(_scratch(layout), ignore_errors=True)
+    if CALLER_CLEANS not in given:
+        clean(layout)
     return layout.bin / "pulumi"
+
+
+def clean(layout: Layout) -> None:
+    """Deletes the build's sources and compiled packages, which takes seconds."""
+    shutil.rmtree(_scratch(layout), ignore_errors=True)
 
 
 def _environment(layout: Layout, given: Mapping[str, str]) -> dict[str, str]:
@@ -77,6 +97,8 @@ def _environment(layout: Layout, given: Mapping[str, str]) -> dict[str, str]:
         "GOPATH": str(_scratch(layout)),
         "GOMODCACHE": str(_scratch(layout) / "modules"),
         "GOCACHE": str(_scratch(layout) / "compiled"),
+        # A build that is killed leaves its temporary files.
+        "GOTMPDIR": str(_scratch(layout)),
         # Without -modcacherw, only root could delete the checkout.
         "GOFLAGS": "-modcacherw -mod=readonly -buildvcs=false",
         # A compiler runs only for a moment, so it need not free its memory often.

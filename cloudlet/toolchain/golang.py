@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from .errors import ToolchainError
+from .file_lock import exclusive
 from .layout import Layout
 from .progress import ProgressCounter, print_stderr, reporting
 
@@ -23,7 +24,9 @@ def compiler(layout: Layout, environment: Mapping[str, str]) -> Path:
         print_stderr(
             f"{found} is too old to build Pulumi, which needs Go {'.'.join(map(str, wanted))}."
         )
-    return _install(layout)
+    # Pulumi and the simulator's images are built at the same time.
+    with exclusive(layout.generated / "go.lock", lambda: None):
+        return _install(layout)
 
 
 def telemetry_settings(cache: Path, given: Mapping[str, str]) -> dict[str, str]:

@@ -25,7 +25,8 @@ from cloudlet.simulator.images.catalogue import (
 from cloudlet.simulator.images.compiling import compile_module, context_with_go
 from cloudlet.simulator.images.naming import pulled_tag, stand_in_tag
 from cloudlet.simulator.images.pulling import pull
-from cloudlet.simulator.system import Log
+from cloudlet.simulator.system import STATE, Log
+from cloudlet.toolchain.file_lock import exclusive
 
 
 def build(
@@ -104,7 +105,7 @@ def _debian(image: DebianImage, tag: str, base: str, docker: DockerCli, log: Log
     source = "this computer's Go" if image.with_go else "Debian's packages"
     log(f"{name}: building it from {source} (about half a minute)")
     package = [f"PACKAGE={image.package}"] if image.package else []
-    arguments = [f"BASE={base}", *package, *_proxies(docker)]
+    arguments = [f"BASE={base}", *package, *docker.proxies()]
     folder = image.folder
     with (
         context_with_go(folder, docker.system) if image.with_go else nullcontext(folder) as context
@@ -117,7 +118,7 @@ def pack(image: PackedImage, tag: str, base: str, docker: DockerCli, log: Log) -
     """Have the image; `base` is Debian, for whichever architecture the image is to be."""
     log(f"{image.folder.name}: packing it from Debian's packages (about ten seconds)")
     script = (image.folder / "pack.sh").read_text(encoding="utf-8")
-    environment = [f"--env={each}" for each in _proxies(docker)]
+    environment = [f"--env={each}" for each in docker.proxies()]
     # An image for another processor says so itself.
     platform = docker.run("image", "inspect", "--format={{.Os}}/{{.Architecture}}", base).strip()
     variant = "/v7" if platform == "linux/arm" else ""
@@ -139,19 +140,13 @@ def pack(image: PackedImage, tag: str, base: str, docker: DockerCli, log: Log) -
     log(f"{image.folder.name}: packed")
 
 
-def _proxies(docker: DockerCli) -> list[str]:
-    return [
-        f"{name}={docker.system.environment(name)}"
-        for name in ("http_proxy", "https_proxy", "no_proxy")
-        if docker.system.environment(name)
-    ]
-
-
 def _program(
     folder: Path, images: dict[str, GoImage], docker: DockerCli, architecture: str, log: Log
 ) -> None:
     log(f"{folder.name}: building it with Go (the first time about half a minute)")
-    program = compile_module(folder, architecture, docker.system)
+    # The build of Pulumi uses this cache for Go's standard library.
+    with exclusive(STATE / "cache" / "go-build.lock", lambda: None):
+        program = compile_module(folder, architecture, docker.system)
     loaded = docker.try_run("load", "--quiet", stdin=archive(images, program, architecture))
     if not loaded.ok:
         raise LabError(f"cannot load the images of {folder.name}: {loaded.last_line}")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import shutil
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -269,7 +270,8 @@ def test_a_build_that_was_cut_off_counts_on_from_where_it_was(
     layout, environment = _with_compiler(
         tmp_path,
         """if [ "$1" = mod ]; then echo '{"Dir": "/nonexistent"}'; exit; fi
-if [ "$1" = list ]; then mkdir -p "$GOPATH"; printf '%s\\n' a b c d; exit; fi
+if [ "$1" = list ]; then printf '%s\\n' fmt x.org/a x.org/b x.org/c x.org/d; exit; fi
+case $GOCACHE in */go-build) mkdir -p "$GOCACHE"; exit ;; esac
 if [ ! -e "$GOPATH/tried" ]; then touch "$GOPATH/tried"; printf '%s\\n' a b >&2; exit 1; fi
 printf '%s\\n' b c d >&2
 touch "$GOPATH/pulumi"
@@ -289,6 +291,36 @@ touch "$GOPATH/pulumi"
         build.build(layout, environment)
     build.build(layout, environment)
     assert [count for count in counts if count[1]] == [(2, 4), (4, 4)]
+
+
+def test_gos_library_is_compiled_once_for_pulumi_and_the_simulator(tmp_path: Path) -> None:
+    layout, environment = _with_compiler(
+        tmp_path,
+        """case $* in
+mod*) echo '{"Dir": "/nonexistent"}' ;;
+list*) printf '%s\\n' fmt net/http x.org/a ;;
+*" fmt net/http") mkdir -p "$GOCACHE"; touch "$GOCACHE/library" ;;
+*) [ -e "$GOCACHE/library" ] && touch "$GOCACHE/rest" "$GOPATH/pulumi" ;;
+esac
+""",
+    )
+    build.build(layout, environment)
+    assert [file.name for file in (layout.cache / "go-build").iterdir()] == ["library"]
+
+
+def test_our_pulumi_is_asked_for_its_version_again_only_after_it_has_changed(
+    machine: Machine,
+) -> None:
+    program, asked = machine.build(machine.layout), machine.path / "asked"
+    program.write_text(f"#!/bin/sh\necho >>{asked}; echo v3.259.0\n")
+    machine.ensure()
+    machine.ensure()
+    assert (asked.read_text(), machine.built) == ("\n", 1)
+    before = program.stat()
+    program.write_text(program.read_text().replace("259", "200"))
+    os.utime(program, ns=(before.st_atime_ns, before.st_mtime_ns))
+    machine.ensure()
+    assert machine.built == 2
 
 
 def test_a_launcher_starts_its_module_with_our_python_and_source(tmp_path: Path) -> None:
