@@ -19,28 +19,29 @@ KEYRING = "/usr/share/keyrings/debian-archive-keyring.gpg"
 _PULL_SECONDS = 90
 # Docker believes that an imported image is for its own processor.
 _PLATFORMS = {"armhf": ("--platform=linux/arm/v7",), "arm64": ("--platform=linux/arm64",)}
+# As in Debian's slim image. These files are a third of the base, which each phone pulls.
+_SLIM = (
+    'for part in doc info locale man; do rm -rf "$1/usr/share/$part"/*; '
+    'echo "path-exclude=/usr/share/$part/*"; done >"$1/etc/dpkg/dpkg.cfg.d/slim"'
+)
 _making = Lock()
 
 
 def ensure_base(docker: DockerCli, log: Log) -> str:
     """Makes the base image ready; returns its name."""
     with _making:
-        return _ensure_base(docker, log)
-
-
-def _ensure_base(docker: DockerCli, log: Log) -> str:
-    for reference in (OFFICIAL, OWN):
-        if docker.has_image(reference):
-            return reference
-    log(f"base image: pulling {OFFICIAL}")
-    pulled = docker.try_run("pull", "--quiet", OFFICIAL, timeout=_PULL_SECONDS)
-    if pulled.ok:
-        docker.run("tag", OFFICIAL, OWN)
-        docker.run("rmi", OFFICIAL)
+        for reference in (OFFICIAL, OWN):
+            if docker.has_image(reference):
+                return reference
+        log(f"base image: pulling {OFFICIAL}")
+        pulled = docker.try_run("pull", "--quiet", OFFICIAL, timeout=_PULL_SECONDS)
+        if pulled.ok:
+            docker.run("tag", OFFICIAL, OWN)
+            docker.run("rmi", OFFICIAL)
+            return OWN
+        log("base image: cannot pull it here, so mmdebstrap builds it (about 20 s)")
+        bootstrap(docker, log)
         return OWN
-    log("base image: cannot pull it here, so mmdebstrap builds it (about 20 s)")
-    bootstrap(docker, log)
-    return OWN
 
 
 def bootstrap(docker: DockerCli, log: Log, *, architecture: str = "", tag: str = OWN) -> None:
@@ -57,12 +58,7 @@ def bootstrap(docker: DockerCli, log: Log, *, architecture: str = "", tag: str =
                 "then try again"
             )
         log("base image: installing mmdebstrap, which builds it, and Debian's keys")
-        apt = [*root, "env", "DEBIAN_FRONTEND=noninteractive", "apt-get", "-q", "-y"]
-        packages = ["mmdebstrap", "debian-archive-keyring"]
-        for step in (["update"], ["install", "--no-install-recommends", *packages]):
-            done = system.run([*apt, *step])
-            if not done.ok:
-                raise LabError(f"apt-get {step[0]} failed: {done.last_line}")
+        system.apt_install("mmdebstrap", "debian-archive-keyring")
     # This computer may reach only its own mirror.
     targets = system.run(
         [
@@ -81,7 +77,7 @@ def bootstrap(docker: DockerCli, log: Log, *, architecture: str = "", tag: str =
             # As in Debian's own image: a build need not wait for the disk after each file.
             "--dpkgopt=force-unsafe-io",
             '--aptopt=Acquire::Languages "none"',
-            *(SUITE, "-"),
+            *(f"--customize-hook={_SLIM}", SUITE, "-"),
             *([f"deb {source} {SUITE} main"] if source else []),
         ],
         [*docker.command, "import", *_PLATFORMS.get(architecture, ()), "-", tag],

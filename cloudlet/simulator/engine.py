@@ -65,7 +65,7 @@ class LocalDaemon:
                 + " needs root or sudo: start Docker (https://docs.docker.com/engine/install/)"
             )
         if not installed:
-            self._install(root)
+            self._install()
             # The package may have started the engine.
             found = self.find()
             if found is not None:
@@ -100,7 +100,7 @@ class LocalDaemon:
             return []
         return ["sudo"] if self.system.which("sudo") else None
 
-    def _install(self, root: list[str]) -> None:
+    def _install(self) -> None:
         release = self.system.read("/etc/os-release")
         kinds = re.findall(r"^ID(?:_LIKE)?=(.*)$", release, re.MULTILINE)
         words = " ".join(kinds).replace('"', "").split()
@@ -113,18 +113,10 @@ class LocalDaemon:
         self.log(
             "simulated phones need (it stays installed; `apt-get remove docker.io` removes it)"
         )
-        apt = [*root, "env", "DEBIAN_FRONTEND=noninteractive", "apt-get", "-q", "-y"]
-        for step in (["update"], ["install", "--no-install-recommends", "docker.io", "iptables"]):
-            done = self.system.stream([*apt, *step], self._apt_line)
-            if not done.ok:
-                raise LabError(f"apt-get {step[0]} failed: {done.last_line}")
+        self.system.apt_install("docker.io", "iptables", log=self._apt_line)
         if self.system.which("docker") is None:
             # From Debian 13 on, the command has its own package.
-            done = self.system.stream(
-                [*apt, "install", "--no-install-recommends", "docker-cli"], self._apt_line
-            )
-            if not done.ok:
-                raise LabError(f"apt-get install docker-cli failed: {done.last_line}")
+            self.system.apt_install("docker-cli", log=self._apt_line)
 
     def _apt_line(self, line: str) -> None:
         if line.startswith(("Fetched", "Setting up docker", "Setting up containerd")):

@@ -8,7 +8,9 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
+from threading import Event
 
+from cloudlet.simulator.errors import LabError
 from components.project.folder import lab_folder
 
 FOLDER = lab_folder()
@@ -24,6 +26,8 @@ _HINTS = ("See 'docker", "Run 'docker")
 TIMED_OUT = 124
 
 Log = Callable[[str], None]
+# Once it is set, no command starts. Running ones finish, because apt must not be interrupted.
+cancelled = Event()
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -134,6 +138,13 @@ class System:
                 start_new_session=True,
             )
 
+    def apt_install(self, *packages: str, log: Log = lambda _: None) -> None:
+        root = [] if self.is_root() else ["sudo"]
+        apt = [*root, "env", "DEBIAN_FRONTEND=noninteractive", "apt-get", "-q", "-y"]
+        for step in (["update"], ["install", "--no-install-recommends", *packages]):
+            if not (done := self.stream([*apt, *step], log)).ok:
+                raise LabError(f"apt-get {step[0]} failed: {done.last_line}")
+
     def is_root(self) -> bool:
         return os.geteuid() == 0
 
@@ -159,16 +170,19 @@ class System:
 
 
 def _announce(command: Sequence[str]) -> None:
+    if cancelled.is_set():
+        raise LabError("stopped, because Pulumi could not be installed; see above")
     if command[0] == "sudo":
         words = (word for word in command[1:] if word != "env" and "=" not in word)
-        _announce_sudo(next(words))
+        ask_for_password(next(words))
 
 
 @cache
-def _announce_sudo(program: str) -> None:
-    """Prints the sentence once for each program, and only if sudo would ask."""
+def ask_for_password(program: str) -> None:
+    """Prints the reason and lets sudo ask, once for each program, and only if sudo would ask."""
     asks = subprocess.run(
         ["sudo", "-n", "true"], check=False, stdin=subprocess.DEVNULL, capture_output=True
     )
     if asks.returncode:
         print(f"lab: {program} needs root here, so sudo may ask for your password", flush=True)
+        subprocess.run(["sudo", "-v"], check=False)

@@ -31,11 +31,7 @@ def ensure_tools(system: System, log: Log) -> None:
             f"the virtual phone needs {', '.join(missing)}; install this on your computer"
         )
     log(f"installing {', '.join(missing)}, which the virtual phone needs")
-    apt = [*_root(system), "env", "DEBIAN_FRONTEND=noninteractive", "apt-get", "-q", "-y"]
-    for step in (["update"], ["install", "--no-install-recommends", *missing]):
-        done = system.run([*apt, *step])
-        if not done.ok:
-            raise LabError(f"apt-get {step[0]} failed: {done.last_line}")
+    system.apt_install(*missing)
 
 
 def ensure(system: System, log: Log) -> Path:

@@ -16,7 +16,7 @@ from cloudlet.simulator.system import TIMED_OUT, Completed, System
 SUDO = """#!/bin/sh
 echo "$*" >>"{folder}/asked"
 if [ "$1" = -n ]; then [ -e "{folder}/no-password" ]; exit; fi
-exec "$@"
+[ "$1" = -v ] || exec "$@"
 """
 
 
@@ -40,7 +40,7 @@ class Computer:
 @pytest.fixture
 def computer(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Computer:
     monkeypatch.setenv("PATH", f"{tmp_path}:/usr/bin:/bin")
-    system._announce_sudo.cache_clear()
+    system.ask_for_password.cache_clear()
     return Computer(tmp_path)
 
 
