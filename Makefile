@@ -44,12 +44,14 @@ take-over: ready ## replace an old state by one from the running lab, then `make
 
 # Where no lab was made, these two install nothing.
 MADE := $(PULUMI_BACKEND_URL)$(wildcard .cloudlet/state)
+# The first `up` starts simulated phones before there is a state.
+STARTED := $(MADE)$(wildcard .cloudlet/labs/dev)
 
 down: $(if $(MADE),ready) ## remove what `make up` made, simulated phones too
-	@$(if $(MADE),$(CLOUDLET) down --stack $(STACK) $(call flag,YES,--yes),echo 'There is no lab to remove')
+	@$(if $(STARTED),$(CLOUDLET) down --stack $(STACK) $(call flag,YES,--yes),echo 'There is no lab to remove')
 
 clean: $(if $(MADE),ready) ## remove the dev lab and all that cloudlet installed here
-	@$(if $(MADE),$(CLOUDLET) clean)
+	@$(if $(STARTED),$(CLOUDLET) clean)
 	@rm -rf .venv .cloudlet .pytest_cache .ruff_cache
 
 new-lab: ready ## ask a few questions and write Pulumi.NAME.yaml for real phones
@@ -180,8 +182,11 @@ campaign: ready-load # cause mixed faults on simulated phones (SEED=1 ROUNDS=10,
 
 # cloudlet itself
 
+# These two check Pulumi in their own process, which saves a start of Python.
+up preview: export CLOUDLET_INSTALL := 1
+
 ready: #@ install what is missing: Python packages and Pulumi, inside this checkout
-	@sh cloudlet/toolchain/bootstrap.sh
+	@sh cloudlet/toolchain/bootstrap.sh "$(MAKECMDGOALS)"
 
 lab: ready #@ start the simulated phones (dev only; real labs have real ones)
 	@if [ "$(STACK)" = dev ]; then $(CLOUDLET) lab up; fi

@@ -25,10 +25,10 @@ _AT_ONCE = ("--yes", "--skip-preview")
 _SIGNALLED = 128
 
 
-def up(stack: str) -> int:
+def up(stack: str, *, phones_run: bool = False) -> int:
     """Makes or changes the lab as its file says, and prints where to look. Returns the exit
     code."""
-    if stack == DEFAULT_STACK:
+    if stack == DEFAULT_STACK and not phones_run:
         simulator.up(SimulatedLab(name=stack), _lab_file(stack))
     status = pulumi("up", "--stack", stack, *_AT_ONCE, *_QUIETLY)
     if status:
@@ -61,7 +61,11 @@ def has_state(layout: Layout) -> bool:
 def down(layout: Layout, stack: str) -> int:
     """Removes what `up` made, simulated phones too. Returns the exit code."""
     if not has_state(layout):
-        print("There is no lab to remove")
+        # The first `up` starts simulated phones before Pulumi is installed.
+        if stack == DEFAULT_STACK and (layout.generated / "labs" / stack).exists():
+            simulator.down(SimulatedLab(name=stack), only_own=True)
+        else:
+            print("There is no lab to remove")
         return 0
     status = pulumi("destroy", "--stack", stack, *_AT_ONCE, "--suppress-progress")
     if not status and stack == DEFAULT_STACK:

@@ -38,8 +38,8 @@ def folder(*, create: bool = False) -> None:
 
 
 def pulumi() -> None:
-    """Installs Pulumi and its plugins if needed. In a checkout, `make ready` does that."""
-    if not is_checkout(lab_folder()):
+    """Installs Pulumi and its plugins if needed. In a checkout, only if make asks for it."""
+    if os.environ.pop("CLOUDLET_INSTALL", None) or not is_checkout(lab_folder()):
         from cloudlet.toolchain.ensure import ensure
 
         project.update_own_files(lab_folder())

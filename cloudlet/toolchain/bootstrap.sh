@@ -94,6 +94,13 @@ find_python() {
 	return 1
 }
 
+# shellcheck disable=SC2329  # called through `waiting`
+pip_install() {
+	printf '%s\n' "$@" | xargs -n 1 -P $# .venv/bin/python -m pip install --no-input \
+		--disable-pip-version-check --cache-dir "$PWD/$cache/pip" --prefer-binary \
+		--no-deps --require-hashes --requirement
+}
+
 make_venv() {
 	find_python || {
 		install_packages 'to run this project' python3 python3-venv
@@ -108,6 +115,9 @@ make_venv() {
 	say "Making .venv with $("$python" --version)"
 	waiting 'making .venv' "$python" -m venv --clear .venv ||
 		fail 'the Python environment could not be made; see above'
+	# pip uses one processor. Three are safe while none replaces a package, so pip itself comes later.
+	awk -v to="$cache/pins." '/^[^ #]/ { part = /^pip==/ ? "pip" : n++ % 3 } { print >(to part) }' requirements.txt
+	waiting 'installing Python packages' pip_install "$cache"/pins.[0-2] || :
 }
 
 # Two at once would write the same files.
@@ -119,6 +129,10 @@ if command -v flock >/dev/null; then
 	}
 fi
 
+# $1 has make's goals. `up` and `preview` install Pulumi themselves, but they cannot install ssh.
+later=$(command -v ssh >/dev/null && echo "${1-}") || :
+[ "$later" != up ] || [ -e .cloudlet/toolchain ] || say 'step 1 of 3: Python packages'
+
 if ! [ -x .venv/bin/python ] || ! new_enough .venv/bin/python; then
 	make_venv
 elif ! [ -e .venv/bin/pip3 ]; then
@@ -129,9 +143,7 @@ fi
 wanted="$(cksum requirements.txt) $(.venv/bin/python --version)"
 if [ "$(cat .venv/installed 2>/dev/null)" != "$wanted" ]; then
 	say 'Installing Python packages into .venv'
-	waiting 'installing Python packages' .venv/bin/python -m pip install --no-input \
-		--disable-pip-version-check --cache-dir "$PWD/$cache/pip" --prefer-binary \
-		--no-deps --require-hashes --requirement requirements.txt ||
+	waiting 'installing Python packages' pip_install requirements.txt ||
 		fail 'the Python packages could not be installed; see above'
 	printf '%s\n' "$wanted" >.venv/installed
 fi
@@ -146,6 +158,7 @@ if [ -e /etc/debian_version ] && ! [ -e /etc/ssl/certs/ca-certificates.crt ]; th
 	install_packages 'to trust download servers' ca-certificates
 fi
 
+case $later in up | preview) exit 0 ;; esac
 status=0
 .venv/bin/python -m cloudlet.toolchain ensure || status=$?
 # ssh is missing: see cloudlet/cli/entries.py.

@@ -1,6 +1,7 @@
-from cloudlet import lifecycle
+from cloudlet import first_up, lab_files, lifecycle
 from cloudlet.cli import options, prepare, questions
 from cloudlet.cli.root import Section, command
+from cloudlet.toolchain.layout import current_layout
 from components.project.hints import DEFAULT_STACK
 
 
@@ -9,7 +10,13 @@ from components.project.hints import DEFAULT_STACK
 @options.stack
 def run(yes: bool, stack: str) -> int:
     """Start the lab, or change it, as its file says."""
-    prepared = prepare.stack(stack, create=stack == DEFAULT_STACK)
+    prepared = prepare.stack(stack, create=stack == DEFAULT_STACK, install=False)
+    is_first = not current_layout().report.is_file()
+    # `prepare.authority` checks the whole file, which must come before phones start.
+    early = is_first and stack == DEFAULT_STACK and not lab_files.lacks_authority(prepared.file)
+    if is_first and not first_up.install(current_layout(), prepared.file if early else None):
+        return 1
+    prepare.pulumi()
     prepare.authority(prepared)
     questions.before_up(prepared, yes=yes)
-    return lifecycle.up(stack)
+    return lifecycle.up(stack, phones_run=early)

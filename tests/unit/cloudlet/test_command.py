@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from cloudlet import cli, lifecycle, project
+from cloudlet import cli, first_up, lifecycle, project
 from cloudlet.cli import prepare
 from components.project import folder
 from tests.unit import command_reference
@@ -49,6 +49,16 @@ def test_help_loads_no_slow_library() -> None:
     code = "import sys, cloudlet.cli; cloudlet.cli.main([]); print(*sys.modules)"
     printed = subprocess.check_output([sys.executable, "-c", code], cwd=ROOT, text=True)
     assert not {"paramiko", "pulumi", "pydantic"} & set(printed.splitlines()[-1].split())
+
+
+def test_a_checkout_installs_pulumi_only_if_make_asks(monkeypatch) -> None:
+    layouts = []
+    monkeypatch.setattr("cloudlet.toolchain.ensure.ensure", layouts.append)
+    monkeypatch.chdir(ROOT)
+    prepare.pulumi()
+    monkeypatch.setenv("CLOUDLET_INSTALL", "1")
+    prepare.pulumi()
+    assert [layout.root for layout in layouts] == [ROOT]
 
 
 def test_the_reference_is_up_to_date() -> None:
@@ -117,7 +127,8 @@ def test_up_in_an_empty_folder_begins_with_a_project(
 ) -> None:
     (installed / "venv").mkdir()
     (installed / "venv" / "pyvenv.cfg").touch()
-    monkeypatch.setattr(lifecycle, "up", lambda stack: 0 if stack == "dev" else 1)
+    monkeypatch.setattr(first_up, "install", lambda *_: True)
+    monkeypatch.setattr(lifecycle, "up", lambda stack, **_: 0 if stack == "dev" else 1)
     assert cli.main(["up"]) == 0
     assert (installed / "Pulumi.yaml").is_file()
 
@@ -153,6 +164,7 @@ def test_a_mistake_in_a_labs_files_is_reported_before_anything_is_installed(
     told: str,
 ) -> None:
     monkeypatch.setattr(prepare, "pulumi", lambda: pytest.fail("it installs Pulumi"))
+    monkeypatch.setattr(first_up, "install", lambda *_: pytest.fail("it starts phones"))
     (installed / "Pulumi.yaml").write_text("name: cloudlet\nruntime: python\n")
     (installed / "Pulumi.dev.yaml").write_text(file)
     assert cli.main(words) == 1

@@ -84,6 +84,15 @@ def test_down_takes_the_phones_last_and_needs_a_lab(
     assert commands.run == ["destroy", "destroy", "lab down"]
 
 
+def test_down_removes_the_phones_of_a_first_up_that_got_no_pulumi(commands, tmp_path) -> None:
+    layout = Layout(root=tmp_path)
+    (layout.generated / "labs" / "dev").mkdir(parents=True)
+    assert lifecycle.down(layout, "school") == 0
+    assert commands.run == []
+    assert lifecycle.down(layout, "dev") == 0
+    assert commands.run == ["lab down"]
+
+
 def test_down_forgets_the_host_keys_of_simulated_phones_only(
     commands: Commands,
     tmp_path: Path,

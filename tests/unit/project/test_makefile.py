@@ -70,6 +70,19 @@ def test_where_no_lab_was_made_nothing_is_installed_to_take_it_away(
     assert checkout.asked == []
 
 
+@pytest.mark.parametrize("goal", ["down", "clean"])
+def test_simulated_phones_are_removed_without_installing_pulumi(checkout, goal) -> None:
+    (checkout.folder / ".cloudlet/labs/dev").mkdir(parents=True)
+    assert checkout.make(goal).returncode == 0
+    assert [line.split()[0] for line in checkout.asked] == [goal]
+
+
+@pytest.mark.parametrize(("goal", "value"), [("up", "1"), ("preview", "1"), ("ps", "")])
+def test_a_target_checks_pulumi_itself_where_bootstrap_does_not(checkout, goal, value) -> None:
+    (checkout.folder / ".venv/bin/python").write_text('#!/bin/sh\necho "$CLOUDLET_INSTALL"\n')
+    assert checkout.make("-s", goal).stdout == f"{value}\n"
+
+
 def test_clean_leaves_all_where_cloudlet_refuses(checkout: Checkout) -> None:
     state = checkout.folder / ".cloudlet" / "state"
     state.mkdir(parents=True)

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 import subprocess
 from pathlib import Path
+
+import pytest
 
 ROOT = Path(__file__).parents[3]
 # Says that ssh is missing until it is installed, as `python -m cloudlet.toolchain ensure` does.
@@ -42,3 +45,49 @@ def test_ssh_is_installed_where_pulumis_own_docker_plugin_needs_it(tmp_path: Pat
     assert done.returncode == 0, done.stderr
     assert "openssh-client (for Pulumi's Docker plugin)" in done.stdout
     assert (tmp_path / "asked").read_text().splitlines()[0] == "update -q"
+
+
+# Makes .venv from a copy of itself, and notes what pip and the toolchain are asked for.
+NEW_PYTHON = """#!/bin/sh
+for last; do :; done
+case "$*" in
+--version) echo "Python 3.11.2" ;;
+"-m venv"*) mkdir -p .venv/bin; cp "$0" .venv/bin/python; touch .venv/bin/pip3 ;;
+"-m pip install"*) cp "$last" "installed-${last##*/}" ;;
+"-m cloudlet.toolchain ensure") echo ensured; touch .cloudlet/toolchain ;;
+esac
+"""
+
+
+@pytest.fixture
+def bootstrap(tmp_path):
+    """Runs the script in a new clone, and returns what it prints."""
+    (tmp_path / "cloudlet/toolchain").mkdir(parents=True)
+    script = shutil.copy(ROOT / "cloudlet/toolchain/bootstrap.sh", tmp_path / "cloudlet/toolchain")
+    for name in ("python3", "ssh"):
+        (tmp_path / name).write_text(NEW_PYTHON)
+        (tmp_path / name).chmod(0o755)
+    pins = (f"{name}==1 \\\n    --hash=sha256:{name}\n" for name in ("a", "b", "pip", "c", "d"))
+    (tmp_path / "requirements.txt").write_text("# a comment\n" + "".join(pins))
+    environment = {"PATH": f"{tmp_path}:/usr/bin:/bin"}
+    return lambda goals: subprocess.check_output(["sh", script, goals], env=environment, text=True)
+
+
+def test_only_the_first_up_prints_a_step_and_installs_pulumi_later(bootstrap) -> None:
+    first = bootstrap("up")
+    assert first.startswith("step 1 of 3: Python packages\n")
+    assert "ensured" not in first
+    assert bootstrap("preview") == ""
+    assert bootstrap("refresh up") == "ensured\n"
+    assert bootstrap("up") == ""
+
+
+def test_parallel_pips_get_each_pin_once_and_never_replace_pip(bootstrap, tmp_path) -> None:
+    bootstrap("ready")
+    parts = sorted(file.read_text() for file in tmp_path.glob("installed-pins.*"))
+    assert [re.findall(r"(\w+)==1 \\\n +--hash=sha256:\1\n", part) for part in parts] == [
+        ["a", "d"],
+        ["b"],
+        ["c"],
+    ]
+    assert "pip==1" in (tmp_path / "installed-requirements.txt").read_text()

@@ -1,0 +1,49 @@
+"""Installs Pulumi for a folder's first `up`, and starts the simulated phones meanwhile."""
+
+import os
+import shutil
+import signal
+import sys
+from pathlib import Path
+from subprocess import PIPE, Popen
+from threading import Thread
+
+from cloudlet.simulator import commands, engine, system, topology
+from cloudlet.toolchain import build, download
+from cloudlet.toolchain.layout import Layout
+from components.project import folder, hints
+
+_INSTALL = (sys.executable, "-m", "cloudlet.toolchain", "ensure")
+# Ends its process group when standard input closes, so even if cloudlet is killed.
+_UNTIL_EOF = 'exec 3<&0; (read -r _ <&3; kill 0) >/dev/null 2>&1 & exec "$@" </dev/null'
+
+
+def install(layout: Layout, simulated: Path | None) -> bool:
+    """Returns whether it worked. `simulated` is the dev lab's file, if its phones may start."""
+    may_sudo = simulated and os.geteuid() and shutil.which("sudo")
+    # Without internet, the simulator makes its base image itself, as root.
+    if may_sudo and not (engine.LocalDaemon(log=print).find() and download.reachable(layout)):
+        system.ask_for_password("the simulator")
+    steps = 3 if folder.is_checkout(layout.root) else 2  # bootstrap.sh has the first one
+    meanwhile = ", and meanwhile Docker and the simulated phones" if simulated else ""
+    print(f"step {steps - 1} of {steps}: Pulumi{meanwhile}", flush=True)
+    # The simulator keeps the terminal, because only Ctrl-C can end a command that sudo started.
+    command = ["env", f"{build.CALLER_CLEANS}=1", "sh", "-c", _UNTIL_EOF, "sh", *_INSTALL]
+    with Popen(command, stdin=PIPE, start_new_session=True) as it:
+
+        def interrupt(*_: object) -> None:
+            """KeyboardInterrupt alone would wait for all that the simulator's threads queued."""
+            system.cancelled.set()
+            if it.stdin:
+                it.stdin.close()
+            raise KeyboardInterrupt
+
+        before = signal.signal(signal.SIGINT, interrupt)
+        # The last step does not wait for the deletion.
+        Thread(target=lambda: system.cancelled.set() if it.wait() else build.clean(layout)).start()
+        if simulated:
+            commands.up(topology.SimulatedLab(name=hints.DEFAULT_STACK), simulated)
+        if not it.wait():
+            print(f"step {steps} of {steps}: the swarm and its stacks", flush=True)
+    signal.signal(signal.SIGINT, before)
+    return not it.returncode
