@@ -35,15 +35,22 @@ class Deployed:
 
 def deploy() -> Deployed:
     """Makes the lab that the Pulumi stack's configuration describes, and exports its outputs."""
+    is_first = pulumi_compat.has_only_the_stack()
     pulumi.require_pulumi_version(">=3.230.0 <4.0.0")
     interruption.end_quietly()
     pulumi_compat.speed_up_program()
     _start_log()
     with pulumi_compat.starting_provider():
-        from . import resources
+        from . import lab_checks
     try:
         with run_log.span("program", "deploy"), pulumi_compat.without_source_positions():
-            phones, swarm, stacks, docker = resources.make()
+            lab, plan, roll_call = lab_checks.start()
+            if is_first:
+                pulumi_compat.send_now(roll_call)
+            # The provider locks the lab during this import.
+            from . import resources
+
+            phones, swarm, stacks, docker = resources.make(lab, plan, roll_call)
     except Exception as error:
         error.add_note(run_log.crash("program", error))
         raise

@@ -1,16 +1,13 @@
-"""The resources of a lab: configuration → phones → swarm → stacks → outputs."""
+"""The resources of a lab: phones → swarm → stacks → outputs."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from pathlib import Path
 
 import pulumi
 import pulumi_docker as docker
-from pulumi.runtime import config as given
 
-from components import config
 from components.images.registry import Registry, RegistryArgs
 from components.images.registry_login import header_for, header_for_cache, host_of
 from components.images.sent_images import SentImages
@@ -32,28 +29,16 @@ from components.volumes.copies import Copies
 from components.volumes.volume_homes import Volumes
 from components.volumes.volume_labels import VolumeLabels
 
-from . import interruption, lab_failover, lab_inputs, lab_names, outputs
+from . import lab_failover, lab_inputs, lab_names, outputs
 
 # The highest one that keepalived gives to a phone that does not own the address.
 HIGHEST_PRIORITY = 254
 
 
-def make() -> tuple[dict[str, Phone], Swarm, dict[str, Stack], docker.Provider]:
-    """Makes the resources, and exports the lab's outputs."""
-    with interruption.report_run_error():
-        lab, plan = _read()
-    for warning in (*lab.warnings, *plan.warnings):
-        pulumi.warn(warning)
-    for note in (note for spec in lab.stacks.values() for note in spec.notes):
-        pulumi.info(note)
-
-    roll_call = RollCall(
-        "roll-call",
-        hosts=[args.host for args in lab.phones.values()],
-        password=lab.password,
-        passwords={name: args.password for name, args in lab.phones.items()},
-        managers=[name for name, role in lab.roles.items() if role == "manager"],
-    )
+def make(
+    lab: lab_inputs.LabArgs, plan: stack_order.StackOrder, roll_call: RollCall
+) -> tuple[dict[str, Phone], Swarm, dict[str, Stack], docker.Provider]:
+    """Makes the resources that follow the roll call, and exports the lab's outputs."""
     phones = {
         name: Phone(name, replace(args, after=(roll_call,))) for name, args in lab.phones.items()
     }
@@ -102,25 +87,6 @@ def make() -> tuple[dict[str, Phone], Swarm, dict[str, Stack], docker.Provider]:
     pulumi.export("workerJoinToken", swarm.worker_token)
     pulumi.export("managerJoinToken", swarm.manager_token)
     return phones, swarm, stacks, docker_provider
-
-
-def _read() -> tuple[lab_inputs.LabArgs, stack_order.StackOrder]:
-    project = pulumi.get_project()
-    values = {**given.get_config_env(), **given.CONFIG.get()}
-    namespace = config.namespace(values, project)
-    if namespace != project:
-        # Those are for resources of the project's own.
-        values = {key: value for key, value in values.items() if not key.startswith(f"{project}:")}
-    lab = lab_inputs.read(
-        values,
-        encrypted={key for key in values if given.is_config_secret(key)},
-        project=namespace,
-        root=Path.cwd(),
-    )
-    try:
-        return lab, stack_order.arrange(lab.stacks)
-    except stack_order.CycleError as error:
-        raise pulumi.RunError(str(error)) from None
 
 
 def _images(
