@@ -40,4 +40,6 @@ def write(path: Path, module: str, layout: Layout) -> None:
 def is_launcher(path: Path) -> bool:
     """Whether we wrote `path`, and it is not an official program with the same name."""
     with path.open("rb") as opened:
-        return _MARK.encode() in opened.read(_HEAD)
+        head = opened.read(_HEAD)
+    # A power cut may leave a new file empty.
+    return not head or _MARK.encode() in head

@@ -334,6 +334,16 @@ def test_a_launcher_starts_its_module_with_our_python_and_source(tmp_path: Path)
     assert path.stat().st_mode & 0o111
 
 
+def test_a_launcher_that_a_power_cut_left_empty_is_written_again(machine: Machine) -> None:
+    machine.ensure()
+    paths = (machine.layout.bin / "pulumi-language-python", machine.stand_in())
+    whole = [path.read_text() for path in paths]
+    for path in paths:
+        path.write_text("")
+    machine.ensure()
+    assert [path.read_text() for path in paths] == whole
+
+
 def test_a_launcher_of_an_older_release_starts_the_module_where_it_is_today(
     machine: Machine,
 ) -> None:
