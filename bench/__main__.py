@@ -161,7 +161,7 @@ def _compare(arguments: argparse.Namespace) -> None:
     for _ in range(arguments.runs):
         _run(once)
         _ansible(once)
-    print(programs(), *results.ratios(results.read(file)[older:]), sep="\n")
+    print(*results.ratios(results.read(file)[older:]), sep="\n")
 
 
 def _daily(arguments: argparse.Namespace) -> None:
@@ -173,7 +173,7 @@ def _daily(arguments: argparse.Namespace) -> None:
             _keep(arguments, tool, step, daily.PHONES, done, load)
     finally:
         cluster.gone()
-    print(programs(), *daily.ratios(results.read(file)[older:]), sep="\n")
+    print(*daily.ratios(results.read(file)[older:]), sep="\n")
 
 
 def _stack(arguments: argparse.Namespace) -> None:
@@ -221,6 +221,8 @@ def _idle(arguments: argparse.Namespace) -> None:
 
 def _report(arguments: argparse.Namespace) -> None:
     found = results.read(arguments.folder / "results.jsonl")
+    if not found:
+        raise RuntimeError(f"{arguments.folder} has no results yet; run `make bench`")
     DOCS.mkdir(parents=True, exist_ok=True)
     drawn = arguments.folder / SHOWN
     if drawn.exists():
@@ -252,6 +254,7 @@ def _keep(
 
 
 def _cluster(arguments: argparse.Namespace) -> Cluster:
+    echo(programs())
     arguments.folder.mkdir(parents=True, exist_ok=True)
     given = vars(arguments)
     speeds = Speeds(uplink=given.get("uplink", 0), wifi=given.get("wifi", 0))

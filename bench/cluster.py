@@ -184,7 +184,9 @@ class Cluster:
 
 def programs() -> str:
     """Says whether Pulumi's plugins are the official ones, because these start more slowly."""
-    lines = current_layout().report.read_text().splitlines()
+    if not (report := current_layout().report).is_file():
+        raise RuntimeError("Pulumi is not installed yet; run `make ready`")
+    lines = report.read_text().splitlines()
     return next((line for line in lines if line.startswith("Stand-ins")), "Official plugins")
 
 

@@ -10,6 +10,7 @@ import pytest
 import yaml
 
 from bench import ansible, daily, network, plain, results, timeline
+from bench.__main__ import main
 from bench.cluster import EMPTY, ROOT, STEPS, Cluster, programs
 from bench.measure import Line, Measured, measure
 from bench.network import Speeds
@@ -215,3 +216,14 @@ def test_the_daily_loop_is_compared_with_docker_and_with_an_up_without_changes()
     )
     ratios = [line.split(" s, ")[1][:4] for line in lines]
     assert ratios == ["1.50", "0.90", "1.25", "0.60", "0.25", "0.50", "1.50"]
+
+
+@pytest.mark.parametrize(
+    ("command", "advice"), [("preview", "run `make ready`"), ("report", "run `make bench`")]
+)
+def test_a_benchmark_that_lacks_something_says_what_to_run(
+    tmp_path, monkeypatch, capsys, command, advice
+) -> None:
+    monkeypatch.setattr("bench.cluster.current_layout", lambda: Layout(root=tmp_path))
+    assert main(["--folder", str(tmp_path), command]) == 1
+    assert advice in capsys.readouterr().err
