@@ -8,6 +8,7 @@ cd "$(dirname "$0")/../.."
 cache=.cloudlet/cache
 log=$cache/bootstrap.log
 ticker=
+announced=
 mkdir -p "$cache"
 
 say() { printf '%s\n' "$*"; }
@@ -115,6 +116,8 @@ make_venv() {
 	say "Making .venv with $("$python" --version)"
 	waiting 'making .venv' "$python" -m venv --clear .venv ||
 		fail 'the Python environment could not be made; see above'
+	say 'Installing Python packages into .venv'
+	announced=yes
 	# pip uses one processor. Three are safe while none replaces a package, so pip itself comes later.
 	awk -v to="$cache/pins." '/^[^ #]/ { part = /^pip==/ ? "pip" : n++ % 3 } { print >(to part) }' requirements.txt
 	waiting 'installing Python packages' pip_install "$cache"/pins.[0-2] || :
@@ -142,7 +145,7 @@ fi
 
 wanted="$(cksum requirements.txt) $(.venv/bin/python --version)"
 if [ "$(cat .venv/installed 2>/dev/null)" != "$wanted" ]; then
-	say 'Installing Python packages into .venv'
+	[ -n "$announced" ] || say 'Installing Python packages into .venv'
 	waiting 'installing Python packages' pip_install requirements.txt ||
 		fail 'the Python packages could not be installed; see above'
 	printf '%s\n' "$wanted" >.venv/installed
