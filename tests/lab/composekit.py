@@ -19,7 +19,6 @@ from stackkit import tiny_images
 
 from cloudlet.simulator.base import ensure_base
 from cloudlet.simulator.docker import DockerCli
-from cloudlet.simulator.images.building import _proxies
 from cloudlet.simulator.topology import REGISTRY_PUSH_PORT
 
 # BusyBox with a health check of its own, which allows three seconds for /tmp/ready.
@@ -121,7 +120,7 @@ def _compose() -> Path:
     """Debian's package for the phones' release of Debian."""
     if not _COMPOSE.exists():
         docker = DockerCli()
-        proxies = [f"--env={each}" for each in _proxies(docker)]
+        proxies = [f"--env={each}" for each in docker.proxies()]
         run = ["docker", "run", "--rm", *proxies, ensure_base(docker, print), "sh", "-c", _UNPACK]
         part = _COMPOSE.with_suffix(f".{NAME}")
         part.write_bytes(subprocess.run(run, stdout=subprocess.PIPE, check=True).stdout)
