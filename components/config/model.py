@@ -28,6 +28,8 @@ class _Written(BaseModel):
         alias_generator=to_camel,
         # No error may contain a secret, whoever prints it.
         hide_input_in_errors=True,
+        # Only `Configuration` validates, so the other classes need no validator of their own.
+        defer_build=True,
     )
 
 
