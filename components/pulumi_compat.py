@@ -4,12 +4,15 @@ tests/unit/dynamic runs each patch against the real SDK, so a test fails when th
 """
 
 import asyncio
+import atexit
+import gc
 import inspect
 import re
 import sys
 from collections.abc import Generator, Iterator, Mapping
 from concurrent import futures
 from contextlib import contextmanager
+from importlib import metadata
 from typing import Any
 
 import grpc
@@ -87,16 +90,21 @@ def without_source_positions() -> Generator[None]:
 
 @contextmanager
 def starting_provider() -> Generator[None]:
-    """During the block, the engine starts the process of dynamic providers.
+    """During the block, the engine starts the process of dynamic providers, and pulumi-command.
 
-    The engine starts a provider at the first request, so this calls a function that does not exist.
+    The engine starts a provider at the first request, so this calls functions that do not exist.
     """
     # Pulumi's mocks have no such method, and no process.
     send = getattr(getattr(settings.get_monitor(), "Invoke", None), "future", None)
-    sent = send and send(resource_pb2.ResourceInvokeRequest(tok="pulumi-python:index:nothing"))
+    versions = {"pulumi-python": "", "command": metadata.version("pulumi-command")}
+    calls = [
+        send(resource_pb2.ResourceInvokeRequest(tok=f"{package}:index:nothing", version=version))
+        for package, version in versions.items()
+        if send
+    ]
     yield
-    if sent:
-        sent.exception()
+    for call in calls:
+        call.exception()
 
 
 def has_only_the_stack() -> bool:
@@ -152,6 +160,21 @@ def serve_more_calls_at_once() -> None:
                 pool._max_workers = THREADS
                 for _ in range(pool._work_queue.qsize()):
                     pool._adjust_thread_count()
+
+
+def speed_up_provider_exit() -> None:
+    """The engine waits for Python's last garbage collections, which only free modules here.
+
+    They still run if the process has loaded a user's provider, whose objects may have finalizers.
+    """
+
+    def freeze() -> None:
+        providers: list[object] = [*main._PROVIDER_CACHE.values()]
+        if all(type(each).__module__.startswith("components.") for each in providers):
+            gc.freeze()
+
+    if main := _provider_process():
+        atexit.register(freeze)
 
 
 def current_call() -> tuple[grpc.ServicerContext | None, Any]:

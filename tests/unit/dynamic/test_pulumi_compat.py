@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import inspect
+import signal
 import subprocess
 import sys
 from collections.abc import Coroutine
@@ -11,11 +12,16 @@ from contextlib import closing
 from types import SimpleNamespace
 from typing import Any
 
+import grpc
 import pulumi
 import pytest
+from pulumi.dynamic.dynamic import serialize_provider
 from pulumi.runtime import resource, settings, stack
+from pulumi.runtime.proto import provider_pb2, provider_pb2_grpc
+from pulumi_command import _utilities
 
 from components import pulumi_compat
+from components.dynamic import Provider
 
 
 def test_this_sdk_keeps_its_open_work_where_the_patch_waits_for_it():
@@ -64,15 +70,42 @@ def test_a_provider_fails_if_the_sdk_hides_the_recorded_inputs(monkeypatch):
         pulumi_compat.recorded_inputs()
 
 
-def test_the_provider_is_asked_for_before_the_block_and_awaited_after_it(monkeypatch):
+def test_the_providers_are_asked_for_before_the_block_and_awaited_after_it(monkeypatch):
     seen = []
     call = SimpleNamespace(exception=lambda: seen.append("awaited"))
-    invoke = SimpleNamespace(future=lambda request: seen.append(request.tok) or call)
+    invoke = SimpleNamespace(future=lambda it: seen.append((it.tok, it.version)) or call)
     monkeypatch.setattr(settings, "get_monitor", lambda: SimpleNamespace(Invoke=invoke))
     with pulumi_compat.starting_provider():
         seen.append("block")
-    assert seen == ["pulumi-python:index:nothing", "block", "awaited"]
+    # With another version, the engine would start the plugin a second time.
+    command = ("command:index:nothing", _utilities.get_version())
+    assert seen == [("pulumi-python:index:nothing", ""), command, "block", "awaited", "awaited"]
     assert '"pulumi-python:' in inspect.getsource(pulumi.dynamic.Resource)
+
+
+SERVES = """
+import atexit, gc, runpy
+atexit.register(lambda: print("skipped" if gc.get_freeze_count() else "collected"))
+runpy.run_module("pulumi.dynamic", run_name="__main__", alter_sys=True)
+"""
+
+
+@pytest.mark.parametrize(
+    ("providers", "garbage"),
+    [([Provider()], "skipped"), ([Provider(), pulumi.dynamic.ResourceProvider()], "collected")],
+)
+def test_the_providers_process_ends_as_usual_if_it_has_served_a_users_provider(providers, garbage):
+    command = [sys.executable, "-u", "-c", SERVES]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
+        try:
+            with grpc.insecure_channel(f"127.0.0.1:{int(process.stdout.readline())}") as channel:
+                for provider in providers:
+                    request = provider_pb2.CheckRequest()
+                    request.news["__provider"] = serialize_provider(provider)
+                    provider_pb2_grpc.ResourceProviderStub(channel).Check(request, timeout=60)
+        finally:
+            process.send_signal(signal.SIGINT)
+        assert process.stdout.read().split() == [garbage]
 
 
 # A process of its own, because the SDK has one stack in each.
