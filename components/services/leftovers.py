@@ -16,6 +16,7 @@ from components import dial
 from components.compose.identifiers import NAMESPACE_LABEL
 from components.dynamic.hooks import in_thread
 from components.project.hints import hint
+from components.remote.docker_ssh import start_control_master
 from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import Access, manager_of, wait_until
@@ -37,6 +38,7 @@ def remove_leftover(
         known = await pulumi.Output.from_input(access.to_inputs()).future()
         if known is not None:
             await in_thread(_remove, kind, name, stack, known)
+            await in_thread(start_control_master, known["swarm_id"], known["managers"])
             if then is not None:
                 then()
 

@@ -1,0 +1,72 @@
+"""The ``ssh`` of the docker provider: its options, and one login for the connections of a run."""
+
+import shlex
+import subprocess
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from threading import Lock
+from typing import Any
+
+from components import dial
+from components.project.dial_file import DIAL, PYTHON
+
+from .ssh import Host
+
+# The provider must wait while dial.py looks for a manager. dial.py has its own time limits.
+PATIENCE_SECONDS = 60
+# ssh gives its command to the user's own shell, which may be fish or csh.
+_START_PYTHON = ("sh", "-c", f'exec "${{{PYTHON}:-python3}}" -IS "$@"', "dial")
+
+_masters: dict[str, subprocess.Popen[bytes]] = {}
+_mutex = Lock()
+
+
+def address(phone: Mapping[str, Any]) -> str:
+    """The address that the provider uses for the swarm. :mod:`dial` chooses the real phone."""
+    host = Host.from_inputs(phone)
+    return f"ssh://{host.user}@{host.host}:{host.port}"
+
+
+def ssh_options(swarm_id: str, phones: Sequence[Mapping[str, Any]]) -> list[str]:
+    """Options that make ``ssh`` connect through :mod:`dial`, and ignore the user's own settings."""
+    # ssh has its user before dial.py chooses a phone.
+    hosts = [Host.from_inputs(phone) for phone in phones if phone["user"] == phones[0]["user"]]
+    keys = [host.host_key.split()[1] for host in hosts]
+    places = [dial.entry(host.host, host.port, host.host_key) for host in hosts]
+    # Pulumi starts its plugins in the folder of Pulumi.yaml. A path from there is the same on every
+    # machine, and so is the plan.
+    command = [*_START_PYTHON, DIAL, swarm_id, hosts[0].user, hosts[0].key_file, *places]
+    options = [
+        # ssh replaces texts that begin with a per cent sign.
+        "ProxyCommand=" + shlex.join(command).replace("%", "%%"),
+        *dial.ssh_options(hosts[0].key_file, keys),
+        f"ConnectTimeout={PATIENCE_SECONDS}",
+        f"ControlPath=.cloudlet/{swarm_id}.ssh",
+        # The provider kills a connection that it no longer needs, so none may carry others.
+        "ControlMaster=no",
+        # With this, ssh would hide the errors of dial.py.
+        "ControlPersist=no",
+    ]
+    return [part for option in options for part in ("-o", option)]
+
+
+def start_control_master(swarm_id: str, phones: Sequence[Mapping[str, Any]]) -> None:
+    """Logs in for the provider, which opens a connection for each resource that it makes.
+
+    Without this login, or if it has no free session (MaxSessions), a connection logs in itself and
+    reports its own error. The login ends after this process and the last connection.
+    """
+    # ssh takes the first value of an option.
+    command = ["ssh", "-o", "ControlMaster=auto", *ssh_options(swarm_id, phones), "-T"]
+    with _mutex, suppress(OSError):
+        if swarm_id not in _masters:
+            _masters[swarm_id] = master = subprocess.Popen(
+                [*command, "--", address(phones[0]), "echo; exec cat"],
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.DEVNULL,
+                # After Ctrl-C, Pulumi still ends the steps that are in flight.
+                start_new_session=True,
+            )
+            assert master.stdout is not None
+            master.stdout.readline()
