@@ -101,7 +101,8 @@ hand_over() {
 
 # On a phone that was the home. Writes that the new home never got stay as volumes of their own.
 step_down() {
-	[ "$role" != home ] && close_volumes || return
+	# adopt makes `live` before it writes the record, so the role counts only after its mutex is free.
+	locked true && load && [ "$role" != home ] && close_volumes || return
 	sent=$(pinned "sent.$home" || pinned sent._old)
 	is_unchanged_since "$sent" || set_all_aside live || return
 	[ -z "$sent" ] || keep "$STORE/pins/latest" "$sent" || return
@@ -189,7 +190,8 @@ watch_stack() {
 loop() {
 	trap 'trap "" TERM; kill 0; exit 0' TERM
 	for folder in "$PLACE"/stacks/*; do
-		[ ! -s "$folder/settings" ] || watch_stack "${folder##*/}" &
+		# The init system would start it again only when those of all stacks have ended.
+		while [ -s "$folder/settings" ]; do (watch_stack "${folder##*/}") || sleep "$TICK"; done &
 	done
 	wait
 }
