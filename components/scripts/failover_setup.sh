@@ -2,6 +2,7 @@
 #   failover_setup.sh install         These variables come before this text: SETTINGS, STACKS, KEY, PUBLIC_KEYS,
 #                                     KNOWN_HOSTS, SSH_CONFIG, PROGRAM. STACKS has lines with a name and its settings
 #   failover_setup.sh report          prints whether the kernel has btrfs, and then a paragraph for each stack
+#   failover_setup.sh start           restarts the program's loop
 #   failover_setup.sh on STACK ...    see programs/failover.sh
 #   failover_setup.sh forget STACK    removes its store, if the volumes are plain again; with the last one, the program
 # shellcheck shell=sh disable=SC2153

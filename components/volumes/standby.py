@@ -19,6 +19,8 @@ from .locating import HomeError, LocalVolume, VolumeScan
 SETUP = "failover_setup.sh"
 # In the place of a phone: there is none; and the volumes are to be plain again.
 NOBODY, OFF = "-", "_off"
+# Longer than the pauses between the phones' steps, which add up to three periods of 60 s.
+STALL_SECONDS = 300.0
 
 
 class Record(NamedTuple):
@@ -176,16 +178,45 @@ def wait(
     hosts: Mapping[str, Host], stack: str, is_done: Callable[[Protected], bool], job: str = "data"
 ) -> Protected:
     """Waits for the phones' work. Raises PhoneError if the home's ``job``, or its work on the
-    data, fails."""
-    deadline = time.monotonic() + on_phones.FILES_SECONDS
+    data, fails, or if nothing progresses."""
+    progressed = time.monotonic()
+    deadline = progressed + on_phones.FILES_SECONDS
+    work, log = "", ""
     while not is_done(now := ask(hosts, [stack])[stack]):
         home = now.record.home
         error = now.fact(home, "data.error") or now.fact(home, f"{job}.error")
         if error or home not in now.reports:
             raise PhoneError(f"{home}: {error or 'it does not answer'}")
+        # Each tick empties the log.
+        log = now.fact(home, "log") or log
+        if work != (latest := " ".join(now.fact(phone, "work") for phone in hosts)):
+            work, progressed = latest, time.monotonic()
+        if time.monotonic() > progressed + STALL_SECONDS:
+            raise PhoneError(f"{_why_stalled(now, log)}\n{_restart_loops(hosts, now)}")
         if time.monotonic() > deadline:
             raise PhoneError(f"{home} still works on {stack}; run the same command again")
         # A phone that is off would make each round slow.
         hosts = {name: hosts[name] for name in now.reports}
         time.sleep(1)
     return now
+
+
+def _why_stalled(now: Protected, log: str) -> str:
+    home = now.record.home
+    loop = "ran" if now.fact(home, "looping") == "yes" else "had stopped or hung"
+    return (
+        f"{home}: no progress with {now.stack} for {STALL_SECONDS:.0f} s (data in its store: "
+        f"{now.fact(home, 'data')}). The service cloudlet-failover {loop}. "
+        + (f"Its log ends: {log}" if log else "Its log is empty")
+    )
+
+
+def _restart_loops(hosts: Mapping[str, Host], now: Protected) -> str:
+    """Otherwise the next command would wait for the same dead loop or hung job."""
+    try:
+        for phone, host in hosts.items():
+            if phone == now.record.home or now.fact(phone, "data") == "live":
+                on_phones.run(host, SETUP, "start")
+    except PhoneError as error:
+        return str(error)
+    return "cloudlet has restarted that service; run the same command again"

@@ -198,6 +198,13 @@ loop() {
 
 # What `up` and other commands ask for.
 
+# The processor time of jobs that are older than a period: one that fails and starts again makes no progress.
+work() {
+	for lock in /proc/[0-9]*/fd/9; do
+		for name in data search transfer; do [ ! "$lock" -ef "$RUN/$name.lock" ] || cat "${lock%/fd/9}/stat"; done
+	done 2>/dev/null | awk -v before=$((now - PERIOD)) '$22 / 100 < before { n += $14 + $15 + $16 + $17 } END { print n + 0 }'
+}
+
 # Prints what this phone knows, for `make status` and the monitoring stack.
 report() {
 	mount_store
@@ -209,6 +216,9 @@ report() {
 		"open=$(yes_or_no is_open)" "lag=$lag" "late=$LATE" "took_over=$age" "volumes=$VOLUMES" "fitting=$FITTING" \
 		"received=$(stat -c %Y "$STORE/pins/latest" 2>/dev/null)"
 	for name in data search transfer; do echo "$name.error=$(tail -n 1 "$RUN/$name.error" 2>/dev/null)"; done
+	age measure
+	printf '%s\n' "looping=$(yes_or_no [ "$age" -lt $((3 * PERIOD)) ])" "work=$(work)" \
+		"log=$(tail -n 3 "$RUN/tick.log" 2>/dev/null | tr -s '\r\n' ' ')"
 	has_store || return 0
 	df -Pk "$STORE" | awk 'NR == 2 { print "used=" int(100 - 100 * $4 / $2) }'
 	read -r mounted sectors <"$RUN/written"

@@ -3,6 +3,7 @@
 import os
 import signal
 import subprocess
+import time
 from contextlib import suppress
 
 import pytest
@@ -86,3 +87,29 @@ def test_a_stack_is_watched_again_after_a_crash_beside_one_that_runs(phone, star
     crash = '[ "$STACK" = t ] || [ -e "$RUN/crashed" ] || { note crashed 1; exit 1; }'
     start(f"tick() {{ {crash}; note ticked 1; }}; loop")
     assert wait_for((phone.root / RUN / "s/ticked").exists)
+
+
+def test_the_report_says_whether_the_loop_runs_and_has_its_last_lines(phone, start):
+    assert report(phone)["looping"] == "no"
+    phone.write(f"{PLACE}/stacks/s/record", "5 a - -")
+    # ssh ends its messages with a carriage return.
+    start("call() { printf '%s\\r\\n' one two three 'no leader' >&2; return 1; }; loop")
+    expected = {"looping": "yes", "log": "two three no leader"}
+    assert wait_for(lambda: expected.items() <= report(phone).items())
+
+
+@pytest.mark.parametrize(
+    ("job", "period", "progresses"),
+    [
+        pytest.param("search dd if=/dev/zero of=/dev/null bs=1", -2, True, id="a long transfer"),
+        pytest.param("search sleep 30", -2, False, id="a job that hangs"),
+        pytest.param("data dd if=/dev/zero of=/dev/null bs=1", 60, False, id="a job just begun"),
+    ],
+)
+def test_only_a_long_job_that_works_counts_as_progress(phone, start, job, period, progresses):
+    start(f"use_stack s; job {job}; wait")
+    assert wait_for((phone.root / RUN / f"s/{job.split()[0]}.new").exists)
+    time.sleep(0.1)
+    before = report(phone, f"PERIOD={period}")["work"]
+    time.sleep(0.2)
+    assert (report(phone, f"PERIOD={period}")["work"] != before) == progresses

@@ -251,3 +251,47 @@ def test_move_without_a_copy_refuses_a_protected_volume_even_for_a_silent_phone(
     monkeypatch.setattr(move, "exclusive", lambda *_: nullcontext())
     with pytest.raises(OperationError, match="only its standby has data"):
         move.move(Mock(swarm_id="x"), "s_one", target, print, copy=False, yes=True)
+
+
+@pytest.fixture
+def wait(monkeypatch):
+    """Waits until ``a`` serves. ``facts`` makes its report from the seconds that have passed."""
+    clock = Mock(now=0)
+    clock.monotonic = lambda: clock.now
+    clock.sleep = lambda seconds: setattr(clock, "now", clock.now + 10 * seconds)
+    monkeypatch.setattr(standby, "time", clock)
+    monkeypatch.setattr(standby.on_phones, "run", Mock())
+
+    def wait(facts):
+        monkeypatch.setattr(
+            standby, "ask", lambda *_: protected("2 a - -", a=facts(clock.now), b={})
+        )
+        standby.wait({"a": "a", "b": "b"}, "s", lambda now: now.fact("a", "open") == "yes")
+
+    return wait
+
+
+@pytest.mark.parametrize(
+    ("facts", "reason"),
+    [
+        (lambda _: {"looping": "no"}, "cloudlet-failover had stopped or hung"),
+        (lambda _: {"looping": "yes", "work": "7"}, "cloudlet-failover ran. Its log is empty"),
+        (lambda seconds: {"log": "no leader" if seconds == 50 else ""}, "Its log ends: no leader"),
+    ],
+)
+def test_a_wait_without_progress_fails_with_the_reason_and_restarts_the_loop(wait, facts, reason):
+    with pytest.raises(PhoneError, match=f"a: no progress with s for 300 s.*{reason}"):
+        wait(facts)
+    assert standby.time.monotonic() < 330
+    standby.on_phones.run.assert_called_once_with("a", standby.SETUP, "start")
+
+
+def test_a_loop_that_does_not_start_again_hides_no_reason(wait):
+    standby.on_phones.run.side_effect = PhoneError("a: the service did not start")
+    with pytest.raises(PhoneError, match=r"(?s)no leader.*the service did not start"):
+        wait(lambda _: {"log": "no leader"})
+
+
+def test_a_transfer_that_progresses_may_take_long(wait):
+    wait(lambda seconds: {"work": str(seconds // 200), "open": "yes" if seconds > 3000 else "no"})
+    standby.on_phones.run.assert_not_called()
