@@ -1,4 +1,4 @@
-"""Leaves out of Pulumi what only clouds need. That is a quarter of the code to compile.
+"""Leaves out of Pulumi what only clouds and coloured help need: a third of the code to compile.
 
 `cli/without_clouds/` has a small package for each one that is left out, below the path by which Go
 knows it. A folder with a go.mod replaces a whole module, which Go then need not download.
@@ -14,8 +14,13 @@ from typing import Final
 from .layout import Layout
 
 # The modules of which only some packages are replaced.
-_PARTLY: Final = ("github.com/pulumi/pulumi/pkg/v3", "gocloud.dev")
-_CLOUD: Final = re.compile(r"\b(s3|gs|azblob|awskms|gcpkms|azurekeyvault)://")
+_PARTLY: Final = (
+    "github.com/alecthomas/chroma",
+    "github.com/pulumi/pulumi/pkg/v3",
+    "github.com/yuin/goldmark-emoji",
+    "gocloud.dev",
+)
+_CLOUD: Final = re.compile(r"\b(s3|gs|azblob|awskms|gcpkms|azurekeyvault|hashivault)://")
 
 
 def needed(layout: Layout, given: Mapping[str, str]) -> bool:
@@ -42,6 +47,8 @@ def flags(
         link.symlink_to(described["Dir"])
         replaced[module] = link
         for file in (ours / module).rglob("*.go"):
+            if file.parent in replaced.values():
+                continue
             package = link / file.parent.relative_to(ours / module)
             files.update({str(original): "" for original in package.glob("*.go")})
             files[str(package / file.name)] = str(file)

@@ -81,7 +81,12 @@ def test_without_pulumi_and_internet_it_is_built_once_with_all_stand_ins(machine
 
 
 @pytest.mark.parametrize(
-    ("backend", "key"), [("s3://lab", ""), ("", "secretsprovider: awskms://alias/lab")]
+    ("backend", "key"),
+    [
+        ("s3://lab", ""),
+        ("", "secretsprovider: awskms://alias/lab"),
+        ("", "secretsprovider: hashivault://lab"),
+    ],
 )
 def test_for_a_state_or_key_in_a_cloud_pulumi_is_built_again_with_clouds(
     machine: Machine, backend: str, key: str

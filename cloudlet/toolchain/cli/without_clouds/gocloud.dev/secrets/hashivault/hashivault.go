@@ -1,0 +1,2 @@
+// Package hashivault leaves out Vault as a service for keys.
+package hashivault
