@@ -306,6 +306,8 @@ class Lifecycle:
         if networks:
             docker.run("network", "rm", *networks)
         if not keep_images and not docker.containers(f"label={LABEL}"):
+            for tag in (machine_images.phone_tag(), machine_images.registry_tag()):
+                machine_images.save(docker, self.log, tag)
             registry.remove_images(docker, self.log)
 
 

@@ -1,10 +1,10 @@
 """Builds the images of the lab's own machines: the phone and the registry.
 
-A tag changes with the files of its image, so that an older container can be recognized. Archives of
-built images stay in .cloudlet/cache, because `lab down` removes the images from the engine.
+A tag changes with the files of its image, so that an older container can be recognized. `lab down`
+removes the images from the engine, and keeps archives of them in .cloudlet/cache.
 """
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from pathlib import Path
 
 from cloudlet.simulator.base import ensure_base
@@ -55,26 +55,34 @@ def ensure_cached(
     docker: DockerCli, log: Log, tag: str, what: str, build: Callable[[], None]
 ) -> None:
     """Makes the image `tag` ready. It is in the engine already, or comes from the archive, or is
-    built and archived."""
-    name, version = tag.replace("/", "-").split(":")
-    archive = CACHE / f"{name}-{version}.tar"
+    built."""
+    archive = _archive(tag)
     if not docker.has_image(tag) and archive.exists():
         log(f"{what}: loading it from {archive.relative_to(STATE.parent)}")
         if not docker.try_run("load", f"--input={archive}").ok:
             archive.unlink()
     if not docker.has_image(tag):
         build()
-    if not archive.exists():
-        log(f"{what}: keeping it in {CACHE.relative_to(STATE.parent)} for the next time")
-        # This also deletes incomplete archives of a killed docker.
-        _store(docker, tag, archive, CACHE.glob(f"*{name}-*"))
 
 
-def _store(docker: DockerCli, tag: str, archive: Path, older: Iterable[Path]) -> None:
-    archive.parent.mkdir(parents=True, exist_ok=True)
-    for each in older:
-        each.unlink()
+def save(docker: DockerCli, log: Log, tag: str) -> None:
+    """Archives an image before it is removed. A failure only costs the next `up` a build."""
+    archive = _archive(tag)
+    if archive.exists() or not docker.has_image(tag):
+        return
+    log(f"keeping {tag} in {CACHE.relative_to(STATE.parent)} for the next time")
+    CACHE.mkdir(parents=True, exist_ok=True)
+    # This also deletes incomplete archives of a killed docker.
+    for older in CACHE.glob(f"*{archive.name.rpartition('-')[0]}-*"):
+        older.unlink()
     # Write the archive in one step: an incomplete one would count as the image.
     part = archive.with_suffix(".part")
-    docker.run("save", f"--output={part}", tag)
-    part.rename(archive)
+    if (saved := docker.try_run("save", f"--output={part}", tag)).ok:
+        part.rename(archive)
+    else:
+        part.unlink(missing_ok=True)
+        log(f"cannot keep {tag} ({saved.last_line}), so the next `up` builds it again")
+
+
+def _archive(tag: str) -> Path:
+    return CACHE / f"{tag.replace('/', '-').replace(':', '-')}.tar"

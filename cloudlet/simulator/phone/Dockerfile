@@ -3,6 +3,9 @@
 # phones on which they are yet to be installed.
 ARG BASE=debian:trixie-slim
 FROM ${BASE}
+# The first step differs from the registry image's. Otherwise Docker's cache may take this step for that
+# image's second build, and then misses the steps after it.
+CMD ["/usr/local/sbin/phone-init"]
 ENV DEBIAN_FRONTEND=noninteractive
 # policy-rc.d keeps packages from starting services while the image is built. libpam-systemd can't be
 # installed beside OpenRC, though its module only waits for systemd.
@@ -35,4 +38,3 @@ RUN chmod 755 /etc/init.d/avahi-daemon /etc/init.d/docker /etc/init.d/networkman
 ENV PATH=/opt/debian:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 # Docker's overlay file system can't lie on the container's own.
 VOLUME /var/lib/containerd
-CMD ["/usr/local/sbin/phone-init"]

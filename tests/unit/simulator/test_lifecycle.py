@@ -103,6 +103,7 @@ def nothing_but_docker(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setattr(ssh, "answers", quick)
     monkeypatch.setattr(registry, "prepare", nothing)
     monkeypatch.setattr(registry, "fill", nothing)
+    monkeypatch.setattr(machine_images, "save", nothing)
     monkeypatch.setattr(machine_images, "ensure_phone", lambda *_: machine_images.phone_tag())
     monkeypatch.setattr(machine_images, "ensure_registry", lambda *_: machine_images.registry_tag())
 
@@ -268,6 +269,14 @@ def test_down_of_the_last_lab_removes_its_images_unless_they_are_to_be_kept(tmp_
     assert not host.ran("rmi")
     lab(host, tmp_path).down(keep_images=False)
     assert host.changes[-1] == ["rmi", "--force", "cloudlet-lab/phone:1"]
+
+
+def test_down_keeps_archives_of_the_machines_before_it_removes_their_images(tmp_path, monkeypatch):
+    host, saved = Host(running(1), {}), {}
+    monkeypatch.setattr(machine_images, "save", lambda *to: saved.update({to[-1]: host.ran("rmi")}))
+    lab(host, tmp_path).down(keep_images=False)
+    assert list(saved) == [machine_images.phone_tag(), machine_images.registry_tag()]
+    assert not any(saved.values())
 
 
 def test_down_stops_an_engine_that_the_lab_started_unless_others_use_it(tmp_path: Path) -> None:

@@ -133,32 +133,45 @@ def have(engine: Engine, tag: str = "cloudlet-lab/x:1") -> bool:
     return bool(built)
 
 
+def down(engine: Engine) -> list[str]:
+    """What `lab down` prints about the archives."""
+    printed: list[str] = []
+    for tag in sorted(engine.images):
+        machine_images.save(DockerCli(system=engine), printed.append, tag)
+    engine.images.clear()
+    return printed
+
+
 def test_an_image_that_down_removed_comes_back_without_being_built(engine: Engine) -> None:
     assert have(engine)
-    engine.images.clear()
+    assert not machine_images.CACHE.exists(), "`up` does not wait for the archive"
+    down(engine)
     assert not have(engine)
     assert engine.images == {"cloudlet-lab/x:1"}
 
 
 def test_a_broken_archive_is_replaced_by_a_build(engine: Engine) -> None:
     have(engine)
+    down(engine)
     (archive,) = machine_images.CACHE.iterdir()
     archive.write_text("broken")
-    engine.images.clear()
     assert have(engine)
+    down(engine)
     assert archive.read_text() == "cloudlet-lab/x:1"
 
 
-def test_an_archive_that_was_cut_short_is_made_again(engine: Engine) -> None:
+def test_down_goes_on_if_an_archive_is_cut_short_and_it_is_made_again(engine: Engine) -> None:
     engine.saving_dies = True
-    with pytest.raises(LabError, match="docker save failed: no space left"):
-        have(engine)
+    have(engine)
+    assert "(no space left), so the next `up` builds it again" in down(engine)[-1]
     engine.saving_dies = False
-    assert not have(engine)
+    assert have(engine)
+    down(engine)
     assert [each.name for each in machine_images.CACHE.iterdir()] == ["cloudlet-lab-x-1.tar"]
 
 
 def test_only_the_newest_archive_of_an_image_is_kept(engine: Engine) -> None:
-    have(engine)
-    have(engine, "cloudlet-lab/x:2")
+    for tag in ("cloudlet-lab/x:1", "cloudlet-lab/x:2"):
+        have(engine, tag)
+        down(engine)
     assert [each.name for each in machine_images.CACHE.iterdir()] == ["cloudlet-lab-x-2.tar"]
