@@ -22,6 +22,7 @@ ALREADY_REPORTED = 32
 # The language host kills the program five seconds after the interrupt.
 _HOOK_SECONDS = 4.5
 _HOOKS = "components.dynamic.hooks"
+_expects_hooks = threading.Event()
 
 
 def end_quietly() -> None:
@@ -34,10 +35,15 @@ def end_quietly() -> None:
         signal.signal(signal.SIGINT, _end)
 
 
+def expect_hooks() -> None:
+    """From now on, an interrupt leaves a hook that the engine has just called time to arrive."""
+    _expects_hooks.set()
+
+
 def _end(_signal: int, _frame: FrameType | None) -> None:
     # Not imported, because that is slow, and the interrupt may come during an import.
     in_flight: Collection[object] = getattr(sys.modules.get(_HOOKS), "in_flight", ())
-    if not in_flight:
+    if not in_flight and not _expects_hooks.is_set():
         _exit()
     # The engine would report each unanswered hook as an error. Hooks need this thread to answer.
     threading.Thread(target=_exit_after, args=(in_flight,), daemon=True).start()

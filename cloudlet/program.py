@@ -54,6 +54,7 @@ def deploy() -> Deployed:
     except Exception as error:
         error.add_note(run_log.crash("program", error))
         raise
+    interruption.expect_hooks()
     return Deployed(phones=phones, swarm=swarm, stacks=stacks, docker=docker)
 
 

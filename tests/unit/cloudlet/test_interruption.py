@@ -7,6 +7,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 from cloudlet import interruption
 
 ROOT = Path(__file__).parents[3]
@@ -44,8 +46,9 @@ def test_a_host_that_shares_its_process_with_the_program_keeps_its_own_answer() 
         signal.signal(signal.SIGINT, before)
 
 
-def test_an_interrupted_program_lets_a_running_hook_answer() -> None:
-    program = """
+@pytest.mark.parametrize("is_on_its_way", [False, True])
+def test_an_interrupted_program_lets_a_hook_answer(is_on_its_way) -> None:
+    program = f"""
 import asyncio, os, signal, time
 from cloudlet import interruption
 from components.dynamic.hooks import in_thread
@@ -55,6 +58,9 @@ def work():
     time.sleep(0.5)
 
 async def hook():
+    if {is_on_its_way}:
+        interruption.expect_hooks()
+        os.kill(os.getpid(), signal.SIGINT)
     await in_thread(work)
     print("answered")
     await asyncio.sleep(60)
