@@ -60,7 +60,8 @@ def test_a_checkout_is_upgraded_and_no_task_restarts(lab, code):
 
 
 def test_pip_upgrades_the_folder_of_a_lab_and_no_task_restarts(lab, code, tmp_path):
-    made = with_our_packages(tmp_path)
+    # The second release cannot open its state in a folder with an odd name.
+    made = with_our_packages(tmp_path, "lab")
     pip = ["-m", "pip", "wheel", "--quiet", "--no-deps", "--wheel-dir", tmp_path / "old", code]
     subprocess.run([sys.executable, *pip], check=True)
     install = ("python", "-m", "pip", "install", "--no-deps", "--no-index", "--force-reinstall")

@@ -29,9 +29,9 @@ volumes: {www: {}}
 """
 
 
-def with_our_packages(tmp_path):
+def with_our_packages(tmp_path, name=ODD_NAME):
     """A new environment that has the packages of this one, but no cloudlet."""
-    made = Installed(environment=tmp_path / "env", folder=tmp_path / ODD_NAME, home=tmp_path)
+    made = Installed(environment=tmp_path / "env", folder=tmp_path / name, home=tmp_path)
     subprocess.run([sys.executable, "-m", "venv", "--without-pip", made.environment], check=True)
     (packages,) = made.environment.glob("lib/*/site-packages")
     (packages / "dependencies.pth").write_text(sysconfig.get_path("purelib"))
