@@ -40,7 +40,7 @@ def deploy() -> Deployed:
     interruption.end_quietly()
     pulumi_compat.speed_up_program()
     _start_log()
-    with pulumi_compat.starting_provider():
+    with pulumi_compat.starting_providers():
         from . import lab_checks
     try:
         with run_log.span("program", "deploy"), pulumi_compat.without_source_positions():

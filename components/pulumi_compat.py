@@ -89,7 +89,7 @@ def without_source_positions() -> Generator[None]:
 
 
 @contextmanager
-def starting_provider() -> Generator[None]:
+def starting_providers() -> Generator[None]:
     """During the block, the engine starts the process of dynamic providers, and pulumi-command.
 
     The engine starts a provider at the first request, so this calls functions that do not exist.

@@ -75,7 +75,7 @@ def test_the_providers_are_asked_for_before_the_block_and_awaited_after_it(monke
     call = SimpleNamespace(exception=lambda: seen.append("awaited"))
     invoke = SimpleNamespace(future=lambda it: seen.append((it.tok, it.version)) or call)
     monkeypatch.setattr(settings, "get_monitor", lambda: SimpleNamespace(Invoke=invoke))
-    with pulumi_compat.starting_provider():
+    with pulumi_compat.starting_providers():
         seen.append("block")
     # With another version, the engine would start the plugin a second time.
     command = ("command:index:nothing", _utilities.get_version())
