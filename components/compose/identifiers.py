@@ -20,10 +20,8 @@ BACKUP_LABEL = "cloudlet.backup."
 ONE_TASK_LABEL = "cloudlet.one-task"
 # A service with this label may move to another phone, and starts there with an empty volume.
 LEAVES_VOLUME_LABEL = "cloudlet.leaves-volume"
-# With one of the values OFF, a service's new task may start while its old task still writes.
+# If this label is off, a service's new task may start while its old task still writes.
 ONE_WRITER_LABEL = "cloudlet.one-writer"
-ON = ("true", "yes", "on", "1")
-OFF = ("false", "no", "off", "0")
 # The ports of guards, above those that Linux chooses for outgoing connections.
 GUARD_PORTS = range(61000, 65536)
 # cloudlet sets these labels on every node, besides those in the lab's file.

@@ -1,12 +1,10 @@
-"""Finds labels for cloudlet that cloudlet does not read where they are."""
+"""Reads the labels for cloudlet, and warns of those that would have no effect."""
 
-from collections.abc import Container, Iterable, Sequence
+from collections.abc import Container, Iterable, Mapping, Sequence
 
 from .identifiers import (
     BACKUP_LABEL,
     LEAVES_VOLUME_LABEL,
-    OFF,
-    ON,
     ONE_TASK_LABEL,
     ONE_WRITER_LABEL,
     PAGE_LABEL,
@@ -19,6 +17,16 @@ from .spelling import nearest
 _OURS = "cloudlet."
 _SWITCHES = (ONE_TASK_LABEL, ONE_WRITER_LABEL, LEAVES_VOLUME_LABEL)
 _FORMS = (f"{PAGE_LABEL}PORT", f"{BACKUP_LABEL}VOLUME", *_SWITCHES)
+# drain_phones.sh has the spellings of "on", too.
+_SPELLINGS = {
+    **dict.fromkeys(("true", "yes", "on", "1"), True),
+    **dict.fromkeys(("false", "no", "off", "0"), False),
+}
+
+
+def is_on(labels: Mapping[str, str], switch: str, *, default: bool = False) -> bool:
+    """Whether the label ``switch`` is on; ``default`` if it is missing, or neither on nor off."""
+    return _SPELLINGS.get(labels.get(switch, "").lower(), default)
 
 
 def check_places(on_containers: YamlNode, on_service: Container[str]) -> None:
@@ -40,7 +48,7 @@ def check_names(on_service: YamlNode, mounts: Iterable[Mount], stack: str) -> No
     for name, node in on_service.pairs().items():
         about = name.removeprefix(_OURS).partition(".")[2]
         possible = (*known, PAGE_LABEL + (about or "PORT"), *_SWITCHES)
-        if name in _SWITCHES and (node.value is None or node.scalar().lower() not in (*ON, *OFF)):
+        if name in _SWITCHES and (node.value is None or node.scalar().lower() not in _SPELLINGS):
             node.report.warn(
                 node.path,
                 "cloudlet ignores this value; write yes or no, in a list without quotes",

@@ -5,7 +5,8 @@ Placement, draining, upgrades, copies and restore all follow these rules.
 
 from collections.abc import Iterable, Mapping
 
-from .identifiers import LEAVES_VOLUME_LABEL, ON, VOLUME_LABEL
+from .identifiers import LEAVES_VOLUME_LABEL, VOLUME_LABEL
+from .labels import is_on
 from .model import Mount, Service
 from .system_paths import is_system
 
@@ -51,7 +52,7 @@ def shares_a_phone(service: Service) -> bool:
 
 def leaves_volume(labels: Mapping[str, str]) -> bool:
     """Whether a service with these labels may start without its data. drain_phones.sh agrees."""
-    return labels.get(LEAVES_VOLUME_LABEL, "no").lower() in ON
+    return is_on(labels, LEAVES_VOLUME_LABEL)
 
 
 def needs_its_data(service: Service) -> bool:

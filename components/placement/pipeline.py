@@ -13,11 +13,11 @@ from components.compose import Service, StackSpec, storage
 from components.compose.identifiers import (
     GUARD_PORTS,
     LEAVES_VOLUME_LABEL,
-    OFF,
     ONE_TASK_LABEL,
     ONE_WRITER_LABEL,
     PHONE_LABEL,
 )
+from components.compose.labels import is_on
 from components.config.model import Routing
 
 from .connections import keep_connections
@@ -92,7 +92,7 @@ def mounts_volume(service: Service) -> bool:
 
 def is_single_task(service: Service) -> bool:
     """Whether the service's label forbids a second task."""
-    return service.labels.get(ONE_TASK_LABEL) in ("true", "yes")
+    return is_on(service.labels, ONE_TASK_LABEL)
 
 
 # Step 2: behind the proxy, a service has no ports that keep it on the entry phone. It stays there
@@ -142,10 +142,9 @@ def add_guards(
 
 def needs_guard(service: Service) -> bool:
     """Whether the service writes local data, and no port of its own excludes a second task."""
-    is_off = service.labels.get(ONE_WRITER_LABEL, "").lower() in OFF
     return (
         bool(storage.writable_sources(service))
-        and not is_off
+        and is_on(service.labels, ONE_WRITER_LABEL, default=True)
         and not storage.has_host_port(service)
     )
 

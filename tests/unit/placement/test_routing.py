@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+import pytest
+
 from components.compose import Mount, Port, Service, StackSpec
 from components.placement import diagnostics
 from components.placement.constraints import Node
@@ -57,10 +59,20 @@ def test_a_service_with_a_volume_stays_where_its_data_is_and_the_preview_names_i
     assert warnings(spec, FLOATING) == warnings(kept, MESH) == []
 
 
-def test_a_service_that_may_not_run_twice_has_one_task_on_any_manager() -> None:
+def with_one_task(value: str) -> StackSpec:
     spec = stack(Port(target=80, published=8080))
-    labels = {"cloudlet.one-task": "true"}
-    once = replace(spec, services={"web": replace(spec.services["web"], labels=labels)})
+    labels = {"cloudlet.one-task": value}
+    return replace(spec, services={"web": replace(spec.services["web"], labels=labels)})
+
+
+@pytest.mark.parametrize("value", ["false", "No", "off", "0", "perhaps"])
+def test_a_service_that_may_run_twice_runs_on_each_manager(value: str) -> None:
+    assert placed(with_one_task(value), FLOATING).services["web"].mode == "global"
+
+
+@pytest.mark.parametrize("value", ["true", "yes", "True", "Yes", "on", "ON", "1"])
+def test_a_service_that_may_not_run_twice_has_one_task_on_any_manager(value: str) -> None:
+    once = with_one_task(value)
     web = placed(once, FLOATING).services["web"]
     assert (web.mode, web.replicas) == ("replicated", 1)
     assert web.placement.constraints == ("node.role == manager",)
