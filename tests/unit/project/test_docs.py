@@ -50,6 +50,12 @@ def test_every_link_leads_somewhere(page: Path) -> None:
         assert not anchor or anchor in anchors(target), link
 
 
+def test_every_row_of_a_table_has_as_many_cells_as_its_head(page: Path) -> None:
+    for table in re.findall(r"(?:^\|.*\n)+", page.read_text(encoding="utf-8"), re.MULTILINE):
+        head, *rows = table.replace("\\|", "").splitlines()
+        assert [row for row in rows if row.count("|") != head.count("|")] == []
+
+
 def test_every_message_that_a_page_explains_is_printed(page: Path) -> None:
     sources = [*ROOT.glob("components/**/*.py"), *ROOT.glob("components/scripts/**/*.sh")]
     # Long messages stand on several lines of Python.
