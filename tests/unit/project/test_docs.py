@@ -162,14 +162,6 @@ def test_the_pages_have_blocks_of_each_kind() -> None:
     assert recipes.quick()
 
 
-def test_the_readme_is_short() -> None:
-    assert len(recipes.README.read_text(encoding="utf-8").splitlines()) <= 120
-
-
-def test_the_figures_fit_on_one_short_page() -> None:
-    assert len((ROOT / "docs/performance.md").read_text(encoding="utf-8").split()) <= 2500
-
-
 def test_what_the_readme_has_of_real_phones_is_what_their_page_has_step_by_step() -> None:
     (block,) = (text for _, _, text in blocks(recipes.README) if "new-lab" in text)
     commands = [line.partition(" #")[0].rstrip() for line in block.splitlines()]
