@@ -4,7 +4,14 @@ Each provider has a TypedDict for its inputs, and one for its outputs if these h
 that an older release did not store is ``NotRequired``. Pulumi returns every number as a float.
 """
 
-from typing import TypedDict
+from typing import Final, TypedDict
+
+# A resource that works on one phone has the input `phone`, and that phone's name as its id. One
+# that works on all phones has the input `phones`. If a different machine may have become such a
+# phone, both get these outputs: true, and the names of the phones. No input shows that change, so a
+# provider that installs something must update while it has them.
+UNSETTLED: Final = "unsettled"
+REPLACED: Final = "replaced"
 
 
 class HostProps(TypedDict):

@@ -5,13 +5,13 @@ Otherwise each phone would pull its images through the lab's uplink, and only wh
 
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
-from typing import Any, TypedDict
+from typing import Any, NotRequired, TypedDict
 
 import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, Resource, UpdateResult
 
 from components.dynamic import Provider, echo_once
-from components.dynamic.props import HostProps
+from components.dynamic.props import REPLACED, HostProps
 from components.pulumi_compat import recorded_inputs
 from components.remote.logins import connect
 from components.remote.ssh import Host, PhoneError
@@ -34,6 +34,7 @@ class _Image(TypedDict):
 
 class _Outputs(TypedDict):
     images: list[_Image]
+    replaced: NotRequired[list[str]]
 
 
 class _Inputs(_Outputs):
@@ -43,29 +44,37 @@ class _Inputs(_Outputs):
 
 
 class SentImagesProvider(Provider):
-    """Sends only images that are new in the lab."""
+    """Sends only images that are new in the lab, or that a replaced phone is to run."""
 
     def diff(self, _id: str, _olds: _Outputs, _news: _Inputs) -> DiffResult:
-        more = _new_images(_olds, _news)
+        more = _due_images(_olds, _news)
         if more:
             names = ", ".join(each["image"] for each in more)
             echo_once(f"images: your computer sends {names} to phones that lack it")
-        return DiffResult(changes=bool(more))
+        return DiffResult(changes=bool(more) or REPLACED in _olds)
 
     def create(self, props: _Inputs) -> CreateResult:
         _send(props, [each for each in props["images"] if each["phones"]])
         return CreateResult("images", {"images": props["images"]})
 
     def update(self, _id: str, _olds: _Outputs, _news: _Inputs) -> UpdateResult:
-        _send(_news, _new_images(_olds, _news))
+        _send(_news, _due_images(_olds, _news))
         return UpdateResult({"images": _news["images"]})
 
 
-def _new_images(olds: _Outputs, news: _Inputs) -> list[_Image]:
-    """Images that are new in the lab. If only more tasks are to run an image, phones pull it."""
+def _due_images(olds: _Outputs, news: _Inputs) -> list[_Image]:
+    """The images to send, with their phones. If only more tasks are to run an image, phones pull
+    it."""
     # The outputs lack images that came when there was nothing to send.
     known = {each["image"] for each in (recorded_inputs() or olds)["images"]}
-    return [each for each in news["images"] if each["phones"] and each["image"] not in known]
+    due: list[_Image] = []
+    for each in news["images"]:
+        phones = each["phones"]
+        if each["image"] in known:
+            phones = [phone for phone in phones if phone in olds.get(REPLACED, ())]
+        if phones:
+            due.append({**each, "phones": phones})
+    return due
 
 
 class SentImages(Resource, module="cloudlet", name="SentImages"):

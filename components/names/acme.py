@@ -22,7 +22,7 @@ class AcmeProvider(installed.Installer):
     """Inputs: ``settings`` and the secret ``token``, from :func:`settings`."""
 
     script, installs = f"programs/{PROGRAM}", "the names and the certificate"
-    updates = ("phone", "settings", "token", "script", installed.DRIFT)
+    updates = ("phone", "settings", "token", "script", *installed.INCOMPLETE)
 
     def reasons(self, olds: Any, news: Any) -> Iterable[str]:
         yield from super().reasons(olds, news)

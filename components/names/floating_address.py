@@ -11,7 +11,7 @@ from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
 from components.dynamic import changed_keys, echo_once, plan_words
 from components.phones import installed
-from components.phones.installed import DRIFT, INSTALL_SECONDS
+from components.phones.installed import INSTALL_SECONDS
 from components.project.hints import hint
 from components.remote.ssh import UnreachableError
 
@@ -33,8 +33,11 @@ class FloatingAddressProvider(installed.Installer):
     """The inputs are those of :class:`FloatingAddressArgs`."""
 
     # A phone that is off keeps the service, but without our swarm it never takes the address.
-    script = SCRIPT
-    updates = ("phone", "address", "own_address", "priority", "others", "swarm_id", PROXY, DRIFT)
+    script, installs = SCRIPT, "its part in the floating address"
+    updates = (
+        *("phone", "address", "own_address", "priority", "others", "swarm_id", PROXY),
+        *installed.INCOMPLETE,
+    )
 
     def reasons(self, olds: _Props, news: _Props) -> Iterable[str]:
         yield from super().reasons(olds, news)

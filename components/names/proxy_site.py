@@ -11,7 +11,6 @@ from pulumi.dynamic import Resource
 
 from components.dynamic import plan_words
 from components.phones import installed
-from components.phones.installed import DRIFT
 from components.remote import shell
 from components.remote.ssh import COMMAND_SECONDS
 
@@ -38,7 +37,7 @@ class ProxySiteProvider(installed.Installer):
     script, installs = SCRIPT, "the names and the certificate"
     updates = (
         *("phone", "own_address", "address", "announced", "routes", "caddyfile", "page"),
-        *("chain", "key", "root", "expires", "script", DRIFT),
+        *("chain", "key", "root", "expires", "script", *installed.INCOMPLETE),
     )
 
     def reasons(self, olds: _Props, news: _Props) -> Iterable[str]:

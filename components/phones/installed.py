@@ -6,7 +6,7 @@ from typing import Any, ClassVar, NotRequired, TypedDict
 from pulumi.dynamic import CreateResult, ReadResult, UpdateResult
 
 from components.dynamic import Provider, echo, echo_once, repair_hint
-from components.dynamic.props import HostProps
+from components.dynamic.props import UNSETTLED, HostProps
 from components.project.hints import hint
 from components.remote.scripts import run_script
 from components.remote.ssh import COMMAND_SECONDS, Host, PhoneError, UnreachableError, connect
@@ -15,6 +15,8 @@ from components.remote.ssh import COMMAND_SECONDS, Host, PhoneError, Unreachable
 INSTALL_SECONDS = 3600.0
 # The output with a sentence about a problem that a refresh found.
 DRIFT = "amiss"
+# The outputs with which a phone may lack something. They belong into each provider's `updates`.
+INCOMPLETE = (DRIFT, UNSETTLED)
 
 
 class InstalledProps(TypedDict):
@@ -38,6 +40,8 @@ class Installer(Provider):
         yield from super().reasons(olds, news)
         if DRIFT in olds:
             yield f"{olds[DRIFT]}; {repair_hint()}"
+        elif UNSETTLED in olds:
+            yield f"{olds['phone']['name']}: gets {self.installs} again"
 
     def read(self, id_: str, props: Any) -> ReadResult:
         """Records what ``state`` prints. For a phone that is off, the state stays as it is."""

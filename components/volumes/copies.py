@@ -57,6 +57,7 @@ class CopiesProvider(installed.Installer):
         "environment",
         "scripts",
         "script",
+        *installed.INCOMPLETE,
     )
 
     def reasons(self, olds: _Props, news: _Props) -> Iterable[str]:

@@ -1,7 +1,7 @@
 """Corrects Pulumi's state after phones or volumes have changed without Pulumi. Pure.
 
-Everything about the old machine is removed from the state, so the next `up` prepares the new
-machine like a new phone. Nothing is deleted on any phone.
+The steps of an old machine are removed from the state, and all else that it had is marked. So the
+next `up` prepares the new machine like a new phone. Nothing is deleted on any phone.
 """
 
 import copy
@@ -10,32 +10,38 @@ from collections.abc import Collection, Mapping
 from typing import Any
 
 from components.dynamic import revisions
+from components.dynamic.props import REPLACED, UNSETTLED
 from components.images.image import RESTORED
-from components.volumes.locating import MOVING, UNSETTLED
+from components.volumes.locating import MOVING
 
 _IMAGES = ("cloudlet:Image", "cloudlet:LockedImages")
 _PHONE = "cloudlet:index:Phone"
 _MEMBERSHIP = "cloudlet:Membership"
 _REGISTRY = "cloudlet:Registry"
-_COPIES = "cloudlet:Copies"
 _VOLUMES = "cloudlet:Volumes"
 _LOST_VOLUMES = "cloudlet:LostVolumes"
+_DYNAMIC = "pulumi-python:dynamic/cloudlet:"
+# The key by which Pulumi marks an encrypted value.
+_SECRET = "4dabf18193072939515e22adb298388d"
 
 
 def replace_phone(state: Mapping[str, Any], phone: str, host_key: str) -> dict[str, Any]:
     """The exported state after another machine, with ``host_key``, has become ``phone``."""
     old = host_keys(state).get(phone, "")
     without = copy.deepcopy(remove_phone(state, phone))
-    for resource in resources_of_type(without, "Volumes"):
-        resource["outputs"][UNSETTLED] = True
+    for resource in without["deployment"]["resources"]:
+        if _works_on(resource, phone):
+            outputs = resource.setdefault("outputs", {})
+            outputs[UNSETTLED] = True
+            outputs[REPLACED] = sorted({*outputs.get(REPLACED, ()), phone})
     if not old or old == host_key:
         return without
     return _with_lost_volumes(renew_key(without, old, host_key), phone)
 
 
 def remove_phone(state: Mapping[str, Any], phone: str) -> dict[str, Any]:
-    """The exported state without the phone's resources, its membership, its copies of volumes, and
-    the lab's registry if it was on this phone."""
+    """The exported state without the phone's resources, its membership, and the lab's registry
+    if it was on this phone."""
     deployment = state["deployment"]
     resources: list[dict[str, Any]] = deployment.get("resources") or []
     gone: set[str] = set()
@@ -162,19 +168,27 @@ def _is_of(resource: Mapping[str, Any], phone: str) -> bool:
         return name_of(resource) == phone
     if resource["type"].endswith(_REGISTRY):
         return resource["inputs"]["name"] == phone
-    if resource["type"].endswith(_COPIES):
-        return resource["inputs"]["phone"]["name"] == phone
     return _phone_of(resource) == phone
 
 
+def _works_on(resource: Mapping[str, Any], phone: str) -> bool:
+    """Whether the resource is ours, and works on this phone or on all. It reads no input's value,
+    because that may be encrypted."""
+    if not resource["type"].startswith(_DYNAMIC):
+        return False
+    inputs = resource.get("inputs", {})
+    return "phones" in inputs or ("phone" in inputs and resource.get("id") == phone)
+
+
 def _with_lost_volumes(state: Mapping[str, Any], phone: str) -> dict[str, Any]:
-    """The exported state after which the next `up` looks for volumes that were on the old phone,
-    and gives the other phones its new host key."""
+    """The exported state after which the next `up` looks for volumes that were on the old phone.
+
+    An encrypted host still has the old key, so `up` sees that change by itself.
+    """
 
     def changed(resource: dict[str, Any]) -> dict[str, Any]:
-        if resource["type"].endswith(_COPIES):
-            return _with(resource, scripts="")
-        if resource["type"].endswith((_VOLUMES, _LOST_VOLUMES)):
+        is_record = resource["type"].endswith((_VOLUMES, _LOST_VOLUMES))
+        if is_record and _SECRET not in json.dumps(resource["inputs"]["phones"]):
             phones = [
                 {**each, "host": {**each["host"], "host_key": ""}}
                 if each["name"] == phone
@@ -193,7 +207,11 @@ def _phone_of(resource: Mapping[str, Any]) -> str:
     """The phone whose membership this resource is; empty for any other resource."""
     if not resource["type"].endswith(_MEMBERSHIP):
         return ""
-    return resource["inputs"]["phone"]["name"]
+    host = resource["inputs"]["phone"]
+    if _SECRET in host:
+        swarm = resource["parent"].rsplit("::", 1)[-1]
+        return name_of(resource).removeprefix(f"{swarm}-")
+    return host["name"]
 
 
 def _with(resource: Mapping[str, Any], **properties: Any) -> dict[str, Any]:

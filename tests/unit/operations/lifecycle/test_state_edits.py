@@ -100,7 +100,7 @@ def test_the_next_up_looks_for_volumes_of_the_old_phone_and_gives_the_others_its
 
     hosts = {each: {"name": each, "host_key": host_key(each)} for each in ("phone-1", "phone-2")}
     copies = [
-        resource(f"{name}-copies", "Copies", phone=host, scripts="ab")
+        resource(f"{name}-copies", "Copies", phone=host, phones=[*hosts])
         for name, host in hosts.items()
     ]
     phones = [{"name": name, "host": host} for name, host in hosts.items()]
@@ -110,9 +110,8 @@ def test_the_next_up_looks_for_volumes_of_the_old_phone_and_gives_the_others_its
     after = replace_phone(state, "phone-1", "ssh-ed25519 AAAA-new")["deployment"]["resources"]
     *_, other, lost = after
     assert other["inputs"]["phone"]["name"] == "phone-2"
-    assert other["outputs"]["scripts"] == ""
+    assert other["outputs"]["unsettled"]
     assert [each["host"]["host_key"] for each in lost["outputs"]["phones"]] == [
         "",
         host_key("phone-2"),
     ]
-    assert "phone-1-copies" not in names({"deployment": {"resources": after}})
