@@ -1,15 +1,15 @@
 """Waits until a service runs, and rolls back an update that fails.
 
-Swarm restarts a failing service forever, and many services use this to wait for a database. So a
-service may fail while others are pulled or started, and for a while after that.
+This module asks Docker, and acts. ``verdict.py`` decides when a rollout has succeeded or failed.
 """
 
-import re
+from __future__ import annotations
+
 import time
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from datetime import datetime
-from functools import cache
+from functools import cached_property
 from typing import Any
 
 from components.remote.engine_api import Engine
@@ -29,49 +29,70 @@ from .health_checks import (
 )
 from .one_time import has_ended_well, keep_ended
 from .task_records import is_given_up, last_of_each
+from .verdict import (
+    CONVERGE_SECONDS,
+    END_SECONDS,
+    ENDED_EARLY,
+    FAILED,
+    FAILURES,
+    HOPELESS_FAILURES,
+    LOOK_SECONDS,
+    PULL_SECONDS,
+    QUIET_SECONDS,
+    REASON_SECONDS,
+    STEADY_AFTER_FAILURE_SECONDS,
+    STEADY_SECONDS,
+    UNHEALTHY_FAILURES,
+    WAITING_SECONDS,
+    WORK_SECONDS,
+    Failures,
+    Goal,
+    Observation,
+    State,
+    Verdict,
+    is_clean_start,
+    is_overdue,
+    is_stuck,
+    judge,
+    never_ran,
+)
 
-CONVERGE_SECONDS = 300.0
-LOOK_SECONDS = 0.25
-# A phone with a slow disk and wifi may take this long for a large image.
-PULL_SECONDS = 1800.0
-# A migration of data may take this long.
-WORK_SECONDS = 3600.0
-# A task that finds no phone now seldom finds one later.
-WAITING_SECONDS = 45.0
-# So many failures while nothing else starts mean that the service will not recover. A database
-# needs about a minute on a phone to create its files.
-FAILURES = 6
-QUIET_SECONDS = 90.0
-# Each of these tasks had all the time that its health check allows.
-UNHEALTHY_FAILURES = 2
+# The limits belong to verdict.py. Programs may read them here, too.
+__all__ = [
+    "CHECK_SECONDS",
+    "CONVERGE_SECONDS",
+    "END_SECONDS",
+    "FAILURES",
+    "FRESH_SECONDS",
+    "HOPELESS_FAILURES",
+    "LOG_POLLS",
+    "LOOK_SECONDS",
+    "PULL_SECONDS",
+    "QUIET_SECONDS",
+    "REASON_SECONDS",
+    "ROLLBACK_SECONDS",
+    "STEADY_AFTER_FAILURE_SECONDS",
+    "STEADY_SECONDS",
+    "UNHEALTHY_FAILURES",
+    "WAITING_SECONDS",
+    "WORK_SECONDS",
+    "progress_of",
+    "resume",
+    "roll_back",
+    "wait_converged",
+]
+
 # A task that Swarm ends takes along what its health check printed.
 CHECK_SECONDS = 3.0
-_ENDED_EARLY = "it ended before it was ready"
 _HEALTH_ADVICE = (
     "if the service needs more time, write a longer healthcheck.start_period; if the check is "
     "wrong, correct it, or write healthcheck: {disable: true}"
 )
-# If the command is missing, waiting for other services does not help.
-HOPELESS_FAILURES = 3
-_HOPELESS = re.compile(
-    r"non-zero exit \((126|127)\)|executable file not found|no such file or directory"
-    r"|permission denied|exec format error"
-)
-# When Swarm stops an update, the failed task may not be in its list yet, or not any more. The next
-# task fails within this time.
-REASON_SECONDS = 10.0
 # Swarm deletes a failed task with its log after a quarter of a second, often before we ask. The
 # next task fails within some seconds, so we ask for its log this often, ten times a second.
 LOG_POLLS = 150
 # A service that changed within this time was changed by this run.
 FRESH_SECONDS = 20.0
-# A process that fails at once has usually failed after this time. One that has just passed its
-# health check did not fail at once.
-STEADY_SECONDS = 1.0
-# A short one-time task has ended after this time, even on a busy phone.
-END_SECONDS = 5.0
-# A process that has failed before may run for some seconds each time.
-STEADY_AFTER_FAILURE_SECONDS = 10.0
 # Swarm may roll back slowly, as the file asks for.
 ROLLBACK_SECONDS = 120.0
 _UNDER_WAY = ("updating", "paused")
@@ -112,102 +133,89 @@ def wait_converged(
             of the log.
     """
     with busy() as work:
-        _wait(manager, name, start_seconds, work, until_done=until_done, may_end=may_end, echo=echo)
+        observer = _Observer(manager, name, work)
+        goal = Goal(
+            health_seconds=max(start_seconds, healthy_after(observer.service)),
+            monitor_seconds=first_start_seconds(observer.service),
+            until_done=until_done,
+            may_end=may_end,
+        )
+        _wait(observer, goal, echo)
 
 
-def _wait(
-    manager: Engine,
-    name: str,
-    start_seconds: float,
-    work: Work,
-    *,
-    until_done: bool,
-    may_end: bool,
-    echo: Callable[[str], None],
-) -> None:
-    begun = time.monotonic()
-    failures = _Failures(manager=manager, name=name, begun=begun)
-    service = manager.get(f"/services/{name}")
-    allowed = max(start_seconds, healthy_after(service))
-    patience = CONVERGE_SECONDS + allowed
-    is_probed = bool(hidden_test(service["Spec"]["TaskTemplate"]))
-    # The manager may have the image only when the tasks run.
-    is_checked = cache(lambda: has_health_check(manager, service))
-    deadline = begun + patience
-    steady_since = waiting_since = verdict_since = None
-    placed: frozenset[tuple[str, str]] = frozenset()
+def _wait(observer: _Observer, goal: Goal, echo: Callable[[str], None]) -> None:
+    name = observer.name
+    verdict = Verdict()
     while True:
-        progress = progress_of(manager, name)
-        failures.add(progress)
-        if is_probed and progress.converged:
-            progress = failures.probe(progress)
-        failed = failures.errors
-        now = time.monotonic()
-        reached = progress.done if until_done else progress.converged
-        work.stuck = bool(failed) and not reached
-        quiet = idle_seconds(work)
-        to_end = until_done or progress.job
-        waits = work.stuck and not quiet
-        works = progress.running + progress.starting > progress.ended
-        if progress.starting and not to_end and 0 < allowed < now - deadline + patience:
+        seen = observer.observe(goal)
+        if is_overdue(goal, verdict, seen):
             echo(f"{name}: is not healthy yet; `up` waits up to {CONVERGE_SECONDS:.0f} s more")
-        if progress.preparing or waits or (to_end and works):
-            # Time for pulling an image or for other services does not count.
-            deadline = max(deadline, now + patience)
-        steady_since = (steady_since or now) if reached else None
-        waiting_since = (waiting_since or now) if progress.waiting else None
-        verdict_since = (verdict_since or now) if progress.verdict else None
-        steady = STEADY_AFTER_FAILURE_SECONDS if failed else STEADY_SECONDS
-        if may_end:
-            steady = max(steady, END_SECONDS)
-        if not progress.ended:
-            steady = max(steady, first_start_seconds(service))
-        # Right after an update, Swarm may not have counted the tasks that it needs.
-        if (
-            reached
-            and progress.running
-            and now - begun >= LOOK_SECONDS
-            and not failed
-            and is_checked()
-        ):
-            steady = 0.0
-        enough = steady + progress.watched_seconds
-        is_steady = steady_since is not None and now - steady_since >= enough
-        # A busy phone reports the end of a task seconds late.
-        suspects, placed = placed if is_steady else placed - progress.placed, progress.placed
-        if may_end and any(has_ended_well(manager, *task) for task in suspects):
-            keep_ended(manager, name)
+        verdict = judge(goal, verdict, seen)
+        succeeded = verdict.state is State.SUCCEEDED
+        if goal.may_end and observer.finds_task_that_ended_well(seen, is_last_look=succeeded):
+            keep_ended(observer.manager, name)
             echo(f"{name}: has ended well, and does not run again until you change it")
             return
-        if is_steady:
+        if succeeded:
             return
-        hopeless = (
-            (
-                verdict_since is not None
-                and (failures.has_reason or now - verdict_since > REASON_SECONDS)
-            )
-            or progress.given_up
-            or failures.is_hopeless(quiet)
-            or (waiting_since is not None and now - waiting_since > WAITING_SECONDS)
+        if verdict.state in FAILED:
+            raise PhoneError(observer.failures.explain(seen.progress))
+        time.sleep(0.1 if seen.at < 1 else LOOK_SECONDS)
+
+
+class _Observer:
+    """Asks Docker all that the verdict on one service needs."""
+
+    def __init__(self, manager: Engine, name: str, work: Work) -> None:
+        self._begun = time.monotonic()
+        self.manager = manager
+        self.name = name
+        self.service = manager.get(f"/services/{name}")
+        self.failures = _FailureRecord(manager=manager, name=name)
+        self._work = work
+        self._placed: frozenset[tuple[str, str]] = frozenset()
+
+    def observe(self, goal: Goal) -> Observation:
+        """Looks at the service once, and tells the run whether the service is stuck."""
+        progress = progress_of(self.manager, self.name)
+        self.failures.add(progress)
+        if progress.converged and hidden_test(self.service["Spec"]["TaskTemplate"]):
+            progress = self.failures.probe(progress)
+        seen = Observation(
+            at=time.monotonic() - self._begun,
+            progress=progress,
+            failures=self.failures.summary(),
+            idle_seconds=idle_seconds(self._work),
         )
-        longest = max(patience, WORK_SECONDS if to_end else PULL_SECONDS)
-        if hopeless or now > min(deadline, begun + longest):
-            raise PhoneError(failures.explain(progress))
-        time.sleep(0.1 if now - begun < 1 else LOOK_SECONDS)
+        self._work.stuck = is_stuck(goal, seen)
+        if is_clean_start(goal, seen):
+            # Not earlier, because the manager may have the image only when the tasks run.
+            return replace(seen, has_health_check=self._has_health_check)
+        return seen
+
+    @cached_property
+    def _has_health_check(self) -> bool:
+        return has_health_check(self.manager, self.service)
+
+    def finds_task_that_ended_well(self, seen: Observation, *, is_last_look: bool) -> bool:
+        """Asks the phones about the tasks that have gone since the last look. The last look also
+        asks about those that seem to run, because a busy phone reports an end seconds late."""
+        suspects = self._placed if is_last_look else self._placed - seen.progress.placed
+        self._placed = seen.progress.placed
+        return any(has_ended_well(self.manager, *task) for task in suspects)
 
 
 @dataclass(kw_only=True)
-class _Failures:
+class _FailureRecord:
     """Failures while we wait for a service. Swarm deletes old tasks with their logs and the output
     of their health checks, so we read these as soon as a task fails.
 
     ``errors`` are by task. ``unhealthy`` counts the tasks that failed their health check since
-    ``begun``.
+    the first look.
     """
 
     manager: Engine
     name: str
-    begun: float
     errors: dict[str, str] = field(default_factory=dict[str, str])
     unhealthy: int = 0
     _log: list[str] = field(default_factory=list[str])
@@ -226,12 +234,12 @@ class _Failures:
     def add(self, progress: Progress) -> None:
         now = time.monotonic()
         # Swarm lists a task that has failed for moments only.
-        gone = dict.fromkeys(self._starting - progress.listed, _ENDED_EARLY)
+        gone = dict.fromkeys(self._starting - progress.listed, ENDED_EARLY)
         failed = {**gone, **progress.failed}
         new = [error for task, error in failed.items() if task not in self.errors]
         if new:
             self._read_log()
-        unhealthy = [error for error in new if UNHEALTHY in error or error == _ENDED_EARLY]
+        unhealthy = [error for error in new if UNHEALTHY in error or error == ENDED_EARLY]
         if unhealthy or (progress.starting and now - self._asked >= CHECK_SECONDS):
             self._asked = now
             self._check = last_failed_check(self.manager, self.name) or self._check
@@ -242,31 +250,19 @@ class _Failures:
         self._starting = progress.starting_tasks
         self.errors = {**gone, **self.errors, **progress.failed}
 
-    @property
-    def has_reason(self) -> bool:
-        """Whether we know why a task failed, and not only that it did."""
-        return self._check is not None or any(
-            error != _ENDED_EARLY for error in self.errors.values()
+    def summary(self) -> Failures:
+        return Failures(
+            errors=tuple(self.errors.values()),
+            unhealthy=self.unhealthy,
+            check_failed=self._check is not None,
+            check_lacks_program=self._check is not None and self._check.lacks_its_program,
+            is_failing=self._is_failing,
         )
-
-    def is_hopeless(self, quiet: float) -> bool:
-        """Whether waiting is useless: the service fails, and nothing else started for ``quiet``
-        s."""
-        hopeless = [error for error in self.errors.values() if _HOPELESS.search(error)]
-        lacks_its_program = self.unhealthy and self._check and self._check.lacks_its_program
-        if len(hopeless) >= HOPELESS_FAILURES or lacks_its_program:
-            return True
-        long_enough = time.monotonic() - self.begun >= QUIET_SECONDS
-        enough = len(self.errors) >= FAILURES or (
-            self.unhealthy >= UNHEALTHY_FAILURES and long_enough
-        )
-        # After many failures, the present task may be the one that starts slowly and works.
-        return enough and quiet >= QUIET_SECONDS and self._is_failing
 
     def explain(self, progress: Progress) -> str:
         # Swarm stops an update after its first failure; otherwise we have read several logs.
         # Between two of our requests, Swarm may have listed the failed task and deleted it.
-        ran = not self.errors or not all(map(_HOPELESS.search, self.errors.values()))
+        ran = not self.errors or not all(map(never_ran, self.errors.values()))
         for _ in range(LOG_POLLS if progress.verdict and ran else 1):
             if self._read_log():
                 break

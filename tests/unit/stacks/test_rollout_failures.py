@@ -9,6 +9,7 @@ import pytest
 from fake_manager import ACCESS, Manager, talking
 
 from components.remote.ssh import PhoneError
+from components.services import verdict
 from components.services import waiting as converging
 from components.stacks import rollout
 
@@ -63,7 +64,7 @@ def rollbacks(manager: Manager) -> list[tuple[str, Any, dict[str, Any]]]:
 @pytest.fixture(autouse=True)
 def no_waiting(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(converging.time, "sleep", lambda _seconds: None)
-    monkeypatch.setattr(converging, "REASON_SECONDS", 0.0)
+    monkeypatch.setattr(verdict, "REASON_SECONDS", 0.0)
 
 
 def test_an_update_that_fails_is_rolled_back_and_says_so(talk: Any) -> None:
@@ -131,7 +132,7 @@ def test_a_log_that_a_busy_phone_sends_late_is_printed(talk: Any) -> None:
 def test_the_reason_why_an_update_was_cancelled_may_come_a_moment_later(
     talk: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(converging, "REASON_SECONDS", 60.0)
+    monkeypatch.setattr(verdict, "REASON_SECONDS", 60.0)
     manager = talk(failing(Manager()))
     looks = iter([[], [], [FAILURE]])
     manager.answers["/tasks"] = lambda _manager: next(looks)
@@ -142,7 +143,7 @@ def test_the_reason_why_an_update_was_cancelled_may_come_a_moment_later(
 def test_a_failed_task_that_swarm_has_pruned_unseen_leaves_its_reason_to_the_next(
     talk: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(converging, "REASON_SECONDS", 60.0)
+    monkeypatch.setattr(verdict, "REASON_SECONDS", 60.0)
     manager = talk(failing(Manager()))
     starting = TASK | {"ID": "first", "Status": {"State": "starting"}}
     looks = iter([[starting], [], []])

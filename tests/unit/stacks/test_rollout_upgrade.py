@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from fake_manager import ACCESS, Manager, talking
 
-from components.services import waiting as converging
+from components.services import verdict
 from components.stacks import rollout
 
 FIRST, NOW, EDITED = "1" * 16, "2" * 16, "3" * 16
@@ -40,7 +40,7 @@ OLD: dict[str, Any] = {
 
 @pytest.fixture
 def manager(monkeypatch: pytest.MonkeyPatch) -> Iterator[Manager]:
-    monkeypatch.setattr(converging, "STEADY_SECONDS", 0.0)
+    monkeypatch.setattr(verdict, "STEADY_SECONDS", 0.0)
     known = {"Name": "s", "Mode": {"Replicated": {"Replicas": 1}}, "TaskTemplate": TEMPLATE}
 
     def now(manager: Manager) -> dict[str, Any]:

@@ -1,0 +1,283 @@
+"""Decides whether a rollout has succeeded, has failed, or needs more time. Pure.
+
+``waiting.py`` looks at the service several times a second, and gives each :class:`Observation` to
+:func:`judge`. ``convergence.py`` says what the numbers of a :class:`Progress` count.
+
+Swarm restarts a failing service forever, and many services use this to wait for a database. So a
+service may fail while others are pulled or started, and for a while after that.
+"""
+
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass, field, replace
+from enum import Enum, auto
+
+from .convergence import Progress
+
+# The time between two observations.
+LOOK_SECONDS = 0.25
+
+# The time for a rollout, besides the time that its health check allows.
+CONVERGE_SECONDS = 300.0
+# A phone with a slow disk and wifi may take this long for a large image.
+PULL_SECONDS = 1800.0
+# A migration of data may take this long.
+WORK_SECONDS = 3600.0
+# A task that finds no phone now seldom finds one later.
+WAITING_SECONDS = 45.0
+# When Swarm stops an update, the failed task may not be in its list yet, or not any more. The next
+# task fails within this time.
+REASON_SECONDS = 10.0
+
+# So many failures while nothing else starts mean that the service will not recover. A database
+# needs about a minute on a phone to create its files.
+FAILURES = 6
+QUIET_SECONDS = 90.0
+# Each of these tasks had all the time that its health check allows.
+UNHEALTHY_FAILURES = 2
+# If the command is missing, waiting for other services does not help.
+HOPELESS_FAILURES = 3
+_HOPELESS = re.compile(
+    r"non-zero exit \((126|127)\)|executable file not found|no such file or directory"
+    r"|permission denied|exec format error"
+)
+# The error of a task that was starting, and that Swarm deleted before we saw why.
+ENDED_EARLY = "it ended before it was ready"
+
+# A process that fails at once has usually failed after this time.
+STEADY_SECONDS = 1.0
+# A process that has failed before may run for some seconds each time.
+STEADY_AFTER_FAILURE_SECONDS = 10.0
+# A short one-time task has ended after this time, even on a busy phone.
+END_SECONDS = 5.0
+
+
+class State(Enum):
+    """Where a rollout stands."""
+
+    STARTING = auto()
+    """Not all tasks run yet."""
+    PULLING = auto()
+    """A phone pulls the image."""
+    WAITING_FOR_OTHERS = auto()
+    """Tasks fail while this run still starts something else, which they may need."""
+    WORKING = auto()
+    """Tasks that should end are at work."""
+    WATCHING = auto()
+    """All tasks run, but not for long enough."""
+
+    SUCCEEDED = auto()
+    """All tasks have run for long enough, or have ended well."""
+
+    STOPPED_BY_SWARM = auto()
+    """Swarm has paused the update, or rolls it back."""
+    GIVEN_UP = auto()
+    """A task has failed, and its restart policy does not start it again."""
+    CANNOT_START = auto()
+    """The image cannot run the service's command, or that of its health check."""
+    KEEPS_FAILING = auto()
+    """Task after task fails, and nothing else has started for a while."""
+    NO_PHONE = auto()
+    """Swarm finds no phone for a task."""
+    TIMED_OUT = auto()
+    """The time is over."""
+
+
+FAILED = frozenset(
+    {
+        State.STOPPED_BY_SWARM,
+        State.GIVEN_UP,
+        State.CANNOT_START,
+        State.KEEPS_FAILING,
+        State.NO_PHONE,
+        State.TIMED_OUT,
+    }
+)
+# The service is not to blame for the time in these states, so its time limit starts anew.
+_EXCUSED = (State.PULLING, State.WAITING_FOR_OTHERS, State.WORKING)
+
+
+@dataclass(frozen=True, kw_only=True)
+class Goal:
+    """What a rollout waits for. It does not change while the rollout lasts."""
+
+    health_seconds: float = 0.0
+    """How long a task may take to pass its health check."""
+    monitor_seconds: float = 0.0
+    """How long the file asks to watch new tasks."""
+    until_done: bool = False
+    """The tasks must end well, even if the service is not a job."""
+    may_end: bool = False
+    """The service may turn out to be a one-time task."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Failures:
+    """What has failed since the rollout began, also in tasks that Swarm has deleted."""
+
+    errors: Sequence[str] = ()
+    """One error for each failed task."""
+    unhealthy: int = 0
+    """How many of these tasks failed their health check."""
+    check_failed: bool = False
+    """A phone has reported a failed run of the health check."""
+    check_lacks_program: bool = False
+    """The last such run called a program that the image does not have."""
+    is_failing: bool = False
+    """A task has failed since the last observation, or none starts or runs."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Observation:
+    """One look at the service."""
+
+    at: float
+    """Seconds since the rollout began. All moments in this module count from there."""
+    progress: Progress
+    failures: Failures = field(default_factory=Failures)
+    idle_seconds: float = float("inf")
+    """For how long this run has done nothing else (``activity.py``)."""
+    has_health_check: bool = False
+    """Of the service or its image. It matters only if :func:`is_clean_start`."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Verdict:
+    """The state of a rollout, and what the next verdict needs to know of the past.
+
+    Each ``_since`` is the moment from which its condition has held without a break, or ``None``.
+    """
+
+    state: State = State.STARTING
+    excused_until: float = 0.0
+    reached_since: float | None = None
+    no_phone_since: float | None = None
+    stopped_since: float | None = None
+
+
+def judge(goal: Goal, before: Verdict, seen: Observation) -> Verdict:
+    """The verdict after one more observation. A rollout begins with ``Verdict()``, and is over
+    when its state is ``SUCCEEDED`` or in :data:`FAILED`."""
+    state = _state_under_way(goal, seen)
+    verdict = Verdict(
+        state=state,
+        excused_until=seen.at if state in _EXCUSED else before.excused_until,
+        reached_since=_since(before.reached_since, seen.at, holds=_is_reached(goal, seen)),
+        no_phone_since=_since(before.no_phone_since, seen.at, holds=bool(seen.progress.waiting)),
+        stopped_since=_since(before.stopped_since, seen.at, holds=bool(seen.progress.verdict)),
+    )
+    return replace(verdict, state=_final_state(goal, verdict, seen) or state)
+
+
+def _final_state(goal: Goal, verdict: Verdict, seen: Observation) -> State | None:
+    """How the rollout ends; ``None`` if it goes on."""
+
+    def lasted(since: float | None) -> float:
+        return float("-inf") if since is None else seen.at - since
+
+    if lasted(verdict.reached_since) >= _seconds_to_watch(goal, seen):
+        return State.SUCCEEDED
+    if seen.progress.verdict and _has_reason(seen.failures):
+        return State.STOPPED_BY_SWARM
+    if lasted(verdict.stopped_since) > REASON_SECONDS:
+        return State.STOPPED_BY_SWARM
+    if seen.progress.given_up:
+        return State.GIVEN_UP
+    if _cannot_start(seen.failures):
+        return State.CANNOT_START
+    if _keeps_failing(seen):
+        return State.KEEPS_FAILING
+    if lasted(verdict.no_phone_since) > WAITING_SECONDS:
+        return State.NO_PHONE
+    if seen.at > _deadline(goal, verdict, seen):
+        return State.TIMED_OUT
+    return None
+
+
+def _state_under_way(goal: Goal, seen: Observation) -> State:
+    progress = seen.progress
+    if progress.preparing:
+        return State.PULLING
+    if is_stuck(goal, seen) and seen.idle_seconds == 0:
+        return State.WAITING_FOR_OTHERS
+    if _must_end(goal, seen) and progress.running + progress.starting > progress.ended:
+        return State.WORKING
+    return State.WATCHING if _is_reached(goal, seen) else State.STARTING
+
+
+def _since(before: float | None, now: float, *, holds: bool) -> float | None:
+    if not holds:
+        return None
+    return now if before is None else before
+
+
+def _is_reached(goal: Goal, seen: Observation) -> bool:
+    return seen.progress.done if goal.until_done else seen.progress.converged
+
+
+def _must_end(goal: Goal, seen: Observation) -> bool:
+    return goal.until_done or seen.progress.job
+
+
+def _seconds_to_watch(goal: Goal, seen: Observation) -> float:
+    """How long the goal must hold without a break."""
+    if seen.has_health_check and is_clean_start(goal, seen):
+        # A task that has just passed its health check did not fail at once.
+        return seen.progress.watched_seconds
+    seconds = STEADY_AFTER_FAILURE_SECONDS if seen.failures.errors else STEADY_SECONDS
+    if goal.may_end:
+        seconds = max(seconds, END_SECONDS)
+    if not seen.progress.ended:
+        seconds = max(seconds, goal.monitor_seconds)
+    return seconds + seen.progress.watched_seconds
+
+
+def _has_reason(failures: Failures) -> bool:
+    """Whether we know why a task failed, and not only that it did."""
+    return failures.check_failed or any(error != ENDED_EARLY for error in failures.errors)
+
+
+def _cannot_start(failures: Failures) -> bool:
+    if failures.unhealthy and failures.check_lacks_program:
+        return True
+    return sum(map(never_ran, failures.errors)) >= HOPELESS_FAILURES
+
+
+def _keeps_failing(seen: Observation) -> bool:
+    failures = seen.failures
+    crashes = len(failures.errors) >= FAILURES
+    stays_unhealthy = failures.unhealthy >= UNHEALTHY_FAILURES and seen.at >= QUIET_SECONDS
+    is_alone = seen.idle_seconds >= QUIET_SECONDS
+    # After many failures, the present task may be the one that starts slowly and works.
+    return (crashes or stays_unhealthy) and is_alone and failures.is_failing
+
+
+def _deadline(goal: Goal, verdict: Verdict, seen: Observation) -> float:
+    limit = CONVERGE_SECONDS + goal.health_seconds
+    # Even a pull, or the work of a job, must end.
+    latest = max(limit, WORK_SECONDS if _must_end(goal, seen) else PULL_SECONDS)
+    return min(verdict.excused_until + limit, latest)
+
+
+def never_ran(error: str) -> bool:
+    """Whether a task with this error could not even start its program."""
+    return _HOPELESS.search(error) is not None
+
+
+def is_clean_start(goal: Goal, seen: Observation) -> bool:
+    """Whether all tasks run, and none has failed."""
+    # Right after an update, Swarm may not have counted the tasks that it needs.
+    is_counted = seen.at >= LOOK_SECONDS and bool(seen.progress.running)
+    return is_counted and _is_reached(goal, seen) and not seen.failures.errors
+
+
+def is_stuck(goal: Goal, seen: Observation) -> bool:
+    """Whether tasks have failed, and the service does not run yet."""
+    return bool(seen.failures.errors) and not _is_reached(goal, seen)
+
+
+def is_overdue(goal: Goal, before: Verdict, seen: Observation) -> bool:
+    """Whether a server has not become healthy in the time that its health check allows."""
+    if not seen.progress.starting or _must_end(goal, seen):
+        return False
+    return 0 < goal.health_seconds < seen.at - before.excused_until
