@@ -121,6 +121,7 @@ def read_stacks(lab: config.LabConfig, root: Path) -> LabStacks:
         *unused,
         *expected,
         *protection.warnings(specs, lab.stores),
+        *diagnostics.writers_across_stacks(specs.values(), nodes),
         *(
             warning
             for spec in specs.values()

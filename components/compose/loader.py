@@ -191,6 +191,11 @@ def _stack(
             if not _for_builds_alone(key, content, services.values())
         },
         configs=around.configs,
+        fixed_volumes={
+            volume.name: key
+            for key, volume in around.volumes.items()
+            if not volume.external and volume.name != f"{stack}_{key}"
+        },
         phones_needed=needed,
         same_word_size=unmixed,
         warnings=report.all_warnings(),

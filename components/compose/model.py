@@ -295,6 +295,8 @@ class Replacement:
 class StackSpec:
     """One stack. ``networks`` has only those that a service uses, because Swarm makes no others.
 
+    ``fixed_volumes``: the key of each own volume to which the file gives a name, by that name.
+
     ``phones_needed``: by service, the least number of phones that must meet its constraints.
 
     ``same_word_size``: services whose phones must be all 32-bit or all 64-bit.
@@ -314,6 +316,7 @@ class StackSpec:
     networks: Mapping[str, Network] = field(default_factory=dict[str, Network])
     secrets: Mapping[str, Content] = field(default_factory=dict[str, Content])
     configs: Mapping[str, Content] = field(default_factory=dict[str, Content])
+    fixed_volumes: Mapping[str, str] = field(default_factory=dict[str, str])
     phones_needed: Mapping[str, int] = field(default_factory=dict[str, int])
     same_word_size: tuple[str, ...] = ()
     replaced: Mapping[str, Replacement] = field(default_factory=dict[str, Replacement])

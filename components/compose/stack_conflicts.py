@@ -6,18 +6,24 @@ from ipaddress import ip_network
 from itertools import combinations
 
 from .identifiers import NAMESPACE_LABEL
-from .model import Service, StackSpec
+from .model import Mount, Service, StackSpec
+from .storage import is_local_data, is_private_name
 
 # Constraints that name a phone; blanks are removed before the comparison.
 _ONE_PHONE = ("node.hostname==", "node.id==", "node.labels.cloudlet.phone==")
 
 
 def conflicts(stacks: Mapping[str, StackSpec], *, on_one_phone: bool = False) -> list[str]:
-    """One line for each name, port or subnet that an earlier stack already has.
+    """One line for each name, volume, port or subnet that a different stack already has.
 
     ``on_one_phone``: one phone publishes all ports (``routing: host``).
     """
-    return [*_names(stacks), *_ports(stacks, on_one_phone=on_one_phone), *_subnets(stacks)]
+    return [
+        *_names(stacks),
+        *_volumes(stacks),
+        *_ports(stacks, on_one_phone=on_one_phone),
+        *_subnets(stacks),
+    ]
 
 
 def _subnets(stacks: Mapping[str, StackSpec]) -> Iterator[str]:
@@ -70,16 +76,67 @@ def _created_objects(spec: StackSpec) -> Iterator[tuple[str, str, str]]:
         for key, content in contents.items():
             if not content.external:
                 yield kind, key, content.name
-    prefix = f"{spec.name}_"
-    own = {
-        mount.source
-        for service in spec.services.values()
-        for mount in service.mounts
-        # If the file sets the name itself, two stacks may want to share the object.
-        if NAMESPACE_LABEL in mount.volume_labels and mount.source.startswith(prefix)
-    }
-    for name in sorted(own):
-        yield "volume", name.removeprefix(prefix), name
+    # With a fixed name, two stacks may want to share the volume; `_volumes` decides that.
+    for volume in _defined_volumes(spec):
+        if not volume.has_fixed_name:
+            yield "volume", volume.key, volume.name
+
+
+@dataclass(frozen=True, kw_only=True)
+class _DefinedVolume:
+    """A volume that a stack mounts, and that is not external to the stack."""
+
+    stack: str
+    key: str
+    name: str
+    is_local: bool
+    is_written: bool
+
+    @property
+    def has_fixed_name(self) -> bool:
+        return self.name != f"{self.stack}_{self.key}"
+
+
+def _defined_volumes(spec: StackSpec) -> Iterator[_DefinedVolume]:
+    mounts: dict[str, list[Mount]] = {}
+    for service in spec.services.values():
+        for mount in service.mounts:
+            if NAMESPACE_LABEL in mount.volume_labels:
+                mounts.setdefault(mount.source, []).append(mount)
+    for name, uses in sorted(mounts.items()):
+        yield _DefinedVolume(
+            stack=spec.name,
+            key=spec.fixed_volumes.get(name, name.removeprefix(f"{spec.name}_")),
+            name=name,
+            is_local=any(map(is_local_data, uses)),
+            is_written=not all(each.read_only for each in uses),
+        )
+
+
+def _volumes(stacks: Mapping[str, StackSpec]) -> Iterator[str]:
+    """Finds stacks that define and write the same local volume, as two copies of one folder do.
+
+    One local definition is enough, because Docker mounts the volume that a phone already has under
+    the name, whatever driver a service asks for.
+    """
+    written = [
+        volume
+        for spec in stacks.values()
+        for volume in _defined_volumes(spec)
+        if volume.is_written and not is_private_name(volume.name)
+    ]
+    owners: dict[str, _DefinedVolume] = {}
+    # A derived name owns the volume, because a data folder has no name that the user could change.
+    for volume in sorted(written, key=lambda each: each.has_fixed_name):
+        owner = owners.setdefault(volume.name, volume)
+        if owner is not volume and volume.has_fixed_name and (owner.is_local or volume.is_local):
+            yield (
+                f"stacks.{volume.stack}: volumes.{volume.key} and volumes.{owner.key} of the stack "
+                f"{owner.stack} are the same volume, {volume.name}, and both stacks write to it. "
+                f"That destroys a database. In the stack {volume.stack}, write a different name "
+                f"under volumes.{volume.key}; or, if the stacks should share the files, add "
+                "external: true there"
+            )
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -10,6 +10,8 @@ from .labels import is_on
 from .model import Mount, Service
 from .system_paths import is_system
 
+_OF_ONE_SERVICE = (".Service.", ".Task.ID", ".Task.Name")
+
 
 def is_remote(driver: str | None, options: Mapping[str, str]) -> bool:
     """Whether a volume's data may be on the network, so that every phone has the same."""
@@ -33,6 +35,11 @@ def writable_sources(service: Service) -> list[str]:
     """The local volumes and data folders to which the service may write."""
     mounts = (each for each in service.mounts if is_local_data(each) and not each.read_only)
     return list(dict.fromkeys(mount.source for mount in mounts))
+
+
+def is_private_name(volume: str) -> bool:
+    """Whether a template in the volume's name gives each service a different volume."""
+    return "{{" in volume and any(each in volume for each in _OF_ONE_SERVICE)
 
 
 def has_host_port(service: Service) -> bool:

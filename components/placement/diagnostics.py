@@ -14,7 +14,14 @@ from components.compose.identifiers import (
 
 from .constraints import NODE_LABEL, Node, candidates, suggest_constraint
 from .groups import meets, volume_groups
-from .pipeline import Ingress, is_single_task, mounts_volume, needs_guard, tasks_overlap
+from .pipeline import (
+    Ingress,
+    is_single_task,
+    mounts_volume,
+    needs_guard,
+    tasks_overlap,
+    wants_one_writer,
+)
 
 
 def errors(stacks: Collection[StackSpec], ingress: Ingress, nodes: Sequence[Node]) -> list[str]:
@@ -42,6 +49,43 @@ def warnings(spec: StackSpec, ingress: Ingress, nodes: Sequence[Node]) -> list[s
         *_unpinned_data(spec, nodes),
         *_duplicate_host_ports(spec),
     ]
+
+
+def writers_across_stacks(stacks: Collection[StackSpec], nodes: Sequence[Node]) -> Iterator[str]:
+    """A line for each service that may write to the same local files as a different stack's
+    service. A guard only separates the tasks of one service."""
+    services = [(spec.name, service) for spec in stacks for service in spec.services.values()]
+    # An external volume looks local; only the stack that defines it knows its driver.
+    not_local = {
+        mount.source
+        for _, service in services
+        for mount in service.mounts
+        if not storage.is_local_data(mount)
+    }
+    writers: dict[str, list[tuple[str, Service]]] = {}
+    for stack, service in services:
+        for source in storage.writable_sources(service) if wants_one_writer(service) else ():
+            if source not in not_local and not storage.is_private_name(source):
+                writers.setdefault(source, []).append((stack, service))
+    for source, sharing in writers.items():
+        for stack, service in sharing:
+            others = [
+                f"{its_stack}_{other.name}"
+                for its_stack, other in sharing
+                if its_stack != stack and _may_share_a_phone(service, other, nodes)
+            ]
+            if others:
+                yield (
+                    f"stacks.{stack}: services.{service.name}: this service and "
+                    f"{', '.join(others)} can write to {source} at the same time. That destroys a "
+                    "database. Add :ro to the mount of a service that only reads; or, if a service "
+                    f'is made for this, write {ONE_WRITER_LABEL}: "false" under its deploy.labels'
+                )
+
+
+def _may_share_a_phone(one: Service, other: Service, nodes: Sequence[Node]) -> bool:
+    both = (*one.placement.constraints, *other.placement.constraints)
+    return any(meets(node, both) for node in nodes)
 
 
 def _replicas_on_one_port(spec: StackSpec, ingress: Ingress) -> list[str]:

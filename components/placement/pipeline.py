@@ -142,11 +142,13 @@ def add_guards(
 
 def needs_guard(service: Service) -> bool:
     """Whether the service writes local data, and no port of its own excludes a second task."""
-    return (
-        bool(storage.writable_sources(service))
-        and is_on(service.labels, ONE_WRITER_LABEL, default=True)
-        and not storage.has_host_port(service)
-    )
+    return wants_one_writer(service) and not storage.has_host_port(service)
+
+
+def wants_one_writer(service: Service) -> bool:
+    """Whether the service writes local data, and no label allows a second writer."""
+    is_wanted = is_on(service.labels, ONE_WRITER_LABEL, default=True)
+    return is_wanted and bool(storage.writable_sources(service))
 
 
 def tasks_overlap(service: Service) -> bool:

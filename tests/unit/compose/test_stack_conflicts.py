@@ -80,9 +80,9 @@ def test_two_objects_of_one_name_are_refused(
 
 def test_what_is_shared_on_purpose_is_no_conflict() -> None:
     text = """
-        services: {web: {image: shop, volumes: ['own:/v', 'far:/w'], networks: [n], secrets: [s]}}
+        services: {web: {image: shop, volumes: ['far:/w'], networks: [n], secrets: [s]}}
         networks: {n: {external: true, name: front}}
-        volumes: {own: {name: shared}, far: {external: true}}
+        volumes: {far: {external: true}}
         secrets: {s: {external: true, name: password}}
     """
     assert conflicts(stacks(a=text, b=text)) == []
