@@ -1,8 +1,10 @@
 # swarm_folder.sh take, swarm_folder.sh put FILE; as root.
-# take prints Docker's swarm folder as a gzipped tar in base64. put restores the folder from such a tar,
-# on a phone that is in no swarm, and deletes the tar. Both stop Docker, because the files of a running
-# Docker do not match each other.
+# take prints Docker's swarm folder as a gzipped tar in base64, while Docker and its tasks run on.
+# put restores the folder from such a tar, on a phone that is in no swarm, and deletes the tar.
 # shellcheck shell=sh
+
+ATTEMPTS=5
+CANNOT_COPY="cannot copy the swarm's folder; check that the phone's disk is not full"
 
 answers() { docker version --format '{{.Server.Version}}' >/dev/null 2>&1; }
 
@@ -28,14 +30,65 @@ leave() {
 	if is_gone; then start_docker || true; fi
 }
 
+# Raft notes on disk that a change is committed only when it writes the next change, and a restore drops
+# what lacks this note. So the last change before a copy must be one that changes nothing.
+flush_log() {
+	node=$(docker info --format '{{.Swarm.NodeID}}')
+	wait_for 10 docker node update "$node" || die "the swarm accepts no change, so its copy would be incomplete"
+}
+
+# needed [TEST...]: the paths that a restore needs. Docker makes the others again: worker/tasks.db, which
+# lists this phone's containers and changes in place, and the empty files for Raft's next log.
+needed() { find swarm -path swarm/worker -prune -o ! -name '*.tmp' "$@" -print; }
+
+# Changes with each new key, snapshot or file of the log. It ignores new entries, which a busy swarm writes
+# all the time: Raft only appends them to a file of fixed size, and reads a copy as it does after a power cut.
+fingerprint() {
+	needed -type f | sort | while read -r file; do
+		case $file in
+		*.wal) stat -c '%s %n' "$file" ;;
+		*) md5sum "$file" ;;
+		esac || true
+	done 2>/dev/null
+}
+
+copy_files() {
+	needed | while read -r path; do
+		if [ -d "$path" ]; then
+			mkdir "$work/$path" || exit 1
+		else
+			cp -p "$path" "$work/$path" || exit 1
+		fi
+	done
+}
+
+# Copies the folder into $work, so that its files match each other.
+copy_folder() {
+	for _ in $(seq "$ATTEMPTS"); do
+		rm -rf "$work/swarm"
+		before=$(fingerprint)
+		is_copied=$(yes_or_no copy_files)
+		if [ "$(fingerprint)" = "$before" ]; then
+			[ "$is_copied" = yes ] || die "$CANNOT_COPY"
+			return
+		fi
+		sleep 1
+	done
+	die "the swarm's files changed during each of $ATTEMPTS copies; try again later"
+}
+
 take() {
 	[ -d "$root/swarm" ] || die "the phone is in no swarm"
-	tar=$(mktemp "$HELD/swarm.XXXXXX")
-	trap leave EXIT
-	stop_docker || die "Docker did not stop"
-	tar -C "$root" -czf "$tar" swarm || die "cannot copy the swarm's folder"
-	start_docker || die "Docker did not start again"
-	base64 <"$tar"
+	# No trap runs after SIGKILL or a power cut, and a copy has the swarm's keys.
+	find "$HELD" -maxdepth 1 -name 'swarm.??????' -mmin +60 -exec rm -rf {} +
+	work=$(mktemp -d "$HELD/swarm.XXXXXX")
+	trap 'rm -rf "$work"' EXIT
+	trap 'exit 1' HUP INT TERM PIPE
+	flush_log
+	cd "$root" || die "$CANNOT_COPY"
+	copy_folder
+	tar -C "$work" -czf "$work/swarm.tar.gz" swarm || die "$CANNOT_COPY"
+	base64 <"$work/swarm.tar.gz"
 }
 
 put() {

@@ -13,7 +13,7 @@ _ARRIVING = ".cloudlet-swarm.tar.gz"
 
 
 def download(host: Host) -> bytes:
-    """Returns the folder as a gzipped tar (secret). Docker stops meanwhile, and then runs again.
+    """Returns the folder as a gzipped tar (secret). Docker and its tasks run on.
 
     Raises:
         PhoneError: with what failed.

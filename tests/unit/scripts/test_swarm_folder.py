@@ -1,9 +1,10 @@
-"""The swarm's folder is copied and put while Docker is stopped, and Docker always runs after."""
+"""The swarm's folder is copied while Docker runs, and put while Docker is stopped."""
 
 from __future__ import annotations
 
 import base64
 import io
+import os
 import tarfile
 from pathlib import Path
 
@@ -17,6 +18,10 @@ case $* in
 version*) echo 29.5.3 ;;
 *RootDir*) echo "$STATE/../root/var/lib/docker" ;;
 *LocalNodeState*) cat "$STATE/swarm" ;;
+*NodeID*) echo own-id ;;
+"node update own-id")
+	[ ! -e "$STATE/leaderless" ] || exit 1
+	printf +commit >>"$STATE/../root/var/lib/docker/swarm/raft/wal/0.wal" ;;
 esac
 """
 # With the wrong folder in place Docker does not come up.
@@ -29,10 +34,11 @@ stop) [ -e "$STATE/stubborn" ] || rm -f "$STATE/$1.on" ;;
 status) [ -e "$STATE/$1.on" ] ;;
 esac
 """
-_TAR = """
-if [ -e "$STATE/docker.on" ]; then echo yes; else echo no; fi >"$STATE/docker_ran"
+# Docker works on meanwhile: the script `meanwhile` runs after each file.
+_CP = """
 [ ! -e "$STATE/full" ] || exit 1
-PATH=${PATH#*:} exec tar "$@"
+PATH=${PATH#*:} command cp "$@" || exit
+[ ! -e "$STATE/meanwhile" ] || . "$STATE/meanwhile"
 """
 
 
@@ -42,7 +48,7 @@ def phone(request: pytest.FixtureRequest, tmp_path: Path) -> FakePhone:
     for name, body in {
         "docker": _DOCKER,
         "rc-service": _RC_SERVICE,
-        "tar": _TAR,
+        "cp": _CP,
         "pidof": '[ -e "$STATE/docker.on" ]',
         "sleep": "",
     }.items():
@@ -80,33 +86,76 @@ def blank(phone: FakePhone, folder: bytes) -> Path:
     return file
 
 
-def test_the_copy_holds_the_folder_as_it_is_while_docker_is_stopped(phone: FakePhone) -> None:
+def take(phone: FakePhone) -> dict[str, bytes]:
     packed = base64.b64decode(phone.succeeds(SCRIPT, "take"))
     with tarfile.open(fileobj=io.BytesIO(packed)) as tar:
-        files = {each.name for each in tar if each.isfile()}
-    assert files == {"swarm/docker-state.json", "swarm/raft/wal/0.wal"}
-    assert (phone.state / "docker_ran").read_text() == "no\n"
+        return {each.name: tar.extractfile(each).read() for each in tar if each.isfile()}
+
+
+def test_the_copy_has_what_a_restore_needs_and_docker_runs_on(phone: FakePhone) -> None:
+    phone.write("var/lib/docker/swarm/raft/wal/0.tmp", "the next log")
+    phone.write("var/lib/docker/swarm/worker/tasks.db", "containers")
+    assert take(phone) == {
+        "swarm/docker-state.json": b"{}",
+        "swarm/raft/wal/0.wal": b"entries+commit",
+    }
+    assert [call for call in phone.calls() if call[0] == "rc-service"] == []
+    assert left_behind(phone) == []
+
+
+def test_a_snapshot_during_the_copy_gives_a_new_copy(phone: FakePhone) -> None:
+    (phone.state / "meanwhile").write_text(
+        'rm "$STATE/meanwhile" swarm/raft/wal/0.wal\n'
+        "printf new | tee swarm/raft/1.snap swarm/docker-state.json >swarm/raft/wal/1.wal"
+    )
+    names = ("swarm/docker-state.json", "swarm/raft/1.snap", "swarm/raft/wal/1.wal")
+    assert take(phone) == dict.fromkeys(names, b"new")
+
+
+def test_a_swarm_that_writes_to_its_log_all_the_time_is_copied(phone: FakePhone) -> None:
+    (phone.state / "meanwhile").write_text('printf %014d "$$" 1<>swarm/raft/wal/0.wal')
+    assert "swarm/raft/wal/0.wal" in take(phone)
+
+
+def test_files_that_never_match_each_other_are_no_copy(phone: FakePhone) -> None:
+    (phone.state / "meanwhile").write_text("echo $$ >swarm/docker-state.json")
+    said = phone.fails(SCRIPT, "take")
+    assert said == "the swarm's files changed during each of 5 copies; try again later"
+    assert left_behind(phone) == []
+
+
+@pytest.mark.parametrize(
+    ("fault", "reason"),
+    [("full", "disk is not full"), ("leaderless", "the swarm accepts no change")],
+)
+def test_a_failed_copy_says_why_and_leaves_no_keys(
+    phone: FakePhone, fault: str, reason: str
+) -> None:
+    (phone.state / fault).touch()
+    assert reason in phone.fails(SCRIPT, "take")
     assert runs(phone)
     assert left_behind(phone) == []
 
 
-def test_docker_runs_again_where_the_copy_fails(phone: FakePhone) -> None:
-    (phone.state / "full").touch()
-    assert phone.fails(SCRIPT, "take") == "cannot copy the swarm's folder"
-    assert runs(phone)
-    assert left_behind(phone) == []
+def test_the_keys_of_a_killed_copy_go_but_a_running_copy_stays(phone: FakePhone) -> None:
+    for name in ("swarm.killed", "swarm.active"):
+        phone.write(f"var/lib/cloudlet/{name}/swarm/key", "secret")
+    os.utime(phone.root / "var/lib/cloudlet/swarm.killed", (0, 0))
+    take(phone)
+    assert left_behind(phone) == ["swarm.active"]
 
 
-def test_nothing_is_copied_from_a_docker_that_does_not_stop(phone: FakePhone) -> None:
+def test_nothing_is_put_under_a_docker_that_does_not_stop(phone: FakePhone) -> None:
+    sent = blank(phone, a_folder(state="of the backup"))
     (phone.state / "stubborn").touch()
-    assert phone.fails(SCRIPT, "take") == "Docker did not stop"
-    assert not (phone.state / "docker_ran").exists()
+    assert phone.fails(SCRIPT, "put", str(sent)) == "Docker did not stop"
+    assert phone.read("var/lib/docker/swarm/raft/wal/0.wal") == "entries"
 
 
 def test_systemd_does_not_start_docker_meanwhile(phone: FakePhone) -> None:
     phone.with_systemd()
     (phone.state / "docker.socket.on").touch()
-    phone.succeeds(SCRIPT, "take")
+    phone.succeeds(SCRIPT, "put", str(blank(phone, a_folder(state="of the backup"))))
     stops = [call[2] for call in phone.calls() if call[:2] == ["systemctl", "stop"]]
     assert stops == ["docker.socket", "docker"]
     assert runs(phone)

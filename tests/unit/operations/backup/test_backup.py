@@ -1,4 +1,4 @@
-"""A backup stops the manager that is missed least, and asks where that costs the majority."""
+"""A backup has the volumes and the leader's copy of the swarm, and asks only about lost data."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ import pytest
 
 from cloudlet.operations import prompts
 from cloudlet.operations.backup import age_file, archive, backup
-from cloudlet.operations.backup.backup import choose_manager, costs_majority
+from cloudlet.operations.backup.backup import choose_manager
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.nodes import SwarmNode
@@ -19,7 +19,7 @@ from cloudlet.operations.volumes.inventory import MountedVolume, PhoneVolume, Vo
 from components.remote.ssh import Host
 from tests.unit.operations_samples import lab, manager, node
 
-THREE = [manager("phone-1", leader=True), manager("phone-2"), manager("phone-3"), node("phone-4")]
+THREE = [manager("phone-1"), manager("phone-2"), manager("phone-3", leader=True), node("phone-4")]
 
 
 def hosts(*names: str) -> dict[str, Host]:
@@ -32,15 +32,12 @@ def hosts(*names: str) -> dict[str, Host]:
 ALL = hosts("phone-1", "phone-2", "phone-3", "phone-4")
 
 
-def test_the_manager_with_the_fewest_tasks_is_taken() -> None:
-    assert (
-        choose_manager(THREE, {"id-phone-2": 3, "id-phone-3": 2, "id-phone-1": 5}, ALL).phone
-        == "phone-3"
-    )
+def test_the_leader_is_taken() -> None:
+    assert choose_manager(THREE, ALL).phone == "phone-3"
 
 
-def test_the_leader_is_spared_where_another_runs_no_more() -> None:
-    assert choose_manager(THREE, {}, ALL).phone == "phone-2"
+def test_a_different_manager_is_taken_if_the_leader_is_not_in_the_labs_file() -> None:
+    assert choose_manager(THREE, hosts("phone-2", "phone-4")).phone == "phone-2"
 
 
 def test_a_worker_a_dead_manager_and_a_stranger_are_never_taken() -> None:
@@ -51,32 +48,11 @@ def test_a_worker_a_dead_manager_and_a_stranger_are_never_taken() -> None:
         node("phone-4"),
     ]
     with pytest.raises(OperationError, match="no manager of the lab is ready"):
-        choose_manager(nodes, {}, ALL)
-
-
-@pytest.mark.parametrize(
-    ("nodes", "cost"),
-    [
-        (THREE, ""),
-        ([manager("phone-2"), node("phone-4")], "phone-2 is the only manager"),
-        (
-            [manager("phone-1"), manager("phone-2")],
-            "of 2 managers, 2 must answer, and only 1 would",
-        ),
-        (
-            [manager("phone-1"), manager("phone-2"), manager("phone-3", reachable=False)],
-            "of 3 managers, 2 must answer, and only 1 would",
-        ),
-    ],
-)
-def test_the_cost_of_stopping_a_manager_names_the_majority(
-    nodes: list[SwarmNode], cost: str
-) -> None:
-    assert costs_majority(nodes, manager("phone-2")) == cost
+        choose_manager(nodes, ALL)
 
 
 class Phones:
-    """A lab whose managers list ``nodes``; ``taken`` are those whose Docker was stopped."""
+    """A lab whose managers list ``nodes``; ``taken`` are those whose swarm was copied."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch, nodes: list[SwarmNode]) -> None:
         self.taken: list[str] = []
@@ -92,11 +68,7 @@ class Phones:
 
     @contextmanager
     def engine(self, _host: Host) -> Generator[Any]:
-        class Client:
-            def get(self, _path: str, **_query: Any) -> list[dict[str, str]]:
-                return [{"NodeID": "id-phone-2"}, {"NodeID": "id-phone-2"}, {}]
-
-        yield Client()
+        yield None
 
     def take(self, host: Host) -> bytes:
         self.taken.append(host.name)
@@ -120,7 +92,7 @@ def test_a_backup_holds_the_labs_file_its_state_and_the_swarm(
     assert phones.taken == ["phone-3"]
 
 
-def test_where_the_file_cannot_be_nothing_is_stopped(
+def test_where_the_file_cannot_be_nothing_is_copied(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     phones = Phones(monkeypatch, THREE)
@@ -131,22 +103,20 @@ def test_where_the_file_cannot_be_nothing_is_stopped(
     assert phones.taken == []
 
 
-def test_the_only_manager_is_not_stopped_without_a_yes(
+def test_the_only_manager_is_copied_without_a_question(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     phones = Phones(monkeypatch, [manager("phone-1")])
     monkeypatch.setattr(prompts.sys.stdin, "isatty", lambda: False, raising=False)
     made = lab(tmp_path, {"phone-1": "manager"})
-    with pytest.raises(OperationError, match="YES=1"):
-        backup.back_up(made, tmp_path / "backup", lambda _: None, yes=False)
-    assert phones.taken == []
-    assert list(tmp_path.iterdir()) == []
-    assert capsys.readouterr().out.splitlines()[0] == (
-        "Docker on phone-1 stops for some seconds, with all its containers."
-    )
+    made.stack.file.write_text("config: {}\n")
+    monkeypatch.setattr(type(made.stack), "export", lambda _: {"deployment": {}})
+    backup.back_up(made, tmp_path / "backup", lambda _: None, yes=False)
+    assert phones.taken == ["phone-1"]
+    assert capsys.readouterr().out == ""
 
 
-def test_without_a_passphrase_nothing_is_stopped(
+def test_without_a_passphrase_nothing_is_copied(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     phones = Phones(monkeypatch, THREE)
