@@ -19,6 +19,7 @@ from components.remote.ssh import PhoneError
 from components.remote.swarm_api import name_of, nodes_by_id, wait_until
 
 from .convergence import CHECK_TIMEOUT, log_lines
+from .log_excerpt import SEARCHED_LINES, excerpt
 from .task_records import created_at
 
 # The error of a task that Swarm stopped because of its health check.
@@ -98,8 +99,9 @@ def _read(client: Engine, container: str) -> FailedCheck | None:
         return None
     log: list[str] = []
     with suppress(PhoneError):
-        query = {"stdout": True, "stderr": True, "tail": str(_MOST_LINES)}
-        log = log_lines(client.request("GET", f"/containers/{container}/logs", query))
+        query = {"stdout": True, "stderr": True, "tail": str(SEARCHED_LINES)}
+        stream = client.request("GET", f"/containers/{container}/logs", query)
+        log = excerpt(log_lines(stream), _MOST_LINES)
     return FailedCheck(status=runs[-1]["ExitCode"], output=runs[-1].get("Output") or "", log=log)
 
 

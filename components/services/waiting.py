@@ -27,6 +27,7 @@ from .health_checks import (
     hidden_test,
     last_failed_check,
 )
+from .log_excerpt import SEARCHED_LINES, excerpt
 from .one_time import has_ended_well, keep_ended
 from .task_records import is_given_up, last_of_each
 from .verdict import (
@@ -91,6 +92,7 @@ _HEALTH_ADVICE = (
 # Swarm deletes a failed task with its log after a quarter of a second, often before we ask. The
 # next task fails within some seconds, so we ask for its log this often, ten times a second.
 LOG_POLLS = 150
+_LOG_LINES = 8
 # A service that changed within this time was changed by this run.
 FRESH_SECONDS = 20.0
 # Swarm may roll back slowly, as the file asks for.
@@ -366,10 +368,9 @@ def _update_state(service: dict[str, Any]) -> str:
 
 
 def _last_log(manager: Engine, name: str) -> list[str]:
+    query = {"stdout": True, "stderr": True, "tail": str(SEARCHED_LINES)}
     try:
-        stream = manager.request(
-            "GET", f"/services/{name}/logs", {"stdout": True, "stderr": True, "tail": "5"}
-        )
+        stream = manager.request("GET", f"/services/{name}/logs", query)
     except PhoneError:
         return []
-    return log_lines(stream)[-8:]
+    return excerpt(log_lines(stream), _LOG_LINES)

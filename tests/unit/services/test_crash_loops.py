@@ -353,3 +353,16 @@ def test_a_paused_update_shows_the_log_even_if_swarm_never_listed_the_failed_tas
     with pytest.raises(PhoneError, match="the last lines of the log:\n  wrong key") as raised:
         converging.wait_converged(manager, "app")
     assert "health check" not in str(raised.value)
+
+
+def test_the_log_of_an_unhealthy_task_has_the_line_with_the_error(clock):
+    manager = unhealthy(clock, output="refused")
+    lines = [b"FATAL: wrong password\n", *[b"trying again\n"] * 20]
+
+    def request(_method, _path, query):
+        text = b"".join(lines[-int(query["tail"]) :])
+        return b"\1\0\0\0" + len(text).to_bytes(4, "big") + text
+
+    manager.request = request
+    with pytest.raises(PhoneError, match="log:\n  FATAL: wrong password\n  …\n  trying again"):
+        converging.wait_converged(manager, "app")

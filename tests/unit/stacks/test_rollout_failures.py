@@ -214,3 +214,26 @@ def test_a_refresh_names_what_somebody_changed_and_up_sets_it_back(talk: Any) ->
     assert rollout.RolloutProvider().diff("s", olds, news).changes
     assert "amiss" not in (rollout.RolloutProvider().update("s", olds, news).outs or {})
     assert manager.sent[0][1]["TaskTemplate"]["ContainerSpec"]["Image"] == "web:2"
+
+
+ADVICE = [f"       advice {number}" for number in range(25)]
+
+
+class Tailing(Manager):
+    """Sends as many lines of the log as it is asked for."""
+
+    def request(self, method: str, path: str, query: Any, *more: Any) -> bytes:
+        if not path.endswith("/logs"):
+            return super().request(method, path, query, *more)
+        text = b"".join(self.log.splitlines(keepends=True)[-int(query["tail"]) :])
+        return b"\1\0\0\0" + len(text).to_bytes(4, "big") + text
+
+
+def test_the_line_with_the_error_is_printed_even_if_many_lines_follow_it(talk: Any) -> None:
+    manager = talk(failing(Tailing()))
+    manager.answers["/tasks"] = [FAILURE]
+    manager.log = "\n".join(["starting", "Error: the data is of version 17", *ADVICE]).encode()
+    with pytest.raises(PhoneError) as caught:
+        update("b", rolls_back=False)
+    assert "log:\n  Error: the data is of version 17\n  …\n" in str(caught.value)
+    assert str(caught.value).endswith("advice 24")
