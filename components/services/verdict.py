@@ -177,7 +177,7 @@ def _final_state(goal: Goal, verdict: Verdict, seen: Observation) -> State | Non
 
     if lasted(verdict.reached_since) >= _seconds_to_watch(goal, seen):
         return State.SUCCEEDED
-    if seen.progress.verdict and _has_reason(seen.failures):
+    if seen.progress.verdict and has_reason(seen.failures):
         return State.STOPPED_BY_SWARM
     if lasted(verdict.stopped_since) > REASON_SECONDS:
         return State.STOPPED_BY_SWARM
@@ -232,7 +232,7 @@ def _seconds_to_watch(goal: Goal, seen: Observation) -> float:
     return seconds + seen.progress.watched_seconds
 
 
-def _has_reason(failures: Failures) -> bool:
+def has_reason(failures: Failures) -> bool:
     """Whether we know why a task failed, and not only that it did."""
     return failures.check_failed or any(error != ENDED_EARLY for error in failures.errors)
 

@@ -51,12 +51,14 @@ from .verdict import (
     Observation,
     State,
     Verdict,
+    has_reason,
     is_clean_start,
     is_overdue,
     is_stuck,
     judge,
     never_ran,
 )
+from .volume_data import restore_advice
 
 # The limits belong to verdict.py. Programs may read them here, too.
 __all__ = [
@@ -97,14 +99,15 @@ _LOG_LINES = 8
 FRESH_SECONDS = 20.0
 # Swarm may roll back slowly, as the file asks for.
 ROLLBACK_SECONDS = 120.0
+# After a rollback that Swarm has not completed, we watch the old version for so many looks.
+_OLD_VERSION_LOOKS = round(STEADY_AFTER_FAILURE_SECONDS / LOOK_SECONDS)
 _UNDER_WAY = ("updating", "paused")
 _UNDONE = ("rollback_completed", "rollback_paused")
 
 
 def progress_of(manager: Engine, name: str) -> Progress:
     """The present state of the service."""
-    found = manager.get("/services", status=True, filters={"name": [name]})
-    service = next(item for item in found if item["Spec"]["Name"] == name)
+    service = _with_task_counts(manager, name)
     tasks = manager.get("/tasks", filters={"service": [name]})
     progress = assess(service, tasks)
     if progress.updating and progress.running == progress.desired:
@@ -112,6 +115,11 @@ def progress_of(manager: Engine, name: str) -> Progress:
         down = {key for key, node in nodes if node["Status"]["State"] == "down"}
         progress = assess(service, tasks, down)
     return progress
+
+
+def _with_task_counts(manager: Engine, name: str) -> dict[str, Any]:
+    found = manager.get("/services", status=True, filters={"name": [name]})
+    return next(item for item in found if item["Spec"]["Name"] == name)
 
 
 def wait_converged(
@@ -332,7 +340,8 @@ def _time(text: str) -> datetime:
 
 
 def roll_back(manager: Engine, name: str) -> str:
-    """Rolls back an update that is running or paused, and returns a message about it.
+    """Rolls back an update that is running or paused, and returns a message about it; empty if
+    there is nothing to roll back.
 
     If Swarm has already started a rollback, as the file may ask for, it only waits for that.
     """
@@ -352,9 +361,42 @@ def roll_back(manager: Engine, name: str) -> str:
         return _update_state(manager.get(f"/services/{name}")) != "rollback_started"
 
     wait_until(settled, ROLLBACK_SECONDS, every=0.5)
-    if _update_state(manager.get(f"/services/{name}")) == "rollback_completed":
-        return f"the old version runs again; {retry_hint()}"
-    return ""
+    service = manager.get(f"/services/{name}")
+    state = _update_state(service)
+    if state not in (*_UNDONE, "rollback_started"):
+        return ""
+    if state != "rollback_completed" and (reason := _explain_old_version(manager, name, state)):
+        return f"{reason}\n{restore_advice(service['Spec'])}"
+    return f"the old version runs again; {retry_hint()}"
+
+
+def _explain_old_version(manager: Engine, name: str, state: str) -> str:
+    """Why the old version does not run after a rollback that Swarm has not completed.
+
+    Empty if it does run: Swarm pauses a rollback at the first failed task, but starts it again.
+    """
+    failures = _FailureRecord(manager=manager, name=name)
+    progress = _progress_of_present_spec(manager, name)
+    failures.add(progress)
+    for _ in range(_OLD_VERSION_LOOKS):
+        if has_reason(failures.summary()) and not progress.converged:
+            break
+        time.sleep(LOOK_SECONDS)
+        progress = _progress_of_present_spec(manager, name)
+        failures.add(progress)
+    if progress.converged:
+        return ""
+    if state == "rollback_started":
+        verdict = "Swarm is still rolling back to the old version"
+    else:
+        verdict = "the old version does not start either"
+    return failures.explain(replace(progress, verdict=verdict))
+
+
+def _progress_of_present_spec(manager: Engine, name: str) -> Progress:
+    """As :func:`progress_of`, which after a rollback has the failures of the new version."""
+    service = _with_task_counts(manager, name) | {"UpdateStatus": None}
+    return assess(service, manager.get("/tasks", filters={"service": [name]}))
 
 
 def _can_roll_back(service: dict[str, Any]) -> bool:

@@ -237,3 +237,63 @@ def test_the_line_with_the_error_is_printed_even_if_many_lines_follow_it(talk: A
         update("b", rolls_back=False)
     assert "log:\n  Error: the data is of version 17\n  …\n" in str(caught.value)
     assert str(caught.value).endswith("advice 24")
+
+
+OLD = spec("web:1") | {"Labels": {"com.docker.stack.namespace": "wiki"}}
+OLD_RUNS = TASK | {"ID": "old", "Spec": OLD["TaskTemplate"]}
+OLD_FAILS = FAILURE | {
+    "ID": "old",
+    "Spec": OLD["TaskTemplate"],
+    "Status": {"State": "failed", "Err": "task: non-zero exit (7)"},
+}
+
+
+def rolling_back(talk: Any, state: str, *looks: list[Any]) -> str:
+    """The lines about a rollback that ends in ``state``. ``looks`` are its tasks, one look after
+    the other; the last one stays."""
+    coming = iter(looks)
+
+    def now(manager: Manager) -> dict[str, Any]:
+        if not rollbacks(manager):
+            manager.log = b"migration failed\n"
+            return service("paused", PreviousSpec=OLD)
+        manager.log = b"Error: the schema is too new\n"
+        return service(state, Spec=OLD)
+
+    def tasks(manager: Manager) -> list[Any]:
+        return [FAILURE, *next(coming, looks[-1])] if rollbacks(manager) else [FAILURE]
+
+    talk(Manager(services__s=now, services=lambda it: [now(it)], tasks=tasks, nodes=[]))
+    with pytest.raises(PhoneError, match="the update was paused") as caught:
+        update("b", rolls_back=True)
+    return str(caught.value).partition("migration failed\n")[2]
+
+
+def test_a_failed_rollback_is_reported_with_the_error_of_the_old_version(talk: Any) -> None:
+    assert rolling_back(talk, "rollback_paused", [], [OLD_FAILS]).splitlines() == [
+        "s: 0 of 1 tasks run; the old version does not start either; its last task failed: "
+        "task: non-zero exit (7)",
+        "the last lines of the log:",
+        "  Error: the schema is too new",
+        "data does not roll back, and the new version may have changed it; if you have a backup "
+        "from before the update, `make restore FILE=<file> VOLUMES=wiki` brings the old data back",
+    ]
+
+
+def test_an_old_version_that_runs_only_for_a_moment_does_not_count(talk: Any) -> None:
+    printed = rolling_back(talk, "rollback_paused", [OLD_RUNS], [OLD_RUNS], [OLD_FAILS])
+    assert "the old version does not start either" in printed
+
+
+def test_an_old_version_that_starts_at_its_second_try_runs_again(talk: Any) -> None:
+    printed = rolling_back(talk, "rollback_paused", [OLD_FAILS, OLD_RUNS | {"ID": "second"}])
+    assert printed == "the old version runs again; `make up` tries it again"
+
+
+def test_a_rollback_that_does_not_end_is_reported(
+    talk: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(converging, "ROLLBACK_SECONDS", 0.0)
+    printed = rolling_back(talk, "rollback_started", [OLD_RUNS | {"Status": {"State": "starting"}}])
+    assert printed.startswith("s: 0 of 1 tasks run; Swarm is still rolling back to the old version")
+    assert "data does not roll back" in printed
