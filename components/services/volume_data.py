@@ -1,9 +1,40 @@
 """Tells the user that a rollback brings back a service's version, but not its data."""
 
 from components.compose.identifiers import NAMESPACE_LABEL
+from components.compose.model import Mount
+from components.compose.storage import is_local_data
 from components.project.hints import hint
 
 from .docker_spec import Spec
+
+
+def backup_advice(spec: Spec) -> str:
+    """The plan's line for a service that gets a new image; empty if it writes to no local
+    volume."""
+    mounts = spec["TaskTemplate"]["ContainerSpec"].get("Mounts", ())
+    volumes = sorted({mount["Source"] for mount in mounts if _is_written_local_volume(mount)})
+    if not volumes:
+        return ""
+    return (
+        f"{spec['Name']}: if its new image changes the data in {', '.join(volumes)}, that data "
+        f"will not roll back; run `{hint('backup')}` before such an update"
+    )
+
+
+def _is_written_local_volume(mount: Spec) -> bool:
+    if mount["Type"] != "volume" or mount.get("ReadOnly"):
+        return False
+    driver = mount.get("VolumeOptions", {}).get("DriverConfig", {})
+    return is_local_data(
+        Mount(
+            type="volume",
+            source=mount.get("Source", ""),
+            target=mount["Target"],
+            volume_driver=driver.get("Name"),
+            # A preview may not know an option that has a secret.
+            volume_driver_options={key: str(it) for key, it in driver.get("Options", {}).items()},
+        )
+    )
 
 
 def restore_advice(spec: Spec) -> str:

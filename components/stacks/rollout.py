@@ -8,10 +8,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
-from typing import Any, NotRequired
+from typing import Any, NotRequired, cast
 
 import pulumi
 from pulumi.dynamic import CheckResult, CreateResult, ReadResult, Resource, UpdateResult
+from pulumi.output import Unknown
 
 from components.compose import Service
 from components.compose.model import ENDLESS
@@ -23,7 +24,7 @@ from components.pulumi_compat import recorded_inputs
 from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
-from components.services import image_volumes, one_time, stopping
+from components.services import image_volumes, one_time, stopping, volume_data
 from components.services.adoption import keep_equivalent_parts
 from components.services.convergence import explain
 from components.services.drift import changed_keys, changed_since_first_release, touches
@@ -111,6 +112,8 @@ class RolloutProvider(Provider):
         elif "parts" in olds:
             changed = plan_words.service_changes(olds["parts"], news["parts"])
             yield f"{name}: {', '.join(changed) or 'its image is a different version'}"
+        if _gets_new_image(olds, news) and (line := volume_data.backup_advice(news["spec"])):
+            yield line
 
     def create(self, props: _Inputs) -> CreateResult:
         outs = dict(props)
@@ -301,7 +304,29 @@ class Rollout(Resource, module="cloudlet", name="Rollout"):
 
 def _await_image(props: _Inputs) -> None:
     """Waits until the phones have the image, if this run sends it. Otherwise they would pull it."""
-    arrivals.wait_for(props["spec"]["TaskTemplate"]["ContainerSpec"]["Image"])
+    arrivals.wait_for(_image(props["spec"]))
+
+
+def _image(spec: dict[str, Any]) -> str:
+    return spec["TaskTemplate"]["ContainerSpec"]["Image"]
+
+
+def _gets_new_image(olds: _Outputs, news: _Inputs) -> bool:
+    """An image that a preview does not know yet counts as new, because it must be built."""
+    if not _has_spec(news):
+        return False
+    if "spec" in olds:
+        return _image(olds["spec"]) != _image(news["spec"])
+    # Without the old spec, the state has only the image as the file names it.
+    parts = cast("dict[str, str] | Unknown", news.get("parts", {}))
+    if "parts" not in olds or isinstance(parts, Unknown):
+        return False
+    return olds["parts"].get("image") != parts.get("image")
+
+
+def _has_spec(props: Mapping[str, Any]) -> bool:
+    """In a refresh, Pulumi compares with the state's inputs, and the first release's have none."""
+    return isinstance(props.get("spec"), dict)
 
 
 def _takes_back(manager: Engine, props: _Inputs, running: dict[str, Any]) -> bool:
