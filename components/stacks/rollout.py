@@ -38,6 +38,8 @@ from .drain import Drain
 # The output with a sentence about a problem that a refresh found; a refresh without a problem
 # removes it.
 DRIFT = "amiss"
+# If that problem is a changed spec, this output has the keys that differ.
+_DRIFTED_KEYS = "drifted_keys"
 
 
 class _Common(SwarmProps):
@@ -68,6 +70,7 @@ class _Outputs(_Common):
     parts: NotRequired[dict[str, str]]
     docker_id: NotRequired[str]  # of a job
     amiss: NotRequired[str]
+    drifted_keys: NotRequired[list[str]]
 
 
 class RolloutProvider(Provider):
@@ -102,8 +105,7 @@ class RolloutProvider(Provider):
         name, old, new = news["service"], olds["replicas"], news["replicas"]
         if old != new and min(old, new) >= 0:
             yield f"{name}: {old:.0f} → {new:.0f} replicas"
-        if DRIFT in olds:
-            yield olds[DRIFT]
+        yield from _drift_lines(olds, news)
         if olds["spec_digest"] == news["spec_digest"]:
             return
         if not is_digest(olds["spec_digest"]):
@@ -129,7 +131,7 @@ class RolloutProvider(Provider):
                 changed = []
             served = bool(changed) and _was_healthy(manager, running)
             if served:
-                words = ", ".join(key.replace("_", " ") for key in changed)
+                words = _in_words(changed)
                 echo_once(f"{props['service']}: differs from its file in {words}; updating it")
             rolls_back = served and _takes_back(manager, props, running)
             if changed:
@@ -153,11 +155,12 @@ class RolloutProvider(Provider):
             return ReadResult(id_, dict(props))
         if one_time.is_kept_ended(service):
             return ReadResult(id_, dict(props))
-        known = {key: value for key, value in props.items() if key not in (DRIFT, "undone")}
+        findings = (DRIFT, _DRIFTED_KEYS, "undone")
+        known = {key: value for key, value in props.items() if key not in findings}
         replicas = replicas_of(service)
         if changed := _drifted_keys(props, service["Spec"]):
-            words = ", ".join(key.replace("_", " ") for key in changed)
-            known[DRIFT] = f"{id_}: somebody changed its {words}; `up` changes it back"
+            known[DRIFT] = _changed_by_hand(id_, changed)
+            known[_DRIFTED_KEYS] = changed
         elif replicas == props["replicas"] and not replace(progress, verdict="").converged:
             known[DRIFT] = f"{explain(id_, progress, [])}; `up` waits until all tasks run"
         return ReadResult(id_, {**known, "replicas": replicas})
@@ -394,6 +397,40 @@ def _drifted_keys(props: _Outputs, running: dict[str, Any]) -> list[str]:
     else:
         found = []
     return [key for key in found if key != "deploy.mode"]
+
+
+def _drift_lines(olds: _Outputs, news: _Inputs) -> Iterable[str]:
+    """What a refresh found. A refresh does not read the file, so only the plan can tell that a
+    difference may be the work of an `up` that was killed."""
+    if DRIFT not in olds:
+        return
+    name, drifted = news["service"], olds.get(_DRIFTED_KEYS, [])
+    edited = _edited_keys(olds, news) if drifted else []
+    unrecorded = [key for key in drifted if key in edited]
+    if not unrecorded:
+        yield olds[DRIFT]
+        return
+    if by_hand := [key for key in drifted if key not in edited]:
+        yield _changed_by_hand(name, by_hand)
+    yield (
+        f"{name}: the state does not know the last change of its {_in_words(unrecorded)}, as "
+        "after an interrupted `up`; `up` continues with what the file says"
+    )
+
+
+def _edited_keys(olds: _Outputs, news: _Inputs) -> list[str]:
+    """The keys that have changed in the file since the last complete `up`."""
+    if olds["spec_digest"] == news["spec_digest"] or "spec" not in olds or not _has_spec(news):
+        return []
+    return changed_keys(whole_numbers(news["spec"]), whole_numbers(olds["spec"]))
+
+
+def _changed_by_hand(name: str, keys: Iterable[str]) -> str:
+    return f"{name}: somebody changed its {_in_words(keys)}; `up` changes it back"
+
+
+def _in_words(keys: Iterable[str]) -> str:
+    return ", ".join(key.replace("_", " ") for key in keys)
 
 
 def _keep_legacy_form(

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from fake_manager import ACCESS, talking
+from fake_manager import ACCESS, Manager, talking
 from pulumi.output import Unknown
 
 from components.stacks.rollout import RolloutProvider
@@ -68,3 +68,48 @@ def test_the_same_image_names_no_backup():
     olds = props("a", Mounts=[VOLUME])
     assert NO_WAY_BACK not in plan(olds, props("b", Mounts=[VOLUME], Env=["A=1"]))
     assert plan(olds, olds | {"replicas": 2}) == ["wiki_db: 1 → 2 replicas"]
+
+
+def refreshed(talk: Any, olds: dict[str, Any], running: dict[str, Any]) -> dict[str, Any]:
+    """The state after a refresh that finds the service as ``running`` describes it."""
+    service = {"Spec": running["spec"]}
+    talk(Manager(services__wiki_db=service, services=[service], tasks=[]))
+    outs = RolloutProvider().read("wiki_db", olds).outs
+    assert outs is not None
+    return outs
+
+
+CONTINUES = (
+    "wiki_db: the state does not know the last change of its environment, as after an "
+    "interrupted `up`; `up` continues with what the file says"
+)
+
+
+@pytest.mark.parametrize("image", ["db:1", Unknown()])
+def test_after_a_killed_update_nobody_is_blamed_for_the_change(talk, image):
+    state = refreshed(talk, props("a", Env=["A=1"]), props("b", Env=["A=2"]))
+    lines = plan(state, props("b", image, Env=["A=2"]))
+    assert lines[0] == CONTINUES
+    assert "somebody" not in "".join(lines)
+
+
+def test_a_change_by_hand_is_named_beside_a_killed_update(talk):
+    state = refreshed(talk, props("a", Env=["A=1"]), props("b", Env=["A=2"], User="root"))
+    assert plan(state, props("b", Env=["A=2"]))[:2] == [
+        "wiki_db: somebody changed its user; `up` changes it back",
+        CONTINUES,
+    ]
+
+
+def test_a_change_by_hand_is_named_if_the_file_changes_something_else_or_nothing(talk):
+    olds = props("a", Env=["A=1"])
+    state = refreshed(talk, olds, props("a", Env=["A=2"]))
+    by_hand = "wiki_db: somebody changed its environment; `up` changes it back"
+    assert plan(state, olds) == [by_hand]
+    assert plan(state, props("b", "db:2", Env=["A=1"])) == [by_hand, "wiki_db: image db:1 → db:2"]
+
+
+def test_a_refresh_forgets_a_change_that_is_gone(talk):
+    olds = props("a", Env=["A=1"])
+    state = refreshed(talk, olds, props("a", Env=["A=2"]))
+    assert refreshed(talk, state, olds) == refreshed(talk, olds, olds)
