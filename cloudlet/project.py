@@ -36,6 +36,7 @@ def write_project(folder: Path) -> list[str]:
     """
     if (folder / PROJECT_FILE).exists():
         raise ToolchainError(f"{folder} has a {PROJECT_FILE} already")
+    _check_links()
     written: list[str] = []
     # The project file comes last, so that a second try can complete an interrupted one.
     files = sorted(_files(), key=lambda name: name == PROJECT_FILE)
@@ -58,8 +59,18 @@ def update_own_files(folder: Path) -> None:
     if not any(map(lab_files.is_lab_file, folder.glob("Pulumi.*.yaml"))):
         # A project that has nothing to do with cloudlet.
         return
+    _check_links()
     for name in (DIAL, SCHEMA):
         copy_if_changed(TEMPLATE / name, folder / name)
+
+
+def _check_links() -> None:
+    """Git for Windows writes a link as a text file that has the link's target."""
+    if (TEMPLATE / DIAL).read_bytes().startswith(b"../"):
+        raise ToolchainError(
+            f"{TEMPLATE} has text files instead of links, as Git for Windows writes them; clone "
+            "cloudlet again with the git of WSL, and install it from that clone"
+        )
 
 
 def _files() -> list[str]:

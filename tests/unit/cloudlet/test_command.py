@@ -232,3 +232,14 @@ def test_a_shell_completes_commands_and_names(installed, monkeypatch, capsys, li
     monkeypatch.setenv("COMP_CWORD", str(len(line.split())))
     assert cli.main([]) == 0
     assert capsys.readouterr().out.split() == [f"plain,{name}" for name in names]
+
+
+def test_a_clone_whose_links_are_text_files_writes_no_project(installed, monkeypatch, capsys):
+    """Git for Windows makes such a clone."""
+    clone = installed.with_name("clone")
+    git = ["git", "-c", "core.symlinks=false", "checkout-index", "--all", f"--prefix={clone}/"]
+    subprocess.run(git, cwd=ROOT, check=True)
+    monkeypatch.setattr(project, "TEMPLATE", clone / "lab_template")
+    assert cli.main(["init"]) == 1
+    assert "clone cloudlet again" in capsys.readouterr().err
+    assert list(installed.iterdir()) == []
