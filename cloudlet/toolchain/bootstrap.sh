@@ -86,13 +86,35 @@ new_enough() {
 	"$1" -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null
 }
 
+# The locked packages have wheels for these versions.
+has_wheels() {
+	"$1" -c 'import sys; sys.exit(not (3, 11) <= sys.version_info < (3, 15))' 2>/dev/null
+}
+
 find_python() {
-	for python in "${PYTHON:-python3}" python3 python3.14 python3.13 python3.12 python3.11; do
-		if command -v "$python" >/dev/null && new_enough "$python"; then
+	python=${PYTHON-}
+	if [ -n "$python" ] && new_enough "$python"; then
+		return 0
+	fi
+	for python in python3 python3.14 python3.13 python3.12 python3.11; do
+		if has_wheels "$python"; then
 			return 0
 		fi
 	done
-	return 1
+	python=python3
+	new_enough "$python"
+}
+
+install_python() {
+	if [ "$(uname)" = Darwin ]; then
+		fail 'cloudlet needs Python 3.11 to 3.14; run: brew install python@3.13'
+	elif ! command -v apt-get >/dev/null; then
+		fail "cloudlet needs Python 3.11 to 3.14; install it with this system's package manager"
+	fi
+	install_packages 'to run this project' python3 python3-venv
+	# An older release has its newer Python under a name of its own.
+	find_python || install_packages 'Python 3.11 or newer' python3.11 python3.11-venv
+	find_python || fail 'no Python 3.11 or newer is to be had; install one and set PYTHON'
 }
 
 # shellcheck disable=SC2329  # called through `waiting`
@@ -103,12 +125,10 @@ pip_install() {
 }
 
 make_venv() {
-	find_python || {
-		install_packages 'to run this project' python3 python3-venv
-		# An older release has its newer Python under a name of its own.
-		find_python || install_packages 'Python 3.11 or newer' python3.11 python3.11-venv
-		find_python || fail 'no Python 3.11 or newer is to be had; install one and set PYTHON'
-	}
+	find_python || install_python
+	if ! has_wheels "$python"; then
+		say "warning: with $("$python" --version), pip may need a compiler; if it fails, install Python 3.14 and remove .venv"
+	fi
 	if ! "$python" -c 'import ensurepip, venv' 2>/dev/null; then
 		version=$("$python" -c 'import sys; print("%d.%d" % sys.version_info[:2])')
 		install_packages "to make .venv with $python" "python$version-venv"

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import shutil
 import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -91,3 +92,59 @@ def test_parallel_pips_get_each_pin_once_and_never_replace_pip(bootstrap, tmp_pa
         ["c"],
     ]
     assert "pip==1" in (tmp_path / "installed-requirements.txt").read_text()
+
+
+# Passes or fails the script's tests of its version as the real one would.
+VERSIONED = """#!/bin/sh
+case "$1" in
+-c) exec {python} -c "import sys; sys.version_info = ({version}, 0); $2" ;;
+--version) echo "Python {dotted}" ;;
+-m) [ "$2" != venv ] || {{ mkdir -p .venv/bin; cp "$0" .venv/bin/python; touch .venv/bin/pip3; }} ;;
+esac
+"""
+TOOLS = "dirname mkdir cp touch sleep awk xargs cksum cat tail id"
+
+
+def without_apt(folder: Path, system: str, pythons: dict[str, str], **variables: str) -> str:
+    """What the script prints on a computer that has only these Pythons."""
+    (folder / "cloudlet/toolchain").mkdir(parents=True)
+    script = shutil.copy(ROOT / "cloudlet/toolchain/bootstrap.sh", folder / "cloudlet/toolchain")
+    (folder / "requirements.txt").touch()
+    for tool in TOOLS.split():
+        (folder / tool).symlink_to(shutil.which(tool))
+    programs = {"uname": f"#!/bin/sh\necho {system}\n"}
+    for name, dotted in pythons.items():
+        version = dotted.replace(".", ", ")
+        programs[name] = VERSIONED.format(python=sys.executable, version=version, dotted=dotted)
+    for name, text in programs.items():
+        (folder / name).write_text(text)
+        (folder / name).chmod(0o755)
+    environment = {"PATH": str(folder), **variables}
+    done = subprocess.run(
+        ["/bin/sh", script], env=environment, capture_output=True, text=True, check=False
+    )
+    return done.stdout + done.stderr
+
+
+@pytest.mark.parametrize(("system", "advice"), [("Darwin", "brew install"), ("Linux", "manager")])
+def test_without_apt_the_advice_for_an_old_python_names_no_debian_package(tmp_path, system, advice):
+    printed = without_apt(tmp_path, system, {"python3": "3.9"})
+    assert "Python 3.11 to 3.14" in printed
+    assert advice in printed
+    assert "python3-venv" not in printed
+
+
+@pytest.mark.parametrize(
+    ("others", "variables", "chosen"),
+    [
+        ({"python3.13": "3.13"}, {}, "3.13"),
+        ({"python3.13": "3.13"}, {"PYTHON": "python3"}, "3.15"),
+        ({}, {}, "3.15"),
+    ],
+)
+def test_a_python_that_is_newer_than_the_locks_is_the_last_choice(
+    tmp_path, others, variables, chosen
+):
+    printed = without_apt(tmp_path, "Linux", {"python3": "3.15", **others}, **variables)
+    assert f"Making .venv with Python {chosen}" in printed
+    assert ("may need a compiler" in printed) == (chosen == "3.15")
