@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import os
 import platform
 from collections import Counter
 from collections.abc import Sequence
@@ -63,6 +64,5 @@ def lines(run: Run) -> list[str]:
 
 def machine() -> str:
     """A description of this computer, without its name."""
-    cpus = Path("/proc/cpuinfo").read_text().count("\nprocessor") + 1
-    memory = int(Path("/proc/meminfo").read_text().split()[1]) // 1024**2
-    return f"{platform.system()} {platform.machine()}, {cpus} cores, {memory} GB"
+    memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") // 1024**3
+    return f"{platform.system()} {platform.machine()}, {os.cpu_count()} cores, {memory} GB"

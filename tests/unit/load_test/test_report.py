@@ -159,3 +159,16 @@ def test_docker_answers_become_phones_and_services() -> None:
         places={"go_coffee_web": ("phone-7",)},
         images={"go_coffee_web": "web:1"},
     )
+
+
+def test_the_report_describes_a_computer_without_proc(monkeypatch: pytest.MonkeyPatch) -> None:
+    gigabytes = int(Path("/proc/meminfo").read_text().split()[1]) // 1024**2
+
+    def missing(path: Path, *_: object, **__: object) -> str:
+        raise FileNotFoundError(path)
+
+    with monkeypatch.context() as mac:
+        mac.setattr(Path, "read_text", missing)
+        mac.setattr("os.cpu_count", lambda: 12)
+        described = page.machine()
+    assert described.endswith(f", 12 cores, {gigabytes} GB")
