@@ -6,7 +6,9 @@ nothing. Errors are :class:`PhoneError`: one sentence for the user, with the pho
 
 from __future__ import annotations
 
+import errno
 import logging
+import platform
 import socket
 import time
 from collections.abc import Callable, Generator, Mapping
@@ -301,7 +303,7 @@ def _handshake(host: Host) -> tuple[paramiko.Transport, Session]:
     try:
         raw = dial(host.host, host.port, CONNECT_SECONDS)
     except (OSError, UnicodeError) as error:
-        raise _unreachable(host, _reason(error, CONNECT_SECONDS)) from None
+        raise _unreachable(host, _reason(error, CONNECT_SECONDS), _mac_advice(error)) from None
     made = time.monotonic()
     # Send small messages at once. By default, TCP waits for an answer before the next one, and a
     # command takes 95 ms instead of 5.
@@ -389,11 +391,20 @@ def _check_refusal(host: Host, greeting: bytes) -> None:
         )
 
 
-def _unreachable(host: Host, reason: str) -> UnreachableError:
+def _unreachable(host: Host, reason: str, advice: str = "") -> UnreachableError:
     return UnreachableError(
         f"{host.name} does not answer at {host.host}:{host.port}: {reason}. Check that the phone "
-        "is on, is in this network, and runs sshd."
+        f"is on, is in this network, and runs sshd.{advice}"
     )
+
+
+def _mac_advice(error: OSError | UnicodeError) -> str:
+    """macOS reports a missing permission as a missing route:
+    https://github.com/microsoft/vscode-remote-release/issues/11140"""
+    is_no_route = isinstance(error, OSError) and error.errno == errno.EHOSTUNREACH
+    if not is_no_route or platform.system() != "Darwin":
+        return ""
+    return " Also allow your terminal in System Settings > Privacy & Security > Local Network."
 
 
 def _broken(host: Host, error: Exception) -> PhoneError:

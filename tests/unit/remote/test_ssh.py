@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import socket
 import threading
 import time
@@ -264,3 +265,24 @@ def test_a_command_that_ends_at_once_sends_nothing_that_could_reach_the_next_one
             )
             channel.shutdown_write()
     assert sent == [paramiko.common.MSG_CHANNEL_CLOSE]
+
+
+@pytest.mark.parametrize(
+    ("system", "number", "is_named"),
+    [
+        ("Darwin", errno.EHOSTUNREACH, True),
+        ("Darwin", errno.ECONNREFUSED, False),
+        ("Linux", errno.EHOSTUNREACH, False),
+    ],
+)
+def test_a_mac_is_told_of_its_permission_for_the_local_network(
+    host, monkeypatch, system, number, is_named
+) -> None:
+    def refuse(*_: object) -> None:
+        raise OSError(number, "No way")
+
+    monkeypatch.setattr(ssh, "dial", refuse)
+    monkeypatch.setattr("platform.system", lambda: system)
+    with pytest.raises(UnreachableError, match=r"phone-7 does not answer .* no way") as caught:
+        ssh.read_host_key(host)
+    assert ("Local Network" in str(caught.value)) == is_named
