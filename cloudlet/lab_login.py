@@ -1,6 +1,10 @@
 """Checks that the user's key can log in and stays admitted, before anything changes."""
 
+import os
+import shlex
+import stat
 from dataclasses import dataclass
+from pathlib import Path
 
 import pulumi
 
@@ -38,6 +42,9 @@ def read(ssh: config.SshConfig) -> SshCredentials:
     if not preview or (file.exists() and not in_agent):
         try:
             _check_listed(ssh, public_key(str(file)), preview=preview)
+            # With a file .pub, ssh asks the agent and does not open the private key.
+            if not (in_agent and Path(f"{file}.pub").exists()):
+                _check_mode(file, preview=preview)
             if in_agent:
                 _check_place_in_agent(str(file))
             else:
@@ -58,6 +65,22 @@ def _check_listed(ssh: config.SshConfig, own: str, *, preview: bool) -> None:
         f"out; add the line `YOUR-NAME: {own}`"
     )
     # Somebody who is no admin may review a change.
+    if not preview:
+        raise pulumi.RunError(problem)
+    pulumi.warn(problem)
+
+
+def _check_mode(file: Path, *, preview: bool) -> None:
+    """OpenSSH's own rule. The docker provider starts ssh only after the phones have changed."""
+    found = file.stat()
+    if found.st_uid != os.getuid() or not found.st_mode & 0o077:
+        return
+    problem = (
+        f"ssh.privateKeyFile: {file} has the mode {stat.S_IMODE(found.st_mode):o}, but ssh refuses "
+        f"a key that is open to other users; run `chmod 600 {shlex.quote(str(file))}`. In WSL, "
+        "chmod has no effect on Windows' drives such as /mnt/c, so keep the key and the lab's "
+        "folder below ~"
+    )
     if not preview:
         raise pulumi.RunError(problem)
     pulumi.warn(problem)

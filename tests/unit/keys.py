@@ -25,6 +25,7 @@ def private_key(path: Path, password: bytes | None = None) -> Path:
             serialization.Encoding.PEM, serialization.PrivateFormat.OpenSSH, encryption
         )
     )
+    path.chmod(0o600)
     return path
 
 

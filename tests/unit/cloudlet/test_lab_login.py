@@ -109,3 +109,28 @@ def test_a_key_with_a_passphrase_needs_the_agent_for_an_up_only(
         read(locked)
     monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: True)
     assert read(locked).key_in_agent
+
+
+@pytest.mark.parametrize("mode", [0o777, 0o644, 0o640, 0o600, 0o400])
+def test_up_refuses_just_the_keys_that_openssh_refuses(own, warned, monkeypatch, mode) -> None:
+    own.chmod(mode)
+    if subprocess.run(["ssh-keygen", "-y", "-f", own], capture_output=True, check=False).stdout:
+        assert read(own).private_key is not None
+        return
+    with pytest.raises(pulumi.RunError, match=rf"has the mode {mode:o}.*chmod 600") as caught:
+        read(own)
+    monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: True)
+    read(own, allowPasswords="cable")
+    assert warned == [str(caught.value)]
+
+
+def test_the_mode_does_not_count_if_ssh_reads_only_the_public_key(own, monkeypatch) -> None:
+    locked = own.with_name("locked")
+    locked.write_bytes(own.read_bytes())
+    locked.chmod(0o600)
+    subprocess.run(["ssh-keygen", "-q", "-p", "-a", "1", "-N", "sesame", "-f", locked], check=True)
+    locked.chmod(0o777)
+    locked.with_suffix(".pub").write_text(public_key(own))
+    with agent(own) as socket:
+        monkeypatch.setenv("SSH_AUTH_SOCK", socket)
+        assert read(locked).key_in_agent
