@@ -2,6 +2,7 @@
 
 import locale
 import os
+import socket
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Final
@@ -17,6 +18,7 @@ UNWATCHED: Final = "CLOUDLET_UNWATCHED"
 # The Pulumi command that runs now. The program's messages depend on it.
 COMMAND: Final = "CLOUDLET_COMMAND"
 PASSPHRASES: Final = ("PULUMI_CONFIG_PASSPHRASE", "PULUMI_CONFIG_PASSPHRASE_FILE")
+_AGENT: Final = "SSH_AUTH_SOCK"
 _PROXIES: Final = ("http_proxy", "https_proxy", "all_proxy", "grpc_proxy")
 # Python's gRPC uses a proxy even for the engine, and sends it plain secrets. Docker's client names
 # every host that it reaches by ssh docker.example.com.
@@ -42,6 +44,10 @@ def pulumi_environment(
         environment.setdefault(name, value)
     environment["PATH"] = _path(layout, environment.get("PATH", os.defpath))
     environment[dial_file.PYTHON] = str(layout.python)
+    # The command plugin connects to the agent even if it has a key, and fails if it cannot:
+    # https://github.com/pulumi/pulumi-command/blob/v1.2.1/provider/pkg/provider/remote/connection.go#L139
+    if environment.get(_AGENT) and not _listens(environment[_AGENT]):
+        environment[_AGENT] = ""
     return environment | _proxy_exceptions(environment)
 
 
@@ -95,6 +101,19 @@ def _defaults(layout: Layout) -> dict[str, str]:
         # Copilot and its hint are only for users with an account.
         "PULUMI_SUPPRESS_COPILOT_LINK": "true",
     }
+
+
+def _listens(path: str) -> bool:
+    with socket.socket(socket.AF_UNIX) as connection:
+        connection.settimeout(1)
+        try:
+            connection.connect(path)
+        except (BlockingIOError, TimeoutError):
+            # It is only busy.
+            return True
+        except OSError:
+            return False
+    return True
 
 
 def _proxy_exceptions(given: Mapping[str, str]) -> dict[str, str]:

@@ -7,6 +7,7 @@ import signal
 import socket
 import subprocess
 import sys
+import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 
@@ -82,6 +83,20 @@ def test_the_users_own_exceptions_from_the_proxy_stay(tmp_path):
     assert made["NO_PROXY"] == made["no_proxy"] == ".school,127.0.0.1,localhost,docker.example.com"
     assert pulumi_environment(layout, made) == made
     assert "no_proxy" not in pulumi_environment(layout, {})
+
+
+def test_the_command_plugin_gets_an_agents_socket_only_while_it_answers(tmp_path):
+    def handed_on(place):
+        return pulumi_environment(Layout(root=tmp_path), {"SSH_AUTH_SOCK": place})["SSH_AUTH_SOCK"]
+
+    # A socket's path must be short.
+    with tempfile.TemporaryDirectory() as folder:
+        place = f"{folder}/agent"
+        with socket.create_server(place, family=socket.AF_UNIX):
+            assert handed_on(place) == place
+        assert handed_on(place) == ""
+    assert handed_on(place) == ""
+    assert "SSH_AUTH_SOCK" not in pulumi_environment(Layout(root=tmp_path), {})
 
 
 def test_a_provider_of_an_older_state_does_not_see_the_docker_context():
