@@ -5,17 +5,20 @@ It never changes an engine that was already there. `lab down` stops an engine th
 """
 
 import json
+import platform
 import re
 import shutil
+from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 
 from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.errors import LabError
-from cloudlet.simulator.system import STATE, Log, System
+from cloudlet.simulator.system import STATE, Completed, Log, System
 
 _ANSWER_SECONDS = 20
 _START_SECONDS = 60
+_INFO = ("docker", "info", "--format={{.ServerVersion}}")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -29,16 +32,20 @@ class LocalDaemon:
 
     def find(self) -> DockerCli | None:
         """The engine, if one answers. Raises LabError if it answers but refuses this user."""
+        return self._engine_of(self._ask())
+
+    def _ask(self) -> Completed:
         if self.system.which("docker") is None:
-            return None
-        info = ["docker", "info", "--format={{.ServerVersion}}"]
-        asked = self.system.run(info, timeout=_ANSWER_SECONDS)
+            return Completed(code=127, error="the command docker is missing")
+        return self.system.run(_INFO, timeout=_ANSWER_SECONDS)
+
+    def _engine_of(self, asked: Completed) -> DockerCli | None:
         # If no server runs, some versions of docker print the client's part and succeed.
         if asked.ok and asked.out.strip() and "ERROR" not in asked.error:
             return DockerCli(system=self.system)
         if "permission denied" in asked.error.lower():
             root = self._as_root()
-            if root and self.system.run([*root, *info], timeout=_ANSWER_SECONDS).ok:
+            if root and self.system.run([*root, *_INFO], timeout=_ANSWER_SECONDS).ok:
                 return DockerCli(command=(*root, "docker"), system=self.system)
             raise LabError(
                 "Docker runs, but this user may not use it: add the user to the group docker "
@@ -48,13 +55,26 @@ class LocalDaemon:
 
     def ensure(self) -> DockerCli:
         """Finds, starts or installs an engine. Raises LabError with the reason if there is none."""
-        found = self.find()
+        asked = self._ask()
+        found = self._engine_of(asked)
         if found is not None:
             return found
         host = self.system.environment("DOCKER_HOST")
         if host:
             raise LabError(
                 f"no Docker engine answers at DOCKER_HOST={host}: start it or unset DOCKER_HOST"
+            )
+        if platform.system() == "Darwin":
+            raise LabError(
+                "no Docker engine answers, and simulated phones need Linux: on a Mac, run cloudlet "
+                "in a virtual machine with Debian, such as Lima's. Real phones need no Docker here"
+            )
+        if context := self._context():
+            is_variable = self.system.environment("DOCKER_CONTEXT")
+            undo = "unset DOCKER_CONTEXT" if is_variable else "run `docker context use default`"
+            raise LabError(
+                f"no Docker engine answers in the context {context} ({asked.last_line}): start it "
+                f"or {undo}"
             )
         root = self._as_root()
         installed = self.system.which("dockerd") is not None
@@ -75,8 +95,10 @@ class LocalDaemon:
         return self._wait()
 
     def is_own(self) -> bool:
-        """True if `lab` started the engine that it uses. DOCKER_HOST names another engine."""
-        return self._record.exists() and not self.system.environment("DOCKER_HOST")
+        """True if `lab` started the engine that it uses. DOCKER_HOST or a context names a
+        different engine."""
+        is_elsewhere = self.system.environment("DOCKER_HOST") or self._context()
+        return self._record.exists() and not is_elsewhere
 
     def stop_own(self) -> None:
         """Stops the engine that `lab` started."""
@@ -93,6 +115,16 @@ class LocalDaemon:
     @property
     def _record(self) -> Path:
         return self.folder / "started.json"
+
+    def _context(self) -> str:
+        """The context that the user or Docker Desktop chose; empty for the default one."""
+        variable = self.system.environment
+        name = variable("DOCKER_CONTEXT")
+        if not name:
+            folder = variable("DOCKER_CONFIG") or f"{variable('HOME')}/.docker"
+            with suppress(ValueError, LookupError, TypeError):
+                name = json.loads(self.system.read(f"{folder}/config.json"))["currentContext"]
+        return "" if name == "default" else name
 
     def _as_root(self) -> list[str] | None:
         """The words before a command that run it as root; None if that is impossible."""

@@ -223,3 +223,56 @@ def test_an_engine_that_does_not_come_up_is_an_error_with_its_last_word(tmp_path
     machine.files[str(tmp_path / "engine" / "dockerd.log")] = "starting\nno space left on device\n"
     with pytest.raises(LabError, match="within 60 s: no space left on device"):
         engine(machine, tmp_path).ensure()
+
+
+HOME = {"HOME": "/home/ada"}
+DESKTOP = '{"currentContext": "desktop-linux"}'
+
+
+@pytest.mark.parametrize(
+    ("variables", "files", "advice"),
+    [
+        ({"DOCKER_CONTEXT": "desktop-linux"}, {}, "unset DOCKER_CONTEXT"),
+        (HOME, {"/home/ada/.docker/config.json": DESKTOP}, "docker context use default"),
+        ({"DOCKER_CONFIG": "/etc/mine"}, {"/etc/mine/config.json": DESKTOP}, "context use default"),
+    ],
+)
+def test_a_context_that_does_not_answer_starts_no_second_engine(tmp_path, variables, files, advice):
+    machine = Machine(
+        programs={"docker", "dockerd"},
+        answer=answers_after("dockerd"),
+        files=files,
+        environment=variables,
+    )
+    with pytest.raises(LabError, match=f"desktop-linux.*{NO_ENGINE.error}.*{advice}"):
+        engine(machine, tmp_path).ensure()
+    assert all("info" in command for command in machine.commands)
+    assert not (tmp_path / "engine").exists()
+
+
+@pytest.mark.parametrize(
+    ("variables", "settings"),
+    [({"DOCKER_CONTEXT": "default"}, DESKTOP), ({}, '{"auths": {}}'), ({}, "{"), ({}, "[]")],
+)
+def test_the_default_context_gets_an_engine_which_is_not_that_of_a_different_context(
+    tmp_path, variables, settings
+):
+    machine = Machine(
+        programs={"docker", "dockerd"},
+        answer=answers_after("dockerd"),
+        files={"/home/ada/.docker/config.json": settings},
+        environment=HOME | variables,
+    )
+    mine = engine(machine, tmp_path)
+    mine.ensure()
+    assert mine.is_own()
+    machine.variables["DOCKER_CONTEXT"] = "desktop-linux"
+    assert not mine.is_own()
+
+
+def test_a_mac_without_docker_is_sent_to_a_virtual_machine(tmp_path, monkeypatch):
+    monkeypatch.setattr("platform.system", lambda: "Darwin")
+    machine = Machine(programs={"sudo"}, answer=answers_after("never"), root=False)
+    with pytest.raises(LabError, match=r"simulated phones need Linux.*virtual machine"):
+        engine(machine, tmp_path).ensure()
+    assert machine.commands == []
