@@ -24,7 +24,11 @@ CAPABILITIES = (
     ("--cap-add=ALL", "--cap-drop=SYS_TIME"),
     ("--cap-add=ALL",),
 )
+# Fedora's Docker enforces SELinux, which keeps a container from this computer's folders:
+# https://github.com/moby/moby/issues/41202
+_NO_SELINUX = "--security-opt=label=disable"
 _MACHINE = (
+    _NO_SELINUX,
     "--security-opt=seccomp=unconfined",
     "--security-opt=apparmor=unconfined",
     "--security-opt=systempaths=unconfined",
@@ -123,6 +127,7 @@ def registry(lab: SimulatedLab, image: str, storage: str, user: str) -> list[str
         f"--publish={lab.loopback}:{REGISTRY_PUSH_PORT}:{REGISTRY_PORT}",
         # The storage is in the checkout, so its files must belong to the owner of the checkout.
         f"--user={user}",
+        _NO_SELINUX,
         f"--volume={storage}:/var/lib/registry",
         image,
     ]

@@ -96,6 +96,15 @@ def test_a_phone_can_load_this_machines_kernel_modules_where_there_are_any() -> 
     assert volume not in arguments.phone(DEV, phone, Kind(), "image", [], modules=False)
 
 
+def test_selinux_confines_neither_a_phone_nor_the_registry_with_its_folder() -> None:
+    for made in (
+        arguments.probe("image", []),
+        arguments.phone(DEV, DEV.phone(1), Kind(), "image", []),
+        arguments.registry(DEV, "image", "/home/ada/registry", "1000:1000"),
+    ):
+        assert "--security-opt=label=disable" in made[: made.index("image")]
+
+
 def test_systemd_is_asked_to_shut_down_in_its_own_way() -> None:
     made = {
         kind: arguments.phone(DEV, DEV.phone(1), kinds.parse(kind), "image", [])
