@@ -49,6 +49,12 @@ def test_tests_run_on_every_push_and_previews_on_pull_requests() -> None:
     assert list(named("preview")[True]) == ["pull_request"]
 
 
+def test_a_mac_of_each_processor_installs_and_previews() -> None:
+    job = named("macos")["jobs"]["preview"]
+    assert ["intel" in name for name in job["strategy"]["matrix"]["runner"]] == [False, True]
+    assert "make preview" in [step.get("run") for step in job["steps"]]
+
+
 def test_every_action_is_pinned_by_its_commit(workflow: Path) -> None:
     used = re.findall(r"uses: *(.*)", workflow.read_text())
     assert used
