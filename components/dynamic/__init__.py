@@ -100,7 +100,7 @@ def _with_plain_errors(method: Callable[..., Any]) -> Callable[..., Any]:
             else:
                 details = f"{type(error).__name__}: {error}\n{run_log.crash(name, error)}"
             if served is not None:
-                served.set_details(details)
+                served.set_details(run_log.hide_encoded(details))
             raise
 
     return call

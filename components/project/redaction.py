@@ -20,6 +20,8 @@ _DEFAULT_WIFI: Final = "cloudlet"
 # A shorter text is hidden only as a whole word, because it is a part of many others by chance.
 _SHORT: Final = 6
 _PIECE: Final = 12
+# A shorter encoding may be a part of an id by chance, and a user needs ids.
+_SHORTEST_ENCODING: Final = 8
 # Secrets that the configuration does not have, and hardware addresses, which locate a wifi.
 _BY_SHAPE: Final = re.compile(
     r"-----BEGIN [A-Z ]*PRIVATE KEY-----.*?(?:-----END [A-Z ]*-----|\Z)"
@@ -40,6 +42,7 @@ class Redactor:
 
     def __init__(self, configuration: Mapping[str, Any], written: object = None) -> None:
         self._masks: dict[str, str] = {}
+        self._encodings: set[str] = set()
         self._collect(dict(configuration), written, "")
 
     def hide(self, values: Iterable[str], mask: str = SECRET) -> None:
@@ -47,6 +50,15 @@ class Redactor:
         for value in values:
             if value.strip() and (value, mask) != (_DEFAULT_WIFI, WIFI):
                 self._masks |= dict.fromkeys(_spellings(value), mask)
+                if mask == SECRET:
+                    self._encodings.update(_encodings(value))
+
+    def hide_encoded(self, text: str) -> str:
+        """Hides only secrets in Base64 and hex, for a terminal. Pulumi hides the plain ones."""
+        for encoding in sorted(self._encodings, key=len, reverse=True):
+            if len(encoding) >= _SHORTEST_ENCODING:
+                text = text.replace(encoding, SECRET)
+        return text
 
     def __call__(self, text: str) -> str:
         text = _BY_SHAPE.sub(SECRET, text)
@@ -93,7 +105,11 @@ def _spellings(value: str) -> Iterator[str]:
         once = json.dumps(text, ensure_ascii=only_ascii)[1:-1]
         yield from (once, json.dumps(once, ensure_ascii=False)[1:-1])
     yield from (line.strip() for line in value.splitlines() if len(line.strip()) >= _SHORT)
-    for digits in _digits(data):
+    yield from _encodings(value)
+
+
+def _encodings(value: str) -> Iterator[str]:
+    for digits in _digits(value.encode(errors="replace")):
         yield digits
         # Programs such as base64 and xxd break long lines.
         yield from (digits[at : at + _PIECE] for at in range(0, len(digits) - _PIECE + 1, _PIECE))

@@ -28,6 +28,7 @@ CONFIG_FILE: Final = "PULUMI_OPTION_CONFIG_FILE"
 WITHHELD: Final = "(left out: without the lab's passphrase, cloudlet cannot take secrets out of it)"
 # A larger log loses its older half.
 MAX_BYTES: Final = 4_000_000
+SLOW_POLL_SECONDS: Final = 1.0
 
 # Returns the lab's decrypted configuration, or None if that is impossible.
 Decrypt = Callable[[], Mapping[str, Any] | None]
@@ -46,6 +47,13 @@ class Log:
         self._configuration: Mapping[str, Any] | None = None
         self._redactor: Redactor | None = None
         self._mutex = Lock()
+        self._polls: dict[tuple[str, str], str] = {}
+
+    def repeats(self, subject: str, action: str, result: str) -> bool:
+        """Whether this poll had the same result the last time."""
+        before = self._polls.get((subject, action))
+        self._polls[subject, action] = result
+        return before == result
 
     def knows_secrets(self) -> bool:
         """Decrypts at the first call."""
@@ -119,20 +127,33 @@ def guarded(text: str) -> str:
     return text if _log and _log.knows_secrets() else WITHHELD
 
 
+def hide_encoded(text: str) -> str:
+    """``text`` for Pulumi to print. A service's log may have a secret in Base64."""
+    return _log.redactor().hide_encoded(text) if _log and _log.knows_secrets() else text
+
+
 @contextmanager
-def span(subject: str, action: str) -> Generator[Span]:
-    """Logs the start, too, so that the log shows what hangs."""
+def span(subject: str, action: str, *, is_poll: bool = False) -> Generator[Span]:
+    """Logs the start, too, so that the log shows what hangs.
+
+    Polls would fill the log. So a poll has only its end logged, and only if it is slow or has a
+    different result than before.
+    """
     made, began = Span(), time.monotonic()
     if _log:
         _log.has_spans = True
-    write(subject, f"{action}  started")
+    if not is_poll:
+        write(subject, f"{action}  started")
     try:
         yield made
     except BaseException as error:
         made.result = f"{type(error).__name__}: {guarded(str(error)) if is_debug() else ''}"
         raise
     finally:
-        write(subject, f"{action}  {time.monotonic() - began:.3f} s  {made.result}")
+        seconds = time.monotonic() - began
+        is_repeated = is_poll and _log is not None and _log.repeats(subject, action, made.result)
+        if not is_repeated or seconds >= SLOW_POLL_SECONDS:
+            write(subject, f"{action}  {seconds:.3f} s  {made.result}")
 
 
 def failure(subject: str, error: BaseException) -> None:

@@ -171,8 +171,9 @@ class Engine:
         data: bytes | Iterable[bytes] | None,
         headers: Mapping[str, str],
     ) -> tuple[http.client.HTTPMessage, bytes]:
+        action = f"{method} {target.partition('?')[0]}"
         try:
-            with run_log.span(self.phone, f"{method} {target.partition('?')[0]}") as span:
+            with run_log.span(self.phone, action, is_poll=method == "GET") as span:
                 self._http.request(method, target, body=data, headers={**headers, "Host": "docker"})
                 response = self._http.getresponse()
                 payload = response.read()

@@ -57,7 +57,8 @@ def _fork_reader(command: str) -> int:
 
 def record(command: str, events: Iterable[Mapping[str, Any]]) -> None:
     """Logs errors, the result and unfinished steps; with --debug, also each step and warning."""
-    in_flight: dict[tuple[str, str], float] = {}
+    # By URN, because a step may end under a different operation: a refresh ends as its result.
+    in_flight: dict[str, tuple[str, float]] = {}
     for event in events:
         if said := event.get("diagnosticEvent"):
             is_error = said["severity"] == "error"
@@ -69,15 +70,18 @@ def record(command: str, events: Iterable[Mapping[str, Any]]) -> None:
             run_log.write(command, result, always=True)
         for kind in event.keys() & {"resourcePreEvent", *_ENDS}:
             step = event[kind]["metadata"]
-            key = (_name(step["urn"]), f"{step['op']} {step['type']}")
-            if kind in _ENDS and key in in_flight:
-                seconds = time.monotonic() - in_flight.pop(key)
-                run_log.write(key[0], f"{key[1]}  {seconds:.3f} s  {_ENDS[kind]}")
+            urn = step["urn"]
+            if kind in _ENDS and urn in in_flight:
+                action, began = in_flight.pop(urn)
+                seconds = time.monotonic() - began
+                run_log.write(_name(urn), f"{action}  {seconds:.3f} s  {_ENDS[kind]}")
             elif kind not in _ENDS and _is_work(step) and not event[kind].get("planning"):
-                in_flight[key] = time.monotonic()
-                run_log.write(key[0], f"{key[1]}  started")
-    for (name, action), began in in_flight.items():
-        run_log.write(name, f"{action}  {time.monotonic() - began:.0f} s  did not end", always=True)
+                action = f"{step['op']} {step['type']}"
+                in_flight[urn] = (action, time.monotonic())
+                run_log.write(_name(urn), f"{action}  started")
+    for urn, (action, began) in in_flight.items():
+        seconds = time.monotonic() - began
+        run_log.write(_name(urn), f"{action}  {seconds:.0f} s  did not end", always=True)
 
 
 def _is_work(step: Mapping[str, Any]) -> bool:

@@ -117,8 +117,9 @@ def test_the_report_alone_has_the_cause(failures, failure, cause):
 
 
 def test_neither_logs_nor_reports_have_a_secret_a_key_or_the_wifis_name(lab, failures):
-    # Pulumi hides only the plain text, so the run itself did show the secrets.
-    assert SECRETS["secrets.TOKEN"].encode().hex() in failures["printed"]
+    # The run printed the service's log, which has the secret in hex before this line.
+    assert "the table orders is missing" in failures["printed"]
+    assert SECRETS["secrets.TOKEN"].encode().hex() not in failures["printed"]
     key = (ROOT / lab.value("ssh")["privateKeyFile"]).read_text()
     planted = [*SECRETS.values(), WRONG_WIFI_PASSWORD, WIFI, OTHER_WIFI, failures["token"], key]
     lines = [line for value in planted for line in value.splitlines() if len(line) > 11]

@@ -1,8 +1,10 @@
 """What reaches the logs, and what a report still has if little works."""
 
+import base64
 import shutil
 import socket
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -10,9 +12,12 @@ from cloudlet import cli
 from cloudlet.cli import prepare
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.operations.report import event_log
+from components import pulumi_compat
 from components.dynamic import Provider
 from components.project import run_log
 from components.remote import shell
+from components.remote.engine_api import Engine
+from components.remote.ssh import PhoneError
 
 ROOT = Path(__file__).parents[4]
 
@@ -52,6 +57,60 @@ def test_without_the_switch_only_errors_and_unfinished_steps_are_logged(log):
     ]
     assert not log.debug.exists()
     assert log.errors.stat().st_mode & 0o077 == 0
+
+
+@pytest.mark.parametrize("result", ["same", "update", "delete"])
+def test_a_refresh_that_ends_under_its_result_has_ended(log, result):
+    events = [step("resourcePreEvent", name, "refresh") for name in ("done", "hangs")]
+    event_log.record("pulumi refresh", [*events, step("resOutputsEvent", "done", result)])
+    (line,) = log.errors.read_text().splitlines()
+    assert line.endswith("hangs  refresh a:b:C  0 s  did not end")
+
+
+def test_a_providers_error_shows_no_encoded_secret_on_the_terminal(log, monkeypatch):
+    secret = b"hunter-22"
+    encoded = [base64.b64encode(secret).decode(), secret.hex()]
+    # People need these, although a report leaves them out.
+    rest = f"wifi 'attic' 02:00:00:00:00:01 AAAAC{'3' * 60}"
+
+    class Failing(Provider):
+        def read(self, _id, props):
+            raise PhoneError(f"its log: {' '.join(encoded)} {rest}")
+
+    shown = []
+    served = SimpleNamespace(set_details=shown.append)
+    monkeypatch.setattr(pulumi_compat, "current_call", lambda: (served, None))
+    with pytest.raises(PhoneError):
+        Failing().read("id", {})
+    assert shown == [f"its log: [secret] [secret] {rest}"]
+
+
+def test_the_debug_log_has_a_repeated_question_only_if_its_result_changes(log, monkeypatch):
+    monkeypatch.setenv(run_log.DEBUG, "1")
+    monkeypatch.setattr(run_log, "time", SimpleNamespace(monotonic=lambda: clock[0]))
+    clock = [0.0]
+    engine = Engine(SimpleNamespace(host=SimpleNamespace(name="phone-1")))
+
+    def ask(method, status=200, seconds=0.0):
+        def answer():
+            clock[0] += seconds
+            return SimpleNamespace(status=status, read=lambda: b"", headers={})
+
+        engine._http = SimpleNamespace(request=lambda *_, **__: None, getresponse=answer)
+        engine._exchange(method, "/tasks", None)
+
+    for _ in range(50):
+        ask("GET")
+    ask("GET", seconds=3)
+    ask("GET", status=204)
+    ask("POST")
+    assert [line.partition("phone-1  ")[2] for line in log.debug.read_text().splitlines()] == [
+        "GET /tasks  0.000 s  HTTP 200",
+        "GET /tasks  3.000 s  HTTP 200",
+        "GET /tasks  0.000 s  HTTP 204",
+        "POST /tasks  started",
+        "POST /tasks  0.000 s  HTTP 200",
+    ]
 
 
 def test_foreign_text_is_left_out_if_the_secrets_cannot_be_decrypted(file):
