@@ -13,23 +13,38 @@ from components.project.hints import set_secret
 from components.remote import shell
 from components.remote.ssh import COMMAND_SECONDS
 
+from . import lego
+
 PROGRAM = "renew_certificate.sh"
 # Endings that no public name server knows.
-PRIVATE = (".internal", ".home.arpa", ".lan", ".home", ".test")
+PRIVATE = (
+    ".internal",
+    ".home.arpa",
+    ".lan",
+    ".home",
+    ".test",
+    ".example",
+    ".invalid",
+    ".localhost",
+)
 
 
 class AcmeProvider(installed.Installer):
-    """Inputs: ``settings`` and the secret ``token``, from :func:`settings`."""
+    """Inputs: ``settings``, and the secrets ``token`` and ``secret_environment``, from
+    :func:`settings`. The last one is missing if it is empty."""
 
     script, installs = f"programs/{PROGRAM}", "the names and the certificate"
-    updates = ("phone", "settings", "token", "script", *installed.INCOMPLETE)
+    updates = ("phone", "settings", "token", "secret_environment", "script", *installed.INCOMPLETE)
 
     def reasons(self, olds: Any, news: Any) -> Iterable[str]:
         yield from super().reasons(olds, news)
         yield from plan_words.differences(olds["settings"], news["settings"], "acme: ")
 
     def call(self, action: str, props: Any, seconds: float = COMMAND_SECONDS) -> str:
-        lines = shell.assignments(dict(sorted(props["settings"].items()), TOKEN=props["token"]))
+        values = dict(sorted(props["settings"].items()), TOKEN=props["token"])
+        if secret := props.get("secret_environment"):
+            values["ENVIRONMENT"] += f"\n{secret}"
+        lines = shell.assignments(values)
         texts = {"SETTINGS": lines.rstrip("\n"), "PROGRAM": shell.program(PROGRAM)}
         return installed.run(props, self.script, action, settings=texts, seconds=seconds)
 
@@ -42,36 +57,46 @@ class Acme(Resource, module="cloudlet", name="Acme"):
     ) -> None:
         plain = dict(settings)
         props = {"phone": phone, "token": pulumi.Output.secret(plain.pop("TOKEN"))}
+        if secret := plain.pop("SECRET_ENVIRONMENT", ""):
+            props["secret_environment"] = pulumi.Output.secret(secret)
         props |= {"settings": plain, "script": shell.digest(shell.program(PROGRAM))}
         opts = pulumi.ResourceOptions(depends_on=after)
         super().__init__(AcmeProvider(), f"{name}-acme", props, opts)
 
 
 def settings(lab: LabConfig) -> dict[str, str] | None:
-    """The script's variables, of which ``TOKEN`` is secret. Raises ConfigError."""
+    """The script's variables, of which ``TOKEN`` and ``SECRET_ENVIRONMENT`` are secret. Raises
+    ConfigError."""
     if lab.acme is None or lab.names is None:
         return None
     acme, domain = lab.acme, lab.names.domain
     token = lab.dns_token.get_secret_value().strip() if lab.dns_token else ""
-    variable = acme.token_variable or f"{acme.provider.upper()}_TOKEN"
+    secrets = {name: it.get_secret_value().strip() for name, it in lab.secrets.items()}
+    is_private = f".{domain}".endswith(PRIVATE)
     set_token = set_secret("cloudlet:dnsToken")
     checks = {
         "acme: needs a domain; write cloudlet:domain": domain,
         "certificate: acme gets one, too; remove one of these two keys": not lab.names.certificate,
         f"dnsToken: is missing, but acme needs it; run {set_token}": token,
-        f"acme.environment.{variable}: would be plain in the state; remove it, and run "
-        f"{set_token}": variable not in acme.environment,
         f"domain: Let's Encrypt gives no certificate for {domain}; write a domain that you own, "
-        "or remove acme": not (domain.endswith(PRIVATE) and ".letsencrypt.org/" in acme.server),
+        "or remove acme": not (is_private and ".letsencrypt.org/" in acme.server),
     }
-    if problems := [text for text, is_right in checks.items() if not is_right]:
+    problems = [text for text, is_right in checks.items() if not is_right]
+    problems += lego.problems(acme, secrets)
+    if problems:
         raise ConfigError(problems)
+    secret = {variable: secrets[name] for variable, name in lego.secret_names(acme).items()}
     return {
         "ID": f"cloudlet-acme-{shell.digest(f'{domain} {acme.server}')}",
         "DOMAIN": domain,
         "SERVER": acme.server,
         "PROVIDER": acme.provider,
-        "TOKEN_VARIABLE": variable,
+        "TOKEN_VARIABLE": lego.token_variable(acme),
         "TOKEN": token,
-        "ENVIRONMENT": "\n".join(map("=".join, sorted(acme.environment.items()))),
+        "ENVIRONMENT": _lines(lego.plain_environment(acme)),
+        "SECRET_ENVIRONMENT": _lines(secret),
     }
+
+
+def _lines(variables: Mapping[str, str]) -> str:
+    return "\n".join(map("=".join, sorted(variables.items())))

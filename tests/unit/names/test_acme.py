@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import subprocess
 from pathlib import Path
 from typing import Any
 
@@ -111,3 +112,104 @@ def test_a_setting_that_has_no_effect_gets_a_warning(missing: str, unused: str) 
     values = {key: it for key, it in LAB.items() if key != missing}
     lab = config.load(handed(values), root=Path(), encrypted=("dnsToken",))
     assert f"{unused}: is not used, because {missing} is missing" in lab.warnings
+
+
+def environment(provider: str = "desec", **variables: str) -> dict[str, Any]:
+    return {"provider": provider, "environment": variables}
+
+
+@pytest.mark.parametrize(
+    ("written", "added"),
+    [
+        (environment(), {"LEGO_DNS_PROPAGATION_WAIT=3m"}),
+        (environment("duckdns", LEGO_EMAIL="a@b.org"), {"LEGO_DNS_PROPAGATION_WAIT=3m"}),
+        # These may need more than three minutes.
+        (environment("netcup"), {"LEGO_DNS_PROPAGATION_DISABLE_RNS=true"}),
+        (environment(DESEC_PROPAGATION_TIMEOUT="900"), {"LEGO_DNS_PROPAGATION_DISABLE_RNS=true"}),
+        (environment(LEGO_DNS_PROPAGATION_WAIT="1m30s"), set()),
+        (environment("httpreq", LEGO_DNS_PROPAGATION_DISABLE_ANS="true"), set()),
+    ],
+)
+def test_lego_waits_for_no_cache_unless_the_file_says_how_it_waits(written, added) -> None:
+    own = set(map("=".join, written["environment"].items()))
+    assert set(settings(acme=written)["ENVIRONMENT"].splitlines()) == own | added
+
+
+@pytest.mark.parametrize(
+    ("changes", "line"),
+    [
+        ({"acme": environment("letsencrypt")}, "acme.provider: letsencrypt is an authority"),
+        ({"acme": environment("lets-encrypt")}, "acme.provider: lets-encrypt is an authority"),
+        ({"acme": environment("duck-dns")}, "acme.provider: .*did you mean duckdns"),
+        ({"acme": environment("cloudfare")}, "acme.provider: .*did you mean cloudflare"),
+        ({"acme": environment("digital-ocean")}, "acme.provider: .*did you mean digitalocean"),
+        ({"acme": environment("manual")}, "acme.provider: manual needs a person"),
+        ({"acme": environment(LEGO_DNS_PROPAGATION_WAIT="180")}, "WAIT: needs a unit"),
+        ({"acme": environment() | {"tokenVariable": "DESEC_TOKEN_FILE"}}, "write DESEC_TOKEN$"),
+        ({"domain": "school.example"}, "domain: Let's Encrypt gives no certificate"),
+        ({"domain": "home.arpa"}, "domain: Let's Encrypt gives no certificate"),
+    ],
+)
+def test_a_setting_with_which_no_certificate_can_come_is_refused(changes, line) -> None:
+    with pytest.raises(config.ConfigError, match=line):
+        settings(**changes)
+
+
+@pytest.mark.parametrize("provider", ["acme-dns", "cloudns", "cloudru", "dnsexit", "dode", "dyn"])
+def test_a_provider_with_a_similar_code_is_taken(provider: str) -> None:
+    assert settings(acme=environment(provider))["PROVIDER"] == provider
+
+
+def test_cloudflare_needs_no_token_variable() -> None:
+    assert settings(acme=environment("cloudflare"))["TOKEN_VARIABLE"] == "CLOUDFLARE_DNS_API_TOKEN"
+
+
+@pytest.mark.parametrize(
+    ("name", "value"),
+    [
+        ("OVH_APPLICATION_SECRET", "hush"),
+        ("OVH_CONSUMER_KEY", "hush"),
+        ("NETCUP_API_PASSWORD", "hush"),
+        ("CF_ZONE_API_TOKEN", "hush"),
+        ("LEGO_EAB_HMAC", "hush"),
+        ("HTTPREQ_ENDPOINT", "https://ada:hush@dns.example.org"),
+    ],
+)
+def test_a_second_secret_is_refused_as_text_and_taken_from_the_labs_secrets(name, value) -> None:
+    with pytest.raises(config.ConfigError, match=f"{name}: would be plain.*SET={name}") as raised:
+        settings(acme=environment(**{name: value}))
+    assert "hush" not in str(raised.value)
+    named = environment(**{name: f"${{{name}}}"})
+    with pytest.raises(config.ConfigError, match=f"{name}: .* is missing; run .*SET={name}"):
+        settings(acme=named)
+    found = settings(("dnsToken", "secrets"), acme=named, secrets={name: value}, dnsToken="t")
+    assert [key for key in found if "hush" in found[key]] == ["SECRET_ENVIRONMENT"]
+    assert found["SECRET_ENVIRONMENT"] == f"{name}={value}"
+
+
+def test_a_name_or_an_id_may_be_plain() -> None:
+    plain = {"DNSUPDATE_TSIG_KEY": "lab", "AWS_ACCESS_KEY_ID": "id", "HTTPREQ_USERNAME": "ada"}
+    assert "TSIG_KEY=lab" in settings(acme=environment(**plain))["ENVIRONMENT"]
+
+
+def test_a_secret_with_several_lines_sets_no_other_variable() -> None:
+    with pytest.raises(config.ConfigError, match="several lines"):
+        settings(("dnsToken", "secrets"), acme=environment(A="${A}"), secrets={"A": "1\nB=2"})
+
+
+def test_a_second_secret_is_secret_in_the_state_and_reaches_lego(monkeypatch) -> None:
+    written = environment(OVH_CONSUMER_KEY="${KEY}", LEGO_DNS_PROPAGATION_WAIT="1m")
+    found = settings(("dnsToken", "secrets"), acme=written, secrets={"KEY": "second"})
+    props: dict[str, Any] = {}
+    monkeypatch.setattr(acme.Resource, "__init__", lambda *given: props.update(given[3]))
+    monkeypatch.setattr(acme.pulumi.Output, "secret", lambda value: {"secret": value})
+    acme.Acme("phone-1", {}, found, [])
+    assert "second" not in str(props["settings"])
+    for key in ("token", "secret_environment"):
+        props[key] = props[key]["secret"]
+    monkeypatch.setattr(acme.installed, "run", lambda *_, settings, **__: settings["SETTINGS"])
+    script = f'{acme.AcmeProvider().call("serve", props)}\necho "$ENVIRONMENT"'
+    assert subprocess.check_output(["sh"], input=script, text=True).splitlines() == [
+        "LEGO_DNS_PROPAGATION_WAIT=1m",
+        "OVH_CONSUMER_KEY=second",
+    ]
