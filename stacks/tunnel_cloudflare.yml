@@ -1,7 +1,7 @@
 # A tunnel for the lab's public names, through Cloudflare, which can read all their traffic. It has
 # never run against Cloudflare. docs/public.md in cloudlet's repository has the steps.
 #
-# Variable: TUNNEL_REPLICAS: "1" in a lab with only one 64-bit phone.
+# Variables: TUNNEL_REPLICAS: "1" in a lab with only one 64-bit phone. TUNNEL_PROTOCOL: quic uses UDP.
 # Secret: TUNNEL_TOKEN. At Cloudflare, each public host leads to http://public-names.
 
 services:
@@ -11,6 +11,8 @@ services:
     command: [tunnel, --metrics, "127.0.0.1:20241", run]
     environment:
       TUNNEL_TOKEN_FILE: /run/secrets/token
+      # Where UDP is blocked, cloudflared's default tries QUIC for longer than the health check waits.
+      TUNNEL_TRANSPORT_PROTOCOL: ${TUNNEL_PROTOCOL:-http2}
     healthcheck:
       test: [CMD, cloudflared, tunnel, --metrics, "127.0.0.1:20241", ready]
       interval: 15s

@@ -197,6 +197,16 @@ def test_the_plan_warns_of_a_tunnels_secret_among_the_variables(tmp_path, kind):
     assert "hidden" not in line
 
 
+@pytest.mark.parametrize(
+    ("written", "protocol"), [({}, "http2"), ({"TUNNEL_PROTOCOL": "quic"}, "quic")]
+)
+def test_cloudflares_tunnel_needs_udp_only_on_request(tmp_path, written, protocol):
+    lab = with_tunnel(tmp_path, "cloudflare", written=written)
+    (service,) = lab.stacks["tunnel"].services.values()
+    assert service.environment["TUNNEL_TRANSPORT_PROTOCOL"] == protocol
+    assert lab.warnings == ()
+
+
 def test_the_plan_warns_of_a_server_whose_name_leads_to_the_phones(tmp_path):
     (line,) = with_tunnel(tmp_path, "ssh", written={"TUNNEL_SERVER": "wiki.A.org"}).warnings
     assert line.startswith("stacks.tunnel.variables.TUNNEL_SERVER: ")
