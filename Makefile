@@ -225,7 +225,6 @@ test-lab: ready-tests #@ the real Pulumi engine against simulated phones
 	@$(PYTHON) -m pytest -v -m "not slow" $(SIDE_BY_SIDE) tests/lab
 
 PARTS = unit $(sort $(notdir $(patsubst %/,%,$(dir $(wildcard tests/lab/*/test_*.py)))))
-CHOSEN = $(or $(PART),$(PARTS))
 
 # Here and not in the recipe, so that a mistake fails before the installation, and before hours of tests.
 ifneq ($(filter test-long,$(MAKECMDGOALS)),)
@@ -236,5 +235,4 @@ $(if $(filter command,$(origin PART)),$(error PART is only for test-long; write 
 endif
 
 test-long: ready-tests #@ all tests, slow ones included; PART=swarm runs one subject
-	@$(if $(filter unit,$(CHOSEN)),CLOUDLET_FUZZ=$${CLOUDLET_FUZZ:-1000} $(UNIT_TESTS))
-	@$(if $(filter-out unit,$(CHOSEN)),$(PYTHON) -m pytest -v $(addprefix tests/lab/,$(filter-out unit,$(CHOSEN))))
+	@exec $(PYTHON) -m tests.long_run --unit '$(UNIT_TESTS)' $(PART)
