@@ -16,7 +16,7 @@ from components.names import one_machine, proxy, public
 from components.placement import diagnostics, protection
 from components.placement.constraints import Node
 from components.placement.pipeline import Ingress, place
-from components.services.reserved import Reserved
+from components.services.reserved import Reserved, name_server_warnings
 
 from . import sandbox, stack_variables
 from .app_folder import AppFolder
@@ -128,6 +128,7 @@ def read_stacks(lab: config.LabConfig, root: Path) -> LabStacks:
             for warning in (
                 *spec.warnings,
                 *build_secrets.warnings(spec, secrets),
+                *name_server_warnings(spec),
                 *diagnostics.warnings(spec, ingress, nodes),
             )
         ),
