@@ -7,6 +7,7 @@ from typing import Any
 from components import config
 from components.compose import Port, StackSpec
 from components.compose.identifiers import PAGE_LABEL
+from components.compose.received import received
 
 from . import stack_variables
 from .lab_stacks import LabStacks
@@ -60,7 +61,8 @@ def _login(spec: StackSpec, secrets: Mapping[str, str]) -> dict[str, str]:
     """A guess by the variables' names, because no compose file says what its login is."""
     names = {value: name for name, value in secrets.items()}
     # A secret may reach its service in a file, and then only its own name says what it is.
-    by_name = {name.rpartition(".")[2]: value for name, value in secrets.items()}
+    given = received(spec, names)
+    by_name = {name.rpartition(".")[2]: it for name, it in secrets.items() if it in given}
     found: list[tuple[str, dict[str, str]]] = []
     for values in (*(each.environment for each in spec.services.values()), by_name):
         upper = {key.upper(): value for key, value in values.items()}

@@ -13,6 +13,7 @@ from cloudlet.operations.configuration import add
 from cloudlet.operations.configuration.lab_edit import LabEdit
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
+from components.compose import ComposeError
 from components.compose.report import one_line
 from components.config.fields import compose_files
 from components.config.paths import portable
@@ -56,7 +57,7 @@ def install(
     with ExitStack() as undo:
         with add.editing(stack, root) as edit:
             kept = edit.get("stackSecrets", name)
-            application = _converted(catalogue, template, name, kept)
+            application = _converted(catalogue, template, name, kept, edit.lab().swarm.address_pool)
             is_new = add.enter(edit, name, [folder])
             if not folder.exists() and not folder.is_symlink():
                 compose = header + application.files[COMPOSE_FILE]
@@ -84,17 +85,19 @@ def install(
     hosts = stack_variables.hosts(edit.lab(), name).values()
     at = f" at {', '.join(f'https://{host}' for host in hosts)}" if hosts else ""
     show(f"The files in {shown} are yours now. Its secrets: {secrets}")
+    if (folder / source.INSTRUCTIONS).is_file():
+        show(f"Read {shown}/{source.INSTRUCTIONS} first; its authors wrote it for Dokploy")
     show(f"{stack.file.name} has the stack {name}; `{hint('up')}` starts it{at}")
 
 
 def _converted(
-    catalogue: source.Catalogue, template: str, name: str, kept: Mapping[str, str]
+    catalogue: source.Catalogue, template: str, name: str, kept: Mapping[str, str], pool: str
 ) -> Application:
     try:
-        return convert(catalogue.templates[template], name, kept)
+        return convert(template, catalogue.templates[template], name, kept=kept, pool=pool)
     except RecursionError:
         mistake = "its values are nested without end"
-    except (ValueError, TypeError, OverflowError) as error:
+    except (ValueError, TypeError, OverflowError, ComposeError) as error:
         mistake = one_line(str(error))
     raise OperationError(f"the template {template} has a mistake: {mistake}")
 
@@ -130,7 +133,12 @@ def _review(
         if (processor := known.get(phone, {}).get("facts", {}).get("architecture"))
     }
     warnings = [*application.warnings, *review.images(spec, lab, processors)]
-    warnings += review.plain_addresses(spec, stack_variables.hosts(lab, name).values())
+    hosts = stack_variables.hosts(lab, name).values()
+    warnings += review.plain_addresses(spec, hosts)
+    warnings += review.unused_secrets(spec, lab.stacks[name])
+    warnings += review.unused_hosts(spec, hosts, application.with_host)
+    warnings += review.distrusted_proxy(spec, lab.swarm.address_pool) if hosts else []
+    warnings += review.old_postgres_path(spec)
     if fixed := fixed_passwords(spec, application.fixed, lab.secret_values):
         warnings.append(
             f"everybody who reads the template knows the password in {', '.join(fixed)}; change "

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Mapping
 from concurrent.futures import ThreadPoolExecutor
 
@@ -9,10 +10,18 @@ from cloudlet.operations.configuration import image_tags
 from cloudlet.operations.errors import OperationError
 from components import config
 from components.compose import StackSpec
+from components.compose.received import received
 from components.images import architecture, lab_images
 from components.images.registry_login import login_for
 
+from . import trusted_proxies
+
 _USUAL_PHONE = "aarch64"
+# The group is the major version. A tag without one means the newest.
+_POSTGRES = re.compile(r"(?:docker\.io/)?(?:library/)?postgres(?::(\d*)[^@]*)?(?:@.*)?")
+# https://github.com/docker-library/postgres/pull/1259
+_FIRST_WITH_NEW_PATH = 18
+_OLD_PATH = "/var/lib/postgresql/data"
 
 
 def plain_addresses(spec: StackSpec, hosts: Collection[str]) -> list[str]:
@@ -24,6 +33,54 @@ def plain_addresses(spec: StackSpec, hosts: Collection[str]) -> list[str]:
         for name, value in service.environment.items()
         for host in hosts
         if f"http://{host}" in value
+    ]
+
+
+def unused_secrets(spec: StackSpec, stack: config.StackConfig) -> list[str]:
+    """A warning about the stack's own secrets that protect nothing."""
+    values = {name: secret.get_secret_value() for name, secret in stack.secrets.items()}
+    given = received(spec, values.values())
+    unused = [f"{stack.name}.{name}" for name in sorted(values) if values[name] not in given]
+    line = (
+        f"no service gets the secret{'s' * (len(unused) > 1)} {', '.join(unused)}, so a login or "
+        "protection may be missing; if the application needs a secret, write it under the "
+        "service's environment"
+    )
+    return [line] if unused else []
+
+
+def unused_hosts(spec: StackSpec, hosts: Collection[str], lines: Collection[str]) -> list[str]:
+    """A warning if the ``lines`` of ``.env`` have the stack's ``hosts``, but no service has one."""
+    line = (
+        f"no service gets {', '.join(lines)} of .env, so the application does not know its "
+        "address; if it needs the address, write the variable under the service's environment"
+    )
+    return [line] if lines and hosts and not received(spec, hosts) else []
+
+
+def distrusted_proxy(spec: StackSpec, pool: str) -> list[str]:
+    """Warnings about variables that list trusted proxies, but not the lab's."""
+    return [
+        f"{name} of {service.name} does not trust the lab's proxy; add {pool} to it in the "
+        "application's files"
+        for service in spec.services.values()
+        for name, value in service.environment.items()
+        if trusted_proxies.in_variable(name, value, pool) != value
+    ]
+
+
+def old_postgres_path(spec: StackSpec) -> list[str]:
+    """Warnings about PostgreSQL's official image with a volume where it no longer keeps data."""
+    return [
+        f"{service.name} has its volume at {_OLD_PATH}, with which PostgreSQL "
+        f"{_FIRST_WITH_NEW_PATH} and later does not start; mount the volume at "
+        "/var/lib/postgresql, or, if it has data already, write the data's version as the "
+        "image's tag"
+        for service in spec.services.values()
+        if (image := _POSTGRES.fullmatch(service.image))
+        and int(image[1] or _FIRST_WITH_NEW_PATH) >= _FIRST_WITH_NEW_PATH
+        and "PGDATA" not in service.environment
+        and any(mount.target.rstrip("/") == _OLD_PATH for mount in service.mounts)
     ]
 
 

@@ -29,6 +29,9 @@ RECOMMENDED = {
     "privatebin": "privatebin",
     "vaultwarden": "vaultwarden",
 }
+# The templates whose real program runs in a test of tests/lab/apps, with a login.
+_TRIED = frozenset({"miniflux"})
+_NOT_TRIED = "* not tried"
 
 
 def search(stack: PulumiStack, words: str, root: Path) -> list[str]:
@@ -36,7 +39,7 @@ def search(stack: PulumiStack, words: str, root: Path) -> list[str]:
     catalogue = source.read(stack, root)
     short = _short_names(catalogue)
     rows = [
-        (short.get(template, template), "*" * (template in short), shorten(about, 72))
+        (short.get(template, template), _mark(template, short), shorten(about, 72))
         for template, files in catalogue.templates.items()
         for about, tags in [_about(files)]
         if all(
@@ -49,6 +52,8 @@ def search(stack: PulumiStack, words: str, root: Path) -> list[str]:
         raise OperationError(f"the catalogue has nothing for {words}{_nearest(words, catalogue)}")
     rows.sort(key=lambda row: (not row[1], words.lower() not in row[0], row[0]))
     legend = "* is recommended. " if rows[0][1] else ""
+    if any(row[1] == _NOT_TRIED for row in rows):
+        legend += '"not tried": no test of cloudlet has run this program. '
     return [*table(rows), "", f"{legend}To add one: {hint('add', app='<name>')}"]
 
 
@@ -62,6 +67,12 @@ def find(catalogue: Catalogue, name: str) -> str:
             + (_nearest(name, catalogue) or f"; `{hint('search', word='<word>')}` finds names")
         )
     return known[name.lower()]
+
+
+def _mark(template: str, recommended: Mapping[str, str]) -> str:
+    if template not in recommended:
+        return ""
+    return "*" if template in _TRIED else _NOT_TRIED
 
 
 def _short_names(catalogue: Catalogue) -> dict[str, str]:

@@ -22,7 +22,7 @@ from components.compose.identifiers import LONGEST_SERVICE
 from components.compose.translation.renaming import swarm_name
 from components.config.names import PATH
 
-from . import helpers, source
+from . import corrections, helpers, source, trusted_proxies
 
 COMPOSE_FILE = "compose.yaml"
 _REFERENCE = re.compile(r"\$\{([^${}]+)\}")
@@ -60,18 +60,24 @@ class _Settings(BaseModel):
 class Application:
     """``files`` by their paths in the stack's folder. ``names`` has ``STACK_SERVICE:PORT`` by name.
     ``paths`` has the same by name and path. ``fixed`` are the template's variables that have the
-    same value for everybody."""
+    same value for everybody. ``with_host`` are the lines of ``.env`` that have a host."""
 
     files: Mapping[str, str]
     secrets: Mapping[str, str]
     names: Mapping[str, str]
     paths: Mapping[str, Mapping[str, str]]
     fixed: Mapping[str, str]
+    with_host: list[str]
     warnings: list[str]
 
 
-def convert(files: Mapping[str, str], stack: str, kept: Mapping[str, str]) -> Application:
-    """``kept`` are secrets of an earlier `add`. Raises ValueError with the template's mistake."""
+def convert(
+    template: str, files: Mapping[str, str], stack: str, *, kept: Mapping[str, str], pool: str
+) -> Application:
+    """``kept`` are secrets of an earlier `add`, and ``pool`` is the lab's ``swarm.addressPool``.
+
+    Raises ValueError or ComposeError with the template's mistake.
+    """
     settings, compose = _read(files)
     marks = _Marks(settings.variables)
     variables = {name: marks.variable(name) for name in marks.written}
@@ -86,6 +92,12 @@ def convert(files: Mapping[str, str], stack: str, kept: Mapping[str, str]) -> Ap
     for name in re.findall(r"\$\{([A-Za-z_][A-Za-z0-9_]*)\}", compose):
         if name.upper() in known:
             environment.setdefault(name, known[name.upper()])
+    values, more_files = corrections.corrected(template, compose, pool)
+    environment = {
+        name: trusted_proxies.in_variable(name, value, pool)
+        for name, value in (environment | values).items()
+    }
+    mounts = {path: trusted_proxies.in_file(content, pool) for path, content in mounts.items()}
     names, paths, hosts, warnings = _names(settings.config, marks, stack)
     secret_names = marks.name_secrets(environment, compose)
 
@@ -105,11 +117,12 @@ def convert(files: Mapping[str, str], stack: str, kept: Mapping[str, str]) -> Ap
     made = {name: files[name] for name in (source.LICENSE, source.INSTRUCTIONS) if name in files}
     made |= {path: finished(content, sandbox.placeholder) for path, content in mounts.items()}
     return Application(
-        files=made | {".env": "".join(lines), COMPOSE_FILE: compose},
+        files=made | more_files | {".env": "".join(lines), COMPOSE_FILE: compose},
         secrets=marks.make_secrets(secret_names, kept),
         names=names,
         paths=paths,
         fixed={name: value for name, value in variables.items() if "\0" not in value},
+        with_host=[name for name, value in environment.items() if _DOMAIN.search(value)],
         warnings=warnings,
     )
 

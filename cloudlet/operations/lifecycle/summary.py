@@ -48,7 +48,7 @@ def _login(application: Mapping[str, str], stack: str) -> str:
     """How to log in; without the password, because the output of `up` is often saved in a log."""
     if not application["secret"]:
         return (
-            "cloudlet knows no login; open it now, because the first visitor may become its admin"
+            "cloudlet knows no login; if it still needs an admin, open it before somebody else does"
         )
     user = f"user {application['user']}; " if application["user"] else ""
     return f"{user}`{hint('secret', get=application['secret'], stack=stack)}` prints the password"

@@ -115,8 +115,8 @@ def test_up_says_how_to_log_in(lab):
         "  app  10.0.0.1:5433, http://10.0.0.1:8000",
         "",
         "How to log in",
-        "  app    cloudlet knows no login; open it now, because the first visitor may become its "
-        "admin",
+        "  app    cloudlet knows no login; if it still needs an admin, open it before somebody "
+        "else does",
         "  notes  user ada; `make secret GET=notes.ADMIN_PASSWORD STACK=school` prints the "
         "password",
     ]

@@ -8,6 +8,7 @@ from catalogue_samples import FileLab, everything_in
 
 from cloudlet import applications
 from cloudlet.operations.catalogue import search, source
+from cloudlet.operations.configuration import lab_secrets
 from cloudlet.operations.errors import OperationError
 
 TEMPLATES = os.environ.get("CLOUDLET_TEMPLATES")
@@ -22,6 +23,10 @@ def catalogue(tmp_path, monkeypatch):
     found = source.read(FileLab.at(tmp_path, catalogue=str(Path(TEMPLATES).resolve())), tmp_path)
     monkeypatch.setattr(source, "read", lambda *_: found)
     return found
+
+
+def given_to_services(spec):
+    return spec.services, spec.configs, spec.secrets
 
 
 def test_95_of_100_templates_are_added_and_the_others_leave_nothing(catalogue, tmp_path):
@@ -42,7 +47,13 @@ def test_95_of_100_templates_are_added_and_the_others_leave_nothing(catalogue, t
         assert "\0" not in files, name
         described = applications.describe(configured, lab.stacks())
         asking += any(stack.allow for stack in configured.stacks.values())
-        logins += any(each.get("secret") for each in described.values())
+        for stack, entry in described.items():
+            if entry.get("secret"):
+                logins += 1
+                first = lab.stacks().specs[stack]
+                lab.set_secret(lab_secrets.path_of(entry["secret"]), "a-different-password")
+                after = lab.stacks().specs[stack]
+                assert given_to_services(after) != given_to_services(first), name
     total = len(catalogue.templates)
     print(*(f"\n{name}: {cause}" for name, cause in refused.items()), sep="")
     print(f"{total - len(refused)} of {total} pass; {asking} ask first; {logins} print a login")
@@ -52,5 +63,6 @@ def test_95_of_100_templates_are_added_and_the_others_leave_nothing(catalogue, t
 def test_recommended_applications_need_no_answer(catalogue, tmp_path):
     lab = FileLab.at(tmp_path)
     for name in search.RECOMMENDED:
-        print(lab.add(name))
+        print(printed := lab.add(name))
+        assert "no service gets" not in printed
     assert lab.written["names"].keys() == search.RECOMMENDED.keys()

@@ -1,0 +1,41 @@
+"""Adds the lab's proxy to an application's list of trusted proxies. Pure.
+
+Templates list Docker's usual ranges. The proxy calls from ``swarm.addressPool``, the ``pool``.
+"""
+
+import re
+from ipaddress import IPv4Network, ip_network
+
+_VARIABLE = re.compile(r"TRUSTED_?PROXIES$", re.IGNORECASE)
+_IN_YAML = re.compile(r"^( *trusted_proxies: *\n)((?: *- .*\n?)+)", re.MULTILINE)
+
+
+def in_variable(name: str, value: str, pool: str) -> str:
+    """The value with the pool, if it is such a list and lacks the pool."""
+    if not _VARIABLE.search(name) or not _lacks(value.replace(",", " ").split(), pool):
+        return value
+    return f"{value}{' ' if ' ' in value and ',' not in value else ','}{pool}"
+
+
+def in_file(text: str, pool: str) -> str:
+    """The text with the pool in each list ``trusted_proxies`` of YAML that lacks it."""
+
+    def completed(found: re.Match[str]) -> str:
+        key, items = found.groups()
+        if not _lacks(re.findall(r"^ *- +[\"']?([^\s\"']+)", items, re.MULTILINE), pool):
+            return found[0]
+        return f"{key}{items.partition('-')[0]}- {pool} # the lab's proxy\n{items}"
+
+    return _IN_YAML.sub(completed, text)
+
+
+def _lacks(entries: list[str], pool: str) -> bool:
+    """A word such as ``private_ranges`` may include the pool, so such a list stays as it is."""
+    try:
+        networks = [ip_network(each, strict=False) for each in entries if each != "localhost"]
+    except ValueError:
+        return False
+    wanted = IPv4Network(pool)
+    return bool(entries) and not any(
+        isinstance(each, IPv4Network) and wanted.subnet_of(each) for each in networks
+    )

@@ -1,0 +1,43 @@
+"""Finds whether a value reaches a service of its stack."""
+
+import zlib
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+
+from .model import Content, StackSpec
+from .templates import literal
+
+_GZIP = b"\x1f\x8b"
+# More than the archive of a folder can have.
+_MOST_UNPACKED = 32 * 1024**2
+
+
+def received(spec: StackSpec, values: Iterable[str]) -> set[str]:
+    """Those of ``values`` that are in a variable, command, file or build of some service."""
+    parts = [*_parts(spec)]
+    return {
+        value
+        for value in values
+        if any(form.encode() in part for form in {value, literal(value)} for part in parts)
+    }
+
+
+def _parts(spec: StackSpec) -> Iterator[bytes]:
+    for service in spec.services.values():
+        texts = [*service.environment.values(), *service.entrypoint, *service.command]
+        files = [spec.configs[each.source] for each in service.configs]
+        files += [spec.secrets[each.source] for each in service.secrets]
+        if service.build:
+            texts += service.build.args.values()
+            files += service.build.secrets.values()
+        yield "\0".join(texts).encode()
+        yield from map(_unpacked, files)
+
+
+def _unpacked(file: Content) -> bytes:
+    """The files of a mounted folder travel as one compressed archive."""
+    data = file.data or b""
+    if data.startswith(_GZIP):
+        with suppress(zlib.error):
+            return zlib.decompressobj(zlib.MAX_WBITS | 16).decompress(data, _MOST_UNPACKED)
+    return data
