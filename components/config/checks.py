@@ -26,6 +26,7 @@ PORTAINER_PASSWORD = "PORTAINER_ADMIN_PASSWORD"
 _AS_PATHS = {
     "secrets": "cloudlet:secrets.NAME",
     "stackSecrets": "cloudlet:STACK.NAME",
+    "previousSecrets": "cloudlet:secrets.NAME",
     "phonePasswords": "cloudlet:phonePasswords.PHONE",
     "logins": 'cloudlet:logins["REGISTRY"].password',
 }

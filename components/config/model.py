@@ -438,6 +438,11 @@ class Configuration(_Written):
         description="secret values that only one stack sees, by stack. They stay when you remove "
         "the stack, as its volumes do",
     )
+    previous_secrets: dict[str, fields.Secret] = Field(
+        default_factory=dict[str, fields.Secret],
+        description="the values that the command `secret` has replaced (secret), as in "
+        "notes.PASSWORD.1 for the first one. No stack sees them, and you may remove them",
+    )
     catalogue: fields.Catalogue | None = Field(
         default=None,
         description="where the commands `add` and `search` find templates: a folder, or the path "
@@ -567,5 +572,5 @@ TEXT_KEYS = frozenset(
 )
 SECRET_KEYS = (
     *("password", "wifiPassword", "backupPassword", "secrets", "stackSecrets", "logins"),
-    *("authority", "certificate", "dnsToken", "phonePasswords"),
+    *("authority", "certificate", "dnsToken", "phonePasswords", "previousSecrets"),
 )

@@ -18,7 +18,7 @@ KEYS = (
     "acme, authority, backup, backupPassword, battery, catalogue, certificate, cleanup, dnsToken, "
     "domain, engine, "
     "entryAddress, floatingAddress, lock, logins, names, password, phonePasswords, phones, "
-    "proxyNetwork, registry, routing, "
+    "previousSecrets, proxyNetwork, registry, routing, "
     "secrets, ssh, stackSecrets, stacks, swarm, tokenEpoch, wifi, wifiPassword"
 )
 BLANKS = (

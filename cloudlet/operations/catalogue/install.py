@@ -2,7 +2,7 @@
 
 import re
 import shutil
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
@@ -13,14 +13,15 @@ from cloudlet.operations.configuration import add
 from cloudlet.operations.configuration.lab_edit import LabEdit
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
-from components.compose import ComposeError
+from components.compose import ComposeError, StackSpec
 from components.compose.report import one_line
 from components.config.fields import compose_files
+from components.config.model import WrittenSwarm
 from components.config.paths import portable
 from components.names.passwords import fixed_passwords
 from components.project.hints import hint, option_hint
 
-from . import review, search, source
+from . import earlier, review, search, source
 from .template import COMPOSE_FILE, Application, convert
 
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.-]*(?<!\.yml)(?<!\.yaml)")
@@ -49,45 +50,67 @@ def install(
         )
     catalogue = source.read(stack, root)
     template = search.find(catalogue, app)
-    folder, header = (
-        stack.file.absolute().parent / "apps" / name,
-        f"{add.FROM_TEMPLATE}{template}.\n",
-    )
-    shown = portable(folder, root)
+    folder = stack.file.absolute().parent / "apps" / name
+    shown, header = portable(folder, root), earlier.first_line(template)
+    has_folder = folder.exists() or folder.is_symlink()
     with ExitStack() as undo:
-        with add.editing(stack, root) as edit:
+        with add.editing(stack, root, without_files="" if has_folder else name) as edit:
             kept = edit.get("stackSecrets", name)
-            application = _converted(catalogue, template, name, kept, edit.lab().swarm.address_pool)
+            application = _converted(catalogue, template, name, kept, _pool(edit))
+            version = earlier.version_line(catalogue.templates[template])
             is_new = add.enter(edit, name, [folder])
-            if not folder.exists() and not folder.is_symlink():
-                compose = header + application.files[COMPOSE_FILE]
+            if not has_folder:
+                compose = header + version + application.files[COMPOSE_FILE]
                 _write(folder, {**application.files, COMPOSE_FILE: compose}, undo)
             elif (file := folder / COMPOSE_FILE).is_file() and text_of(file, root).startswith(
                 header
             ):
-                show(f"{shown} exists, and stays as it is")
+                show("\n".join(earlier.comparison(folder, shown, application, version)))
             else:
                 raise OperationError(f"{shown} exists, and is not from this template; {other_name}")
             if is_new:
                 if taken := sorted(application.names.keys() & edit.get("names").keys()):
                     raise OperationError(f"the lab already has the name {taken[0]}; {other_name}")
                 edit.set(("stacks", name, "sandbox"), True)
-                for key, target in application.names.items():
-                    paths = application.paths.get(key, {})
-                    edit.set(("names", key, "service") if paths else ("names", key), target)
-                    for path, other in paths.items():
-                        edit.set(("names", key, "paths", path), other)
-            for key in sorted(application.secrets.keys() - kept.keys()):
+                _enter_names(edit, application)
+            made = [
+                key
+                for key in sorted(application.secrets.keys() - kept.keys())
+                if not has_folder or earlier.needs(folder, key)
+            ]
+            for key in made:
                 edit.set_secret(("stackSecrets", name, key), application.secrets[key])
-            _review(edit, name, application, show, yes=yes)
+            spec, privileges = add.check(edit, name, show)
+            warnings = _review(edit, spec, application)
+            if has_folder or kept or not is_new:
+                warnings += _since_last_time(spec, made, is_new=is_new, has_folder=has_folder)
+            for line in warnings:
+                show(one_line(f"warning: stacks.{name}: {line}"))
+            add.ask(name, privileges, yes=yes)
         undo.pop_all()
-    secrets = ", ".join(f"{name}.{key}" for key in sorted(application.secrets)) or "none"
+    secrets = ", ".join(f"{name}.{key}" for key in sorted({*kept, *made})) or "none"
     hosts = stack_variables.hosts(edit.lab(), name).values()
     at = f" at {', '.join(f'https://{host}' for host in hosts)}" if hosts else ""
     show(f"The files in {shown} are yours now. Its secrets: {secrets}")
     if (folder / source.INSTRUCTIONS).is_file():
         show(f"Read {shown}/{source.INSTRUCTIONS} first; its authors wrote it for Dokploy")
     show(f"{stack.file.name} has the stack {name}; `{hint('up')}` starts it{at}")
+
+
+def _pool(edit: LabEdit) -> str:
+    """``swarm.addressPool``, also while a missing folder keeps the lab from loading."""
+    with suppress(ValueError):
+        return WrittenSwarm.model_validate(edit.get("swarm")).address_pool
+    # The check of the whole lab reports the mistake.
+    return WrittenSwarm().address_pool
+
+
+def _enter_names(edit: LabEdit, application: Application) -> None:
+    for key, target in application.names.items():
+        paths = application.paths.get(key, {})
+        edit.set(("names", key, "service") if paths else ("names", key), target)
+        for path, other in paths.items():
+            edit.set(("names", key, "paths", path), other)
 
 
 def _converted(
@@ -121,11 +144,8 @@ def _write(folder: Path, files: Mapping[str, str], undo: ExitStack) -> None:
         raise OperationError(f"{error.filename} cannot be written: {error.strerror}") from None
 
 
-def _review(
-    edit: LabEdit, name: str, application: Application, show: Callable[[str], None], *, yes: bool
-) -> None:
-    spec, privileges = add.check(edit, name, show)
-    lab = edit.lab()
+def _review(edit: LabEdit, spec: StackSpec, application: Application) -> list[str]:
+    lab, name = edit.lab(), spec.name
     known = recorded.read(edit.stack).outputs.get("phones", {})
     processors = {
         phone: processor
@@ -144,6 +164,31 @@ def _review(
             f"everybody who reads the template knows the password in {', '.join(fixed)}; change "
             f"it in the application's files before the first `{hint('up')}`"
         )
-    for line in warnings:
-        show(one_line(f"warning: stacks.{name}: {line}"))
-    add.ask(name, privileges, yes=yes)
+    return warnings
+
+
+def _since_last_time(
+    spec: StackSpec, made: Sequence[str], *, is_new: bool, has_folder: bool
+) -> list[str]:
+    """Warnings for a stack that may have run before. ``made`` are its new secrets."""
+    mounts = [each for service in spec.services.values() for each in service.mounts]
+    volumes = sorted({it.source for it in mounts if it.type == "volume" and it.source})
+    warnings: list[str] = []
+    if volumes and not has_folder:
+        warnings.append(
+            f"if a stack with this name has run before, this one opens that stack's data in "
+            f"{', '.join(volumes)}; for a different application, choose a different name"
+        )
+    if volumes and made:
+        warnings.append(
+            f"cloudlet made the new secret{'s' * (len(made) > 1)} "
+            f"{', '.join(f'{spec.name}.{key}' for key in made)}, but a database keeps its first "
+            "password; if the stack has data already, set the old value with "
+            f"`{hint('secret', set=f'{spec.name}.{made[0]}')}`"
+        )
+    if is_new and has_folder:
+        warnings.append(
+            "the stack has only the template's names and settings; if it had different names, "
+            "variables, labSecrets or failover before, write them again"
+        )
+    return warnings

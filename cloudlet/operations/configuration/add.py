@@ -67,11 +67,15 @@ def add(
 
 
 @contextmanager
-def editing(stack: PulumiStack, root: Path) -> Generator[LabEdit]:
-    """Saves the changes, unless the block finds a mistake."""
+def editing(stack: PulumiStack, root: Path, *, without_files: str = "") -> Generator[LabEdit]:
+    """Saves the changes, unless the block finds a mistake.
+
+    ``without_files`` is a stack whose files the block writes. Until then, the lab does not load.
+    """
     edit = LabEdit(stack, root)
     try:
-        edit.lab()
+        if not edit.get("stacks", without_files):
+            edit.lab()
         yield edit
     except (config.ConfigError, compose.ComposeError) as error:
         raise OperationError(f"{error}\n{stack.file.name} has not changed") from None

@@ -20,6 +20,7 @@ _OF_STACK = re.compile(
 )
 _OF_PHONE = re.compile(r"phonePasswords\.([a-z0-9-]+)")
 _LOGIN = re.compile(r"logins\.([\w.:-]+)\.password")
+_PREVIOUS = re.compile(r"previousSecrets\.([\w.-]+\.[0-9]+)", re.ASCII)
 
 
 def path_of(name: str) -> str:
@@ -30,6 +31,8 @@ def path_of(name: str) -> str:
         return f"{NAMESPACE}secrets.{name.removeprefix('secrets.')}"
     if phone := _OF_PHONE.fullmatch(name):
         return f'{NAMESPACE}phonePasswords["{phone[1]}"]'
+    if previous := _PREVIOUS.fullmatch(name):
+        return f'{NAMESPACE}previousSecrets["{previous[1]}"]'
     if own := _OF_STACK.fullmatch(name):
         return f'{NAMESPACE}stackSecrets["{own[1]}"].{own[2]}'
     if login := _LOGIN.fullmatch(name):
@@ -54,6 +57,7 @@ def names(written: Mapping[str, Any]) -> list[str]:
             for stack in under("stackSecrets")
             for name in _keys(written["stackSecrets"], stack)
         ),
+        *(f"previousSecrets.{name}" for name in under("previousSecrets")),
     ]
 
 
@@ -74,8 +78,10 @@ def get(stack: PulumiStack, name: str) -> str:
 
 
 def store(stack: PulumiStack, name: str) -> str:
-    """Asks for the value, or reads it from a pipe, and encrypts it. Returns a line for the user."""
+    """Asks for the value, or reads it from a pipe, and encrypts it. Returns lines for the user."""
     path = path_of(name)
+    if _PREVIOUS.fullmatch(name):
+        raise OperationError(f"{name} can only be read; to remove it, edit {stack.file.name}")
     written = plain_file.settings(stack.file) or {}
     known = names(written)
     if (
@@ -96,19 +102,38 @@ def store(stack: PulumiStack, name: str) -> str:
     if not value.rstrip("\r\n"):
         raise OperationError(f"{name} would be empty; type its value, or send it through a pipe")
     remark = _remark(name, written)
-    if (own := _OF_STACK.fullmatch(name)) and not name.startswith(("secrets.", "phonePasswords.")):
-        # Not at the top, because the loader is slow to import, and TAB needs this module.
-        from .stack_secrets import set_own  # noqa: PLC0415
+    # Not at the top, because the loader is slow to import, and TAB needs this module.
+    from .stack_secrets import keep_previous, set_own  # noqa: PLC0415
 
-        remark = set_own(stack, own[1], own[2], value)
+    owner, variable = _owner_and_variable(name)
+    # Without `written`, only Pulumi knows whether the secret exists.
+    may_replace = variable and (_is_among(name, known) or not written)
+    previous = keep_previous(stack, owner, variable, value) if may_replace else ""
+    if owner:
+        remark = set_own(stack, owner, variable, value)
     else:
         stack.set_secret(path, value)
+    if previous:
+        reading = hint("secret", get=f"previousSecrets.{previous}", stack=stack.name)
+        return (
+            "warning: a database keeps its first password, and so do most logins; if a service "
+            f"has stored the old value, change it there, too. `{reading}` prints the old value\n"
+            f"changed {name} in {stack.file.name}{remark}"
+        )
     if _is_among(name, known):
         return f"changed {name} in {stack.file.name}{remark}"
     near = None if name in SETTINGS else misspelt(name, {*known, *SETTINGS})
     return f"added {name} to {stack.file.name}" + (
         remark or (f" (did you mean {near}?)" if near else "")
     )
+
+
+def _owner_and_variable(name: str) -> tuple[str, str]:
+    """The stack is empty for a secret of the lab. Both are empty for a setting."""
+    if (own := _OF_STACK.fullmatch(name)) and not name.startswith(("secrets.", "phonePasswords.")):
+        return own[1], own[2]
+    variable = name.removeprefix("secrets.")
+    return "", variable if name not in SETTINGS and _VARIABLE.fullmatch(variable) else ""
 
 
 def _is_among(name: str, known: Collection[str]) -> bool:

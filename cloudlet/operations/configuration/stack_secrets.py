@@ -36,6 +36,25 @@ def set_own(stack: PulumiStack, name: str, variable: str, value: str) -> str:
     return remark
 
 
+def keep_previous(stack: PulumiStack, owner: str, variable: str, value: str) -> str:
+    """Copies the secret that ``value`` will replace, because data may open only with the old one.
+
+    ``owner`` is a stack, or empty for the lab. Returns the copy's key under ``previousSecrets``,
+    or an empty text if nothing is replaced.
+    """
+    edit = LabEdit(stack, ROOT)
+    old = (edit.get("stackSecrets", owner) if owner else edit.get("secrets")).get(variable)
+    if not isinstance(old, str) or old in ("", value.removesuffix("\n")):
+        return ""
+    start = f"{owner}.{variable}." if owner else f"{variable}."
+    ends = [key.removeprefix(start) for key in edit.get("previousSecrets") if key.startswith(start)]
+    key = f"{start}{1 + max((int(end) for end in ends if end.isdecimal()), default=0)}"
+    # Pulumi removes one line end.
+    edit.set_secret(("previousSecrets", key), old + "\n" * old.endswith("\n"))
+    edit.save()
+    return key
+
+
 def separate(edit: LabEdit, name: str) -> list[str]:
     """Hides the lab's secrets from a new stack, and returns lines for the user.
 

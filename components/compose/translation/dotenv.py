@@ -9,6 +9,7 @@ from collections.abc import Mapping
 
 from components.compose.interpolate import TemplateError, substitute
 from components.compose.report import Report
+from components.project.hints import set_secret
 
 _BETWEEN = re.compile(r"(?:\s+|#[^\n]*)*+")
 _BLANKS = r"[ \t\v\f\r\x85\xa0]*+"
@@ -44,6 +45,18 @@ def parse_env(
         elif name[1] in variables:
             found[name[1]] = variables[name[1]]
     return found
+
+
+def warn_of_losers(found: Mapping[str, str], variables: Mapping[str, str], report: Report) -> None:
+    """Names the lines of a file that lose against one of the stack's own secrets."""
+    for name, value in found.items():
+        key = report.origins[name].key if name in report.origins else ""
+        if key.startswith("stackSecrets.") and value not in ("", variables.get(name, value)):
+            report.warn(
+                name,
+                f"has no effect, because {key} wins; remove the line, and set the value with "
+                f"`{set_secret(key.removeprefix('stackSecrets.'))}`",
+            )
 
 
 def parse_raw(text: str, variables: Mapping[str, str]) -> dict[str, str]:

@@ -16,7 +16,7 @@ from components.compose.substitution import fill
 from components.compose.yaml_text import decoded, parse
 
 from .disk import Disk, normalize_path
-from .dotenv import parse_env
+from .dotenv import parse_env, warn_of_losers
 from .long_forms import long_object, long_service
 from .nodes import Keys, entries, items, node_like, text
 from .overriding import overridden
@@ -88,6 +88,7 @@ class Project:
             report = outer.report.of(self.disk.shown(file.text()))
             content = self.text(file, required=required) or ""
             found = parse_env(content, outer.variables, report, values)
+            warn_of_losers(found, outer.variables, report)
             values |= found
             for name in found.keys() - outer.variables.keys():
                 origins[name] = Origin(key=f"{name} in {report.source}")

@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from components.compose.node import YamlNode
 from components.compose.templates import literal
 
-from .dotenv import parse_env, parse_raw
+from .dotenv import parse_env, parse_raw, warn_of_losers
 from .nodes import Keys, entries, flag, items, node_like, text
 from .project import Project, Scope
 
@@ -57,12 +57,13 @@ def _from_files(
             continue
         path = keys["path"].text()
         content = project.text(keys["path"], required=flag(keys, "required", default=True)) or ""
+        report = file.report.of(project.disk.shown(path))
         if text(keys, "format") == "raw":
             values = parse_raw(content, variables)
         else:
             earlier = {name: each.text() for name, each in found.items()}
-            report = file.report.of(project.disk.shown(path))
             values = parse_env(content, variables, report, earlier)
+        warn_of_losers(values, scope.variables, report)
         project.env_values.update(values.values())
         for name, value in values.items():
             found[name] = node_like(

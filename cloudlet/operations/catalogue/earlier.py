@@ -1,0 +1,77 @@
+"""Compares a template with the folder that an earlier `add` wrote from it."""
+
+import hashlib
+import json
+import re
+from collections.abc import Mapping
+from contextlib import suppress
+from pathlib import Path
+
+from cloudlet import sandbox
+from cloudlet.operations.configuration.add import FROM_TEMPLATE
+from components.compose.report import one_line
+
+from . import source
+from .template import COMPOSE_FILE, Application
+
+_VERSION = "# The template's version, for a later add: "
+_MOST_LINES = 12
+
+
+def first_line(template: str) -> str:
+    """How the compose file of this template begins."""
+    return f"{FROM_TEMPLATE}{template}.\n"
+
+
+def version_line(files: Mapping[str, str]) -> str:
+    """The second line of the compose file. It changes with the template's ``files``."""
+    text = json.dumps([files[source.COMPOSE], files[source.SETTINGS]])
+    return f"{_VERSION}{hashlib.sha256(text.encode()).hexdigest()[:12]}\n"
+
+
+def comparison(folder: Path, shown: str, application: Application, version: str) -> list[str]:
+    """Lines for the user. They show only the template's side, because the user's may be secret."""
+    stays, compose = f"{shown} exists, and stays as it is", _text(folder / COMPOSE_FILE)
+    lacking = [
+        one_line(f"  {path}: {line}")
+        for path, text in sorted(application.files.items(), key=lambda it: it[0] != COMPOSE_FILE)
+        if path not in (source.LICENSE, source.INSTRUCTIONS)
+        for own in [{each.strip() for each in _text(folder / path).splitlines()}]
+        for line in map(str.strip, text.splitlines())
+        if line and not line.startswith("#") and line not in own
+    ]
+    if version in compose:
+        return [f"{stays}; its template has not changed"]
+    if _VERSION in compose:
+        lines = [f"{stays}, but its template has changed"]
+    elif lacking:
+        lines = [f"{stays}; you edited it, or its template has changed"]
+    else:
+        return [f"{stays}; it has every line of its template"]
+    if lacking:
+        lines += ["The folder lacks these lines of the template:", *lacking[:_MOST_LINES]]
+    if len(lacking) > _MOST_LINES:
+        lines.append(f"  and {len(lacking) - _MOST_LINES} more")
+    return [
+        *lines,
+        "To take the template as it is now, move the folder away and add the application again; "
+        "its secrets, names and volumes stay",
+    ]
+
+
+def needs(folder: Path, secret: str) -> bool:
+    """Whether the folder uses a secret of this name, and has no value of its own for it."""
+    env, reference = _text(folder / ".env"), f"${{{secret}}}"
+    own = re.findall(rf"^[ \t]*(?:export +)?{secret} *[=:](.*)", env, re.MULTILINE)
+    if own:
+        return reference in own[-1]
+    files = (folder / sandbox.FILES).rglob("*")
+    return reference in env or any(sandbox.placeholder(secret) in _text(each) for each in files)
+
+
+def _text(file: Path) -> str:
+    """Empty for what is no readable file. The loader reports that, if it matters."""
+    with suppress(OSError):
+        if file.is_file():
+            return file.read_text(encoding="utf-8-sig", errors="replace")
+    return ""
