@@ -10,6 +10,7 @@ from pathlib import Path
 from components import compose, config
 from components.compose import StackSpec
 from components.compose.compose_differences import unmade_folders, unread_files
+from components.compose.service_defaults import with_limits, with_timezone
 from components.config.paths import portable
 from components.images import build_secrets, lab_images
 from components.names import one_machine, proxy, public
@@ -139,7 +140,7 @@ def read_stacks(lab: config.LabConfig, root: Path) -> LabStacks:
 def load(
     lab: config.LabConfig, stack: config.StackConfig, root: Path, *, builds: bool
 ) -> StackSpec:
-    """One stack as its files have it. Raises ComposeError."""
+    """One stack as its files have it, with its limits and time zone. Raises ComposeError."""
     folder = _folder(lab, stack, root)
     advice = partial(stack_variables.with_own_secrets, stack=stack)
     try:
@@ -148,6 +149,10 @@ def load(
         raise compose.ComposeError(tuple(map(advice, error.problems))) from None
     if isinstance(folder, sandbox.SandboxFolder):
         folder.check_builds(spec)
+    if stack.limits:
+        spec = with_limits(spec, stack.limits)
+    if lab.timezone:
+        spec = with_timezone(spec, lab.timezone)
     return replace(spec, warnings=tuple(map(advice, spec.warnings)))
 
 

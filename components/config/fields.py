@@ -8,6 +8,8 @@ could be secret.
 import base64
 import binascii
 import re
+import zoneinfo
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import Annotated, cast
@@ -15,11 +17,14 @@ from urllib.parse import urlsplit
 
 from pydantic import AfterValidator, BeforeValidator, SecretStr, WithJsonSchema
 
+from components.compose.spelling import nearest
+from components.compose.units import parse_cpus
 from components.compose.usual_files import usual_files
 
 _PHONE_NAME = r"^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$"
 _STACK_NAME = r"^[A-Za-z0-9][A-Za-z0-9_-]{0,60}$"
 _VARIABLE = r"^[A-Za-z_][A-Za-z0-9_]*$"
+_PREVIOUS_NAME = r"^[A-Za-z0-9_.-]+\.[0-9]+$"
 _LABEL = r"^[A-Za-z_][A-Za-z0-9_.-]{0,62}$"
 _LABEL_VALUE = r"^[A-Za-z0-9][A-Za-z0-9 ._:/-]{0,62}$"
 _RESERVED_LABEL = "cloudlet."
@@ -40,6 +45,10 @@ _ED25519_BLOB_HEAD = b"\x00\x00\x00\x0bssh-ed25519\x00\x00\x00\x20"
 _SECONDS = {"ms": 0.001, "s": 1.0, "m": 60.0, "h": 3600.0}
 _LONGEST_ECHO = 60
 _SMALLEST_STORE_MB = 100
+# Docker starts no container with less.
+_LEAST_MEMORY_MB = 6
+_LEAST_NANO_CPUS = 10_000_000
+_TIMEZONE = r"^[A-Za-z][A-Za-z0-9_+-]*(/[A-Za-z0-9_+-]+){0,2}$"
 
 
 def quoted(text: str) -> str:
@@ -266,6 +275,31 @@ def _store_size(size: str) -> str:
     return size
 
 
+def _memory_limit(size: str) -> str:
+    if megabytes(size) < _LEAST_MEMORY_MB:
+        raise ValueError(f"{size} is too small for Docker; write {_LEAST_MEMORY_MB}m or more")
+    return size
+
+
+def _cpus(value: object) -> str:
+    """YAML makes a number of 0.5, and `pulumi config set` a text."""
+    with suppress(ValueError):
+        if parse_cpus(str(value)) >= _LEAST_NANO_CPUS:
+            return str(value)
+    raise ValueError("is not a number of cores from 0.01 on; write one such as 0.5")
+
+
+def _timezone(name: str) -> str:
+    """A computer without a list of zones checks only the form."""
+    known = zoneinfo.available_timezones()
+    if re.fullmatch(_TIMEZONE, name) and (name in known or not known):
+        return name
+    alike = [it for it in sorted(known) if f"/{it.lower()}".endswith(f"/{name.lower()}")]
+    meant = alike[0] if alike else nearest(name, sorted(known))
+    advice = f"did you mean {meant}?" if meant else "write one such as Europe/Berlin"
+    raise ValueError(f"{quoted(name)} is not a time zone; {advice}")
+
+
 def _registry(name: str) -> str:
     host = re.sub(r"^[a-z]+://", "", name.strip().lower()).partition("/")[0]
     host = _DOCKER_HUB if host in _ALSO_DOCKER_HUB else host
@@ -387,6 +421,14 @@ Expiry = Annotated[str, AfterValidator(partial(_duration, "1h", "876000h")), tex
 LogSize = Annotated[str, _log_size, AfterValidator(_short_size), text_like(_SIZE)]
 CacheSize = Annotated[str, _cache_size, AfterValidator(_short_size), text_like(_CACHE_SIZE)]
 StoreSize = Annotated[CacheSize, AfterValidator(_store_size)]
+MemoryLimit = Annotated[CacheSize, AfterValidator(_memory_limit)]
+Cpus = Annotated[str, BeforeValidator(_cpus), WithJsonSchema({"type": ["number", "string"]})]
+Timezone = Annotated[str, AfterValidator(_timezone), text_like(_TIMEZONE)]
+PreviousName = Annotated[
+    str,
+    matching(_PREVIOUS_NAME, "is not the name of a replaced secret; write one like PASSWORD.1"),
+    text_like(_PREVIOUS_NAME),
+]
 RegistryName = Annotated[str, AfterValidator(_registry), text_like(_REGISTRY)]
 LoginName = Annotated[str, _login_name, text_like(_LOGIN_NAME)]
 Ssid = Annotated[str, AfterValidator(_ssid)]

@@ -8,6 +8,7 @@ from pathlib import Path
 
 from pydantic import SecretStr
 
+from components.compose.model import Resources
 from components.project.hints import DEFAULT_STACK
 
 from . import model
@@ -94,6 +95,7 @@ class StackConfig:
     allow: tuple[str, ...] = ()
     failover: bool = False
     failover_mb: int = 0
+    limits: Resources | None = None
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -164,6 +166,7 @@ class LabConfig:
     acme: model.WrittenAcme | None = None
     dns_token: SecretStr | None = None
     name: str = DEFAULT_STACK
+    timezone: str | None = None
 
     @property
     def secret_values(self) -> frozenset[str]:

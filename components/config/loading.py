@@ -13,6 +13,8 @@ from urllib.parse import urlsplit
 
 from pydantic import ValidationError
 
+from components.compose.model import Resources
+from components.compose.units import parse_cpus, parse_size
 from components.members import quorum
 from components.project.hints import DEFAULT_STACK
 
@@ -36,6 +38,7 @@ from .model import (
     TEXT_KEYS,
     Configuration,
     PhoneSsh,
+    WrittenLimits,
     WrittenRegistry,
     WrittenStack,
     WrittenStatic,
@@ -199,6 +202,7 @@ def _lab(written: Configuration, root: Path, *, plain_stacks: bool) -> LabConfig
                     allow=tuple(stack.allow),
                     failover=stack.failover,
                     failover_mb=megabytes(stack.failover_size),
+                    limits=_limits(stack.limits),
                 )
                 for name, stack in sorted(written.stacks.items())
             }
@@ -225,6 +229,17 @@ def _lab(written: Configuration, root: Path, *, plain_stacks: bool) -> LabConfig
         names=_names(written),
         acme=written.acme,
         dns_token=written.dns_token,
+        timezone=written.timezone,
+    )
+
+
+def _limits(written: WrittenLimits | None) -> Resources | None:
+    if written is None:
+        return None
+    return Resources(
+        limit_memory=parse_size(written.memory) if written.memory else None,
+        limit_nano_cpus=parse_cpus(written.cpus) if written.cpus else None,
+        limit_pids=written.pids or 0,
     )
 
 

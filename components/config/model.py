@@ -175,6 +175,20 @@ class WrittenWifi(_Written):
     )
 
 
+class WrittenLimits(_Written):
+    """A stack's ``limits``: for each task of a service that does not set this limit itself."""
+
+    memory: fields.MemoryLimit | None = Field(
+        default=None, description="the most memory of one task, for example 512m"
+    )
+    cpus: fields.Cpus | None = Field(
+        default=None, description="the most processor cores that one task uses, for example 0.5"
+    )
+    pids: Annotated[int, Field(ge=1, le=4_194_304)] | None = Field(
+        default=None, description="the most processes and threads of one task, for example 500"
+    )
+
+
 class WrittenStack(_Written):
     """One entry of ``stacks``, with one of ``file``, ``files`` and ``compose``."""
 
@@ -218,6 +232,10 @@ class WrittenStack(_Written):
         default_factory=list[str],
         description="what a stack with sandbox may have of its phone, as in "
         "[/var/run/docker.sock, NET_ADMIN]",
+    )
+    limits: WrittenLimits | None = Field(
+        default=None,
+        description="limits for the stack's services that have none, as in {memory: 512m}",
     )
     failover: bool = Field(
         default=False,
@@ -438,7 +456,7 @@ class Configuration(_Written):
         description="secret values that only one stack sees, by stack. They stay when you remove "
         "the stack, as its volumes do",
     )
-    previous_secrets: dict[str, fields.Secret] = Field(
+    previous_secrets: dict[fields.PreviousName, fields.Secret] = Field(
         default_factory=dict[str, fields.Secret],
         description="the values that the command `secret` has replaced (secret), as in "
         "notes.PASSWORD.1 for the first one. No stack sees them, and you may remove them",
@@ -447,6 +465,11 @@ class Configuration(_Written):
         default=None,
         description="where the commands `add` and `search` find templates: a folder, or the path "
         "or address of a .tar.gz file. If this setting is missing, they use Dokploy's templates",
+    )
+    timezone: fields.Timezone | None = Field(
+        default=None,
+        description="the time zone of all services that do not set TZ themselves, for example "
+        "Europe/Berlin. If this setting is missing, most services use UTC",
     )
     routing: Routing = Field(
         default="mesh",
@@ -560,6 +583,7 @@ TEXT_KEYS = frozenset(
         "backupPassword",
         "lock",
         "catalogue",
+        "timezone",
         "routing",
         "proxyNetwork",
         "entryAddress",

@@ -211,8 +211,9 @@ def _as_text(value: float, field: FieldInfo | None) -> str:
     """The next mistake, if a number were written as the text that it should be."""
     if field is None:
         return ""
-    # pydantic keeps a field's type and its checks separately.
-    checked = cast(Any, Annotated)[(field.annotation, *field.metadata)]
+    # pydantic keeps a field's type and its checks separately. An optional field has them in its
+    # type, and Annotated wants at least one more argument.
+    checked = cast(Any, Annotated)[(field.annotation, *field.metadata, None)]
     try:
         TypeAdapter[object](checked).validate_python(str(value))
     except ValidationError as error:

@@ -72,6 +72,8 @@ def _kind(value: Mapping[str, Any]) -> str:
         return "a secret"
     if value.get("type") == ["string", "array"]:
         return "text, or a list of text"
+    if value.get("type") == ["number", "string"]:
+        return "a number"
     if value.get("type") == ["array", "boolean"]:
         return "a list of text, or `false`"
     if value.get("type") == ["object", "boolean"]:

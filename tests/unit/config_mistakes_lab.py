@@ -19,7 +19,7 @@ KEYS = (
     "domain, engine, "
     "entryAddress, floatingAddress, lock, logins, names, password, phonePasswords, phones, "
     "previousSecrets, proxyNetwork, registry, routing, "
-    "secrets, ssh, stackSecrets, stacks, swarm, tokenEpoch, wifi, wifiPassword"
+    "secrets, ssh, stackSecrets, stacks, swarm, timezone, tokenEpoch, wifi, wifiPassword"
 )
 BLANKS = (
     "begins or ends with a space, which the phones' NetworkManager removes; correct it, or set "
@@ -228,8 +228,8 @@ LAB: dict[str, tuple[dict[str, Any], str]] = {
     "variable that is not under variables": (
         {"stacks/web/REPLICAS": 2},
         "stacks.web.REPLICAS: unknown key; the keys here are allow, compose, failover, "
-        "failoverSize, file, files, labSecrets, sandbox, variables; for a name of your own, write "
-        "variables: {REPLICAS: …}",
+        "failoverSize, file, files, labSecrets, limits, sandbox, variables; for a name of your "
+        "own, write variables: {REPLICAS: …}",
     ),
     "unknown key of a phone's ssh": (
         {"phones/phone-1/ssh": {"host": "127.0.0.1", "prot": 1}},

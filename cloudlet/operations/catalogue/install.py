@@ -189,6 +189,6 @@ def _since_last_time(
     if is_new and has_folder:
         warnings.append(
             "the stack has only the template's names and settings; if it had different names, "
-            "variables, labSecrets or failover before, write them again"
+            "variables, labSecrets, limits or failover before, write them again"
         )
     return warnings

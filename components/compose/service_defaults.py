@@ -1,0 +1,39 @@
+"""Gives services the limits and the time zone of the lab's file, unless they have their own."""
+
+from dataclasses import replace
+
+from .model import Resources, StackSpec
+
+
+def with_limits(spec: StackSpec, limits: Resources) -> StackSpec:
+    """Each of the three limits counts by itself, and for each task."""
+    services = {
+        key: replace(service, resources=_limited(service.resources, limits))
+        for key, service in spec.services.items()
+    }
+    return replace(spec, services=services)
+
+
+def with_timezone(spec: StackSpec, zone: str) -> StackSpec:
+    """An empty ``TZ`` is none, because ``TZ: ${TZ}`` gives that without a variable."""
+    services = {
+        key: replace(it, environment={**it.environment, "TZ": it.environment.get("TZ") or zone})
+        for key, it in spec.services.items()
+    }
+    own = ", ".join(key for key, it in services.items() if it.environment["TZ"] != zone)
+    note = f"stacks.{spec.name}: services that keep their own TZ in place of timezone: {own}"
+    return replace(spec, services=services, notes=(*spec.notes, note) if own else spec.notes)
+
+
+def _limited(own: Resources, limits: Resources) -> Resources:
+    return replace(
+        own,
+        limit_memory=_limit(own.limit_memory, limits.limit_memory, own.reserve_memory),
+        limit_nano_cpus=_limit(own.limit_nano_cpus, limits.limit_nano_cpus, own.reserve_nano_cpus),
+        limit_pids=own.limit_pids or limits.limit_pids,
+    )
+
+
+def _limit(own: int | None, of_stack: int | None, reserved: int | None) -> int | None:
+    """A service may use at least what its file reserves."""
+    return own if own or not of_stack else max(of_stack, reserved or 0)
