@@ -12,6 +12,7 @@ from dataclasses import dataclass, replace
 from components import compose
 from components.compose import Attachment, Network, Port, Service, StackSpec
 from components.compose.identifiers import LONGEST_SERVICE, NAMESPACE_LABEL, PAGE_LABEL
+from components.compose.model import with_defaults
 from components.compose.spelling import nearest
 from components.config.names import Names, Target
 
@@ -146,6 +147,8 @@ def own_stacks(
         # Running labs have this key and alias; different ones would restart their proxies.
         released = Attachment(network="applications", aliases=("proxy",))
         spec = join(spec, ["proxy"], name, released if shared else None)
+    if shared and any(map(_has_own_proxy, stacks_of(named, others))):
+        spec = _without_alias(spec)
     # Internal, so that a service in a closed network gets no way out by its name.
     labels = {NAMESPACE_LABEL: _NETWORKS_STACK}
     made = {
@@ -185,6 +188,21 @@ def join(
         every = sorted((*services[key].attachments, how), key=lambda it: networks[it.network].name)
         services[key] = replace(services[key], attachments=tuple(every))
     return replace(spec, services=services, networks=networks)
+
+
+def _has_own_proxy(spec: StackSpec) -> bool:
+    attachments = [each for service in spec.services.values() for each in service.attachments]
+    return any("proxy" in each.aliases for each in attachments)
+
+
+def _without_alias(spec: StackSpec) -> StackSpec:
+    """Docker may answer the name ``proxy`` from the shared network before the stack's own."""
+    service = spec.services["proxy"]
+    attachments = tuple(
+        replace(each, aliases=()) if spec.networks[each.network].name == NETWORK else each
+        for each in service.attachments
+    )
+    return replace(spec, services={"proxy": with_defaults(service, attachments=attachments)})
 
 
 def _unknown(service: str, known: Sequence[str]) -> str:

@@ -17,6 +17,7 @@ from components import config
 from components.config.model import SECRET_KEYS
 from components.names import certificates, proxy
 from components.services import stack_order
+from components.services.fingerprints import spec_digest
 
 PHONES = {
     "phone-1": {"address": "10.0.0.1", "role": "manager"},
@@ -203,3 +204,14 @@ def test_up_looks_closer_only_at_a_file_with_names_and_no_authority(
 ) -> None:
     (tmp_path / "lab.yaml").write_text(f"config:\n{keys}")
     assert lab_files.lacks_authority(tmp_path / "lab.yaml") == lacks
+
+
+def test_a_stacks_own_proxy_keeps_its_name_and_the_labs_proxy_does_not_restart(
+    tmp_path: Path,
+) -> None:
+    usual, beside = (
+        read(tmp_path, more=more).stacks[proxy.STACK].services["proxy"]
+        for more in ("", "  proxy: {image: mine}\n")
+    )
+    assert [it.aliases for it in beside.attachments if it.network == "applications"] == [()]
+    assert spec_digest(beside, []) == spec_digest(usual, [])
