@@ -11,6 +11,11 @@ _SYSTEM = re.compile(
     r"|pki|resolv\.conf|shadow|ssl|timezone)(/.*)?"
     r"|/.*\.sock(et)?"
 )
+# An entry of /run that is no socket or process id, and that no usual part of a system makes.
+_MADE_AT_RUN_TIME = re.compile(
+    r"(/var)?/run/(?!(NetworkManager|avahi-daemon|containerd|cups|dbus|docker|lock|log|netns|openrc"
+    r"|podman|systemd|udev|user|utmp)(/|$))(?!.*\.(sock(et)?|pid|lock)$).+"
+)
 _FILE = re.compile(
     r".*([^/]\.(cfg|cnf|conf|crt|db|ini|js|json|key|log|pem|php|properties|py|sh|sql|sqlite3?|toml"
     r"|txt|xml|ya?ml)|\.env|Caddyfile|Corefile)"
@@ -20,6 +25,11 @@ _FILE = re.compile(
 def is_system(path: str) -> bool:
     """Whether the service wants the phone's own file, folder or socket."""
     return bool(_SYSTEM.fullmatch(path.rstrip("/") or "/"))
+
+
+def is_missing_below_run(path: str) -> bool:
+    """A guess whether the path is a folder below ``/run`` that only Compose would make."""
+    return bool(_MADE_AT_RUN_TIME.fullmatch(path))
 
 
 def looks_like_file(source: str, target: str) -> bool:

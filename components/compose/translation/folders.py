@@ -11,7 +11,7 @@ from pathlib import PurePosixPath
 from components.compose.files import LARGEST
 from components.compose.node import YamlNode
 from components.compose.substitution import Text
-from components.compose.system_paths import is_system, looks_like_file
+from components.compose.system_paths import is_missing_below_run, is_system, looks_like_file
 from components.compose.yaml_text import Value
 
 from .bound_volumes import unbind_volumes
@@ -23,6 +23,7 @@ from .nodes import Keys, append, entries, flag, items, mapping, node_like, put, 
 from .packing import PackError, content, pack
 
 _LONGEST_KEY = 32
+_SQLITE = b"SQLite format 3\0"
 _VOLUMES = "data folders that become volumes"
 _CONFIGS = "files that become read-only configs"
 _NO_WRITING = f"{_CONFIGS}; if a service writes or chowns one, add :rw to its mount"
@@ -154,7 +155,16 @@ def _stays(item: YamlNode, service: Keys, uses: dict[str, list[_Use]], draft: Dr
         draft.note("mounts that are left out, because postmarketOS has no such file", path)
         return False
     if path.startswith("/"):
-        if is_system(path) or not flag(entries(keys, "bind"), "create_host_path", default=True):
+        may_create = flag(entries(keys, "bind"), "create_host_path", default=True)
+        # No volume, because a program of the phone may make this folder in a running lab.
+        if may_create and is_missing_below_run(path):
+            item.report.warn(
+                item.path,
+                f"the service starts only on a phone that has {path}, because Swarm does not make "
+                "it; to share a folder between services, mount a named volume in each of them. For "
+                "the phone's own folder, write the long form with bind: {create_host_path: false}",
+            )
+        if is_system(path) or not may_create:
             return True
         if looks_like_file(path, target):
             item.report.warn(
@@ -197,8 +207,16 @@ class _Folders:
             name = posixpath.basename(entry.path)
             self._volume(entry.path, key, uses, {name: entry}, subpath=name)
             return
-        add_config(self._draft, key, self._disk.read(entry.path), uses[0].place)
+        data = self._disk.read(entry.path)
+        add_config(self._draft, key, data, uses[0].place)
         for use in uses:
+            # No volume, because that would restart a service that only reads the database.
+            if data.startswith(_SQLITE) and not use.read_only:
+                use.place.report.warn(
+                    use.place.path,
+                    f"{_shown(entry.path)} is a SQLite database, and the service cannot write into "
+                    "it; add :rw to the mount, or :ro if the service only reads it",
+                )
             self._draft.note(_CONFIGS if use.read_only else _NO_WRITING, _shown(entry.path))
             rights: dict[str, Value] = {"mode": entry.usual_mode & 0o555}
             if _is_private(entry):

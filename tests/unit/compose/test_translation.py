@@ -5,8 +5,10 @@ from __future__ import annotations
 import io
 import os
 import random
+import sqlite3
 import tarfile
 from collections.abc import Mapping
+from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -250,3 +252,28 @@ def test_groups_and_a_protocol_in_capitals_are_taken() -> None:
     web = "group_add: ['44', 5, audio], ports: [{target: 53, protocol: UDP}], runtime: runc"
     web = ours(app(web)).services["web"]
     assert (web.group_add, web.ports[0].protocol) == (("44", "5", "audio"), "udp")
+
+
+@pytest.mark.parametrize(
+    ("mount", "warns"),
+    [
+        ("/run/notes:/s", True),
+        ("/var/run/notes:/s", True),
+        ("/run/dbus:/run/dbus", False),
+        ("/var/run/docker.sock:/s", False),
+        ("{type: bind, source: /run/notes, target: /s, bind: {create_host_path: false}}", False),
+    ],
+)
+def test_a_folder_below_run_that_no_phone_has_gets_a_warning(mount: str, warns: bool) -> None:
+    spec = ours(app(f"volumes: [{mount}]", f"volumes: [{mount}]"))
+    assert any("mount a named volume" in line for line in spec.warnings) == warns
+    assert {each.type for each in spec.services["web"].mounts} == {"bind"}
+
+
+@pytest.mark.parametrize(("mode", "warns"), [("", True), (":ro", False), (":rw", False)])
+def test_a_sqlite_file_that_would_be_read_only_gets_a_warning(mode: str, warns: bool) -> None:
+    with closing(sqlite3.connect("notes.db")) as database:
+        database.execute("create table t(x)")
+    spec = ours(app(f"volumes: ['./notes.db:/data/notes.db{mode}']"))
+    assert any("./notes.db is a SQLite database" in line for line in spec.warnings) == warns
+    assert bool(spec.services["web"].mounts) == (mode == ":rw")
