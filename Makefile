@@ -21,7 +21,8 @@ export CLOUDLET_DEBUG := $(call flag,DEBUG,1)
 endif
 
 .DEFAULT_GOAL := help
-.PHONY: $(shell sed -n 's/^\([a-z-]*\):.*/\1/p' Makefile)
+TARGETS := $(shell sed -n 's/^\([a-z-]*\):.*/\1/p' Makefile)
+.PHONY: $(TARGETS)
 
 # `##@` begins a part, `##` says what a target does, `#@` only names it.
 help:
@@ -63,6 +64,7 @@ new-lab: ready ## ask a few questions and write Pulumi.NAME.yaml for real phones
 
 search: ready ## find applications in the catalogue by WORD=...
 	$(if $(filter command,$(origin APP)),$(error `make search` has no APP; write WORD=$(APP)))
+	$(foreach word,$(filter-out $(TARGETS),$(MAKECMDGOALS)),$(error `make search` takes no bare word; write WORD=$(word)))
 	$(FORWARD) $(if $(WORD),"$$WORD")
 
 add: ready ## add APP=..., a name from the catalogue or a compose folder

@@ -24,7 +24,7 @@ from components.project.hints import hint, option_hint
 from . import earlier, review, search, source
 from .template import COMPOSE_FILE, Application, convert
 
-_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.-]*(?<!\.yml)(?<!\.yaml)")
+_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_. -]*(?<!\.yml)(?<!\.yaml)")
 _STACK = re.compile(r"[a-z0-9]([a-z0-9-]{0,28}[a-z0-9])?")
 
 

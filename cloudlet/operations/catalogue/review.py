@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
+import platform
 import re
 from collections.abc import Collection, Mapping
 from concurrent.futures import ThreadPoolExecutor
 
 from cloudlet.operations.configuration import image_tags
 from cloudlet.operations.errors import OperationError
+from cloudlet.toolchain.layout import current_layout
 from components import config
 from components.compose import StackSpec
 from components.compose.received import received
 from components.images import architecture, lab_images
 from components.images.registry_login import login_for
+from components.project.hints import DEFAULT_STACK
 
 from . import trusted_proxies
 
@@ -84,6 +87,13 @@ def old_postgres_path(spec: StackSpec) -> list[str]:
     ]
 
 
+def _likely_processors(lab: config.LabConfig) -> dict[str, str]:
+    """Simulated phones log in with a generated key, and have this computer's processor."""
+    if lab.name == DEFAULT_STACK and current_layout().generated in lab.ssh.private_key_file.parents:
+        return {"the simulated phones": platform.machine()}
+    return {"most phones": _USUAL_PHONE}
+
+
 def images(spec: StackSpec, lab: config.LabConfig, processors: Mapping[str, str]) -> list[str]:
     """Warnings about images. ``processors`` are by phone, and empty before the first `up`.
 
@@ -113,7 +123,7 @@ def images(spec: StackSpec, lab: config.LabConfig, processors: Mapping[str, str]
             continue
         lacking = [
             f"{phone} ({processor})"
-            for phone, processor in (processors or {"most phones": _USUAL_PHONE}).items()
+            for phone, processor in (processors or _likely_processors(lab)).items()
             if platforms and not any(architecture.may_run(processor, each) for each in platforms)
         ]
         line = f"image {image} exists for {', '.join(platforms)} only, not for {', '.join(lacking)}"

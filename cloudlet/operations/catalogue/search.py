@@ -61,12 +61,13 @@ def find(catalogue: Catalogue, name: str) -> str:
     """The template's name in the catalogue. Raises OperationError with the nearest ones."""
     known = {name: template for template, name in _short_names(catalogue).items()}
     known |= {template.lower(): template for template in catalogue.templates}
-    if name.lower() not in known:
+    wanted = "-".join(name.lower().split())
+    if wanted not in known:
         raise OperationError(
             f"{name} is neither in the catalogue nor a folder with a compose file"
-            + (_nearest(name, catalogue) or f"; `{hint('search', word='<word>')}` finds names")
+            + (_nearest(wanted, catalogue) or f"; `{hint('search', word='<word>')}` finds names")
         )
-    return known[name.lower()]
+    return known[wanted]
 
 
 def _mark(template: str, recommended: Mapping[str, str]) -> str:

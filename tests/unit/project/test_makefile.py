@@ -123,6 +123,11 @@ def test_a_search_does_not_ignore_the_variable_of_add(checkout: Checkout) -> Non
     assert checkout.asked == ["ready"]
 
 
+def test_a_search_for_a_bare_word_names_the_variable(checkout: Checkout) -> None:
+    assert "write WORD=rss" in checkout.make("search", "rss").stderr
+    assert checkout.asked == ["ready"]
+
+
 def test_a_misspelt_phone_does_not_upgrade_all_phones(checkout: Checkout) -> None:
     assert "write PHONE=phone-2" in checkout.make("upgrade", "PHONES=phone-2").stderr
     assert checkout.asked == ["ready"]

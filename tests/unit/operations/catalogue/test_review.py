@@ -1,12 +1,17 @@
 """A template works behind the lab's proxy, or `add` says what is in the way."""
 
+import platform
+from dataclasses import replace
+
 import pytest
 import yaml
 from catalogue_samples import FileLab, write_template
 
 from cloudlet import applications
+from cloudlet.operations.catalogue.install import is_name
 from cloudlet.operations.catalogue.search import search
 from cloudlet.operations.configuration import lab_secrets
+from cloudlet.toolchain.layout import current_layout
 
 NAMED = 'config.domains = [{serviceName = "web", host = "${main}"}]\nvariables.main = "${domain}"\n'
 LOGIN = 'variables.admin_password = "${password}"\n'
@@ -169,3 +174,18 @@ def test_add_and_the_plan_say_what_port_53_does_to_the_phones(lab, routing, port
 
 def test_a_name_server_on_a_different_port_gets_no_warning(lab):
     assert "warning" not in added(lab, web("ports: ['5300:53/udp']"))
+
+
+def test_simulated_phones_count_with_this_computers_processor(tmp_path, platforms, monkeypatch):
+    monkeypatch.setattr(platform, "machine", lambda: "x86_64")
+    platforms.remove("linux/arm64")
+    key = current_layout().generated / "labs" / "school" / "id"
+    lab = FileLab.at(tmp_path, catalogue="templates", ssh={"user": "a", "privateKeyFile": str(key)})
+    assert "not for most phones" in added(lab, web())
+    assert "warning" not in replace(lab, name="dev").add("app", "second")
+
+
+def test_add_takes_a_name_with_spaces_as_search_does(lab):
+    write_template(lab.root / "templates", "uptime-kuma", web())
+    assert is_name("Uptime Kuma")
+    assert "has the stack uptime-kuma" in lab.add("Uptime Kuma")
