@@ -4,6 +4,8 @@ ifeq ($(strip $(STACK)),)
 $(error STACK is empty; write the name of a lab, as in Pulumi.<lab>.yaml, or leave STACK out for dev)
 endif
 SHELL := /bin/sh
+# The user's PYTHON makes .venv. The next line hides it from every recipe.
+PYTHON_FOR_VENV := $(PYTHON)
 PYTHON := .venv/bin/python
 CLOUDLET = $(PYTHON) -m cloudlet
 UNIT_TESTS = $(PYTHON) -m pytest -q --numprocesses logical --maxprocesses 4 --dist worksteal tests/unit
@@ -188,7 +190,7 @@ campaign: ready-load # cause mixed faults on simulated phones (SEED=1 ROUNDS=10,
 up preview: export CLOUDLET_INSTALL := 1
 
 ready: #@ install what is missing: Python packages and Pulumi, inside this checkout
-	@sh cloudlet/toolchain/bootstrap.sh "$(MAKECMDGOALS)"
+	@PYTHON="$(PYTHON_FOR_VENV)" sh cloudlet/toolchain/bootstrap.sh "$(MAKECMDGOALS)"
 
 lab: ready #@ start the simulated phones (dev only; real labs have real ones)
 	@if [ "$(STACK)" = dev ]; then $(CLOUDLET) lab up; fi

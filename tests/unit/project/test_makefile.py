@@ -165,3 +165,10 @@ def test_a_mistake_with_a_part_fails_before_anything_is_installed(
 def test_debug_reaches_every_command(checkout: Checkout, typed: str, value: str) -> None:
     (checkout.folder / ".venv/bin/python").write_text('#!/bin/sh\necho "$CLOUDLET_DEBUG"\n')
     assert checkout.make("-s", "up", typed).stdout == f"{value}\n"
+
+
+def test_the_installation_gets_the_python_that_the_environment_names(checkout: Checkout) -> None:
+    (checkout.folder / "cloudlet/toolchain/bootstrap.sh").write_text('echo "$PYTHON"\n')
+    environment = {"PATH": os.environ["PATH"], "PYTHON": "/my pythons/python3.13"}
+    printed = subprocess.check_output(["make", "-s", "ready"], cwd=checkout.folder, env=environment)
+    assert printed == b"/my pythons/python3.13\n"
