@@ -41,6 +41,9 @@ class AcmeProvider(installed.Installer):
         yield from plan_words.differences(olds["settings"], news["settings"], "acme: ")
 
     def call(self, action: str, props: Any, seconds: float = COMMAND_SECONDS) -> str:
+        # The phone has the program of a different release, and the next `up` replaces it anyway.
+        if action == "state" and props["script"] != shell.digest(shell.program(PROGRAM)):
+            return ""
         values = dict(sorted(props["settings"].items()), TOKEN=props["token"])
         if secret := props.get("secret_environment"):
             values["ENVIRONMENT"] += f"\n{secret}"

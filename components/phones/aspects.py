@@ -114,6 +114,8 @@ def _boot(docker: DockerStatus) -> str:
         return "does not start Docker"
     if docker.awaits_wifi is False:
         return "starts Docker without waiting for the wifi"
+    if docker.missing_files:
+        return f"will not find {', '.join(docker.missing_files)}"
     return "starts Docker"
 
 

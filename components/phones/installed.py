@@ -1,6 +1,6 @@
 """What the resources share whose script installs packages and a service on one phone."""
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import Any, ClassVar, NotRequired, TypedDict
 
 from pulumi.dynamic import CreateResult, ReadResult, UpdateResult
@@ -17,6 +17,7 @@ INSTALL_SECONDS = 3600.0
 DRIFT = "amiss"
 # The outputs with which a phone may lack something. They belong into each provider's `updates`.
 INCOMPLETE = (DRIFT, UNSETTLED)
+_SHOWN_FAULTS = 3
 
 
 class InstalledProps(TypedDict):
@@ -44,14 +45,7 @@ class Installer(Provider):
             yield f"{olds['phone']['name']}: gets {self.installs} again"
 
     def read(self, id_: str, props: Any) -> ReadResult:
-        """Records what ``state`` prints. For a phone that is off, the state stays as it is."""
-        try:
-            wrong = self.call("state", props).strip()
-        except PhoneError as error:
-            echo_once(str(error))
-            return ReadResult(id_, dict(props))
-        known = {key: value for key, value in props.items() if key != DRIFT}
-        return ReadResult(id_, {**known, **({DRIFT: f"{id_}: {wrong}"} if wrong else {})})
+        return read(id_, props, lambda: self.call("state", props))
 
     def create(self, props: Any) -> CreateResult:
         outs = dict(props) if self._serve(props) else {**props, "script": ""}
@@ -70,6 +64,19 @@ class Installer(Provider):
 
     def delete(self, _id: str, _props: Any) -> None:
         uninstall(_props, self.script)
+
+
+def read(id_: str, props: Any, faults: Callable[[], str]) -> ReadResult:
+    """Records the lines of ``faults``. For a phone that is off, the state stays as it is."""
+    try:
+        wrong = faults().strip().splitlines()
+    except PhoneError as error:
+        echo_once(str(error))
+        return ReadResult(id_, dict(props))
+    known = {key: value for key, value in props.items() if key != DRIFT}
+    if len(wrong) > _SHOWN_FAULTS + 1:
+        wrong[_SHOWN_FAULTS:] = [f"and {len(wrong) - _SHOWN_FAULTS} more faults"]
+    return ReadResult(id_, {**known, **({DRIFT: f"{id_}: {', '.join(wrong)}"} if wrong else {})})
 
 
 def run(props: InstalledProps, script: str, *arguments: str, **options: Any) -> str:

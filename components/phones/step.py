@@ -4,19 +4,23 @@ Unlike a command (:mod:`.commands`), a step records its change for the lab's oth
 has only the script's digest.
 """
 
-from collections.abc import Mapping, Sequence
+import hashlib
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, field
-from typing import Any, TypedDict
+from typing import Any
 
 import pulumi
-from pulumi.dynamic import CreateResult, Resource, UpdateResult
+from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
 
-from components.dynamic import Provider
-from components.dynamic.props import HostProps
+from components.dynamic import Provider, repair_hint
 from components.remote import shell
 from components.remote.logins import connect
 from components.remote.scripts import checked
 from components.remote.ssh import Host
+
+from . import installed
+from .installed import DRIFT
+from .survey import cached_survey
 
 # A phone may have to download Docker over a slow wifi.
 STEP_SECONDS = 3600.0
@@ -41,16 +45,28 @@ class Script:
         return shell.digest(self.text())
 
 
-class _Inputs(TypedDict):
-    phone: HostProps
+class _Inputs(installed.InstalledProps):
     script: dict[str, Any]  # the fields of Script
     digest: str
 
 
 class StepProvider(Provider):
-    """Adds the output ``stdout``."""
+    """Adds the output ``stdout``. A refresh checks that the script's programs are there and run."""
 
-    updates = ("phone", "script", "digest")
+    updates = ("phone", "script", "digest", DRIFT)
+
+    def reasons(self, olds: Any, news: Any) -> Iterable[str]:
+        yield from super().reasons(olds, news)
+        if DRIFT in olds:
+            yield f"{olds[DRIFT]}; {repair_hint()}"
+
+    def read(self, id_: str, props: _Inputs) -> ReadResult:
+        # The survey prints that a phone is off.
+        seen = cached_survey(Host.from_inputs(props["phone"]))
+        if seen is None:
+            return ReadResult(id_, dict(props))
+        # Without root this step would fail, and the condition that repairs root waits for it.
+        return installed.read(id_, props, lambda: _faults(props) if seen.root else "")
 
     def create(self, props: _Inputs) -> CreateResult:
         return CreateResult(props["phone"]["name"], _run(props))
@@ -81,3 +97,20 @@ def _run(props: _Inputs) -> dict[str, Any]:
     with connect(Host.from_inputs(props["phone"])) as session:
         line = shell.command(*script.arguments, root=True)
         return {**props, "stdout": checked(session, session.run(line, script.text(), STEP_SECONDS))}
+
+
+def _faults(props: _Inputs) -> str:
+    """Nothing for the step of a different release: it has other programs, and `up` runs it anew."""
+    script = Script(**props["script"])
+    try:
+        if not script.programs or script.digest() != props["digest"]:
+            return ""
+    except FileNotFoundError:
+        return ""
+    return installed.run(props, "programs_state.sh", *map(_with_checksum, script.programs))
+
+
+def _with_checksum(program: str) -> str:
+    """The program's name on the phone, and the SHA-256 of its file there."""
+    text = shell.program(f"{program}.sh") + "\n"
+    return f"{program.replace('_', '-')}={hashlib.sha256(text.encode()).hexdigest()}"

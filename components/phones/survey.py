@@ -54,7 +54,7 @@ class DockerStatus:
     ``awaits_wifi`` is ``None`` on a phone without wifi. ``containers`` is the number of running
     ones, ``None`` if Docker does not answer. ``lost_rules``: somebody deleted Docker's firewall
     rules. ``links_left`` are links that a restart of Docker left behind; tasks of their networks
-    cannot start on the phone.
+    cannot start on the phone. ``missing_files`` are files that engine.sh has written.
     """
 
     state: Literal["running", "stopped", "silent", "missing"]
@@ -66,6 +66,7 @@ class DockerStatus:
     version: str
     daemon_json: str
     links_left: str = ""
+    missing_files: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -249,6 +250,7 @@ def _docker(reported: Mapping[str, str]) -> DockerStatus:
         version=reported.get("docker_version", ""),
         daemon_json=base64.b64decode(reported.get("daemon_json", "")).decode(errors="replace"),
         links_left=reported.get("docker_links_left", ""),
+        missing_files=tuple(reported.get("missing_files", "").split()),
     )
 
 

@@ -1,14 +1,17 @@
-# copies_setup.sh install, copies_setup.sh remove; as root. Sets up programs/copies.sh, which copies volumes on schedule,
+# copies_setup.sh install|state|remove, as root. Sets up programs/copies.sh, which copies volumes on schedule,
 # and lets the lab's other phones leave their copies here.
 # These variables come before this text: SETTINGS, PLACES, COMMANDS, ENVIRONMENT, PASSWORD, KEY, PUBLIC_KEYS,
 # KNOWN_HOSTS, COPIES_SCRIPT, VOLUME_SCRIPT. COMMANDS has lines with volume, service and command, between tabs.
 # shellcheck shell=sh disable=SC2153
 . include/services.sh
+. include/faults.sh
 
 PLACE=$HELD/copies
 # Outside of $HELD, so that the copies stay when the phone leaves the lab.
 KEPT=/var/lib/cloudlet-copies
 GUEST=cloudlet-copies
+# This file is there while the service may still run with older files.
+RESTART_DUE=$PLACE/restart-due
 
 can_copy() { have restic && restic backup --help 2>/dev/null | grep -q -e --stdin-from-command; }
 
@@ -19,13 +22,18 @@ install_restic() {
 		"or upgrade the phone"
 }
 
-# restic starts ssh to reach an sftp:// place. postmarketOS comes with the SSH server only.
+# restic starts ssh to reach an sftp:// place.
+needs_ssh() { printf '%s\n' "$PLACES" | grep -qF ' sftp://'; }
+
+# postmarketOS comes with the SSH server only.
 install_ssh() {
-	case $PLACES in *' sftp://'*) ;; *) return 0 ;; esac
+	needs_ssh || return 0
 	have ssh || install_package openssh-client || true
 	have ssh || die "copies of volumes need ssh, and the package openssh-client could not be installed;" \
 		"check that the phone reaches the internet, or remove cloudlet:backup"
 }
+
+guest_keys() { printf '%s\n' "$PUBLIC_KEYS" | sed 's/^/restrict,command="internal-sftp" /'; }
 
 # The other phones log in as this user, who may only read and write files, and owns nothing but the copies.
 let_copies_in() {
@@ -44,18 +52,34 @@ let_copies_in() {
 	chmod 755 "$KEPT" "$KEPT/.ssh"
 	chown "$GUEST" "$KEPT/volumes"
 	chmod 700 "$KEPT/volumes"
-	put_file "$KEPT/.ssh/authorized_keys" 644 \
-		"$(printf '%s\n' "$PUBLIC_KEYS" | sed 's/^/restrict,command="internal-sftp" /')" || true
+	put_file "$KEPT/.ssh/authorized_keys" 644 "$(guest_keys)" || true
 }
 
-put() { put_file "$PLACE/$1" 600 "$2" || true; }
+# each_file COMMAND: calls COMMAND FILE TEXT for the files after whose change the service restarts
+each_file() {
+	"$1" "$PLACE/settings" "$SETTINGS$ENVIRONMENT"
+	"$1" "$PLACE/places" "$PLACES"
+	"$1" "$PLACE/password" "$PASSWORD"
+	"$1" "$PLACE/copies.sh" "$COPIES_SCRIPT"
+	"$1" "$PLACE/volume.sh" "$VOLUME_SCRIPT"
+}
 
-put_commands() {
-	rm -rf "$PLACE/commands"
-	mkdir "$PLACE/commands"
+# each_command COMMAND: calls COMMAND FILE TEXT for each volume that a command copies
+each_command() {
 	printf '%s\n' "$COMMANDS" | while IFS="$(printf '\t')" read -r volume service command; do
-		[ -z "$volume" ] || printf '%s\n%s\n' "$service" "$command" >"$PLACE/commands/$volume"
+		if [ -n "$volume" ]; then
+			"$1" "$PLACE/commands/$volume" "$(printf '%s\n%s' "$service" "$command")"
+		fi
 	done
+}
+
+put() { put_file "$1" 600 "$2" || true; }
+
+put_for_restart() {
+	if [ -n "$(file_fault "$1" "$2")" ]; then
+		touch "$RESTART_DUE"
+		put "$1" "$2"
+	fi
 }
 
 install() {
@@ -64,19 +88,55 @@ install() {
 	let_copies_in
 	umask 077
 	mkdir -p "$PLACE/status"
-	if [ -s "$PLACE/password" ] && [ "$(cat "$PLACE/password")" != "$PASSWORD" ]; then
+	if [ -s "$PLACE/password" ] && [ -n "$(file_fault "$PLACE/password" "$PASSWORD")" ]; then
 		mv "$PLACE/password" "$PLACE/password.old"
 	fi
-	put settings "$SETTINGS$ENVIRONMENT"
-	put places "$PLACES"
-	put password "$PASSWORD"
-	put key "$KEY"
-	put known_hosts "$KNOWN_HOSTS"
-	put copies.sh "$COPIES_SCRIPT"
-	put volume.sh "$VOLUME_SCRIPT"
-	put_commands
-	put_service copies "Copies volumes to other phones" "/bin/sh $PLACE/copies.sh loop" || true
-	start_service copies restart >/dev/null
+	each_file put_for_restart
+	# Each copy reads these anew, and a restart would end a copy that is under way.
+	put "$PLACE/key" "$KEY"
+	put "$PLACE/known_hosts" "$KNOWN_HOSTS"
+	rm -rf "$PLACE/commands"
+	mkdir "$PLACE/commands"
+	each_command put
+	if put_service copies "Copies volumes to other phones" "/bin/sh $PLACE/copies.sh loop"; then
+		touch "$RESTART_DUE"
+	fi
+	if [ -e "$RESTART_DUE" ]; then
+		start_service copies restart >/dev/null
+		rm "$RESTART_DUE"
+	else
+		start_service copies >/dev/null
+	fi
+}
+
+# ssh adds the key of a server outside of the lab, so the file may have more lines.
+known_hosts_fault() {
+	printf '%s\n' "$KNOWN_HOSTS" | while read -r line; do
+		if [ -n "$line" ] && ! grep -qsxF -e "$line" "$PLACE/known_hosts"; then
+			echo "$PLACE/known_hosts lacks the key of ${line%% *}"
+		fi
+	done
+}
+
+# Prints what is wrong, or nothing.
+state() {
+	service_fault copies
+	command_fault restic
+	if needs_ssh; then
+		command_fault ssh
+	fi
+	if ! id -u "$GUEST" >/dev/null 2>&1; then
+		echo "the user $GUEST is missing"
+	fi
+	if [ ! -d "$KEPT/volumes" ]; then
+		echo "$KEPT/volumes is missing"
+	fi
+	file_fault "$KEPT/.ssh/authorized_keys" "$(guest_keys)"
+	each_file file_fault
+	each_command file_fault
+	# One key has many texts, because its format has a random number.
+	file_fault "$PLACE/key"
+	known_hosts_fault
 }
 
 remove() {

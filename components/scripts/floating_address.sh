@@ -4,6 +4,7 @@
 # shellcheck shell=sh
 . include/services.sh
 . include/firewall.sh
+. include/faults.sh
 
 NAME=cloudlet-address
 PLACE=$HELD/floating-address
@@ -108,6 +109,11 @@ state() {
 		echo "keepalived does not run"
 	elif firewall_lacks "$ADDRESS_MARK"; then
 		echo "the firewall drops what managers ask each other"
+	else
+		command_fault keepalived
+		service_fault address
+		file_fault "$PLACE/healthy"
+		firewall_fault "$ADDRESS_FIREWALL"
 	fi
 }
 

@@ -4,6 +4,7 @@
 . include/services.sh
 . include/firewall.sh
 . include/proxy.sh
+. include/faults.sh
 
 # This file is there while the proxy may still run with older files.
 RELOAD_DUE=$FOLDER/reload-due
@@ -112,8 +113,15 @@ faults() {
 	service_do status avahi-daemon || echo "Avahi does not run"
 	if firewall_lacks "$NAMES_MARK"; then echo "the firewall drops mDNS"; fi
 	for host in "$@"; do
-		service_do status "cloudlet-$(service_of "$host")" || echo "$host is not announced"
+		if service_do status "cloudlet-$(service_of "$host")"; then
+			boot_fault "cloudlet-$(service_of "$host")"
+		else
+			echo "$host is not announced"
+		fi
 	done
+	boot_fault avahi-daemon
+	command_fault avahi-publish
+	firewall_fault "$NAMES_FIREWALL"
 }
 
 # Prints what is wrong, or nothing.

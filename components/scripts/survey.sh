@@ -90,12 +90,40 @@ engine() {
 	esac
 }
 
+# The files that engine.sh writes on this phone.
+engine_files() {
+	if [ -e /proc/net/ip_vs ]; then
+		echo "$MODULES_FILE"
+	fi
+	if booted_with_systemd; then
+		printf '%s\n' "$DOCKER_UNIT" "$AWAKE_SYSTEMD"
+		if systemctl cat systemd-oomd.service >/dev/null 2>&1; then
+			printf '%s\n' "$OOMD_SLICE" "$OOMD_ROOT"
+		fi
+	else
+		printf '%s\n' "$WIFI_ONLINE" "$DOCKER_SETTINGS"
+		if [ -d /etc/elogind ]; then
+			echo "$AWAKE_ELOGIND"
+		fi
+	fi
+}
+
+missing_engine_files() {
+	for file in $(engine_files); do
+		if [ ! -s "$file" ]; then
+			echo "$file"
+		fi
+	done
+}
+
 # docker_settings USER
 docker_settings() {
 	have dockerd || return 0
 	if [ -n "$docker_runs" ] && [ "$root" = yes ] && docker_rules_are_gone; then echo docker_rules=gone; fi
 	printf 'docker_at_boot=%s\n' "$(yes_or_no service_is_enabled docker)"
 	[ -z "$device" ] || printf 'docker_awaits_wifi=%s\n' "$(yes_or_no docker_awaits_wifi)"
+	# The user may not see into a folder that only root can open.
+	[ "$root" = no ] || printf 'missing_files=%s\n' "$(missing_engine_files | tr '\n' ' ')"
 	printf 'user_may_use_docker=%s\n' "$(yes_or_no user_in_group "$1" docker)"
 	printf 'daemon_json=%s\n' "$(base64 2>/dev/null </etc/docker/daemon.json | tr -d '\n')"
 }

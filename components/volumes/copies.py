@@ -18,7 +18,7 @@ from components.dynamic import echo, echo_once, plan_words
 from components.phones import installed
 from components.phones.copy_places import are_external
 from components.remote import shell
-from components.remote.ssh import COMMAND_SECONDS, Host
+from components.remote.ssh import COMMAND_SECONDS
 
 from .on_phones import FILES
 
@@ -38,6 +38,7 @@ class _Props(installed.InstalledProps):
     password: str
     environment: dict[str, str]
     known_hosts: list[str]
+    scripts: str
 
 
 class CopiesProvider(installed.Installer):
@@ -66,10 +67,13 @@ class CopiesProvider(installed.Installer):
             yield from plan_words.difference(f"backup: {key}", olds.get(key), news.get(key))
 
     def call(self, action: str, props: _Props, seconds: float = COMMAND_SECONDS) -> str:
-        """The script has no action ``state``, so a refresh finds nothing."""
         if action == "serve":
             _install(props, seconds)
-        return ""
+            return ""
+        # The phone has the files of a different release, and the next `up` replaces them anyway.
+        if props["scripts"] != _digest():
+            return ""
+        return installed.run(props, SETUP, action, settings=_variables(props), seconds=seconds)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -110,7 +114,7 @@ class Copies(Resource, module="cloudlet", name="Copies"):
                 "commands": pulumi.Output.secret(list(args.commands)),
                 "password": pulumi.Output.secret(args.password),
                 "environment": pulumi.Output.secret(dict(args.environment)),
-                "scripts": shell.digest(shell.script(SETUP, _scripts())),
+                "scripts": _digest(),
             },
             opts,
         )
@@ -159,44 +163,48 @@ def _scripts() -> dict[str, str]:
     return {"COPIES_SCRIPT": shell.program("copies.sh"), "VOLUME_SCRIPT": shell.script(FILES)}
 
 
-def _install(props: _Props, seconds: float) -> None:
-    host = Host.from_inputs(props["phone"])
-    every, password = int(props["every"]), props["password"]
-    places: Sequence[str] = props["places"]
-    by_ssh_away = are_external(places) and any(" sftp://" in place for place in places)
+def _digest() -> str:
+    return shell.digest(shell.script(SETUP, _scripts()))
+
+
+def _is_by_ssh_away(places: Sequence[str]) -> bool:
+    return are_external(places) and any(" sftp://" in place for place in places)
+
+
+def _variables(props: _Props) -> dict[str, str]:
+    """The variables of :data:`SETUP`. They contain secrets."""
+    phone, every, password = props["phone"]["name"], int(props["every"]), props["password"]
     settings = {
-        "PHONE": host.name,
+        "PHONE": phone,
         "EVERY": str(every),
         "KEEP": str(int(props["keep"])),
         "COPIES": str(int(props["copies"])),
         "LOOK": str(max(5, min(every // 10, MAX_POLL_SECONDS))),
         # We do not know the key of a server that is not a phone of this lab.
-        "HOST_KEYS": "accept-new" if by_ssh_away else "yes",
+        "HOST_KEYS": "accept-new" if _is_by_ssh_away(props["places"]) else "yes",
     }
-    environment: Mapping[str, str] = props["environment"]
-    printed = installed.run(
-        props,
-        SETUP,
-        "install",
-        settings={
-            "SETTINGS": shell.assignments(settings),
-            "PLACES": "\n".join(places),
-            "COMMANDS": "\n".join(props["commands"]),
-            "ENVIRONMENT": "".join(
-                f"export {line}\n" for line in shell.assignments(environment).splitlines()
-            ),
-            "PASSWORD": password,
-            "KEY": private_key(password, host.name),
-            "PUBLIC_KEYS": public_keys(password, props["phones"]),
-            "KNOWN_HOSTS": "\n".join(props["known_hosts"]),
-            **_scripts(),
-        },
-        seconds=seconds,
-    )
+    # Pulumi does not keep the order of a map.
+    environment = shell.assignments(dict(sorted(props["environment"].items())))
+    return {
+        "SETTINGS": shell.assignments(settings),
+        "PLACES": "\n".join(props["places"]),
+        "COMMANDS": "\n".join(props["commands"]),
+        "ENVIRONMENT": "".join(f"export {line}\n" for line in environment.splitlines()),
+        "PASSWORD": password,
+        "KEY": private_key(password, phone),
+        "PUBLIC_KEYS": public_keys(password, props["phones"]),
+        "KNOWN_HOSTS": "\n".join(props["known_hosts"]),
+        **_scripts(),
+    }
+
+
+def _install(props: _Props, seconds: float) -> None:
+    printed = installed.run(props, SETUP, "install", settings=_variables(props), seconds=seconds)
     for line in printed.splitlines():
-        echo(f"{host.name}: {line}")
-    if by_ssh_away:
+        echo(f"{props['phone']['name']}: {line}")
+    if _is_by_ssh_away(props["places"]):
         echo_once(
             "The phones need access to the server that keeps the copies. Add these lines to "
-            f"~/.ssh/authorized_keys on that server:\n{public_keys(password, props['phones'])}"
+            "~/.ssh/authorized_keys on that server:\n"
+            + public_keys(props["password"], props["phones"])
         )

@@ -98,6 +98,7 @@ state() {
 	[ "$(cat "$PLACE/settings" "$PLACE/renew_certificate.sh" 2>/dev/null)" = "$SETTINGS
 $PROGRAM" ] || echo "somebody changed $PLACE"
 	service_do status cloudlet-acme || echo "the service cloudlet-acme does not run"
+	service_is_enabled cloudlet-acme || echo "the service cloudlet-acme does not start at boot"
 }
 
 remove() {

@@ -167,15 +167,15 @@ def test_drift_is_shown_in_words_and_only_that_is_repaired(
         '{"max-file": "2", "max-size": "5m"}',
         "phone-4: Docker is running, but without its firewall rules",
         "phone-4: the firewall keeps the swarm out",
+        "phone-4: the service cloudlet-watchdog does not run",
     ):
         assert f"{line}; `make up` repairs it\n" in shown.output.partition("Diagnostics:")[2]
     behind = re.search(r"phone-1: the clock is (7[12]\d\d) s behind;", shown.output)
     assert behind, shown.output
     conditions = {f"{phone}-condition" for phone in PHONES}
-    assert changed(shown) == {*conditions, "swarm-phone-2"}
+    assert changed(shown) == {*conditions, "swarm-phone-2", "phone-4-programs"}
     phones.pulumi("up", "--refresh", "--yes", "--skip-preview").ok()
     assert phones.on("phone-4", "iptables -w -t nat -n -L DOCKER")
-    switch(phones, "phone-4", "start", "cloudlet-watchdog")
     phones.pulumi("preview", "--refresh", "--expect-no-changes").ok()
     assert all(wait_for(lambda p=p: ready(phones, p), 30) for p in PHONES)
 

@@ -106,6 +106,10 @@ DRIFT: dict[str, tuple[Survey, str]] = {
         docker(awaits_wifi=False),
         "at boot, the phone starts Docker without waiting for the wifi",
     ),
+    "files": (
+        docker(missing_files=("/etc/modules-load.d/cloudlet.conf",)),
+        "at boot, the phone will not find /etc/modules-load.d/cloudlet.conf",
+    ),
     "priority": (
         wifi(priority=0),
         "the wifi is cloudlet, priority 0, should be cloudlet, priority 100",
