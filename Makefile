@@ -181,8 +181,9 @@ load-ui: ready-load # control the load from a web page
 drill: ready-load # lose each phone under load, or PHONE=..., and count lost orders
 	$(FORWARD) $(call option,USERS,--users) $(call option,TAGS,--tags) $(call option,PHONE,--phone)
 
-campaign: ready-load # cause mixed faults on simulated phones (SEED=1 ROUNDS=10, or ROUND=3)
-	$(FORWARD) $(call option,SEED,--seed) $(call option,ROUNDS,--rounds) $(call option,ROUND,--round)
+campaign: ready-load # cause mixed faults on simulated phones (SEED=1 ROUNDS=10, or ROUND=3; OWNER=1)
+	$(FORWARD) $(call option,SEED,--seed) $(call option,ROUNDS,--rounds) $(call option,ROUND,--round) \
+		$(call flag,OWNER,--owner) $(call flag,KEEP_GOING,--keep-going)
 
 # cloudlet itself
 
@@ -211,7 +212,7 @@ lint: ready-tests #@ formatting, lint, types and the shell scripts
 	@.venv/bin/ruff check .
 	@.venv/bin/lint-imports --no-cache --no-logo
 	@.venv/bin/pyright -p .
-	@PATH="$$PWD/.venv/bin:$$PATH" shellcheck -P components/scripts components/scripts/*.sh components/scripts/*/*.sh bench/*.sh load_test/*.sh cloudlet/toolchain/*.sh \
+	@PATH="$$PWD/.venv/bin:$$PATH" shellcheck -P components/scripts components/scripts/*.sh components/scripts/*/*.sh bench/*.sh load_test/*.sh load_test/*/*.sh cloudlet/toolchain/*.sh \
 		$$(grep -rlE '^#!/(bin/sh|sbin/openrc-run)' cloudlet/simulator/phone/rootfs cloudlet/simulator/virtual/disk)
 
 # One lab for each core, and at most four. With more, RabbitMQ does not start within its time.

@@ -1,16 +1,55 @@
+import re
+from pathlib import Path
+
 import click
 
 from cloudlet.cli import options, prepare
 from cloudlet.cli.root import Section, command, echo
+from cloudlet.operations.errors import OperationError
+from components.project.hints import option_hint
+
+
+def _seeds(text: str) -> str:
+    if not re.fullmatch(r" *[-+]?\d+ *(, *[-+]?\d+ *)*", text):
+        raise click.BadParameter(f"{text!r} is not a seed; write one like 7, or several like 1,2,3")
+    return text
 
 
 @command(Section.LOAD, context_settings={"show_default": True})
-@click.option("--seed", default=1, help="The same seed draws the same faults.")
+@click.option(
+    "--seed", type=_seeds, metavar="N[,N]", default="1", help="The same seed draws the same faults."
+)
 @click.option("--rounds", type=click.IntRange(1), default=10, help="How many rounds run.")
 @click.option("--round", "only", type=click.IntRange(1), help="Run only this round.")
 @click.option("--lab", metavar="NAME", default="dev", help="The simulated lab that has the phones.")
+@click.option(
+    "--owner", is_flag=True, help="Also act as an owner, on blank phones; never on dev's."
+)
+@click.option(
+    "--keep-going", is_flag=True, help="With --owner: after a failure, run the next seed."
+)
+@click.option("--folder", type=options.FILE, help="With --owner: a new folder for the logs.")
 @options.stack
-def run(seed: int, rounds: int, only: int | None, lab: str, stack: str) -> None:
+def run(
+    seed: str,
+    rounds: int,
+    only: int | None,
+    lab: str,
+    owner: bool,
+    keep_going: bool,
+    folder: Path | None,
+    stack: str,
+) -> None:
     """Cause mixed faults, and check that the simulated lab heals."""
     numbers = [only] if only else range(1, rounds + 1)
-    prepare.load_test("campaign").run(prepare.stack(stack), echo, lab, seed, numbers)
+    seeds = list(dict.fromkeys(map(int, seed.split(","))))
+    if owner:
+        prepare.load_test("owner.campaign").run(
+            prepare.stack(stack), echo, lab, seeds, numbers, folder=folder, keep_going=keep_going
+        )
+    elif keep_going or folder:
+        given = option_hint("keep_going") if keep_going else "--folder"
+        raise OperationError(f"{given} is for a campaign with an owner; add {option_hint('owner')}")
+    else:
+        for each in seeds:
+            prepare.load_test("campaign").run(prepare.stack(stack), echo, lab, each, numbers)

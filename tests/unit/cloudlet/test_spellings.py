@@ -200,6 +200,7 @@ def test_each_command_in_the_manual_is_understood():
         ("load USERS=3 CLIMB=4 TIME=5 TAGS=menu", "load --users 3 --climb 4 --time 5s --tags menu"),
         ("drill USERS=3 TAGS=list PHONE=p", "drill --users 3 --tags list --phone p"),
         ("campaign SEED=4 ROUNDS=9 ROUND=2", "campaign --seed 4 --rounds 9 --round 2"),
+        ("campaign OWNER=1 SEED=1,2 KEEP_GOING=1", "campaign --owner --seed 1,2 --keep-going"),
         ("new-lab NAME=n PHONES=2 ADDRESS=a SHOP=s", "new-lab n --phones 2 --address a --shop s"),
         ("new-lab NAME=n GATEWAY=g SSID=s FORGET=f", "new-lab n --gateway g --ssid s --forget f"),
         ("new-lab NAME=n PHONE_USER=u KEY_FILE=k", "new-lab n --user u --key-file k --stack x"),

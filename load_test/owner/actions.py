@@ -1,0 +1,225 @@
+"""Carries out the steps of one round."""
+
+import random
+import time
+from collections import Counter
+from collections.abc import Callable, Iterable
+
+from components.remote.swarm_api import wait_until
+
+from .advice import UP, RoundError
+from .desk import switch_failover
+from .ledger import SNAPSHOT, writes_of
+from .owner import Owner
+from .rounds import FAULTS, HOME, PLAIN, PLAIN_HOME, SAFE, STANDBY, Step
+
+# In ticks: a home goes on without its standby after 3, and a standby takes over after 11.
+_NOTICED, _TAKEN_OVER = 5, 18
+# A leader needs so long to notice that it is alone.
+_LEADERLESS_SECONDS = 10
+
+
+class Actions:
+    """Each action is a method with its name."""
+
+    def __init__(self, owner: Owner, chance: random.Random) -> None:
+        self.owner, self.desk, self.phones = owner, owner.desk, owner.phones
+        self._chance = chance
+        self._faulty: dict[str, str] = {}
+        self._lost: list[str] = []
+
+    def take(self, step: Step) -> None:
+        if step.kind in FAULTS:
+            self._fault(step)
+        elif step.kind == "end":
+            if (machine := self._faulty.pop(step.aim, "")) not in self._lost:
+                self.owner.end_fault(machine)
+        else:
+            self.owner.say(f"action: {step}")
+            action: Callable[[Step], object] = getattr(self, step.kind.replace("-", "_"))
+            action(step)
+
+    def up(self, _step: Step | None = None) -> None:
+        self.owner.follow(*UP)
+
+    def refresh_up(self, _step: Step) -> None:
+        self.owner.follow("refresh", "up")
+
+    def down(self, _step: Step) -> None:
+        self.owner.follow("down")
+        self.owner.is_up_due = True
+
+    def take_over(self, _step: Step) -> None:
+        self.owner.follow("take-over")
+
+    def status(self, _step: Step) -> None:
+        self.owner.do(("volumes",))
+        self.owner.follow_status(Counter(), has_lasted=False)
+
+    def failover(self, _step: Step) -> None:
+        if stacks := [name for name, it in self.desk.read("stacks").items() if it.get("failover")]:
+            self.owner.follow("failover", stacks[0])
+        else:
+            # It must refuse, and only the owner's own edit would help.
+            self.owner.do(("failover", SAFE))
+
+    def move(self, step: Step) -> None:
+        home = self._home(step.stack)
+        if others := [it for it in self.owner.in_reach() if it != home]:
+            target = self.owner.names[self._chance.choice(others)]
+            self.owner.follow("move", f"{step.stack}_data", target)
+
+    def edit(self, step: Step) -> None:
+        with self.desk.editing("stacks") as stacks:
+            stacks[step.stack]["variables"]["VERSION"] = f"at-{time.time():.0f}"
+        self.up()
+
+    def switch_failover(self, step: Step) -> None:
+        with self.desk.editing("stacks") as stacks:
+            is_on = switch_failover(stacks[step.stack])
+        self.owner.say(f"  switches failover {'on' if is_on else 'off'}")
+        self.up()
+
+    def delete_volume(self, _step: Step) -> None:
+        if not self._set_aside():
+            self.move(Step("move", stack=PLAIN))
+        if found := self._set_aside():
+            self.owner.follow("delete-volume", *self._chance.choice(found))
+
+    def backup(self, _step: Step | None = None) -> None:
+        file = self.desk.folder / f"backup-{self.desk.last_log}.age"
+        self.owner.follow("backup", "--file", str(file))
+
+    def restore_volumes(self, step: Step) -> None:
+        if not self.owner.backup:
+            self.backup()
+        if self.owner.backup:
+            self.owner.follow("restore", str(self.owner.backup.file), "--volumes", step.stack)
+
+    def restore_lab(self, _step: Step) -> None:
+        if not self.owner.backup or self.owner.backup.phones != self.desk.read("phones"):
+            self.owner.mend()
+            self.backup()
+        if not self.owner.backup:
+            raise RoundError("`backup` leaves out a volume of a lab that is well")
+        self._destroy(self.phones.machines)
+        self.owner.follow("restore", str(self.owner.backup.file))
+        self.up()
+
+    def recover(self, step: Step) -> None:
+        """Most managers die, the aim among them if it is one."""
+        phones, aim = self.desk.read("phones"), self._machine(step.aim)
+        managers = [self.owner.machine_of(it) for it in phones if phones[it]["role"] == "manager"]
+        last, *self._lost = sorted(managers, key=lambda it: (it in self.phones.held, it == aim))
+        self.owner.end_fault(last)
+        for machine in self._lost:
+            self._kill(machine)
+        time.sleep(_LEADERLESS_SECONDS)
+        self.owner.follow("recover", self.owner.names[last])
+
+    def rejoin(self, _step: Step) -> None:
+        self._revive()
+        self.up()
+
+    def replace(self, step: Step) -> None:
+        self._lost = [self._machine(step.aim)]
+        self._destroy(self._lost)
+
+    def adopt(self, _step: Step) -> None:
+        machine = self._lost[0]
+        self._revive()
+        self.owner.follow(*self.owner.adoption(machine))
+        self.up()
+
+    def rename(self, step: Step) -> None:
+        machine = self._machine(step.aim)
+        old = self.owner.names[machine]
+        new = machine.replace("phone", "shelf") if old == machine else machine
+        self.owner.say(f"  renames {old} to {new}")
+        with self.desk.editing("phones") as phones:
+            for name in [*phones]:
+                phones[new if name == old else name] = phones.pop(name)
+        self.owner.names[machine] = new
+        self.up()
+
+    def remove(self, step: Step, machine: str = "") -> None:
+        machine = machine or self._machine(step.aim)
+        self.owner.say(f"  takes {self.owner.names[machine]} out of the file")
+        with self.desk.editing("phones") as phones:
+            self.owner.removed[machine] = phones.pop(self.owner.names[machine])
+            # Failover needs three managers.
+            for phone in phones.values():
+                phone["role"] = "manager"
+        self.up()
+
+    def remove_dead(self, step: Step) -> None:
+        self._lost = [self._machine(step.aim)]
+        self._kill(self._lost[0])
+        self.remove(step, self._lost[0])
+
+    def add(self, _step: Step) -> None:
+        self._revive()
+        self.owner.put_back()
+        self.up()
+
+    def _fault(self, step: Step) -> None:
+        machine, home = self._machine(step.aim), self._home(SAFE)
+        if machine in self.phones.held:
+            return
+        others = [it for it in self.phones.machines if it != machine]
+        pair = [it for it in (home, self._machine(STANDBY), *others) if it != machine]
+        partner = pair[0] if step.kind == "split" else ""
+        self.owner.begin_fault(step.kind, machine, stays=step.stays, partner=partner)
+        self._faulty[step.aim] = machine
+        if step.waits:
+            time.sleep(_NOTICED * self.owner.tick)
+        if step.waits and machine == home and not self.owner.is_up_due:
+            # A home that is cut off serves until its lease ends, so the record counts, too.
+            since, writers = time.time(), self.owner.writers[SAFE]
+            stayed = step.kind in ("split", "dockerd")
+            wait_until(
+                lambda: writers.answered_since(since) and (stayed or self._home(SAFE) != home),
+                (_TAKEN_OVER - _NOTICED) * self.owner.tick,
+                every=2,
+            )
+
+    def _kill(self, machine: str) -> None:
+        self.owner.begin_fault("power", machine, stays=True)
+
+    def _revive(self) -> None:
+        while self._lost:
+            self.owner.end_fault(self._lost.pop())
+
+    def _destroy(self, machines: Iterable[str]) -> None:
+        """Blank phones replace these, so what only they had is gone."""
+        going = list(machines)
+        self.owner.say(f"  blank phones replace {', '.join(self.owner.names[it] for it in going)}")
+        for machine in going:
+            self.owner.note_fault(machine)
+        staying = [it for it in self.phones.look() if it.machine not in going]
+        self.phones.replace(going)
+        self.owner.is_up_due = True
+        now = time.time()
+        for stack, ledger in self.owner.ledgers.items():
+            # A database on a different phone has written on since the look.
+            served = self.owner.writers[stack].served() or set()
+            ledger.give_up_all_but(writes_of(staying) | served, now)
+
+    def _set_aside(self) -> list[tuple[str, str]]:
+        able = self.owner.in_reach()
+        found = (it for it in self.phones.look() if it.is_set_aside and it.machine in able)
+        return sorted({(it.volume, self.owner.names[it.machine]) for it in found})
+
+    def _home(self, stack: str) -> str:
+        """The machine with the stack's newest write."""
+        copies = [it for it in self.phones.look() if it.stack == stack and it.kind != SNAPSHOT]
+        newest = max(
+            copies, key=lambda it: (not it.is_set_aside, max(it.writes, default=0)), default=None
+        )
+        return newest.machine if newest else self.phones.machines[0]
+
+    def _machine(self, aim: str) -> str:
+        """The machine with this role. If none has it, one without a role."""
+        roles = {HOME: self._home(SAFE), PLAIN_HOME: self._home(PLAIN)}
+        roles[STANDBY] = self.owner.machine_of(self.phones.record(SAFE)[2])
+        return roles.get(aim) or next(it for it in self.phones.machines if it not in roles.values())

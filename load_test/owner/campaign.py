@@ -1,0 +1,158 @@
+"""Runs an owner's rounds on simulated phones of their own, and judges each round."""
+
+import random
+import time
+from collections.abc import Callable, Generator, Sequence
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.pulumi_cli import PulumiStack
+from cloudlet.simulator import commands as simulator
+from cloudlet.simulator.errors import LabError
+from cloudlet.simulator.topology import SimulatedLab
+from components.project.hints import DEFAULT_STACK, hint, simulator_hint
+from components.remote.swarm_api import wait_until
+
+from ..run import new_folder  # noqa: TID252  pip installs the package under a different name
+from .actions import Actions
+from .advice import RoundError
+from .desk import Desk
+from .ledger import SNAPSHOT, hidden
+from .owner import HEAL_SECONDS, Owner
+from .phones import Phones
+from .rounds import draw
+
+# The owner destroys phones, so those of the lab dev are not used.
+OWN_LAB = "owner"
+
+Echo = Callable[[str], None]
+
+
+def run(
+    stack: PulumiStack,
+    echo: Echo,
+    name: str,
+    seeds: Sequence[int],
+    numbers: Sequence[int],
+    *,
+    folder: Path | None = None,
+    keep_going: bool = False,
+) -> None:
+    """Raises OperationError if a round fails. With ``keep_going``, the later seeds run first."""
+    if stack.name != DEFAULT_STACK:
+        raise OperationError(
+            "an owner's campaign runs on simulated phones of its own, with the passwords of the "
+            f"lab {DEFAULT_STACK}; run `{hint('campaign', owner=True, stack=DEFAULT_STACK)}`"
+        )
+    lab = SimulatedLab(name=OWN_LAB if name == DEFAULT_STACK else name)
+    folder = (folder or new_folder(f"owner-{lab.name}")).resolve()
+    if folder.exists() and any(folder.iterdir()):
+        raise OperationError(f"{folder} is not empty; name a new folder for the logs")
+    folder.mkdir(parents=True, exist_ok=True)
+    say = _diary(folder / "campaign.log", echo)
+    say(f"the lab {lab.name} gets blank phones; the logs go to {folder}")
+    waiting, failures = list(seeds), list[str]()
+    while waiting and (keep_going or not failures):
+        desk = Desk(stack, lab, folder / f"from-seed-{waiting[0]}")
+        owner = Owner(desk, Phones(lab.name, lambda _line: None), say)
+        if failure := _on_blank_phones(owner, waiting, numbers):
+            say(failure)
+            failures.append(failure)
+        if waiting and keep_going:
+            owner.phones.forget_faults()
+    if failures:
+        left = f"`{simulator_hint('down', name=lab.name)}` removes the campaign's phones"
+        raise OperationError("\n".join([*failures, left]))
+    say(f"all {len(seeds) * len(numbers)} rounds passed")
+    if lab.name == OWN_LAB:
+        simulator.down(lab, only_own=True, keep_images=True)
+
+
+def _on_blank_phones(owner: Owner, waiting: list[int], numbers: Sequence[int]) -> str:
+    """Takes seeds from ``waiting`` until a round fails. Returns the failure, or an empty text."""
+    seed = waiting.pop(0)
+    title = f"the start before seed {seed}"
+    try:
+        with deployed(owner):
+            while True:
+                for number in numbers:
+                    title = f"seed {seed}, round {number}"
+                    _round(owner, title, seed, number)
+                if not waiting:
+                    return ""
+                seed = waiting.pop(0)
+    except (RoundError, LabError) as error:
+        saved = owner.desk.folder / "phones"
+        owner.phones.save(saved)
+        return f"{title} FAILED: {str(error).rstrip()}\nThe phones' logs and records are in {saved}"
+
+
+@contextmanager
+def deployed(owner: Owner) -> Generator[None]:
+    """A lab that is well, with both databases and their clients."""
+    owner.phones.start_blank(owner.desk.file)
+    owner.desk.make_state()
+    with ExitStack() as clients:
+        for writers in owner.writers.values():
+            clients.enter_context(writers.running())
+        owner.mend()
+        # The first snapshot is older than the database.
+        if not wait_until(
+            lambda: SNAPSHOT in {it.kind for it in owner.phones.look()},
+            HEAL_SECONDS,
+            every=owner.tick,
+        ):
+            raise RoundError(f"the standby has no write after {HEAL_SECONDS} s")
+        yield
+
+
+def _round(owner: Owner, title: str, seed: int, number: int) -> None:
+    steps, began = draw(seed, number), time.monotonic()
+    owner.say(f"{title}: {', '.join(map(str, steps))}")
+    actions = Actions(owner, random.Random(title))  # noqa: S311  it must repeat
+    for step in steps:
+        actions.take(step)
+    owner.mend()
+    owner.say(f"{title} passed in {time.monotonic() - began:.0f} s; {judge(owner)}")
+
+
+def judge(owner: Owner) -> str:
+    """Checks the rules in a lab that is well, and describes the allowed losses.
+
+    Raises:
+        RoundError: with a line for each broken rule.
+    """
+    counts = {stack: len(ledger.writes) for stack, ledger in owner.ledgers.items()}
+    before = owner.phones.look()
+    listing = owner.do(("volumes",))
+    after = owner.phones.look()
+    # The phones go on meanwhile, so a copy may come or go between two looks.
+    lasting = {it[:3] for it in before} & {it[:3] for it in after}
+    listed = [(owner.names[it.machine], it) for it in after if it[:3] in lasting]
+    problems = hidden(listed, listing.text) if listing.ok else [f"`volumes` fails: {listing.text}"]
+    for sight in owner.phones.sights.values():
+        problems += [f"the campaign cannot read the store {it}" for it in sight.unreadable]
+    figures = list[str]()
+    for stack, ledger in owner.ledgers.items():
+        if (served := owner.writers[stack].served()) is None:
+            problems.append(f"{stack}: the database does not answer")
+            continue
+        copies = [it for it in (*before, *after) if it.stack == stack]
+        broken, allowed = ledger.verdict(counts[stack], served, copies)
+        problems += broken
+        losses = ", ".join(f"{count} {reason}" for reason, count in allowed.items())
+        figures.append(f"{stack} has {len(served)} writes, and lost {losses or 'none'}")
+    if problems:
+        raise RoundError("\n".join(problems))
+    return "; ".join(figures)
+
+
+def _diary(file: Path, echo: Echo) -> Echo:
+    def say(text: str) -> None:
+        line = f"{time.strftime('%T')} {text}"
+        echo(line)
+        with file.open("a", encoding="utf-8") as out:
+            print(line, file=out)
+
+    return say

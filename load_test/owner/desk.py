@@ -1,0 +1,158 @@
+"""The owner's computer: a lab's file and a state of its own, and cloudlet's commands on them."""
+
+import os
+import pty
+import signal
+import subprocess
+import sys
+import time
+from collections.abc import Callable, Generator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from typing import Any
+
+import yaml
+
+from cloudlet.operations.prompts import PASSPHRASE
+from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
+from cloudlet.simulator import configuration
+from cloudlet.simulator.topology import PHONES, SimulatedLab
+from cloudlet.toolchain.environment import PASSPHRASES, pulumi_environment
+from cloudlet.toolchain.layout import current_layout
+from components.project.run_log import CONFIG_FILE
+
+from .advice import RoundError, Said, Words
+from .rounds import PLAIN, SAFE
+
+PORTS = {SAFE: 25433, PLAIN: 25434}
+COMMAND_SECONDS = 600
+_PROMPT = "Type yes to continue: "
+_COPIED = ("cloudlet:password", "cloudlet:wifiPassword", "cloudlet:routing", "cloudlet:swarm")
+# Their questions only list what the owner has just asked for, and cost a preview.
+_UNASKED = ("up", "refresh", "down")
+
+
+class Desk:
+    """Its lab is not called dev, because `up` and `down` of that lab start and remove phones."""
+
+    def __init__(self, own: PulumiStack, lab: SimulatedLab, folder: Path) -> None:
+        self.name, self.folder = f"campaign-{lab.name}", folder
+        self.file = folder / f"Pulumi.{self.name}.yaml"
+        self._count = 0
+        (folder / "state").mkdir(parents=True)
+        usual = pulumi_environment(current_layout(), stack=own.name)
+        self._variables = {
+            **os.environ,
+            **{name: usual[name] for name in PASSPHRASES if name in usual},
+            "PULUMI_BACKEND_URL": (folder / "state").as_uri(),
+            CONFIG_FILE: str(self.file),
+            PASSPHRASE: "campaign",
+        }
+        self.file.write_text(yaml.safe_dump(_lab_file(own.file, lab), sort_keys=False), "utf-8")
+
+    def make_state(self) -> None:
+        # cloudlet makes a Pulumi stack only for a file in the project's folder.
+        beside = ROOT / self.file.name
+        beside.write_bytes(self.file.read_bytes())
+        try:
+            said = self.run(("pulumi", "stack", "export"), lambda _question: None)
+        finally:
+            beside.unlink()
+        if not said.ok:
+            raise RoundError(said.text)
+
+    def read(self, key: str) -> dict[str, Any]:
+        return yaml.safe_load(self.file.read_text("utf-8"))["config"][f"cloudlet:{key}"]
+
+    @contextmanager
+    def editing(self, key: str) -> Generator[dict[str, Any]]:
+        whole = yaml.safe_load(self.file.read_text("utf-8"))
+        yield whole["config"][f"cloudlet:{key}"]
+        self.file.write_text(yaml.safe_dump(whole, sort_keys=False), "utf-8")
+
+    @property
+    def last_log(self) -> str:
+        """How the name of the last command's log begins."""
+        return f"{self._count:03}"
+
+    def run(self, words: Words, read_question: Callable[[str], None]) -> Said:
+        """Runs a command on a terminal, and types yes after ``read_question`` has returned.
+
+        Raises:
+            RoundError: the command printed a traceback, or did not end.
+        """
+        self._count += 1
+        log = self.folder / f"{self.last_log}-{words[0]}.log"
+        options = ["--stack", self.name, *["--yes"] * (words[0] in _UNASKED)]
+        typed = [*words, *options] if words[0] == "pulumi" else [words[0], *options, *words[1:]]
+        log.write_text(f"{time.strftime('%T')} cloudlet {' '.join(typed)}\n", "utf-8")
+        with self._started(typed, log) as (process, keyboard):
+            began, answered = time.monotonic(), 0
+            while process.poll() is None:
+                if time.monotonic() - began > COMMAND_SECONDS:
+                    raise RoundError(f"`{' '.join(words)}` hangs; its output is in {log}")
+                *questions, _ = _printed(log).split(_PROMPT)
+                if len(questions) > answered:
+                    read_question(questions[answered])
+                    os.write(keyboard, b"yes\n")
+                    answered += 1
+                time.sleep(0.2)
+        text = _printed(log)
+        if "Traceback (most recent call last)" in text:
+            raise RoundError(f"`{' '.join(words)}` printed a traceback; it is in {log}")
+        return Said(process.returncode == 0, text.split(_PROMPT)[-1], time.monotonic() - began)
+
+    @contextmanager
+    def _started(
+        self, words: list[str], log: Path
+    ) -> Generator[tuple[subprocess.Popen[bytes], int]]:
+        keyboard, terminal = pty.openpty()
+        with log.open("a") as out:
+            process = subprocess.Popen(
+                [sys.executable, "-m", "cloudlet", *words],
+                env=self._variables,
+                stdin=terminal,
+                stdout=out,
+                stderr=out,
+                start_new_session=True,
+            )
+        try:
+            yield process, keyboard
+        finally:
+            if process.poll() is None:
+                with suppress(ProcessLookupError):
+                    os.killpg(process.pid, signal.SIGKILL)
+                process.wait()
+            os.close(keyboard)
+            os.close(terminal)
+
+
+def _printed(log: Path) -> str:
+    return log.read_text("utf-8", "replace").partition("\n")[2]
+
+
+def _lab_file(own: Path, lab: SimulatedLab) -> dict[str, Any]:
+    """The user's passwords and routing, with the campaign's phones and stacks."""
+    whole = yaml.safe_load(own.read_text("utf-8"))
+    config = {key: value for key, value in whole["config"].items() if key in _COPIED}
+    config |= yaml.safe_load(configuration.block(lab, PHONES))["config"]
+    # It names one machine, but the owner changes the first manager.
+    del config["cloudlet:entryAddress"]
+    config["cloudlet:stacks"] = {
+        stack: {
+            "file": str(Path(__file__).with_name("stack.yml")),
+            "variables": {"PORT": str(port)},
+        }
+        for stack, port in PORTS.items()
+    }
+    switch_failover(config["cloudlet:stacks"][SAFE])
+    return whole | {"config": config}
+
+
+def switch_failover(stack: dict[str, Any]) -> bool:
+    """Changes a stack's entry in the lab's file. Returns whether it has failover now."""
+    if stack.pop("failover", False):
+        del stack["failoverSize"]
+        return False
+    stack |= {"failover": True, "failoverSize": "400m"}
+    return True

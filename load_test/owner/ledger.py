@@ -1,0 +1,160 @@
+"""Judges a database by the rules for data, from its acknowledged writes and its copies. Pure."""
+
+import time
+from collections import Counter
+from collections.abc import Collection, Iterable, Iterator, Sequence, Set
+from dataclasses import dataclass, field
+from itertools import combinations, pairwise
+from typing import NamedTuple
+
+NANO = 10**9
+# What failover_rules.sh has, in ticks.
+PERIOD, LEASE = 6, 8
+# The manual's limit for a transfer does not shrink with the tick.
+TRANSFER_SECONDS = 30
+LIVE, SNAPSHOT, VOLUME = "live", "snapshot", "volume"
+_PROMISED = "within the promise"
+
+
+class Write(NamedTuple):
+    """``number`` is the Unix time of the request in nanoseconds, and ``answered`` that of its
+    answer. Each start of PostgreSQL has a new ``server``, and each empty start a new ``database``.
+    """
+
+    number: int
+    answered: int
+    server: str
+    database: str
+
+
+class Copy(NamedTuple):
+    """A folder with a database's files. ``machine`` is the simulator's name for its phone."""
+
+    machine: str
+    volume: str
+    kind: str
+    writes: frozenset[int]
+
+    @property
+    def stack(self) -> str:
+        return self.volume.partition("_")[0]
+
+    @property
+    def is_set_aside(self) -> bool:
+        return ".moved-" in self.volume
+
+
+class Allowance(NamedTuple):
+    """The writes between two Unix times may be lost, except those of ``keeps``."""
+
+    reason: str
+    since: float
+    until: float
+    keeps: Set[int] = frozenset()
+
+    def covers(self, number: int) -> bool:
+        return self.since <= number / NANO <= self.until and number not in self.keeps
+
+
+def promise(fault: float, tick: int) -> Allowance:
+    """What a failover may lose after a fault of the home, which serves until its lease ends."""
+    since = fault - PERIOD * tick - TRANSFER_SECONDS
+    return Allowance(_PROMISED, since, fault + LEASE * tick)
+
+
+def writes_of(copies: Iterable[Copy]) -> set[int]:
+    """The writes that any of these copies has."""
+    return set[int]().union(*(copy.writes for copy in copies))
+
+
+@dataclass
+class Ledger:
+    """The record of one stack. The client appends to ``writes``.
+
+    The other fields count since the last verdict. ``given_up`` are writes that need no copy any
+    more: the owner deleted it, or lost its disk. The owner has confirmed ``empty_starts``.
+    """
+
+    stack: str
+    writes: list[Write] = field(default_factory=list[Write])
+    allowances: list[Allowance] = field(default_factory=list[Allowance])
+    given_up: set[int] = field(default_factory=set[int])
+    empty_starts: int = 0
+    _judged: int = 0
+    _served: set[int] = field(default_factory=set[int])
+    _kept: set[int] = field(default_factory=set[int])
+
+    def give_up_all_but(self, staying: Set[int], until: float) -> None:
+        """Of the writes up to this Unix time, only the ``staying`` ones still need a copy."""
+        self.given_up |= {it.number for it in self.writes if it.number / NANO <= until} - staying
+
+    def verdict(
+        self, count: int, served: Set[int], copies: Collection[Copy]
+    ) -> tuple[list[str], Counter[str]]:
+        """The broken rules, and the allowed losses by reason. It judges the first ``count`` writes,
+        which were acknowledged before anybody read ``served`` and ``copies``."""
+        writes = self.writes[:count]
+        new = {it.number for it in writes[self._judged :]}
+        allowed, lost = Counter[str](), set[int]()
+        for number in (self._served | new) - served:
+            if reason := next((it.reason for it in self.allowances if it.covers(number)), ""):
+                allowed[reason] += 1
+            else:
+                lost.add(number)
+        kept = writes_of(copies)
+        problems = list(two_writers(writes))
+        if lost:
+            problems.append(f"the database lacks {_described(lost)}, and nobody confirmed that")
+        if vanished := (self._kept | new) - kept - self.given_up:
+            problems.append(f"the last copy of {_described(vanished)} has vanished")
+        if self._unexplained_starts(writes) > self.empty_starts:
+            problems.append("the database started empty, and nobody asked for that")
+        known = {it.number for it in writes}
+        self._judged, self._served, self._kept = count, known & served, known & kept
+        self.allowances, self.given_up, self.empty_starts = [], set(), 0
+        return [f"{self.stack}: {it}" for it in problems], allowed
+
+    def _unexplained_starts(self, writes: Sequence[Write]) -> int:
+        """The empty starts since the last verdict, except where a failover has lost a database
+        that was younger than its first snapshot."""
+        firsts = {it.database: it.number for it in reversed(writes)}
+        known = {it.database for it in writes[: self._judged]}
+        promises = [it for it in self.allowances if it.reason == _PROMISED]
+        return sum(
+            new not in known and not any(it.covers(firsts[old]) for it in promises)
+            for old, new in pairwise(sorted(firsts, key=firsts.__getitem__))
+        )
+
+
+def two_writers(writes: Sequence[Write]) -> Iterator[str]:
+    """Servers of which each acknowledged a request that was sent after an answer of the other."""
+    first, last = dict[str, int](), dict[str, int]()
+    for it in writes:
+        first[it.server] = min(first.get(it.server, it.answered), it.answered)
+        last[it.server] = max(last.get(it.server, it.number), it.number)
+    for one, other in combinations(first, 2):
+        if last[one] > first[other] and last[other] > first[one]:
+            span = _span(max(first[one], first[other]), min(last[one], last[other]))
+            yield f"two servers acknowledged writes {span}"
+
+
+def hidden(copies: Iterable[tuple[str, Copy]], listing: str) -> list[str]:
+    """The copies that `volumes` has no row for. Each comes with its phone's name in the lab's file.
+    A store needs one row, however many snapshots it has."""
+    rows = Counter(tuple(line.split()[:2]) for line in listing.splitlines())
+    places = {(it.volume, phone, it.kind == VOLUME) for phone, it in copies}
+    needed = Counter((volume, phone) for volume, phone, _ in places)
+    return [
+        f"`volumes` hides a copy of {volume} on {phone}"
+        for (volume, phone), count in sorted(needed.items())
+        if rows[volume, phone] < count
+    ]
+
+
+def _described(numbers: Collection[int]) -> str:
+    return f"{len(numbers)} acknowledged writes {_span(min(numbers), max(numbers))}"
+
+
+def _span(first: int, last: int) -> str:
+    since, until = (time.strftime("%T", time.localtime(it / NANO)) for it in (first, last))
+    return f"from {since} to {until}"

@@ -1,0 +1,252 @@
+"""An owner, who types commands, reads their questions, and takes the ways that they name."""
+
+import os
+import re
+import time
+from collections import Counter
+from collections.abc import Callable, Iterable
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from components.remote.swarm_api import wait_until
+
+from . import advice
+from .advice import ANY, PUT_BACK, SWITCH_ON, UP, WAIT, RoundError, Said, Way, Words
+from .desk import PORTS, Desk
+from .ledger import LIVE, SNAPSHOT, TRANSFER_SECONDS, Allowance, Copy, Ledger, promise, writes_of
+from .phones import Phones
+from .rounds import STACKS
+from .writers import Writers
+
+STATUS: Words = ("status", "--check")
+WAIT_SECONDS = 10
+HEAL_SECONDS = 180
+# After so long, the owner follows advice that begins with "if this lasts".
+PATIENCE_SECONDS = 60
+_APPLYING = ("up", "refresh", "take-over")
+_UNFINISHED = re.compile(r"the next `\w+ up|is back")
+_SWITCH_OFF = re.compile(r"\bswitch(?: [\w-]+){1,4} off\b", re.IGNORECASE)
+
+
+class Backup(NamedTuple):
+    """``writes`` has what each database served before the backup; ``phones`` is the lab file's."""
+
+    file: Path
+    writes: dict[str, set[int]]
+    phones: dict[str, Any]
+
+
+class Owner:
+    """``names`` has each machine's name in the lab's file. ``removed`` has the lines that the owner
+    has taken out of the file, by machine. ``is_up_due``: the lab may differ from its file."""
+
+    def __init__(self, desk: Desk, phones: Phones, say: Callable[[str], None]) -> None:
+        self.desk, self.phones, self.say = desk, phones, say
+        self.tick = int(os.environ.get("CLOUDLET_FAILOVER_TICK", "10"))
+        self.ledgers = {stack: Ledger(stack) for stack in STACKS}
+        addresses = [phones.lab.phone_named(it).address for it in phones.machines]
+        self.writers = {it: Writers(addresses, PORTS[it], self.ledgers[it].writes) for it in STACKS}
+        self.names = {machine: machine for machine in phones.machines}
+        self.removed: dict[str, dict[str, Any]] = {}
+        self.backup: Backup | None = None
+        self.is_up_due = True
+
+    def follow(self, *words: str, advised: bool = False) -> bool:
+        """Runs the command, and what its failures advise. Returns whether it has succeeded."""
+        if not (is_done := advice.follow(words, self, advised=advised)):
+            self.say(f"  leaves `{words[0]}` undone, because a fault lasts")
+        return is_done
+
+    def do(self, words: Words) -> Said:
+        if words[0] == SWITCH_ON:
+            for machine in words[1:]:
+                self.end_fault(machine)
+        elif words[0] == PUT_BACK:
+            self.put_back()
+        elif words[0] == WAIT:
+            self.say(f"  waits {WAIT_SECONDS} s")
+            time.sleep(WAIT_SECONDS)
+        else:
+            return self._type(words)
+        return Said(ok=True, text="")
+
+    def resolve(self, way: Way) -> Words | None:
+        held, (first, *rest) = self.phones.held, way.words
+        if first == SWITCH_ON:
+            meant = self._named(way.line, held) or [*held]
+            able = sorted(it for it in meant if not held[it].stays)
+            return (SWITCH_ON, *able) if able else None if held else (WAIT,)
+        if first == WAIT:
+            return None if held else way.words
+        if first == PUT_BACK:
+            is_dead = any(it in held and held[it].stays for it in self.removed)
+            return way.words if self.removed and not is_dead else None
+        if first == "adopt":
+            machine = self.machine_of(rest[0]) if rest else ""
+            return self.adoption(machine) if machine and machine not in held else None
+        if first == "restore":
+            if not self.backup or not rest or rest[0].startswith("--"):
+                return None
+            return (
+                first,
+                str(self.backup.file),
+                *(it.replace(ANY, " ".join(STACKS)) for it in rest[1:]),
+            )
+        if ANY not in rest:
+            return way.words
+        chosen = self._choose_phone(way.words)
+        return tuple(chosen if it == ANY else it for it in way.words) if chosen else None
+
+    def is_excused(self, text: str, *, advised: bool) -> bool:
+        held = self.phones.held
+        names_it = self._named(text, held) or any(
+            it.words[0] == SWITCH_ON for it in advice.ways(text)
+        )
+        return bool(held and (names_it or not advised))
+
+    def machine_of(self, phone: str) -> str:
+        return next((machine for machine, name in self.names.items() if name == phone), "")
+
+    def adoption(self, machine: str) -> Words:
+        """A simulated phone has no cable, so `adopt` gets its port."""
+        port = self.phones.lab.phone_named(machine).ssh_port
+        return "adopt", self.names[machine], "--cable", f"{self.phones.lab.loopback}:{port}"
+
+    def in_reach(self, role: str = "") -> list[str]:
+        """The machines of the lab's file that have no fault."""
+        phones = self.desk.read("phones")
+        machines = [self.machine_of(it) for it in phones if role in ("", phones[it]["role"])]
+        return [it for it in machines if it not in self.phones.held]
+
+    def note_fault(self, machine: str) -> None:
+        """Call it just before a phone fails: a protected stack may then lose its last writes."""
+        if machine in self.phones.held and self.phones.held[machine].kind != "split":
+            return
+        for copy in self.phones.look():
+            if (copy.machine, copy.kind) == (machine, LIVE):
+                self.ledgers[copy.stack].allowances.append(promise(time.time(), self.tick))
+
+    def begin_fault(self, kind: str, machine: str, *, stays: bool, partner: str = "") -> None:
+        self.note_fault(machine)
+        self.say(f"fault: {kind} {self.names[machine]} {self.names.get(partner, '')}".rstrip())
+        self.phones.begin(kind, machine, stays=stays, partner=partner)
+
+    def end_fault(self, machine: str) -> None:
+        if machine in self.phones.held:
+            self.say(f"fault ends: {self.phones.held[machine].kind} {self.names[machine]}")
+            self.phones.end(machine)
+
+    def put_back(self) -> None:
+        """Adds the removed phones again, as workers: others have taken their roles."""
+        for machine in [*self.removed]:
+            self.say(f"  puts {self.names[machine]} back into the file")
+            with self.desk.editing("phones") as phones:
+                phones[self.names[machine]] = self.removed.pop(machine) | {"role": "worker"}
+            self.is_up_due = True
+
+    def follow_status(self, tries: Counter[Words], *, has_lasted: bool) -> Said:
+        """Runs `status`, and takes the first way that its problems name."""
+        said = self._type(STATUS)
+        problems = said.text.partition("\n\n")[0]
+        named = [it for it in advice.ways(problems) if has_lasted or not it.later]
+        possible = [it for it in map(self.resolve, named) if it and it != (WAIT,)]
+        if not said.ok and possible:
+            try:
+                advice.count_try(tries, possible[0])
+            except RoundError as error:
+                raise RoundError(f"{error}; `status` says:\n{problems}") from None
+            if self.follow(*possible[0], advised=True) and "--no-copy" in possible[0]:
+                self.follow(*UP, advised=True)
+        return Said(said.ok, problems)
+
+    def mend(self) -> None:
+        """Ends all faults, and follows cloudlet's advice until the lab is well."""
+        for machine in [*self.phones.held]:
+            self.end_fault(machine)
+        self.put_back()
+        if self.is_up_due:
+            self.follow(*UP)
+        tries, since = Counter[Words](), time.monotonic()
+        while True:
+            began, taken = time.time(), tries.total()
+            # The client's writes cost less than `status`.
+            wait_until(lambda began=began: self._serves(began), 2 * WAIT_SECONDS, every=0.5)
+            waited = time.monotonic() - since
+            said = self.follow_status(tries, has_lasted=waited > PATIENCE_SECONDS)
+            if said.ok and self._serves(began):
+                return
+            if tries.total() > taken:
+                since = time.monotonic()
+            elif waited > HEAL_SECONDS:
+                problem = f"{said.text}\nBut writes through a phone fail." if said.ok else said.text
+                raise RoundError(f"the lab is not well after {waited:.0f} s:\n{problem}")
+            else:
+                time.sleep(self.tick)
+
+    def _serves(self, since: float) -> bool:
+        return all(it.answered_since(since, everywhere=True) for it in self.writers.values())
+
+    def _named(self, text: str, machines: Iterable[str]) -> list[str]:
+        return [it for it in machines if self.names[it] in text]
+
+    def _choose_phone(self, words: Words) -> str:
+        """For a volume, the phone with its newest data, which `volumes` would show."""
+        able = self.in_reach("" if words[0] == "move" else "manager")
+        copies = [it for it in self.phones.look() if it.volume == words[1] and it.machine in able]
+        copies.sort(key=lambda copy: max(copy.writes, default=0), reverse=True)
+        return self.names.get(next(iter([it.machine for it in copies] + able), ""), "")
+
+    def _type(self, words: Words) -> Said:
+        shown = " ".join(Path(it).name if "/" in it else it for it in words)
+        asked = list[tuple[str, float, list[Copy]]]()
+
+        def read(question: str) -> None:
+            self.say(f"  says yes to: {' '.join(question.split())[-400:]}")
+            asked.append((question, time.time(), self.phones.look()))
+            if _SWITCH_OFF.search(question):
+                for machine in self._named(question, self.phones.held):
+                    if (held := self.phones.held[machine]).kind != "power":
+                        self.begin_fault("power", machine, stays=held.stays)
+
+        served = {it: self.writers[it].served() or set() for it in STACKS if words[0] == "backup"}
+        said = self.desk.run(words, read)
+        if served and said.ok and not any("will be without" in it for it, _, _ in asked):
+            if self.backup:
+                self.backup.file.unlink()
+            self.backup = Backup(Path(words[-1]), served, self.desk.read("phones"))
+        for question, moment, copies in asked:
+            self._confirm(words, question, moment, copies)
+        if words[0] in _APPLYING:
+            self.is_up_due = not said.ok or bool(_UNFINISHED.search(said.text))
+        result = "ok" if said.ok else "fails"
+        self.say(f"  [{self.desk.last_log}] {shown}: {result}, {said.seconds:.0f} s")
+        return said
+
+    def _confirm(self, words: Words, question: str, asked: float, copies: list[Copy]) -> None:
+        """Records the loss to which the owner has said yes. ``copies`` are those of that moment."""
+        now, reason = time.time(), f"confirmed for {words[0]}"
+        if words[0] == "restore" and self.backup:
+            named = words[-1] if "--volumes" in words else " ".join(STACKS)
+            for stack in (it for it in STACKS if it in named):
+                keeps = self.backup.writes[stack]
+                self.ledgers[stack].allowances.append(Allowance(reason, 0, now, keeps))
+                aside = writes_of(it for it in copies if it.is_set_aside)
+                self.ledgers[stack].give_up_all_but(aside, now)
+        elif words[0] == "delete-volume":
+            going = (words[1], self.machine_of(words[2]))
+            staying = [it for it in copies if (it.volume, it.machine) != going]
+            deleted = {n for it in copies if (it.volume, it.machine) == going for n in it.writes}
+            unique = deleted.difference(*(it.writes for it in staying if it.kind != SNAPSHOT))
+            self.ledgers[words[1].partition("_")[0]].given_up |= unique
+        elif "--no-copy" in words:
+            ledger, place = self.ledgers[words[1].partition("_")[0]], self.machine_of(words[2])
+            chosen = [it.writes for it in copies if (it.volume, it.machine) == (words[1], place)]
+            is_empty = "starts EMPTY" in question
+            keeps = frozenset[int]() if is_empty or not chosen else frozenset.intersection(*chosen)
+            ledger.allowances.append(Allowance(reason, 0, now, keeps))
+            ledger.empty_starts += is_empty
+        elif words[0] in ("failover", "move") and (age := advice.stated_age(question)) is not None:
+            since = asked - age - TRANSFER_SECONDS
+            self.ledgers[words[1].partition("_")[0]].allowances.append(
+                Allowance(reason, since, now)
+            )

@@ -1,0 +1,91 @@
+"""Draws the steps of a round from its seed and its number. Pure."""
+
+import random
+from collections.abc import Sequence
+from typing import NamedTuple, TypeVar
+
+SAFE, PLAIN = STACKS = ("safe", "plain")
+# A step aims at a role, because only the running lab knows which phone has it.
+HOME, STANDBY, PLAIN_HOME, OTHER = "home", "standby", "plain-home", "other"
+FAULTS = ("power", "wifi", "frozen", "cut", "split", "dockerd")
+# So many rounds of one seed deal all short actions, and half of the long ones.
+HAND = 5
+
+Card = TypeVar("Card")
+
+
+class Step(NamedTuple):
+    """An action, the start of a fault, or ``end`` for the fault with the same ``aim``.
+
+    After a fault with ``waits``, the phones get time to react before the owner acts. The owner
+    cannot end a fault with ``stays`` early, whatever cloudlet advises.
+    """
+
+    kind: str
+    aim: str = ""
+    stack: str = ""
+    waits: bool = False
+    stays: bool = False
+
+    def __str__(self) -> str:
+        marks = ["waits"] * self.waits + ["stays"] * self.stays
+        words = " ".join(filter(None, [self.kind, self.stack, self.aim]))
+        return f"{words} ({', '.join(marks)})" if marks else words
+
+
+_AIMS = (HOME, HOME, HOME, STANDBY, STANDBY, PLAIN_HOME, PLAIN_HOME, OTHER)
+_FAULT_WEIGHTS = (8, 3, 1, 2, 1, 1)
+_SHORT = (
+    *map(Step, ("up", "refresh-up", "failover", "backup", "restore-volumes", "status")),
+    *map(Step, ("delete-volume", "edit")),
+    *(Step("move", stack=stack) for stack in STACKS),
+)
+# Faults may start and end between the halves of a long action.
+_LONG = (
+    ("down", "up"),
+    ("backup", "restore-lab"),
+    ("recover", "rejoin"),
+    ("take-over",),
+    ("replace", "adopt"),
+    ("replace", "adopt"),
+    ("rename",),
+    ("remove", "add"),
+    ("remove-dead", "add"),
+    ("switch-failover", "switch-failover"),
+)
+ACTIONS = frozenset({step.kind for step in _SHORT}.union(*_LONG))
+_WITH_AIM = ("recover", "replace", "rename", "remove", "remove-dead")
+_WITH_STACK = ("restore-volumes", "edit", "switch-failover")
+
+
+def draw(seed: int, number: int) -> list[Step]:
+    """One long action, two short ones, and one or two faults. Other rounds have no influence."""
+    chance = _chance(seed, number)
+    aim, stack = chance.choice(_AIMS), chance.choice((SAFE, SAFE, PLAIN))
+    (long,) = _deal(_LONG, 1, seed, number)
+    steps = [Step(kind) for kind in long]
+    for short in _deal(_SHORT, 2, seed, number):
+        # A lab that is down refuses most commands for that reason alone.
+        places = [it for it in range(len(steps) + 1) if not it or steps[it - 1].kind != "down"]
+        steps.insert(chance.choice(places), short)
+    steps = [it._replace(aim=aim) if it.kind in _WITH_AIM else it for it in steps]
+    steps = [it._replace(stack=stack) if it.kind in _WITH_STACK else it for it in steps]
+    for target in dict.fromkeys(chance.choices(_AIMS, k=chance.choice((1, 1, 2)))):
+        (kind,) = chance.choices(FAULTS, _FAULT_WEIGHTS)
+        start = chance.choice((0, chance.randrange(len(steps))))
+        steps.insert(chance.randint(start + 1, len(steps)), Step("end", target))
+        waits, stays = chance.random() < 0.6, chance.random() < 0.6
+        steps.insert(start, Step(kind, target, waits=waits, stays=stays))
+    return steps
+
+
+def _deal(deck: Sequence[Card], count: int, seed: int, number: int) -> list[Card]:
+    """The round's cards. A seed goes on where the seed before it stopped, so that a few seeds in a
+    row get every card."""
+    series, within = divmod(number - 1, HAND)
+    shuffle, first = divmod(((seed - 1) * HAND + within) * count, len(deck))
+    return _chance("deck", count, series, shuffle).sample(deck, len(deck))[first : first + count]
+
+
+def _chance(*parts: object) -> random.Random:
+    return random.Random("/".join(map(str, ("owner", *parts))))  # noqa: S311  it must repeat
