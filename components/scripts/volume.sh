@@ -31,7 +31,7 @@ list() {
 	# shellcheck disable=SC2086
 	docker volume inspect --format '{{.Name}} {{.Mountpoint}}' $volumes | while read -r name folder; do
 		# The files of a sealed volume are in a store.
-		if [ -L "$folder" ] && [ ! -e "$folder" ]; then continue; fi
+		if is_sealed "$folder"; then continue; fi
 		finish_swap "$folder"
 		# Docker may have started a service with the empty volume: then it has newer data.
 		[ -e "${folder%/*}/$WAITS" ] && [ -z "$(docker ps -aq --filter "volume=$name")" ] || echo "$name"

@@ -5,6 +5,7 @@
 learn() {
 	[ "$1" -gt "$epoch" ] || return 0
 	note spoke "$now" && note learned "$now" || return
+	rm -f "$RUN/down" "$RUN/unfit"
 	if [ "$2" != "$home" ]; then
 		rm -f "$RUN/lease" "$RUN/wanted" "$RUN/closing" "$RUN"/synced.* "$RUN"/*.error
 		[ "$2 $3 $4" != "$PHONE - $home" ] || [ "$home" = - ] || note took_over "$now"
@@ -24,8 +25,11 @@ view() {
 		[ "$role" != home ] || [ "${record%% *}" -ge "$epoch" ] || call "$manager" propose "$epoch" "$home" "$standby" "$spare"
 		: "${contact_since:=$now}"
 		contact=$((now - contact_since)) active=$(yes_or_no is_active "$PHONE")
+		track down is_ready "$PHONE"
+		track unfit can_take_over
 		return
 	done
+	rm -f "$RUN/down" "$RUN/unfit"
 	manager=$PHONE contact=-1 contact_since=''
 }
 
@@ -61,14 +65,31 @@ renew() {
 	note lease "$now" && note spoke "$now"
 }
 
+# fence_rules END: for nft. `meta time` needs Linux 5.4.
+fence_rules() {
+	echo "add table inet cloudlet"
+	echo "add chain inet cloudlet lease { type filter hook output priority 0; policy drop; }"
+	echo "flush chain inet cloudlet lease"
+	echo "add rule inet cloudlet lease meta time < $1 accept"
+}
+
+require_fence() {
+	refusal=$(nft --check "$(fence_rules "$(date +%s)")" 2>&1) && return
+	die "$PHONE cannot fence the containers of $STACK, because nft refuses a rule with meta time, which needs" \
+		"Linux 5.4: $(echo "$refusal" | head -n 1)"
+}
+
 # The kernel drops what these containers send after the lease's end, even if this program is frozen then.
 fence() {
 	[ -n "$containers" ] || return 0
 	end=$(($(sed -n 's/^btime //p' /proc/stat) + now - lease_age + LEASE))
+	failure=''
 	for namespace in $(timeout "$PATIENCE" docker inspect --format '{{.NetworkSettings.SandboxKey}}' $containers); do
-		[ "${namespace##*/}" = default ] || nsenter "-n$namespace" nft "add table inet cloudlet
-add chain inet cloudlet lease { type filter hook output priority 0; policy drop; }
-flush chain inet cloudlet lease
-add rule inet cloudlet lease meta time < $end accept"
+		[ "${namespace##*/}" != default ] || continue
+		# A container that ends meanwhile takes its namespace along.
+		if ! refusal=$(nsenter "-n$namespace" nft "$(fence_rules "$end")" 2>&1) && nsenter "-n$namespace" true; then
+			failure=$(echo "${refusal:-nft failed}" | head -n 1)
+		fi
 	done
+	if [ -n "$failure" ]; then note fence.error "$failure"; else rm -f "$RUN/fence.error"; fi
 }

@@ -26,12 +26,13 @@ replicate() {
 	note "synced.$target" "$began"
 }
 
-# Sends to the first phone that would be a better standby. One that was off the wifi gets some time to return.
+# Sends to the first phone that would be a better standby. One that was off the wifi, or on which Swarm starts no
+# task, gets a period to return.
 seed_standby() {
 	others=$FITTING
 	if [ "$standby" = - ]; then
 		[ "$spare" = - ] || [ "$silence" -ge "$PERIOD" ] || others=''
-	elif is_among "$standby" "$FITTING" && ! is_drained "$standby"; then
+	elif is_among "$standby" "$FITTING" && ! is_drained "$standby" && ! has_lasted unfit "$PERIOD"; then
 		others=''
 	fi
 	for candidate in ${wanted:-$spare $others}; do
@@ -47,7 +48,30 @@ seed_standby() {
 
 is_from_home() { [ "$home" = "$caller" ] && [ "$resigned" = no ] && [ ! -d "$STORE/live" ]; }
 
-answer_latest() { locked learn "$@" && load && is_from_home && locked make_store && { pinned latest || true; }; }
+# A phone that could not take over takes no snapshot, so that the home looks for a different standby.
+answer_latest() {
+	is_looping || die "the service cloudlet-failover does not run on $PHONE"
+	locked learn "$@" || return
+	load
+	is_from_home || return
+	[ "$role" = standby ] || require_fence
+	# A store that cannot grow still takes snapshots.
+	locked make_store || has_store || return
+	pinned latest || true
+}
+
+# keep_other_generations ID: a snapshot replaces the one before it only if it descends from that one
+keep_other_generations() {
+	earlier=$(pinned latest) || return 0
+	# The home had the earlier snapshot, and sent only the changes.
+	[ "$(subvolume_fact "snapshots/$1" 'Parent UUID')" = - ] || return 0
+	for stored in "$STORE/snapshots/$earlier"/*; do
+		volume=${stored##*/}
+		if [ "$(generation_in "snapshots/$earlier" "$volume")" != "$(generation_in "snapshots/$1" "$volume")" ]; then
+			set_aside "$volume" "$stored/_data" || return
+		fi
+	done
+}
 
 accept() { is_from_home && keep "$STORE/pins/latest" "$1" && prune; }
 
@@ -63,7 +87,8 @@ answer_receive() {
 	end_receiver
 	note in_flight._received "$1" && locked prune || return
 	if sh -c 'echo $$ >"$1" && exec btrfs -q receive --chroot "$2"' sh "$RUN/receiver" "$STORE/snapshots" &&
-		[ "$(subvolume_fact "snapshots/$1" Flags)" = readonly ] && btrfs -q filesystem sync "$STORE"; then
+		[ "$(subvolume_fact "snapshots/$1" Flags)" = readonly ] && btrfs -q filesystem sync "$STORE" &&
+		(keep_other_generations "$1"); then
 		locked accept "$1"
 	else
 		btrfs -q subvolume delete "$STORE/snapshots/$1" 2>/dev/null

@@ -8,6 +8,21 @@
 
 # What a volume had before it was sealed, until the store has it.
 PLAIN=cloudlet.plain
+# A store leaves so much of the disk to Docker, SSH and the other stacks.
+SPARE_MB=256
+# Seconds for a request that moves no data. ssh notices a dead phone sooner.
+PATIENCE=20
+
+# locate_store STACK: $RUN does not outlive a boot
+locate_store() {
+	STACK=$1
+	RUN=/run/cloudlet-failover/$1
+	STORE=$RUN/store
+	root=$(docker_root '')
+	DOCKER=$root/volumes
+	IMAGE=$root/cloudlet-failover/$1.btrfs
+	[ -d "$RUN" ] || (umask 077 && mkdir -p "$RUN")
+}
 
 # keep FILE TEXT: in one step, which outlives a power cut
 keep() { echo "$2" >"$1.new" && sync "$1.new" && mv "$1.new" "$1" && sync "${1%/*}"; }
@@ -28,27 +43,71 @@ mount_store() {
 	mkdir -p "$STORE/snapshots" "$STORE/pins"
 }
 
+# For scripts beside the failover program, which may mount the store just now.
+ensure_mounted() {
+	[ -z "$(loop_device)" ] || return 0
+	modprobe -a btrfs loop 2>/dev/null
+	now=$(cut -d . -f 1 /proc/uptime)
+	(flock 8 && mount_store) 8>"$RUN/mutex" || die "the store $IMAGE cannot be mounted"
+}
+
+# has_disk_for MEGABYTES
+has_disk_for() { [ $(($1 + SPARE_MB)) -le "$(free_mb "${IMAGE%/*}")" ]; }
+
+refuse_size() {
+	die "stacks.$STACK.failoverSize: a store of $SIZE MB does not fit, because the disk has $(free_mb "${IMAGE%/*}") MB" \
+		"free, and $SPARE_MB MB must stay free. Write a smaller failoverSize, or free disk"
+}
+
+create_store() {
+	mkdir -p "${IMAGE%/*}"
+	chmod 700 "${IMAGE%/*}"
+	rm -f "$IMAGE.new"
+	has_disk_for "$SIZE" || refuse_size
+	# With --mixed, a commit writes small blocks, and each only once.
+	if ! { fallocate -l "${SIZE}M" "$IMAGE.new" && mkfs.btrfs -qfK --mixed "$IMAGE.new" >/dev/null; }; then
+		rm -f "$IMAGE.new"
+		die "no store of $SIZE MB can be made for $STACK; free disk, or lower its failoverSize"
+	fi
+	sync "$IMAGE.new" && mv "$IMAGE.new" "$IMAGE" && sync "${IMAGE%/*}"
+}
+
+# The bytes of the store's file that btrfs uses.
+filesystem_bytes() { btrfs filesystem show --raw "$STORE" | awk '$1 == "devid" { print $4 }' | grep .; }
+
+# Gives the rest of the file back to the disk. ext4 keeps what a failed fallocate got.
+trim_store() {
+	bytes=$(filesystem_bytes) || return
+	if [ "$(stat -c %s "$IMAGE")" -gt "$bytes" ]; then
+		truncate -s "$bytes" "$IMAGE"
+		losetup -c "$(loop_device)"
+	fi
+}
+
 # Makes the store, or lets it grow to SIZE megabytes.
 make_store() {
-	if [ ! -e "$IMAGE" ]; then
-		mkdir -p "${IMAGE%/*}" && chmod 700 "${IMAGE%/*}"
-		# With --mixed, a commit writes small blocks, and each only once.
-		if ! { fallocate -l "${SIZE}M" "$IMAGE.new" && mkfs.btrfs -qfK --mixed "$IMAGE.new" >/dev/null; }; then
-			rm -f "$IMAGE.new"
-			die "no store of $SIZE MB can be made for $STACK; free disk, or lower its failoverSize"
-		fi
-		sync "$IMAGE.new" && mv "$IMAGE.new" "$IMAGE" && sync "${IMAGE%/*}"
-	fi
+	[ -e "$IMAGE" ] || create_store
 	mount_store || die "the store $IMAGE cannot be mounted"
-	[ "$(stat -c %s "$IMAGE")" -lt $((SIZE * 1048576)) ] || return 0
-	fallocate -l "${SIZE}M" "$IMAGE" && losetup -c "$(loop_device)" && btrfs -q filesystem resize max "$STORE"
+	trim_store
+	missing=$((SIZE - $(stat -c %s "$IMAGE") / 1048576))
+	[ "$missing" -gt 0 ] || return 0
+	has_disk_for "$missing" || refuse_size
+	if ! fallocate -l "${SIZE}M" "$IMAGE"; then
+		trim_store
+		refuse_size
+	fi
+	losetup -c "$(loop_device)" && btrfs -q filesystem resize max "$STORE"
+}
+
+delete_store() {
+	[ -z "$(loop_device)" ] || umount -l "$STORE"
+	rm -f "$IMAGE"
+	rmdir "${IMAGE%/*}" 2>/dev/null || true
 }
 
 remove_store() {
 	[ ! -d "$STORE/live" ] || die "the store of $STACK still has the data of its volumes"
-	[ -z "$(loop_device)" ] || umount -l "$STORE"
-	rm -f "$IMAGE"
-	rmdir "${IMAGE%/*}" 2>/dev/null
+	delete_store
 	for volume in $VOLUMES; do
 		[ -L "$DOCKER/$volume/_data" ] && [ ! -d "$DOCKER/$volume/$PLAIN" ] || continue
 		# Docker removes no volume of a stopped task.
@@ -108,10 +167,12 @@ copy_folder() {
 
 make_volume() { docker volume create --label "com.docker.stack.namespace=$STACK" "$1" >/dev/null; }
 
-# set_aside VOLUME FOLDER: keeps these files as `make move` keeps old data, until the user removes them
+# set_aside VOLUME FOLDER: keeps these files as `make move` keeps old data, until the user deletes them. Sets $aside
+# to the name of their volume; to nothing if there are no files.
 set_aside() {
+	aside=''
 	[ -n "$(ls -A "$2" 2>/dev/null)" ] || return 0
-	aside=$1.moved-$(date -u +%Y%m%d-%H%M%S)
+	aside=$(name_for_old_data "$DOCKER" "$1")
 	# The volume appears only when its files are complete.
 	copy=${IMAGE%.*}.aside
 	rm -rf "$copy" && mkdir "$copy" && copy_folder "$2" "$copy/_data" && make_volume "$aside" &&
@@ -121,6 +182,26 @@ set_aside() {
 # set_all_aside [SUBVOLUME]: by default, the last snapshot that came from the home
 set_all_aside() {
 	for stored in "$STORE/${1:-snapshots/$(pinned latest)}"/*; do set_aside "${stored##*/}" "$stored/_data" || return; done
+}
+
+# generation_in SUBVOLUME VOLUME
+generation_in() { cat "$STORE/$1/$2/$GENERATION" 2>/dev/null || echo 0; }
+
+# drop_volume VOLUME: deletes a volume of the live store that no container uses
+drop_volume() {
+	if mountpoint -q "$DOCKER/$1"; then umount -l "$DOCKER/$1" || return; fi
+	docker volume rm "$1" >/dev/null 2>&1
+	rm -rf "${STORE:?}/live/$1"
+}
+
+# drop_removed_volumes KEPT: `docker volume rm` deletes a volume's files, but not its folder in the store
+drop_removed_volumes() {
+	for stored in "$STORE"/live/*; do
+		case " $1 " in *" ${stored##*/} "*) continue ;; esac
+		if [ -d "$stored" ] && [ ! -d "$stored/_data" ] && [ ! -d "$stored/$NEW" ]; then
+			drop_volume "${stored##*/}" || return
+		fi
+	done
 }
 
 # seal VOLUME: gives its files to the store. After a kill at any line, it goes on.

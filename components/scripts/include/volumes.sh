@@ -20,4 +20,13 @@ finish_swap() {
 	rm -f "${1%/*}/$WAITS"
 }
 
+# is_sealed FOLDER: Docker starts no container with a volume whose folder is a broken link
+is_sealed() { [ -L "$1" ] && [ ! -e "$1" ]; }
+
+# name_for_old_data VOLUMES VOLUME: a name that no volume in the folder VOLUMES has
+name_for_old_data() {
+	while old_name=$2.moved-$(date -u +%Y%m%d-%H%M%S) && [ -e "$1/$old_name" ]; do sleep 1; done
+	echo "$old_name"
+}
+
 folder_of() { docker volume inspect --format '{{.Mountpoint}}' "$1" 2>/dev/null; }

@@ -15,21 +15,17 @@ PLACE=/var/lib/cloudlet-failover
 . include/failover_replication.sh
 . include/store.sh
 
-# Seconds for a request that moves no data. ssh notices a dead phone sooner.
-PATIENCE=20
 # In the place of the standby: the volumes are to be plain again.
 OFF=_off
 contact=-1 contact_since='' members='' containers='' active=no manager=$PHONE
 
-# $KEPT outlives a boot, and $RUN does not.
+# $KEPT outlives a boot.
 use_stack() {
-	STACK=$1 KEPT=$PLACE/stacks/$1 RUN=/run/cloudlet-failover/$1 STORE=/run/cloudlet-failover/$1/store
+	KEPT=$PLACE/stacks/$1
 	[ -s "$KEPT/settings" ] || die "$PHONE does not protect $1"
 	# shellcheck source=/dev/null
 	. "$KEPT/settings"
-	root=$(docker_root '')
-	DOCKER=$root/volumes IMAGE=$root/cloudlet-failover/$1.btrfs
-	[ -d "$RUN" ] || (umask 077 && mkdir -p "$RUN")
+	locate_store "$1"
 	load
 }
 
@@ -40,6 +36,26 @@ age() {
 	age=-1000000
 	[ ! -s "$RUN/$1" ] || read -r age <"$RUN/$1"
 	age=$((now - age))
+}
+
+# track NAME COMMAND...: notes since when the command fails
+track() {
+	tracked=$1
+	shift
+	if "$@"; then
+		rm -f "$RUN/$tracked"
+	elif [ ! -e "$RUN/$tracked" ]; then
+		note "$tracked" "$now"
+	fi
+}
+
+# has_lasted NAME SECONDS: whether the command of `track` has failed for so long
+has_lasted() { [ -e "$RUN/$1" ] && age "$1" && [ "$age" -ge "$2" ]; }
+
+# sshd answers for this phone also while the loop is stopped or hangs.
+is_looping() {
+	age ticked
+	[ "$age" -lt $((3 * PERIOD)) ] && kill -0 "$(cat "$RUN/loop.pid")" 2>/dev/null
 }
 
 # Reads what the rules need. The time comes first: if the phone freezes here, a lease only gets shorter.
@@ -78,6 +94,13 @@ is_active() { is_among "$1" "$FITTING" && is_among "$1/ready/active" "$members";
 
 is_drained() { is_among "$1/ready/drain" "$members"; }
 
+is_ready() { case $members in *" $1/ready/"*) ;; *) return 1 ;; esac; }
+
+can_take_over() { [ "$standby" = - ] || is_active "$standby"; }
+
+# Swarm starts no task on a phone that it calls down, such as one that has left it.
+must_hand_over() { is_drained "$PHONE" || has_lasted down "$TAKEOVER"; }
+
 may_open() { may_serve && [ ! -e "$RUN/closing" ]; }
 
 open_volumes() {
@@ -85,6 +108,7 @@ open_volumes() {
 	[ -d "$STORE/live" ] || btrfs -q subvolume snapshot "$STORE/snapshots/$(pinned latest)" "$STORE/live" || return
 	# The old home has this snapshot, too, so it needs only the changes.
 	[ ! -e "$STORE/pins/latest" ] || mv "$STORE/pins/latest" "$STORE/pins/sent._old"
+	drop_removed_volumes "$VOLUMES" || return
 	for volume in $(all_volumes); do
 		[ -e "$DOCKER/$volume/$PROTECTED" ] ||
 			{ seal "$volume" && locked may_open && mount --bind "$STORE/live/$volume" "$DOCKER/$volume"; } || return
@@ -112,6 +136,7 @@ step_down() {
 
 switch_off() {
 	close_volumes || return
+	drop_removed_volumes '' || return
 	for volume in $(all_volumes); do unseal "$volume" || return; done
 	btrfs -q subvolume delete -c "$STORE/live"
 }
@@ -128,7 +153,7 @@ tick_as_home() {
 	fi
 	# While all is well, the managers are seldom asked.
 	if renew && [ -n "$containers" ] && [ "$lag" -lt "$LATE" ] && [ ! -e "$RUN/seeded.$epoch" ] &&
-		[ -z "$wanted" ] && [ "$resigned" = no ] && ! is_due look; then
+		[ -z "$wanted" ] && [ "$resigned" = no ] && [ ! -e "$RUN/down" ] && [ ! -e "$RUN/unfit" ] && ! is_due look; then
 		contact=-1 contact_since=''
 	else
 		view && propose
@@ -141,7 +166,7 @@ tick_as_home() {
 		wait_for 1 is_open && view
 		return
 	fi
-	[ "$contact" -lt 0 ] || ! is_drained "$PHONE" || wanted=${wanted:-$standby}
+	if [ "$contact" -ge 0 ] && must_hand_over; then wanted=${wanted:-$standby}; fi
 	if [ "$wanted" = "$standby" ] && is_active "$standby" && [ "$lease_age" -lt "$TICK" ]; then
 		job data hand_over
 	elif [ "$standby" != - ] && is_due send; then
@@ -177,10 +202,12 @@ tick() {
 
 watch_stack() {
 	use_stack "$1"
-	rm -f "$RUN/closing" "$RUN"/refused.* "$RUN"/in_flight.to.*
+	rm -f "$RUN/closing" "$RUN/down" "$RUN/unfit" "$RUN"/refused.* "$RUN"/in_flight.to.*
+	note loop.pid "$$"
 	[ -e "$RUN/learned" ] || note learned "$now"
 	while :; do
 		load && due=$((now + TICK))
+		note ticked "$now"
 		tick 2>"$RUN/tick.log"
 		load
 		sleep $((due > now ? due - now : 1))
@@ -215,9 +242,8 @@ report() {
 	printf '%s\n' "stack=$STACK" "record=$epoch $home $standby $spare" "role=$role" "data=$data" "wanted=$wanted" \
 		"open=$(yes_or_no is_open)" "lag=$lag" "late=$LATE" "took_over=$age" "volumes=$VOLUMES" "fitting=$FITTING" \
 		"received=$(stat -c %Y "$STORE/pins/latest" 2>/dev/null)"
-	for name in data search transfer; do echo "$name.error=$(tail -n 1 "$RUN/$name.error" 2>/dev/null)"; done
-	age measure
-	printf '%s\n' "looping=$(yes_or_no [ "$age" -lt $((3 * PERIOD)) ])" "work=$(work)" \
+	for name in data search transfer fence; do echo "$name.error=$(tail -n 1 "$RUN/$name.error" 2>/dev/null)"; done
+	printf '%s\n' "looping=$(yes_or_no is_looping)" "work=$(work)" \
 		"log=$(tail -n 3 "$RUN/tick.log" 2>/dev/null | tr -s '\r\n' ' ')"
 	has_store || return 0
 	df -Pk "$STORE" | awk 'NR == 2 { print "used=" int(100 - 100 * $4 / $2) }'
@@ -228,6 +254,7 @@ report() {
 # Fails before a service stops, unless the store has room for the volumes twice: snapshots keep old data.
 prepare() {
 	rm -f "$RUN"/*.error
+	require_fence
 	needed=$(for volume in $VOLUMES; do du -sm "$DOCKER/$volume/_data"; done 2>/dev/null | awk '{ n += 2 * $1 } END { print n + 0 }')
 	[ -d "$STORE/live" ] || [ "$needed" -le "$SIZE" ] ||
 		die "the volumes of $STACK need a larger store; write failoverSize: $((needed / 1024 + 1))g beside failover"
