@@ -132,8 +132,11 @@ lock: ready ## record the exact version of each image; asks no phone
 recover: ready ## if most managers are lost, let PHONE=... continue alone
 	$(FORWARD) "$$PHONE" $(call flag,YES,--yes)
 
-volumes: ready ## list the volumes with their phones, sizes, services and copies
+volumes: ready ## list each copy of each volume, with its phone, size and age
 	$(FORWARD)
+
+delete-volume: ready ## delete VOLUME=..., or only its copy on PHONE=...; asks first
+	$(FORWARD) "$$VOLUME" $(if $(PHONE),"$$PHONE") $(call flag,YES,--yes)
 
 move: ready ## move VOLUME=... with its services to PHONE=...
 	$(FORWARD) "$$VOLUME" "$$PHONE" $(call flag,NO_COPY,--no-copy) $(call flag,YES,--yes)

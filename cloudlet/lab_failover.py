@@ -47,8 +47,15 @@ def make(
     after = pulumi.ResourceOptions(depends_on=[programs])
 
     def standby(name: str, stack: StackProps) -> Standby:
-        homes = volumes.homes.apply(lambda homes: homes.get(stack["volumes"][0], []))
-        own = common | {"stack": name, "settings": stack, "homes": homes}
+        names = stack["volumes"]
+        own = common | {
+            "stack": name,
+            "settings": stack,
+            "homes": volumes.settled_homes.apply(lambda homes: homes.get(names[0], [])),
+            "generations": volumes.generations.apply(
+                lambda known: {key: known[key] for key in names if key in known}
+            ),
+        }
         return Standby(failover.StandbyProvider(), f"{name}-standby", own, after)
 
     return [standby(name, stack) for name, stack in stacks.items()]

@@ -29,7 +29,7 @@ from components.volumes.copies import Copies
 from components.volumes.volume_homes import Volumes
 from components.volumes.volume_labels import VolumeLabels
 
-from . import lab_failover, lab_inputs, lab_names, outputs
+from . import lab_doubts, lab_failover, lab_inputs, lab_names, outputs
 
 # The highest one that keepalived gives to a phone that does not own the address.
 HIGHEST_PRIORITY = 254
@@ -66,7 +66,10 @@ def make(
         ),
     )
     docker_provider = provider("entry", access=swarm.access, after=swarm)
-    labels = _volume_labels(lab, swarm, linked, volumes) if volumes else None
+    gates = None
+    if volumes:
+        labels = _volume_labels(lab, swarm, linked, volumes)
+        gates = lab_doubts.Gates(lab.stacks, plan, volumes, labels)
     ordered: list[pulumi.Resource] = []
     if lab.names and lab.names.acme:
         for name in lab.names.managers:
@@ -75,7 +78,9 @@ def make(
     before = dict.fromkeys(lab.stacks, ordered)
     before[proxy.STACK] = lab_names.make(lab.names, phones, ordered)
     registry = _registry(lab, phones)
-    stacks = _stacks(lab, plan, swarm, docker_provider, registry, images, labels, before=before)
+    stacks = _stacks(lab, plan, swarm, docker_provider, registry, images, gates, before=before)
+    if gates:
+        gates.stacks |= stacks
     _floating_address(lab, phones, swarm, [stacks[proxy.STACK]] if lab.names else [])
 
     named = lab.names.pages if lab.names else None
@@ -180,7 +185,7 @@ def _volume_labels(
     used = {volume for group in linked for volume in group.volumes}
     return VolumeLabels(
         "volume-labels",
-        homes=volumes.homes.apply(lambda homes: {key: homes[key] for key in homes if key in used}),
+        homes=volumes.settled_homes.apply(lambda it: {key: it[key] for key in it if key in used}),
         nodes=[swarm.node_ids[name] for name in sorted(swarm.node_ids)],
         users=sorted(service for group in linked for service in group.services),
         services=[f"{stack.name}_{key}" for stack in lab.stacks.values() for key in stack.services],
@@ -238,7 +243,7 @@ def _stacks(
     docker_provider: docker.Provider,
     registry: Registry | None,
     images: SentImages | None,
-    volume_labels: VolumeLabels | None,
+    gates: lab_doubts.Gates | None,
     *,
     before: Mapping[str, Sequence[pulumi.Resource]],
 ) -> dict[str, Stack]:
@@ -257,7 +262,7 @@ def _stacks(
                 registry_auth=lab.registry_auth,
                 links=links,
                 sent_images=images,
-                volume_labels=volume_labels,
+                volume_labels=gates.of(name) if gates else None,
             ),
             pulumi.ResourceOptions(depends_on=[swarm, *before.get(name, ())]),
         )

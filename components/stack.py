@@ -59,7 +59,7 @@ class StackArgs:
     """Common to all stacks that share networks, secrets or configs."""
     sent_images: pulumi.CustomResource | None = None
     """The resource that sends images to the phones. Without it, each phone pulls them."""
-    volume_labels: pulumi.Resource | None = None
+    volume_labels: pulumi.Input[pulumi.Resource] | None = None
     """The resource that labels each volume's home. Without it, no service is pinned to a home."""
 
     def __post_init__(self) -> None:
@@ -166,9 +166,10 @@ class Stack(pulumi.ComponentResource):
         for service in in_dependency_order(spec.services):
             full, (reference, platforms) = f"{name}-{service.name}", found[service.name]
             cached = images.cached(full, service, reference, self._before)
+            labels = args.volume_labels if service.pinned_volumes else None
             after = [
                 *cached,
-                *([args.volume_labels] if args.volume_labels and service.pinned_volumes else []),
+                *([] if labels is None else [labels]),
                 *(
                     (self._started if needed in service.depends_on_started else rollouts)[needed]
                     for needed in service.depends_on

@@ -23,11 +23,13 @@ class RecordedState:
 
     ``stacks`` has the stack of each service that should exist, by the service's name in Swarm.
     ``replicas`` has the number of tasks of those services that have such a number.
+    ``volumes`` are the outputs of the resource ``Volumes``.
     """
 
     outputs: Mapping[str, Any] = field(default_factory=dict[str, Any])
     stacks: Mapping[str, str] = field(default_factory=dict[str, str])
     replicas: Mapping[str, int] = field(default_factory=dict[str, int])
+    volumes: Mapping[str, Any] = field(default_factory=dict[str, Any])
 
 
 def not_up(lab: str) -> str:
@@ -76,6 +78,7 @@ def parse(resources: Sequence[Mapping[str, Any]]) -> RecordedState:
 
     return RecordedState(
         outputs=next(iter(of("pulumi:pulumi:Stack", "outputs")), dict[str, Any]()),
+        volumes=next(iter(of(f"{_DYNAMIC}Volumes", "outputs")), dict[str, Any]()),
         stacks={
             f"{inputs['stack']}_{service}": inputs["stack"]
             for inputs in of(f"{_DYNAMIC}Compatibility", "inputs")

@@ -2,28 +2,34 @@
 
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from components.compose.identifiers import PHONE_LABEL
 from components.placement.constraints import Node
 from components.placement.groups import VolumeGroup
 from components.project.hints import hint
 
-from .locating import HomeError, VolumeScan, choose_hint, locate
+from . import advice
+from .decision import Outcome, Verdict, decide
+from .locating import HomeError, Kind, VolumeScan
 
 
 @dataclass(frozen=True, kw_only=True)
 class Choice:
-    """``home`` is empty if no phone may run the group. ``found`` has :func:`locate`'s answer for
-    each volume."""
+    """``verdicts`` are by volume. ``home`` is empty if no phone may run the group, or if a verdict
+    needs the user."""
 
     group: VolumeGroup
     home: Sequence[str]
-    found: Mapping[str, Sequence[str]]
+    verdicts: Mapping[str, Verdict]
+
+    @property
+    def needs_user(self) -> bool:
+        return any(verdict.needs_user for verdict in self.verdicts.values())
 
 
 def choose(groups: Sequence[VolumeGroup], scan: VolumeScan) -> list[Choice]:
-    """A choice for each group. Raises HomeError with a line for each group that needs the user."""
+    """A choice for each group. Raises HomeError with a line for each mistake in the lab's file."""
     choices: list[Choice] = []
     problems: list[str] = []
     taken = Counter[str]()
@@ -32,17 +38,42 @@ def choose(groups: Sequence[VolumeGroup], scan: VolumeScan) -> list[Choice]:
         return not any(map(scan.holders, group.volumes)), len(_eligible_phones(group, scan.nodes))
 
     for group in sorted(groups, key=freedom):
+        choice = Choice(group=group, home=(), verdicts=verdicts_of(group, scan))
+        found = {volume: verdict.homes for volume, verdict in choice.verdicts.items()}
         try:
-            found = {volume: locate(volume, group, scan) for volume in sorted(group.volumes)}
-            home = _phones_with_data(group, found, scan) or _best_phone(group, found, scan, taken)
+            if not choice.needs_user:
+                home = _phones_with_data(choice, scan) or best_phone(group, found, scan, taken)
+                choice = replace(choice, home=home)
         except HomeError as error:
             problems.append(str(error))
-        else:
-            taken.update(home)
-            choices.append(Choice(group=group, home=home, found=found))
+        taken.update(choice.home)
+        choices.append(choice)
     if problems:
         raise HomeError("\n".join(problems))
     return choices
+
+
+def verdicts_of(group: VolumeGroup, scan: VolumeScan) -> dict[str, Verdict]:
+    """The verdict on each volume of the group."""
+    return {volume: decide(volume, scan, group) for volume in sorted(group.volumes)}
+
+
+def explain(group: VolumeGroup, scan: VolumeScan) -> list[str]:
+    """Why the group needs the user, with the copies and the ways on; empty if it does not.
+
+    The ways on for one volume also settle those that are linked to it.
+    """
+    waiting = [verdict for verdict in verdicts_of(group, scan).values() if verdict.needs_user]
+    if not waiting:
+        return []
+    first, *others = sorted(waiting, key=lambda verdict: verdict.best is None)
+    blank = [phone for phone in _eligible_phones(group, scan.nodes) if phone in scan.inventories]
+    blank.sort(key=lambda phone: phone not in first.lost_on)
+    protected = group.stack if group.failover else ""
+    reason, *rest = advice.explain(first, scan, protected=protected, blank=blank)
+    if others:
+        reason += f" {', '.join(verdict.volume for verdict in others)} must be settled, too."
+    return [reason, *rest]
 
 
 def separation_problem(group: VolumeGroup, phone: str, nodes: Mapping[str, Node]) -> str:
@@ -76,7 +107,7 @@ def notes(choice: Choice, scan: VolumeScan) -> Iterator[str]:
         yield (
             f"{' and '.join(choice.home)} each have their own {group.label} in use, so "
             f"{group.users} may run on all of them. To use one phone's data only, run "
-            f"`{choose_hint(min(group.volumes))}`"
+            f"`{advice.choose_hint(min(group.volumes))}`"
         )
     elif choice.home:
         (phone,) = choice.home
@@ -84,25 +115,31 @@ def notes(choice: Choice, scan: VolumeScan) -> Iterator[str]:
             yield f"{phone} has {group.label}, so {group.users} must wait. {scan.why_silent(phone)}"
         if line := drain_warning(group, phone, scan.nodes):
             yield line
-    for volume, found in choice.found.items():
-        left = [each for each in found if each not in choice.home and len(found) > 1]
-        for other in sorted({*scan.others(volume, choice.home), *left}) if found else ():
+    for volume, verdict in choice.verdicts.items():
+        others = {
+            copy.phone
+            for copy in verdict.copies
+            if copy.kind is Kind.PLAIN and copy.phone not in choice.home and not copy.is_empty
+            if not copy.users or copy.phone in verdict.homes
+        }
+        for other in sorted(others) if verdict.homes else ():
             yield (
                 f"{other} also has a volume {volume}, but the services use the one on "
                 f"{', '.join(choice.home)}. If {other} has the right data, run "
-                f"`{choose_hint(volume, other)}`"
+                f"`{advice.choose_hint(volume, other)}`"
             )
 
 
-def _phones_with_data(
-    group: VolumeGroup, found: Mapping[str, Sequence[str]], scan: VolumeScan
-) -> list[str]:
-    """The phones to which data ties the group. An empty volume ties nothing."""
-    filled = {
-        volume: phones
-        for volume, phones in found.items()
-        if any(one in scan.silent or not scan.holders(volume)[one].is_empty for one in phones)
-    }
+def _phones_with_data(choice: Choice, scan: VolumeScan) -> list[str]:
+    """The phones to which data ties the group. An empty plain volume ties nothing."""
+    group = choice.group
+
+    def ties(verdict: Verdict) -> bool:
+        held = [copy for copy in verdict.copies if copy.phone in verdict.homes]
+        has_data = any(it.stack or (it.is_writable and not it.is_empty) for it in held)
+        return has_data or verdict.outcome is Outcome.WAITS
+
+    filled = {volume: it.homes for volume, it in choice.verdicts.items() if ties(it)}
     if not filled:
         return []
     common = sorted(set[str].intersection(*(set(phones) for phones in filled.values())))
@@ -117,7 +154,7 @@ def _phones_with_data(
     raise HomeError(separation_problem(group, common[0], scan.nodes))
 
 
-def _best_phone(
+def best_phone(
     group: VolumeGroup,
     found: Mapping[str, Sequence[str]],
     scan: VolumeScan,
@@ -125,10 +162,13 @@ def _best_phone(
 ) -> list[str]:
     """The phone with most room, if there is no earlier home. Each group in ``taken`` counts against
     its phone, because its services may not have started yet."""
+    for copy in scan.in_stores(group.stack) if group.failover else ():
+        if copy.is_open and not separation_problem(group, copy.phone, scan.nodes):
+            return [copy.phone]
     for volume, phones in found.items():
         earlier = [
             phone
-            for phone in phones or scan.record.homes.get(volume, ())
+            for phone in phones or scan.stored.homes.get(volume, ())
             if phone in scan.inventories and not separation_problem(group, phone, scan.nodes)
         ]
         if earlier:

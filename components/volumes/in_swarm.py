@@ -1,5 +1,7 @@
-"""Puts a volume's label on the node of its home, and stops its services while the home changes."""
+"""What the swarm knows of volumes: the label on a home's node, a protected stack's record, and the
+services that are stopped while the home changes."""
 
+import base64
 from collections.abc import Collection, Mapping, Sequence
 from functools import partial
 from typing import Any
@@ -7,8 +9,11 @@ from typing import Any
 from components.compose.identifiers import VOLUME_LABEL
 from components.compose.storage import home_constraint
 from components.remote.engine_api import Engine
+from components.remote.ssh import PhoneError
 from components.remote.swarm_api import name_of, nodes_by_id, update_node, update_spec
 from components.services.docker_spec import Spec
+
+from .locating import Record
 
 # A service that a move has stopped has its number of replicas in this label.
 STOPPED_LABEL = "cloudlet.stopped-for-move"
@@ -104,3 +109,21 @@ def _mounted(spec: Spec, volumes: Collection[str]) -> list[str]:
     container: Spec = spec["TaskTemplate"].get("ContainerSpec") or {}
     mounts: list[dict[str, Any]] = container.get("Mounts") or []
     return sorted({mount.get("Source", "") for mount in mounts} & {*volumes})
+
+
+def read_record(manager: Engine, stack: str) -> Record:
+    """The newest record of a protected stack; empty if there is none."""
+    configs = manager.get("/configs", filters={"label": [f"cloudlet.failover={stack}"]})
+    texts = (config["Spec"]["Labels"]["cloudlet.record"] for config in configs)
+    return max(map(Record.parse, texts), default=Record())
+
+
+def write_record(manager: Engine, stack: str, record: Record) -> None:
+    """As ``answer_propose`` on the phones. Raises PhoneError if a phone has changed the record."""
+    text = " ".join(map(str, record))
+    labels = {"cloudlet.failover": stack, "cloudlet.record": text}
+    spec = {"Name": f"failover.{stack}.{record.epoch}", "Labels": labels}
+    if read_record(manager, stack).epoch < record.epoch:
+        manager.post("/configs/create", spec | {"Data": base64.b64encode(text.encode()).decode()})
+    if read_record(manager, stack) != record:
+        raise PhoneError(f"the phones have just changed the home or standby of {stack}; try again")

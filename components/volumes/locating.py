@@ -1,49 +1,116 @@
-"""Decides which phone has the valid data of a volume. Pure.
+"""What cloudlet knows about the copies of volumes: from the phones, the swarm and the state. Pure.
 
-A file beside the volume holds its *generation*, a number that grows with each new home. So the
-phones themselves know the home, also after `down` and after a killed `move`.
+A copy's lineage has two numbers. The *generation* stands in a file beside the data, travels with
+each snapshot, and grows when a command gives the volume a new home. Within a generation, the
+phones change the home by themselves, and the *epoch* of their record grows.
 """
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
+from enum import StrEnum
+from typing import NamedTuple, Self
 
 from components.placement.constraints import Node
-from components.placement.groups import VolumeGroup
 from components.project.hints import hint
 
-# Outputs that make the next `up` ask the phones again. MOVING lists the volumes of unfinished
-# moves.
-MOVING, UNSETTLED = "moving", "unsettled"
+# The output that lists the volumes of unfinished moves. It makes the next `up` ask the phones.
+MOVING = "moving"
+# Stands between a volume's name and a time in the name of a set-aside copy.
+MOVED = ".moved-"
+# In the place of a phone in a record: there is none; and the volumes are to be plain again.
+NOBODY, OFF = "-", "_off"
 
 
 class HomeError(Exception):
-    """Only the user can decide where the services of a volume run."""
+    """The lab's file would separate services from their data."""
+
+
+class Kind(StrEnum):
+    """The forms of a volume's data. The values are for people."""
+
+    PLAIN = "volume"
+    LIVE = "store"
+    SNAPSHOT = "snapshot"
+    SET_ASIDE = "set-aside copy"
+    SCHEDULED = "scheduled copy"
+    BACKUP = "backup"
 
 
 @dataclass(frozen=True, kw_only=True)
-class LocalVolume:
-    """A volume on one phone. ``generation`` is 0 if the phone never was its home. ``users`` are the
-    services whose tasks run on it."""
+class Copy:
+    """The data of a volume in one place.
 
+    ``phone`` has the copy; of a scheduled copy or a backup, it had the volume. ``name`` is Docker's
+    name of a set-aside copy, and ``stack`` that of the store. ``generation`` is 0 if the phone
+    never was the home. ``written`` is the time of the newest write, and ``size`` is in bytes; both
+    are known only after a measurement. ``is_open``: Docker can use this store. ``users`` are the
+    services whose tasks run on the copy.
+    """
+
+    volume: str
+    phone: str
+    kind: Kind = Kind.PLAIN
+    name: str = ""
+    stack: str = ""
     generation: int = 0
+    written: int = 0
+    size: int | None = None
     is_empty: bool = False
+    is_open: bool = False
     users: frozenset[str] = frozenset()
+
+    @property
+    def is_writable(self) -> bool:
+        return self.kind in (Kind.PLAIN, Kind.LIVE)
+
+    @property
+    def is_on_phone(self) -> bool:
+        return self.kind not in (Kind.SCHEDULED, Kind.BACKUP)
+
+
+class Record(NamedTuple):
+    """The roles in a protected stack. The record with the highest ``epoch`` counts. The ``spare``
+    has left the pair last."""
+
+    epoch: int = 0
+    home: str = NOBODY
+    standby: str = NOBODY
+    spare: str = NOBODY
+
+    @classmethod
+    def parse(cls, text: str) -> Self:
+        epoch, *phones = text.split()
+        return cls(int(epoch), *phones)
+
+    @property
+    def has_standby(self) -> bool:
+        return self.standby not in (NOBODY, OFF)
+
+    @property
+    def is_on(self) -> bool:
+        return bool(self.epoch) and self.standby != OFF
 
 
 @dataclass(frozen=True, kw_only=True)
 class Inventory:
-    """What one phone reports. ``facts`` are for :class:`Node`."""
+    """What one phone has. ``records`` are its own, and ``agreed`` those of the swarm that it
+    manages; both by stack. In them, the phone is called ``known_as``. ``facts`` are for
+    :class:`Node`. ``fault`` says why Docker does not answer."""
 
-    volumes: Mapping[str, LocalVolume]
+    copies: Sequence[Copy] = ()
+    records: Mapping[str, Record] = field(default_factory=dict[str, Record])
+    agreed: Mapping[str, Record] = field(default_factory=dict[str, Record])
+    known_as: str = ""
     free_disk_mb: int = 0
     free_memory_mb: int = 0
     facts: Mapping[str, str] = field(default_factory=dict[str, str])
+    fault: str = ""
 
 
 @dataclass(frozen=True, kw_only=True)
 class StoredHomes:
     """What the state remembers: ``homes`` and ``generations`` by volume, and the volumes that were
-    ``seen`` on each phone when it last answered."""
+    ``seen`` on each phone when it last answered. A volume that the user has deleted has no home."""
 
     homes: Mapping[str, Sequence[str]] = field(default_factory=dict[str, Sequence[str]])
     generations: Mapping[str, int] = field(default_factory=dict[str, int])
@@ -54,83 +121,79 @@ class StoredHomes:
 class VolumeScan:
     """``nodes`` are the phones of the lab's file. ``inventories`` and ``silent`` also have phones
     that were just taken out of the file. ``replaced`` phones are new machines with an old name.
-    ``faults`` are the errors of those silent phones that are on."""
+    ``faults`` are the errors of those silent phones that are on. ``archived`` are scheduled copies
+    and backups, and ``unreadable`` says by volume why its scheduled copies are not known."""
 
     nodes: Mapping[str, Node]
     inventories: Mapping[str, Inventory]
     silent: Collection[str] = ()
     replaced: Collection[str] = ()
-    record: StoredHomes = field(default_factory=StoredHomes)
+    stored: StoredHomes = field(default_factory=StoredHomes)
     faults: Mapping[str, str] = field(default_factory=dict[str, str])
+    archived: Sequence[Copy] = ()
+    unreadable: Mapping[str, str] = field(default_factory=dict[str, str])
 
     def why_silent(self, *phones: str) -> str:
         """What is wrong with these silent phones, and what helps."""
-        return ". ".join(
-            f"{self.faults[phone]}; `{hint('refresh up')}` starts a stopped Docker"
-            if phone in self.faults
-            else f"{phone} does not answer; switch it on"
-            for phone in phones
-        )
+        return ". ".join(map(self._why_silent, phones))
 
-    def holders(self, volume: str) -> dict[str, LocalVolume]:
+    def _why_silent(self, phone: str) -> str:
+        if phone not in self.nodes:
+            return f"{phone} is not in the lab's file; put it back, and switch it on"
+        if phone in self.faults:
+            return f"{self.faults[phone]}; `{hint('refresh up')}` starts a stopped Docker"
+        return f"{phone} does not answer; switch it on"
+
+    def is_gone(self, phone: str) -> bool:
+        """Whether the user has given up the machine that had this name."""
+        return phone not in self.nodes or phone in self.replaced
+
+    @property
+    def all_copies(self) -> list[Copy]:
+        on_phones = (copy for each in self.inventories.values() for copy in each.copies)
+        return [*on_phones, *self.archived]
+
+    def copies(self, volume: str) -> list[Copy]:
+        return [copy for copy in self.all_copies if copy.volume == volume]
+
+    def in_stores(self, stack: str) -> list[Copy]:
+        return [copy for copy in self.all_copies if copy.stack == stack]
+
+    def holders(self, volume: str) -> dict[str, Copy]:
+        """By phone, the copy that a service would use there."""
+        return {copy.phone: copy for copy in self.copies(volume) if copy.is_writable}
+
+    def own_record(self, phone: str, stack: str) -> Record:
+        return self._with_present_names(self.inventories[phone].records.get(stack, Record()))
+
+    def agreed_record(self, stack: str) -> Record:
+        """The swarm's record; empty if no manager of a swarm with this stack answers."""
+        known = (each.agreed.get(stack, Record()) for each in self.inventories.values())
+        return self._with_present_names(max(known, default=Record()))
+
+    def record(self, stack: str) -> Record:
+        """The newest record that anybody knows. Within an epoch, the home knows best, because it
+        may have a new name."""
+        known = [(self.agreed_record(stack), False)]
+        for phone in self.inventories:
+            own = self.own_record(phone, stack)
+            known.append((own, own.home == phone))
+        return max(known, key=lambda each: (each[0].epoch, each[1]))[0]
+
+    @property
+    def renamed(self) -> dict[str, str]:
+        """By the name in the records, the name that a phone has in the lab's file now."""
         return {
-            phone: inventory.volumes[volume]
-            for phone, inventory in self.inventories.items()
-            if volume in inventory.volumes
+            each.known_as: phone
+            for phone, each in self.inventories.items()
+            if each.known_as and each.known_as not in (*self.inventories, *self.silent)
         }
 
-    def others(self, volume: str, home: Collection[str]) -> list[str]:
-        """The other phones with files under this name that no service uses."""
-        return [
-            phone
-            for phone, held in self.holders(volume).items()
-            if phone not in home and not held.is_empty and not held.users
-        ]
-
-    def unreachable_holders(self, volume: str) -> list[str]:
-        """The silent phones that may have the valid data."""
-        if volume in self.record.homes:
-            return [phone for phone in self.record.homes[volume] if phone in self.silent]
-        return [phone for phone in self.silent if volume in self.record.seen.get(phone, [volume])]
+    def _with_present_names(self, record: Record) -> Record:
+        epoch, *phones = record
+        return Record(epoch, *(self.renamed.get(phone, phone) for phone in phones))
 
     def generation(self, volume: str) -> int:
         """The highest one that anybody knows."""
-        held = (each.generation for each in self.holders(volume).values())
-        return max([self.record.generations.get(volume, 0), *held])
-
-
-def locate(volume: str, group: VolumeGroup, scan: VolumeScan) -> list[str]:
-    """The phones with the valid data: none for a new or lost volume, and several only where an
-    older lab has spread the replicas of a service.
-
-    Raises:
-        HomeError: several phones may have the valid data, or a silent phone may.
-    """
-    held = scan.holders(volume)
-    used = [phone for phone, each in held.items() if each.users & group.services.keys()]
-    waited_for = [phone for phone in scan.unreachable_holders(volume) if phone in scan.nodes]
-    newest = scan.generation(volume)
-    if volume in scan.record.homes and newest == scan.record.generations[volume]:
-        found = [phone for phone in scan.record.homes[volume] if phone in (*held, *waited_for)]
-    elif newest:
-        found = [phone for phone, each in held.items() if each.generation == newest]
-    elif not used and (silent := scan.unreachable_holders(volume) if held else waited_for):
-        raise HomeError(
-            f"{volume} may be on {' or '.join(silent)}. {scan.why_silent(*silent)}. Or, if it "
-            f"does not have the data, choose a phone: `{choose_hint(volume)}`"
-        )
-    else:
-        found = used or list(held)
-    is_spread = group.has_replicas and (newest or used)
-    if (len(found) > 1 and not is_spread) or (found and used and not {*found} & {*used}):
-        raise HomeError(
-            f"{volume} is on {' and '.join(sorted({*found, *used}))}, and cloudlet cannot know "
-            f"which data is right. `{hint('volumes')}` shows the sizes. Choose the phone with "
-            f"`{choose_hint(volume)}`; that deletes nothing"
-        )
-    return sorted(found)
-
-
-def choose_hint(volume: str, phone: str = "<phone>") -> str:
-    """The command that makes a phone the home, with the files that it has."""
-    return hint("move", volume=volume, phone=phone, no_copy=True)
+        held = (copy.generation for copy in self.copies(volume))
+        return max([self.stored.generations.get(volume, 0), *held])

@@ -1,23 +1,11 @@
-"""Asks the phones for their volumes, and records a volume's home on its phone."""
-
-from __future__ import annotations
+"""Changes a volume on one phone: records its home, sets it aside, and brings it back."""
 
 import time
-from collections.abc import Mapping, Sequence
-from concurrent.futures import ThreadPoolExecutor
-from dataclasses import replace
-from typing import TYPE_CHECKING, Any, TypedDict
+from collections.abc import Mapping
 
-from components.placement.constraints import Node
-from components.remote.engine_api import engine
+from components.remote.engine_api import REQUEST_SECONDS, engine
 from components.remote.scripts import run_script
-from components.remote.ssh import Host, PhoneError, UnreachableError, connect
-
-from .locating import Inventory, LocalVolume, StoredHomes, VolumeScan
-
-# `status` uses this module, and starts sooner without Pulumi.
-if TYPE_CHECKING:
-    from components.dynamic.props import HostProps
+from components.remote.ssh import Host, PhoneError, connect
 
 HOME = "volume_home.sh"
 FILES = "volume.sh"
@@ -25,130 +13,13 @@ PARALLEL = 32
 QUERY_SECONDS = 60.0
 # Reading or unpacking a large volume on a slow phone.
 FILES_SECONDS = 3600.0
-# Stands between a volume's name and a time in the name of its old data.
-MOVED = ".moved-"
 _SERVICE_LABEL = "com.docker.swarm.service.name"
 
 
-class PhoneProps(TypedDict):
-    """An item of the input ``phones`` of the resource ``Volumes``."""
-
-    name: str
-    host: HostProps
-    address: str
-    role: str
-    labels: dict[str, str]
-    availability: str
-
-
-class RecordProps(TypedDict, total=False):
-    """The outputs of ``Volumes`` from which :class:`StoredHomes` is made."""
-
-    phones: list[PhoneProps]
-    groups: list[dict[str, Any]]
-    homes: dict[str, list[str]]
-    generations: dict[str, float]
-    seen: dict[str, list[str]]
-
-
-def node_of(phone: PhoneProps) -> Node:
-    """The phone as constraints see it, without what only the phone knows."""
-    return Node(
-        name=phone["name"],
-        role=phone["role"],
-        labels=phone["labels"],
-        availability=phone["availability"],
-    )
-
-
-def scan_volumes(
-    phones: Sequence[PhoneProps], stored: RecordProps
-) -> tuple[VolumeScan, dict[str, Host]]:
-    """Asks ``phones``, and those that only the resource's ``stored`` outputs have. Also returns how
-    to reach each one."""
-    hosts = {phone["name"]: Host.from_inputs(phone["host"]) for phone in phones}
-    before = {phone["name"]: Host.from_inputs(phone["host"]) for phone in stored.get("phones", ())}
-    added = {host.host_key: name for name, host in hosts.items() if name not in before}
-    gone = {name: host for name, host in before.items() if name not in hosts}
-    renamed = {name: added[host.host_key] for name, host in gone.items() if host.host_key in added}
-    replaced = [
-        name for name, host in hosts.items() if before.get(name, host).host_key != host.host_key
-    ]
-    key_file = next(iter(hosts.values())).key_file
-    hosts |= {name: replace(gone[name], key_file=key_file) for name in gone if name not in renamed}
-    with ThreadPoolExecutor(PARALLEL) as pool:
-        answers = dict(zip(hosts, pool.map(_try_inventory, hosts.values()), strict=True))
-    inventories = {
-        name: answer for name, answer in answers.items() if isinstance(answer, Inventory)
-    }
-    scan = VolumeScan(
-        nodes={
-            phone["name"]: _with_facts(phone, inventories.get(phone["name"])) for phone in phones
-        },
-        inventories=inventories,
-        silent=[name for name in hosts if name not in inventories],
-        faults={name: it for name, it in answers.items() if it and isinstance(it, str)},
-        replaced=replaced,
-        record=StoredHomes(
-            homes={
-                volume: [renamed.get(phone, phone) for phone in home]
-                for volume, home in stored.get("homes", {}).items()
-            },
-            generations={key: int(each) for key, each in stored.get("generations", {}).items()},
-            seen=stored.get("seen", {}),
-        ),
-    )
-    return scan, hosts
-
-
-def _with_facts(phone: PhoneProps, answer: Inventory | None) -> Node:
-    if answer is None:
-        return node_of(phone)
-    facts = {**answer.facts, "node.ip": phone["address"]}
-    return replace(node_of(phone), architecture=facts.get("node.platform.arch", ""), facts=facts)
-
-
-def _try_inventory(host: Host) -> Inventory | str:
-    """The inventory, or else the error if the phone is on."""
-    try:
-        return inventory(host)
-    except PhoneError as error:
-        return "" if isinstance(error, UnreachableError) else str(error)
-
-
-def inventory(host: Host) -> Inventory:
-    """Raises PhoneError if the phone or its Docker does not answer."""
-    with engine(host) as client:
-        info = client.get("/info")
-    complete = run(host, FILES, "list").split()
-    disk, memory, *lines = run(host, HOME, "report", info["DockerRootDir"]).splitlines()
-    in_use = users(host)
-    labels: list[str] = info.get("Labels") or []
-    return Inventory(
-        volumes={
-            name: LocalVolume(
-                generation=int(generation),
-                is_empty=content == "empty",
-                users=frozenset(in_use.get(name, ())),
-            )
-            for name, generation, content in map(str.split, lines)
-            if name in complete
-        },
-        free_disk_mb=int(disk),
-        free_memory_mb=int(memory),
-        facts={
-            "node.hostname": info["Name"],
-            "node.id": info["Swarm"]["NodeID"],
-            "node.platform.arch": info["Architecture"],
-            **{f"engine.labels.{one.partition('=')[0]}": one.partition("=")[2] for one in labels},
-        },
-    )
-
-
-def users(host: Host) -> dict[str, set[str]]:
+def users(host: Host, seconds: float = REQUEST_SECONDS) -> dict[str, set[str]]:
     """The services, or else containers, that run on each volume."""
     found: dict[str, set[str]] = {}
-    with engine(host) as client:
+    with engine(host, seconds) as client:
         for container in client.get("/containers/json"):
             name = container["Labels"].get(_SERVICE_LABEL) or container["Names"][0].lstrip("/")
             for mount in container["Mounts"]:
@@ -157,8 +28,9 @@ def users(host: Host) -> dict[str, set[str]]:
 
 
 def next_generation(last: int = 0) -> int:
-    """The time, so that a phone that was away for long has a lower one."""
-    return max(int(time.time()), last + 1)
+    """The time, so that a phone that was away for long has a lower one. ``last + 1`` belongs to a
+    volume that comes out of its store."""
+    return max(int(time.time()), last + 2)
 
 
 def claim(
@@ -171,10 +43,17 @@ def claim(
 
 
 def retire(host: Host, volume: str, stack: str) -> str:
-    """Keeps the phone's files of the volume under a different name, and returns that name; nothing
-    if there are no files."""
-    name = f"{volume}{MOVED}{time.strftime('%Y%m%d-%H%M%S', time.gmtime())}"
-    return run(host, HOME, "retire", volume, name, stack, seconds=FILES_SECONDS).strip()
+    """Sets the phone's files of the volume aside, and returns their new name; nothing if there are
+    no files."""
+    return run(host, HOME, "retire", volume, stack, seconds=FILES_SECONDS).strip()
+
+
+def revive(host: Host, name: str, volume: str, stack: str) -> str:
+    """Makes the set-aside copy ``name`` the volume. Returns as :func:`retire`, for the files that
+    the volume had."""
+    old = retire(host, volume, stack)
+    run(host, HOME, "revive", name, volume, stack)
+    return old
 
 
 def checksum(host: Host, volume: str, *, unpacked: bool = False) -> str:

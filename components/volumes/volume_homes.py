@@ -9,30 +9,33 @@ from dataclasses import asdict, replace
 from typing import Any, TypedDict
 
 import pulumi
-from pulumi.dynamic import CreateResult, Resource, UpdateResult
+from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
 
 from components.dynamic import COMMAND, Provider, echo_once
+from components.dynamic.props import UNSETTLED
 from components.placement.groups import VolumeGroup
 from components.project.hints import hint
 from components.remote.engine_api import engine
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import name_of, nodes_by_id
 
-from . import choosing, on_phones, standby
-from .locating import MOVING, UNSETTLED, VolumeScan
-from .recovery import Recovery
+from . import choosing, inventory, on_phones, recovery, standby, stores
+from .choosing import Choice
+from .decision import Outcome, Verdict
+from .locating import MOVING, Kind, VolumeScan
 
 
 class _Inputs(TypedDict):
-    phones: list[on_phones.PhoneProps]
+    phones: list[inventory.PhoneProps]
     groups: list[dict[str, Any]]  # the fields of :class:`VolumeGroup`
     copies: bool
     away: bool
 
 
-class _Outputs(on_phones.RecordProps, total=False):
+class _Outputs(inventory.StoredProps, total=False):
     moving: list[str]
     unsettled: bool
+    doubts: dict[str, str]
 
 
 class VolumesProvider(Provider):
@@ -45,7 +48,9 @@ class VolumesProvider(Provider):
             yield f"the move of {volume} did not end; its services start where the data is complete"
         if os.environ.get(COMMAND) == "up":
             return
-        nodes = {phone["name"]: on_phones.node_of(phone) for phone in news["phones"]}
+        for message in dict.fromkeys(olds.get("doubts", {}).values()):
+            yield f"warning: {message}"
+        nodes = {phone["name"]: inventory.node_of(phone) for phone in news["phones"]}
         homes: Mapping[str, Sequence[str]] = olds.get("homes", {})
         # The state does not know whether the phones have changed the home of a protected stack.
         for group in (VolumeGroup(**each) for each in news["groups"] if "failover" not in each):
@@ -58,13 +63,21 @@ class VolumesProvider(Provider):
                     yield f"If {phone} does not answer, `{hint('up')}` restores the newest copies"
 
     def create(self, props: _Inputs) -> CreateResult:
-        scan, hosts = on_phones.scan_volumes(props["phones"], {})
+        scan, hosts = inventory.scan_lab(props["phones"], {})
         scan = replace(scan, silent=[*scan.silent, *_removed_members(scan, hosts)])
         return CreateResult("volumes", _assign_homes(props, {}, scan, hosts))
 
     def update(self, _id: str, _olds: _Outputs, _news: _Inputs) -> UpdateResult:
-        scan, hosts = on_phones.scan_volumes(_news["phones"], _olds)
+        scan, hosts = inventory.scan_lab(_news["phones"], _olds)
         return UpdateResult(_assign_homes(_news, _olds, scan, hosts))
+
+    def read(self, id_: str, props: _Outputs) -> ReadResult:
+        """Lets the next `up` look again if a volume is missing, or an old store has come back."""
+        if not props.get("homes"):
+            return ReadResult(id_, dict(props))
+        scan, _ = inventory.scan_lab(props.get("phones", []), props)
+        is_settled = all(_is_settled(VolumeGroup(**it), scan) for it in props.get("groups", ()))
+        return ReadResult(id_, dict(props) if is_settled else {**props, UNSETTLED: True})
 
 
 class Volumes(Resource, module="cloudlet", name="Volumes"):
@@ -72,10 +85,13 @@ class Volumes(Resource, module="cloudlet", name="Volumes"):
 
     Each of ``phones`` has ``name``, ``host``, ``address``, ``role``, ``labels`` and
     ``availability``. ``copies``: the lab makes copies; ``away``: outside of the lab. The output
-    ``homes`` has the phones of each volume.
+    ``homes`` has the phones of each volume, and ``generations`` its generation. ``doubts`` has a
+    message for each volume whose services must not start until the user has decided.
     """
 
     homes: pulumi.Output[dict[str, list[str]]]
+    generations: pulumi.Output[dict[str, float]]
+    doubts: pulumi.Output[dict[str, str] | None]
 
     def __init__(
         self,
@@ -104,9 +120,21 @@ class Volumes(Resource, module="cloudlet", name="Volumes"):
                 "copies": copies,
                 "away": away,
                 "homes": None,
+                "generations": None,
+                "doubts": None,
             },
             pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(aliases=[older])),
         )
+
+    @property
+    def settled_homes(self) -> pulumi.Output[dict[str, list[str]]]:
+        """``homes`` without the volumes in doubt."""
+
+        def without(known: list[Any]) -> dict[str, list[str]]:
+            homes, doubts = known
+            return {volume: it for volume, it in homes.items() if volume not in (doubts or ())}
+
+        return pulumi.Output.all(self.homes, self.doubts).apply(without)
 
 
 def _assign_homes(
@@ -114,38 +142,122 @@ def _assign_homes(
 ) -> dict[str, Any]:
     """Gives each volume its home, and returns the outputs."""
     groups = [VolumeGroup(**each) for each in props["groups"]]
-    protected = standby.ask_about(groups, stored, {name: hosts[name] for name in scan.inventories})
-    standby.check(protected, groups, scan)
-    scan = standby.with_recorded_homes(scan, protected)
+    standby.check_kernels(groups, scan, hosts)
+    volumes = inventory.volumes_of(groups)
+    scan = inventory.complete(scan, hosts, volumes, copies=props["copies"], away=props["away"])
     choices = choosing.choose(groups, scan)
-    recovery = Recovery(scan=scan, hosts=hosts, has_copies=props["copies"], away=props["away"])
-    homes, generations = dict(scan.record.homes), dict(scan.record.generations)
+    for stack in sorted({group.stack for group in groups}):
+        _clear_stores(stack, [it for it in choices if it.group.stack == stack], scan, hosts)
+    homes, generations = dict(scan.stored.homes), dict(scan.stored.generations)
+    doubts: dict[str, str] = {}
     for choice in choices:
-        for volume, found in choice.found.items():
-            for line in (recovery.stale_data_warnings if found else recovery.fill)(volume, choice):
-                echo_once(line)
-            if not choice.home:
-                continue
-            generation = scan.generation(volume)
-            if not generation or found != choice.home:
-                generation = on_phones.next_generation(generation)
-                for phone in choice.home:
-                    on_phones.claim(hosts[phone], volume, generation, choice.group.volumes[volume])
-            homes[volume], generations[volume] = list(choice.home), generation
+        if choice.needs_user:
+            message = "\n".join(choosing.explain(choice.group, scan))
+            doubts |= dict.fromkeys(choice.group.volumes, message)
+            continue
+        for volume in choice.verdicts:
+            if generation := _settle(volume, choice, scan, hosts, has_copies=props["copies"]):
+                homes[volume], generations[volume] = list(choice.home), generation
         for line in choosing.notes(choice, scan):
             echo_once(line)
-    seen = {
-        **scan.record.seen,
-        **{phone: sorted(each.volumes) for phone, each in scan.inventories.items()},
-    }
-    waits_for_a_phone = scan.silent and not all(choice.home for choice in choices)
-    return {
+    seen = {**scan.stored.seen, **{phone: _names_on(phone, scan) for phone in scan.inventories}}
+    waits_for_a_phone = scan.silent and not all(map(homes.get, volumes))
+    outputs = {
         **props,
         "homes": homes,
         "generations": generations,
         "seen": {phone: seen[phone] for phone in scan.nodes if phone in seen},
-        **({UNSETTLED: True} if waits_for_a_phone else {}),
     }
+    if doubts:
+        phones = _with_former_phones(props, stored, scan, hosts)
+        return {**outputs, "phones": phones, "doubts": doubts, UNSETTLED: True}
+    return {**outputs, UNSETTLED: True} if waits_for_a_phone else outputs
+
+
+def _settle(
+    volume: str, choice: Choice, scan: VolumeScan, hosts: Mapping[str, Host], *, has_copies: bool
+) -> int:
+    """Makes the chosen phones the volume's home. Returns its generation; 0 if it has no home."""
+    verdict = choice.verdicts[volume]
+    lines: Iterable[str] = ()
+    if verdict.outcome is Outcome.RESTORE and verdict.best:
+        lines = recovery.restore(verdict.best, choice, scan, hosts)
+    elif verdict.homes and has_copies:
+        lines = recovery.stale_data_warnings(volume, choice, scan, hosts)
+    for line in lines:
+        echo_once(line)
+    generation = scan.generation(volume)
+    if verdict.homes == choice.home and (generation or verdict.outcome is Outcome.WAITS):
+        return generation
+    if not choice.home or any(phone in scan.silent for phone in choice.home):
+        return 0
+    last = max(generation, scan.record(choice.group.stack).epoch)
+    generation = on_phones.next_generation(last)
+    for phone in choice.home:
+        # The phone was off when the user deleted the volume.
+        is_deleted = verdict.outcome is Outcome.NEW and phone in scan.holders(volume)
+        if is_deleted and (old := on_phones.retire(hosts[phone], volume, choice.group.stack)):
+            echo_once(stores.kept_as(old, phone))
+        on_phones.claim(hosts[phone], volume, generation, choice.group.volumes[volume])
+    return generation
+
+
+def _clear_stores(
+    stack: str, choices: Sequence[Choice], scan: VolumeScan, hosts: Mapping[str, Host]
+) -> None:
+    """Keeps a phone that was away from serving old data. That must come before the phones get
+    their programs, because such a phone would give a new swarm its old record."""
+    verdicts = [verdict for choice in choices for verdict in choice.verdicts.values()]
+    is_protected = any(choice.group.failover for choice in choices)
+    cleared = stores.dissolve_outdated(scan, hosts, stack, verdicts, echo_once)
+    stranded = [it for it in verdicts if not is_protected and _is_stranded(it, scan)]
+    if stranded:
+        cleared = stores.take_out(scan, hosts, stranded, echo_once)
+    elif not cleared:
+        _spread_record(stack, scan, hosts)
+    for phone in cleared if not is_protected else ():
+        on_phones.run(hosts[phone], standby.SETUP, "forget", stack)
+
+
+def _is_stranded(verdict: Verdict, scan: VolumeScan) -> bool:
+    """Whether the data is in a store that no running lab looks after, as after a `down` during
+    which its phone was off."""
+    best = verdict.best
+    if verdict.outcome is not Outcome.SERVES or not best or best.kind is not Kind.LIVE:
+        return False
+    return not scan.agreed_record(best.stack).epoch and not best.is_open
+
+
+def _spread_record(stack: str, scan: VolumeScan, hosts: Mapping[str, Host]) -> None:
+    record = scan.record(stack)
+    for phone in stores.phones_with(scan, stack):
+        own = scan.own_record(phone, stack)
+        if own.home == phone and own.epoch < record.epoch and not scan.renamed:
+            # Without its program, a phone serves nothing.
+            with suppress(PhoneError):
+                standby.on(hosts[phone], stack, "learn", *record)
+
+
+def _is_settled(group: VolumeGroup, scan: VolumeScan) -> bool:
+    verdicts = choosing.verdicts_of(group, scan).values()
+    for verdict in verdicts:
+        is_known = verdict.record.is_on or verdict.homes == scan.stored.homes.get(verdict.volume)
+        if not (verdict.homes and is_known) and not verdict.silent:
+            return False
+    return not stores.outdated(scan, group.stack, verdicts)
+
+
+def _names_on(phone: str, scan: VolumeScan) -> list[str]:
+    return sorted({copy.name or copy.volume for copy in scan.inventories[phone].copies})
+
+
+def _with_former_phones(
+    props: _Inputs, stored: _Outputs, scan: VolumeScan, hosts: Mapping[str, Host]
+) -> list[inventory.PhoneProps]:
+    """The next `up` must still know which phones were replaced, or taken out of the file."""
+    former = [it for it in stored.get("phones", ()) if it["name"] in hosts]
+    by_name = {it["name"]: it for it in props["phones"]}
+    return [*(by_name | {it["name"]: it for it in former if scan.is_gone(it["name"])}).values()]
 
 
 def _removed_members(scan: VolumeScan, hosts: Mapping[str, Host]) -> list[str]:

@@ -14,7 +14,7 @@ from cloudlet.cli.root import Section, command, echo
 def run(file: Path | None, volumes: str, yes: bool, stack: str) -> None:
     """Save the lab and its volumes in one encrypted file."""
     from cloudlet.operations.backup.backup import back_up
-    from cloudlet.operations.volumes.inventory import format_size
+    from cloudlet.operations.volumes.mounted import format_size
 
     file = back_up(prepare.lab(stack), file, echo, yes=yes, wanted=volumes)
     print(f"wrote {file}, {format_size(file.stat().st_size)}")

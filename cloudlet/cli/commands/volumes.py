@@ -5,7 +5,7 @@ from cloudlet.cli.root import Section, command
 @command(Section.DATA)
 @options.stack
 def run(stack: str) -> None:
-    """List volumes with their phones, sizes, services and copies."""
-    from cloudlet.operations.volumes import homes
+    """List each copy of each volume, with its phone, size and age."""
+    from cloudlet.operations.volumes.listing import listing
 
-    print(homes.listing(prepare.lab(stack)))
+    print(listing(prepare.lab(stack)))

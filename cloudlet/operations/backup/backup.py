@@ -12,8 +12,8 @@ from cloudlet.operations.nodes import SwarmNode, list_nodes
 from cloudlet.operations.prompts import confirm, passphrase
 from cloudlet.operations.pulumi_cli import ROOT
 from cloudlet.operations.swarm import swarm_folder
-from cloudlet.operations.volumes import inventory, volume_files
-from cloudlet.operations.volumes.inventory import PhoneVolume
+from cloudlet.operations.volumes import mounted, volume_files
+from cloudlet.operations.volumes.mounted import PhoneVolume
 from components.project.hints import hint
 from components.remote.engine_api import engine
 from components.remote.ssh import Host
@@ -30,7 +30,7 @@ def back_up(
 ) -> Path:
     """Writes a backup and returns its file, in ``backups/`` by default.
 
-    ``wanted`` names stacks and volumes as :func:`inventory.select_volumes` takes them.
+    ``wanted`` names stacks and volumes as :func:`mounted.select_volumes` takes them.
 
     Asks first if volumes may be on phones that do not answer.
 
@@ -68,15 +68,15 @@ def back_up(
 
 def _chosen(lab: DeployedLab, wanted: str, *, yes: bool) -> list[PhoneVolume]:
     """The volumes to save; asks where some may be on phones that do not answer."""
-    if wanted == inventory.NONE:
+    if wanted == mounted.NONE:
         return []
-    found = inventory.find(lab)
+    found = mounted.find(lab)
     stacks = {name: volume.stack for name, volume in found.used.items()}
-    names = inventory.select_volumes(wanted, stacks)
+    names = mounted.select_volumes(wanted, stacks)
     if found.silent and (missing := names.intersection(found.missing)):
         confirm(
             "\n".join(found.silent.values())
-            + f"\nThe backup will be without {inventory.describe_volumes(missing)}, which no "
+            + f"\nThe backup will be without {mounted.describe_volumes(missing)}, which no "
             "other phone has.",
             yes=yes,
         )
@@ -89,7 +89,7 @@ def _save(
     host = lab.hosts[held.phone]
     volume = volume_files.describe(host, held)
     size = writer.add_files(volume, volume_files.download(host, held))
-    echo(f"saved {volume.name} of {host.name}: {inventory.format_size(size)}")
+    echo(f"saved {volume.name} of {host.name}: {mounted.format_size(size)}")
     return replace(volume, size=size)
 
 

@@ -44,6 +44,7 @@ class LabBeforeRestore:
     ``shown`` are the host keys of the phones that answer, ``new_keys`` those that the backup does
     not know. ``silent`` has the reasons of phones that do not answer. ``alive``: the backup's swarm
     still has a leader. ``known`` is the number of resources in Pulumi's present state.
+    The phones ``blank`` do not accept our key yet.
     """
 
     shown: Mapping[str, str]
@@ -51,6 +52,7 @@ class LabBeforeRestore:
     silent: Mapping[str, str]
     alive: bool
     known: int
+    blank: Collection[str] = ()
 
 
 def restore(
@@ -94,8 +96,9 @@ def restore(
             f"the swarm must be restored on {target.name}, but {found.silent[target.name]}"
         )
     plan = volume_restore.RestorePlan()
-    if backup.volumes and not found.alive:
-        plan = volume_restore.plan(lab, backup, wanted, found.shown.keys())
+    if not found.alive:
+        scan = volume_restore.scan_phones(lab, backup, found.shown, found.blank)
+        plan = volume_restore.plan(lab, backup, wanted, scan)
     confirm("\n".join([question(backup, found), *plan.lines()]), yes=yes)
     state = state_edits.as_restored(state_edits.with_images_to_check(backup.state))
     # The phones may have changed since the backup, so `up` must look at each as at a new one.
@@ -116,9 +119,9 @@ def restore(
         }
         host = hosts[target.name]
         # Before the swarm comes back, because it starts the services at once.
-        for phone in dict.fromkeys(phone for _, phone in plan.places):
+        for phone in dict.fromkeys(phone for *_, phone in (*plan.places, *plan.sealed)):
             _prepare(lab, hosts[phone], echo)
-        volume_restore.restore_to_phones(hosts, file, secret(), plan.places, echo)
+        volume_restore.restore_to_phones(hosts, file, secret(), plan, echo)
         _restore_swarm(lab, host, backup, echo)
         _remove_replaced(host, found.new_keys.keys() - {host.name}, echo)
     else:
@@ -161,7 +164,10 @@ def inspect_lab(lab: DeployedLab, backup: Backup) -> LabBeforeRestore:
             )
     alive = backup.swarm_id in swarms.values()
     known = len(lab.stack.export()["deployment"].get("resources") or ())
-    return LabBeforeRestore(shown=shown, new_keys=new_keys, silent=silent, alive=alive, known=known)
+    blank = [name for name, it in swarms.items() if isinstance(it, AuthenticationError)]
+    return LabBeforeRestore(
+        shown=shown, new_keys=new_keys, silent=silent, alive=alive, known=known, blank=blank
+    )
 
 
 def question(backup: Backup, found: LabBeforeRestore) -> str:

@@ -45,9 +45,15 @@ def _volumes(edit: LabEdit, name: str) -> str:
         lab = edit.lab()
         spec = lab_stacks.load(lab, lab.stacks[name], edit.root, builds=True)
     except (config.ConfigError, compose.ComposeError):
-        return f"Its volumes stay on the phones; `{hint('volumes')}` lists them."
+        return (
+            f"Its volumes stay on the phones; `{hint('volumes')}` lists them, and "
+            f"`{hint('delete-volume', volume='<volume>')}` deletes one."
+        )
     mounts = [mount for service in spec.services.values() for mount in service.mounts]
     names = sorted({each.source for each in mounts if each.type == "volume" and each.source})
     if not names:
         return "It has no volumes."
-    return f"These volumes stay on the phones: {', '.join(names)}."
+    return (
+        f"These volumes stay on the phones: {', '.join(names)}. After `{hint('up')}`, "
+        f"`{hint('delete-volume', volume=names[0])}` deletes one."
+    )

@@ -150,8 +150,28 @@ def end_move(
         if others := sorted({*outputs.pop(MOVING, ())} - {*volumes}):
             outputs[MOVING] = others
         outputs["homes"].update({volume: [phone] for volume in volumes})
+        if "doubts" in outputs:
+            outputs["doubts"] = {k: it for k, it in outputs["doubts"].items() if k not in volumes}
         if "generations" in outputs:
             outputs["generations"].update(dict.fromkeys(volumes, generation))
+    return changed
+
+
+def without_volume(state: Mapping[str, Any], volume: str, generation: int) -> dict[str, Any]:
+    """The exported state after the user has deleted the volume. It has no home then, in a
+    ``generation`` above that of each copy that may return."""
+    changed = copy.deepcopy(dict(state))
+    for resource in resources_of_type(changed, "Volumes"):
+        resource["outputs"]["homes"][volume] = []
+        resource["outputs"]["generations"][volume] = generation
+    return changed
+
+
+def with_volumes_to_check(state: Mapping[str, Any]) -> dict[str, Any]:
+    """The exported state after which the next `up` asks the phones for their volumes."""
+    changed = copy.deepcopy(dict(state))
+    for resource in resources_of_type(changed, "Volumes"):
+        resource["outputs"][UNSETTLED] = True
     return changed
 
 

@@ -14,7 +14,7 @@ from cloudlet.operations.problems import Problem
 from cloudlet.operations.recorded import RecordedState, not_up
 from cloudlet.operations.services import running
 from cloudlet.operations.services.running import SwarmSnapshot
-from cloudlet.operations.volumes import copies, standbys
+from cloudlet.operations.volumes import copies, doubts, standbys
 from components.phones.survey import Survey
 from components.project.hints import hint
 from components.remote.ssh import PhoneError
@@ -40,6 +40,7 @@ class HealthReport:
     pages: Mapping[str, str]
     copied: Sequence[copies.LastCopy]
     protected: Mapping[str, Protected] = field(default_factory=dict[str, Protected])
+    in_doubt: Sequence[doubts.Doubt] = ()
 
     @property
     def answered(self) -> dict[str, TaskReport]:
@@ -58,6 +59,7 @@ def collect(lab: DeployedLab, recorded: RecordedState) -> HealthReport:
     pages = in_background(partial(page_problems.probe_pages, lab))
     kept = in_background(lambda: copies.collect_reports(lab) if lab.configured.backup else {})
     protected = in_background(partial(standbys.collect, lab))
+    in_doubt = in_background(partial(doubts.collect, lab, recorded.volumes))
     cluster = status.collect(list(lab.hosts.values()), lab.managers)
     unknown: Mapping[str, TaskReport | PhoneError] = {}
     found, reports = (None, unknown) if cluster.nodes is None else swarm()
@@ -70,6 +72,7 @@ def collect(lab: DeployedLab, recorded: RecordedState) -> HealthReport:
         pages=pages(),
         copied=copies.newest(kept()),
         protected=protected(),
+        in_doubt=in_doubt(),
     )
 
 
@@ -144,11 +147,12 @@ def _unchecked(seen: HealthReport) -> Iterator[Problem]:
 # To report a new kind of problem in the text, the JSON and the page, add a function here.
 CHECKS: Sequence[Callable[[HealthReport], Iterable[Problem]]] = (
     _phones,
+    lambda seen: doubts.problems(seen.in_doubt),
     _services,
     _dns,
     _pages,
     _copies,
-    lambda seen: standbys.problems(seen.protected),
+    lambda seen: standbys.problems(seen.protected, seen.cluster.nodes or ()),
     _certificate,
     _unchecked,
 )

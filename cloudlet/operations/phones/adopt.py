@@ -5,13 +5,15 @@ Then the phone is on the lab's wifi with our key, and the lab's file has its add
 
 import re
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from dataclasses import replace
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.labs import own_values
+from cloudlet.operations.labs import open_lab, own_values
 from cloudlet.operations.lifecycle import state_edits
 from cloudlet.operations.prompts import confirm
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
+from cloudlet.operations.volumes.homes import stored_outputs, warnings
 from components.config.fields import from_root
 from components.phones import wifi
 from components.phones.contact import first_contact
@@ -62,12 +64,18 @@ def adopt(
         echo(f"{phone}: joining wifi {lines.wifi.ssid!r}")
         join_wifi(lines, host, fixed)
     address = _address(lines, host)
-    if state_edits.host_keys(state).get(phone, shown) != shown:
+    is_replaced = state_edits.host_keys(state).get(phone, shown) != shown
+    if is_replaced:
         stack.replace_state(state_edits.replace_phone(state, phone, shown))
         echo(f"{phone}: removed the old phone of this name from Pulumi's state")
     _write(stack, lines, phone, address=address, host_key=shown, echo=echo)
     there = host_on_wifi(lines, host, address)
     echo(wifi_problem(there) or f"{phone} answers over wifi, at {there.host}:{there.port}")
+    if is_replaced and stored_outputs(state):
+        # The lab's file may still lack something that only `up` needs.
+        with suppress(OperationError, PhoneError):
+            for line in warnings(open_lab(stack), blank=phone):
+                echo(f"warning: {line}")
     echo(f"{phone} is adopted. You can remove the cable. Now run `{hint('up', stack=stack.name)}`")
 
 

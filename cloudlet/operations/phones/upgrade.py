@@ -10,7 +10,7 @@ from cloudlet.operations.nodes import LIST_SECONDS, SwarmNode, list_nodes
 from cloudlet.operations.parallel import first_answer
 from cloudlet.operations.prompts import confirm
 from cloudlet.operations.services.running import read_from
-from cloudlet.operations.volumes import failover, inventory, standbys
+from cloudlet.operations.volumes import failover, mounted, standbys
 from components.compose import Placement
 from components.members.leaving import wait_drained
 from components.phones import aspects
@@ -86,7 +86,7 @@ def order(nodes: Collection[SwarmNode], unfinished: Collection[str]) -> list[str
 
 
 def unpinned_volumes(
-    lab: DeployedLab, found: inventory.VolumeInventory, phones: Collection[str]
+    lab: DeployedLab, found: mounted.VolumeInventory, phones: Collection[str]
 ) -> list[str]:
     """The volumes in use on ``phones`` whose service Swarm may start on another phone, without its
     data."""
@@ -161,10 +161,10 @@ def _missing(node: SwarmNode | None) -> str:
 
 
 def _ask_about_volumes(lab: DeployedLab, phones: Collection[str]) -> None:
-    leaving = unpinned_volumes(lab, inventory.find(lab), phones)
+    leaving = unpinned_volumes(lab, mounted.find(lab), phones)
     if leaving:
         confirm(
-            f"The services with {inventory.describe_volumes(leaving)} may move to another phone, "
+            f"The services with {mounted.describe_volumes(leaving)} may move to another phone, "
             "and find an empty volume there. The data stays where it is. To keep such a service on "
             "its phone, write a placement constraint into its compose file first. Upgrade now?",
             yes=False,

@@ -7,6 +7,7 @@ from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.lifecycle import state_edits
 from cloudlet.operations.nodes import list_nodes_from
 from cloudlet.operations.prompts import confirm
+from cloudlet.operations.volumes import homes
 from components.members import quorum
 from components.project.hints import hint
 from components.remote.engine_api import engine
@@ -31,11 +32,13 @@ def recover(lab: DeployedLab, phone: str, echo: Callable[[str], None], *, yes: b
         f"{phone} will continue as the only manager, with its own copy of the swarm's data. If you "
         "can switch most managers on again, do that instead: then nothing is lost.\nThe other "
         f"managers ({', '.join(others) or 'none'}) will come back as workers. If some of them are "
-        "off, leave them off until this command ends.",
+        "off, leave them off until this command ends."
+        + "".join(f"\n{line}" for line in homes.warnings(lab)),
         yes=yes,
     )
     sole_manager.force_new_cluster(lab, host)
-    lab.stack.replace_state(state_edits.as_workers(lab.stack.export(), others))
+    state = state_edits.with_volumes_to_check(lab.stack.export())
+    lab.stack.replace_state(state_edits.as_workers(state, others))
     echo(
         f"{phone} leads the swarm alone. Now switch the other managers on and run "
         f"`{hint('up', stack=lab.stack.name)}`, which makes them managers again"

@@ -199,7 +199,7 @@ def check(lab: DeployedLab, echo: Callable[[str], None]) -> None:
 
 
 def _test(lab: DeployedLab, one: LastCopy) -> str:
-    from .inventory import format_size  # noqa: PLC0415  `status` does not need this slow module
+    from .mounted import format_size  # noqa: PLC0415  `status` does not need this slow module
 
     if not one.phone:
         raise PhoneError("not tested, because the phone that has this volume does not answer")

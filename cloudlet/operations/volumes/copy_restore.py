@@ -1,9 +1,10 @@
 """Lists the scheduled copies of volumes, and restores the newest one or that of a given time."""
 
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
+from functools import partial
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
@@ -12,10 +13,11 @@ from cloudlet.toolchain.tables import table
 from components.phones.copy_places import age, parse_time
 from components.project.hints import hint
 from components.remote.ssh import connect
+from components.volumes import on_phones, stores
 
-from . import copies, inventory, volume_files
-from .inventory import PhoneVolume, VolumeInventory
-from .volume_restore import restart_services_of
+from . import copies, doubts, homes, mounted, volume_files, volume_restore
+from .mounted import PhoneVolume, VolumeInventory
+from .move import Move
 
 COLUMNS = ("time", "age", "of phone", "size", "files", "places")
 _UNITS = {"s": "seconds", "m": "minutes", "h": "hours", "d": "days"}
@@ -50,7 +52,7 @@ class Listing:
         rows = [
             (
                 *(copies.format_time(one.time), age(one.time, now), one.maker),
-                *(inventory.format_size(one.size), one.files, str(one.places)),
+                *(mounted.format_size(one.size), one.files, str(one.places)),
             )
             for one in self.copies
         ]
@@ -109,7 +111,7 @@ def show(lab: DeployedLab, wanted: str, maker: str, echo: Callable[[str], None])
     }
     # Every phone can read the copies of a volume whose own phone is off.
     other = next((name for name in lab.hosts if name not in found.silent), lab.managers[0].name)
-    askers |= dict.fromkeys(names.intersection(found.missing), other)
+    askers |= dict.fromkeys(names - {each.volume.name for each in found.held}, other)
     tables = [
         "\n".join(_listing(lab, phone, name, maker).lines(datetime.now(UTC)))
         for name, phone in sorted(askers.items())
@@ -135,22 +137,50 @@ def restore(
     """
     until = parse_at(at, datetime.now(UTC)) if at else None
     found, names = _find(lab, wanted)
+    moves, at_home = volume_restore.homeless(lab, names, echo)
+    held = [each for each in found.held if each.volume.name in at_home]
     chosen: dict[PhoneVolume, Copy] = {}
     lines = ["This replaces the data in these volumes. Newer data is lost:"]
-    for each in (each for each in found.held if each.volume.name in names):
+    for each in (*held, *(it for move in moves for it in _on_target(move, names))):
         listing = _listing(lab, each.phone, _repository_name(each), maker)
         copy = chosen[each] = listing.last(until)
         lines.append(
             f"- {each.volume.name} on {each.phone}: the copy by {copy.maker}, "
             f"{age(copy.time, datetime.now(UTC))} old ({copies.format_time(copy.time)}, "
-            f"{inventory.format_size(copy.size)})"
+            f"{mounted.format_size(copy.size)})"
         )
         lines += [f"  warning: {line}" for line in listing.warnings()]
     if not chosen:
         raise OperationError("no phone that answers has such a volume")
+    lines += [line for move in moves for line in volume_restore.lines_for_others(move, names)]
     lines.append(f"`{hint('restore', volumes=wanted, list=True)}` shows all copies.")
     confirm("\n".join(lines), yes=yes)
-    _restore_copies(lab, found, chosen, echo)
+    for move in moves:
+        own = {each: chosen[each] for each in _on_target(move, names)}
+        volume_restore.settle(move, names, partial(_fill, lab, own, echo))
+    _restore_copies(lab, found, {each: chosen[each] for each in held}, echo)
+
+
+def _on_target(move: Move, names: Collection[str]) -> list[PhoneVolume]:
+    return [move.held(name, move.target) for name in sorted(move.group.volumes) if name in names]
+
+
+def _fill(lab: DeployedLab, chosen: dict[PhoneVolume, Copy], echo: Callable[[str], None]) -> None:
+    """For volumes whose services are stopped."""
+    for each, copy in chosen.items():
+        host = lab.hosts[each.phone]
+        if old := on_phones.retire(host, each.volume.name, each.volume.stack):
+            echo(stores.kept_as(old, each.phone))
+        _bring(lab, each, copy)
+        echo(f"restored {each.volume.name} on {each.phone}")
+
+
+def _bring(lab: DeployedLab, held: PhoneVolume, copy: Copy) -> None:
+    copies.run(
+        lab.hosts[held.phone],
+        *("bring", _repository_name(held), held.volume.stack, copy.maker, copy.time),
+        seconds=copies.CHECK_SECONDS,
+    )
 
 
 def _restore_copies(
@@ -162,16 +192,13 @@ def _restore_copies(
     brought: list[PhoneVolume] = []
     try:
         for each, copy in chosen.items():
-            copies.run(
-                lab.hosts[each.phone],
-                *("bring", _repository_name(each), each.volume.stack, copy.maker, copy.time),
-                seconds=copies.CHECK_SECONDS,
-            )
+            _bring(lab, each, copy)
             brought.append(each)
     finally:
         # Even if the next volume fails: until its restart, a service writes into the old files.
         if brought:
-            restart_services_of(lab, found, {each.volume.name for each in brought}, echo)
+            names = {each.volume.name for each in brought}
+            volume_restore.restart_services_of(lab, found, names, echo)
         for each in brought:
             with connect(lab.hosts[each.phone]) as session:
                 volume_files.clean(session, each.volume.name)
@@ -181,10 +208,12 @@ def _restore_copies(
 def _find(lab: DeployedLab, wanted: str) -> tuple[VolumeInventory, set[str]]:
     if lab.configured.backup is None:
         raise OperationError("the phones make no copies, because cloudlet:backup is missing")
-    found = inventory.find(lab)
-    return found, inventory.select_volumes(
-        wanted, {name: each.stack for name, each in found.used.items()}
-    )
+    found = mounted.find(lab)
+    # While the data of a new stack is in doubt, it has no services.
+    groups = doubts.groups_of(homes.stored_outputs(lab.stack.export()))
+    known = {name: group.stack for group in groups for name in group.volumes}
+    known |= {name: each.stack for name, each in found.used.items()}
+    return found, mounted.select_volumes(wanted, known)
 
 
 def _listing(lab: DeployedLab, phone: str, name: str, maker: str) -> Listing:

@@ -1,7 +1,7 @@
 """Changes the home of a protected stack. The phones do the work, so a kill harms nothing."""
 
-import time
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Mapping, Sequence
+from dataclasses import replace
 from functools import partial
 
 from cloudlet.operations.errors import OperationError
@@ -9,13 +9,15 @@ from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.prompts import confirm
 from components.compose.spelling import misspelt
 from components.project.hints import hint
-from components.remote.ssh import PhoneError
+from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import any_manager, name_of, nodes_by_id, wait_until
 from components.services.waiting import wait_converged
-from components.volumes import in_swarm, standby
+from components.volumes import advice, in_swarm, inventory, on_phones, standby
+from components.volumes.decision import Outcome, Verdict, decide, successor
+from components.volumes.locating import Copy, Kind, Record, VolumeScan
 from components.volumes.standby import Protected
 
-from .copies import ago
+from . import homes
 
 # The old home's lease must end, and the managers may have to elect a leader.
 TAKEOVER_SECONDS = 300.0
@@ -24,16 +26,38 @@ Print = Callable[[str], None]
 
 def fail_over(lab: DeployedLab, stack: str, echo: Print, *, yes: bool) -> None:
     """Makes the standby the home; after a question, if the home cannot send its last writes."""
-    found = standby.ask(lab.hosts)
-    if stack not in found:
+    found = homes.find_deployed_homes(lab)
+    lab, scan = _reaching(lab, found), found.scan
+    protected = standby.ask(lab.hosts).get(stack)
+    if protected is None:
         raise OperationError(_why_unprotected(stack, lab.configured.stores))
-    protected, record = found[stack], found[stack].record
-    if protected.fact(record.home, "data") != "live":
-        _take_over(lab, protected, echo, yes=yes)
-    elif record.has_standby:
-        hand_over(lab, protected, record.standby, echo)
-    else:
-        raise OperationError(f"{stack} has no standby; `{hint('status')}` has the reason")
+    stored = {copy.volume for copy in scan.in_stores(stack)}
+    volumes = [it for it in protected.volumes if it in stored] or protected.volumes
+    verdicts = [decide(volume, scan) for volume in volumes]
+    if serving := [it.best for it in verdicts if it.outcome is Outcome.SERVES and it.best]:
+        record = scan.record(stack)
+        if all(copy.kind is Kind.PLAIN for copy in serving):
+            raise OperationError(f"{stack} is not protected yet; run `{hint('up')}`")
+        if record.has_standby:
+            move_home(lab, found, stack, record.standby, echo)
+        elif any(copy.is_open for copy in serving):
+            raise OperationError(
+                f"{record.home} serves {stack}, and has no standby; `{hint('status')}` says why"
+            )
+        else:
+            _await(lab, protected, record.home, echo)
+        return
+    scan = inventory.with_ages(scan, lab.hosts, volumes)
+    verdicts = [decide(volume, scan) for volume in volumes]
+    snapshot = best_snapshot(stack, verdicts, scan)
+    _check_target(lab, protected, snapshot.phone, advice.choose_hint(volumes[0], snapshot.phone))
+    confirm(question(stack, snapshot, verdicts, scan), yes=yes)
+    _take_over(lab, protected, scan, snapshot.phone, echo)
+
+
+def _reaching(lab: DeployedLab, found: homes.Homes) -> DeployedLab:
+    """The lab with the phones that answer, also those that have left its file."""
+    return replace(lab, hosts=found.answering, swarm_id=found.swarm_id)
 
 
 def _why_unprotected(stack: str, configured: Collection[str]) -> str:
@@ -49,11 +73,71 @@ def _why_unprotected(stack: str, configured: Collection[str]) -> str:
     )
 
 
+def best_snapshot(stack: str, verdicts: Sequence[Verdict], scan: VolumeScan) -> Copy:
+    """The newest volume of the snapshot with which a phone takes over. Raises OperationError with
+    the other ways on if there is none."""
+    copies = [copy for verdict in verdicts for copy in verdict.copies]
+    record = scan.record(stack)
+    best = successor([copy for copy in copies if copy.kind is Kind.SNAPSHOT], record.standby)
+    if best and not any(verdict.outcome is Outcome.DIVERGED for verdict in verdicts):
+        return best
+    for verdict in verdicts:
+        if verdict.needs_user:
+            raise OperationError("\n".join(advice.explain(verdict, scan)))
+    if record.home in scan.silent:
+        raise OperationError(
+            f"no phone that answers has a snapshot of {stack}. {scan.why_silent(record.home)}. If "
+            f"it is lost for good, take it out of the lab's file: `{hint('up')}` then looks for a "
+            "copy"
+        )
+    raise OperationError(f"no phone has a snapshot of {stack}; `{hint('up')}` looks for a copy")
+
+
+def question(stack: str, snapshot: Copy, verdicts: Sequence[Verdict], scan: VolumeScan) -> str:
+    """What the user loses, and must do first."""
+    record = scan.record(stack)
+    lines = [
+        f"{record.home} cannot hand {stack} over. {snapshot.phone} takes over with its snapshot, "
+        f"whose last write was {advice.age(snapshot)} ago. Newer writes stay on {record.home}."
+    ]
+    if snapshot.phone != record.standby:
+        lines += [
+            f"{copy.volume} has a newer copy, which stays: {advice.describe(copy)}."
+            for verdict in verdicts
+            for copy in verdict.copies
+            if copy.written > snapshot.written
+        ]
+        if record.standby in scan.silent:
+            lines.append(f"The standby {record.standby} has a newer snapshot, but does not answer.")
+        if record.home in scan.silent:
+            lines.append(
+                f"First switch {record.home} off. It needs no lease from {snapshot.phone}, so it "
+                "may still serve clients that reach it."
+            )
+    return "\n".join(lines)
+
+
+def move_home(lab: DeployedLab, found: homes.Homes, stack: str, target: str, echo: Print) -> None:
+    """As :func:`hand_over`, also from a home that has left the lab's file."""
+    lab = _reaching(lab, found)
+    if found.scan.renamed:
+        old, new = next(iter(found.scan.renamed.items()))
+        raise OperationError(f"the phones still know {new} as {old}; first run `{hint('up')}`")
+    hand_over(lab, standby.ask(lab.hosts, [stack])[stack], target, echo)
+
+
 def hand_over(lab: DeployedLab, protected: Protected, target: str, echo: Print) -> None:
     """The home stops the services, and sends their last writes to ``target``."""
     stack, record = protected.stack, protected.record
+    if record.home in protected.without_program:
+        raise OperationError(
+            f"{record.home} lacks the program for failover; `{hint('refresh up')}` installs it"
+        )
     if record.home not in protected.reports:
-        raise OperationError(standby.takeover_hint(stack, record.home))
+        raise OperationError(
+            f"{record.home} is the home of {stack}, and does not answer. Switch it on, or run "
+            f"`{hint('failover', app=stack)}`, so that its standby takes over"
+        )
     if target != record.home:
         _check_target(lab, protected, target)
         echo(f"{record.home} hands {stack} over to {target}")
@@ -66,46 +150,63 @@ def hand_over(lab: DeployedLab, protected: Protected, target: str, echo: Print) 
     _await(lab, protected, target, echo)
 
 
-def _take_over(lab: DeployedLab, protected: Protected, echo: Print, *, yes: bool) -> None:
-    stack, record = protected.stack, protected.record
-    received = {key: int(it["received"]) for key, it in protected.reports.items() if it["received"]}
-    if not received:
-        raise OperationError(
-            f"neither {record.home} nor a phone with a snapshot of {stack} answers; switch one on"
-        )
-    target = max(received, key=lambda phone: (phone == record.standby, received[phone]))
-    _check_target(lab, protected, target)
-    confirm(
-        f"{record.home} cannot hand {stack} over. {target} takes over with the snapshot that it "
-        f"got {ago(received[target], time.time())}. Newer writes stay on {record.home}.",
-        yes=yes,
-    )
-    standby.on(lab.hosts[target], stack, "want", target, *record)
-    echo(f"waiting until {record.home} has surely stopped")
-    ask = partial(standby.ask, {target: lab.hosts[target]}, [stack])
+def _take_over(
+    lab: DeployedLab, protected: Protected, scan: VolumeScan, target: str, echo: Print
+) -> None:
+    stack, record, host = protected.stack, scan.record(protected.stack), lab.hosts[target]
+    standby.on(host, stack, "want", target, *record)
+    echo(f"waiting until the lease of {record.home} has ended")
+    ask = partial(standby.ask, {target: host}, [stack])
     wait_until(lambda: ask()[stack].fact(target, "wanted") != target, TAKEOVER_SECONDS, every=2)
-    standby.on(lab.hosts[target], stack, "want", "", *record)
+    standby.on(host, stack, "want", "", *record)
     if (home := ask()[stack].record.home) != target:
         raise OperationError(
             f"{home} stays the home of {stack}: it still speaks to {target}, or no manager answers"
         )
+    if target != record.standby:
+        standby.wait({target: host}, stack, lambda now: now.fact(target, "open") == "yes")
+        _begin_generation(host, scan, stack, record)
     _await(lab, protected, target, echo)
 
 
-def _check_target(lab: DeployedLab, protected: Protected, target: str) -> None:
+def _begin_generation(host: Host, scan: VolumeScan, stack: str, record: Record) -> None:
+    """The data has gone back in time. A phone that returns with a newer snapshot sees that by the
+    generation, and sets its snapshot aside."""
+    volumes = {copy.volume for copy in scan.in_stores(stack) if copy.phone == host.name}
+    generation = on_phones.next_generation(max([record.epoch, *map(scan.generation, volumes)]))
+    for volume in sorted(volumes):
+        on_phones.claim(host, volume, generation)
+
+
+def _check_target(lab: DeployedLab, protected: Protected, target: str, instead: str = "") -> None:
+    """``instead`` is a command that needs no failover program."""
+    other_way = f". Or run `{instead}`" if instead else ""
+    if target not in lab.hosts:
+        raise OperationError(f"{target} does not answer; switch it on")
+    if protected.fact(target, "looping") != "yes":
+        raise OperationError(
+            f"the service cloudlet-failover does not run on {target}; `{hint('refresh up')}` "
+            f"starts it{other_way}"
+        )
     if target not in protected.fact(target, "fitting").split():
         raise OperationError(
-            f"{target} does not answer, or did not fit {protected.stack} at the last "
-            f"`{hint('up')}`. To change a constraint, first allow the old and the new phones"
+            f"{target} did not fit {protected.stack} at the last `{hint('up')}`. To change a "
+            f"constraint, first allow the old and the new phones{other_way}"
         )
-    with any_manager(lab.managers, lab.swarm_id) as manager:
+    with any_manager(_managers(lab), lab.swarm_id) as manager:
         nodes = [node for node in nodes_by_id(manager).values() if name_of(node) == target]
     if not any(node["Spec"]["Availability"] == "active" for node in nodes):
         raise OperationError(f"Swarm starts no task on {target}; `{hint('status')}` has the reason")
 
 
+def _managers(lab: DeployedLab) -> list[Host]:
+    """All phones, because the roles in the lab's file may not be applied yet."""
+    roles: Mapping[str, str] = {name: it.role for name, it in lab.configured.phones.items()}
+    return sorted(lab.hosts.values(), key=lambda host: roles.get(host.name) != "manager")
+
+
 def _await(lab: DeployedLab, protected: Protected, target: str, echo: Print) -> None:
-    with any_manager(lab.managers, lab.swarm_id) as manager:
+    with any_manager(_managers(lab), lab.swarm_id) as manager:
         standby.wait(lab.hosts, protected.stack, lambda now: now.serves(manager))
         echo(f"{target} has {', '.join(protected.volumes)}")
         for service in in_swarm.services_of(manager, protected.volumes):

@@ -6,7 +6,7 @@ and after it the new one. So after a kill, `move` and `up` both find the complet
 
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, suppress
+from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from cloudlet.operations.backup.archive import BackupVolume
@@ -22,14 +22,15 @@ from components.placement.groups import VolumeGroup, meets
 from components.project.hints import hint
 from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError, connect
-from components.remote.swarm_api import any_manager, name_of, nodes_by_id, wait_until
+from components.remote.swarm_api import name_of, nodes_by_id, wait_until
 from components.services.waiting import wait_converged
-from components.volumes import in_swarm, on_phones
-from components.volumes.locating import HomeError, VolumeScan, choose_hint, locate
+from components.volumes import advice, choosing, in_swarm, inventory, on_phones, stores
+from components.volumes.decision import Outcome, Verdict, successor
+from components.volumes.locating import MOVED, OFF, Copy, Kind, Record, VolumeScan
 
 from . import homes, volume_files
-from .failover import hand_over
-from .inventory import MountedVolume, PhoneVolume, format_size
+from .failover import move_home
+from .mounted import MountedVolume, PhoneVolume, format_size
 
 # Added to a service's stop_grace_period.
 STOP_SECONDS = 60.0
@@ -43,7 +44,7 @@ Print = Callable[[str], None]
 
 def move(lab: DeployedLab, volume: str, phone: str, echo: Print, *, copy: bool, yes: bool) -> None:
     """Makes ``phone`` the home of ``volume`` and of the volumes linked to it. Without ``copy``, the
-    services use what the phone has of ``volume``, after a question.
+    services use what the phone has of ``volume``, after a question; that may be a set-aside copy.
 
     Raises:
         OperationError, PhoneError: the move is impossible or failed. No data is lost.
@@ -52,22 +53,32 @@ def move(lab: DeployedLab, volume: str, phone: str, echo: Print, *, copy: bool, 
     lock = current_layout().generated / f"move-{lab.swarm_id}.lock"
     with exclusive(lock, lambda: echo("waiting until a different move has ended")):
         found = homes.find_homes(lab)
-        group = group_of(volume, found.groups)
-        protected = found.protected.get(group.stack)
-        is_protected = protected and protected.is_in_force(found.scan)
-        if is_protected and not copy:
+        group = group_of(volume if copy else volume.partition(MOVED)[0], found.groups)
+        verdicts = choosing.verdicts_of(group, found.scan).values()
+        store = next((it.best.stack for it in verdicts if _is_protected(it) and it.best), "")
+        if store and not copy:
             raise OperationError(
                 f"{group.stack} has failover, so only its standby has data to use; run "
-                f"`{hint('failover', app=group.stack)}`"
+                f"`{hint('failover', app=group.stack)}`. For a different copy, first remove "
+                f"failover from the stack, and run `{hint('up')}`"
             )
         check_target(group, phone, found.scan)
-        if protected and is_protected:
-            hand_over(lab, protected, phone, echo)
+        if store:
+            move_home(lab, found, store, phone, echo)
             return
-        origins = sources(group, volume, found.scan, copy=copy)
-        if not copy:
-            confirm(question(group, origins, phone, found.scan), yes=yes)
-        _Move(lab=lab, found=found, group=group, target=phone, echo=echo).run(origins)
+        if copy:
+            chosen = sources(group, found.scan)
+        else:
+            scan = inventory.with_ages(found.scan, found.hosts, group.volumes)
+            found = replace(found, scan=scan)
+            chosen = choice_of(group, volume, phone, scan)
+            confirm(question(group, chosen, phone, scan), yes=yes)
+        Move(lab=lab, found=found, group=group, target=phone, echo=echo).run(chosen)
+
+
+def _is_protected(verdict: Verdict) -> bool:
+    """Whether a home that answers has the volume in its store, under a record that counts."""
+    return verdict.outcome is Outcome.SERVES and verdict.record.is_on
 
 
 def group_of(volume: str, groups: Iterable[VolumeGroup]) -> VolumeGroup:
@@ -75,12 +86,16 @@ def group_of(volume: str, groups: Iterable[VolumeGroup]) -> VolumeGroup:
     known = {name: group for group in groups for name in group.volumes}
     if volume in known:
         return known[volume]
+    if MOVED in volume and volume.partition(MOVED)[0] in known:
+        raise OperationError(
+            f"{volume} is a set-aside copy; `{advice.choose_hint(volume)}` lets the services use it"
+        )
     near = next(
         (name for name in known if name.endswith(f"_{volume}") or volume in known[name].services),
         nearest(volume, known),
     )
-    advice = f"did you mean {near}?" if near else f"these can: {', '.join(sorted(known)) or 'none'}"
-    raise OperationError(f"the lab has no volume {volume!r} that can move; {advice}")
+    remedy = f"did you mean {near}?" if near else f"these can: {', '.join(sorted(known)) or 'none'}"
+    raise OperationError(f"the lab has no volume {volume!r} that can move; {remedy}")
 
 
 def check_target(group: VolumeGroup, phone: str, scan: VolumeScan) -> None:
@@ -100,70 +115,121 @@ def check_target(group: VolumeGroup, phone: str, scan: VolumeScan) -> None:
         )
 
 
-def sources(group: VolumeGroup, named: str, scan: VolumeScan, *, copy: bool) -> dict[str, str]:
-    """The phone from which each volume's data comes. A volume that is left out gets no data."""
-    found: dict[str, str] = {}
-    for volume in sorted(group.volumes):
-        try:
-            if (copy or volume != named) and (source := _source(volume, group, scan)):
-                found[volume] = source
-        except HomeError as error:
-            if copy:
-                raise OperationError(str(error)) from None
-    if copy and not found:
-        raise OperationError(f"no phone has {named} yet; `{hint('up')}` makes it")
+def sources(group: VolumeGroup, scan: VolumeScan) -> dict[str, Copy]:
+    """The copy that serves of each volume, for a move. A volume that is new is left out."""
+    if lines := choosing.explain(group, scan):
+        raise OperationError("\n".join(lines))
+    found: dict[str, Copy] = {}
+    for volume, verdict in choosing.verdicts_of(group, scan).items():
+        if verdict.outcome is Outcome.WAITS:
+            takeover = f"`{hint('failover', app=group.stack)}` lets a standby take over. "
+            raise OperationError(
+                f"{volume} is on {verdict.homes[0]}. {scan.why_silent(verdict.homes[0])}. "
+                f"{takeover if verdict.record.is_on else ''}If it is lost for good, take it out of "
+                f"the lab's file: `{hint('up')}` then looks for a copy"
+            )
+        if len(verdict.homes) > 1:
+            raise OperationError(
+                f"{' and '.join(verdict.homes)} each have their own {volume}; first choose one "
+                f"with `{advice.choose_hint(volume)}`"
+            )
+        if verdict.outcome is Outcome.RESTORE:
+            raise OperationError(f"no phone has {volume} any more; `{hint('up')}` restores a copy")
+        if verdict.outcome is Outcome.SERVES and verdict.best:
+            if verdict.best.stack:
+                raise OperationError(f"{volume} is still in a store; first run `{hint('up')}`")
+            found[volume] = verdict.best
+    if not found:
+        raise OperationError(f"no phone has {group.label} yet; `{hint('up')}` makes it")
     return found
 
 
-def _source(volume: str, group: VolumeGroup, scan: VolumeScan) -> str:
-    phones = locate(volume, group, scan) or scan.unreachable_holders(volume)
-    if silent := [phone for phone in phones if phone in scan.silent]:
-        raise HomeError(
-            f"{volume} is on {silent[0]}. {scan.why_silent(silent[0])}. If it is lost for "
-            f"good, take it out of the lab's file: `{hint('up')}` then looks for a copy"
+def choice_of(group: VolumeGroup, named: str, phone: str, scan: VolumeScan) -> dict[str, Copy]:
+    """The copy that each volume gets if the user chooses what ``phone`` has under the name
+    ``named``. A volume that is left out starts empty."""
+    chosen: dict[str, Copy] = {}
+    for volume, verdict in choosing.verdicts_of(group, scan).items():
+        own = [copy for copy in verdict.copies if copy.phone == phone and copy.is_on_phone]
+        # Under its own name, a volume's live data comes before its snapshot.
+        current = max(
+            (it for it in own if not it.name), key=lambda it: it.is_writable, default=None
         )
-    if len(phones) > 1:
-        raise HomeError(
-            f"{' and '.join(phones)} each have their own {volume}; first choose one with "
-            f"`{choose_hint(volume)}`"
-        )
-    if not phones and volume in scan.record.homes:
-        raise HomeError(f"no phone has {volume} any more; `{hint('up')}` looks for a copy")
-    return phones[0] if phones else ""
+        if volume == named:
+            best = current
+        elif named.startswith(volume + MOVED):
+            best = next((copy for copy in own if copy.name == named), None)
+            if best is None:
+                raise OperationError(
+                    f"{phone} does not have {named}; `{hint('volumes')}` lists each copy"
+                )
+        elif verdict.outcome is Outcome.SERVES and verdict.best and not verdict.best.stack:
+            best = verdict.best
+        else:
+            best = successor(own) if MOVED in named else current
+        if best:
+            chosen[volume] = best
+    return chosen
 
 
-def question(group: VolumeGroup, origins: Mapping[str, str], phone: str, scan: VolumeScan) -> str:
+def question(group: VolumeGroup, chosen: Mapping[str, Copy], phone: str, scan: VolumeScan) -> str:
     """Which data the services get if the named volume is not copied."""
     lines = [f"{group.users} will run on {phone}. Data on other phones stays there."]
-    for volume in sorted(group.volumes):
-        held = scan.holders(volume).get(phone)
-        source = origins.get(volume, phone if held and not held.is_empty else "")
-        lines.append(f"- {volume}: {f'the data of {source}' if source else 'starts EMPTY'}")
+    verdicts = choosing.verdicts_of(group, scan)
+    for volume, verdict in verdicts.items():
+        copy = chosen.get(volume)
+        if copy is None or copy.is_empty:
+            lines.append(f"- {volume}: starts EMPTY")
+        else:
+            lines.append(f"- {volume}: the data of {copy.phone} ({advice.describe(copy)})")
+        lines += [
+            f"  It will not have the newer writes of {advice.describe(other)}"
+            for other in verdict.copies
+            if not other.is_empty and other.written > (copy.written if copy else 0)
+        ]
+    for silent in sorted({phone for verdict in verdicts.values() for phone in verdict.silent}):
+        lines.append(
+            f"{silent} may have newer data, and may still run the services. First switch it off."
+        )
     return "\n".join(lines)
 
 
 @dataclass(frozen=True, kw_only=True)
-class _Move:
+class Move:
+    """Makes ``target`` the home of the ``group``."""
+
     lab: DeployedLab
     found: homes.Homes
     group: VolumeGroup
     target: str
     echo: Print
 
-    def run(self, origins: Mapping[str, str]) -> None:
+    def run(self, chosen: Mapping[str, Copy], fill: Callable[[], None] | None = None) -> None:
+        """Each volume gets its ``chosen`` copy, and the others what ``target`` has under their
+        name. ``fill`` puts files there, while the services are stopped."""
         scan, volumes = self.found.scan, sorted(self.group.volumes)
+        origins = {volume: copy.phone for volume, copy in chosen.items()}
         parcels = [
-            volume_files.describe(self.found.hosts[source], self._held(volume, source))
+            volume_files.describe(self.found.hosts[source], self.held(volume, source))
             for volume, source in origins.items()
             if source != self.target
         ]
         self._check_room(parcels)
-        generation = on_phones.next_generation(max(map(scan.generation, volumes)))
+        record = scan.record(self.group.stack)
+        generation = on_phones.next_generation(max([record.epoch, *map(scan.generation, volumes)]))
+        verdicts = choosing.verdicts_of(self.group, scan).values()
+        is_in_place = all(
+            it.homes == [self.target] and it.best == chosen.get(it.volume) for it in verdicts
+        )
         stack = self.lab.stack
         stack.replace_state(state_edits.begin_move(stack.export(), volumes))
         try:
-            if parcels or len(origins) < len(volumes):
-                self._transfer(parcels, generation)
+            if not is_in_place:
+                self._keep_sources(parcels, generation)
+                stopped = self._stop()
+                self._unpack_own(chosen)
+                self._transfer(parcels, generation, stopped)
+            if fill:
+                fill()
         except (OperationError, PhoneError) as error:
             raise OperationError(
                 f"{error}\nNo data is lost, but {self.group.users} may be stopped. Run the same "
@@ -174,10 +240,45 @@ class _Move:
             on_phones.claim(host, volume, generation, self.group.volumes[volume])
         self.echo(f"starting {self.group.users} on {self.target}")
         started = self._start()
-        self._retire(origins)
+        self._retire({key: it for key, it in origins.items() if it != self.target or is_in_place})
         stack.replace_state(state_edits.end_move(stack.export(), volumes, self.target, generation))
         self.echo(f"{self.target} has {self.group.label}")
         self._await(started)
+        if self.group.failover:
+            self.echo(f"Now run `{hint('up')}`, which protects {self.group.stack} again")
+
+    def _unpack_own(self, chosen: Mapping[str, Copy]) -> None:
+        """Ends the stack's failover, and makes plain volumes of the target's chosen copies."""
+        scan, stack = self.found.scan, self.group.stack
+        if self.found.swarm_id and (record := scan.record(stack)).is_on:
+            # So a home or standby that is off now never serves again.
+            with self.found.manager() as manager:
+                in_swarm.write_record(manager, stack, Record(record.epoch + 1, self.target, OFF))
+        verdicts = choosing.verdicts_of(self.group, scan).values()
+        serving = [verdict for verdict in verdicts if verdict.best == chosen.get(verdict.volume)]
+        kept: dict[tuple[str, str], str] = {}
+        stacks = {stack, *(copy.stack for it in verdicts for copy in it.copies if copy.stack)}
+        for name in sorted(stacks):
+            for phone in stores.phones_with(scan, name):
+                known = () if phone == self.target else serving
+                aside = stores.dissolve(scan, self.found.hosts[phone], name, known)
+                kept |= {(volume, phone): it for volume, it in aside.items()}
+        for volume, copy in chosen.items():
+            if copy.phone != self.target or copy.kind is Kind.PLAIN:
+                continue
+            # An empty volume of a store was not set aside.
+            if name := copy.name or kept.pop((volume, self.target), ""):
+                old = on_phones.revive(self.found.hosts[self.target], name, volume, stack)
+                kept[f"former {volume}", self.target] = old
+        for (_, phone), name in kept.items():
+            if name:
+                self.echo(stores.kept_as(name, phone))
+
+    def _keep_sources(self, parcels: Iterable[BackupVolume], generation: int) -> None:
+        """Without a generation, only its running task shows that a phone has the valid data."""
+        for parcel in parcels:
+            if not self.found.scan.generation(parcel.name):
+                on_phones.claim(self.found.hosts[parcel.phone], parcel.name, generation - 2)
 
     def _check_room(self, parcels: Iterable[BackupVolume]) -> None:
         needed = sum(parcel.size for parcel in parcels)
@@ -188,22 +289,19 @@ class _Move:
                 f"{format_size(needed)}; make room, or choose a different phone"
             )
 
-    def _transfer(self, parcels: Sequence[BackupVolume], generation: int) -> None:
+    def _transfer(
+        self, parcels: Sequence[BackupVolume], generation: int, stopped: Sequence[str]
+    ) -> None:
         hosts = self.found.hosts
         target = hosts[self.target]
         for parcel in parcels:
-            # Without a generation, only its running task shows that this phone has the valid data.
-            if not self.found.scan.generation(parcel.name):
-                on_phones.claim(hosts[parcel.phone], parcel.name, generation - 1)
-        stopped = self._stop()
-        for parcel in parcels:
             name, source = parcel.name, hosts[parcel.phone]
             if old := on_phones.retire(target, name, parcel.stack):
-                self.echo(homes.cleanup_hint(old, self.target))
+                self.echo(stores.kept_as(old, self.target))
             self.echo(
                 f"copying {name} from {parcel.phone} to {self.target}: {format_size(parcel.size)}"
             )
-            pieces = volume_files.download(source, self._held(name, parcel.phone))
+            pieces = volume_files.download(source, self.held(name, parcel.phone))
             with connect(target) as session:
                 volume_files.unpack(session, parcel, self._with_progress(parcel, pieces))
             self.echo(f"{name}: comparing checksums")
@@ -213,7 +311,7 @@ class _Move:
         if self._stopped() != stopped or self._users():
             raise OperationError(f"something started {self.group.users} during the move")
         for parcel in parcels:
-            if parcel.name in on_phones.inventory(target).volumes:
+            if parcel.name in volume_files.list_volumes(target):
                 raise OperationError(
                     f"a stopped container on {self.target} uses {parcel.name}; remove the container"
                 )
@@ -240,7 +338,7 @@ class _Move:
         """Returns the stopped services when no container uses the volumes."""
         grace = 0
         if self.found.swarm_id:
-            with self._manager() as manager:
+            with self.found.manager() as manager:
                 for name, spec in in_swarm.services_of(manager, self.group.volumes).items():
                     self.echo(f"stopping {name}")
                     in_swarm.stop(manager, name)
@@ -255,7 +353,7 @@ class _Move:
     def _stopped(self) -> list[str]:
         if not self.found.swarm_id:
             return []
-        with self._manager() as manager:
+        with self.found.manager() as manager:
             return in_swarm.stopped(manager, self.group.volumes)
 
     def _users(self) -> list[str]:
@@ -269,7 +367,7 @@ class _Move:
     def _start(self) -> list[str]:
         if not self.found.swarm_id:
             return []
-        with self._manager() as manager:
+        with self.found.manager() as manager:
             in_swarm.label(manager, {volume: [self.target] for volume in self.group.volumes})
             return in_swarm.resume(manager, self.group.volumes)
 
@@ -277,16 +375,17 @@ class _Move:
         scan = self.found.scan
         for volume, source in origins.items():
             # After a killed move, only the state knows the old phone.
-            earlier = {source, *scan.record.homes.get(volume, ())} - {self.target}
-            for phone in sorted(earlier & scan.holders(volume).keys()):
+            earlier = {source, *scan.stored.homes.get(volume, ())} - {self.target}
+            plain = {copy.phone for copy in scan.copies(volume) if copy.kind is Kind.PLAIN}
+            for phone in sorted(earlier & plain):
                 # Otherwise the old data keeps its name, and `volumes` lists it.
                 with suppress(PhoneError):
                     if old := on_phones.retire(self.found.hosts[phone], volume, self.group.stack):
-                        self.echo(homes.cleanup_hint(old, phone))
+                        self.echo(stores.kept_as(old, phone))
 
     def _await(self, services: Iterable[str]) -> None:
         for service in services:
-            with self._manager() as manager:
+            with self.found.manager() as manager:
                 if self._may_start(manager, service):
                     wait_converged(manager, service)
                     self.echo(f"{service} runs on {self.target}")
@@ -311,12 +410,7 @@ class _Move:
             for spec in specs
         )
 
-    def _manager(self) -> AbstractContextManager[Engine]:
-        # The roles in the lab's file may not be applied yet.
-        hosts = [self.found.hosts[phone] for phone in self.found.scan.inventories]
-        return any_manager(hosts, self.found.swarm_id)
-
-    def _held(self, volume: str, phone: str) -> PhoneVolume:
+    def held(self, volume: str, phone: str) -> PhoneVolume:
         used = MountedVolume(
             name=volume, stack=self.group.stack, services=tuple(self.group.services)
         )

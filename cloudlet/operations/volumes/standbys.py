@@ -1,13 +1,15 @@
 """The standbys of protected stacks: a table, and their problems."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 
 from cloudlet.operations.labs import DeployedLab
+from cloudlet.operations.nodes import SwarmNode
 from cloudlet.operations.problems import Problem
 from cloudlet.toolchain.tables import table
 from components.project.hints import hint
 from components.project.spans import format_duration
 from components.volumes import standby
+from components.volumes.locating import NOBODY
 from components.volumes.standby import Protected
 
 COLUMNS = ("protected", "phone", "role", "age", "store", "written a day")
@@ -40,10 +42,14 @@ def report(protected: Mapping[str, Protected]) -> list[str]:
     return list(table([COLUMNS, *cells])) if cells else []
 
 
-def problems(protected: Mapping[str, Protected]) -> Iterator[Problem]:
-    """Standbys that are missing or late, and stores that are nearly full."""
+def problems(
+    protected: Mapping[str, Protected], nodes: Sequence[SwarmNode] = ()
+) -> Iterator[Problem]:
+    """Whatever keeps a standby from taking over, and stores that are nearly full."""
     for stack, each in protected.items():
-        if fault := _standby_fault(each):
+        for text in _program_faults(each):
+            yield Problem(kind="failover-broken", subject=stack, message=f"{stack}: {text}")
+        if fault := _standby_fault(each) or _unfit_standby(each, nodes):
             yield Problem(kind="standby-late", subject=stack, message=f"{stack} {fault}")
         for phone, it in each.pair.items():
             if int(it["used"]) >= FULL_PERCENT:
@@ -54,10 +60,42 @@ def problems(protected: Mapping[str, Protected]) -> Iterator[Problem]:
                 yield Problem(kind="store-full", subject=stack, message=text)
 
 
+def _program_faults(each: Protected) -> Iterator[str]:
+    repair = f"`{hint('refresh up')}`"
+    if each.reports and each.without_program:
+        phones = ", ".join(each.without_program)
+        yield f"the service cloudlet-failover is missing on {phones}; {repair} installs it"
+    if stopped := [phone for phone, it in each.reports.items() if it.get("looping") == "no"]:
+        phones = ", ".join(stopped)
+        yield f"the service cloudlet-failover does not run on {phones}; {repair} starts it"
+    if error := each.fact(each.record.home, "fence.error"):
+        yield (
+            f"{each.record.home} cannot set the fence that stops its containers at the end of its "
+            f"lease ({error}). That needs nftables and Linux 5.4: repair the phone, or run "
+            f"`{hint('failover', app=each.stack)}`"
+        )
+
+
+def _unfit_standby(each: Protected, nodes: Sequence[SwarmNode]) -> str:
+    phone = each.record.standby
+    if not each.record.has_standby or not nodes:
+        return ""
+    own = [(node.state, node.availability) for node in nodes if node.phone == phone]
+    if ("ready", "active") in own:
+        return ""
+    state = ", ".join(own[0]) if own else "not a member"
+    return (
+        f"has the standby {phone}, which cannot take over, because Swarm starts no task there "
+        f"({state}); the phones look for a different standby by themselves"
+    )
+
+
 def _standby_fault(each: Protected) -> str:
     record = each.record
-    if not record.epoch or record.standby == standby.OFF:
+    if not record.is_on:
         return f"is not protected yet; run `{hint('up')}`"
+    if record.home in each.without_program:
+        return ""
     if record.home not in each.reports:
         wait = f"unless {record.standby} takes over within three minutes, "
         return (
@@ -66,6 +104,12 @@ def _standby_fault(each: Protected) -> str:
             f"`{hint('failover', app=each.stack)}`"
         )
     lag, late = (int(each.fact(record.home, key)) for key in ("lag", "late"))
+    if each.fact(record.home, "open") == "no" and record.standby not in (NOBODY, *each.reports):
+        return (
+            f"does not serve, because {record.home} reaches neither its standby {record.standby} "
+            f"nor a majority of the managers; switch them on, or run "
+            f"`{hint('recover', phone='<manager>')}`"
+        )
     if record.has_standby and lag < late * LATE_SHARE:
         return ""
     what = f"a standby that is {format_duration(lag)} old" if record.has_standby else "no standby"

@@ -10,7 +10,7 @@ from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, Session, connect
 from components.volumes.on_phones import FILES
 
-from .inventory import PhoneVolume
+from .mounted import PhoneVolume
 
 # Deleting many small files, and counting them, takes an old phone minutes.
 SECONDS = 900.0

@@ -1,20 +1,30 @@
 """`up` keeps a volume's services with the data, restores a lost volume, or stops and explains."""
 
+import re
+import time
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
 import pytest
 
 from cloudlet.operations.errors import OperationError
+from cloudlet.operations.lifecycle import state_edits
 from cloudlet.operations.volumes import move
 from components.placement.groups import VolumeGroup
 from components.remote.ssh import Host, PhoneError, UnreachableError
-from components.volumes import on_phones
-from components.volumes.locating import HomeError, Inventory, LocalVolume
+from components.volumes import inventory, on_phones
+from components.volumes.locating import Copy, HomeError, Inventory, Kind
 from components.volumes.volume_homes import VolumesProvider
 
 DATA = "shop_data"
-IN_USE = LocalVolume(users=frozenset({"shop_db"}))
+
+
+def held(**facts):
+    """A plain volume. The phone that has it gives it its name."""
+    return Copy(volume="", phone="", **facts)
+
+
+IN_USE = held(users=frozenset({"shop_db"}))
 
 
 class Phones:
@@ -31,14 +41,17 @@ class Phones:
         self.restored = []
         self.outputs = {}
 
-    def inventory(self, host):
+    def read(self, host, measured=(), seconds=0):
         if host.name in self.off:
             raise UnreachableError("off")
         if host.name in self.without_docker:
             raise PhoneError(f"{host.name}: Docker did not answer")
         disk, memory = self.room[host.name]
         return Inventory(
-            volumes=dict(self.volumes[host.name]),
+            copies=[
+                replace(copy, volume=name.partition(".moved-")[0], phone=host.name)
+                for name, copy in self.volumes[host.name].items()
+            ],
             free_disk_mb=disk,
             free_memory_mb=memory,
             facts={"node.hostname": f"host-{host.name}"},
@@ -46,7 +59,7 @@ class Phones:
 
     def claim(self, host, volume, generation, labels):
         own = self.volumes[host.name]
-        own[volume] = replace(own.get(volume, LocalVolume()), generation=generation)
+        own[volume] = replace(own.get(volume, held()), generation=generation)
 
     def run(self, host, script, task, *arguments, seconds=0):
         if task == "bring":
@@ -86,6 +99,13 @@ class Phones:
         self.outputs = VolumesProvider().update("", self.outputs, news).outs or {}
         return self.outputs["homes"].get(DATA)
 
+    def doubt(self, *constraints, **changes):
+        """What the user must decide. No phone changes meanwhile."""
+        before = {phone: dict(own) for phone, own in self.volumes.items()}
+        self.up(*constraints, **changes)
+        assert (self.volumes, self.restored, self.outputs["unsettled"]) == (before, [], True)
+        return self.outputs["doubts"][DATA]
+
     def lose(self, phone):
         self.volumes[phone], self.keys[phone] = {}, "new"
 
@@ -93,7 +113,8 @@ class Phones:
 @pytest.fixture
 def phones(monkeypatch):
     made = Phones()
-    for name in ("inventory", "claim", "run"):
+    monkeypatch.setattr(inventory, "read", made.read)
+    for name in ("claim", "run"):
         monkeypatch.setattr(on_phones, name, getattr(made, name))
     monkeypatch.setattr("components.volumes.volume_homes.echo_once", print)
     return made
@@ -115,7 +136,7 @@ def test_a_new_volume_gets_the_allowed_phone_with_most_disk_and_memory(phones, c
 
 
 def test_of_two_phones_the_one_in_use_wins_also_after_down(phones, capsys):
-    phones.volumes |= {"b": {DATA: LocalVolume()}, "c": {DATA: IN_USE}}
+    phones.volumes |= {"b": {DATA: held()}, "c": {DATA: IN_USE}}
     assert phones.up() == ["c"]
     assert f"b also has a volume {DATA}" in capsys.readouterr().out
     phones.outputs = {}
@@ -123,13 +144,10 @@ def test_of_two_phones_the_one_in_use_wins_also_after_down(phones, capsys):
     assert phones.up() == ["c"]
 
 
-@pytest.mark.parametrize(
-    "pair", [(LocalVolume(), LocalVolume()), (IN_USE, IN_USE), (LocalVolume(generation=1), IN_USE)]
-)
+@pytest.mark.parametrize("pair", [(held(), held()), (IN_USE, IN_USE), (held(generation=1), IN_USE)])
 def test_between_two_equal_claims_only_the_user_decides(phones, pair):
     phones.volumes |= {"a": {DATA: pair[0]}, "c": {DATA: pair[1]}}
-    with pytest.raises(HomeError, match=r"is on a and c.*NO_COPY=1"):
-        phones.up()
+    assert re.search(r"(?s)is on a and c.*PHONE=a NO_COPY=1.*PHONE=c NO_COPY=1", phones.doubt())
 
 
 def test_replicas_that_an_older_lab_has_spread_keep_their_phones(phones):
@@ -139,15 +157,14 @@ def test_replicas_that_an_older_lab_has_spread_keep_their_phones(phones):
 
 def test_a_silent_phone_that_may_have_the_data_stops_up(phones):
     phones.off = {"c"}
-    with pytest.raises(HomeError, match=r"may be on c\. c does not answer; switch it on"):
-        phones.up()
+    assert re.search(r"(?s)may be on c\..*c does not answer; switch it on", phones.doubt())
 
 
 def test_nobody_is_asked_to_switch_on_a_phone_whose_docker_is_stopped(phones):
     phones.without_docker = {"c"}
-    with pytest.raises(HomeError, match=r"Docker did not answer; `make refresh up` starts") as got:
-        phones.up()
-    assert "switch" not in str(got.value).lower()
+    said = phones.doubt()
+    assert "Docker did not answer; `make refresh up` starts" in said
+    assert "switch" not in said.lower()
 
 
 def test_a_silent_phone_that_never_had_a_volume_does_not_stop_it(running):
@@ -158,7 +175,7 @@ def test_a_silent_phone_that_never_had_a_volume_does_not_stop_it(running):
 
 def test_a_home_that_is_off_stays_the_home_though_a_copy_exists(running, capsys):
     running.off, running.copy_by = {"b"}, "b"
-    running.volumes["a"][DATA] = LocalVolume(generation=1)
+    running.volumes["a"][DATA] = held(generation=1)
     assert (running.up(), running.restored) == (["b"], [])
     assert "shop_db must wait" in capsys.readouterr().out
 
@@ -191,7 +208,7 @@ def test_a_renamed_phone_keeps_its_volumes(running):
 
 
 def test_volumes_on_two_phones_cannot_get_one_service(running):
-    running.volumes["c"]["shop_logs"] = LocalVolume()
+    running.volumes["c"]["shop_logs"] = held()
     with pytest.raises(HomeError, match="shop_data is on b, shop_logs is on c"):
         running.up(volumes=[DATA, "shop_logs"])
 
@@ -210,9 +227,10 @@ def test_the_volume_of_a_dead_phone_that_was_taken_out_comes_back_on_one_phone(r
 
 def test_without_a_copy_a_dead_phone_goes_only_when_the_user_gives_up_its_data(running):
     running.off = {"b"}
-    with pytest.raises(HomeError, match=r"shop_db would lose the data.*NO_COPY=1"):
-        running.up(names="ac")
-    running.volumes["c"][DATA] = LocalVolume(generation=2**40, is_empty=True)
+    for _ in range(2):
+        said = running.doubt(names="ac")
+        assert re.search(r"(?s)would lose the data.*put it back.*NO_COPY=1", said)
+    running.volumes["c"][DATA] = held(generation=2**40, is_empty=True)
     assert running.up(names="ac") == ["c"]
 
 
@@ -220,22 +238,58 @@ def test_without_a_copy_a_dead_phone_goes_only_when_the_user_gives_up_its_data(r
 def test_copies_that_cannot_be_read_start_no_empty_database(running, away):
     running.lose("b")
     running.unreadable, running.off = away, set() if away else {"a"}
-    with pytest.raises(HomeError, match="must not start empty"):
-        running.up(away=away)
+    assert "must not start empty" in running.doubt(away=away)
     assert not any(running.volumes.values())
 
 
-def test_a_blank_phone_without_a_copy_starts_empty_with_a_warning(running, capsys):
+def test_a_blank_phone_without_a_copy_starts_empty_only_if_the_user_asks(running):
     running.lose("b")
-    assert running.up() == ["b"]
-    assert "there is no copy, so the volume starts empty" in capsys.readouterr().out
+    for _ in range(2):
+        assert (
+            f"`make move VOLUME={DATA} PHONE=b NO_COPY=1` starts with an empty" in running.doubt()
+        )
 
 
-def test_a_lab_that_starts_anew_starts_empty_and_names_its_old_copies(phones, capsys):
+def test_a_lab_that_starts_anew_asks_about_its_old_copies(phones):
     phones.copy_by = "c"
-    phones.up()
-    assert phones.restored == []
-    assert f"`make restore VOLUMES={DATA}` restores it" in capsys.readouterr().out
+    assert f"`make restore VOLUMES={DATA}` restores the scheduled copy" in phones.doubt()
+
+
+def test_a_volume_that_somebody_deleted_by_hand_does_not_start_empty(running):
+    del running.volumes["b"][DATA]
+    assert VolumesProvider().read("", running.outputs).outs["unsettled"]
+    assert f"{DATA} is gone from b, and there is no copy" in running.doubt()
+
+
+def test_a_refresh_of_a_lab_that_is_well_or_has_a_phone_off_finds_nothing(running):
+    for running.off in (set(), {"a"}, {"b"}):
+        assert VolumesProvider().read("", running.outputs).outs == running.outputs
+
+
+def test_a_volume_that_the_user_has_deleted_starts_empty_without_a_question(running):
+    state = {
+        "deployment": {"resources": [{"type": "x/cloudlet:Volumes", "outputs": running.outputs}]}
+    }
+    (resource,) = state_edits.without_volume(state, DATA, 2**31)["deployment"]["resources"]
+    running.outputs, running.volumes["b"], running.copy_by = resource["outputs"], {}, "b"
+    assert (running.up(), running.restored) == (["b"], [])
+
+
+def test_a_set_aside_copy_that_is_newer_than_the_scheduled_one_is_offered_first(running):
+    running.lose("b")
+    running.copy_by, name = "b", f"{DATA}.moved-1"
+    running.volumes["a"][name] = held(kind=Kind.SET_ASIDE, name=name, written=int(time.time()))
+    first, second, *_ = running.doubt().partition("The ways on:\n")[2].splitlines()
+    assert f"make move VOLUME={name} PHONE=a NO_COPY=1" in first
+    assert f"make restore VOLUMES={DATA}" in second
+
+
+def test_a_doubt_about_one_stack_leaves_the_others_their_homes(running):
+    running.lose("b")
+    news = running.inputs()
+    news["groups"].append({"stack": "blog", "volumes": {"blog_data": {}}, "services": {"x": []}})
+    outputs = VolumesProvider().update("", running.outputs, news).outs
+    assert ([*outputs["doubts"]], len(outputs["homes"]["blog_data"])) == ([DATA], 1)
 
 
 def test_an_older_lab_whose_service_has_left_a_lost_phone_hears_of_the_copy(phones, capsys):
@@ -258,12 +312,12 @@ def test_an_older_lab_whose_service_has_left_a_lost_phone_hears_of_the_copy(phon
 def test_an_impossible_move_is_refused_with_the_reason(running, volume, target, off, words):
     running.off = set(off)
     inputs = running.inputs("node.hostname != host-c")
-    scan, _ = on_phones.scan_volumes(inputs["phones"], running.outputs)
+    scan, _ = inventory.scan_lab(inputs["phones"], running.outputs)
 
     def check():
         group = move.group_of(volume, [VolumeGroup(**inputs["groups"][0])])
         move.check_target(group, target, scan)
-        move.sources(group, volume, scan, copy=True)
+        move.sources(group, scan)
 
     with pytest.raises(OperationError, match=words):
         check()

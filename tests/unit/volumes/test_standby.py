@@ -2,21 +2,24 @@
 
 import json
 from contextlib import nullcontext
+from dataclasses import replace
 from unittest.mock import Mock
 
 import pulumi
 import pytest
 from keys import private_key
+from volume_scans import VOLUME, live, scan, snapshot
 
 from cloudlet import lab_inputs
 from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import DeployedLab
+from cloudlet.operations.nodes import SwarmNode
 from cloudlet.operations.volumes import failover, homes, move, standbys
-from components.placement.constraints import Node
 from components.placement.groups import VolumeGroup, volume_groups
 from components.remote.ssh import PhoneError
-from components.volumes import choosing, standby
+from components.volumes import standby
 from components.volumes.failover import FailoverProvider
-from components.volumes.locating import HomeError, Inventory, LocalVolume, StoredHomes, VolumeScan
+from components.volumes.locating import HomeError
 
 DATA = "volumes: ['one:/d']"
 GROUP = VolumeGroup(stack="s", volumes={"s_one": {}}, services={"s_db": []}, failover=True)
@@ -109,7 +112,10 @@ def test_the_preview_warns_of_a_size_without_failover(read):
 )
 def test_failover_by_hand_says_why_it_finds_no_stack(monkeypatch, stack, reason):
     monkeypatch.setattr(standby.on_phones, "run", Mock(side_effect=PhoneError("a is off")))
-    lab = Mock(hosts={"a": None}, configured=Mock(stores={"notes": 2048}))
+    found = homes.Homes(groups=[], scan=scan(), hosts=dict.fromkeys("abc"), swarm_id="")
+    monkeypatch.setattr(homes, "find_deployed_homes", lambda _lab: found)
+    configured = Mock(stores={"notes": 2048})
+    lab = DeployedLab(stack=Mock(), configured=configured, hosts={}, swarm_id="")
     with pytest.raises(OperationError, match=reason):
         failover.fail_over(lab, stack, print, yes=True)
 
@@ -143,62 +149,55 @@ def protected(record, lacking=(), **phones):
     return {"s": standby.Protected(stack="s", reports=reports, without_btrfs=lacking)}
 
 
-def scan(held, names="abc", silent="", replaced=""):
-    """The state still has the home ``a``."""
-    return VolumeScan(
-        nodes={name: Node(name=name, role="manager") for name in names},
-        inventories={
-            name: Inventory(volumes={"s_one": LocalVolume(generation=5)} if name in held else {})
-            for name in "abc"
-            if name not in silent
-        },
-        silent=[*silent],
-        replaced=[*replaced],
-        record=StoredHomes(homes={"s_one": ["a"]}, generations={"s_one": 5}),
-    )
-
-
-@pytest.mark.parametrize(
-    ("found", "phones"),
-    [
-        pytest.param(scan("b", silent="a"), {"b": {"data": "live"}}, id="the old home is off"),
-        pytest.param(scan("b", "bc", "a"), {"b": {"data": "live"}}, id="it left the file"),
-        pytest.param(scan(""), {"b": {"data": "live"}}, id="the new home has just booted"),
-        pytest.param(scan("", silent="b"), {"a": {}}, id="the new home is off"),
-        pytest.param(
-            scan("ab"),
-            {"a": {"data": "live", "record": "1 a b -"}, "b": {"data": "live"}},
-            id="the old home has not heard of it",
-        ),
-    ],
-)
-def test_up_accepts_the_home_that_the_phones_chose(found, phones):
-    known = protected("2 b - a", **phones)
-    standby.check(known, [GROUP], found)
-    (choice,) = choosing.choose([GROUP], standby.with_recorded_homes(found, known))
-    assert (choice.home, choice.found) == (["b"], {"s_one": ["b"]})
-
-
-def test_the_old_record_of_a_phone_that_was_off_hides_no_plain_volume():
-    known = protected("2 b c -", b={"record": "0 - - -"}, c={"data": "snapshot"})
-    (choice,) = choosing.choose([GROUP], standby.with_recorded_homes(scan("a"), known))
-    assert choice.home == ["a"]
-
-
-@pytest.mark.parametrize("found", [scan("", "bc", "a"), scan("", replaced="a")])
-def test_up_restores_no_copy_while_a_standby_has_newer_data(found):
-    with pytest.raises(HomeError, match=r"a is still the home of s. Run .*failover"):
-        standby.check(protected("2 a b -", b={"data": "snapshot"}), [GROUP], found)
-
-
-def test_up_refuses_a_kernel_without_btrfs_only_on_a_phone_that_fits():
-    known = protected("0 - - -", lacking=["c"])
+def test_up_refuses_a_kernel_without_btrfs_only_on_a_phone_that_fits(monkeypatch):
+    monkeypatch.setattr(standby, "ask", lambda *_: protected("0 - - -", lacking=["c"]))
     elsewhere = VolumeGroup(
         stack="s", volumes={}, services={"s_db": ["node.role == worker"]}, failover=True
     )
-    standby.check(known, [elsewhere], scan("a"))
+    standby.check_kernels([elsewhere], scan(), dict.fromkeys("abc"))
     with pytest.raises(HomeError, match="the kernel of c lacks btrfs"):
-        standby.check(known, [GROUP], scan("a"))
+        standby.check_kernels([GROUP], scan(), dict.fromkeys("abc"))
+
+
+def messages(known, *nodes):
+    return {it.kind: it.message for it in standbys.problems(known, nodes)}
+
+
+@pytest.mark.parametrize("phone", "abc")
+def test_status_names_each_phone_whose_program_does_not_run(phone):
+    phones = {name: {"looping": "no" if name == phone else "yes"} for name in "abc"}
+    message = messages(protected("2 a b -", **phones))["failover-broken"]
+    assert f"cloudlet-failover does not run on {phone}; `make refresh up`" in message
+
+
+def test_status_does_not_call_a_home_without_the_program_silent():
+    known = {"s": replace(protected("2 a b -", b={})["s"], without_program=["a"])}
+    (message,) = messages(known).values()
+    assert "cloudlet-failover is missing on a; `make refresh up`" in message
+
+
+def test_status_names_a_fence_that_cannot_be_set():
+    known = protected("2 a b -", a={"fence.error": "Not supported"})
+    assert "a cannot set the fence" in messages(known)["failover-broken"]
+
+
+@pytest.mark.parametrize(
+    ("state", "availability", "is_fit"),
+    [("ready", "active", True), ("ready", "pause", False), ("down", "active", False)],
+)
+def test_status_names_a_standby_on_which_swarm_starts_no_task(state, availability, is_fit):
+    same = {"id": "b", "phone": "b", "hostname": "b", "role": "worker"}
+    node = SwarmNode(
+        **same, state=state, availability=availability, leader=False, reachable=True, index=1
+    )
+    found = messages(protected("2 a b -", a={}, b={}), node)
+    assert ("standby b, which cannot take over" in found.get("standby-late", "")) != is_fit
+
+
+def test_status_says_why_a_home_stops_when_the_majority_is_lost():
+    message = messages(protected("2 a b -", a={"open": "no"}))["standby-late"]
+    assert "reaches neither its standby b nor a majority" in message
+    assert "make recover" in message
 
 
 @pytest.mark.parametrize(
@@ -243,14 +242,12 @@ def test_the_table_has_the_age_of_the_standby_and_the_writes_of_both_phones():
 def test_move_without_a_copy_refuses_a_protected_volume_even_for_a_silent_phone(
     monkeypatch, target
 ):
-    known = protected("2 a b -", a={"data": "live"}, b={"data": "snapshot"})
-    found = homes.Homes(
-        groups=[GROUP], scan=scan("a", silent="c"), hosts={}, swarm_id="", protected=known
-    )
+    seen = scan(live("a", is_open=True), snapshot("b"), agreed="2 a b -", silent="c")
+    found = homes.Homes(groups=[GROUP], scan=seen, hosts={}, swarm_id="")
     monkeypatch.setattr(homes, "find_homes", lambda _lab: found)
     monkeypatch.setattr(move, "exclusive", lambda *_: nullcontext())
     with pytest.raises(OperationError, match="only its standby has data"):
-        move.move(Mock(swarm_id="x"), "s_one", target, print, copy=False, yes=True)
+        move.move(Mock(swarm_id="x"), VOLUME, target, print, copy=False, yes=True)
 
 
 @pytest.fixture

@@ -15,7 +15,7 @@ from cloudlet.operations.backup.backup import choose_manager
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.nodes import SwarmNode
-from cloudlet.operations.volumes.inventory import MountedVolume, PhoneVolume, VolumeInventory
+from cloudlet.operations.volumes.mounted import MountedVolume, PhoneVolume, VolumeInventory
 from components.remote.ssh import Host
 from tests.unit.operations_samples import lab, manager, node
 
@@ -62,7 +62,7 @@ class Phones:
         monkeypatch.setattr(backup, "swarm_state", lambda _: {"Cluster": {"ID": "ours"}})
         monkeypatch.setattr(backup.swarm_folder, "download", self.take)
         self.found = VolumeInventory(held=(), used={}, silent={})
-        monkeypatch.setattr(backup.inventory, "find", lambda _lab: self.found)
+        monkeypatch.setattr(backup.mounted, "find", lambda _lab: self.found)
         monkeypatch.setattr(age_file, "_WORK", 1)
         monkeypatch.setenv(prompts.PASSPHRASE, "correct horse")
 

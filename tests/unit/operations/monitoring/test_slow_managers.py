@@ -6,6 +6,7 @@ from types import SimpleNamespace
 import pytest
 
 from cloudlet.operations.monitoring import health, status
+from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.services import running
 from components.remote.ssh import PhoneError
 
@@ -24,7 +25,7 @@ def collect(monkeypatch):
         monkeypatch.setattr(status, "collect", lambda *_: cluster)
         monkeypatch.setattr(health.standbys, "collect", lambda _: {})
         monkeypatch.setattr(running, "read_from", read_from)
-        return health.collect(LAB, None)
+        return health.collect(LAB, RecordedState())
 
     return collected
 

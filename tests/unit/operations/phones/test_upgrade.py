@@ -14,7 +14,7 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.nodes import SwarmNode
 from cloudlet.operations.phones import upgrade
 from cloudlet.operations.services.running import SwarmService, SwarmSnapshot
-from cloudlet.operations.volumes.inventory import MountedVolume, PhoneVolume, VolumeInventory
+from cloudlet.operations.volumes.mounted import MountedVolume, PhoneVolume, VolumeInventory
 from components.remote.ssh import Host, PhoneError
 from tests.unit.operations_samples import lab, manager, node
 
@@ -99,7 +99,7 @@ def phones(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Phones:
     monkeypatch.setattr(upgrade, "await_tasks", lambda *_: None)
     monkeypatch.setattr(upgrade, "first_answer", made.ask)
     monkeypatch.setattr(
-        upgrade.inventory, "find", lambda _: VolumeInventory(held=(), used={}, silent={})
+        upgrade.mounted, "find", lambda _: VolumeInventory(held=(), used={}, silent={})
     )
     return made
 
@@ -213,7 +213,7 @@ def test_a_service_that_could_lose_sight_of_its_volume_needs_a_yes(
         held("elsewhere", "phone-3"),
     )
     found = VolumeInventory(held=volumes, used={}, silent={})
-    monkeypatch.setattr(upgrade.inventory, "find", lambda _: found)
+    monkeypatch.setattr(upgrade.mounted, "find", lambda _: found)
     assert upgrade.unpinned_volumes(phones.lab, found, ["phone-2"]) == ["free"]
     with pytest.raises(OperationError, match="YES=1"):
         phones.upgrade("phone-2")

@@ -4,7 +4,7 @@ from contextlib import nullcontext
 from types import SimpleNamespace
 
 from cloudlet.operations.volumes import volume_restore
-from cloudlet.operations.volumes.inventory import VolumeInventory
+from cloudlet.operations.volumes.mounted import VolumeInventory
 from components.services.convergence import Progress
 
 SERVICE = {

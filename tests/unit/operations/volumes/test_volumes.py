@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 import pytest
+from volume_scans import scan
 
 from cloudlet.operations.backup.archive import BackupVolume
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.volumes import inventory, volume_restore
-from cloudlet.operations.volumes.inventory import MountedVolume, parse, select_volumes
+from cloudlet.operations.volumes import mounted
+from cloudlet.operations.volumes.mounted import MountedVolume, parse, select_volumes
 from cloudlet.operations.volumes.volume_restore import RestorePlan, plan, target_phone
+from components.volumes.locating import Copy, Kind, StoredHomes
 from tests.unit.operations_samples import a_backup, lab
 
 PHONES = {"phone-1": "manager", "phone-2": "worker", "phone-3": "worker"}
@@ -102,26 +105,67 @@ def test_a_volume_comes_back_where_its_service_will_run(
     assert target_phone(lab(tmp_path, PHONES), volume(**changes), "phone-1", set(PHONES)) == phone
 
 
-def test_a_volume_that_a_phone_still_has_is_newer_and_stays(
-    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
-) -> None:
-    monkeypatch.setattr(
-        volume_restore,
-        "_volumes_by_phone",
-        lambda _hosts: {"phone-2": {"shop_data"}, "phone-3": set[str]()},
+def planned(tmp_path, *copies, wanted="", homes=None, **more):
+    """The plan for a backup with three volumes of phone-3, which was made at the time 5000."""
+    volumes = (volume(), volume("shop_page"), volume("log", everywhere=True))
+    group = {"stack": "shop", "volumes": dict.fromkeys(homes or (), {}), "services": {}}  # noqa: RUF024
+    state = {
+        "deployment": {
+            "resources": [{"type": "x/cloudlet:Volumes", "outputs": {"groups": [group]}}]
+        }
+    }
+    saved = [Copy(volume=it.name, phone=it.phone, kind=Kind.BACKUP, written=5000) for it in volumes]
+    found = replace(
+        scan(*copies, phones=PHONES, **more),
+        archived=saved,
+        stored=StoredHomes(homes=homes or {}, generations=dict.fromkeys(homes or (), 100)),
     )
-    backup = a_backup(volumes=(volume(), volume("shop_page"), volume("log", everywhere=True)))
-    found = plan(lab(tmp_path, PHONES), backup, "", {"phone-1", "phone-2"})
-    assert found.lines() == [
+    return plan(lab(tmp_path, PHONES), a_backup(volumes=volumes, state=state), wanted, found)
+
+
+def test_a_volume_that_a_phone_still_has_is_newer_and_stays(tmp_path):
+    held = Copy(volume="shop_data", phone="phone-2")
+    assert planned(tmp_path, held, silent=["phone-3"]).lines() == [
         "- shop_page on phone-1 (2 MB)",
         "- shop_data stays as it is on phone-2",
         "- log is not restored, because no phone that may have it answers",
     ]
-    assert plan(lab(tmp_path, PHONES), backup, "none", set(PHONES)) == RestorePlan()
+    assert planned(tmp_path, held, wanted="none") == RestorePlan()
+
+
+@pytest.mark.parametrize(
+    ("kind", "generation", "written", "line"),
+    [
+        (Kind.LIVE, 100, 6000, "shop_data stays as it is on phone-2"),
+        (Kind.SNAPSHOT, 100, 6000, "shop_data is not restored, because the snapshot on phone-2"),
+        (Kind.SNAPSHOT, 100, 4000, "shop_data on phone-1"),
+        (Kind.PLAIN, 50, 4000, "shop_data on phone-1"),
+    ],
+)
+def test_a_backup_comes_back_only_if_it_is_the_newest_copy(
+    tmp_path, kind, generation, written, line
+):
+    stack = "" if kind is Kind.PLAIN else "shop"
+    held = Copy(
+        volume="shop_data",
+        phone="phone-2",
+        kind=kind,
+        stack=stack,
+        generation=generation,
+        written=written,
+    )
+    records = {"phone-2": "200 phone-2 - -"} if kind is Kind.LIVE else {}
+    found = planned(tmp_path, held, homes={"shop_data": ["phone-3"]}, records=records, stack="shop")
+    assert any(line in each for each in found.lines()), found.lines()
+
+
+def test_the_restored_swarm_starts_no_service_where_its_volume_is_not_restored(tmp_path):
+    found = planned(tmp_path, wanted="shop_page", homes={"shop_data": ["phone-3"]})
+    assert found.sealed == (("shop_data", "shop", "phone-3"),)
 
 
 def test_sizes_are_human_readable() -> None:
-    assert [inventory.format_size(count) for count in (0, 999, 45_678_901, 2_340_000_000)] == [
+    assert [mounted.format_size(count) for count in (0, 999, 45_678_901, 2_340_000_000)] == [
         "0 bytes",
         "999 bytes",
         "46 MB",

@@ -70,7 +70,7 @@ def find(lab: DeployedLab) -> VolumeInventory:
     Raises:
         OperationError: no manager answers.
     """
-    used = first_answer(lab.managers, _mounted_volumes, SECONDS, "which volumes there are")[1]
+    used = mounted_volumes(lab)
     answers = gather(
         {name: partial(volumes_on, host, used) for name, host in lab.hosts.items()}, SECONDS
     )
@@ -88,6 +88,11 @@ def find(lab: DeployedLab) -> VolumeInventory:
             if isinstance(answers.get(name, PhoneError()), PhoneError)
         },
     )
+
+
+def mounted_volumes(lab: DeployedLab) -> dict[str, MountedVolume]:
+    """The volumes of the swarm's services. Raises OperationError if no manager answers."""
+    return first_answer(lab.managers, _mounted_volumes, SECONDS, "which volumes there are")[1]
 
 
 def _mounted_volumes(manager: Host, seconds: float) -> dict[str, MountedVolume]:

@@ -1,0 +1,19 @@
+import click
+
+from cloudlet.cli import completers, options, prepare
+from cloudlet.cli.root import Section, command, echo
+
+
+@command(Section.DATA)
+@click.argument("volume", callback=options.not_empty("a volume", volume="notes_data"))
+@click.argument("phone", default="", shell_complete=completers.phones)
+@options.yes
+@options.stack
+def run(volume: str, phone: str, yes: bool, stack: str) -> None:
+    """Delete a volume that no stack uses, or a set-aside copy.
+
+    It first shows what goes. With PHONE, it deletes only the copy on that phone.
+    """
+    from cloudlet.operations.volumes.delete import delete
+
+    delete(prepare.lab(stack), volume, phone, echo, yes=yes)

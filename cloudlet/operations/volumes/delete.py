@@ -1,0 +1,139 @@
+"""Deletes a volume, or one copy of it, after it has shown what goes."""
+
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import DeployedLab
+from cloudlet.operations.lifecycle import state_edits
+from cloudlet.operations.prompts import confirm
+from components.compose.spelling import nearest
+from components.project.hints import hint
+from components.remote.swarm_api import NoManagerError
+from components.volumes import advice, in_swarm, inventory, on_phones, stores
+from components.volumes.decision import Outcome, Verdict, decide
+from components.volumes.locating import MOVED, Copy, Kind, VolumeScan
+
+from . import homes
+from .mounted import format_size, mounted_volumes
+
+
+def delete(
+    lab: DeployedLab, name: str, phone: str, echo: Callable[[str], None], *, yes: bool
+) -> None:
+    """``name`` is a volume or a set-aside copy. Without ``phone``, it goes on all phones.
+
+    Raises:
+        OperationError: there is no such copy, a service needs it, or the answer was no.
+    """
+    if phone:
+        lab.host(phone)
+    volume = name.partition(MOVED)[0]
+    found = homes.find_homes(lab, measured=[volume])
+    scan = found.scan
+    group = inventory.volumes_of(found.groups).get(volume)
+    verdict = decide(volume, scan, group)
+    doomed = named_copies(name, phone, scan)
+    is_whole = name == volume and not phone
+    if name == volume:
+        is_mounted = volume in found.mounted or volume in _mounted_in_swarm(lab, found)
+        refuse_needed(doomed, verdict, scan, is_mounted=is_mounted, is_whole=is_whole)
+    confirm(question(doomed, verdict, scan), yes=yes)
+    for copy in doomed:
+        _delete(copy, found, echo)
+    if name == volume and (is_whole or phone in verdict.homes):
+        _forget_home(lab, found, volume)
+    echo(f"deleted {name} on {', '.join(sorted({copy.phone for copy in doomed}))}")
+
+
+def named_copies(name: str, phone: str, scan: VolumeScan) -> list[Copy]:
+    """Raises OperationError if no phone that answers has a copy with this name."""
+    if phone in scan.silent:
+        raise OperationError(scan.why_silent(phone))
+    listed = [copy for copy in scan.all_copies if copy.is_on_phone]
+    named = [copy for copy in listed if (copy.name or copy.volume) == name]
+    if there := [copy for copy in named if phone in ("", copy.phone)]:
+        return there
+    if named:
+        phones = ", ".join(sorted({copy.phone for copy in named}))
+        raise OperationError(f"{phone} does not have {name}; it is on {phones}")
+    near = nearest(name, {copy.name or copy.volume for copy in listed})
+    remedy = f"did you mean {near}?" if near else f"`{hint('volumes')}` lists the volumes"
+    raise OperationError(f"no phone that answers has a volume {name!r}; {remedy}")
+
+
+def refuse_needed(
+    doomed: Sequence[Copy], verdict: Verdict, scan: VolumeScan, *, is_mounted: bool, is_whole: bool
+) -> None:
+    """Raises OperationError if services use one of the copies, or would get it."""
+    volume = verdict.volume
+    needed = {*verdict.homes, verdict.record.standby}
+    if is_mounted and (is_whole or any(copy.phone in needed for copy in doomed)):
+        raise OperationError(
+            f"a stack of the lab uses {volume}. First take the volume out of its compose file, or "
+            f"run `{hint('remove', app='<stack>')}`; then run `{hint('up')}`, and delete it"
+        )
+    for copy in doomed:
+        if copy.users:
+            users = ", ".join(sorted(copy.users))
+            raise OperationError(f"{users} still runs with {volume} on {copy.phone}; stop it first")
+    if is_whole and verdict.outcome is Outcome.WAITS:
+        raise OperationError(
+            f"{volume} is on {verdict.homes[0]}. {scan.why_silent(*verdict.homes)}"
+        )
+    if not is_whole and not is_mounted and all(_follows_home(it, scan) for it in doomed):
+        raise OperationError(
+            f"the snapshot on {doomed[0].phone} follows its home; `{advice.delete_hint(volume)}` "
+            "deletes the volume on both"
+        )
+
+
+def question(doomed: Sequence[Copy], verdict: Verdict, scan: VolumeScan) -> str:
+    """What goes, and what stays."""
+    lines = ["This deletes, for good:"]
+    for copy in doomed:
+        size = "" if copy.size is None else f", {format_size(copy.size)}"
+        lines.append(f"- {copy.volume}: {advice.describe(copy)}{size}")
+    if staying := [copy for copy in verdict.copies if copy not in doomed]:
+        lines += ["These copies stay:", *(f"- {advice.describe(copy)}" for copy in staying)]
+    if scan.silent:
+        lines.append(f"Copies on {', '.join(scan.silent)} stay, because these do not answer.")
+    lines.append("Scheduled copies and backups stay.")
+    return "\n".join(lines)
+
+
+def _follows_home(copy: Copy, scan: VolumeScan) -> bool:
+    """Whether the copy is in a store of a running pair, which has other volumes, too."""
+    record = scan.record(copy.stack)
+    has_lease = any(it.is_open and it.phone == record.home for it in scan.in_stores(copy.stack))
+    return has_lease and copy.phone in (record.home, record.standby)
+
+
+def _delete(copy: Copy, found: homes.Homes, echo: Callable[[str], None]) -> None:
+    host, seconds = found.hosts[copy.phone], on_phones.FILES_SECONDS
+    if not copy.stack:
+        on_phones.run(host, on_phones.HOME, "delete", copy.name or copy.volume, seconds=seconds)
+    elif not _follows_home(copy, found.scan):
+        # A snapshot cannot change, so its other volumes are set aside.
+        others = [it.volume for it in found.scan.in_stores(copy.stack) if it.volume != copy.volume]
+        verdicts = [decide(volume, found.scan) for volume in others]
+        kept = stores.dissolve(found.scan, host, copy.stack, verdicts, without=copy.volume)
+        for name in kept.values():
+            echo(stores.kept_as(name, copy.phone))
+    elif copy.kind is Kind.LIVE:
+        # The standby's next snapshot lacks the volume, too.
+        on_phones.run(host, stores.SCRIPT, "delete", copy.stack, copy.volume, seconds=seconds)
+
+
+def _mounted_in_swarm(lab: DeployedLab, found: homes.Homes) -> set[str]:
+    """A stack that has left the lab's file runs until the next `up`."""
+    return {*mounted_volumes(lab)} if found.swarm_id else set()
+
+
+def _forget_home(lab: DeployedLab, found: homes.Homes, volume: str) -> None:
+    """So the next stack with this volume starts empty, without a question."""
+    generation = on_phones.next_generation(found.scan.generation(volume))
+    lab.stack.replace_state(state_edits.without_volume(lab.stack.export(), volume, generation))
+    if found.swarm_id:
+        with suppress(NoManagerError), found.manager() as manager:
+            in_swarm.label(manager, {volume: []})

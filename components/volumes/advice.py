@@ -1,0 +1,115 @@
+"""Puts a verdict that needs the user into words: the reason, the copies, and the ways on. Pure."""
+
+import time
+from collections.abc import Iterator, Sequence
+
+from components.project.hints import hint
+from components.project.spans import format_duration
+
+from .decision import Outcome, Verdict
+from .locating import Copy, Kind, VolumeScan
+
+
+def explain(
+    verdict: Verdict, scan: VolumeScan, *, protected: str = "", blank: Sequence[str] = ()
+) -> list[str]:
+    """The lines of a message; the first way on is the best.
+
+    ``protected`` is the stack's name if it has failover. The volume could start empty on the phones
+    ``blank``.
+    """
+    copies = [f"- {describe(copy)}" for copy in verdict.copies]
+    ways = [f"- {way}" for way in _ways(verdict, scan, protected, blank)]
+    listed = [f"The copies of {verdict.volume}:", *copies] if copies else []
+    return [f"{_reason(verdict, scan)}.", *listed, "The ways on:", *ways]
+
+
+def describe(copy: Copy) -> str:
+    """``the snapshot on phone-2, last written 3 min ago``."""
+    if copy.kind is Kind.SET_ASIDE:
+        what = f"the {copy.kind} {copy.name} on {copy.phone}"
+    else:
+        what = f"the {copy.kind} {'on' if copy.is_on_phone else 'of'} {copy.phone}"
+    if copy.is_empty:
+        return f"{what}, which is empty"
+    if not copy.written:
+        return what
+    return f"{what}, {'last written' if copy.is_on_phone else 'made'} {age(copy)} ago"
+
+
+def age(copy: Copy) -> str:
+    """``3 min``."""
+    return format_duration(max(0, int(time.time()) - copy.written))
+
+
+def choose_hint(volume: str, phone: str = "<phone>") -> str:
+    """The command that makes a phone the home, with the files that it has."""
+    return hint("move", volume=volume, phone=phone, no_copy=True)
+
+
+def delete_hint(volume: str, phone: str = "") -> str:
+    """The command that deletes a volume, or one phone's copy of it."""
+    return hint("delete-volume", volume=volume, phone=phone)
+
+
+def _reason(verdict: Verdict, scan: VolumeScan) -> str:
+    volume, silent = verdict.volume, " or ".join(verdict.silent)
+    if verdict.outcome is Outcome.DIVERGED:
+        phones = {*(copy.phone for copy in verdict.copies if not copy.is_empty), *verdict.silent}
+        places = " and ".join(sorted(phones or {copy.phone for copy in verdict.copies}))
+        return f"{volume} is on {places}, and cloudlet cannot know which data is right"
+    if volume in scan.unreadable and verdict.outcome is Outcome.UNSURE:
+        return (
+            f"{scan.unreadable[volume]}. No phone has {volume}, and it must not start empty if a "
+            "copy exists"
+        )
+    if verdict.outcome is Outcome.UNSURE:
+        return f"the newest data of {volume} may be on {silent}"
+    if verdict.silent:
+        verb = "is" if verdict.lost_on else "may be"
+        return (
+            f"{volume} {verb} on {silent}, which is not in the lab's file, so its services would "
+            "lose the data"
+        )
+    if verdict.lost_on:
+        rest = "" if verdict.best else ", and there is no copy"
+        return f"{volume} is gone from {', '.join(verdict.lost_on)}{rest}"
+    return f"no phone has {volume}, but it once had data"
+
+
+def _ways(
+    verdict: Verdict, scan: VolumeScan, protected: str, blank: Sequence[str]
+) -> Iterator[str]:
+    volume, best = verdict.volume, verdict.best
+    # The user who took a phone out of the file has mostly tried to switch it on.
+    given_up = [phone for phone in verdict.silent if phone not in scan.nodes and best]
+    for phone in verdict.silent:
+        if phone not in given_up or verdict.outcome is Outcome.UNSURE:
+            yield scan.why_silent(phone)
+    if volume in scan.unreadable and verdict.outcome is Outcome.UNSURE:
+        yield "repair the place of the copies: an SFTP server must accept the phones' keys"
+    others = [copy for copy in verdict.copies if copy != best and not copy.is_empty]
+    for copy in [best, *others] if best else others:
+        if protected and copy == best and copy.kind is Kind.SNAPSHOT:
+            yield f"`{hint('failover', app=protected)}` lets {copy.phone} take over"
+        elif way := _way_with(copy, scan):
+            yield way
+    if verdict.outcome is not Outcome.UNSURE:
+        yield from map(scan.why_silent, given_up)
+    if verdict.outcome is not Outcome.DIVERGED:
+        if not best:
+            restore = hint("restore", file="<file>", volumes=volume)
+            yield f"if you have a backup, `{restore}` restores it"
+        free = [phone for phone in blank if phone not in {it.phone for it in verdict.copies}]
+        yield f"`{choose_hint(volume, *free[:1])}` starts with an empty volume"
+
+
+def _way_with(copy: Copy, scan: VolumeScan) -> str:
+    if copy.kind is Kind.BACKUP:
+        return ""
+    if copy.kind is Kind.SCHEDULED:
+        return f"`{hint('restore', volumes=copy.volume)}` restores the scheduled copy"
+    way = f"`{choose_hint(copy.name or copy.volume, copy.phone)}` uses that phone's {copy.kind}"
+    if copy.phone not in scan.nodes:
+        return f"put {copy.phone} back into the lab's file; then {way}"
+    return way

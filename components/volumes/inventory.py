@@ -1,0 +1,285 @@
+"""Lists all copies that the phones have of volumes, for :func:`decision.decide`."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any, TypedDict
+
+from components.phones.copy_places import READ_SCRIPT, copied_volumes, parse_time
+from components.placement.constraints import Node
+from components.placement.groups import VolumeGroup
+from components.remote.engine_api import REQUEST_SECONDS, engine
+from components.remote.ssh import Host, PhoneError, UnreachableError
+
+from . import on_phones
+from .decision import CLOCK_SKEW, Outcome, decide
+from .locating import MOVED, Copy, Inventory, Kind, Record, StoredHomes, VolumeScan
+
+# `status` uses this module, and starts sooner without Pulumi.
+if TYPE_CHECKING:
+    from components.dynamic.props import HostProps
+
+SCRIPT = "inventory.sh"
+# In the place of the volumes to measure.
+ALL = ("--all",)
+_KINDS = {"plain": Kind.PLAIN, "open": Kind.LIVE, "live": Kind.LIVE, "snapshot": Kind.SNAPSHOT}
+
+
+class PhoneProps(TypedDict):
+    """An item of the input ``phones`` of the resource ``Volumes``."""
+
+    name: str
+    host: HostProps
+    address: str
+    role: str
+    labels: dict[str, str]
+    availability: str
+
+
+class StoredProps(TypedDict, total=False):
+    """The outputs of ``Volumes``. ``copies``: the lab makes scheduled copies; ``away``: outside of
+    the lab."""
+
+    phones: list[PhoneProps]
+    groups: list[dict[str, Any]]
+    copies: bool
+    away: bool
+    homes: dict[str, list[str]]
+    generations: dict[str, float]
+    seen: dict[str, list[str]]
+
+
+def node_of(phone: PhoneProps) -> Node:
+    """The phone as constraints see it, without what only the phone knows."""
+    return Node(
+        name=phone["name"],
+        role=phone["role"],
+        labels=phone["labels"],
+        availability=phone["availability"],
+    )
+
+
+def scan_lab(
+    phones: Sequence[PhoneProps], stored: StoredProps, seconds: float = REQUEST_SECONDS
+) -> tuple[VolumeScan, dict[str, Host]]:
+    """Asks ``phones``, and those that only the ``stored`` outputs have. Also returns how to reach
+    each one. Docker gets ``seconds`` for its answer."""
+    hosts = {phone["name"]: Host.from_inputs(phone["host"]) for phone in phones}
+    before = {phone["name"]: Host.from_inputs(phone["host"]) for phone in stored.get("phones", ())}
+    added = {host.host_key: name for name, host in hosts.items() if name not in before}
+    gone = {name: host for name, host in before.items() if name not in hosts}
+    renamed = {name: added[host.host_key] for name, host in gone.items() if host.host_key in added}
+    replaced = [
+        name for name, host in hosts.items() if before.get(name, host).host_key != host.host_key
+    ]
+    key_file = next(iter(hosts.values())).key_file
+    hosts |= {name: replace(gone[name], key_file=key_file) for name in gone if name not in renamed}
+    scan = scan_hosts(hosts, stored_homes(stored, renamed), seconds)
+    nodes = {it["name"]: _with_facts(it, scan.inventories.get(it["name"])) for it in phones}
+    return replace(scan, nodes=nodes, replaced=replaced), hosts
+
+
+def stored_homes(stored: StoredProps, renamed: Mapping[str, str]) -> StoredHomes:
+    """``renamed`` has the new name of a phone by its old one."""
+    return StoredHomes(
+        homes={
+            volume: [renamed.get(phone, phone) for phone in home]
+            for volume, home in stored.get("homes", {}).items()
+        },
+        generations={key: int(each) for key, each in stored.get("generations", {}).items()},
+        seen=stored.get("seen", {}),
+    )
+
+
+def scan_hosts(
+    hosts: Mapping[str, Host],
+    stored: StoredHomes | None = None,
+    seconds: float = REQUEST_SECONDS,
+    *,
+    needs_docker: bool = True,
+) -> VolumeScan:
+    """As if the lab's file had these phones. With ``needs_docker``, a phone whose Docker does not
+    answer counts as silent."""
+
+    def ask(host: Host) -> Inventory | PhoneError:
+        try:
+            found = read(host, seconds=seconds)
+        except PhoneError as error:
+            return error
+        return PhoneError(found.fault) if found.fault and needs_docker else found
+
+    with ThreadPoolExecutor(on_phones.PARALLEL) as pool:
+        answers = dict(zip(hosts, pool.map(ask, hosts.values()), strict=True))
+    errors = {name: it for name, it in answers.items() if isinstance(it, PhoneError)}
+    return VolumeScan(
+        nodes={name: Node(name=name, role="worker") for name in hosts},
+        inventories={name: it for name, it in answers.items() if isinstance(it, Inventory)},
+        silent=[*errors],
+        faults={key: str(it) for key, it in errors.items() if not isinstance(it, UnreachableError)},
+        stored=stored or StoredHomes(),
+    )
+
+
+def with_blank_phones(scan: VolumeScan, phones: Collection[str]) -> VolumeScan:
+    """The scan with these phones as new ones, which have nothing and cannot be asked yet."""
+    return replace(
+        scan,
+        inventories={**scan.inventories, **dict.fromkeys(phones, Inventory(fault="it is new"))},
+        silent=[phone for phone in scan.silent if phone not in phones],
+    )
+
+
+def _with_facts(phone: PhoneProps, answer: Inventory | None) -> Node:
+    if answer is None:
+        return node_of(phone)
+    facts = {**answer.facts, "node.ip": phone["address"]}
+    return replace(node_of(phone), architecture=facts.get("node.platform.arch", ""), facts=facts)
+
+
+def read(host: Host, measured: Collection[str] = (), seconds: float = REQUEST_SECONDS) -> Inventory:
+    """What one phone has, with size and age of the volumes ``measured``. Raises PhoneError if the
+    phone does not answer."""
+    latest = str(int(time.time()) + CLOCK_SKEW)
+    limit = on_phones.FILES_SECONDS if measured else on_phones.QUERY_SECONDS
+    printed = on_phones.run(host, SCRIPT, latest, *measured, seconds=limit)
+    try:
+        with engine(host, seconds) as client:
+            info = client.get("/info")
+        users = on_phones.users(host, seconds)
+    except UnreachableError:
+        raise
+    except PhoneError as error:
+        return replace(parse(host.name, printed, {}), fault=str(error))
+    labels: list[str] = info.get("Labels") or []
+    facts = {
+        "node.hostname": info["Name"],
+        "node.id": info["Swarm"]["NodeID"],
+        "node.platform.arch": info["Architecture"],
+        **{f"engine.labels.{one.partition('=')[0]}": one.partition("=")[2] for one in labels},
+    }
+    return replace(parse(host.name, printed, users), facts=facts)
+
+
+def parse(phone: str, text: str, users: Mapping[str, Collection[str]]) -> Inventory:
+    """The output of ``inventory.sh``. ``users`` are by Docker's name of the volume."""
+    found = Inventory()
+    copies: list[Copy] = []
+    records: dict[str, dict[str, Record]] = {"record": {}, "agreed": {}}
+    for words in map(str.split, text.splitlines()):
+        match words:
+            case ["room", disk, memory]:
+                found = replace(found, free_disk_mb=int(disk), free_memory_mb=int(memory))
+            case ["name", name]:
+                found = replace(found, known_as=name)
+            case [("record" | "agreed") as whose, stack, epoch, *roles] if epoch.isdecimal():
+                record = Record(int(epoch), *roles[:3])
+                records[whose][stack] = max(record, records[whose].get(stack, record))
+            case ["copy", kind, stack, name, generation, content, kilobytes, written]:
+                is_set_aside = kind == "plain" and MOVED in name
+                copy = Copy(
+                    volume=name.partition(MOVED)[0] if is_set_aside else name,
+                    phone=phone,
+                    kind=Kind.SET_ASIDE if is_set_aside else _KINDS[kind],
+                    name=name if is_set_aside else "",
+                    stack="" if kind == "plain" else stack,
+                    generation=int(generation) if generation.isdecimal() else 0,
+                    written=int(written),
+                    size=int(kilobytes) * 1024 if kilobytes.isdecimal() else None,
+                    is_empty=content == "empty",
+                    is_open=kind == "open",
+                    users=frozenset(users.get(name, ()) if kind in ("plain", "open") else ()),
+                )
+                copies.append(copy)
+            case _:
+                pass
+    return replace(found, copies=copies, records=records["record"], agreed=records["agreed"])
+
+
+def with_ages(scan: VolumeScan, hosts: Mapping[str, Host], volumes: Collection[str]) -> VolumeScan:
+    """The scan with size and age of each copy of these ``volumes``, or of :data:`ALL`."""
+
+    def ask(phone: str) -> Inventory | None:
+        try:
+            return read(hosts[phone], sorted(volumes))
+        except PhoneError:
+            return None
+
+    phones = {it.phone for it in scan.all_copies if volumes == ALL or it.volume in volumes}
+    asked = sorted(phones & scan.inventories.keys())
+    with ThreadPoolExecutor(on_phones.PARALLEL) as pool:
+        answers = {**scan.inventories, **dict(zip(asked, pool.map(ask, asked), strict=True))}
+    return replace(
+        scan,
+        inventories={phone: it for phone, it in answers.items() if it},
+        silent=[*scan.silent, *(phone for phone, it in answers.items() if not it)],
+    )
+
+
+def complete(
+    scan: VolumeScan,
+    hosts: Mapping[str, Host],
+    volumes: Mapping[str, VolumeGroup | None],
+    *,
+    copies: bool = False,
+    away: bool = False,
+) -> VolumeScan:
+    """The scan with all that the verdicts on these ``volumes`` depend on.
+
+    Ages and scheduled copies take long to read, and a lab that is well needs neither. ``copies``
+    and ``away`` are as in :class:`StoredProps`.
+    """
+    verdicts = [decide(volume, scan, group) for volume, group in volumes.items()]
+    if contested := [each.volume for each in verdicts if each.needs_ages]:
+        scan = with_ages(scan, hosts, contested)
+    homeless = [it.volume for it in verdicts if not it.homes and it.outcome is not Outcome.DIVERGED]
+    return _with_scheduled_copies(scan, hosts, homeless, away=away) if copies and homeless else scan
+
+
+def volumes_of(groups: Iterable[VolumeGroup]) -> dict[str, VolumeGroup | None]:
+    """Each volume with its group."""
+    return {volume: group for group in groups for volume in group.volumes}
+
+
+def _with_scheduled_copies(
+    scan: VolumeScan, hosts: Mapping[str, Host], volumes: Iterable[str], *, away: bool
+) -> VolumeScan:
+    def kept_on(phone: str) -> set[str]:
+        try:
+            return copied_volumes(on_phones.run(hosts[phone], READ_SCRIPT, "report"))
+        except UnreachableError:
+            raise
+        except PhoneError:
+            # Before its first `up` with scheduled copies, a phone has no settings for them.
+            return set()
+
+    answering = [phone for phone in scan.nodes if phone in scan.inventories]
+    phones = [phone for phone in answering if not scan.inventories[phone].fault]
+    with ThreadPoolExecutor(on_phones.PARALLEL) as pool:
+        kept = dict(zip(phones, pool.map(kept_on, phones), strict=True))
+    archived, unreadable = [*scan.archived], dict(scan.unreadable)
+    for volume in volumes if phones else ():
+        keepers = [phone for phone in phones if volume in kept[phone]]
+        is_lost = bool(scan.stored.homes.get(volume)) or any(map(scan.is_gone, hosts))
+        if not (keepers or away or (is_lost and len(answering) < len(scan.nodes))):
+            continue
+        # A replaced phone learns the places of the copies only during `up`.
+        asked = min(keepers or phones, key=lambda phone: phone in scan.replaced)
+        try:
+            archived += filter(None, [newest_scheduled(hosts[asked], volume)])
+        except PhoneError as error:
+            unreadable[volume] = str(error)
+    return replace(scan, archived=archived, unreadable=unreadable)
+
+
+def newest_scheduled(host: Host, volume: str, maker: str = "") -> Copy | None:
+    """The newest scheduled copy; with ``maker``, the newest that this phone made. Raises PhoneError
+    if there is none, and ``host`` cannot read each place."""
+    seconds = on_phones.FILES_SECONDS
+    found = on_phones.run(host, READ_SCRIPT, "newest", volume, maker, seconds=seconds).split()
+    if not found:
+        return None
+    written = int(parse_time(found[0]).timestamp())
+    return Copy(volume=volume, phone=found[1], kind=Kind.SCHEDULED, written=written)

@@ -1,0 +1,98 @@
+"""Removes the stores that no longer have a stack's newest data, and loses no copy by that."""
+
+from collections.abc import Callable, Collection, Iterable, Mapping
+
+from components.remote.ssh import Host
+
+from . import advice, on_phones
+from .decision import Outcome, Verdict, decide
+from .locating import OFF, Kind, VolumeScan
+
+SCRIPT = "stores.sh"
+
+
+def dissolve(
+    scan: VolumeScan, host: Host, stack: str, verdicts: Iterable[Verdict] = (), *, without: str = ""
+) -> dict[str, str]:
+    """Removes the phone's store and record. Returns by volume the names of the copies that it has
+    set aside: all but the volume ``without``, and those from which a copy that serves descends."""
+    serving = {verdict.volume: verdict for verdict in verdicts}
+    kept = {
+        copy.volume
+        for copy in scan.in_stores(stack)
+        if copy.phone == host.name
+        and not (copy.volume in serving and serving[copy.volume].contains(copy))
+    }
+    seconds = on_phones.FILES_SECONDS
+    printed = on_phones.run(
+        host, SCRIPT, "dissolve", stack, *sorted(kept - {without}), seconds=seconds
+    )
+    return {volume: name for volume, name in map(str.split, printed.splitlines())}  # noqa: C416
+
+
+def phones_with(scan: VolumeScan, stack: str) -> list[str]:
+    """The phones that answer, and have a store or a record of the stack."""
+    with_data = {copy.phone for copy in scan.in_stores(stack)}
+    return [it for it in scan.inventories if it in with_data or scan.own_record(it, stack).epoch]
+
+
+def outdated(scan: VolumeScan, stack: str, verdicts: Collection[Verdict]) -> list[str]:
+    """The phones whose store or record could bring old data back, because the stack's volumes are
+    plain volumes now."""
+    # A store also stays for a volume that has left the compose file.
+    in_use = [decide(copy.volume, scan) for copy in scan.in_stores(stack) if copy.is_open]
+    for verdict in (*verdicts, *(each for each in in_use if each.record.is_on)):
+        is_in_store = verdict.best and verdict.best.stack and verdict.outcome is Outcome.SERVES
+        if verdict.needs_user or verdict.outcome is Outcome.WAITS or is_in_store:
+            return []
+        # The home is just moving the volumes into its store.
+        if verdict.record.is_on and verdict.outcome is Outcome.SERVES:
+            return []
+    homes = {phone for verdict in verdicts for phone in verdict.homes}
+    # The home that has switched failover off still takes volumes out that no service uses.
+    busy = [phone for phone in homes if scan.own_record(phone, stack)[1:3] == (phone, OFF)]
+    busy = [it.phone for it in scan.in_stores(stack) if it.phone in busy and it.kind is Kind.LIVE]
+    return [phone for phone in phones_with(scan, stack) if phone not in busy]
+
+
+def dissolve_outdated(
+    scan: VolumeScan,
+    hosts: Mapping[str, Host],
+    stack: str,
+    verdicts: Collection[Verdict],
+    echo: Callable[[str], None],
+) -> list[str]:
+    """Dissolves the stores of :func:`outdated`, and returns their phones."""
+    phones = outdated(scan, stack, verdicts)
+    for phone in phones:
+        for name in dissolve(scan, hosts[phone], stack, verdicts).values():
+            echo(kept_as(name, phone))
+    return phones
+
+
+def take_out(
+    scan: VolumeScan,
+    hosts: Mapping[str, Host],
+    verdicts: Collection[Verdict],
+    echo: Callable[[str], None],
+) -> list[str]:
+    """Makes plain volumes of the live stores that serve, and dissolves all stores of their stack.
+    Returns the phones of these stores."""
+    serving = [verdict.best for verdict in verdicts if verdict.best]
+    stack = serving[0].stack
+    phones = phones_with(scan, stack)
+    for phone in phones:
+        names = dissolve(scan, hosts[phone], stack, verdicts)
+        for copy in (copy for copy in serving if copy.phone == phone):
+            echo(f"{copy.volume}: {phone} takes it out of its store")
+            if name := names.pop(copy.volume, ""):
+                names[copy.volume] = on_phones.revive(hosts[phone], name, copy.volume, stack)
+            on_phones.claim(hosts[phone], copy.volume, copy.generation + 1)
+        for name in filter(None, names.values()):
+            echo(kept_as(name, phone))
+    return phones
+
+
+def kept_as(name: str, phone: str) -> str:
+    """A line about a set-aside copy."""
+    return f"{phone} keeps old data as {name}; `{advice.delete_hint(name, phone)}` deletes it"

@@ -1,0 +1,57 @@
+"""A protected lab of the fourth release, and its backup, under today's code."""
+
+import shutil
+
+import markerkit
+import pytest
+import released
+from labkit import ROOT
+from markerkit import await_standby, containers, markers, record
+
+pytestmark = [pytest.mark.slow, pytest.mark.phones(3)]
+
+FOURTH = "773a54a28e34db8055f099ce6942f90c135b6e80"
+
+
+@pytest.fixture(scope="module")
+def saved(lab, tmp_path_factory):
+    """A marker that the release's lab has, and its backup, too."""
+    if reason := released.missing():
+        pytest.skip(reason)
+    code = released.unpack(tmp_path_factory.mktemp("fourth") / "code", FOURTH)
+    markerkit.configure(lab)
+    with markerkit.editing(lab, "ssh") as ssh:
+        ssh["privateKeyFile"] = str(ROOT / ssh["privateKeyFile"])
+    with released.at_work(code):
+        lab.up().ok()
+        await_standby(lab)
+        marker = markerkit.write_to_both(lab, "saved")
+        lab.operations("backup", "--file", str(lab.folder / "backup"), "--yes").ok()
+    # That backup has stopped Docker on a manager.
+    markerkit.until(lab, lambda: markerkit.is_whole(lab))
+    return marker
+
+
+def test_an_upgrade_keeps_data_standby_and_tasks_while_a_phone_is_off(lab, saved):
+    old, tasks = await_standby(lab), containers(lab)
+    off = next(it for it in reversed(lab.phones) if it not in (old.home, old.standby))
+    with markerkit.switched_off(lab, off):
+        markerkit.await_manager(lab)
+        lab.up().ok()
+        assert (record(lab)[1:3], containers(lab)) == (old[1:3], tasks)
+        since = markerkit.write_to_both(lab, "since")
+    lab.up().ok()
+    lab.pulumi("preview", "--refresh", "--expect-no-changes").ok()
+    assert (await_standby(lab)[1:3], containers(lab)) == (old[1:3], tasks)
+    assert markers(lab) == {saved, since}
+    assert markerkit.problems(lab) == ""
+
+
+def test_its_backup_comes_back_on_blank_phones_and_is_protected_again(lab, saved):
+    for phone in lab.phones:
+        lab.lab("replace", phone).ok()
+    shutil.rmtree(lab.folder / "state" / ".pulumi")
+    lab.operations("restore", str(lab.folder / "backup"), "--yes").ok()
+    lab.up().ok()
+    assert markers(lab) == {saved}
+    assert markerkit.snapshot(lab, await_standby(lab).standby) == {saved}
