@@ -154,15 +154,16 @@ def inspect_lab(lab: DeployedLab, backup: Backup) -> LabBeforeRestore:
     # Replaced phones count, too: since the backup they may have joined a lab that still runs.
     hosts = {name: lab.hosts[name].with_host_key(key) for name, key in shown.items()}
     swarms = gather({name: partial(_swarm_of, host) for name, host in hosts.items()}, SWARM_SECONDS)
+    alive = backup.swarm_id in swarms.values()
     for name, swarm in swarms.items():
-        if swarm == LEADERLESS:
+        # One manager may only be cut off from a majority that lives.
+        if swarm == LEADERLESS and not alive:
             raise OperationError(
                 f"{name} still manages a swarm that has lost its majority. This swarm is newer "
                 "than the backup. To keep this swarm, run "
                 f"`{hint('recover', phone=name, stack=backup.stack)}`; to use the backup instead, "
                 f"run `docker swarm leave --force` on {name}"
             )
-    alive = backup.swarm_id in swarms.values()
     known = len(lab.stack.export()["deployment"].get("resources") or ())
     blank = [name for name, it in swarms.items() if isinstance(it, AuthenticationError)]
     return LabBeforeRestore(

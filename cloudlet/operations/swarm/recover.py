@@ -1,11 +1,13 @@
 """Lets one manager continue alone if the managers lost their majority and will not come back."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from functools import partial
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.lifecycle import state_edits
-from cloudlet.operations.nodes import list_nodes_from
+from cloudlet.operations.nodes import LIST_SECONDS, list_nodes_from
+from cloudlet.operations.parallel import gather
 from cloudlet.operations.prompts import confirm
 from cloudlet.operations.volumes import homes
 from components.members import quorum
@@ -26,7 +28,7 @@ def recover(lab: DeployedLab, phone: str, echo: Callable[[str], None], *, yes: b
     """
     host = lab.host(phone)
     _refuse_others(lab, host)
-    _refuse_with_majority(host)
+    _refuse_with_majority(host, lab.managers)
     others = [manager.name for manager in lab.managers if manager.name != phone]
     confirm(
         f"{phone} will continue as the only manager, with its own copy of the swarm's data. If you "
@@ -58,17 +60,18 @@ def _refuse_others(lab: DeployedLab, host: Host) -> None:
         raise OperationError(f"{host.name} manages a different swarm ({known}), not this lab's")
 
 
-def _refuse_with_majority(host: Host) -> None:
-    try:
-        nodes = list_nodes_from(host)
-    except PhoneError:
-        return
-    managers = [node for node in nodes if node.role == "manager"]
-    answering = sum(node.reachable for node in managers)
-    # For a moment, a leader still gives its list, until it notices that the others are gone.
-    if answering < quorum.majority(len(managers)):
-        return
-    raise OperationError(
-        f"nothing to recover: the swarm has its majority, as {answering} of {len(managers)} "
-        f"managers answer and {quorum.majority(len(managers))} are enough"
-    )
+def _refuse_with_majority(host: Host, others: Sequence[Host]) -> None:
+    """Asks all managers, because the majority may be beyond the reach of ``host``. Two swarms would
+    then run the same services."""
+    asked = {it.name: partial(list_nodes_from, it) for it in (host, *others)}
+    for nodes in gather(asked, LIST_SECONDS).values():
+        if isinstance(nodes, PhoneError):
+            continue
+        managers = [node for node in nodes if node.role == "manager"]
+        answering, needed = sum(it.reachable for it in managers), quorum.majority(len(managers))
+        # For a moment, a leader still gives its list, until it notices that the others are gone.
+        if answering >= needed:
+            raise OperationError(
+                f"nothing to recover: the swarm has its majority, as {answering} of "
+                f"{len(managers)} managers answer and {needed} are enough"
+            )

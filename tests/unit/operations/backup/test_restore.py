@@ -191,6 +191,13 @@ def _lives_on_other_phones(world: World) -> None:
     _lives(world)
 
 
+def test_a_manager_that_is_cut_off_from_a_living_swarm_is_no_reason_to_recover(world):
+    world.swarms = {"phone-1": world.backup.swarm_id, "phone-2": restore.LEADERLESS}
+    world.resources = ["one"]
+    with pytest.raises(OperationError, match="the lab still runs"):
+        world.restore()
+
+
 def _leaderless(world: World) -> None:
     world.swarms = {"phone-1": restore.LEADERLESS}
 

@@ -82,6 +82,19 @@ def test_a_leader_that_has_just_lost_the_others_is_recovered_too(
     assert swarm.taken_over == ["phone-1"]
 
 
+def test_a_manager_that_is_cut_off_from_a_living_majority_is_not_recovered(tmp_path, monkeypatch):
+    class CutOff(Swarm):
+        def listed_by(self, host):
+            if host.name == "phone-1":
+                raise LOST
+            return [manager("phone-1", reachable=False), manager("phone-2"), manager("phone-3")]
+
+    swarm = CutOff()
+    with pytest.raises(OperationError, match="the swarm has its majority"):
+        swarm.recover(tmp_path, monkeypatch)
+    assert swarm.taken_over == []
+
+
 def test_without_a_yes_nothing_is_done(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     swarm = Swarm()
     monkeypatch.setattr(prompts.sys.stdin, "isatty", lambda: False, raising=False)
