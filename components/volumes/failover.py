@@ -3,11 +3,11 @@ data by themselves. So a killed `up` leaves no half-done work."""
 
 import os
 import time
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from functools import partial
-from typing import Any, NotRequired, TypedDict
+from typing import Any, NotRequired, TypedDict, TypeVar
 
 from pulumi.dynamic import CheckResult, CreateResult, ReadResult, Resource, UpdateResult
 from pulumi.output import Unknown
@@ -30,6 +30,8 @@ from . import advice, copies, in_swarm, inventory, on_phones, standby, stores
 from .decision import Outcome, Verdict, decide
 from .locating import OFF, Kind, Record, StoredHomes, VolumeScan
 from .standby import SETUP, Protected
+
+T = TypeVar("T")
 
 _SSH_CONFIG = """Host *
 User root
@@ -118,7 +120,7 @@ class FailoverProvider(Provider):
     def delete(self, _id: str, _props: _Programs) -> None:
         for protected in standby.ask(_hosts(_props)).values():
             try:
-                _switch_off(_props, protected)
+                _with_latest_record(partial(_switch_off, _props, protected))
             except PhoneError:
                 # A phone that is off must not block `down`.
                 if os.environ.get(COMMAND) == "up":
@@ -139,10 +141,10 @@ class StandbyProvider(Provider):
         return ReadResult(id_, dict(props) if is_on or scan.silent else {**props, UNSETTLED: True})
 
     def create(self, props: _Standby) -> CreateResult:
-        return CreateResult(props["stack"], _switch_on(props))
+        return CreateResult(props["stack"], _with_latest_record(partial(_switch_on, props)))
 
     def update(self, _id: str, _olds: _Standby, _news: _Standby) -> UpdateResult:
-        return UpdateResult(_switch_on(_news))
+        return UpdateResult(_with_latest_record(partial(_switch_on, _news)))
 
 
 class Failover(Resource, module="cloudlet", name="Failover"):
@@ -164,7 +166,7 @@ def _install_all(props: _Programs) -> dict[str, Any]:
     for stack, protected in standby.ask(hosts).items():
         try:
             if stack not in props["stacks"]:
-                _switch_off(props, protected)
+                _with_latest_record(partial(_switch_off, props, protected))
         except PhoneError as error:
             # The other stacks must not wait for this one.
             echo(f"warning: {error}")
@@ -208,6 +210,15 @@ def _settings(stack: StackProps, nodes: Sequence[Node]) -> str:
         "FITTING": " ".join(node.name for node in nodes if meets(node, stack["constraints"])),
     }
     return shell.assignments(own).replace("\n", " ")
+
+
+def _with_latest_record(work: Callable[[], T]) -> T:
+    """Begins again if the phones change the record meanwhile. After a fault they do so at most
+    twice: for a new home, and for its standby."""
+    for _ in range(2):
+        with suppress(in_swarm.RecordChangedError):
+            return work()
+    return work()
 
 
 def _stored(props: _Standby) -> StoredHomes:

@@ -4,11 +4,12 @@ services that are stopped while the home changes."""
 import base64
 from collections.abc import Collection, Mapping, Sequence
 from functools import partial
+from http import HTTPStatus
 from typing import Any
 
 from components.compose.identifiers import VOLUME_LABEL
 from components.compose.storage import home_constraint
-from components.remote.engine_api import Engine
+from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import name_of, nodes_by_id, update_node, update_spec
 from components.services.docker_spec import Spec
@@ -17,6 +18,10 @@ from .locating import Record
 
 # A service that a move has stopped has its number of replicas in this label.
 STOPPED_LABEL = "cloudlet.stopped-for-move"
+
+
+class RecordChangedError(PhoneError):
+    """The phones have changed a stack's record since cloudlet read it."""
 
 
 def homes(manager: Engine) -> dict[str, list[str]]:
@@ -119,11 +124,18 @@ def read_record(manager: Engine, stack: str) -> Record:
 
 
 def write_record(manager: Engine, stack: str, record: Record) -> None:
-    """As ``answer_propose`` on the phones. Raises PhoneError if a phone has changed the record."""
+    """As ``answer_propose`` on the phones. Raises RecordChangedError if a phone was sooner."""
     text = " ".join(map(str, record))
     labels = {"cloudlet.failover": stack, "cloudlet.record": text}
     spec = {"Name": f"failover.{stack}.{record.epoch}", "Labels": labels}
     if read_record(manager, stack).epoch < record.epoch:
-        manager.post("/configs/create", spec | {"Data": base64.b64encode(text.encode()).decode()})
+        data = base64.b64encode(text.encode()).decode()
+        try:
+            manager.post("/configs/create", spec | {"Data": data})
+        except EngineError as error:
+            if error.status != HTTPStatus.CONFLICT:
+                raise
     if read_record(manager, stack) != record:
-        raise PhoneError(f"the phones have just changed the home or standby of {stack}; try again")
+        raise RecordChangedError(
+            f"the phones have just changed the home or standby of {stack}; try again"
+        )

@@ -51,7 +51,7 @@ class TestOnlyAFormerStandbyHasTheData:
         markerkit.replace(lab, old.home)
         markerkit.configure(lab, DB, plain_stack(lab, THIRD, environment={"EDIT": "deployed"}))
         said = refused(lab.up())
-        assert "make failover APP=app" in said
+        assert "make failover APP=app" in said, said
         assert serving(lab) == []
         assert marker in snapshot(lab, old.standby)
         assert markerkit.in_service(lab, "echo $EDIT", "plain") == "deployed\n", said

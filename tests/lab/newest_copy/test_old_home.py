@@ -23,8 +23,7 @@ def test_down_and_up_keep_the_writes_since_a_failover_while_the_old_home_was_off
     with markerkit.switched_off(lab, old.home):
         until(lab, lambda: serving(lab) == [old.standby])
         since = write(lab, "since")
-        # Otherwise the phones may change the record while `down` works.
-        await_standby(lab)
+        # The new home seeds a standby just now, so the record may change while `down` works.
         ended = lab.destroy().ok().output
         plain = f"cat {standbykit.VOLUMES}/{VOLUME}/_data/{since}"
         assert standbykit.read(lab, old.standby, plain), ended

@@ -14,7 +14,7 @@ LOG = f"{standbykit.VOLUMES}/app_data/_data/log"
 WRITE = "while :; do echo $$TASK >>/data/log; sync /data/log; sleep 0.2; done"
 
 
-def test_the_standby_takes_over_and_the_old_home_sets_its_writes_aside(lab):
+def test_the_standby_takes_over_and_the_old_writes_stay_until_the_owner_deletes_them(lab):
     lab.environment["CLOUDLET_FAILOVER_TICK"] = "3"
     roles = dict.fromkeys(lab.phones, "manager")
     writer = datakit.writer("data", init=True, command=["sh", "-c", WRITE])
@@ -37,3 +37,12 @@ def test_the_standby_takes_over_and_the_old_home_sets_its_writes_aside(lab):
     assert poll(lambda: standbykit.set_aside(lab, old.home), 120), standbykit.logs(lab, "app")
     assert pair(lab, "app").home == old.standby
     assert [it for it in roles if read(lab, it, "docker ps -q -f name=app_db")] == [old.standby]
+
+    (name,) = standbykit.set_aside(lab, old.home)
+    rows = [line.split()[:2] for line in lab.operations("volumes").ok().output.splitlines()]
+    assert ["app_data", old.standby] in rows
+    assert [name, old.home] in rows
+    assert lab.operations("delete-volume", "app_data", "--yes").status
+    lab.operations("delete-volume", name, "--yes").ok()
+    assert standbykit.set_aside(lab, old.home) == []
+    assert read(lab, old.standby, f"cat {LOG}")

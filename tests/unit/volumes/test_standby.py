@@ -17,7 +17,7 @@ from cloudlet.operations.nodes import SwarmNode
 from cloudlet.operations.volumes import failover, homes, move, standbys
 from components.placement.groups import VolumeGroup, volume_groups
 from components.remote.ssh import PhoneError
-from components.volumes import standby
+from components.volumes import in_swarm, standby
 from components.volumes.failover import FailoverProvider
 from components.volumes.locating import HomeError
 
@@ -292,3 +292,12 @@ def test_a_loop_that_does_not_start_again_hides_no_reason(wait):
 def test_a_transfer_that_progresses_may_take_long(wait):
     wait(lambda seconds: {"work": str(seconds // 200), "open": "yes" if seconds > 3000 else "no"})
     standby.on_phones.run.assert_not_called()
+
+
+def test_down_switches_failover_off_although_the_phones_just_choose_a_standby(monkeypatch):
+    switch_off = Mock(side_effect=[in_swarm.RecordChangedError(), None])
+    monkeypatch.setattr("components.volumes.failover._switch_off", switch_off)
+    monkeypatch.setattr("components.volumes.failover._rescue", rescue := Mock())
+    monkeypatch.setattr(standby, "ask", lambda *_: protected("2 a - b", a={}))
+    FailoverProvider().delete("", {"phones": {}})
+    assert (switch_off.call_count, rescue.call_count) == (2, 0)
