@@ -27,11 +27,12 @@ _MENDING = {
     "restart": ("SERVICE",),
 }
 _FLAGS = ("NO_COPY", "YES", "LIST")
+# "Undo this change" is left out, because the owner wants the change.
 _WAYS = re.compile(
     r"`(?P<command>[^`]+)`"
     r"|(?P<on>\bswitch(?: [\w,-]+){1,5} on\b|\bstart (?:the|its other) (?:managers|phone)"
     r"|\bcheck that the phone is on)"
-    r"|(?P<back>\bput \S+ back\b|\bundo this change)"
+    r"|(?P<back>\bput \S+ back\b)"
     r"|(?P<wait>\btry again in)",
     re.IGNORECASE,
 )

@@ -54,6 +54,7 @@ def test_a_hint_means_the_same_in_both_spellings(
         ("If it is lost, take it out of the lab's file: `make up` then looks for a copy", []),
         ("put p back into the lab's file; then `make move VOLUME=v PHONE=p`", [PUT_BACK]),
         ("p is not in the lab's file; put it back, and switch it on", [PUT_BACK, SWITCH_ON]),
+        ("Undo this change; or move it with `make move VOLUME=v PHONE=p`", ["move v p"]),
         ("Run `make up` when the phone is back", [SWITCH_ON]),
         ("`make status` has the reason; `make up` switches failover on", ["up"]),
         (
