@@ -4,6 +4,7 @@
 #   name PHONE             the phone's name in its records
 #   record STACK RECORD    the phone's own record of a protected stack
 #   agreed STACK RECORD    the swarm's, on a manager
+#   unmounted STACK FILE   a store that cannot be read
 #   copy KIND STACK NAME GENERATION CONTENT KILOBYTES WRITTEN
 # KIND is plain, open, live or snapshot; open is a live store that Docker can use. Size and time take long, so only
 # the VOLUMEs get them. WRITTEN is the newest file's time. A time after NOW comes from a wrong clock, and does not count.
@@ -68,7 +69,10 @@ list_stores() {
 	for image in "$root"/cloudlet-failover/*.btrfs; do
 		[ -e "$image" ] || continue
 		locate_store "$(basename "$image" .btrfs)"
-		ensure_mounted
+		if ! (ensure_mounted) 2>/dev/null; then
+			echo "unmounted $STACK $image"
+			continue
+		fi
 		list_subvolume live live
 		if snapshot=$(pinned latest); then list_subvolume snapshot "snapshots/$snapshot"; fi
 	done

@@ -43,22 +43,34 @@ remove_record_and_store() {
 	rm -f "$PLACE/stacks/$STACK/record" "$PLACE/stacks/$STACK"/armed.* "$PLACE/stacks/$STACK"/resigned.*
 	delete_store
 	rm -f "$RUN/lease" "$RUN/wanted" "$RUN"/*.error
-	if [ -s "$PLACE/stacks/$STACK/settings" ]; then
+	if [ -s "$SETTINGS.hidden" ]; then
 		# shellcheck source=/dev/null
-		. "$PLACE/stacks/$STACK/settings"
+		. "$SETTINGS.hidden"
 	fi
 	restore_plain_files "$VOLUMES $*"
 	sync
 }
 
+# The loop looks after the stacks that have settings at its start.
+restart_loop() {
+	if service_is_enabled cloudlet-failover; then service_do restart cloudlet-failover; fi
+}
+
+show_settings() {
+	mv "$SETTINGS.hidden" "$SETTINGS"
+	restart_loop
+}
+
 dissolve() {
 	locate_store "$1"
 	shift
-	# The loop would open the volumes again. It also serves the other stacks, so it starts again whatever happens.
-	if service_do status cloudlet-failover; then
+	SETTINGS=$PLACE/stacks/$STACK/settings
+	# The loop would open the volumes again. It must not stop, because the copy may outlast the leases of other stacks.
+	if [ -s "$SETTINGS" ] || [ -s "$SETTINGS.hidden" ]; then
 		trap '' HUP PIPE
-		trap 'service_do start cloudlet-failover' EXIT
-		service_do stop cloudlet-failover
+		trap show_settings EXIT
+		[ ! -s "$SETTINGS" ] || mv "$SETTINGS" "$SETTINGS.hidden"
+		restart_loop
 	fi
 	remove_record_and_store "$@"
 }

@@ -11,15 +11,20 @@ from .locating import Copy, Kind, VolumeScan
 
 
 def explain(
-    verdict: Verdict, scan: VolumeScan, *, protected: str = "", blank: Sequence[str] = ()
+    verdict: Verdict,
+    scan: VolumeScan,
+    *,
+    protected: str = "",
+    blank: Sequence[str] = (),
+    linked: Sequence[Verdict] = (),
 ) -> list[str]:
     """The lines of a message; the first way on is the best.
 
     ``protected`` is the stack's name if it has failover. The volume could start empty on the phones
-    ``blank``.
+    ``blank``. The ``linked`` volumes need the user, too, and must come back at the same time.
     """
     copies = [f"- {describe(copy)}" for copy in verdict.copies]
-    ways = [f"- {way}" for way in _ways(verdict, scan, protected, blank)]
+    ways = [f"- {way}" for way in _ways(verdict, scan, protected, blank, [verdict, *linked])]
     listed = [f"The copies of {verdict.volume}:", *copies] if copies else []
     return [f"{_reason(verdict, scan)}.", *listed, "The ways on:", *ways]
 
@@ -78,7 +83,11 @@ def _reason(verdict: Verdict, scan: VolumeScan) -> str:
 
 
 def _ways(
-    verdict: Verdict, scan: VolumeScan, protected: str, blank: Sequence[str]
+    verdict: Verdict,
+    scan: VolumeScan,
+    protected: str,
+    blank: Sequence[str],
+    waiting: Sequence[Verdict],
 ) -> Iterator[str]:
     volume, best = verdict.volume, verdict.best
     # The user who took a phone out of the file has mostly tried to switch it on.
@@ -88,27 +97,30 @@ def _ways(
             yield scan.why_silent(phone)
     if volume in scan.unreadable and verdict.outcome is Outcome.UNSURE:
         yield "repair the place of the copies: an SFTP server must accept the phones' keys"
+    may_take_over = protected and verdict.outcome is not Outcome.DIVERGED
     others = [copy for copy in verdict.copies if copy != best and not copy.is_empty]
     for copy in [best, *others] if best else others:
-        if protected and copy == best and copy.kind is Kind.SNAPSHOT:
+        if may_take_over and copy == best and copy.kind is Kind.SNAPSHOT:
             yield f"`{hint('failover', app=protected)}` lets {copy.phone} take over"
-        elif way := _way_with(copy, scan):
+        elif way := _way_with(copy, scan, waiting):
             yield way
     if verdict.outcome is not Outcome.UNSURE:
         yield from map(scan.why_silent, given_up)
     if verdict.outcome is not Outcome.DIVERGED:
         if not best:
-            restore = hint("restore", file="<file>", volumes=volume)
+            restore = hint("restore", file="<file>", volumes=" ".join(it.volume for it in waiting))
             yield f"if you have a backup, `{restore}` restores it"
-        free = [phone for phone in blank if phone not in {it.phone for it in verdict.copies}]
+        taken = {copy.phone for copy in verdict.copies if copy.is_on_phone and not copy.name}
+        free = [phone for phone in blank if phone not in taken]
         yield f"`{choose_hint(volume, *free[:1])}` starts with an empty volume"
 
 
-def _way_with(copy: Copy, scan: VolumeScan) -> str:
+def _way_with(copy: Copy, scan: VolumeScan, waiting: Sequence[Verdict]) -> str:
     if copy.kind is Kind.BACKUP:
         return ""
     if copy.kind is Kind.SCHEDULED:
-        return f"`{hint('restore', volumes=copy.volume)}` restores the scheduled copy"
+        copied = [it.volume for it in waiting if Kind.SCHEDULED in {c.kind for c in it.copies}]
+        return f"`{hint('restore', volumes=' '.join(copied))}` restores the scheduled copy"
     way = f"`{choose_hint(copy.name or copy.volume, copy.phone)}` uses that phone's {copy.kind}"
     if copy.phone not in scan.nodes:
         return f"put {copy.phone} back into the lab's file; then {way}"

@@ -63,14 +63,17 @@ def explain(group: VolumeGroup, scan: VolumeScan) -> list[str]:
 
     The ways on for one volume also settle those that are linked to it.
     """
-    waiting = [verdict for verdict in verdicts_of(group, scan).values() if verdict.needs_user]
+    verdicts = verdicts_of(group, scan).values()
+    waiting = [verdict for verdict in verdicts if verdict.needs_user]
     if not waiting:
         return []
     first, *others = sorted(waiting, key=lambda verdict: verdict.best is None)
     blank = [phone for phone in _eligible_phones(group, scan.nodes) if phone in scan.inventories]
-    blank.sort(key=lambda phone: phone not in first.lost_on)
-    protected = group.stack if group.failover else ""
-    reason, *rest = advice.explain(first, scan, protected=protected, blank=blank)
+    homes = {phone for verdict in verdicts for phone in verdict.homes}
+    blank.sort(key=lambda phone: (phone not in homes, phone not in first.lost_on))
+    # A standby takes over all volumes of a stack, or none.
+    protected = group.stack if group.failover and not homes else ""
+    reason, *rest = advice.explain(first, scan, protected=protected, blank=blank, linked=others)
     if others:
         reason += f" {', '.join(verdict.volume for verdict in others)} must be settled, too."
     return [reason, *rest]
@@ -145,9 +148,13 @@ def _phones_with_data(choice: Choice, scan: VolumeScan) -> list[str]:
     common = sorted(set[str].intersection(*(set(phones) for phones in filled.values())))
     if not common:
         places = ", ".join(f"{name} is on {phones[0]}" for name, phones in filled.items())
+        # A store can move to a plain volume, but not the other way round.
+        is_stored = {name: bool(it.best and it.best.stack) for name, it in choice.verdicts.items()}
+        plain = [phones[0] for name, phones in filled.items() if not is_stored[name]]
+        target = plain[:1] if any(is_stored.values()) else []
         raise HomeError(
             f"{group.users} must have all volumes on one phone, but {places}. Bring them together "
-            f"with `{_move_hint(group, scan.nodes)}`"
+            f"with `{_move_hint(group, scan.nodes, *target)}`"
         )
     if staying := [phone for phone in common if not separation_problem(group, phone, scan.nodes)]:
         return staying
@@ -197,6 +204,6 @@ def _eligible_phones(group: VolumeGroup, nodes: Mapping[str, Node]) -> list[str]
     ]
 
 
-def _move_hint(group: VolumeGroup, nodes: Mapping[str, Node]) -> str:
-    phone = next(iter(_eligible_phones(group, nodes)), "<phone>")
+def _move_hint(group: VolumeGroup, nodes: Mapping[str, Node], phone: str = "") -> str:
+    phone = phone or next(iter(_eligible_phones(group, nodes)), "<phone>")
     return hint("move", volume=min(group.volumes), phone=phone)

@@ -36,7 +36,7 @@ class Verdict:
     ``copies`` are all, the newest first.
 
     ``lost_on`` should have had the data, and ``silent`` may have it. ``record`` is empty unless it
-    names the home.
+    has named the home.
     """
 
     volume: str
@@ -56,12 +56,15 @@ class Verdict:
     def needs_ages(self) -> bool:
         """Whether the times of the copies could change this verdict. Measuring them takes long."""
         if self.outcome is Outcome.SERVES and self.best:
-            return not self.best.users and len(self.copies) > 1
+            rivals = [copy for copy in self.copies if copy.is_writable or copy.name]
+            return not self.best.users and len(rivals) > 1
         return self.outcome is not Outcome.WAITS and bool(self.copies)
 
     def contains(self, other: Copy) -> bool:
         """Whether the copy that serves descends from ``other``, so that this may be deleted."""
         if self.outcome is not Outcome.SERVES or not self.best or other.kind is not Kind.SNAPSHOT:
+            return False
+        if not self.best.is_writable:
             return False
         # A volume that comes out of its store gets the next generation.
         step = 1 if self.best.kind is Kind.PLAIN else 0
@@ -140,15 +143,24 @@ def _claim(volume: str, copies: Sequence[Copy], record: Record, scan: VolumeScan
     by_state = None
     if volume in stored.homes:
         by_state = _Claim(phones=stored.homes[volume], generation=stored.generations[volume])
-    if not record.is_on or not (copies or (by_state and by_state.phones)):
-        return by_state
     in_stores = [copy.generation for copy in copies if copy.stack]
+    # After a switch-off, the record still says whose store had the newest data.
+    is_relevant = bool(in_stores or (record.is_on and (copies or (by_state and by_state.phones))))
+    if not record.epoch or not is_relevant or _is_behind_backup(copies, record.home):
+        return by_state
     outside = [copy.generation for copy in copies if copy.kind is Kind.PLAIN]
     outside += [by_state.generation] if by_state else []
     # A record's first epoch is the time, and so is a generation that a command gives.
     if max(outside, default=0) > max(in_stores, default=record.epoch):
         return by_state
     return _Claim(phones=[record.home], generation=max([0, *in_stores, *outside]), record=record)
+
+
+def _is_behind_backup(copies: Sequence[Copy], home: str) -> bool:
+    """Whether a backup shows that a different phone was the home after this one's last write."""
+    written = [copy.written for copy in copies if copy.stack and copy.phone == home]
+    made = [copy.written for copy in copies if copy.kind is Kind.BACKUP and copy.phone != home]
+    return bool(written and made) and max(written) < max(made)
 
 
 def _fulfils(copy: Copy, claim: _Claim, scan: VolumeScan) -> bool:
@@ -223,7 +235,11 @@ def _without_home(verdict: Verdict, claim: _Claim | None, stack: str, scan: Volu
         suspects = [*claim.phones]
     else:
         suspects = [*claim.phones, record.standby, record.spare]
+    if claim and not is_standby and (agreed := scan.agreed_record(stack)).is_on:
+        suspects += [agreed.home, agreed.standby, agreed.spare]
     silent = [phone for phone in dict.fromkeys(suspects) if phone in scan.silent]
+    if not is_standby:
+        silent += [phone for phone, own in scan.inventories.items() if stack in own.unmounted]
     verdict = replace(verdict, best=best, lost_on=claim.phones if claim else (), silent=silent)
     is_unreadable = volume in scan.unreadable and not is_standby
     if is_unreadable or any(phone in scan.nodes for phone in silent):

@@ -122,8 +122,9 @@ class FailoverProvider(Provider):
             try:
                 _with_latest_record(partial(_switch_off, _props, protected))
             except PhoneError:
-                # A phone that is off must not block `down`.
-                if os.environ.get(COMMAND) == "up":
+                # A phone that is off blocks `up` only while a standby could take over.
+                has_snapshot = any(it["data"] == "snapshot" for it in protected.reports.values())
+                if os.environ.get(COMMAND) == "up" and has_snapshot:
                     raise
                 _rescue(_hosts(_props), protected)
 
@@ -280,9 +281,11 @@ def _next_epoch(verdict: Verdict, scan: VolumeScan, stack: str, agreed: Record) 
 def _judge_stores(
     hosts: Mapping[str, Host], protected: Protected
 ) -> tuple[VolumeScan, list[Verdict]]:
-    """A phone that was off may have old settings, so the home's list of volumes counts."""
+    """A phone that was off may have old settings, so the home's list of volumes counts. Set-aside
+    copies do not: they stay as they are, and the next `up` weighs them."""
     volumes = protected.fact(protected.record.home, "volumes").split() or protected.volumes
-    return _judge(hosts, volumes)
+    scan = _judge(hosts, volumes)[0].without(Kind.SET_ASIDE)
+    return scan, [decide(volume, scan) for volume in volumes]
 
 
 def _switch_off(props: _Programs, protected: Protected) -> None:
@@ -323,7 +326,8 @@ def _serving(stack: str, verdicts: Sequence[Verdict], scan: VolumeScan) -> list[
                 f"Switch that phone on, or run `{hint('failover', app=stack)}`; then try again"
             )
         # The user may have deleted one volume, or all with their phones.
-        is_deleted = verdict.outcome is Outcome.LOST and (serving or not scan.in_stores(stack))
+        is_left = scan.in_stores(stack) and scan.record(stack).standby != OFF
+        is_deleted = verdict.outcome is Outcome.LOST and (serving or not is_left)
         # A phone that is off may have a plain volume, which needs nothing.
         is_plain = not scan.in_stores(stack) and not verdict.record.is_on
         if verdict.needs_user and not is_deleted and not is_plain:
@@ -354,7 +358,7 @@ def _leave(gone: Mapping[str, Host], staying: Mapping[str, Host], stacks: Iterab
 
 
 def _rescue(hosts: Mapping[str, Host], protected: Protected) -> None:
-    """For a `down` that cannot empty the store. Without a swarm no standby can take over, so each
+    """For a store that cannot be emptied. Without the program no standby can take over, so each
     snapshot is set aside. A store that may have the newest data stays, with its record."""
     stack = protected.stack
     scan, verdicts = _judge_stores(hosts, protected)

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, TypedDict
 from components.phones.copy_places import READ_SCRIPT, copied_volumes, parse_time
 from components.placement.constraints import Node
 from components.placement.groups import VolumeGroup
+from components.project.hints import hint
 from components.remote.engine_api import REQUEST_SECONDS, engine
 from components.remote.ssh import Host, PhoneError, UnreachableError
 
@@ -63,7 +64,11 @@ def node_of(phone: PhoneProps) -> Node:
 
 
 def scan_lab(
-    phones: Sequence[PhoneProps], stored: StoredProps, seconds: float = REQUEST_SECONDS
+    phones: Sequence[PhoneProps],
+    stored: StoredProps,
+    seconds: float = REQUEST_SECONDS,
+    *,
+    needs_docker: bool = True,
 ) -> tuple[VolumeScan, dict[str, Host]]:
     """Asks ``phones``, and those that only the ``stored`` outputs have. Also returns how to reach
     each one. Docker gets ``seconds`` for its answer."""
@@ -77,7 +82,7 @@ def scan_lab(
     ]
     key_file = next(iter(hosts.values())).key_file
     hosts |= {name: replace(gone[name], key_file=key_file) for name in gone if name not in renamed}
-    scan = scan_hosts(hosts, stored_homes(stored, renamed), seconds)
+    scan = scan_hosts(hosts, stored_homes(stored, renamed), seconds, needs_docker=needs_docker)
     nodes = {it["name"]: _with_facts(it, scan.inventories.get(it["name"])) for it in phones}
     return replace(scan, nodes=nodes, replaced=replaced), hosts
 
@@ -152,7 +157,8 @@ def read(host: Host, measured: Collection[str] = (), seconds: float = REQUEST_SE
     except UnreachableError:
         raise
     except PhoneError as error:
-        return replace(parse(host.name, printed, {}), fault=str(error))
+        fault = f"{error}; `{hint('refresh up')}` starts a stopped Docker"
+        return replace(parse(host.name, printed, {}), fault=fault)
     labels: list[str] = info.get("Labels") or []
     facts = {
         "node.hostname": info["Name"],
@@ -172,6 +178,8 @@ def parse(phone: str, text: str, users: Mapping[str, Collection[str]]) -> Invent
         match words:
             case ["room", disk, memory]:
                 found = replace(found, free_disk_mb=int(disk), free_memory_mb=int(memory))
+            case ["unmounted", stack, *file]:
+                found = replace(found, unmounted={**found.unmounted, stack: " ".join(file)})
             case ["name", name]:
                 found = replace(found, known_as=name)
             case [("record" | "agreed") as whose, stack, epoch, *roles] if epoch.isdecimal():
@@ -207,8 +215,11 @@ def with_ages(scan: VolumeScan, hosts: Mapping[str, Host], volumes: Collection[s
         except PhoneError:
             return None
 
-    phones = {it.phone for it in scan.all_copies if volumes == ALL or it.volume in volumes}
-    asked = sorted(phones & scan.inventories.keys())
+    asked = [
+        phone
+        for phone, own in scan.inventories.items()
+        if any(volumes == ALL or copy.volume in volumes for copy in own.copies)
+    ]
     with ThreadPoolExecutor(on_phones.PARALLEL) as pool:
         answers = {**scan.inventories, **dict(zip(asked, pool.map(ask, asked), strict=True))}
     return replace(

@@ -6,12 +6,11 @@ phones change the home by themselves, and the *epoch* of their record grows.
 """
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from typing import NamedTuple, Self
 
 from components.placement.constraints import Node
-from components.project.hints import hint
 
 # The output that lists the volumes of unfinished moves. It makes the next `up` ask the phones.
 MOVING = "moving"
@@ -95,7 +94,8 @@ class Record(NamedTuple):
 class Inventory:
     """What one phone has. ``records`` are its own, and ``agreed`` those of the swarm that it
     manages; both by stack. In them, the phone is called ``known_as``. ``facts`` are for
-    :class:`Node`. ``fault`` says why Docker does not answer."""
+    :class:`Node`. ``fault`` says why Docker does not answer. ``unmounted`` has by stack the file of
+    each store that cannot be read."""
 
     copies: Sequence[Copy] = ()
     records: Mapping[str, Record] = field(default_factory=dict[str, Record])
@@ -105,6 +105,7 @@ class Inventory:
     free_memory_mb: int = 0
     facts: Mapping[str, str] = field(default_factory=dict[str, str])
     fault: str = ""
+    unmounted: Mapping[str, str] = field(default_factory=dict[str, str])
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -121,8 +122,8 @@ class StoredHomes:
 class VolumeScan:
     """``nodes`` are the phones of the lab's file. ``inventories`` and ``silent`` also have phones
     that were just taken out of the file. ``replaced`` phones are new machines with an old name.
-    ``faults`` are the errors of those silent phones that are on. ``archived`` are scheduled copies
-    and backups, and ``unreadable`` says by volume why its scheduled copies are not known."""
+    ``faults`` say what is wrong with those silent phones that are on. ``archived`` are scheduled
+    copies and backups, and ``unreadable`` says by volume why its scheduled copies are not known."""
 
     nodes: Mapping[str, Node]
     inventories: Mapping[str, Inventory]
@@ -140,8 +141,13 @@ class VolumeScan:
     def _why_silent(self, phone: str) -> str:
         if phone not in self.nodes:
             return f"{phone} is not in the lab's file; put it back, and switch it on"
+        if phone in self.inventories:
+            files = ", ".join(self.inventories[phone].unmounted.values())
+            return (
+                f"{phone} cannot mount {files}; check that its kernel has btrfs, or delete the file"
+            )
         if phone in self.faults:
-            return f"{self.faults[phone]}; `{hint('refresh up')}` starts a stopped Docker"
+            return self.faults[phone]
         return f"{phone} does not answer; switch it on"
 
     def is_gone(self, phone: str) -> bool:
@@ -158,6 +164,14 @@ class VolumeScan:
 
     def in_stores(self, stack: str) -> list[Copy]:
         return [copy for copy in self.all_copies if copy.stack == stack]
+
+    def without(self, kind: Kind) -> Self:
+        def filtered(own: Inventory) -> Inventory:
+            return replace(own, copies=[copy for copy in own.copies if copy.kind is not kind])
+
+        return replace(
+            self, inventories={key: filtered(it) for key, it in self.inventories.items()}
+        )
 
     def holders(self, volume: str) -> dict[str, Copy]:
         """By phone, the copy that a service would use there."""

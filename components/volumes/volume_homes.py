@@ -69,6 +69,9 @@ class VolumesProvider(Provider):
 
     def update(self, _id: str, _olds: _Outputs, _news: _Inputs) -> UpdateResult:
         scan, hosts = inventory.scan_lab(_news["phones"], _olds)
+        if _olds.get("doubts"):
+            # The first `up` that looked has stopped because of these phones.
+            scan = replace(scan, silent=[*scan.silent, *_removed_members(scan, hosts)])
         return UpdateResult(_assign_homes(_news, _olds, scan, hosts))
 
     def read(self, id_: str, props: _Outputs) -> ReadResult:
@@ -225,7 +228,8 @@ def _is_stranded(verdict: Verdict, scan: VolumeScan) -> bool:
     best = verdict.best
     if verdict.outcome is not Outcome.SERVES or not best or best.kind is not Kind.LIVE:
         return False
-    return not scan.agreed_record(best.stack).epoch and not best.is_open
+    has_peers = any(own.known_as for phone, own in scan.inventories.items() if phone != best.phone)
+    return not best.is_open and not (has_peers and scan.agreed_record(best.stack).epoch)
 
 
 def _spread_record(stack: str, scan: VolumeScan, hosts: Mapping[str, Host]) -> None:
@@ -243,6 +247,8 @@ def _is_settled(group: VolumeGroup, scan: VolumeScan) -> bool:
     for verdict in verdicts:
         is_known = verdict.record.is_on or verdict.homes == scan.stored.homes.get(verdict.volume)
         if not (verdict.homes and is_known) and not verdict.silent:
+            return False
+        if not group.failover and _is_stranded(verdict, scan):
             return False
     return not stores.outdated(scan, group.stack, verdicts)
 

@@ -12,7 +12,7 @@ from cloudlet.operations.nodes import SwarmNode, list_nodes
 from cloudlet.operations.prompts import confirm, passphrase
 from cloudlet.operations.pulumi_cli import ROOT
 from cloudlet.operations.swarm import swarm_folder
-from cloudlet.operations.volumes import mounted, volume_files
+from cloudlet.operations.volumes import homes, mounted, volume_files
 from cloudlet.operations.volumes.mounted import PhoneVolume
 from components.project.hints import hint
 from components.remote.engine_api import engine
@@ -32,7 +32,7 @@ def back_up(
 
     ``wanted`` names stacks and volumes as :func:`mounted.select_volumes` takes them.
 
-    Asks first if volumes may be on phones that do not answer.
+    Asks first if it cannot read the newest data of a volume.
 
     Raises:
         OperationError: the file cannot be written, no manager is ready, or the user said no.
@@ -67,20 +67,23 @@ def back_up(
 
 
 def _chosen(lab: DeployedLab, wanted: str, *, yes: bool) -> list[PhoneVolume]:
-    """The volumes to save; asks where some may be on phones that do not answer."""
+    """The volumes to save; asks if the newest data of some cannot be read."""
     if wanted == mounted.NONE:
         return []
     found = mounted.find(lab)
     stacks = {name: volume.stack for name, volume in found.used.items()}
     names = mounted.select_volumes(wanted, stacks)
-    if found.silent and (missing := names.intersection(found.missing)):
+    unreadable = {name: why for name, why in homes.unreadable(lab).items() if name in names}
+    missing = {*unreadable, *(names.intersection(found.missing) if found.silent else ())}
+    if missing:
+        reasons = [*found.silent.values(), *dict.fromkeys(filter(None, unreadable.values()))]
         confirm(
-            "\n".join(found.silent.values())
+            "\n".join(reasons)
             + f"\nThe backup will be without {mounted.describe_volumes(missing)}, which no "
             "other phone has.",
             yes=yes,
         )
-    return [each for each in found.held if each.volume.name in names]
+    return [each for each in found.held if each.volume.name in names - missing]
 
 
 def _save(

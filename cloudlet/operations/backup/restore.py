@@ -42,9 +42,9 @@ class LabBeforeRestore:
     """The lab before the restore.
 
     ``shown`` are the host keys of the phones that answer, ``new_keys`` those that the backup does
-    not know. ``silent`` has the reasons of phones that do not answer. ``alive``: the backup's swarm
-    still has a leader. ``known`` is the number of resources in Pulumi's present state.
-    The phones ``blank`` do not accept our key yet.
+    not know. ``silent`` has the reasons of phones that do not answer, and the phones ``blank`` do
+    not accept our key yet. ``alive``: the backup's swarm, or the state's, still has a leader.
+    ``known`` is the number of resources in Pulumi's present state.
     """
 
     shown: Mapping[str, str]
@@ -154,7 +154,9 @@ def inspect_lab(lab: DeployedLab, backup: Backup) -> LabBeforeRestore:
     # Replaced phones count, too: since the backup they may have joined a lab that still runs.
     hosts = {name: lab.hosts[name].with_host_key(key) for name, key in shown.items()}
     swarms = gather({name: partial(_swarm_of, host) for name, host in hosts.items()}, SWARM_SECONDS)
-    alive = backup.swarm_id in swarms.values()
+    state = lab.stack.export()
+    # After `down` and `up`, the lab runs with a different swarm.
+    alive = bool({backup.swarm_id, state_edits.swarm_id(state)} - {""} & {*swarms.values()})
     for name, swarm in swarms.items():
         # One manager may only be cut off from a majority that lives.
         if swarm == LEADERLESS and not alive:
@@ -164,7 +166,7 @@ def inspect_lab(lab: DeployedLab, backup: Backup) -> LabBeforeRestore:
                 f"`{hint('recover', phone=name, stack=backup.stack)}`; to use the backup instead, "
                 f"run `docker swarm leave --force` on {name}"
             )
-    known = len(lab.stack.export()["deployment"].get("resources") or ())
+    known = len(state["deployment"].get("resources") or ())
     blank = [name for name, it in swarms.items() if isinstance(it, AuthenticationError)]
     return LabBeforeRestore(
         shown=shown, new_keys=new_keys, silent=silent, alive=alive, known=known, blank=blank

@@ -127,6 +127,11 @@ def host_keys(state: Mapping[str, Any]) -> dict[str, str]:
     return {}
 
 
+def swarm_id(state: Mapping[str, Any]) -> str:
+    """The id of the state's swarm, also if no `up` has ended well."""
+    return next((each.get("id", "") for each in resources_of_type(state, "SwarmInit")), "")
+
+
 def resources_of_type(state: Mapping[str, Any], noun: str) -> list[dict[str, Any]]:
     """Our dynamic resources of one type, such as ``Volumes``."""
     resources: list[dict[str, Any]] = state["deployment"].get("resources") or []

@@ -1,6 +1,6 @@
 """Deletes a volume, or one copy of it, after it has shown what goes."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
 
 from cloudlet.operations.errors import OperationError
@@ -38,6 +38,7 @@ def delete(
     if name == volume:
         is_mounted = volume in found.mounted or volume in _mounted_in_swarm(lab, found)
         refuse_needed(doomed, verdict, scan, is_mounted=is_mounted, is_whole=is_whole)
+        refuse_pair(doomed, scan, found.mounted)
     confirm(question(doomed, verdict, scan), yes=yes)
     for copy in doomed:
         _delete(copy, found, echo)
@@ -59,7 +60,8 @@ def named_copies(name: str, phone: str, scan: VolumeScan) -> list[Copy]:
         raise OperationError(f"{phone} does not have {name}; it is on {phones}")
     near = nearest(name, {copy.name or copy.volume for copy in listed})
     remedy = f"did you mean {near}?" if near else f"`{hint('volumes')}` lists the volumes"
-    raise OperationError(f"no phone that answers has a volume {name!r}; {remedy}")
+    silent = f". {scan.why_silent(*scan.silent)}" if scan.silent else ""
+    raise OperationError(f"no phone that answers has a volume {name!r}; {remedy}{silent}")
 
 
 def refuse_needed(
@@ -86,6 +88,20 @@ def refuse_needed(
             f"the snapshot on {doomed[0].phone} follows its home; `{advice.delete_hint(volume)}` "
             "deletes the volume on both"
         )
+
+
+def refuse_pair(doomed: Sequence[Copy], scan: VolumeScan, mounted: Collection[str]) -> None:
+    """Raises OperationError if the deletion would dissolve the store of a home or standby that
+    still has volumes of the lab's stacks. Only a home that serves can delete a single volume."""
+    for copy in (copy for copy in doomed if copy.stack and not _follows_home(copy, scan)):
+        record = scan.record(copy.stack)
+        others = {it.volume for it in scan.in_stores(copy.stack) if it.phone == copy.phone}
+        in_pair = record.is_on and copy.phone in (record.home, record.standby)
+        if in_pair and (others - {copy.volume}) & {*mounted}:
+            raise OperationError(
+                f"the store on {copy.phone} also has other volumes of {copy.stack}, and their home "
+                f"does not serve just now; `{hint('status')}` has the reason"
+            )
 
 
 def question(doomed: Sequence[Copy], verdict: Verdict, scan: VolumeScan) -> str:

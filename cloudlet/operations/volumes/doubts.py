@@ -5,9 +5,10 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, cast
 
 from cloudlet.operations.labs import DeployedLab
+from cloudlet.operations.parallel import gather
 from cloudlet.operations.problems import Problem
 from components.placement.groups import VolumeGroup
-from components.remote.ssh import Host
+from components.remote.ssh import Host, PhoneError
 from components.volumes import choosing, inventory
 from components.volumes.decision import Outcome
 from components.volumes.locating import VolumeScan
@@ -17,6 +18,8 @@ if TYPE_CHECKING:
 
 # A phone whose Docker needs longer counts as silent, which is a problem by itself.
 DOCKER_SECONDS = 10.0
+# Measuring the copies of a large volume may take much longer.
+SECONDS = 30.0
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -29,8 +32,8 @@ class Doubt:
 
 def readable(outputs: Mapping[str, Any]) -> inventory.StoredProps:
     """The outputs of ``Volumes`` without those that Pulumi has encrypted."""
-    lists = ("phones", "groups")
-    plain = {key: it for key, it in outputs.items() if key not in lists or type(it) is list}
+    encrypted = [key for key in ("phones", "groups") if isinstance(outputs.get(key), dict)]
+    plain = {key: it for key, it in outputs.items() if key not in encrypted}
     return cast("inventory.StoredProps", plain)
 
 
@@ -59,14 +62,15 @@ def phones_of(lab: DeployedLab, host_keys: Mapping[str, str]) -> list[inventory.
 
 
 def complete(
-    lab: DeployedLab, scan: VolumeScan, hosts: Mapping[str, Host], groups: Sequence[VolumeGroup]
+    lab: DeployedLab,
+    scan: VolumeScan,
+    hosts: Mapping[str, Host],
+    volumes: Mapping[str, VolumeGroup | None],
 ) -> VolumeScan:
     """As :func:`inventory.complete`, with the lab's settings for scheduled copies."""
     backup = lab.configured.backup
     away = bool(backup and backup.addresses)
-    return inventory.complete(
-        scan, hosts, inventory.volumes_of(groups), copies=bool(backup), away=away
-    )
+    return inventory.complete(scan, hosts, volumes, copies=bool(backup), away=away)
 
 
 def collect(lab: DeployedLab, outputs: Mapping[str, Any]) -> list[Doubt]:
@@ -75,8 +79,14 @@ def collect(lab: DeployedLab, outputs: Mapping[str, Any]) -> list[Doubt]:
     groups = [group for group in groups_of(stored) if group.stack in lab.configured.stacks]
     if not groups:
         return []
-    scan, hosts = inventory.scan_lab(phones_of(lab, {}), stored, DOCKER_SECONDS)
-    return [*find(groups, complete(lab, scan, hosts, groups))]
+
+    def ask() -> list[Doubt]:
+        scan, hosts = inventory.scan_lab(phones_of(lab, {}), stored, DOCKER_SECONDS)
+        return [*find(groups, complete(lab, scan, hosts, inventory.volumes_of(groups)))]
+
+    # A volume in doubt has no running service, so `status` has a problem even without this answer.
+    found = gather({"": ask}, SECONDS).get("", [])
+    return [] if isinstance(found, PhoneError) else found
 
 
 def find(groups: Sequence[VolumeGroup], scan: VolumeScan) -> Iterator[Doubt]:

@@ -1,6 +1,7 @@
 """Changes the home of a protected stack. The phones do the work, so a kill harms nothing."""
 
 from collections.abc import Callable, Collection, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 
@@ -14,7 +15,7 @@ from components.remote.swarm_api import any_manager, name_of, nodes_by_id, wait_
 from components.services.waiting import wait_converged
 from components.volumes import advice, in_swarm, inventory, on_phones, standby
 from components.volumes.decision import Outcome, Verdict, decide, successor
-from components.volumes.locating import Copy, Kind, Record, VolumeScan
+from components.volumes.locating import Copy, Kind, VolumeScan
 from components.volumes.standby import Protected
 
 from . import homes
@@ -154,6 +155,11 @@ def _take_over(
     lab: DeployedLab, protected: Protected, scan: VolumeScan, target: str, echo: Print
 ) -> None:
     stack, record, host = protected.stack, scan.record(protected.stack), lab.hosts[target]
+    if target != record.standby:
+        last = max([record.epoch, *map(scan.generation, protected.volumes)])
+        # The program of an older release does not know this request.
+        with suppress(PhoneError):
+            standby.on(host, stack, "begin_generation", on_phones.next_generation(last))
     standby.on(host, stack, "want", target, *record)
     echo(f"waiting until the lease of {record.home} has ended")
     ask = partial(standby.ask, {target: host}, [stack])
@@ -163,19 +169,7 @@ def _take_over(
         raise OperationError(
             f"{home} stays the home of {stack}: it still speaks to {target}, or no manager answers"
         )
-    if target != record.standby:
-        standby.wait({target: host}, stack, lambda now: now.fact(target, "open") == "yes")
-        _begin_generation(host, scan, stack, record)
     _await(lab, protected, target, echo)
-
-
-def _begin_generation(host: Host, scan: VolumeScan, stack: str, record: Record) -> None:
-    """The data has gone back in time. A phone that returns with a newer snapshot sees that by the
-    generation, and sets its snapshot aside."""
-    volumes = {copy.volume for copy in scan.in_stores(stack) if copy.phone == host.name}
-    generation = on_phones.next_generation(max([record.epoch, *map(scan.generation, volumes)]))
-    for volume in sorted(volumes):
-        on_phones.claim(host, volume, generation)
 
 
 def _check_target(lab: DeployedLab, protected: Protected, target: str, instead: str = "") -> None:

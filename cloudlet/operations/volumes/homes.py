@@ -17,7 +17,8 @@ from components.project.hints import hint
 from components.remote.engine_api import Engine
 from components.remote.ssh import Host
 from components.remote.swarm_api import any_manager
-from components.volumes import inventory
+from components.volumes import choosing, inventory
+from components.volumes.decision import Outcome
 from components.volumes.locating import VolumeScan
 
 from . import doubts
@@ -73,6 +74,24 @@ def warnings(lab: DeployedLab, blank: str = "") -> list[str]:
     ]
 
 
+def unreadable(lab: DeployedLab) -> dict[str, str]:
+    """The volumes whose newest data Docker cannot read now, each with the reason. The reason is
+    empty if the home is silent."""
+    if not doubts.groups_of(stored_outputs(lab.stack.export())):
+        return {}
+    found = find_deployed_homes(lab)
+    reasons: dict[str, str] = {}
+    for group in found.groups:
+        for volume, verdict in choosing.verdicts_of(group, found.scan).items():
+            if verdict.outcome is Outcome.WAITS:
+                reasons[volume] = ""
+            elif verdict.needs_user or verdict.outcome is Outcome.RESTORE:
+                reasons[volume] = f"No phone serves {volume}; `{hint('up')}` has the ways on."
+            elif verdict.best and verdict.best.stack and not verdict.best.is_open:
+                reasons[volume] = f"{verdict.best.phone} does not serve {volume} just now."
+    return reasons
+
+
 def _find(
     lab: DeployedLab,
     groups: Sequence[VolumeGroup] | None,
@@ -89,13 +108,15 @@ def _find(
         each["id"]: each["outputs"]["host_key"]
         for each in state_edits.resources_of_type(state, "Contact")
     }
-    scan, hosts = inventory.scan_lab(doubts.phones_of(lab, keys), stored)
+    # A list of all copies changes nothing, and after `down` no Docker runs.
+    acts = measured != inventory.ALL
+    scan, hosts = inventory.scan_lab(doubts.phones_of(lab, keys), stored, needs_docker=acts)
     if blank in scan.silent:
         scan = inventory.with_blank_phones(scan, [blank])
     if measured:
         scan = inventory.with_ages(scan, hosts, measured)
-    scan = doubts.complete(lab, scan, hosts, groups)
-    swarm_id = next((each["id"] for each in state_edits.resources_of_type(state, "SwarmInit")), "")
+    scan = doubts.complete(lab, scan, hosts, inventory.volumes_of(groups))
+    swarm_id = state_edits.swarm_id(state)
     return Homes(groups=groups, scan=scan, hosts=hosts, swarm_id=swarm_id, mounted=mounted)
 
 

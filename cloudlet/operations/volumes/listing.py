@@ -37,7 +37,9 @@ def report(homes: Homes, copied: Iterable[copies.LastCopy]) -> str:
     listed = [
         it for it in scan.all_copies if it.is_on_phone and not _ANONYMOUS.fullmatch(it.volume)
     ]
-    notes = [f"{scan.why_silent(phone)}." for phone in scan.silent]
+    unread = [*scan.silent, *(phone for phone, own in scan.inventories.items() if own.unmounted)]
+    notes = [f"{scan.why_silent(phone)}." for phone in unread]
+    notes += [f"{own.fault}." for own in scan.inventories.values() if own.fault]
     # The services of each home, also where they do not run now.
     services: dict[tuple[str, str], str] = {}
     for group in homes.groups:

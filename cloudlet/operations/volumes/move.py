@@ -54,8 +54,9 @@ def move(lab: DeployedLab, volume: str, phone: str, echo: Print, *, copy: bool, 
     with exclusive(lock, lambda: echo("waiting until a different move has ended")):
         found = homes.find_homes(lab)
         group = group_of(volume if copy else volume.partition(MOVED)[0], found.groups)
-        verdicts = choosing.verdicts_of(group, found.scan).values()
-        store = next((it.best.stack for it in verdicts if _is_protected(it) and it.best), "")
+        verdicts = choosing.verdicts_of(group, found.scan)
+        meant = verdicts.values() if copy else [verdicts[volume.partition(MOVED)[0]]]
+        store = next((it.best.stack for it in meant if _is_protected(it) and it.best), "")
         if store and not copy:
             raise OperationError(
                 f"{group.stack} has failover, so only its standby has data to use; run "
@@ -162,8 +163,10 @@ def choice_of(group: VolumeGroup, named: str, phone: str, scan: VolumeScan) -> d
                 raise OperationError(
                     f"{phone} does not have {named}; `{hint('volumes')}` lists each copy"
                 )
-        elif verdict.outcome is Outcome.SERVES and verdict.best and not verdict.best.stack:
+        elif verdict.outcome is Outcome.SERVES and verdict.best:
             best = verdict.best
+            if best.stack and best.phone != phone:
+                raise OperationError(f"{volume} is in the store of {best.phone}; choose that phone")
         else:
             best = successor(own) if MOVED in named else current
         if best:

@@ -64,7 +64,15 @@ def scan_phones(
     if not backup.volumes and not stored.get("homes"):
         return VolumeScan(nodes={}, inventories={})
     hosts = {name: lab.hosts[name].with_host_key(shown[name]) for name in shown.keys() - {*blank}}
-    scan = inventory.scan_hosts(hosts, inventory.stored_homes(stored, {}), needs_docker=False)
+    known = inventory.stored_homes(stored, {})
+    # The state does not know that the phones have changed the home of a protected stack.
+    saved = {
+        volume.name: [volume.phone]
+        for volume in backup.volumes
+        if len(known.homes.get(volume.name, ())) == 1
+    }
+    known = replace(known, homes={**known.homes, **saved})
+    scan = inventory.scan_hosts(hosts, known, needs_docker=False)
     made = int(backup.made.timestamp())
     scan = replace(
         inventory.with_blank_phones(scan, blank),
@@ -77,7 +85,8 @@ def scan_phones(
         ],
     )
     volumes = dict.fromkeys(volume.name for volume in backup.volumes)
-    return inventory.complete(scan, hosts, volumes)
+    # Blank phones cannot read the scheduled copies, and that must not keep the backup away.
+    return replace(doubts.complete(lab, scan, hosts, volumes), unreadable={})
 
 
 def plan(lab: DeployedLab, backup: Backup, wanted: str, scan: VolumeScan) -> RestorePlan:
@@ -96,6 +105,11 @@ def plan(lab: DeployedLab, backup: Backup, wanted: str, scan: VolumeScan) -> Res
             places.append((volume, phone))
         else:
             left.append(f"{volume.name} is not restored, because no phone that may have it answers")
+    if places and lab.configured.backup:
+        left.append(
+            f"scheduled copies that no phone can read now may be newer; after `{hint('up')}`, "
+            f"`{hint('restore', list=True)}` lists them"
+        )
     filled = {(volume.name, phone) for volume, phone in places}
     sealed = [each for each in _labelled_without_data(backup, scan) if each[::2] not in filled]
     return RestorePlan(places=tuple(places), left=tuple(left), sealed=tuple(sealed))
@@ -106,13 +120,17 @@ def _why_not_restored(volume: BackupVolume, scan: VolumeScan) -> str:
         is_held = volume.phone in scan.holders(volume.name)
         return f"{volume.name} stays as it is on {volume.phone}" if is_held else ""
     verdict = decide(volume.name, scan)
-    if verdict.outcome is Outcome.RESTORE:
+    best = verdict.best
+    if verdict.outcome is Outcome.RESTORE and best and best.kind is Kind.BACKUP:
         return ""
     holders = sorted(scan.holders(volume.name))
     if verdict.outcome is Outcome.SERVES or (holders and not verdict.lost_on and not verdict.homes):
         return f"{volume.name} stays as it is on {', '.join(verdict.homes or holders)}"
-    if verdict.best and verdict.best.is_on_phone:
-        return f"{volume.name} is not restored, because {advice.describe(verdict.best)}, is newer"
+    if best and best.kind is not Kind.BACKUP:
+        return (
+            f"{volume.name} is not restored, because {advice.describe(best)}, is newer; "
+            f"`{hint('up')}` goes on with that one"
+        )
     if volume.name not in scan.stored.homes:
         # An older lab has no homes, so its volume comes back on a phone that answers.
         return ""
@@ -124,8 +142,7 @@ def _labelled_without_data(backup: Backup, scan: VolumeScan) -> Iterator[tuple[s
     The other replaced phones, and those without a running Docker, are no members."""
     for group in doubts.groups_of(homes.stored_outputs(backup.state)):
         for volume in group.volumes:
-            saved = (each.phone for each in backup.volumes if each.name == volume)
-            for phone in sorted({*saved, *scan.stored.homes.get(volume, ())}):
+            for phone in scan.stored.homes.get(volume, ()):
                 found = scan.inventories.get(phone)
                 is_member = found and not found.fault and phone not in scan.replaced
                 if (is_member or phone == backup.phone) and phone not in scan.holders(volume):

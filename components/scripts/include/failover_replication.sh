@@ -73,7 +73,7 @@ keep_other_generations() {
 	done
 }
 
-accept() { is_from_home && keep "$STORE/pins/latest" "$1" && prune; }
+accept() { is_from_home && keep "$STORE/pins/latest" "$1" && rm -f "$KEPT/generation" && prune; }
 
 # sshd notices a broken connection only after hours.
 end_receiver() {

@@ -103,9 +103,23 @@ must_hand_over() { is_drained "$PHONE" || has_lasted down "$TAKEOVER"; }
 
 may_open() { may_serve && [ ! -e "$RUN/closing" ]; }
 
+# The live store appears only when it has its generation.
+make_live() {
+	new=$STORE/live.new
+	[ ! -d "$new" ] || btrfs -q subvolume delete "$new" || return
+	btrfs -q subvolume snapshot "$STORE/snapshots/$(pinned latest)" "$new" || return
+	generation=$(cat "$KEPT/generation" 2>/dev/null || echo 0)
+	for stored in "$new"/*; do
+		if [ -d "$stored" ] && [ "$generation" -gt "$(generation_in live.new "${stored##*/}")" ]; then
+			echo "$generation" >"$stored/$GENERATION" || return
+		fi
+	done
+	mv "$new" "$STORE/live" && sync -f "$STORE" && rm -f "$KEPT/generation"
+}
+
 open_volumes() {
 	end_receiver
-	[ -d "$STORE/live" ] || btrfs -q subvolume snapshot "$STORE/snapshots/$(pinned latest)" "$STORE/live" || return
+	[ -d "$STORE/live" ] || make_live || return
 	# The old home has this snapshot, too, so it needs only the changes.
 	[ ! -e "$STORE/pins/latest" ] || mv "$STORE/pins/latest" "$STORE/pins/sent._old"
 	drop_removed_volumes "$VOLUMES" || return
@@ -274,6 +288,10 @@ prepare_off() {
 	rm -f "$RUN"/*.error
 	has_room "$STORE/live" "$DOCKER" || die "the disk has no room for the volumes of $STACK beside their store; free disk"
 }
+
+# begin_generation NUMBER: before a former standby takes over. Its data is old, so a phone that returns with a newer
+# snapshot must not take the next one for a descendant.
+begin_generation() { keep "$KEPT/generation" "$1"; }
 
 # want PHONE RECORD
 want() { target=$1 && shift && learn "$@" && rm -f "$RUN"/*.error "$RUN"/refused.* "$RUN/seed" && note wanted "$target"; }

@@ -252,3 +252,12 @@ def test_a_snapshot_of_a_different_generation_does_not_replace_the_last_one(
     assert (phone.root / STORE / "pins/latest").read_text() == "new\n"
     aside = (phone.root / "var/lib/docker/volumes").glob("s_data.moved-*/_data/file")
     assert [file.read_text() for file in aside] == kept
+
+
+@pytest.mark.parametrize(("request_", "generation"), [(":", "7"), ("begin_generation 900", "900")])
+def test_a_former_standby_serves_only_with_its_new_generation(phone, store, request_, generation):
+    phone.program("btrfs", 'cp -r "$4" "$5"')
+    phone.write(f"{STORE}/pins/latest", "old")
+    phone.write(f"{STORE}/snapshots/old/s_data/cloudlet.generation", "7")
+    printed = run(phone, f"{request_}; make_live; generation_in live s_data").stdout
+    assert printed.strip() == generation

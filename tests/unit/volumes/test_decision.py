@@ -1,14 +1,16 @@
 """Which copy of a volume serves after a fault, and what the user hears if none can."""
 
 import time
+from dataclasses import replace
 
 import pytest
 from volume_scans import GROUP, IN_USE, VOLUME, live, plain, scan, scheduled, set_aside, snapshot
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.volumes import delete, failover, homes, listing, move
-from components.volumes import choosing, stores
+from components.volumes import choosing, inventory, stores
 from components.volumes.decision import Outcome, decide
+from components.volumes.locating import Copy, Inventory, Kind
 
 SERVING = {"is_open": True, "users": IN_USE}
 AT_A = ("a", 1)
@@ -118,6 +120,23 @@ CASES = {
         scan(live("a", written=100), set_aside("c", written=9000), records={"a": "2 a - -"}),
         (Outcome.DIVERGED, "c"),
     ),
+    "after a switch-off, an old home returns while the new one is off": (
+        scan(live("a"), records={"a": "2 a b -"}, agreed="4 b _off -", silent="b"),
+        (Outcome.WAITS, None),
+    ),
+    "the state is newer than the record, whose standby is off": (
+        scan(scheduled("a"), agreed="3 a b -", replaced="a", silent="b", state=("a", 500)),
+        (Outcome.UNSURE, "a"),
+    ),
+    "a backup shows that the only store is that of an old home": (
+        scan(
+            live("a", written=100),
+            Copy(volume=VOLUME, phone="b", kind=Kind.BACKUP, written=9000),
+            records={"a": "2 a b -"},
+            state=("b", 1),
+        ),
+        (Outcome.RESTORE, "b"),
+    ),
     "only a set-aside copy is left": (scan(set_aside("c")), (Outcome.LOST, "c")),
     "the user has deleted the volume": (
         scan(set_aside("c"), plain("b"), state=("", 7)),
@@ -166,6 +185,29 @@ def test_the_first_way_on_keeps_the_newest_data(beginning, way):
 def test_up_dissolves_a_store_only_if_a_newer_copy_serves_outside_of_it(beginning, phones):
     found = case(beginning)
     assert stores.outdated(found, "s", [decide(VOLUME, found, GROUP)]) == phones
+
+
+def test_a_snapshot_that_is_about_to_serve_does_not_descend_from_itself():
+    verdict = decide(VOLUME, case("the new home has not yet opened"), GROUP)
+    assert not verdict.contains(verdict.best)
+
+
+def test_a_store_that_cannot_be_mounted_keeps_only_its_own_stack_from_starting_empty():
+    found = scan()
+    found = replace(found, inventories={**found.inventories, "a": Inventory(unmounted={"s": "/f"})})
+    assert "a cannot mount /f" in "".join(choosing.explain(GROUP, found))
+    assert choosing.explain(replace(GROUP, stack="other"), found) == []
+
+
+def test_the_advice_restores_all_lost_volumes_of_a_service_together():
+    found = scan(scheduled("a"), replace(scheduled("a"), volume="s_two"))
+    lines = choosing.explain(replace(GROUP, volumes={VOLUME: {}, "s_two": {}}), found)
+    assert f"make restore VOLUMES='{VOLUME} s_two'" in lines[lines.index("The ways on:") + 1]
+
+
+def test_the_ages_of_a_backup_are_asked_of_no_phone():
+    backup = Copy(volume=VOLUME, phone="a", kind=Kind.BACKUP)
+    assert inventory.with_ages(scan(backup), {}, [VOLUME]).archived == [backup]
 
 
 def asked(found):

@@ -4,6 +4,7 @@ import re
 import time
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
+from unittest.mock import Mock
 
 import pytest
 
@@ -17,6 +18,7 @@ from components.volumes.locating import Copy, HomeError, Inventory, Kind
 from components.volumes.volume_homes import VolumesProvider
 
 DATA = "shop_data"
+READ = inventory.read
 
 
 def held(**facts):
@@ -45,7 +47,7 @@ class Phones:
         if host.name in self.off:
             raise UnreachableError("off")
         if host.name in self.without_docker:
-            raise PhoneError(f"{host.name}: Docker did not answer")
+            return READ(host)
         disk, memory = self.room[host.name]
         return Inventory(
             copies=[
@@ -114,6 +116,7 @@ class Phones:
 def phones(monkeypatch):
     made = Phones()
     monkeypatch.setattr(inventory, "read", made.read)
+    monkeypatch.setattr(inventory, "engine", Mock(side_effect=PhoneError("Docker did not answer")))
     for name in ("claim", "run"):
         monkeypatch.setattr(on_phones, name, getattr(made, name))
     monkeypatch.setattr("components.volumes.volume_homes.echo_once", print)

@@ -63,6 +63,8 @@ class Phones:
         monkeypatch.setattr(backup.swarm_folder, "download", self.take)
         self.found = VolumeInventory(held=(), used={}, silent={})
         monkeypatch.setattr(backup.mounted, "find", lambda _lab: self.found)
+        self.unreadable: dict[str, str] = {}
+        monkeypatch.setattr(backup.homes, "unreadable", lambda _lab: self.unreadable)
         monkeypatch.setattr(age_file, "_WORK", 1)
         monkeypatch.setenv(prompts.PASSPHRASE, "correct horse")
 
@@ -182,3 +184,16 @@ def test_a_volume_on_a_phone_that_is_off_is_left_out_only_after_a_yes(
     )
     # Nobody asked for that volume here.
     backup.back_up(made, tmp_path / "backup", lambda _: None, yes=False, wanted="page")
+
+
+def test_a_backup_asks_before_it_leaves_out_a_volume_that_no_phone_serves(monkeypatch, tmp_path):
+    phones = Phones(monkeypatch, THREE)
+    used = MountedVolume(name="s_one", stack="s", services=("s_db",))
+    held = (PhoneVolume(volume=used, phone="phone-1"),)
+    phones.found = VolumeInventory(held=held, used={"s_one": used}, silent={})
+    phones.unreadable = {"s_one": "phone-1 does not serve s_one just now."}
+    made = lab(tmp_path, dict.fromkeys(("phone-1", "phone-2", "phone-3"), "manager"))
+    monkeypatch.setattr(prompts.sys.stdin, "isatty", lambda: False, raising=False)
+    with pytest.raises(OperationError, match="YES=1"):
+        backup.back_up(made, tmp_path / "backup", print, yes=False)
+    assert backup._chosen(made, "", yes=True) == []

@@ -183,7 +183,7 @@ def _other_lab(world: World) -> None:
 
 
 def _lives(world: World) -> None:
-    world.swarms, world.resources = {"phone-1": "ours"}, [{}]
+    world.swarms, world.resources = {"phone-1": "ours"}, [{"type": "one"}]
 
 
 def _lives_on_other_phones(world: World) -> None:
@@ -193,7 +193,14 @@ def _lives_on_other_phones(world: World) -> None:
 
 def test_a_manager_that_is_cut_off_from_a_living_swarm_is_no_reason_to_recover(world):
     world.swarms = {"phone-1": world.backup.swarm_id, "phone-2": restore.LEADERLESS}
-    world.resources = ["one"]
+    world.resources = [{"type": "one"}]
+    with pytest.raises(OperationError, match="the lab still runs"):
+        world.restore()
+
+
+def test_a_lab_that_runs_with_a_newer_swarm_is_not_restored_over(world):
+    world.swarms = {"phone-1": "newer"}
+    world.resources = [{"type": "x/cloudlet:SwarmInit", "id": "newer"}]
     with pytest.raises(OperationError, match="the lab still runs"):
         world.restore()
 
