@@ -69,7 +69,7 @@ def _reason(verdict: Verdict, scan: VolumeScan) -> str:
             "copy exists"
         )
     if verdict.outcome is Outcome.UNSURE:
-        return f"the newest data of {volume} may be on {silent}"
+        return f"The newest data of {volume} may be on {silent}"
     if verdict.silent:
         verb = "is" if verdict.lost_on else "may be"
         return (
@@ -79,7 +79,7 @@ def _reason(verdict: Verdict, scan: VolumeScan) -> str:
     if verdict.lost_on:
         rest = "" if verdict.best else ", and there is no copy"
         return f"{volume} is gone from {', '.join(verdict.lost_on)}{rest}"
-    return f"no phone has {volume}, but it once had data"
+    return f"No phone has {volume}, but it once had data"
 
 
 def _ways(
