@@ -21,7 +21,8 @@ def saved(lab, tmp_path_factory):
     code = released.unpack(tmp_path_factory.mktemp("fourth") / "code", FOURTH)
     markerkit.configure(lab)
     with markerkit.editing(lab, "ssh") as ssh:
-        ssh["privateKeyFile"] = str(ROOT / ssh["privateKeyFile"])
+        # Outside of both checkouts, so that both write the same path, as after `git pull`.
+        ssh["privateKeyFile"] = str(shutil.copy(ROOT / ssh["privateKeyFile"], lab.folder / "key"))
     with released.at_work(code):
         lab.up().ok()
         await_standby(lab)
