@@ -22,7 +22,7 @@ exec "$0.real" "$@"
 
 
 def is_bounded(lab, phone):
-    return read(lab, phone, "findmnt -no SOURCE /var/lib/docker").startswith("/dev/loop")
+    return "/dev/loop" in read(lab, phone, "findmnt -no SOURCE /var/lib/docker")
 
 
 def bound_disks(lab):
