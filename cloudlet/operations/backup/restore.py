@@ -16,7 +16,7 @@ from cloudlet.operations.parallel import gather
 from cloudlet.operations.prompts import confirm, passphrase
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.operations.swarm import sole_manager, swarm_folder
-from cloudlet.operations.volumes import volume_restore
+from cloudlet.operations.volumes import restore_plan, volume_restore
 from components.phones.contact import first_contact
 from components.project.hints import hint
 from components.remote.engine_api import engine
@@ -95,10 +95,10 @@ def restore(
         raise OperationError(
             f"the swarm must be restored on {target.name}, but {found.silent[target.name]}"
         )
-    plan = volume_restore.RestorePlan()
+    plan = restore_plan.RestorePlan()
     if not found.alive:
-        scan = volume_restore.scan_phones(lab, backup, found.shown, found.blank)
-        plan = volume_restore.plan(lab, backup, wanted, scan)
+        scan = restore_plan.scan_phones(lab, backup, found.shown, found.blank)
+        plan = restore_plan.plan(lab, backup, wanted, scan)
     confirm("\n".join([question(backup, found), *plan.lines()]), yes=yes)
     state = state_edits.as_restored(state_edits.with_images_to_check(backup.state))
     # The phones may have changed since the backup, so `up` must look at each as at a new one.

@@ -17,7 +17,7 @@ from components.volumes import on_phones, stores
 
 from . import copies, doubts, homes, mounted, volume_files, volume_restore
 from .mounted import PhoneVolume, VolumeInventory
-from .move import Move
+from .transfer import Move
 
 COLUMNS = ("time", "age", "of phone", "size", "files", "places")
 _UNITS = {"s": "seconds", "m": "minutes", "h": "hours", "d": "days"}

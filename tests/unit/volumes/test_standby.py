@@ -296,8 +296,8 @@ def test_a_transfer_that_progresses_may_take_long(wait):
 
 def test_down_switches_failover_off_although_the_phones_just_choose_a_standby(monkeypatch):
     switch_off = Mock(side_effect=[in_swarm.RecordChangedError(), None])
-    monkeypatch.setattr("components.volumes.failover._switch_off", switch_off)
-    monkeypatch.setattr("components.volumes.failover._rescue", rescue := Mock())
+    monkeypatch.setattr("components.volumes.switching.switch_off", switch_off)
+    monkeypatch.setattr("components.volumes.switching.rescue", rescue := Mock())
     monkeypatch.setattr(standby, "ask", lambda *_: protected("2 a - b", a={}))
     FailoverProvider().delete("", {"phones": {}})
     assert (switch_off.call_count, rescue.call_count) == (2, 0)

@@ -13,7 +13,7 @@ from cloudlet.operations.backup.archive import BackupVolume
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.volumes import mounted
 from cloudlet.operations.volumes.mounted import MountedVolume, parse, select_volumes
-from cloudlet.operations.volumes.volume_restore import RestorePlan, plan, target_phone
+from cloudlet.operations.volumes.restore_plan import RestorePlan, plan, target_phone
 from components.volumes.locating import Copy, Kind, StoredHomes
 from tests.unit.operations_samples import a_backup, lab
 
