@@ -30,11 +30,14 @@ def remove(stack: PulumiStack, name: str, root: Path, show: Callable[[str], None
     }
     names = [key for key, to in targets.items() if owner(str(to).split("/")[-1], stacks) == name]
     volumes = _volumes(edit, name)
+    settings = [key for key in edit.get("stacks", name) if key not in ("file", "compose")]
     edit.remove("names", names)
     edit.remove("stacks", [name])
     edit.save()
     gone = " and ".join([f"the stack {name}", *(f"the name {each}" for each in names)])
     show(f"removed {gone} from {stack.file.name}; `{hint('up')}` stops its services")
+    if settings:
+        show(f"Its settings {', '.join(settings)} went with it; check them if you add it again.")
     show(volumes)
     secrets = f" and cloudlet:stackSecrets.{name}" if edit.get("stackSecrets", name) else ""
     show(f"Its files{secrets} stay, so it finds its data if you add it again.")

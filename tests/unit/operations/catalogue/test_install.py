@@ -5,6 +5,7 @@ import hmac
 import json
 import os
 import random
+import re
 
 import pytest
 from catalogue_samples import FileLab, everything_in, write_template
@@ -136,7 +137,10 @@ def test_passwords_and_edits_survive_a_second_add_and_a_removal(lab):
     before, lines = lab.stacks().specs, []
     lab.add("notes")
     remove(lab, "notes", lab.root, lines.append)
-    assert "These volumes stay on the phones: notes_data." in lines
+    said = "\n".join(lines)
+    assert "These volumes stay on the phones: notes_data." in said
+    assert "`make delete-volume VOLUME=notes_data" in said
+    assert re.search("Its settings .*sandbox.* went with it", said)
     assert not {"stacks", "names"} & lab.written.keys()
     lab.add("notes")
     assert lab.stacks().specs == before
