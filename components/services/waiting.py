@@ -14,7 +14,7 @@ from typing import Any
 
 from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError
-from components.remote.swarm_api import force_update, nodes_by_id, update_spec, wait_until
+from components.remote.swarm_api import force_update, name_of, nodes_by_id, update_spec, wait_until
 
 from .activity import Work, busy, idle_seconds
 from .convergence import Progress, assess, explain, first_start_seconds, log_lines, retry_hint
@@ -169,8 +169,20 @@ def _wait(observer: _Observer, goal: Goal, echo: Callable[[str], None]) -> None:
         if succeeded:
             return
         if verdict.state in FAILED:
-            raise PhoneError(observer.failures.explain(seen.progress))
+            reason = observer.failures.explain(seen.progress)
+            raise PhoneError(reason + _about_phones_that_are_down(observer.manager, seen.progress))
         time.sleep(0.1 if seen.at < 1 else LOOK_SECONDS)
+
+
+def _about_phones_that_are_down(manager: Engine, progress: Progress) -> str:
+    """Swarm only counts the nodes that are "not available"."""
+    if "not available" not in progress.waiting:
+        return ""
+    nodes = nodes_by_id(manager).values()
+    return "".join(
+        f"\n{phone} is down; if the service needs this phone, switch it on"
+        for phone in sorted(name_of(node) for node in nodes if node["Status"]["State"] != "ready")
+    )
 
 
 class _Observer:

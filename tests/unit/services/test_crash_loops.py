@@ -366,3 +366,18 @@ def test_the_log_of_an_unhealthy_task_has_the_line_with_the_error(clock):
     manager.request = request
     with pytest.raises(PhoneError, match="log:\n  FATAL: wrong password\n  …\n  trying again"):
         converging.wait_converged(manager, "app")
+
+
+def test_a_service_that_finds_no_phone_names_those_that_are_down(clock):
+    manager = app(clock, error="")
+    status = {"State": "pending", "Err": "no suitable node (1 node not available for new tasks)"}
+    manager.answers["/tasks"] = [
+        {"ID": "t", "CreatedAt": "", "Slot": 1, "DesiredState": "running", "Spec": TEMPLATE}
+        | {"Status": status}
+    ]
+    manager.answers["/nodes"] = [
+        {"ID": name, "Spec": {"Labels": {"cloudlet.phone": name}}, "Status": {"State": state}}
+        for name, state in {"phone-1": "ready", "phone-3": "down"}.items()
+    ]
+    with pytest.raises(PhoneError, match=r"tasks\)\nphone-3 is down; .* switch it on$"):
+        converging.wait_converged(manager, "app")
