@@ -144,11 +144,20 @@ def hand_over(lab: DeployedLab, protected: Protected, target: str, echo: Print) 
         echo(f"{record.home} hands {stack} over to {target}")
         standby.on(lab.hosts[record.home], stack, "want", target, *record)
         try:
-            standby.wait(lab.hosts, stack, lambda now: now.record.home == target, "search")
+            standby.wait(lab.hosts, stack, partial(has_handed_over, target), "search")
         except PhoneError as error:
             standby.on(lab.hosts[record.home], stack, "want", "", *record)
             raise OperationError(f"{error}\nNo data is lost, and {stack} stays there") from None
     _await(lab, protected, target, echo)
+
+
+def has_handed_over(target: str, now: Protected) -> bool:
+    """Raises PhoneError if the home has given up, as it does when the record changes meanwhile."""
+    home = now.record.home
+    if home != target and now.fact(home, "open") == "yes" and not now.fact(home, "wanted"):
+        reason = now.fact(home, "data.error") or "its standby changed, or did not answer"
+        raise PhoneError(f"{home} did not hand {now.stack} over: {reason}. Try again in a minute")
+    return home == target
 
 
 def _take_over(

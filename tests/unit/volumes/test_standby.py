@@ -301,3 +301,14 @@ def test_down_switches_failover_off_although_the_phones_just_choose_a_standby(mo
     monkeypatch.setattr(standby, "ask", lambda *_: protected("2 a - b", a={}))
     FailoverProvider().delete("", {"phones": {}})
     assert (switch_off.call_count, rescue.call_count) == (2, 0)
+
+
+def test_a_hand_over_that_the_home_has_given_up_fails_at_once():
+    def seen(record, **facts):
+        return failover.has_handed_over("b", protected(record, a=facts, b={})["s"])
+
+    assert not seen("2 a b -", open="yes", wanted="b")
+    assert not seen("2 a b -", open="no", wanted="")
+    assert seen("3 b a -", open="no", wanted="")
+    with pytest.raises(PhoneError, match="a did not hand s over"):
+        seen("3 a - b", open="yes", wanted="")
