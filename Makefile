@@ -135,6 +135,9 @@ recover: ready ## if most managers are lost, let PHONE=... continue alone
 volumes: ready ## list each copy of each volume, with its phone, size and age
 	$(FORWARD)
 
+cp: ready ## copy files FROM=... TO=...; one of the two is VOLUME:PATH
+	$(FORWARD) $(call option,PHONE,--phone) $(call flag,YES,--yes) -- "$$FROM" "$$TO"
+
 delete-volume: ready ## delete VOLUME=..., or only its copy on PHONE=...; asks first
 	$(FORWARD) "$$VOLUME" $(if $(PHONE),"$$PHONE") $(call flag,YES,--yes)
 

@@ -15,6 +15,7 @@ ALLOWED_SKIPS = (
     "CLOUDLET_ORIGINAL_SHOP ",
     "CLOUDLET_STACK_FILES ",
     "CLOUDLET_TEMPLATES ",
+    "CLOUDLET_CP_MEGABYTES ",
     "CLOUDLET_DROPS_WITHOUT_REPAIR ",
     # Unit tests must run without these programs, which cloudlet does not install for them.
     "the docker CLI is not installed",

@@ -18,10 +18,12 @@ _WITHOUT_LAB: Final = ("init", "new-lab", "ready", "clean")
 _ARGUMENTS: Final = {
     "app": (),
     "file": ("backup", "report"),
+    "from": (),
     "name": ("add",),
-    "phone": ("restore", "drill"),
+    "phone": ("restore", "drill", "cp"),
     "port": (),
     "service": (),
+    "to": (),
     "volume": (),
     "word": (),
 }
@@ -52,6 +54,8 @@ def hint(words: str, *, stack: str | None = None, cmd: str = "", **variables: st
 
 def option_hint(name: str, value: str | bool = True, command: str = "") -> str:
     """One variable of :func:`hint`: ``YES=1`` in a checkout and ``--yes`` elsewhere."""
+    # `from` is a keyword of Python.
+    name = name.removesuffix("_")
     text = _quoted(value) if isinstance(value, str) else "1"
     if is_checkout(lab_folder()):
         return f"{name.upper()}={text}"
@@ -61,6 +65,11 @@ def option_hint(name: str, value: str | bool = True, command: str = "") -> str:
         return f"{name} {text}"
     option = "--cable" if name == "usb" else f"--{name.replace('_', '-')}"
     return option if value is True else f"{option} {text}"
+
+
+def copy_hint(source: str, target: str) -> str:
+    """The command that copies files into a volume, or out of it."""
+    return hint("cp", from_=source, to=target)
 
 
 def set_secret(key: str) -> str:

@@ -311,6 +311,16 @@ class FakePhone:
             start_new_session=True,
         )
 
+    def logged_in(self, line: str) -> subprocess.Popen[bytes]:
+        """Runs a command line as sshd does, with pipes."""
+        return subprocess.Popen(
+            [*self._shell, "-c", line],
+            env={"PATH": f"{self._bin}:{self._path}", "HOME": str(self.root)},
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+        )
+
     def takes(self, data: bytes, name: str, *arguments: str) -> subprocess.CompletedProcess[bytes]:
         """Runs ``scripts/<name>`` with data behind it on standard input."""
         text = self.text(shell.script(name)).replace("$PATH:/usr/sbin:/sbin", f"{self._bin}:$PATH")

@@ -22,13 +22,15 @@ _ONE_REQUEST = threading.Lock()
 
 @dataclass(kw_only=True)
 class Answer:
-    """What a command does: `status` None ends it as a signal would."""
+    """What a command does: `status` None ends it as a signal would. `program` gets the channel,
+    and returns the status."""
 
     stdout: bytes = b""
     stderr: bytes = b""
     status: int | None = 0
     echo: bool = False
     hold: threading.Event | None = None
+    program: Callable[[paramiko.Channel], int] | None = None
 
 
 @dataclass(kw_only=True)
@@ -99,13 +101,14 @@ def _run(channel: Any, answer: Answer) -> None:
         answer.hold.wait(10)
     # Who asked may be gone, and the connection with it.
     with contextlib.suppress(EOFError, OSError):
+        status = answer.program(channel) if answer.program else answer.status
         if answer.echo:
             while block := channel.recv(32768):
                 channel.sendall(block)
         channel.sendall(answer.stdout)
         channel.sendall_stderr(answer.stderr)
-        if answer.status is not None:
-            channel.send_exit_status(answer.status)
+        if status is not None:
+            channel.send_exit_status(status)
         channel.close()
 
 

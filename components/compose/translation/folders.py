@@ -13,6 +13,7 @@ from components.compose.node import YamlNode
 from components.compose.substitution import Text
 from components.compose.system_paths import is_missing_below_run, is_system, looks_like_file
 from components.compose.yaml_text import Value
+from components.project.hints import copy_hint
 
 from .bound_volumes import unbind_volumes
 from .disk import Disk, Entry, is_local, normalize_path
@@ -20,7 +21,7 @@ from .draft import Draft
 from .filler import NUMERIC_USER, add_config, add_filler, add_owner, owner
 from .long_forms import WRITABLE
 from .nodes import Keys, append, entries, flag, items, mapping, node_like, put, text, without
-from .packing import PackError, content, pack
+from .packing import PackError, TooLargeError, content, pack
 
 _LONGEST_KEY = 32
 _SQLITE = b"SQLite format 3\0"
@@ -78,7 +79,9 @@ def translate_folders(draft: Draft, disk: Disk) -> None:
         try:
             folders.translate(path)
         except PackError as error:
-            place.report.problem(place.path, f"{_shown(path)} {error}")
+            entry = disk.look(path) if isinstance(error, TooLargeError) else None
+            way = f". {_how_to_fill(draft, path)}" if entry and entry.kind == "folder" else ""
+            place.report.problem(place.path, f"{_shown(path)} {error}{way}")
         except OSError as error:
             place.report.problem(
                 place.path,
@@ -89,6 +92,11 @@ def translate_folders(draft: Draft, disk: Disk) -> None:
 
 def _shown(path: str) -> str:
     return f"./{path}" if is_local(path) and path.partition("/")[0] not in (".", "..") else path
+
+
+def _how_to_fill(draft: Draft, path: str) -> str:
+    command = copy_hint("<folder>", f"{draft.stack}_{key_of(path)}:/")
+    return f"When the stack runs, `{command}` copies files into the volume"
 
 
 def _is_private(entry: Entry) -> bool:
@@ -253,13 +261,14 @@ class _Folders:
             first.place.report.warn(
                 first.place.path,
                 f"{path} becomes a volume into which no service writes; to mount the phone's own "
-                "folder, write the long form with bind: {create_host_path: false}",
+                "folder, write the long form with bind: {create_host_path: false}. "
+                + _how_to_fill(self._draft, path),
             )
         elif not exists and is_local(path) and all(use.read_only for use in uses):
             first.place.report.warn(
                 first.place.path,
                 f"{_shown(path)} is missing and no service writes into it, so it stays empty; "
-                "correct the path",
+                f"correct the path. {_how_to_fill(self._draft, path)}",
             )
         if files and entry and entry.sent_mode != entry.usual_mode:
             files["."] = entry

@@ -29,6 +29,10 @@ class PackError(Exception):
     """Files that cannot be sent. The text continues a sentence that begins with their path."""
 
 
+class TooLargeError(PackError):
+    """More files or bytes than a config takes."""
+
+
 def content(disk: Disk, folder: str, hidden: Collection[str]) -> dict[str, Entry]:
     """What the folder has, by its path inside it, without the ``hidden`` paths."""
     found: dict[str, Entry] = {}
@@ -45,14 +49,14 @@ def content(disk: Disk, folder: str, hidden: Collection[str]) -> dict[str, Entry
             raise PackError(f"contains {name}, whose name cannot be printed; rename that file")
         found[name] = entry
         if len(found) > _MOST_FILES:
-            raise PackError(_TOO_LARGE)
+            raise TooLargeError(_TOO_LARGE)
     return found
 
 
 def pack(disk: Disk, files: Mapping[str, Entry]) -> bytes:
     """The archive has no times and no owners, so that only an edit changes it."""
     if sum(entry.size for entry in files.values()) > _MOST_BYTES:
-        raise PackError(_TOO_LARGE)
+        raise TooLargeError(_TOO_LARGE)
     kinds = {"file": tarfile.REGTYPE, "folder": tarfile.DIRTYPE, "link": tarfile.SYMTYPE}
     buffer = io.BytesIO()
     with (
@@ -66,5 +70,5 @@ def pack(disk: Disk, files: Mapping[str, Entry]) -> bytes:
             member.mode = entry.sent_mode
             archive.addfile(member, io.BytesIO(data))
     if buffer.tell() > LARGEST["config"]:
-        raise PackError(_TOO_LARGE)
+        raise TooLargeError(_TOO_LARGE)
     return buffer.getvalue()

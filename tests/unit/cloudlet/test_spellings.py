@@ -27,7 +27,7 @@ SOURCES = [
 # Variables of make whose parameter has a different name.
 PARAMETERS = {"usb": "cable", "list": "show", "phone_user": "user", "time": "seconds"}
 PARAMETERS |= {"all": "every", "json": "as_json", "get": "name", "set": "name", "task_user": "user"}
-PARAMETERS |= {"round": "only"}
+PARAMETERS |= {"round": "only", "from": "source", "from_": "source", "to": "target"}
 NUMBERS = {"seed": "3", "round": "7"}
 
 

@@ -228,6 +228,12 @@ def test_a_misspelt_mount_is_a_warning(mount: str, words: str) -> None:
     assert words in line
 
 
+def test_a_folder_that_is_too_large_names_the_command_that_copies_it() -> None:
+    folder = app("volumes: [./photos:/p]", files={"photos/one.jpg": os.urandom(1_100_000)})
+    with pytest.raises(ComposeError, match=r"is too large.*cp .*app_dir-photos:/`"):
+        ours(folder)
+
+
 def test_a_service_whose_name_swarm_refuses_is_found_by_that_name() -> None:
     top = "  notes.db: {image: db, networks: [back.end]}\nnetworks: {back.end: {}}"
     spec = ours(app("depends_on: [notes.db]", top=top))

@@ -81,6 +81,7 @@ ELSEWHERE = {
     "bench": "it takes hours: docs/performance.md shows what it wrote",
     "campaign": "tests/lab/campaign/test_campaign.py",
     "clean": "tests/unit/project/test_makefile.py",
+    "cp": "tests/lab/cp/test_cp.py",
     "delete-volume": "tests/lab/newest_copy/test_dropped_volumes.py",
     "drill": "tests/lab/shop/test_load.py",
     "failover": "tests/lab/standby_commands/test_commands.py",

@@ -108,6 +108,7 @@ def test_a_command_for_a_phone_reaches_it_as_it_was_typed(checkout: Checkout) ->
         ("secret GET=A SET=B", "ready"),
         ("status CHECK=1", "status --stack dev --check"),
         ("ps", "ps --stack dev"),
+        ("cp FROM=-a TO=music:/ YES=1", "cp --stack dev --yes -- -a music:/"),
         ("logs SERVICE=web TAIL=5 NO_FOLLOW=1", "logs --stack dev web --tail 5 --no-follow"),
         ("exec SERVICE=web CMD=id", "exec --stack dev web -- sh -c id"),
         ("forward SERVICE=db PORT=1:2", "forward --stack dev db 1:2"),

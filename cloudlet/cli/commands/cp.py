@@ -1,0 +1,30 @@
+import click
+
+from cloudlet.cli import completers, options, prepare
+from cloudlet.cli.root import Section, command, echo
+
+
+@command(Section.DATA)
+@click.argument("source", type=click.Path(readable=False))
+@click.argument("target", type=click.Path(readable=False))
+@click.option(
+    "--phone",
+    default="",
+    shell_complete=completers.phones,
+    help="The phone, if several have their own data in the volume.",
+)
+@options.yes
+@options.stack
+def run(source: str, target: str, phone: str, yes: bool, stack: str) -> None:
+    """Copy a file or a folder into a volume, or out of it.
+
+    SOURCE or TARGET is VOLUME:PATH. A folder's content goes into the folder TARGET. The command
+    asks before it replaces a file.
+    """
+    from cloudlet.operations.files.arguments import parse
+
+    request = parse(source, target)
+
+    from cloudlet.operations.files.copying import copy_files
+
+    copy_files(prepare.lab(stack), request, phone, echo, yes=yes)

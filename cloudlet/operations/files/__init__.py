@@ -1,0 +1,1 @@
+"""The command `cp`: copies files between your computer and a volume."""

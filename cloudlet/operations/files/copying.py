@@ -1,0 +1,223 @@
+"""Copies a file or a folder into a volume or out of it: compares, checks, asks, and sends."""
+
+import math
+import posixpath
+import shutil
+from collections.abc import Callable, Generator, Iterable, Iterator
+from contextlib import closing, contextmanager
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import DeployedLab
+from cloudlet.operations.prompts import confirm
+from cloudlet.operations.volumes.mounted import format_size
+from cloudlet.operations.volumes.transfer import SPARE_MB
+from cloudlet.toolchain.progress import ProgressCounter, reporting
+from components.project.hints import hint
+from components.remote.ssh import PhoneError, Session, connect
+from components.volumes.locating import Copy
+
+from . import on_computer, on_phone, place
+from .arguments import Request
+from .plan import CopyPlan, FileEntry, Tree, batches, compare, listed, owner_for, parents, shown
+
+_MB = 1024 * 1024
+# One command on the phone takes so much. A broken connection loses only the last batch.
+BATCH_BYTES = 64 * _MB
+BATCH_FILES = 2000
+# A store has its own room, which Docker and the other stacks do not need.
+_STORE_SPARE_MB = 16
+_LOCAL_BLOCK = 4096
+_BAR_WIDTH = 20
+
+
+def copy_files(
+    lab: DeployedLab, request: Request, phone: str, echo: Callable[[str], None], *, yes: bool
+) -> None:
+    """Raises OperationError or PhoneError. Each file is then either as before, or whole."""
+    host, copy, user = place.find(lab, request, phone)
+    with connect(host) as session:
+        FileCopy(session=session, request=request, copy=copy, user=user, echo=echo, yes=yes).run()
+
+
+class _Bar(ProgressCounter):
+    """Counts bytes."""
+
+    def line(self) -> str:
+        bar = "#" * (_BAR_WIDTH * min(self.done, self.total) // max(1, self.total))
+        sizes = f"{format_size(self.done)} of {format_size(self.total)}"
+        return f"[{bar:-<{_BAR_WIDTH}}] {sizes}, {super().line()}"
+
+    def counted(self, pieces: Iterable[bytes]) -> Iterator[bytes]:
+        for piece in pieces:
+            yield piece
+            self.done += len(piece)
+
+
+@dataclass(frozen=True, kw_only=True)
+class FileCopy:
+    """One run of `cp`. ``user`` is that of the volume's services."""
+
+    session: Session
+    request: Request
+    copy: Copy
+    user: str
+    echo: Callable[[str], None]
+    yes: bool
+
+    def run(self) -> None:
+        # make passes a tilde on as it is.
+        local = Path(posixpath.realpath(posixpath.expanduser(self.request.local)))
+        if self.request.is_upload:
+            self._upload(local)
+        else:
+            self._download(local)
+
+    def _upload(self, source: Path) -> None:
+        with on_computer.explained(source):
+            top = on_computer.look(source)
+            below = on_computer.walk(source) if top.is_folder else {}
+        found = self._listing(on_phone.ALL_LEVELS if top.is_folder else 1)
+        path = self.request.path
+        is_folder = path in found.tree and found.tree[path].is_folder
+        if not top.is_folder and (is_folder or self.request.into_folder):
+            path = posixpath.join(path, posixpath.basename(posixpath.abspath(self.request.local)))
+        wanted = {**dict.fromkeys(parents(path), FileEntry()), path: top}
+        wanted |= {posixpath.join(path, name): entry for name, entry in below.items()}
+        plan = compare(wanted, found.tree)
+        spare = (_STORE_SPARE_MB if self.copy.stack else SPARE_MB) * _MB
+        remedy = f"raise stacks.{self.copy.stack}.failoverSize" if self.copy.stack else "make room"
+        where = f"{self.request.volume} on {self.copy.phone}"
+        _check_room(plan, plan.disk_needed(found.block) + spare, found.free, where, remedy)
+        with self._sending(plan, where) as bar:
+            for batch in batches(plan.sent, BATCH_BYTES, BATCH_FILES):
+                members = self._members(batch, wanted, found.tree, bar)
+                on_phone.put(
+                    self.session, found.folder, members, owner_for(path, found.tree, self.user)
+                )
+
+    def _members(
+        self, batch: Tree, wanted: Tree, present: Tree, bar: _Bar
+    ) -> Iterator[tuple[str, FileEntry, Iterable[bytes]]]:
+        """The batch with the folders above it, as the volume shall have them."""
+        named: set[str] = set()
+        for last in batch:
+            part = on_phone.CHANGED if last in present else on_phone.NEW
+            for path in (*parents(last), last):
+                if (name := f"{part}/{path}") in named:
+                    continue
+                named.add(name)
+                entry = wanted[path]
+                content = bar.counted(on_computer.read(entry)) if entry.is_file else ()
+                owner = owner_for(path, present, self.user)
+                yield name, replace(_keeping_mode(entry, present.get(path)), owner=owner), content
+
+    def _download(self, target: Path) -> None:
+        found = self._listing(on_phone.ALL_LEVELS)
+        folder, wanted = self._wanted_here(found.tree, target)
+        with on_computer.explained(target):
+            present = on_computer.existing(folder, wanted)
+            nearest = next(each for each in (folder, *folder.parents) if each.exists())
+            if not nearest.is_dir():
+                raise OperationError(
+                    f"{shown(str(nearest))} is a file; name a folder as the target"
+                )
+            free = shutil.disk_usage(nearest).free
+        plan = compare(wanted, present)
+        where = shown(str(target))
+        _check_room(plan, plan.disk_needed(_LOCAL_BLOCK), free, where, "make room")
+        if self.copy.users and plan.sent:
+            users = ", ".join(sorted(self.copy.users))
+            self.echo(
+                f"warning: {self.request.volume} is in use by {users}. "
+                "Files that change meanwhile may not fit together, so copy a database with "
+                f"`{hint('backup', volumes=self.request.volume)}`, or with its own dump"
+            )
+        with self._sending(plan, where) as bar, on_computer.explained(target):
+            folder.mkdir(parents=True, exist_ok=True)
+            self._receive(found.folder, folder, plan.sent, present, bar)
+
+    def _wanted_here(self, tree: Tree, target: Path) -> tuple[Path, Tree]:
+        """The folder of your computer that gets the files, and these by their paths in it."""
+        path = self.request.path
+        if path not in tree:
+            raise OperationError(f"{self.request.volume} has no file or folder /{shown(path)}")
+        if tree[path].is_folder:
+            start = f"{path}/" if path else ""
+            below = (name for name in tree if name and name.startswith(start))
+            return target, {name.removeprefix(start): tree[name] for name in below}
+        if self.request.into_folder or posixpath.isdir(target):
+            return target, {posixpath.basename(path): tree[path]}
+        return target.parent, {target.name: tree[path]}
+
+    def _receive(self, source: str, folder: Path, sent: Tree, present: Tree, bar: _Bar) -> None:
+        def write(path: str, entry: FileEntry, content: Iterable[bytes]) -> None:
+            old = present.get(path)
+            on_computer.write(folder / path, _keeping_mode(entry, old), content, replaces=bool(old))
+
+        def read_again(path: str) -> Iterator[bytes]:
+            return on_computer.read(on_computer.look(folder / path))
+
+        for path, entry in sent.items():
+            if entry.is_folder:
+                (folder / path).mkdir(entry.permissions)
+        files = {path: entry for path, entry in sent.items() if entry.is_file}
+        for batch in batches(files, math.inf, BATCH_FILES):
+            with closing(on_phone.get(self.session, source, batch, read_again)) as arriving:
+                for path, entry, content in arriving:
+                    write(path, entry, bar.counted(content))
+        for path, entry in sent.items():
+            if entry.is_link:
+                write(path, entry, ())
+
+    def _listing(self, levels: int) -> on_phone.VolumeListing:
+        volume, path = self.request.volume, self.request.path
+        found = on_phone.listing(self.session, volume, path, levels)
+        for step in (*parents(path), path):
+            if step in found.tree and found.tree[step].is_link:
+                raise OperationError(
+                    f"{volume}:/{shown(step)} is a link, and cloudlet follows no link in a volume; "
+                    "write the path to which it points"
+                )
+        return found
+
+    @contextmanager
+    def _sending(self, plan: CopyPlan, where: str) -> Generator[_Bar]:
+        """Asks before the block, shows its progress, and prints the result."""
+        if plan.left_out:
+            self.echo(f"warning: the copy leaves out:\n{listed(plan.left_out)}")
+        if plan.replaced:
+            confirm(
+                f"These files in {where} have a different size or time. The copy replaces them, "
+                f"for good:\n{listed(map(shown, sorted(plan.replaced)))}",
+                yes=self.yes,
+            )
+        bar = _Bar(what=self.request.volume, total=plan.size)
+        try:
+            with reporting(bar):
+                yield bar
+        except (OperationError, PhoneError) as error:
+            raise OperationError(
+                f"{error}\nNo file is half written. The same command copies what is still missing"
+            ) from None
+        count = sum(not entry.is_folder for entry in plan.sent.values())
+        equal = f"; {_files(plan.equal)} needed no copy" if plan.equal else ""
+        self.echo(f"copied {_files(count)} with {format_size(bar.done)} to {where}{equal}")
+
+
+def _check_room(plan: CopyPlan, needed: int, free: int, where: str, remedy: str) -> None:
+    if plan.sent and needed > free:
+        raise OperationError(
+            f"{where} has only {format_size(free)} free, but the copy needs {format_size(needed)}; "
+            f"{remedy}, or copy fewer files"
+        )
+
+
+def _keeping_mode(entry: FileEntry, old: FileEntry | None) -> FileEntry:
+    """A replaced file keeps its mode, so whoever could read it still can, and nobody else."""
+    return replace(entry, mode=old.mode) if old and old.is_file and entry.is_file else entry
+
+
+def _files(count: int) -> str:
+    return f"{count} file{'s' * (count != 1)}"

@@ -1,0 +1,92 @@
+"""Lists, reads and writes the files of a copy on your computer."""
+
+import hashlib
+import os
+import stat
+from collections.abc import Generator, Iterable, Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+
+from cloudlet.operations.errors import OperationError
+
+from .plan import FileEntry, shown
+
+PIECE = 128 * 1024
+
+
+@contextmanager
+def explained(path: Path | str) -> Generator[None]:
+    """Turns an error of the file system into a sentence."""
+    try:
+        yield
+    except OSError as error:
+        raise OperationError(f"{shown(str(error.filename or path))}: {error.strerror}") from None
+
+
+def look(path: Path) -> FileEntry:
+    """It does not follow a link."""
+    found = path.lstat()
+    return FileEntry(
+        origin=str(path),
+        mode=found.st_mode,
+        size=found.st_size if stat.S_ISREG(found.st_mode) else 0,
+        modified=max(0, int(found.st_mtime)),
+        # pathlib would drop a dot or a last slash of the target.
+        link=os.readlink(path) if stat.S_ISLNK(found.st_mode) else "",  # noqa: PTH115
+    )
+
+
+def walk(folder: Path) -> dict[str, FileEntry]:
+    """All below the folder, but nothing behind a link."""
+    found: dict[str, FileEntry] = {}
+    waiting = [""]
+    while waiting:
+        above = waiting.pop()
+        for path in (folder / above).iterdir():
+            found[above + path.name] = entry = look(path)
+            if entry.is_folder:
+                waiting.append(f"{above}{path.name}/")
+    return found
+
+
+def existing(folder: Path, paths: Iterable[str]) -> dict[str, FileEntry]:
+    """Those of the paths that the folder has."""
+    found: dict[str, FileEntry] = {}
+    for path in paths:
+        with suppress(FileNotFoundError, NotADirectoryError):
+            found[path] = look(folder / path)
+    return found
+
+
+def read(entry: FileEntry) -> Iterator[bytes]:
+    """Just ``entry.size`` bytes. Raises OperationError if the file has changed since its entry."""
+    path, left = Path(entry.origin), entry.size
+    with explained(path), path.open("rb", buffering=0) as file:
+        while left and (piece := file.read(min(left, PIECE))):
+            left -= len(piece)
+            yield piece
+        if left or look(path) != entry:
+            raise OperationError(f"{shown(entry.origin)} changed during the copy")
+
+
+def write(path: Path, entry: FileEntry, pieces: Iterable[bytes], *, replaces: bool) -> None:
+    """The file or link gets its name only when it is whole."""
+    # The same name in each run, so that the next one removes what a killed one has left.
+    part = path.with_name(f".cloudlet-{hashlib.sha256(os.fsencode(path.name)).hexdigest()[:16]}")
+    part.unlink(missing_ok=True)
+    try:
+        if entry.is_link:
+            part.symlink_to(entry.link)
+        else:
+            with open(part, "xb", opener=lambda name, flags: os.open(name, flags, 0o600)) as file:
+                file.writelines(pieces)
+            part.chmod(entry.permissions)
+            os.utime(part, (entry.modified, entry.modified))
+        if not replaces and os.path.lexists(path):
+            raise OperationError(
+                f"{shown(str(path))} has appeared during the copy, or your disk takes two names "
+                "that differ in case for one"
+            )
+        part.replace(path)
+    finally:
+        part.unlink(missing_ok=True)

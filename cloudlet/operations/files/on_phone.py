@@ -1,0 +1,148 @@
+"""Lists, reads and writes the files of a copy in a volume, through ``volume_cp.sh``."""
+
+import base64
+import io
+import os
+import stat
+import tarfile
+from collections.abc import Callable, Generator, Iterable, Iterator
+from contextlib import closing
+from dataclasses import dataclass, replace
+from functools import partial
+from itertools import chain
+from typing import TYPE_CHECKING
+
+from components.remote import shell, streams
+from components.remote.ssh import PhoneError, Session
+
+from .on_computer import PIECE
+from .plan import FileEntry, Tree, parents, shown
+
+if TYPE_CHECKING:
+    from _typeshed import WriteableBuffer
+
+SCRIPT = "volume_cp.sh"
+# Linux allows no path with more.
+ALL_LEVELS = 4096
+# The folders of the tar that `put` reads.
+NEW, CHANGED = "new", "changed"
+_TYPES = {
+    stat.S_IFREG: tarfile.REGTYPE,
+    stat.S_IFDIR: tarfile.DIRTYPE,
+    stat.S_IFLNK: tarfile.SYMTYPE,
+}
+
+
+@dataclass(frozen=True, kw_only=True)
+class VolumeListing:
+    """``folder`` is the volume's on the phone. ``free`` and ``block`` are in bytes."""
+
+    folder: str
+    free: int
+    block: int
+    tree: Tree
+
+
+def listing(session: Session, volume: str, path: str, levels: int = ALL_LEVELS) -> VolumeListing:
+    """The folders that lead to ``path``, and what is at most ``levels`` below it."""
+    steps = [".", *(f"./{step}" for step in (*parents(path), path) if step)]
+    line = shell.command("list", volume, str(levels), *steps, root=True)
+    printed = os.fsdecode(b"".join(streams.receive(session, line, shell.script(SCRIPT))))
+    folder, room, records, *links = printed.split("\0")
+    targets = dict(zip(links[::2], links[1::2], strict=False))
+    tree: dict[str, FileEntry] = {}
+    for record in records.split("//\n")[:-1]:
+        mode, size, modified, owner, origin = record.split(" ", 4)
+        name = "" if origin == "." else origin.removeprefix("./")
+        above = tree.get(name.rpartition("/")[0])
+        if name and (not above or not above.is_folder or {"", ".", ".."} & {*name.split("/")}):
+            raise PhoneError(
+                f"{session.host.name}: the folder of {shown(name)} changed; run the command again"
+            )
+        tree[name] = FileEntry(
+            origin=origin,
+            mode=int(mode, 16),
+            size=int(size) if stat.S_ISREG(int(mode, 16)) else 0,
+            modified=max(0, int(modified)),
+            owner=owner,
+            link=targets.get(origin, "").removesuffix("\n"),
+        )
+    blocks, block = map(int, room.split())
+    return VolumeListing(folder=folder, free=blocks * block, block=block, tree=tree)
+
+
+def put(
+    session: Session,
+    folder: str,
+    members: Iterable[tuple[str, FileEntry, Iterable[bytes]]],
+    link_owner: str,
+) -> None:
+    """The volume gets no member until the phone has all. Their names begin with :data:`NEW` or
+    :data:`CHANGED`."""
+    script = shell.script(SCRIPT)
+    line = shell.command_for_data(script, "put", folder, link_owner)
+    last = ("complete", FileEntry(mode=stat.S_IFREG), ())
+    streams.send(session, line, chain([script.encode()], _tar(chain(members, [last]))))
+
+
+def _tar(members: Iterable[tuple[str, FileEntry, Iterable[bytes]]]) -> Iterator[bytes]:
+    """tarfile itself can only write into a file, and not yield pieces."""
+    padding = b""
+    for name, entry, pieces in members:
+        header = tarfile.TarInfo(name)
+        header.type, header.linkname = _TYPES[stat.S_IFMT(entry.mode)], entry.link
+        header.size, header.mtime, header.mode = entry.size, entry.modified, entry.permissions
+        header.uid, header.gid = map(int, entry.owner.split(":"))
+        yield padding + header.tobuf(tarfile.GNU_FORMAT)
+        yield from pieces
+        padding = bytes(-entry.size % tarfile.BLOCKSIZE)
+    yield padding + bytes(2 * tarfile.BLOCKSIZE)
+
+
+def get(
+    session: Session,
+    folder: str,
+    files: Tree,
+    read_again: Callable[[str], Iterable[bytes]],
+) -> Generator[tuple[str, FileEntry, Iterable[bytes]]]:
+    """Each of the files, as it is now, with its content. No name comes from the phone's tar.
+
+    tar sends a file with several hard links only once; ``read_again`` reads the first one.
+    """
+    awaited = {entry.origin: path for path, entry in files.items()}
+    arrived: dict[str, str] = {}
+    names = base64.b64encode(b"".join(os.fsencode(name) + b"\0" for name in awaited)).decode()
+    line, script = shell.command("get", folder, root=True), shell.script(SCRIPT, {"NAMES": names})
+    changed = f"{session.host.name}: a file changed during the copy"
+    with closing(streams.receive(session, line, script)) as pieces:
+        try:
+            with tarfile.open(
+                fileobj=_Reader(pieces), mode="r|", bufsize=PIECE, ignore_zeros=True
+            ) as archive:
+                for member in archive:
+                    path = awaited.pop(member.name, None)
+                    if path and member.islnk() and member.linkname in arrived:
+                        content = read_again(arrived[member.linkname])
+                    elif path and member.isreg() and (file := archive.extractfile(member)):
+                        content = iter(partial(file.read, PIECE), b"")
+                    else:
+                        raise PhoneError(changed)
+                    yield path, replace(files[path], modified=max(0, int(member.mtime))), content
+                    arrived[member.name] = path
+        except tarfile.TarError:
+            raise PhoneError(changed) from None
+    if awaited:
+        raise PhoneError(changed)
+
+
+class _Reader(io.RawIOBase):
+    """Pieces as a file."""
+
+    def __init__(self, pieces: Iterator[bytes]) -> None:
+        self._pieces, self._rest = pieces, b""
+
+    def readinto(self, buffer: "WriteableBuffer") -> int:
+        view, waiting = memoryview(buffer), self._rest or next(self._pieces, b"")
+        count = min(len(view), len(waiting))
+        view[:count], self._rest = waiting[:count], waiting[count:]
+        return count

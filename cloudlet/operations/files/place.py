@@ -1,0 +1,98 @@
+"""Finds the copy of a volume that `cp` may use, and the user of its services."""
+
+import re
+from contextlib import suppress
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import DeployedLab
+from cloudlet.operations.volumes import doubts, homes
+from cloudlet.operations.volumes.delete import named_copies
+from components.placement.groups import VolumeGroup
+from components.project.hints import hint, option_hint
+from components.remote.ssh import Host
+from components.remote.swarm_api import NoManagerError
+from components.volumes import advice, choosing, in_swarm, inventory
+from components.volumes.decision import Outcome, decide
+from components.volumes.locating import MOVED, Copy, VolumeScan
+
+from .arguments import Request
+from .plan import ROOT_USER
+
+_NUMERIC_USER = re.compile(r"([1-9][0-9]*)(?::([0-9]+))?")
+
+
+def find(lab: DeployedLab, request: Request, phone: str) -> tuple[Host, Copy, str]:
+    """The phone, its copy, and the ``user:group`` of the volume's services."""
+    if phone:
+        lab.host(phone)
+    found = homes.find_deployed_homes(lab)
+    scan, name = found.scan, request.volume
+    group = inventory.volumes_of(found.groups).get(name)
+    if not group and MOVED not in name:
+        scan = doubts.complete(lab, scan, found.hosts, {name: None})
+    copy = choose(name, scan, group, phone, writes=request.is_upload)
+    user = _service_user(found, name) if request.is_upload else ROOT_USER
+    return found.hosts[copy.phone], copy, user
+
+
+def choose(
+    name: str, scan: VolumeScan, group: VolumeGroup | None, phone: str, *, writes: bool
+) -> Copy:
+    """Raises OperationError if no copy serves, or if several do and ``phone`` names none."""
+    if MOVED not in name:
+        copies = _serving(name, scan, group)
+    elif writes:
+        raise OperationError(
+            f"{name} is a set-aside copy, which can only be read; copy into "
+            f"{name.partition(MOVED)[0]}"
+        )
+    else:
+        copies = named_copies(name, phone, scan)
+    chosen = [copy for copy in copies if phone in ("", copy.phone)]
+    if len(chosen) != 1:
+        phones = sorted(copy.phone for copy in copies)
+        raise OperationError(
+            f"the data of {name} is on {' and '.join(phones)}; name one phone, as in "
+            f"{option_hint('phone', phones[0], 'cp')}"
+        )
+    return chosen[0]
+
+
+def _serving(volume: str, scan: VolumeScan, group: VolumeGroup | None) -> list[Copy]:
+    verdict = decide(volume, scan, group)
+    used = [copy for copy in verdict.copies if copy.users]
+    # A service with a task on each phone has no home, and each task has its own data.
+    if not group and len(used) > 1:
+        return used
+    if verdict.needs_user:
+        lines = choosing.explain(group, scan) if group else advice.explain(verdict, scan)
+        raise OperationError("\n".join(lines))
+    if verdict.outcome is Outcome.WAITS:
+        raise OperationError(
+            f"{volume} is on {verdict.homes[0]}. {scan.why_silent(*verdict.homes)}"
+        )
+    if verdict.outcome is Outcome.NEW and not group:
+        # It fails with the name that the user may have meant.
+        named_copies(volume, "", scan)
+    if verdict.outcome is not Outcome.SERVES or not verdict.best:
+        raise OperationError(f"no phone serves {volume} yet; run `{hint('up')}` first")
+    if verdict.best.stack and not verdict.best.is_open:
+        raise OperationError(
+            f"{verdict.best.phone} does not serve {volume} just now; `{hint('status')}` has the "
+            "reason"
+        )
+    if len(verdict.homes) > 1:
+        return [copy for copy in verdict.copies if copy.is_writable and copy.phone in verdict.homes]
+    return [verdict.best]
+
+
+def _service_user(found: homes.Homes, volume: str) -> str:
+    """Root, unless the services name just one other user by its number."""
+    users: set[str] = set()
+    if found.swarm_id:
+        with suppress(NoManagerError), found.manager() as manager:
+            for spec in in_swarm.services_of(manager, [volume]).values():
+                written = spec["TaskTemplate"]["ContainerSpec"].get("User", "")
+                if user := _NUMERIC_USER.fullmatch(written):
+                    users.add(f"{user[1]}:{user[2] or user[1]}")
+    return users.pop() if len(users) == 1 else ROOT_USER

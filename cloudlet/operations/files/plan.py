@@ -1,0 +1,147 @@
+"""Decides what a copy sends, replaces and leaves out. Pure."""
+
+import stat
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from itertools import dropwhile
+
+from cloudlet.operations.errors import OperationError
+
+ROOT_USER = "0:0"
+_MOST_LISTED = 10
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class FileEntry:
+    """A file, folder or link. ``origin`` is the path for reading it, and ``mode`` has its type."""
+
+    origin: str = ""
+    mode: int = stat.S_IFDIR | 0o755
+    size: int = 0
+    modified: int = 0
+    owner: str = ROOT_USER
+    link: str = ""
+
+    @property
+    def is_folder(self) -> bool:
+        return stat.S_ISDIR(self.mode)
+
+    @property
+    def is_file(self) -> bool:
+        return stat.S_ISREG(self.mode)
+
+    @property
+    def is_link(self) -> bool:
+        return stat.S_ISLNK(self.mode)
+
+    @property
+    def permissions(self) -> int:
+        """Without setuid and setgid, because the copy has a different owner."""
+        return self.mode & 0o777 | (0o700 if self.is_folder else 0)
+
+
+# By the path below the target's top, which is "".
+Tree = Mapping[str, FileEntry]
+
+
+@dataclass(frozen=True, kw_only=True)
+class CopyPlan:
+    """``sent`` has each folder before its content. ``replaced`` are those of its paths that the
+    target has already. ``left_out`` has a path and the reason in each line."""
+
+    sent: Tree
+    replaced: Collection[str]
+    equal: int
+    left_out: Sequence[str]
+
+    @property
+    def size(self) -> int:
+        return sum(entry.size for entry in self.sent.values())
+
+    def disk_needed(self, block: int) -> int:
+        """A replaced file counts in full, because the old one stays until the new one is whole."""
+        return self.size + block * len(self.sent)
+
+
+def compare(wanted: Tree, present: Tree) -> CopyPlan:
+    """Raises OperationError if only one side has a folder under a name."""
+    sent: dict[str, FileEntry] = {}
+    left_out: list[str] = []
+    clashes: list[str] = []
+    equal = 0
+    for path, entry in sorted(wanted.items()):
+        old = present.get(path)
+        if entry.is_link and leads_out(path, entry.link):
+            left_out.append(f"{shown(path)}: its link to {shown(entry.link)} may lead outside")
+        elif not (entry.is_file or entry.is_folder or entry.is_link):
+            left_out.append(f"{shown(path)}: it is a socket, a pipe or a device")
+        elif old and old.is_folder != entry.is_folder:
+            clashes.append(shown(path))
+        elif not old or not _is_equal(entry, old):
+            sent[path] = entry
+        elif not entry.is_folder:
+            equal += 1
+    if clashes:
+        raise OperationError(
+            "Nothing was copied, because these are folders on one side, and files or links on the "
+            f"other. Rename them, or choose a different target:\n{listed(clashes)}"
+        )
+    return CopyPlan(
+        sent=sent, replaced=sent.keys() & present.keys(), equal=equal, left_out=left_out
+    )
+
+
+def _is_equal(entry: FileEntry, old: FileEntry) -> bool:
+    if entry.is_file:
+        return old.is_file and (entry.size, entry.modified) == (old.size, old.modified)
+    return entry.link == old.link
+
+
+def leads_out(path: str, link: str) -> bool:
+    """Whether the link at ``path`` may point above the top. A `..` after a name counts, because
+    that name may be a link, too."""
+    parts = [part for part in link.split("/") if part not in ("", ".")]
+    names = [*dropwhile(lambda part: part == "..", parts)]
+    return link.startswith("/") or ".." in names or len(parts) - len(names) > path.count("/")
+
+
+def parents(path: str) -> list[str]:
+    """``a`` and ``a/b`` for ``a/b/c``."""
+    parts = path.split("/")
+    return ["/".join(parts[:end]) for end in range(1, len(parts))]
+
+
+def owner_for(path: str, present: Tree, service_user: str) -> str:
+    """The owner of the replaced file, or else of the nearest folder. Docker gives a volume to root
+    if the image lacks its folder, so ``service_user`` counts before a folder of root."""
+    if path in present and not present[path].is_folder:
+        return present[path].owner
+    nearest = next(each for each in (path, *reversed(parents(path)), "") if each in present)
+    owner = present[nearest].owner
+    return service_user if owner == ROOT_USER else owner
+
+
+def batches(tree: Tree, most_bytes: float, most_files: int) -> Iterator[Tree]:
+    """The tree in parts, in its order. A larger file is a part by itself."""
+    batch: dict[str, FileEntry] = {}
+    size = 0
+    for path, entry in tree.items():
+        if batch and (size + entry.size > most_bytes or len(batch) >= most_files):
+            yield batch
+            batch, size = {}, 0
+        batch[path] = entry
+        size += entry.size
+    if batch:
+        yield batch
+
+
+def shown(name: str) -> str:
+    """A container chooses its files' names, and these must not control the terminal."""
+    return name if name.isprintable() else repr(name)
+
+
+def listed(lines: Iterable[str]) -> str:
+    """The first lines as a list, and the number of the others."""
+    every = [f"- {line}" for line in lines]
+    more = [f"- and {len(every) - _MOST_LISTED} more"] if len(every) > _MOST_LISTED else []
+    return "\n".join([*every[:_MOST_LISTED], *more])

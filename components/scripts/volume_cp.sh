@@ -1,0 +1,126 @@
+# As root. Copies single files into a volume and out of it, while its containers may run.
+#   volume_cp.sh list VOLUME LEVELS STEP...
+#       The STEPs lead to a path: . ./a ./a/b. It prints these fields, each with a NUL after it: the volume's folder;
+#       its free blocks and their size; the FORMAT of each step, and of what is at most LEVELS below the last one;
+#       then the name and the target of each link.
+#   volume_cp.sh get FOLDER
+#       prints files as tars, one after the other. NAMES has their names, with a NUL after each, in base64.
+#   volume_cp.sh put FOLDER USER:GROUP
+#       reads a tar from standard input. What it has below `new` replaces nothing, what it has below `changed` does,
+#       and its last file is `complete`. USER:GROUP gets the links.
+# shellcheck shell=sh
+. include/volumes.sh
+
+# A name is bytes, and need not be UTF-8.
+export LC_ALL=C
+# GNU's tar would read a backslash in a name as an escape.
+export TAR_OPTIONS=--no-unquote
+# A name may have a line break, but never two slashes.
+FORMAT='%f %s %Y %u:%g %n//'
+
+exists() { [ -e "$1" ] || [ -L "$1" ]; }
+
+is_folder() { [ -d "$1" ] && [ ! -L "$1" ]; }
+
+# enter_volume FOLDER: fails after a move, and for a store that has closed
+enter_volume() {
+	cd -P "$1" 2>/dev/null || die "this phone does not serve the volume any more; run the command again"
+}
+
+# No trap runs after a power cut.
+remove_old_parts() {
+	for part in "${1%/*}/$PART".cp.*; do
+		if ! grep -qsF "$1" "/proc/${part##*.}/cmdline"; then
+			rm -rf "$part"
+		fi
+	done
+}
+
+# search ARGUMENT...: as find, but a service may delete a file meanwhile
+search() {
+	{ errors=$(find "$@" 2>&1 >&3 | grep -v 'No such file or directory' || true); } 3>&1
+	[ -z "$errors" ] || die "$errors"
+}
+
+list() {
+	volume=$1
+	levels=$2
+	shift 2
+	folder=$(folder_of "$volume") || die "the volume $volume is not here"
+	case $(docker volume inspect --format '{{.Options}}' "$volume") in
+	*device:*) die "$volume has its files on a device or a server; copy them there without cloudlet" ;;
+	esac
+	enter_volume "$folder"
+	remove_old_parts "$folder"
+	printf '%s\000%s\000' "$folder" "$(stat -f -c '%a %S' .)"
+	for step; do
+		if exists "$step"; then
+			stat -c "$FORMAT" "$step"
+		fi
+		if ! is_folder "$step"; then
+			printf '\000'
+			return
+		fi
+	done
+	search "$step" -mindepth 1 -maxdepth "$levels" -exec stat -c "$FORMAT" {} +
+	printf '\000'
+	# shellcheck disable=SC2016
+	search "$step" -maxdepth "$levels" -type l \
+		-exec sh -c 'for link; do printf "%s\000" "$link"; readlink "$link"; printf "\000"; done' sh {} +
+}
+
+get() {
+	enter_volume "$1"
+	# 255 stops xargs. After half a file, the reader would take the next tar for the rest of that file.
+	printf '%s' "$NAMES" | base64 -d | xargs -0 sh -c 'tar --no-recursion --numeric-owner -cf - "$@" || exit 255' sh ||
+		die "a file changed or cannot be read; run the command again"
+}
+
+# merge UNPACKED TARGET OPTION: renames the content of one folder into the other, with this option of mv
+merge() {
+	for inner in "$1"/* "$1"/.[!.]* "$1"/..?*; do
+		if is_folder "$inner" && exists "$2/${inner##*/}"; then
+			merge "$inner" "$2/${inner##*/}" "$3"
+		fi
+	done
+	# A container may put a link in the place of a folder at any moment. So this enters the folder first, and then asks
+	# the kernel where it is. No container can move that folder out of the volume, and a rename follows no link.
+	if ! cd -P "$2" 2>/dev/null || [ "$PWD" != "$2" ]; then
+		die "something replaced a folder of the volume during the copy; run the command again"
+	fi
+	# Across file systems or btrfs subvolumes, mv would copy instead.
+	if [ "$(stat -c %d . "$1" | uniq | wc -l)" -ne 1 ]; then
+		die "a folder of the volume is a mount or a subvolume; choose a different target"
+	fi
+	if ! find "$1" -mindepth 1 -maxdepth 1 -exec mv "$3" -t . {} + || ! rmdir "$1" 2>/dev/null; then
+		die "a file cannot get its name, or a service has taken that name meanwhile; run the command again"
+	fi
+}
+
+put() {
+	enter_volume "$1"
+	top=$PWD
+	# No container sees this folder, so none can redirect tar, or read half a file.
+	part=${top%/*}/$PART.cp.$$
+	trap 'rm -rf "$part"' EXIT
+	trap 'exit 1' HUP INT TERM PIPE
+	mkdir -m 700 "$part" "$part/new" "$part/changed"
+	# tar also succeeds if the connection breaks between two files.
+	if ! tar -C "$part" --numeric-owner -xpf - || [ ! -e "$part/complete" ]; then
+		die "the files cannot be unpacked"
+	fi
+	# tar may end before the zeros that follow the last file, and their sender would fail.
+	cat >/dev/null
+	# BusyBox's tar leaves links to root.
+	find "$part" -type l -exec chown -h "$2" {} +
+	# After a power cut, a file could otherwise have its name and no content.
+	sync -f "$part" 2>/dev/null || sync
+	merge "$part/new" "$top" -n
+	merge "$part/changed" "$top" -f
+	sync -f "$part" 2>/dev/null || sync
+	enter_volume "$1"
+}
+
+main() { "$@"; }
+
+main "$@"

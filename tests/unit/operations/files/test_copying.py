@@ -1,0 +1,355 @@
+"""`cp` over SSH, with the real script in a phone's shell."""
+
+import contextlib
+import math
+import os
+import threading
+import tracemalloc
+
+import paramiko
+import pytest
+import ssh_server
+from fake_phone import wait_for
+from file_trees import awkward, facts, write
+from keys import private_key
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.files import copying, on_phone
+from cloudlet.operations.files.arguments import parse
+from components.remote.ssh import Host, PhoneError, connect
+from components.volumes.locating import Copy
+
+_DOCKER = """
+case $* in
+*Mountpoint*) echo "${STATE%/*}/root/var/lib/docker/volumes/music/_data" ;;
+*) cat "$STATE/options" 2>/dev/null || echo 'map[]' ;;
+esac
+"""
+ME = f"{os.getuid()}:{os.getgid()}"
+
+
+class Wire:
+    """A phone with the volume ``music``. Its connection breaks after ``limit`` bytes, and it calls
+    ``before_put`` when cloudlet has made its plan."""
+
+    def __init__(self, phone):
+        self.phone, self.host = phone, None
+        self.volume = phone.root / "var/lib/docker/volumes/music/_data"
+        self.volume.mkdir(parents=True)
+        self.limit, self.moved, self.commands = math.inf, 0, []
+        self.before_put = lambda: None
+        for name, body in {"docker": _DOCKER, "sudo": 'shift; exec "$@"', "sync": ""}.items():
+            phone.program(name, body)
+
+    def cp(self, source, target, *, yes=False, users=(), user=ME):
+        said, self.moved, self.commands = [], 0, []
+        copy = Copy(volume="music", phone="phone-7", users=frozenset(users))
+        request = parse(str(source), str(target))
+        with connect(self.host, ssh_server.PASSWORD) as session:
+            copying.FileCopy(
+                session=session, request=request, copy=copy, user=user, echo=said.append, yes=yes
+            ).run()
+        return "\n".join(said)
+
+    def answer(self, line):
+        return ssh_server.Answer(program=lambda channel: self._run(line, channel))
+
+    def _run(self, line, channel):
+        if " put " in line:
+            self.before_put()
+        process = self.phone.logged_in(line)
+        self.commands.append(process)
+
+        def pump(read, send, end):
+            with contextlib.suppress(OSError, EOFError):
+                while piece := read(32768):
+                    room = self.limit - self.moved
+                    self.moved += len(piece)
+                    send(piece[: max(0, min(len(piece), room))])
+                    if len(piece) > room:
+                        channel.get_transport().close()
+                        break
+            with contextlib.suppress(OSError):
+                end()
+
+        def feed(piece):
+            process.stdin.write(piece)
+            process.stdin.flush()
+
+        threading.Thread(target=pump, args=(channel.recv, feed, process.stdin.close)).start()
+        pump(process.stdout.read1, channel.sendall, process.stdout.close)
+        with process.stderr:
+            errors = process.stderr.read()
+        status = process.wait()
+        channel.sendall_stderr(errors)
+        return status
+
+    def has_ended(self):
+        return wait_for(lambda: all(each.poll() is not None for each in self.commands))
+
+    def beside(self):
+        return sorted(each.name for each in self.volume.parent.iterdir())
+
+
+@pytest.fixture
+def wire(phone, tmp_path):
+    made = Wire(phone)
+    key = paramiko.PKey.from_path(private_key(tmp_path / "host"))
+    with ssh_server.phone(made.answer, key=key) as served:
+        own = str(private_key(tmp_path / "id"))
+        made.host = Host(name="phone-7", host="127.0.0.1", port=served.port, user="u", key_file=own)
+        yield made
+
+
+@pytest.fixture
+def here(tmp_path):
+    (tmp_path / "here").mkdir()
+    return tmp_path / "here"
+
+
+@pytest.fixture
+def back(tmp_path):
+    return tmp_path / "back"
+
+
+@pytest.mark.parametrize("path", ["", "new/Größe 2"])
+def test_a_folder_goes_in_and_comes_out_the_same_and_a_second_run_sends_nothing(
+    wire, here, back, path
+):
+    write(awkward(here), {os.fsdecode(b"latin \xe4/\xff"): b"old"})
+    assert "copied 10 files" in wire.cp(here, f"music:/{path}")
+    assert facts(wire.volume / path) == facts(here)
+    assert wire.beside() == ["_data"]
+    assert "copied 10 files" in wire.cp(f"music:{path}", back)
+    assert facts(back) == facts(here)
+    for sides in ((here, f"music:/{path}"), (f"music:{path}", back)):
+        assert "10 files needed no copy" in wire.cp(*sides)
+        assert len(wire.commands) == 1
+
+
+def test_new_files_join_the_folders_that_are_there(wire, here):
+    wire.cp(awkward(here), "music:/")
+    write(here, {f"{name}/more": b"1" for name in ("Jürgen M/two\nlines\n", ".hidden", "empty")})
+    assert "copied 3 files" in wire.cp(here, "music:/")
+    assert facts(wire.volume) == facts(here)
+
+
+def test_a_single_file_gets_the_targets_name_or_goes_into_its_folder(wire, here, back):
+    write(here, {"song": b"la"})
+    for target in ("music:", "music:/a/", "music:/a/other", "music:/a"):
+        wire.cp(here / "song", target)
+    assert sorted(facts(wire.volume)) == ["a", "a/other", "a/song", "song"]
+    for target in (f"{back}/", back / "named"):
+        wire.cp("music:a/other", target)
+    wire.cp("music:song", back)
+    assert facts(back) == dict.fromkeys(["other", "named", "song"], facts(here)["song"])
+
+
+def test_hard_links_come_out_as_whole_files(wire, back):
+    write(wire.volume, {"one": b"same"})
+    os.link(wire.volume / "one", wire.volume / "two")
+    wire.cp("music:/", back)
+    assert facts(back) == facts(wire.volume)
+
+
+def test_many_files_need_few_commands(wire, here, back):
+    write(here, {f"{number % 7}/{number}": b"x" for number in range(300)})
+    for sides in ((here, "music:/"), ("music:/", back)):
+        wire.cp(*sides)
+        assert len(wire.commands) == 2
+    assert facts(back) == facts(here)
+
+
+def test_a_large_file_is_never_whole_in_memory(wire, here, back):
+    size = 24 * 1024**2
+    write(here, {"film": bytes(size)})
+    tracemalloc.start()
+    try:
+        wire.cp(here, "music:/")
+        wire.cp("music:/", back)
+        peak = tracemalloc.get_traced_memory()[1]
+    finally:
+        tracemalloc.stop()
+    assert facts(back) == facts(here)
+    assert peak < size / 2
+
+
+@pytest.fixture(params=["in", "out"])
+def way(request, wire, here):
+    """The source's folder, the target's folder, and the arguments of the command."""
+    if request.param == "in":
+        return here, wire.volume, (here, "music:/")
+    return wire.volume, here, ("music:/", here)
+
+
+def test_links_that_point_out_are_left_out_and_named(wire, way, back):
+    source, target, sides = way
+    write(back, {"private": b"mine"})
+    write(source, {"a/song": b"la"})
+    outward = {"absolute": back, "a/up": "../../back", "through": "a/top/.."}
+    for name, link in {**outward, "a/top": ".."}.items():
+        (source / name).symlink_to(link)
+    os.mkfifo(source / "pipe")
+    said = wire.cp(*sides)
+    assert sorted(facts(target)) == ["a", "a/song", "a/top"]
+    assert all(f"- {name}: " in said for name in (*outward, "pipe"))
+
+
+def test_no_file_is_written_through_a_link_of_the_target(wire, way, back):
+    source, target, sides = way
+    write(back, {"private": b"mine"})
+    before = facts(back)
+    write(source, {"a/private": b"la", "b": b"la", "c": b"la"})
+    for name, link in {"a": back, "b": back / "private", "c": back}.items():
+        (target / name).symlink_to(link)
+    with pytest.raises(OperationError, match=r"(?s)Nothing was copied.*- a$"):
+        wire.cp(*sides, yes=True)
+    (target / "a").unlink()
+    wire.cp(*sides, yes=True)
+    assert facts(target) == facts(source)
+    assert facts(back) == before
+
+
+def test_a_path_through_a_link_of_the_volume_is_refused(wire, here, back):
+    write(back, {"private": b"mine"})
+    (wire.volume / "a").symlink_to(back)
+    for sides in ((here, "music:/a/b"), ("music:/a/private", here), ("music:/a", here)):
+        with pytest.raises(OperationError, match="music:/a is a link"):
+            wire.cp(*sides)
+    assert (facts(here), [*facts(back)]) == ({}, ["private"])
+
+
+def test_a_folder_that_becomes_a_link_during_the_copy_leads_no_file_out(wire, here, back):
+    write(here, {"a/b/song": b"la"})
+    for folder in (wire.volume / "a/b", back / "b"):
+        folder.mkdir(parents=True)
+
+    def swap():
+        (wire.volume / "a").rename(wire.volume / "old")
+        (wire.volume / "a").symlink_to(back)
+
+    wire.before_put = swap
+    with pytest.raises(OperationError, match="something replaced a folder"):
+        wire.cp(here, "music:/")
+    assert [*facts(back)] == ["b"]
+
+
+def test_a_file_that_a_service_makes_during_the_copy_stays(wire, here):
+    write(here, {"song": b"mine"})
+    wire.before_put = lambda: write(wire.volume, {"song": b"the service's"})
+    with pytest.raises(OperationError, match="has taken that name"):
+        wire.cp(here, "music:/", yes=True)
+    assert (wire.volume / "song").read_bytes() == b"the service's"
+
+
+def test_a_folder_on_a_different_file_system_gets_no_file(wire, here):
+    write(here, {"song": b"la"})
+    devices = 'case $2 in %d) echo 1; echo 2 ;; *) PATH=${PATH#*:} exec stat "$@" ;; esac'
+    wire.phone.program("stat", devices)
+    with pytest.raises(OperationError, match="is a mount or a subvolume"):
+        wire.cp(here, "music:/")
+    assert facts(wire.volume) == {}
+
+
+def test_a_store_that_closes_during_the_copy_gets_no_file(wire, here):
+    write(here, {"song": b"la"})
+
+    def seal():
+        wire.volume.rmdir()
+        wire.volume.symlink_to("sealed")
+
+    wire.before_put = seal
+    with pytest.raises(OperationError, match="does not serve the volume any more"):
+        wire.cp(here, "music:/")
+    assert wire.beside() == ["_data"]
+
+
+def test_a_file_that_differs_is_replaced_only_after_a_yes_and_keeps_its_mode(wire, way, capsys):
+    source, target, sides = way
+    write(source, {"a/notes": b"newer", "more": b"1"})
+    write(target, {"a/notes": b"old", "own": b"2"})
+    (target / "a/notes").chmod(0o640)
+    before = facts(target)
+    with pytest.raises(OperationError, match="to answer yes"):
+        wire.cp(*sides)
+    assert "for good:\n- a/notes\n" in capsys.readouterr().out
+    assert facts(target) == before
+    wire.cp(*sides, yes=True)
+    assert sorted(facts(target)) == ["a", "a/notes", "more", "own"]
+    assert (target / "a/notes").read_bytes() == b"newer"
+    assert (target / "a/notes").stat().st_mode & 0o777 == 0o640
+
+
+def test_a_cut_leaves_no_half_file_and_the_next_run_sends_the_rest(wire, way, monkeypatch):
+    source, target, sides = way
+    monkeypatch.setattr(copying, "BATCH_BYTES", 1_000_000)
+    write(source, {f"{number}": os.urandom(500_000) for number in range(6)})
+    wire.limit = 2_300_000
+    with pytest.raises(OperationError, match="The same command copies what is still missing"):
+        wire.cp(*sides)
+    assert wire.has_ended()
+    arrived = facts(target)
+    assert 0 < len(arrived) < 6
+    assert arrived.items() <= facts(source).items()
+    assert wire.beside() == ["_data"]
+    wire.limit = math.inf
+    assert f"copied {6 - len(arrived)} files" in wire.cp(*sides)
+    assert wire.moved < (6 - len(arrived) + 0.1) * 500_000
+    assert facts(target) == facts(source)
+
+
+def test_a_tar_that_ends_between_two_files_counts_as_cut(wire):
+    entry = on_phone.FileEntry(mode=0o100644, size=2, owner=ME)
+    data = b"".join(on_phone._tar([("new/song", entry, [b"la"])]))
+    done = wire.phone.takes(data, on_phone.SCRIPT, "put", str(wire.volume), ME)
+    assert b"cannot be unpacked" in done.stderr
+    assert (facts(wire.volume), wire.beside()) == ({}, ["_data"])
+
+
+def test_the_next_run_removes_what_a_power_cut_left(wire, here):
+    write(wire.volume.parent, {"cloudlet.part.cp.1/new/half": b"l", "cloudlet.part.2/other": b""})
+    wire.cp(here, "music:/")
+    assert wire.beside() == ["_data", "cloudlet.part.2"]
+
+
+def test_a_copy_that_does_not_fit_sends_nothing(wire, way, monkeypatch):
+    source, target, sides = way
+    write(source, {"song": bytes(50_000)})
+    free = 'case $1 in -f) echo 10 4096 ;; *) PATH=${PATH#*:} exec stat "$@" ;; esac'
+    wire.phone.program("stat", free)
+    usage = copying.shutil.disk_usage(target)._replace(free=40960)
+    monkeypatch.setattr(copying.shutil, "disk_usage", lambda _: usage)
+    with pytest.raises(OperationError, match="has only 41 KB free, but the copy needs"):
+        wire.cp(*sides)
+    assert facts(target) == {}
+
+
+def test_a_copy_out_of_a_volume_in_use_warns_of_a_torn_database(wire, back):
+    write(wire.volume, {"db": b"1"})
+    assert "warning" not in wire.cp("music:/", back / "stopped")
+    assert "music is in use by app_db" in wire.cp("music:/", back / "running", users=["app_db"])
+
+
+def test_a_wrong_path_is_named(wire, here):
+    write(here, {"file": b""})
+    write(wire.volume, {"song": b""})
+    for sides, words in (
+        ((here / "none", "music:/"), "here/none: No such file"),
+        (("music:/none", here), "music has no file or folder /none"),
+        (("music:/", here / "file"), "here/file is a file"),
+        ((here, "music:/song"), "Nothing was copied"),
+    ):
+        with pytest.raises(OperationError, match=words):
+            wire.cp(*sides)
+
+
+def test_a_volume_on_a_device_is_refused(wire, here):
+    (wire.phone.state / "options").write_text("map[device:/srv/music o:bind type:none]")
+    with pytest.raises(PhoneError, match="on a device or a server"):
+        wire.cp(here, "music:/")
+
+
+def test_the_bar_shows_how_much_is_done():
+    bar = copying._Bar(what="music", total=4000)
+    assert [*bar.counted([bytes(1000)])] == [bytes(1000)]
+    assert bar.line().startswith("[#####---------------] 1 KB of 4 KB, music: ")
