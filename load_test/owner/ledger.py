@@ -101,7 +101,8 @@ class Ledger:
                 allowed[reason] += 1
             else:
                 lost.add(number)
-        kept = writes_of(copies)
+        # A backup may come between a commit and its line in the journal, which `copies` are from.
+        kept = writes_of(copies) | served
         problems = list(two_writers(writes))
         if lost:
             problems.append(f"the database lacks {_described(lost)}, and nobody confirmed that")

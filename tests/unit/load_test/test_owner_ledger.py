@@ -66,6 +66,10 @@ def test_writes_that_are_lost_within_the_promise_still_need_a_copy():
     assert "last copy of 4 acknowledged" in verdict(ledger, range(5), kept=range(5))[0]
 
 
+def test_a_write_that_the_database_serves_has_a_copy_although_no_journal_has_it():
+    assert verdict(Ledger("safe", written(range(9))), range(9), kept=range(8))[0] == ""
+
+
 def test_a_destroyed_disk_excuses_only_what_no_other_phone_had():
     ledger = Ledger("safe", written(range(9)), [promise(9, tick=10)])
     ledger.give_up_all_but(numbers(range(5)), until=9)
