@@ -1,4 +1,4 @@
-"""Chooses the lines of a log that tell why a task failed. Pure."""
+"""Chooses the lines of a log that say why a task failed. Pure."""
 
 import re
 from collections.abc import Sequence
