@@ -15,8 +15,12 @@ option = $(if $($(1)),$(2) "$$$(1)")
 # YES=no must not answer yes.
 flag = $(if $(filter-out 0 n N no No NO false False FALSE off Off OFF,$($(1))),$(2))
 COMMAND_LINE = $(if $(filter command,$(origin COMMAND)),$(error `make $@` has no COMMAND; write CMD))$(if $(value CMD),-- sh -c '$(subst ','\'',$(value CMD))')
-# Without VOLUMES, the command would take all volumes.
-NO_VOLUME = $(if $(filter command,$(origin VOLUME)),$(error `make $@` has no VOLUME; write VOLUMES=$(VOLUME)))
+# $(call typos,RIGHT,WRONG...): make ignores an unknown variable, and the command would then take all volumes, or all phones.
+typos = $(foreach wrong,$(2),$(if $(filter command,$(origin $(wrong))),$(error `make $@` has no $(wrong); write $(1)=$($(wrong)))))
+# $(call no_bare_word,ADVICE): make would run the command without the word, and complain only afterwards.
+no_bare_word = $(if $(BARE_WORD),$(error `make $@` takes no bare word; write $(1)))
+BARE_WORD = $(firstword $(filter-out $(TARGETS),$(MAKECMDGOALS)))
+CHECK_VOLUMES = $(call typos,VOLUMES,VOLUME volume volumes APP)$(call no_bare_word,$(BARE_WORD) after FILE= or inside VOLUMES="...")
 # Only from the command line, because other programs use DEBUG in the environment.
 ifeq ($(origin DEBUG),command line)
 export CLOUDLET_DEBUG := $(call flag,DEBUG,1)
@@ -65,8 +69,8 @@ new-lab: ready ## ask a few questions and write Pulumi.NAME.yaml for real phones
 		$(call option,KEY_FILE,--key-file) $(call option,SHOP,--shop)
 
 search: ready ## find applications in the catalogue by WORD=...
-	$(if $(filter command,$(origin APP)),$(error `make search` has no APP; write WORD=$(APP)))
-	$(foreach word,$(filter-out $(TARGETS),$(MAKECMDGOALS)),$(error `make search` takes no bare word; write WORD=$(word)))
+	$(call typos,WORD,APP)
+	$(call no_bare_word,WORD=$(BARE_WORD))
 	$(FORWARD) $(if $(WORD),"$$WORD")
 
 add: ready ## add APP=..., a name from the catalogue or a compose folder
@@ -139,6 +143,7 @@ cp: ready ## copy files FROM=... TO=...; one of the two is VOLUME:PATH
 	$(FORWARD) $(call option,PHONE,--phone) $(call flag,YES,--yes) -- "$$FROM" "$$TO"
 
 delete-volume: ready ## delete VOLUME=..., or only its copy on PHONE=...; asks first
+	$(call typos,PHONE,phone phones PHONES)$(call no_bare_word,VOLUME=... and PHONE=...)
 	$(FORWARD) "$$VOLUME" $(if $(PHONE),"$$PHONE") $(call flag,YES,--yes)
 
 move: ready ## move VOLUME=... with its services to PHONE=...
@@ -148,14 +153,14 @@ failover: ready ## let the standby of APP=... take over
 	$(FORWARD) "$$APP" $(call flag,YES,--yes)
 
 backup: ready ## save the lab and its volumes in one encrypted FILE=...
-	$(NO_VOLUME)
+	$(CHECK_VOLUMES)
 	$(FORWARD) $(call option,FILE,--file) $(call option,VOLUMES,--volumes) $(call flag,YES,--yes)
 
 backup-test: ready ## check that the newest scheduled copies can be restored
 	$(FORWARD)
 
-restore: ready ## restore the lab from FILE=..., onto new phones, too
-	$(NO_VOLUME)
+restore: ready ## restore the lab from FILE=..., or only VOLUMES=...
+	$(CHECK_VOLUMES)$(call typos,AT,at)$(call typos,PHONE,phone PHONES)$(call typos,LIST,list)
 	$(FORWARD) "$$FILE" $(call option,VOLUMES,--volumes) \
 		$(call option,PHONE,--phone) $(call option,AT,--at) $(call flag,LIST,--list) $(call flag,YES,--yes)
 
@@ -188,6 +193,7 @@ drill: ready-load # lose each phone under load, or PHONE=..., and count lost ord
 	$(FORWARD) $(call option,USERS,--users) $(call option,TAGS,--tags) $(call option,PHONE,--phone)
 
 campaign: ready-load # cause mixed faults on simulated phones (SEED=1 ROUNDS=10, or ROUND=3; OWNER=1)
+	$(call typos,OWNER,owner)$(call typos,SEED,seed SEEDS)
 	$(FORWARD) $(call option,SEED,--seed) $(call option,ROUNDS,--rounds) $(call option,ROUND,--round) \
 		$(call flag,OWNER,--owner) $(call flag,KEEP_GOING,--keep-going)
 

@@ -147,6 +147,25 @@ def test_a_restore_of_one_volume_never_becomes_that_of_the_whole_lab(tmp_path: P
 
 
 @pytest.mark.parametrize(
+    ("words", "advice"),
+    [
+        ("delete-volume VOLUME=v phone=p YES=1", "write PHONE=p"),
+        ("delete-volume VOLUME=v p YES=1", "takes no bare word"),
+        ("restore VOLUMES=v at=3d YES=1", "write AT=3d"),
+        ("restore FILE=f APP=notes", "write VOLUMES=notes"),
+        ("backup VOLUMES=shop notes", 'write notes after FILE= or inside VOLUMES="..."'),
+    ],
+)
+def test_a_typo_does_not_widen_a_command(checkout: Checkout, words: str, advice: str) -> None:
+    assert advice in checkout.make(*words.split()).stderr
+    assert checkout.asked == ["ready"]
+
+
+def test_a_typo_does_not_turn_the_owners_campaign_on_your_own_lab(checkout: Checkout) -> None:
+    assert "write OWNER=1" in checkout.make("--dry-run", "campaign", "owner=1").stderr
+
+
+@pytest.mark.parametrize(
     ("goals", "error"),
     [
         (["test-long", "PART=unit swram"], "PART: there is no part swram; write one, or several"),
