@@ -41,7 +41,8 @@ def missing_file(file: Path, stack: str) -> str:
     """The message for a lab without its configuration file."""
     return (
         f"there is no {file.name}: write one with `{hint('new-lab', name=stack)}`, restore it, or "
-        f"name a different lab, as in `{hint('up', stack='school')}`"
+        f"name a different lab, as in `{hint('up', stack='school')}`. "
+        "Here a stack is Pulumi's word for a whole lab, not an application"
     )
 
 

@@ -286,7 +286,7 @@ def _cpus(value: object) -> str:
     with suppress(ValueError):
         if parse_cpus(str(value)) >= _LEAST_NANO_CPUS:
             return str(value)
-    raise ValueError("is not a number of cores from 0.01 on; write one such as 0.5")
+    raise ValueError(f"{value} is not a number of cores from 0.01 on; write one such as 0.5")
 
 
 def _timezone(name: str) -> str:
