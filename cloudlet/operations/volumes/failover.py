@@ -15,7 +15,7 @@ from components.remote.swarm_api import any_manager, name_of, nodes_by_id, wait_
 from components.services.waiting import wait_converged
 from components.volumes import advice, in_swarm, inventory, on_phones, standby
 from components.volumes.decision import Outcome, Verdict, decide, successor
-from components.volumes.locating import Copy, Kind, VolumeScan
+from components.volumes.locating import NOBODY, Copy, Kind, VolumeScan
 from components.volumes.standby import Protected
 
 from . import homes
@@ -42,9 +42,7 @@ def fail_over(lab: DeployedLab, stack: str, echo: Print, *, yes: bool) -> None:
         if record.has_standby:
             move_home(lab, found, stack, record.standby, echo)
         elif any(copy.is_open for copy in serving):
-            raise OperationError(
-                f"{record.home} serves {stack}, and has no standby; `{hint('status')}` says why"
-            )
+            raise OperationError(_why_no_swap(stack, scan))
         else:
             _await(lab, protected, record.home, echo)
         return
@@ -72,6 +70,17 @@ def _why_unprotected(stack: str, configured: Collection[str]) -> str:
     return f"the lab's file protects no stack {stack}; " + (
         f"did you mean {near}?" if near else remedy
     )
+
+
+def _why_no_swap(stack: str, scan: VolumeScan) -> str:
+    """`up` names this command for a lost home, and the standby may take over by itself first."""
+    record = scan.record(stack)
+    if record.spare != NOBODY and scan.is_gone(record.spare):
+        return (
+            f"{record.home} serves {stack} already, so `{hint('up')}` can go on without "
+            f"{record.spare}. {stack} has no standby to swap with"
+        )
+    return f"{record.home} serves {stack}, and has no standby; `{hint('status')}` says why"
 
 
 def best_snapshot(stack: str, verdicts: Sequence[Verdict], scan: VolumeScan) -> Copy:

@@ -120,6 +120,20 @@ def test_failover_by_hand_says_why_it_finds_no_stack(monkeypatch, stack, reason)
         failover.fail_over(lab, stack, print, yes=True)
 
 
+@pytest.mark.parametrize("removed", ["b", ""])
+def test_failover_by_hand_leads_back_to_up_if_the_phones_were_faster(monkeypatch, removed):
+    record = "2 a - b"
+    copies = scan(live("a", is_open=True), silent="b", removed=removed, records={"a": record})
+    found = homes.Homes(groups=[], scan=copies, hosts=dict.fromkeys("abc"), swarm_id="")
+    protected = standby.Protected(stack="s", reports={"a": {"record": record, "volumes": VOLUME}})
+    monkeypatch.setattr(homes, "find_deployed_homes", lambda _lab: found)
+    monkeypatch.setattr(standby, "ask", lambda _hosts: {"s": protected})
+    lab = DeployedLab(stack=Mock(), configured=Mock(), hosts={}, swarm_id="")
+    with pytest.raises(OperationError, match=r"^a serves s") as refusal:
+        failover.fail_over(lab, "s", print, yes=True)
+    assert (" up` can go on" in str(refusal.value)) == bool(removed)
+
+
 def test_the_preview_warns_of_a_service_that_may_stay_stopped(read):
     lab = read(DATA + ", deploy: {restart_policy: {condition: on-failure}}")
     assert any("may keep it stopped" in line for line in lab.warnings)
