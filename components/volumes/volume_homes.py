@@ -132,6 +132,9 @@ class Volumes(Resource, module="cloudlet", name="Volumes"):
     @property
     def settled_homes(self) -> pulumi.Output[dict[str, list[str]]]:
         """``homes`` without the volumes in doubt."""
+        # To a preview, an output that the state lacks is unknown, and so would show a change.
+        if pulumi.runtime.is_dry_run():
+            return self.homes
 
         def without(known: list[Any]) -> dict[str, list[str]]:
             homes, doubts = known
