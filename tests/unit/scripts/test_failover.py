@@ -136,7 +136,11 @@ MOUNTED = "has_store() { :; }; loop_device() { echo /dev/loop0; }"
 
 
 def run(phone, commands):
-    return phone.sh(program(phone, f"{MOUNTED}\nuse_stack s\n{commands}"))
+    """The clock stands still, because a tick of 1 s would end at any full second."""
+    clock = phone.state / "uptime"
+    clock.write_text("5000.00 0\n")
+    text = program(phone, f"{MOUNTED}\nuse_stack s\n{commands}")
+    return phone.sh(text.replace("/proc/uptime", f"'{clock}'"))
 
 
 @pytest.fixture
