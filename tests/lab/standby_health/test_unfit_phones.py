@@ -76,7 +76,9 @@ def test_failover_takes_the_newest_snapshot_and_prints_its_true_age(lab, old):
             # The time of this file says nothing: an old home writes it when it returns.
             lab.on(old.standby, f"touch -c {STORE}/pins/latest")
             lab.on(new.standby, f"touch -c -t 202001010000 {STORE}/pins/latest")
-            until(lab, lambda: " ready " in swarmkit.members(lab)[new.standby])
+            # A manager that returns forces an election, during which no manager answers.
+            state = "docker node inspect self --format '{{.Status.State}}'"
+            until(lab, lambda: markerkit.read(lab, new.standby, state) == "ready\n")
             least = time.time() - sent
             question = markerkit.refused(lab.operations("failover", "app"))
             most = time.time() - began
