@@ -73,7 +73,12 @@ keep_other_generations() {
 	done
 }
 
-accept() { is_from_home && keep "$STORE/pins/latest" "$1" && rm -f "$KEPT/generation" && prune; }
+accept() {
+	is_from_home || return
+	keep "$STORE/pins/latest" "$1" || return
+	rm -f "$KEPT/generation" || return
+	prune
+}
 
 # sshd notices a broken connection only after hours.
 end_receiver() {

@@ -158,6 +158,13 @@ switch_off() {
 # is_due NAME: true once in each period
 is_due() { age "$1" && [ "$age" -ge $((PERIOD - TICK / 2)) ] && note "$1" "$now"; }
 
+# The services run, the standby keeps up, and no change of the pair is under way.
+is_settled() {
+	[ -n "$containers" ] && [ "$lag" -lt "$LATE" ] || return
+	[ -z "$wanted" ] && [ "$resigned" = no ] || return
+	[ ! -e "$RUN/seeded.$epoch" ] && [ ! -e "$RUN/down" ] && [ ! -e "$RUN/unfit" ]
+}
+
 tick_as_home() {
 	if ! may_serve && { is_open || [ -n "$containers" ]; }; then job data close_volumes; fi
 	# A home without its data or its Docker is silent, so that the standby takes over.
@@ -166,8 +173,7 @@ tick_as_home() {
 		return
 	fi
 	# While all is well, the managers are seldom asked.
-	if renew && [ -n "$containers" ] && [ "$lag" -lt "$LATE" ] && [ ! -e "$RUN/seeded.$epoch" ] &&
-		[ -z "$wanted" ] && [ "$resigned" = no ] && [ ! -e "$RUN/down" ] && [ ! -e "$RUN/unfit" ] && ! is_due look; then
+	if renew && is_settled && ! is_due look; then
 		contact=-1 contact_since=''
 	else
 		view && propose
