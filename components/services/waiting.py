@@ -198,7 +198,7 @@ class _Observer:
         self._placed: frozenset[tuple[str, str]] = frozenset()
 
     def observe(self, goal: Goal) -> Observation:
-        """Looks at the service once, and tells the run whether the service is stuck."""
+        """Looks at the service once, and reports to the run whether it is stuck."""
         progress = progress_of(self.manager, self.name)
         self.failures.add(progress)
         if progress.converged and hidden_test(self.service["Spec"]["TaskTemplate"]):

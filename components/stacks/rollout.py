@@ -400,7 +400,7 @@ def _drifted_keys(props: _Outputs, running: dict[str, Any]) -> list[str]:
 
 
 def _drift_lines(olds: _Outputs, news: _Inputs) -> Iterable[str]:
-    """What a refresh found. A refresh does not read the file, so only the plan can tell that a
+    """What a refresh found. A refresh does not read the file, so only the plan can warn that a
     difference may be the work of an `up` that was killed."""
     if DRIFT not in olds:
         return
