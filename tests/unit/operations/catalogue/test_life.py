@@ -1,8 +1,6 @@
 """Nothing that the owner of an application has set changes or gets lost without a word."""
 
-import io
 import shutil
-import sys
 
 import pytest
 from catalogue_samples import FileLab, encrypted, everything_in, write_template
@@ -36,15 +34,6 @@ def lab(tmp_path, monkeypatch):
 @pytest.fixture
 def folder(lab):
     return lab.root / "apps" / "notes"
-
-
-@pytest.fixture
-def set_secret(lab, monkeypatch):
-    def store(name, value):
-        monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(io.BytesIO(value.encode())))
-        return lab_secrets.store(lab, name)
-
-    return store
 
 
 def publish(lab, compose=COMPOSE, settings=SETTINGS, template="notes"):

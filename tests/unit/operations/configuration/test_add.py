@@ -1,6 +1,5 @@
 """``add`` writes into the lab's file only what a preview takes."""
 
-import io
 import sys
 
 import pytest
@@ -25,15 +24,6 @@ def lab(tmp_path, monkeypatch):
     (tmp_path / "shop.yml").write_text(SHOP)
     secrets = {name: encrypted(value) for name, value in SECRETS.items()}
     return FileLab.at(tmp_path, stacks={"shop": {"file": "shop.yml"}}, secrets=secrets)
-
-
-@pytest.fixture
-def set_secret(lab, monkeypatch):
-    def store(name, value):
-        monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(io.BytesIO(value.encode())))
-        return lab_secrets.store(lab, name)
-
-    return store
 
 
 def run(lab, web, name="", path="My Notes", more=""):
