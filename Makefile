@@ -241,15 +241,18 @@ test-unit: ready-tests #@ all tests that need no phone and no Docker; some minut
 test-lab: ready-tests #@ the real Pulumi engine against simulated phones
 	@$(PYTHON) -m pytest -v -m "not slow" $(SIDE_BY_SIDE) tests/lab
 
-PARTS = unit $(sort $(notdir $(patsubst %/,%,$(dir $(wildcard tests/lab/*/test_*.py)))))
+# Lab tests are in tests/lab/SUBJECT/PART.
+PART_FOLDERS = $(patsubst %/,%,$(dir $(wildcard tests/lab/*/*/test_*.py)))
+PARTS = unit $(sort $(notdir $(PART_FOLDERS)))
+SUBJECTS = $(sort $(patsubst tests/lab/%,%,$(dir $(PART_FOLDERS))))
 
 # Here and not in the recipe, so that a mistake fails before the installation, and before hours of tests.
 ifneq ($(filter test-long,$(MAKECMDGOALS)),)
 $(if $(filter command,$(origin part)),$(error `make test-long` has no variable `part`; write PART))
-$(foreach name,$(filter-out $(PARTS),$(PART)),$(error PART: there is no part $(name); write one, or several with spaces in quotes: $(PARTS)))
+$(foreach name,$(filter-out $(PARTS) $(SUBJECTS) $(SUBJECTS:/=),$(PART)),$(error PART: there is no part $(name); write one, or several with spaces in quotes: $(PARTS). Or write a subject: $(SUBJECTS)))
 else ifneq ($(filter test test-unit test-lab,$(MAKECMDGOALS)),)
 $(if $(filter command,$(origin PART)),$(error PART is only for test-long; write `make test-long PART=$(PART)`))
 endif
 
-test-long: ready-tests #@ all tests, slow ones included; PART=swarm runs one subject
+test-long: ready-tests #@ all tests, slow ones included; PART=power runs one part, PART=phones/ a subject
 	@exec $(PYTHON) -m tests.long_run --unit '$(UNIT_TESTS)' $(PART)

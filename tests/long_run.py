@@ -1,6 +1,6 @@
 """`make test-long`: runs the parts that have no result for the present source, and prints a table.
 
-A part that is named runs even if it has a result.
+A part is a folder tests/lab/SUBJECT/PART. A part that is named runs even if it has a result.
 """
 
 from __future__ import annotations
@@ -41,15 +41,28 @@ class Result:
     variables: list[str]
 
 
+def folders() -> dict[str, Path]:
+    """The folder of each part of the lab tests."""
+    found = sorted({file.parent for file in LAB_TESTS.glob("*/*/test_*.py")})
+    return {folder.name: folder for folder in found}
+
+
 def parts() -> list[str]:
-    return [UNIT, *sorted({file.parent.name for file in LAB_TESTS.glob("*/test_*.py")})]
+    return [UNIT, *folders()]
+
+
+def selected(name: str) -> list[str]:
+    """The part with this name, or else the parts of the subject. `swarm/` is always a subject."""
+    if name in parts():
+        return [name]
+    return [part for part, folder in folders().items() if folder.parent == LAB_TESTS / name]
 
 
 def reads_docs(part: str) -> bool:
     """Whether the part's files, or the modules of tests/lab that they import, name a page."""
     if part == UNIT:
         return True
-    waiting = [*(LAB_TESTS / part).glob("*.py"), LAB_TESTS / "conftest.py"]
+    waiting = [*folders()[part].glob("*.py"), LAB_TESTS / "conftest.py"]
     seen: set[Path] = set()
     while waiting:
         file = waiting.pop()
@@ -59,7 +72,7 @@ def reads_docs(part: str) -> bool:
         names_page, imports = _scan(file.read_bytes())
         if names_page:
             return True
-        waiting += [LAB_TESTS / f"{name.replace('.', '/')}.py" for name in imports]
+        waiting += [Path(f"{name.replace('.', '/')}.py") for name in imports]
     return False
 
 
@@ -80,7 +93,7 @@ def _scan(code: bytes) -> tuple[bool, list[str]]:
             imports += [alias.name for alias in node.names]
         elif isinstance(node, ast.ImportFrom) and node.module:
             imports += [node.module, *(f"{node.module}.{alias.name}" for alias in node.names)]
-    return names_page, [name.removeprefix("tests.lab.") for name in imports]
+    return names_page, [name for name in imports if name.startswith("tests.lab.")]
 
 
 def sources() -> dict[str, str]:
@@ -115,11 +128,12 @@ def current() -> dict[str, Result]:
 def run(part: str, unit_command: str) -> bool:
     """Runs the part, records its result, and returns whether it passed."""
     source, began = sources()[part], time.monotonic()
-    command = [sys.executable, "-m", "pytest", "-v", str(LAB_TESTS / part)]
     environment = dict(os.environ)
     if part == UNIT:
         command = shlex.split(unit_command)
         environment["CLOUDLET_FUZZ"] = environment.get("CLOUDLET_FUZZ") or "1000"
+    else:
+        command = [sys.executable, "-m", "pytest", "-v", str(folders()[part])]
     process = subprocess.Popen(command, env=environment)
     try:
         passed = process.wait() == 0
@@ -171,9 +185,12 @@ def main(arguments: Sequence[str]) -> int:
     parser.add_argument("--unit", required=True, help="the command that runs the unit tests")
     parser.add_argument("parts", nargs="*")
     given = parser.parse_args(arguments)
+    if unknown := [name for name in given.parts if not selected(name)]:
+        parser.error(f"there is no part or subject {unknown[0]}")
+    named = [part for name in given.parts for part in selected(name)]
     known = current()
     try:
-        chosen = given.parts or [part for part in parts() if part not in known]
+        chosen = named or [part for part in parts() if part not in known]
         passed = [run(part, given.unit) for part in chosen]
     except KeyboardInterrupt:
         return 130

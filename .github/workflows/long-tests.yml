@@ -23,7 +23,7 @@ jobs:
           persist-credentials: false
       - id: find
         run: |
-          folders=$(printf '%s\n' tests/lab/*/test_*.py | cut -d / -f 3 | sort -u | xargs printf ', "%s"')
+          folders=$(printf '%s\n' tests/lab/*/*/test_*.py | cut -d / -f 4 | sort -u | xargs printf ', "%s"')
           echo "names=[\"unit\"$folders]" >>"$GITHUB_OUTPUT"
 
   test:

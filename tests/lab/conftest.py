@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 import pytest
-from labkit import PHONES, Lab
-from monitorkit import owner, watched  # noqa: F401  (fixtures)
-from phonekit import docker_inventory, snapshot
+
+from tests.lab.support.harness import PHONES, Lab
+from tests.lab.support.monitoring import owner, watched  # noqa: F401  (fixtures)
+from tests.lab.support.phones import docker_inventory, snapshot
 
 # Users' folders have such names.
 FOLDER = "Jürgen M"

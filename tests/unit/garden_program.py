@@ -50,7 +50,7 @@ def registered() -> dict[str, Any]:
 
 
 def _first_name(made: Made) -> str:
-    """Pulumi's mocks hide aliases; tests/lab/releases/test_recorded_lab.py proves them."""
+    """Pulumi's mocks hide aliases; tests/lab/releases/releases/test_recorded_lab.py proves them."""
     has_alias = made.type.endswith((":Secret", ":ServiceConfig"))
     return re.sub(r"-[0-9a-f]{8}$", "", made.name) if has_alias else made.name
 

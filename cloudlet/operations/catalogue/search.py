@@ -29,7 +29,7 @@ RECOMMENDED = {
     "privatebin": "privatebin",
     "vaultwarden": "vaultwarden",
 }
-# The templates whose real program runs in a test of tests/lab/apps, with a login.
+# The templates whose real program runs in a test of tests/lab/catalogue/apps, with a login.
 _TRIED = frozenset({"miniflux"})
 _NOT_TRIED = "* not tried"
 

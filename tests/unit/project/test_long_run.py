@@ -26,11 +26,11 @@ FILES = {
     "code.py": "",
     "docs/page.md": "",
     "docs/Pulumi.schema.json": "",
-    "tests/lab/pages.py": 'PAGE = ROOT / "docs" / "page.md"',
-    "tests/lab/kit.py": "from pages import PAGE",
-    "tests/lab/manual/test_it.py": "import kit",
-    "tests/lab/power/test_it.py": '"""As docs/page.md says."""',
-    "tests/lab/swarm/test_it.py": "",
+    "tests/lab/support/pages.py": 'PAGE = ROOT / "docs" / "page.md"',
+    "tests/lab/support/steps.py": "from tests.lab.support.pages import PAGE",
+    "tests/lab/docs/manual/test_it.py": "from tests.lab.support import steps",
+    "tests/lab/swarm/power/test_it.py": '"""As docs/page.md says."""',
+    "tests/lab/swarm/swarm/test_it.py": "",
 }
 ALL = ["unit", "manual", "power", "swarm"]
 
@@ -87,6 +87,20 @@ def test_a_named_part_always_runs_and_a_repeat_hides_no_failure(run):
 
 
 @pytest.mark.parametrize(
+    ("name", "parts"),
+    [("docs", ["manual"]), ("swarm", ["swarm"]), ("swarm/", ["power", "swarm"])],
+)
+def test_a_subject_runs_its_parts_unless_a_part_has_its_name(run, name, parts):
+    assert run(name)[:2] == (0, parts)
+
+
+def test_no_two_parts_of_this_checkout_have_one_name_and_each_lab_test_is_in_a_part(monkeypatch):
+    monkeypatch.chdir(ROOT)
+    with_tests = {file.parent for file in long_run.LAB_TESTS.rglob("test_*.py")}
+    assert with_tests == set(long_run.folders().values())
+
+
+@pytest.mark.parametrize(
     ("edited", "again"),
     [
         (".cloudlet/other", []),
@@ -118,10 +132,13 @@ def test_in_this_checkout_the_manuals_parts_read_docs_and_the_swarms_part_does_n
 
 def test_make_hands_on_the_parts_and_the_command_for_unit_tests(tmp_path):
     shutil.copy(ROOT / "Makefile", tmp_path)
-    (tmp_path / "tests/lab/swarm").mkdir(parents=True)
-    (tmp_path / "tests/lab/swarm/test_it.py").touch()
-    command = ["make", "-s", "--old-file=ready-tests", "test-long", "PART=swarm unit"]
+    for part in ("swarm/swarm", "names/https"):
+        (tmp_path / "tests/lab" / part).mkdir(parents=True)
+        (tmp_path / "tests/lab" / part / "test_it.py").touch()
+    command = ["make", "-s", "--old-file=ready-tests", "test-long", "PART=swarm unit names names/"]
     command += ["PYTHON=printf %s,"]
     environment = {"PATH": os.environ["PATH"]}
     words = subprocess.check_output(command, cwd=tmp_path, env=environment, text=True)
-    assert re.fullmatch(r"-m,tests\.long_run,--unit,.* -m pytest .*tests/unit,swarm,unit,", words)
+    assert re.fullmatch(
+        r"-m,tests\.long_run,--unit,.* -m pytest .*tests/unit,swarm,unit,names,names/,", words
+    )

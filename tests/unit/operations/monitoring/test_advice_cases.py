@@ -4,11 +4,11 @@ import re
 from pathlib import Path
 
 ROOT = Path(__file__).parents[4]
-# Kinds that `advicekit.follow` does not get, with the lab test that follows their advice.
+# Kinds that `advice.follow` does not get, with the lab test that follows their advice.
 ELSEWHERE = {
-    "disk-full": "space/test_hogs.py",
-    "standby-late": "standby_costs/test_idle_and_full.py",
-    "store-full": "standby_costs/test_idle_and_full.py",
+    "disk-full": "phones/space/test_hogs.py",
+    "standby-late": "failover/standby_costs/test_idle_and_full.py",
+    "store-full": "failover/standby_costs/test_idle_and_full.py",
 }
 # A module makes a Problem itself, or yields or returns its kind in front of the message.
 _MADE = re.compile(r'(?:kind=|(?:yield|return) \(?\s*)"([a-z]+(?:-[a-z]+)*)",')
@@ -27,8 +27,8 @@ def test_the_manual_lists_just_the_kinds_that_exist() -> None:
 
 def test_a_lab_test_follows_the_advice_for_each_kind() -> None:
     lab_tests = ROOT / "tests/lab"
-    text = "".join(file.read_text() for file in lab_tests.glob("*/test_*.py"))
+    text = "".join(file.read_text() for file in lab_tests.glob("*/*/test_*.py"))
     followed = set(re.findall(r'\bfollow\(\s*\w+,\s*"([a-z-]+)"', text))
     elsewhere = kinds() & ELSEWHERE.keys()
     followed |= {it for it in elsewhere if it in (lab_tests / ELSEWHERE[it]).read_text()}
-    assert not kinds() - followed, "call advicekit.follow for these kinds in a lab test"
+    assert not kinds() - followed, "call advice.follow for these kinds in a lab test"

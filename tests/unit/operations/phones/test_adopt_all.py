@@ -1,4 +1,4 @@
-"""Names, addresses and questions of `adopt --all`. tests/lab/usb has it with phones and cables."""
+"""Names, addresses and questions of `adopt --all`. The part `usb` has it with phones and cables."""
 
 from __future__ import annotations
 

@@ -1,4 +1,0 @@
-# Stands in for goacme/lego where it cannot be pulled. acmekit.py compiles the program.
-FROM scratch
-COPY lego /
-ENTRYPOINT ["/lego"]

@@ -1,0 +1,40 @@
+"""A new lab of one phone, without the shop, gets no warning and no advice for several phones."""
+
+import re
+
+import pytest
+import yaml
+
+from tests.lab.support.harness import NAME, ROOT, cloudlet, own_configuration
+
+pytestmark = [pytest.mark.slow, pytest.mark.phones(1)]
+
+
+def test_a_lab_of_one_phone_lives_without_a_warning(lab):
+    stack = f"{NAME}-alone"
+    file = ROOT / f"Pulumi.{stack}.yaml"
+    lab.environment |= {
+        "STACK": stack,
+        "CLOUDLET_PHONE_PASSWORD": "1234",
+        "CLOUDLET_WIFI_PASSWORD": "my-secure-password",
+        "PULUMI_CONFIG_PASSPHRASE": "one phone",
+    }
+
+    def run(*words):
+        return lab._run(cloudlet(*words)).ok().output
+
+    try:
+        printed = [run("new-lab", stack, "--phones=1", "--shop=none", "--gateway=none")]
+        written, own = yaml.safe_load(file.read_text()), own_configuration(1)
+        del own["cloudlet:phones"]["phone-1"]["labels"]
+        written["config"] |= own | {"cloudlet:routing": "host"}
+        file.write_text(yaml.safe_dump(written))
+        backup = ("backup", "--file", str(lab.folder / "backup.age"), "--yes")
+        life = (["preview"], ["up"], ["status", "--check"], ["volumes"], backup, ["down"])
+        printed += [run(*words) for words in life]
+    finally:
+        for made in (file, ROOT / ".cloudlet" / "logs" / f"{stack}.log"):
+            made.unlink(missing_ok=True)
+    print(*printed, sep="\n=====\n")
+    odd = r"(?i).*(warning|\b1 phones|other phone|each phone|majority|coffee).*"
+    assert [found[0] for found in re.finditer(odd, "\n".join(printed))] == []

@@ -1,0 +1,65 @@
+"""One line of the lab's file chooses the shop.
+
+Without CLOUDLET_ORIGINAL_SHOP, stacks/go_coffee.yml runs the lab's stand-ins.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+import yaml
+
+from cloudlet.simulator import registry
+from cloudlet.simulator.docker import DockerCli
+from tests.lab.support import built_images, shops
+from tests.lab.support.harness import LOOPBACK, NAME, Lab, LabNames
+from tests.lab.support.shops import ORIGINAL, OURS, PROGRAMS, Customer
+
+pytestmark = pytest.mark.slow
+
+
+def choose(lab: Lab, *files: Path) -> None:
+    stacks = {"go_coffee": {"files": list(map(str, files))}}
+    lab.configure(stacks=stacks, registry=built_images.REGISTRY)
+
+
+@pytest.fixture
+def original(lab: Lab, tmp_path: Path) -> Iterator[list[Path]]:
+    """The files of the original shop, in a lab that can also build ours."""
+    built_images.ensure_builder()
+    choose(lab, OURS)
+    lab.lab_up()
+    files = [ORIGINAL]
+    if shops.ORIGINAL_SOURCE:
+        images = shops.build_original(tmp_path)
+        public = {f"docker.io/{image}": image for image in images.values()}
+        registry.put(DockerCli(), LabNames(name=NAME), public, print)
+        shops.docker("rmi", *images.values())
+        files.append(tmp_path / "images.yml")
+        services = {name: {"image": image} for name, image in images.items()}
+        files[-1].write_text(yaml.safe_dump({"services": services}))
+    yield files
+    lab.destroy().ok()
+    lab.configure()
+
+
+def test_the_built_shop_takes_orders_and_each_switch_keeps_them(
+    lab: Lab, original: list[Path]
+) -> None:
+    customer = Customer(f"http://{LOOPBACK}:5000")
+    orders: list[str] = []
+    stores: set[frozenset[str]] = set()
+    for files in (original, [OURS], original):
+        choose(lab, *files)
+        print(lab.up().ok().output)
+        orders += [customer.order(), customer.order(food=True)]
+        assert customer.gets(*orders), files
+        images = lab.on("phone-1", "docker service ls --format '{{.Image}}'")
+        built = {name for name in PROGRAMS if f"{built_images.PLACE}/go_coffee/{name}:" in images}
+        assert built == (set(PROGRAMS) if files == [OURS] else set())
+        running = "docker service ps -q -f desired-state=running"
+        tasks = lab.on("phone-1", f"{running} go_coffee_postgres go_coffee_rabbitmq")
+        stores.add(frozenset(tasks.split()))
+    assert len(stores) == 1, "a switch restarted the database or the broker"

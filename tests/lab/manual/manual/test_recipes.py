@@ -1,0 +1,12 @@
+"""The manual's recipes for daily work and the whole lab work as they are written."""
+
+import pytest
+
+from tests.lab.support import recipes
+
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("removed_at_the_end")]
+
+
+@pytest.mark.parametrize("page", recipes.PAGES["manual"])
+def test_a_page_works_from_a_fresh_lab(page, tmp_path):
+    recipes.follow_page(page, tmp_path)

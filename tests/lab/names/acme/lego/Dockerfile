@@ -1,0 +1,4 @@
+# Stands in for goacme/lego where it cannot be pulled. support/acme.py compiles the program.
+FROM scratch
+COPY lego /
+ENTRYPOINT ["/lego"]

@@ -1,0 +1,75 @@
+"""The first `up` of a usual lab on a blank postmarketOS phone, where things happen at once."""
+
+from __future__ import annotations
+
+import re
+import shlex
+
+import pytest
+
+from tests.lab.support import small_swarm
+from tests.lab.support.harness import ROOT, http
+from tests.lab.support.https import make_authority
+
+pytestmark = [pytest.mark.phones(2), pytest.mark.slow]
+
+PHONE = "phone-1"
+
+
+@pytest.fixture(scope="module")
+def first_day(lab):
+    small_swarm.configure(
+        lab,
+        {PHONE: "manager", "phone-2": "worker"},
+        stacks={"portainer": {"file": "stacks/portainer.yml"}},
+        names={"portainer": "portainer_portainer:9000"},
+        backup={"every": "12h"},
+    )
+    lab.pulumi("config", "set", "--secret", "cloudlet:backupPassword", "a-second-drawer").ok()
+    lab.lab("up", "2", "--blank", f"--kind={PHONE}=nura", f"--images-for={lab.config}").ok()
+    make_authority(lab)
+    lab.up().ok()
+    return lab
+
+
+def test_names_and_copies_get_their_packages_in_one_up(first_day):
+    lab = first_day
+    assert len(lab.on(PHONE, "which restic ssh avahi-publish").split()) == 3
+
+
+def test_the_simulated_apk_fails_beside_another_one_unless_it_may_wait(first_day):
+    lab = first_day
+    both = "flock /run/apk.lock sleep 3 & sleep 1; apk update 2>&1; apk update --wait 9; echo $?"
+    assert lab.on(PHONE, both).splitlines() == [
+        "ERROR: Unable to lock database: Resource temporarily unavailable",
+        "0",
+    ]
+
+
+def test_portainer_finds_its_agent_at_its_only_try(first_day):
+    login = {"Username": "admin", "Password": "coffee-for-everyone"}
+    token = http(9000, "/api/auth", login)[1]["jwt"]
+    endpoints = http(9000, "/api/endpoints", headers={"Authorization": f"Bearer {token}"})[1]
+    assert [endpoint["Status"] for endpoint in endpoints] == [1]
+
+
+def test_a_portainer_that_missed_its_agent_has_no_environment_for_good(first_day):
+    lab = first_day
+    image = lab.on(PHONE, "docker ps -f name=portainer_portainer --format '{{.Image}}'").strip()
+    run = f"docker run --rm -v missed:/data {image} -H tcp://127.0.0.1:9001 --admin-password x"
+    assert "no agent answers" in lab.on(PHONE, f"! {run} 2>&1")
+    assert "no-environment" in lab.on(PHONE, "ls /var/lib/docker/volumes/missed/_data")
+
+
+@pytest.mark.parametrize(("value", "stays"), [("no", True), ("False", True), ("Yes", False)])
+def test_a_hot_phone_keeps_a_service_that_may_not_leave_its_volume(first_day, value, stays):
+    lab = first_day
+    program = (ROOT / "components/scripts/programs/drain_phones.sh").read_text()
+    template = re.search(r"needs_of_service='(.*?)'", program, re.DOTALL)[1]
+    needs = lab.on(
+        PHONE,
+        f"docker service create -q -d --no-resolve-image --name {value} --replicas 0 "
+        f"--mount src=data,dst=/data --label cloudlet.leaves-volume={value} busybox:1 && "
+        f"docker service inspect --format {shlex.quote(template)} {value}",
+    )
+    assert ("volume" in needs.split()) is stays

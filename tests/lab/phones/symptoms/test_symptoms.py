@@ -1,0 +1,133 @@
+"""A phone that misses what the others reach repairs itself, whatever the cause. Nobody acts."""
+
+import os
+import time
+from html import unescape
+
+import pytest
+
+from tests.lab.support import self_repair
+from tests.lab.support.daily_stack import becomes_well, named
+from tests.lab.support.harness import KINDS, PHONES, wait_for
+from tests.lab.support.phones import switch
+from tests.lab.support.power import FAULTS
+from tests.lab.support.self_repair import daemons, in_overlay, order, repairs, unreached
+
+pytestmark = pytest.mark.slow
+
+SECONDS = 180
+HAS_MUTEX = "ip address show dev lo | grep -o 198.51.100.1 || true"
+
+
+@pytest.fixture(scope="module")
+def deployed(lab):
+    for phone in os.environ.get("CLOUDLET_DOCKER_29", "").split():
+        lab.lab("replace", phone, "--kind", f"{KINDS[phone]},docker-29").ok()
+    return self_repair.deploy(lab)
+
+
+@pytest.fixture
+def web(deployed):
+    assert wait_for(lambda: not unreached(deployed), SECONDS)
+    assert wait_for(lambda: not any(deployed.on(it, HAS_MUTEX) for it in PHONES), SECONDS)
+    return deployed
+
+
+def heals(lab, since, seconds=SECONDS):
+    while missed := unreached(lab):
+        assert time.monotonic() - since < seconds, missed
+        time.sleep(2)
+    print(f"all services answer after {time.monotonic() - since:.0f} s")
+
+
+def restarted(lab, before):
+    return [phone for phone, process in daemons(lab).items() if process != before[phone]]
+
+
+def delete_link(lab, phone):
+    in_overlay(lab, phone, "ip link delete vxlan0")
+
+
+def delete_forwarding_entries(lab, phone):
+    # Otherwise the link learns an entry again from the next packet of that task.
+    in_overlay(lab, phone, "ip link set vxlan0 type vxlan nolearning")
+    listed = in_overlay(lab, phone, "cat /proc/net/arp").splitlines()
+    for mac in (line.split()[3] for line in listed if "vxlan0" in line):
+        in_overlay(lab, phone, f"bridge fdb del {mac} dev vxlan0 self")
+
+
+def leave_gossip(lab, phone):
+    network = lab.on(phone, "docker network inspect -f '{{.Id}}' web_default").strip()
+    order(lab, phone, f"leavenetwork?nid={network}")
+
+
+@pytest.mark.parametrize("number", range(5))
+def test_a_docker_that_took_its_old_identity_for_a_successor_finds_all_names_again(web, number):
+    phone = ("phone-2", "phone-3")[number % 2]
+    before = daemons(web)
+    heals(web, self_repair.lose_own_identity(web, phone, frozen="phone-4"))
+    assert restarted(web, before) == [phone]
+
+
+def test_status_shows_the_repairs_as_text_and_on_the_page(web):
+    before = repairs(web)
+    delete_link(web, "phone-4")
+    assert "phone-4" in unreached(web)
+    heals(web, time.monotonic())
+    ((at, phone, reason),) = repairs(web)[len(before) :]
+    assert (phone, time.time() - at < 2 * SECONDS) == ("phone-4", True)
+    page = web.folder / "lab.html"
+    line = f"{time.ctime(at)}: phone-4 restarted Docker, as {reason}"
+    assert line in web.operations("status", "--html", str(page)).ok().output
+    assert line in unescape(page.read_text())
+
+
+def test_a_docker_that_the_watchdog_has_restarted_outlives_the_watchdog(web):
+    """OpenRC leaves a service's supervisor in the process group of the caller."""
+    assert repairs(web)[-1][1] == "phone-4"
+    before = daemons(web)
+    for action in ("stop", "start"):
+        switch(web, "phone-4", action, "cloudlet-watchdog")
+    time.sleep(20)
+    assert daemons(web) == before
+
+
+@pytest.mark.parametrize(
+    ("fault", "phone"), [(delete_forwarding_entries, "phone-1"), (leave_gossip, "phone-3")]
+)
+def test_only_the_phone_with_the_fault_restarts(web, fault, phone):
+    before, since = daemons(web), time.monotonic()
+    fault(web, phone)
+    assert wait_for(lambda: phone in unreached(web), 30)
+    heals(web, since)
+    assert restarted(web, before) == [phone]
+
+
+def test_two_broken_managers_restart_one_after_the_other(web):
+    broken, before, since = ["phone-2", "phone-3"], daemons(web), time.monotonic()
+    for phone in broken:
+        delete_link(web, phone)
+    heals(web, since, 2 * SECONDS)
+    assert restarted(web, before) == broken
+    (first, *_), (second, *_) = repairs(web)[-2:]
+    assert second - first > 10, "the first phone keeps the mutex for 10 s after it is back"
+
+
+@pytest.mark.parametrize("phone", ["phone-3", "phone-4"], ids=["systemd", "openrc"])
+def test_a_docker_that_hangs_is_restarted(web, phone):
+    before, since = daemons(web), time.monotonic()
+    web.on(phone, "kill -STOP $(pidof dockerd)")
+    heals(web, since, 2 * SECONDS)
+    assert restarted(web, before) == [phone]
+    assert repairs(web)[-1][1:] == (phone, "it could not reach its Docker")
+
+
+def test_a_manager_waits_with_its_restart_until_the_others_are_a_majority(web):
+    before = daemons(web)["phone-2"]
+    with FAULTS.power("phone-3"):
+        delete_link(web, "phone-2")
+        named(web, "overlay", "phone-2", "cannot reach", SECONDS)
+        time.sleep(45)
+        assert web.on("phone-2", "pidof dockerd") == before
+    heals(web, time.monotonic())
+    becomes_well(web)

@@ -1,0 +1,53 @@
+"""A lab that the first release recorded: today's program reads all of it, and plans no upheaval.
+
+No phone of it is there: a plan reaches none.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from pathlib import Path
+
+from cloudlet.operations.backup import archive
+from tests.lab.support.harness import BACKUP_PASSPHRASE, Lab
+from tests.lab.support.released import RECORDED
+
+# What only looked something up, and is not needed with a lock or with this release.
+LOOKED_UP = ("cloudlet:Scale::", "cloudlet:Image::")
+# Steps that later releases have. They restart no task.
+NEWER_STEPS = (
+    "-programs",
+    "::swarm-end",
+    "::images",
+    "-locked-images",
+    "-drain",
+    "-image-cleanup",
+    "::volumes",
+    "::volume-labels",
+)
+
+
+def test_the_first_releases_state_file_and_lock_plan_nothing_new_and_no_end_of_what_runs(
+    tmp_path: Path,
+) -> None:
+    backup = archive.read(RECORDED / "backup.tar.gz.age", lambda: BACKUP_PASSPHRASE)
+    lab = Lab(tmp_path)
+    where = "stacks/dev.lock.yml"
+    assert where in backup.configuration
+    lab.config.write_text(backup.configuration.replace(where, str(RECORDED / "lock.yml")))
+    # As docs/lab.md says, for those who keep their Portainer.
+    tag = "cloudlet:stacks.portainer.variables.PORTAINER_TAG"
+    lab.pulumi("config", "set", "--path", tag, "2.33.6").ok()
+    state = tmp_path / "state.json"
+    state.write_text(json.dumps(backup.state))
+    lab.pulumi("stack", "import", "--file", str(state)).ok()
+    output = lab.pulumi("preview", "--json", "--show-sames").ok().output
+    steps = json.loads(output[output.index("{\n") :])["steps"]
+    services = [step for step in steps if "docker:index/service:Service::" in step["urn"]]
+    assert [step["op"] for step in services] == ["same"] * 5
+    contents = [step for step in steps if re.search(":(Secret|ServiceConfig)::", step["urn"])]
+    assert [step["op"] for step in contents] == ["same"] * 3
+    others = {step["urn"]: step["op"] for step in steps if step["op"] not in ("same", "update")}
+    known = (*LOOKED_UP, *NEWER_STEPS)
+    assert {urn: op for urn, op in others.items() if not any(one in urn for one in known)} == {}

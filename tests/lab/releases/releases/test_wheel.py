@@ -1,0 +1,86 @@
+"""The wheel has all that a lab needs. test_installed.py also installs the wheel's dependencies."""
+
+import select
+import shutil
+import socket
+import subprocess
+import sys
+import sysconfig
+from functools import partial
+
+import pytest
+
+from tests.lab.releases.releases.test_installed import Installed, wheel
+from tests.lab.support import released, small_swarm
+from tests.lab.support.harness import NAME, ROOT, http
+
+pytestmark = pytest.mark.phones(1)
+
+ODD_NAME = """Jürgen M's "50%41" #1? [$HOME]"""
+PAGE = """
+services:
+  page:
+    image: busybox:1
+    command: sh -c 'echo hello >/www/index.html && exec httpd -f -p 8000 -h /www'
+    init: true
+    ports: ["8000:8000"]
+    volumes: ["www:/www"]
+volumes: {www: {}}
+"""
+
+
+def with_our_packages(tmp_path, name=ODD_NAME):
+    """A new environment that has the packages of this one, but no cloudlet."""
+    made = Installed(environment=tmp_path / "env", folder=tmp_path / name, home=tmp_path)
+    subprocess.run([sys.executable, "-m", "venv", "--without-pip", made.environment], check=True)
+    (packages,) = made.environment.glob("lib/*/site-packages")
+    (packages / "dependencies.pth").write_text(sysconfig.get_path("purelib"))
+    released.lend_pulumi(made.folder)
+    return made
+
+
+@pytest.fixture
+def proxy():
+    """A proxy that nothing may contact."""
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        yield f"127.0.0.1:{listener.getsockname()[1]}"
+        assert select.select([listener], [], [], 0)[0] == []
+
+
+def stand_ins(folder):
+    return (folder / ".cloudlet" / "toolchain").read_text().partition("Stand-ins")[2]
+
+
+def test_a_lab_runs_from_the_wheel_whatever_the_folder_and_the_variables(lab, tmp_path, proxy):
+    made = with_our_packages(tmp_path)
+    made.run("python", "-m", "pip", "install", "--no-deps", "--no-index", wheel(tmp_path)).ok()
+    made.cloudlet("init").ok()
+    (made.folder / "page.yml").write_text(PAGE)
+    ssh = lab.value("ssh")
+    key = shutil.copy(ROOT / ssh["privateKeyFile"], made.folder / "Jürgen's 100% key")
+    ssh["privateKeyFile"] = str(key)
+    small_swarm.configure(
+        lab, {"phone-1": "manager"}, stacks={"page": {"file": "page.yml"}}, ssh=ssh
+    )
+    (made.folder / f"Pulumi.{NAME}.yaml").write_text(lab.config.read_text())
+
+    (tmp_path / "uv.lock").touch()
+    made.cloudlet("ready").ok()
+    assert stand_ins(made.folder) == stand_ins(ROOT)
+    beside = set(tmp_path.iterdir())
+    cloudlet = partial(
+        made.run,
+        *("env", "DOCKER_CONTEXT=missing", f"DOCKER_HOST=unix://{tmp_path}/missing"),
+        *(f"DOCKER_CERT_PATH={tmp_path}", "DOCKER_KEY_MATERIAL=none", "LC_ALL=C"),
+        *(f"{name}=http://{proxy}" for name in ("http_proxy", "grpc_proxy")),
+        *(f"{name}=socks5://{proxy}" for name in ("HTTP_PROXY", "ALL_PROXY")),
+        "cloudlet",
+    )
+
+    cloudlet("up", "--stack", NAME).ok()
+    assert http(8000, "/") == (200, "hello\n")
+    assert "page_www" in cloudlet("volumes", "--stack", NAME).ok().output
+    assert "phone-1" in cloudlet("shell", "phone-1", "--stack", NAME, "--", "hostname").ok().output
+    cloudlet("down", "--stack", NAME).ok()
+    assert set(tmp_path.iterdir()) == beside
+    assert "dockerd" not in lab.on("phone-1", "cat /proc/[0-9]*/comm || true")

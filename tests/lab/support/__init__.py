@@ -1,0 +1,1 @@
+"""What the lab tests share. `harness` has the lab itself."""

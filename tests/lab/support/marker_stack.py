@@ -1,0 +1,218 @@
+"""A protected stack ``app`` whose service only keeps marker files, in a lab with short timers."""
+
+import shutil
+import uuid
+from contextlib import ExitStack, contextmanager
+
+import yaml
+
+from tests.lab.support import protected_stack, small_swarm
+from tests.lab.support.harness import LOOPBACK, own_configuration, wait_for
+from tests.lab.support.protected_stack import FAULTS, read
+
+TICK = 3
+PERIOD = 6 * TICK
+VOLUME = "app_data"
+PROGRAM = "/var/lib/cloudlet-failover/failover.sh"
+STORE = "/run/cloudlet-failover/app/store"
+WORKER = "phone-4"
+# For what the phones do by themselves, on a busy computer.
+PATIENCE = 150
+
+
+def service(*constraints, volumes=("data",), **keys):
+    return {
+        "image": "busybox:1",
+        "command": ["sleep", "1d"],
+        "init": True,
+        "volumes": [f"{name}:/{name}" for name in volumes],
+        "deploy": {"placement": {"constraints": [*constraints]}},
+        **keys,
+    }
+
+
+def write_stack(lab, stack, db):
+    """Writes a compose file with the one service ``db``, and returns the stack's settings."""
+    volumes = {mount.partition(":")[0]: {} for mount in db["volumes"]}
+    file = lab.folder / f"{stack}.yml"
+    file.write_text(yaml.safe_dump({"services": {"db": db}, "volumes": volumes}))
+    return {"file": str(file)}
+
+
+def plain_stack(lab, phone, **keys):
+    """The stack ``plain``, which has a volume on this phone and no failover."""
+    db = service(f"node.labels.cloudlet.phone == {phone}", **keys)
+    return {"plain": write_stack(lab, "plain", db)}
+
+
+def configure(lab, db=None, more=None, **settings):
+    """Three managers, and the fourth phone as a worker. ``settings`` are those of ``app``."""
+    lab.environment["CLOUDLET_FAILOVER_TICK"] = str(TICK)
+    app = write_stack(lab, "app", db or service()) | {"failover": True, "failoverSize": "200m"}
+    roles = {phone: small_swarm.USUAL[phone] for phone in lab.phones}
+    small_swarm.configure(lab, roles, stacks={"app": app | settings, **(more or {})})
+
+
+@contextmanager
+def editing(lab, key):
+    """A key of the lab's file, which is written back."""
+    config = yaml.safe_load(lab.config.read_text())
+    yield config["config"][f"cloudlet:{key}"]
+    lab.config.write_text(yaml.safe_dump(config, sort_keys=False))
+
+
+def protect(lab, db=None, more=None, *, home=None, prepare=lambda: None):
+    """Returns the record of a lab that is well. It starts again with blank phones if an earlier
+    test has left the lab broken. ``prepare`` works on blank phones."""
+    configure(lab, db, more)
+    state = lab.folder / "state" / ".pulumi"
+    if state.exists() and not wait_for(lambda: is_whole(lab), 2 * PERIOD, pause=2):
+        print(f"the lab is broken, so it starts again:\n{logs(lab)}")
+        lab.lab_up("--blank")
+        shutil.rmtree(state)
+    if not state.exists():
+        prepare()
+        lab.up().ok()
+    if home and await_standby(lab).home != home:
+        lab.operations("move", VOLUME, home).ok()
+    return await_standby(lab)
+
+
+def is_whole(lab):
+    has_program = all(read(lab, phone, f"ls {PROGRAM}") for phone in lab.phones)
+    if not (has_program and (now := armed(lab)) and serving(lab) == [now.home]):
+        return False
+    members = small_swarm.members(lab)
+    return all(" active ready " in members.get(phone, "") for phone in lab.phones)
+
+
+def logs(lab):
+    return protected_stack.logs(lab, "app")
+
+
+def until(lab, condition, seconds=PATIENCE):
+    assert wait_for(condition, seconds, pause=2), logs(lab)
+
+
+def record(lab):
+    return protected_stack.pair(lab, "app")
+
+
+def machine(lab, name):
+    """The simulated phone that has this name in the lab's file."""
+    address = lab.value("phones").get(name, {}).get("address")
+    known = own_configuration(len(lab.phones))["cloudlet:phones"]
+    return next((phone for phone, it in known.items() if it["address"] == address), name)
+
+
+def armed(lab):
+    """The record, if its standby would take over."""
+    try:
+        now = record(lab)
+    except ValueError:
+        return None
+    files = f"/var/lib/cloudlet-failover/stacks/app/armed.{now.epoch} {STORE}/pins/latest"
+    return now if read(lab, machine(lab, now.standby), f"ls {files}") else None
+
+
+def await_standby(lab):
+    until(lab, lambda: armed(lab))
+    return record(lab)
+
+
+def containers(lab, stack="app"):
+    """By phone, the running containers of the stack."""
+    found = {it: read(lab, it, f"docker ps -q -f name={stack}_db").split() for it in lab.phones}
+    return {phone: ids for phone, ids in found.items() if ids}
+
+
+def serving(lab, stack="app"):
+    return [*containers(lab, stack)]
+
+
+def in_service(lab, command, stack="app"):
+    until(lab, lambda: serving(lab, stack))
+    (phone,) = serving(lab, stack)
+    return protected_stack.in_task(lab, phone, "db", f"sh -c '{command}'", stack)
+
+
+def write(lab, what, stack="app"):
+    """The service writes a new marker. Returns its name."""
+    marker = f"{what}-{uuid.uuid4().hex[:6]}"
+    in_service(lab, f"echo precious >/data/{marker} && sync /data/{marker} /data", stack)
+    return marker
+
+
+def markers(lab, stack="app"):
+    """Those that the service can read."""
+    return set(in_service(lab, "cd /data && grep -ls precious *; :", stack).split())
+
+
+def snapshot(lab, phone):
+    """The markers in the newest snapshot that the phone has got."""
+    folder = f"{STORE}/snapshots/$(cat {STORE}/pins/latest)/{VOLUME}/_data"
+    return set(read(lab, phone, f"ls {folder}").split())
+
+
+def write_to_both(lab, what):
+    """Returns when the standby has the new marker, too."""
+    marker = write(lab, what)
+    until(lab, lambda: marker in snapshot(lab, machine(lab, record(lab).standby)))
+    return marker
+
+
+def refused(run):
+    """What a command printed that must fail, with its lines joined."""
+    assert run.status != 0, run.output
+    assert "Traceback" not in run.output, run.output
+    return " ".join(run.output.split())
+
+
+@contextmanager
+def switched_off(lab, phone):
+    """Afterwards the phone has booted."""
+    with protected_stack.power_cut(phone):
+        yield
+    lab.lab("start", phone).ok()
+
+
+def await_manager(lab):
+    until(lab, lambda: any(read(lab, it, "timeout 5 docker node ls -q") for it in lab.phones))
+
+
+@contextmanager
+def home_dies_without_a_standby(lab, old):
+    """The standby is off the wifi until the home has gone on alone, and has died. No third phone
+    may be ready to become the standby."""
+    with ExitStack() as later:
+        with FAULTS.wifi(old.standby):
+            until(lab, lambda: record(lab).standby == "-")
+            later.enter_context(protected_stack.power_cut(old.home))
+        await_manager(lab)
+        yield
+
+
+def replace(lab, phone):
+    """As docs/phones.md says, but for the `up`."""
+    lab.lab("replace", phone).ok()
+    cable = f"{LOOPBACK}:{lab.value('phones')[phone]['ssh']['port']}"
+    lab.operations("adopt", phone, "--cable", cable, "--yes").ok()
+
+
+def refresh_and_up(lab):
+    lab.pulumi("refresh", "--yes", "--skip-preview").ok()
+    return lab.up().ok()
+
+
+def switch_service(lab, phone, verb, name):
+    """``verb`` is start or stop."""
+    systemd, openrc = f"systemctl {verb} {name}", f"rc-service --nodeps {name} {verb}"
+    lab.on(phone, f"if [ -d /run/systemd/system ]; then {systemd}; else {openrc}; fi")
+
+
+def problems(lab):
+    """The messages of `status --check`, without its tables, which name every phone."""
+    done = lab.operations("status", "--check")
+    assert "Traceback" not in done.output, done.output
+    found = [line for line in done.output.splitlines() if line.startswith("- ")]
+    return "\n".join(found) if done.status else ""

@@ -1,0 +1,93 @@
+"""A lab with monitoring, and its owner, who gets its alerts."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from threading import Event, Thread
+
+import pytest
+
+from tests.lab.support.harness import NAME, PHONES, Lab, LabNames
+from tests.lab.support.small_swarm import STACKS
+
+# A rule waits for up to five minutes before it believes what it sees.
+MESSAGE_SECONDS = 720
+FLASH = "/sys/block/mmcblk0/device/life_time"
+BATTERY = "/sys/class/power_supply/battery"
+# This computer's own address in the lab's network.
+COMPUTER = LabNames(name=NAME).registry_address.rpartition(".")[0] + ".1"
+
+
+@dataclass(frozen=True, kw_only=True)
+class Owner:
+    """``told``: the alerts that came to ``address``, each with its phone or service. ``signs`` is
+    one word for each life sign that came to ``outside``. With ``refuses``, life signs fail."""
+
+    address: str
+    told: set[tuple[str, str]] = field(default_factory=set)
+    signs: list[str] = field(default_factory=list)
+    refuses: Event = field(default_factory=Event)
+
+    @property
+    def outside(self) -> str:
+        return f"{self.address}life-signs"
+
+
+@pytest.fixture(scope="module")
+def owner(lab: Lab) -> Iterator[Owner]:
+    class Webhook(BaseHTTPRequestHandler):
+        def do_POST(self) -> None:
+            message = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+            for alert in message["alerts"]:
+                labels = alert["labels"]
+                if self.path != "/":
+                    owner.signs.append(labels["alertname"])
+                    continue
+                print(alert["status"], alert["annotations"]["summary"], flush=True)
+                if alert["status"] == "resolved":
+                    continue
+                place = labels.get("phone") or labels.get("service") or labels["on"]
+                owner.told.add((labels["alertname"], place))
+            self.send_response(404 if self.path != "/" and owner.refuses.is_set() else 200)
+            self.end_headers()
+
+        def log_message(self, format: str, *args: object) -> None:  # noqa: A002  (its name there)
+            """A line for each request would hide what the messages say."""
+
+    with ThreadingHTTPServer((COMPUTER, 0), Webhook) as server:
+        owner = Owner(address=f"http://{COMPUTER}:{server.server_port}/")
+        Thread(target=server.serve_forever, daemon=True).start()
+        yield owner
+        server.shutdown()
+
+
+@pytest.fixture(scope="module")
+def watched(lab: Lab, owner) -> Lab:
+    # The worst case for memory: all services on one manager.
+    placed = {"deploy": {"placement": {"constraints": ["node.labels.cloudlet.phone == phone-1"]}}}
+    together = lab.folder / "together.yml"
+    together.write_text(json.dumps({"services": {"prometheus": placed, "alertmanager": placed}}))
+    lab.configure(
+        stacks={**STACKS, "monitoring": {"files": ["stacks/monitoring.yml", str(together)]}},
+        backup={"every": "12h"},
+    )
+    for key, value in (
+        ("cloudlet:secrets.ALERTS_TO", owner.address),
+        ("cloudlet:secrets.LIFE_SIGNS_TO", owner.outside),
+        ("cloudlet:backupPassword", "a-second-drawer"),
+    ):
+        lab.pulumi("config", "set", "--secret", "--path", key, value).ok()
+    lab.lab_up()
+    lab.on("phone-1", f"mount -t tmpfs none /sys/block && mkdir -p {FLASH.rpartition('/')[0]}")
+    lab.on("phone-1", f"echo 0x02 0x01 >{FLASH}")
+    lab.up().ok()
+    return lab
+
+
+def holder(lab: Lab, service: str) -> str:
+    """The phone that runs the service."""
+    ask = f"docker ps -q -f name=monitoring_{service}"
+    return next(phone for phone in PHONES if lab.on(phone, ask).strip())

@@ -1,0 +1,222 @@
+"""The default `routing: mesh` across two kernels. The tests build on each other."""
+
+import subprocess
+import time
+from itertools import groupby
+
+import pytest
+
+from tests.lab.support import virtual_pair
+from tests.lab.support.harness import LOOPBACK, Lab, wait_for
+from tests.lab.support.https import make_authority
+from tests.lab.support.virtual_pair import PHONES, on
+
+pytestmark = pytest.mark.slow
+
+# An emulated phone is some twenty times slower than this computer.
+PATIENCE = 300
+IPVS_TIMEOUT = 45
+NO_KEEPALIVE = "keepalives=0 options=--tcp-keepalives-idle=7200"
+
+
+@pytest.fixture(scope="module")
+def lab(tmp_path_factory):
+    made = Lab(tmp_path_factory.mktemp("mesh"))
+    made.seconds = 4 * PATIENCE
+    made.configure(
+        **virtual_pair.settings(),
+        # With the default of 5 s, a cut of 10 s sometimes makes Swarm replace the tasks.
+        swarm={"heartbeat": "15s"},
+        domain="school.internal",
+        names={"page": "app_web"},
+        stacks={"app": {"file": "tests/lab/swarm/mesh/app.yml"}},
+    )
+    make_authority(made)
+    try:
+        virtual_pair.start()
+        made.up().ok()
+        yield made
+    finally:
+        virtual_pair.end()
+
+
+def curl(*arguments):
+    command = ["curl", "--silent", "--fail", "--noproxy", "*", "--max-time", "20", *arguments]
+    return subprocess.run(command, capture_output=True, text=True, check=False).stdout.strip()
+
+
+def through_nginx(path, phone="phone-1"):
+    """The hostname of the task that answers; empty if none does."""
+    return curl(f"http://{LOOPBACK}:{virtual_pair.port(phone, 8080)}/{path}")
+
+
+def soon(condition, seconds=PATIENCE):
+    """With pauses, because each question takes processor time from the phones."""
+    return wait_for(lambda: condition() or time.sleep(3), seconds)
+
+
+class Psql:
+    """One connection from the service `client`."""
+
+    def __init__(self, name, options):
+        self.file = f"/run/psql-{name}"
+        on(
+            "phone-1",
+            f"""mkfifo {self.file}.in; exec 4<>{self.file}.in >{self.file}.out 2>&1
+            {self.sending("select pg_backend_pid()")}
+            nsenter --target "$(pgrep -fx 'sleep inf')" --net --mount \
+                /bin/psql --no-psqlrc -At 'user=postgres {options}' <&4 &""",
+        )
+        assert soon(self.lines, 60)
+        self.backend = self.lines()[0]
+        assert self.backend.isdigit(), self.lines()
+
+    def sending(self, query):
+        return f'echo "{query};" 1<>{self.file}.in'
+
+    def send(self, query):
+        on("phone-1", self.sending(query))
+
+    def lines(self):
+        return on("phone-1", f"cat {self.file}.out").splitlines()
+
+    def answered(self):
+        """Whether the same process of the server gave a second answer."""
+        return self.lines() == [self.backend] * 2
+
+
+def connect(test, **options):
+    return {name: Psql(f"{test}-{name}", each) for name, each in options.items()}
+
+
+def ask(sessions, after=0):
+    query = f"select pg_backend_pid() from pg_sleep({after})"
+    on("phone-1", "\n".join(each.sending(query) for each in sessions.values()))
+
+
+def assert_answered(sessions):
+    assert soon(lambda: all(each.answered() for each in sessions.values()), 120), {
+        name: each.lines() for name, each in sessions.items()
+    }
+
+
+def all_services_run():
+    return {*on("phone-1", "docker service ls --format {{.Replicas}}").split()} == {"1/1"}
+
+
+def in_load_balancers(phone, command):
+    return on(phone, f"for ns in /run/docker/netns/lb_*; do nsenter --net=$ns {command}; done")
+
+
+def test_a_published_port_answers_on_both_phones_from_a_task_on_the_other_one(lab):
+    assert soon(lambda: all(through_nginx("vip", phone) for phone in PHONES))
+    # Not over the cable, which the firewall trusts.
+    visit = f"busybox wget -q -O - http://{virtual_pair.address('phone-2')}:8080/vip"
+    assert on("phone-1", visit).strip() == through_nginx("vip")
+
+
+def test_a_name_leads_with_https_to_a_task_on_the_other_phone(lab):
+    root = lab.folder / "root.crt"
+    root.write_text(curl(f"http://{LOOPBACK}:{virtual_pair.port('phone-1', 80)}/root.crt"))
+    visit = [
+        "--cacert",
+        str(root),
+        "--connect-to",
+        f"::{LOOPBACK}:{virtual_pair.port('phone-1', 443)}",
+    ]
+    web = through_nginx("vip")
+    assert web
+    assert soon(lambda: curl(*visit, "https://page.school.internal") == web)
+
+
+def test_a_phone_without_wget_and_curl_exchanges_names(lab):
+    on("phone-2", "! command -v wget && ! command -v curl")
+    joined = "journalctl --unit docker --output cat | grep -c 'url=.*nid=cloudlet-names' || true"
+    assert soon(lambda: int(on("phone-2", joined)))
+
+
+def test_idle_connections_outlive_the_timeout_of_ipvs(lab):
+    in_load_balancers("phone-1", f"ipvsadm --set {IPVS_TIMEOUT} 0 0")
+    try:
+        speak = connect("idle", db=f"host=db {NO_KEEPALIVE}", vip=f"host=published {NO_KEEPALIVE}")
+        wait = connect("slow", db=f"host=db {NO_KEEPALIVE}", vip="host=published")
+        # The limit that the docs name. It proves that IPVS did forget.
+        lost = connect("lost", vip=f"host=published {NO_KEEPALIVE}")
+        ask(wait | {"lost": lost["vip"]}, after=IPVS_TIMEOUT + 15)
+        time.sleep(IPVS_TIMEOUT + 20)
+        ask(speak)
+        assert_answered(speak)
+        assert_answered(wait)
+        assert not lost["vip"].answered()
+    finally:
+        in_load_balancers("phone-1", "ipvsadm --set 900 0 0")
+
+
+def test_connections_outlive_a_cut_of_ten_seconds(lab):
+    speak = connect("cut", db=f"host=db {NO_KEEPALIVE}", vip=f"host=published {NO_KEEPALIVE}")
+    wait = connect("cut-slow", db=f"host=db {NO_KEEPALIVE}", vip="host=published")
+    services = in_load_balancers("phone-1", "ipvsadm --save -n")
+    ask(wait, after=9)
+    time.sleep(1)
+    with virtual_pair.cut():
+        time.sleep(10)
+    ask(speak)
+    assert_answered(speak)
+    assert_answered(wait)
+    # Docker did lose the phone, and made IPVS's services anew.
+    assert in_load_balancers("phone-1", "ipvsadm --save -n") != services
+
+
+@pytest.fixture(scope="module")
+def replaced(lab):
+    """After a cut that made Swarm replace the tasks of phone-2: who answered before, and a
+    connection from before."""
+    before = {path: through_nginx(path) for path in ("vip", "dnsrr", "resolver")}
+    assert all(before.values()), before
+    old = Psql("old", f"host=db {NO_KEEPALIVE}")
+    state = "docker node inspect --format '{{.Status.State}}' phone-2"
+    with virtual_pair.cut():
+        time.sleep(30)
+        assert soon(lambda: on("phone-1", state).strip() == "down")
+    return before, old
+
+
+def test_after_a_long_cut_the_new_task_waits_for_the_old_one(replaced):
+    def writers():
+        log = on("phone-2", "cat /var/lib/docker/volumes/app_log/_data/log")
+        return [name for name, _ in groupby(log.split())]
+
+    assert soon(lambda: len(writers()) > 1)
+    time.sleep(5)
+    assert len(writers()) == len({*writers()})
+
+
+def test_nginx_reaches_a_replaced_task_unless_it_has_no_virtual_ip_and_no_resolver(replaced):
+    before, _ = replaced
+    for path in ("vip", "resolver"):
+        assert soon(lambda path=path: through_nginx(path) not in ("", before[path])), path
+    assert through_nginx("dnsrr") != through_nginx("resolver")
+
+
+def test_a_client_of_a_replaced_database_gets_an_error_and_connects_again(replaced):
+    _, old = replaced
+    assert soon(all_services_run)
+    old.send("select 1")
+    assert soon(lambda: "connection" in "".join(old.lines()), 150), old.lines()
+    Psql("new", "host=db")
+
+
+def test_after_a_restart_of_the_firewall_the_phone_opens_its_ports_again(lab):
+    on("phone-2", "systemctl restart nftables && ! iptables -w -t nat -n -L DOCKER")
+    assert soon(lambda: through_nginx("vip", "phone-2"))
+    assert soon(all_services_run)
+
+
+def test_after_a_reboot_a_member_has_ip_vs_before_docker_and_the_mesh_answers(lab):
+    lab.operations("drill-reboot", "phone-2", "--seconds", str(2 * PATIENCE)).ok()
+    loaded = on("phone-2", "dmesg | grep 'ipvs loaded' | tr -d '[]'").split()[0]
+    started = on("phone-2", "systemctl show docker --value -p InactiveExitTimestampMonotonic")
+    assert float(loaded) < int(started) / 1e6
+    assert soon(lambda: all(through_nginx("vip", phone) for phone in PHONES))
+    assert soon(all_services_run)
+    lab.pulumi("preview", "--refresh", "--expect-no-changes").ok()

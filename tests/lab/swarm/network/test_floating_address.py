@@ -1,0 +1,73 @@
+"""An address that outlives the phone that has it."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.lab.support.harness import NAME, PHONES, Lab, LabNames, wait_for
+
+pytestmark = pytest.mark.slow
+
+MANAGERS = PHONES[:3]
+ADDRESS = LabNames(name=NAME).phone(1).address.rpartition(".")[0] + ".200"
+PAGE = """
+services:
+  page:
+    image: busybox:1
+    command: sh -c 'mkdir -p /www && hostname >/www/index.html && exec httpd -f -p 8080 -h /www'
+    hostname: "{{.Node.ID}}"
+    ports: ["8080:8080"]
+    stop_grace_period: 1s
+"""
+
+
+@pytest.fixture(scope="module")
+def page(lab: Lab) -> Lab:
+    """A page on the entry phone, whose address moves."""
+    (lab.folder / "page.yml").write_text(PAGE)
+    lab.configure(stacks={"page": {"file": str(lab.folder / "page.yml")}}, floatingAddress=ADDRESS)
+    lab.up().ok()
+    return lab
+
+
+def holders(lab: Lab, phones: tuple[str, ...] = MANAGERS) -> list[str]:
+    return [phone for phone in phones if ADDRESS in lab.on(phone, "ip -4 -o address show")]
+
+
+def answers(lab: Lab) -> bool:
+    """Whether a phone that never has the address reaches the page there."""
+    asked = f"curl -s -o /dev/null --max-time 2 http://{ADDRESS}:8080/ && echo yes || echo no"
+    return lab.on("phone-4", asked) == "yes\n"
+
+
+def test_one_manager_has_the_address_and_the_page_answers_there(page: Lab) -> None:
+    assert wait_for(lambda: holders(page) == ["phone-1"], 60), holders(page)
+    assert wait_for(lambda: answers(page), 30)
+    page.pulumi("preview", "--expect-no-changes").ok()
+
+
+def test_another_manager_serves_the_page_when_the_entry_phone_dies(page: Lab) -> None:
+    page.lab("stop", "phone-1").ok()
+    others = MANAGERS[1:]
+    assert wait_for(lambda: len(holders(page, others)) == 1, 30)
+    assert wait_for(lambda: answers(page), 30)
+    page.lab("start", "phone-1").ok()
+    assert wait_for(lambda: holders(page) == ["phone-1"], 300), holders(page)
+    assert wait_for(lambda: answers(page), 30)
+
+
+def test_a_stopped_keepalived_is_named_by_a_refresh_and_repaired(page: Lab) -> None:
+    page.on("phone-1", "rc-service cloudlet-address stop")
+    page.pulumi("refresh", "--yes", "--skip-preview").ok()
+    planned = page.pulumi("preview").ok().output
+    assert "phone-1: keepalived does not run; `make up` repairs it" in planned
+    page.up().ok()
+    assert "started" in page.on("phone-1", "rc-service cloudlet-address status 2>&1")
+
+
+def test_no_phone_keeps_the_address_when_the_setting_is_gone(page: Lab) -> None:
+    page.configure(stacks=page.value("stacks"))
+    page.up().ok()
+    assert holders(page) == []
+    left = [phone for phone in MANAGERS if "keepalived" in page.on(phone, "ps -eo comm")]
+    assert left == []
