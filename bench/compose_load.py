@@ -5,7 +5,7 @@ import tempfile
 import time
 from pathlib import Path
 
-from cloudlet.app_folder import AppFolder
+from cloudlet.program.app_folder import AppFolder
 from components.compose import load_compose
 
 _SERVICE = """

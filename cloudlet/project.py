@@ -4,11 +4,10 @@ import shutil
 from pathlib import Path
 from typing import Final
 
+from cloudlet.toolchain import lab_files
 from cloudlet.toolchain.errors import ToolchainError
 from components.project.dial_file import DIAL, copy_if_changed
 from components.project.folder import PROJECT_FILE, SOURCE, is_checkout
-
-from . import lab_files
 
 _HERE: Final = Path(__file__).resolve().parent
 TEMPLATE: Final = next(

@@ -11,9 +11,9 @@ from pathlib import Path
 from types import ModuleType
 from typing import TYPE_CHECKING, cast
 
-from cloudlet import lab_files, project
+from cloudlet import project
 from cloudlet.operations.pulumi_cli import PulumiStack
-from cloudlet.toolchain import plugins
+from cloudlet.toolchain import lab_files, plugins
 from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.layout import current_layout
 from components.project.folder import PROJECT_FILE, SOURCE, is_checkout, lab_folder, project_folder

@@ -1,3 +1,3 @@
-"""Users' programs import :mod:`cloudlet.lab_inputs` by this name."""
+"""Users' programs import :mod:`cloudlet.program.inputs` by this name."""
 
-from cloudlet.lab_inputs import *  # noqa: F403
+from cloudlet.program.inputs import *  # noqa: F403

@@ -1,3 +1,3 @@
-"""Users' programs import :mod:`cloudlet.outputs` by this name."""
+"""Users' programs import :mod:`cloudlet.program.outputs` by this name."""
 
-from cloudlet.outputs import *  # noqa: F403
+from cloudlet.program.outputs import *  # noqa: F403

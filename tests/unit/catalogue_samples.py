@@ -8,10 +8,10 @@ from pathlib import Path
 
 import yaml
 
-from cloudlet import lab_stacks
 from cloudlet.operations.catalogue.install import install
 from cloudlet.operations.configuration.lab_edit import LabEdit
 from cloudlet.operations.pulumi_cli import PulumiStack
+from cloudlet.program import stack_files
 
 LAB = {
     "phones": {"phone-1": {"address": "10.0.0.1", "role": "manager"}},
@@ -106,7 +106,7 @@ class FileLab(PulumiStack):
 
     def stacks(self):
         """What `up` would deploy."""
-        return lab_stacks.read_stacks(self.lab(), self.root)
+        return stack_files.read_stacks(self.lab(), self.root)
 
     def environment(self, stack, service="web"):
         return self.stacks().specs[stack].services[service].environment

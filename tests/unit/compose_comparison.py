@@ -16,7 +16,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
-from cloudlet.app_folder import AppFolder
+from cloudlet.program.app_folder import AppFolder
 from components.compose import ComposeError, Origin, Service, StackSpec, load_compose
 from components.compose.templates import ESCAPED
 from components.compose.translation.folders import key_of

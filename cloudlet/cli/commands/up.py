@@ -1,6 +1,7 @@
-from cloudlet import first_up, lab_files, lifecycle
+from cloudlet import first_up, lifecycle
 from cloudlet.cli import options, prepare, questions
 from cloudlet.cli.root import Section, command
+from cloudlet.toolchain import lab_files
 from cloudlet.toolchain.layout import current_layout
 from components.project.hints import DEFAULT_STACK
 

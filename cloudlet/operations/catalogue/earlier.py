@@ -7,8 +7,8 @@ from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 
-from cloudlet import sandbox
 from cloudlet.operations.configuration.add import FROM_TEMPLATE
+from cloudlet.program import sandbox
 from components.compose.report import one_line
 
 from . import source

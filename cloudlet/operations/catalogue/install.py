@@ -6,13 +6,13 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
-from cloudlet import sandbox, stack_variables
-from cloudlet.lab_stacks import text_of
 from cloudlet.operations import recorded
 from cloudlet.operations.configuration import add
 from cloudlet.operations.configuration.lab_edit import LabEdit
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
+from cloudlet.program import sandbox, stack_variables
+from cloudlet.program.stack_files import text_of
 from components.compose import ComposeError, StackSpec
 from components.compose.report import one_line
 from components.config.fields import compose_files

@@ -17,7 +17,7 @@ from typing import Any
 
 from pydantic import BaseModel, Field, ValidationError
 
-from cloudlet import sandbox, stack_variables
+from cloudlet.program import sandbox, stack_variables
 from components.compose.identifiers import LONGEST_SERVICE
 from components.compose.translation.renaming import swarm_name
 from components.config.names import PATH

@@ -9,10 +9,10 @@ from collections.abc import Callable, Generator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
-from cloudlet import lab_stacks, sandbox
 from cloudlet.operations import prompts
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
+from cloudlet.program import sandbox, stack_files
 from components import compose, config
 from components.config.fields import compose_files
 from components.config.paths import portable
@@ -52,7 +52,7 @@ def add(
     name = name or re.sub(r"[^a-z0-9_]+", "-", files[0].parent.name.lower()).strip("-_")
     with editing(stack, root) as edit:
         if enter(edit, name, paths):
-            if lab_stacks.text_of(files[0], root).startswith(FROM_TEMPLATE):
+            if stack_files.text_of(files[0], root).startswith(FROM_TEMPLATE):
                 edit.set(("stacks", name, "sandbox"), True)
             else:
                 for line in stack_secrets.separate(edit, name):
@@ -107,7 +107,7 @@ def check(
     """
     lab, root = edit.lab(), edit.root
     stack = lab.stacks[name]
-    spec = lab_stacks.load(lab, stack, root, builds=True)
+    spec = stack_files.load(lab, stack, root, builds=True)
     lines = [*spec.notes]
     if lab.registry is None and any(each.build for each in spec.services.values()):
         phone = lab.managers[0].name
@@ -122,7 +122,7 @@ def check(
         allowed = dict.fromkeys([*stack.allow, *(each.name for each in privileges)])
         edit.set(("stacks", name, "allow"), [*allowed])
     lab = edit.lab()
-    specs, warnings = lab_stacks.stacks(lab, root)
+    specs, warnings = stack_files.stacks(lab, root)
     lab_images.contexts(lab, {name: specs[name]}, root)
     mine = (f"stacks.{name}:", f"stacks.{name}.")
     lines += [f"warning: {it}" for it in warnings if it in spec.warnings or it.startswith(mine)]

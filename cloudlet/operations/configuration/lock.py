@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pulumi
 
-from cloudlet import lab_inputs, lab_stacks
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
+from cloudlet.program import inputs, stack_files
 from components import compose
 from components.compose.image_references import familiar
 from components.config.lab import LabConfig
@@ -34,7 +34,7 @@ def lock(stack: PulumiStack, lab: LabConfig, echo: Callable[[str], None]) -> Non
         OperationError: nothing was written; one line for each thing that is wrong.
     """
     file = lab.lock or ROOT / "stacks" / f"{stack.name}.lock.yml"
-    name = lab_inputs.portable(file, ROOT)
+    name = inputs.portable(file, ROOT)
     before = _read(file, name, stack)
     images = {familiar(image) for image in _images(lab)}
     found = _resolved(sorted(image for image in images if "@" not in image), lab)
@@ -69,7 +69,7 @@ def _short(locked: Locked) -> str:
 
 def _images(lab: LabConfig) -> list[str]:
     try:
-        stacks, _ = lab_stacks.stacks(lab, ROOT)
+        stacks, _ = stack_files.stacks(lab, ROOT)
     except (compose.ComposeError, pulumi.RunError) as error:
         raise OperationError(str(error)) from None
     return sorted(lab_images.pulled_images(stacks))

@@ -3,10 +3,10 @@
 from collections.abc import Callable
 from pathlib import Path
 
-from cloudlet import lab_stacks
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
-from cloudlet.stack_variables import owner
+from cloudlet.program import stack_files
+from cloudlet.program.stack_variables import owner
 from components import compose, config
 from components.compose.spelling import nearest
 from components.project.hints import hint
@@ -46,7 +46,7 @@ def remove(stack: PulumiStack, name: str, root: Path, show: Callable[[str], None
 def _volumes(edit: LabEdit, name: str) -> str:
     try:
         lab = edit.lab()
-        spec = lab_stacks.load(lab, lab.stacks[name], edit.root, builds=True)
+        spec = stack_files.load(lab, lab.stacks[name], edit.root, builds=True)
     except (config.ConfigError, compose.ComposeError):
         return (
             f"Its volumes stay on the phones; `{hint('volumes')}` lists them, and "

@@ -2,9 +2,9 @@
 
 from dataclasses import replace
 
-from cloudlet import lab_stacks
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
+from cloudlet.program import stack_files
 from components import compose, config
 from components.compose.spelling import misspelt
 from components.project.hints import hint
@@ -26,10 +26,10 @@ def set_own(stack: PulumiStack, name: str, variable: str, value: str) -> str:
             lab = edit.lab()
             seeing_all = replace(lab.stacks[name], lab_secrets=None)
             # A mistake in the files may hide a secret that they use.
-            lab_stacks.load(lab, seeing_all, ROOT, builds=True)
+            stack_files.load(lab, seeing_all, ROOT, builds=True)
         except (config.ConfigError, compose.ComposeError) as error:
             raise OperationError(f"{error}\n{stack.file.name} has not changed") from None
-        kept = lab_stacks.used_secrets(lab, seeing_all, ROOT, lab.secrets)
+        kept = stack_files.used_secrets(lab, seeing_all, ROOT, lab.secrets)
         edit.set(("stacks", name, "labSecrets"), kept or False)
         remark = f" (of the lab's secrets, {name} now sees {', '.join(kept) or 'none'})"
     edit.save()
@@ -61,13 +61,13 @@ def separate(edit: LabEdit, name: str) -> list[str]:
     The stack keeps those that only it uses, because the user has set them for it.
     """
     lab, root = edit.lab(), edit.root
-    wanted = lab_stacks.used_secrets(
+    wanted = stack_files.used_secrets(
         lab, replace(lab.stacks[name], lab_secrets=None), root, lab.secrets
     )
     # The copies of volumes use the keys of a bucket.
     taken = {each for each in wanted if each.startswith("AWS_") and lab.backup}
     for other in lab.stacks.keys() - {name}:
-        taken.update(lab_stacks.used_secrets(lab, lab.stacks[other], root, wanted))
+        taken.update(stack_files.used_secrets(lab, lab.stacks[other], root, wanted))
     kept = [each for each in wanted if each not in taken]
     edit.set(("stacks", name, "labSecrets"), kept or False)
     return [

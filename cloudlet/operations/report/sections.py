@@ -13,12 +13,12 @@ from functools import cached_property, partial
 from importlib import metadata
 from pathlib import Path
 
-from cloudlet import lab_files
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import open_without_secrets
 from cloudlet.operations.monitoring import health, health_report
 from cloudlet.operations.parallel import gather
 from cloudlet.operations.pulumi_cli import PulumiStack
+from cloudlet.toolchain import lab_files
 from cloudlet.toolchain.environment import pulumi_environment
 from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.layout import current_layout

@@ -5,11 +5,11 @@ from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from typing import Any
 
-from cloudlet.lab_stacks import stacks
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.lifecycle import state_edits
 from cloudlet.operations.pulumi_cli import ROOT
+from cloudlet.program.stack_files import stacks
 from components.compose import ComposeError
 from components.phones.copy_places import volumes_of
 from components.placement.groups import VolumeGroup, volume_groups

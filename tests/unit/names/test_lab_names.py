@@ -11,8 +11,9 @@ from typing import Any
 import pulumi
 import pytest
 
-from cloudlet import lab_files, lab_inputs
 from cloudlet.operations.monitoring import https_status
+from cloudlet.program import inputs
+from cloudlet.toolchain import lab_files
 from components import config
 from components.config.model import SECRET_KEYS
 from components.names import certificates, proxy
@@ -34,7 +35,7 @@ def preview(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(pulumi, "get_stack", lambda: "Our_School")
 
 
-def read(root: Path, web: str = WEB, more: str = "", **changes: Any) -> lab_inputs.LabArgs:
+def read(root: Path, web: str = WEB, more: str = "", **changes: Any) -> inputs.LabArgs:
     (root / "wiki.yml").write_text(f"services:\n  web: {{image: web, {web}}}\n{more}")
     (root / "notes.yml").write_text('services:\n  web: {image: web, ports: ["8080:80"]}\n')
     values = {
@@ -48,7 +49,7 @@ def read(root: Path, web: str = WEB, more: str = "", **changes: Any) -> lab_inpu
         for key, value in values.items()
     }
     encrypted = {f"cloudlet:{key}" for key in SECRET_KEYS}
-    return lab_inputs.read(texts, encrypted=encrypted, project="cloudlet", root=root)
+    return inputs.read(texts, encrypted=encrypted, project="cloudlet", root=root)
 
 
 def configured(root: Path) -> config.LabConfig:

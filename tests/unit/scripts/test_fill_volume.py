@@ -8,7 +8,7 @@ import tempfile
 from collections.abc import Mapping
 from pathlib import Path
 
-from cloudlet.app_folder import AppFolder
+from cloudlet.program.app_folder import AppFolder
 from components.compose.translation.packing import content, pack
 from tests.unit.needed_programs import needed
 

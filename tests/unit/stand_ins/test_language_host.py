@@ -9,7 +9,7 @@ import pulumi
 import pytest
 import yaml
 
-from cloudlet import interruption
+from cloudlet.program import interruption
 from cloudlet.toolchain.stand_ins.language_host import packages
 from cloudlet.toolchain.stand_ins.language_host.program import Outcome, _judge
 

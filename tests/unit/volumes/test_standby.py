@@ -10,11 +10,11 @@ import pytest
 from keys import private_key
 from volume_scans import VOLUME, live, scan, snapshot
 
-from cloudlet import lab_inputs
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.nodes import SwarmNode
 from cloudlet.operations.volumes import failover, homes, move, standbys
+from cloudlet.program import inputs
 from components.placement.groups import VolumeGroup, volume_groups
 from components.remote.ssh import PhoneError
 from components.volumes import in_swarm, standby
@@ -49,7 +49,7 @@ def read(tmp_path):
                 {"s": {"file": "s.yml", **(own or {"failover": True})}, "o": {"file": "o.yml"}}
             ),
         }
-        return lab_inputs.read(values, encrypted=(), project="cloudlet", root=tmp_path)
+        return inputs.read(values, encrypted=(), project="cloudlet", root=tmp_path)
 
     return read
 

@@ -10,13 +10,13 @@ import re
 import pytest
 from catalogue_samples import FileLab, everything_in, write_template
 
-from cloudlet import applications
 from cloudlet.operations.catalogue.install import is_name
 from cloudlet.operations.configuration import image_tags, lab_secrets
 from cloudlet.operations.configuration.add import add
 from cloudlet.operations.configuration.remove import remove
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.lifecycle.summary import summary
+from cloudlet.program import applications
 
 COMPOSE = """
 services:

@@ -6,10 +6,10 @@ from pathlib import Path
 import pytest
 from catalogue_samples import FileLab, everything_in
 
-from cloudlet import applications
 from cloudlet.operations.catalogue import search, source
 from cloudlet.operations.configuration import lab_secrets
 from cloudlet.operations.errors import OperationError
+from cloudlet.program import applications
 
 TEMPLATES = os.environ.get("CLOUDLET_TEMPLATES")
 pytestmark = [

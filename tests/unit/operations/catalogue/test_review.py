@@ -7,10 +7,10 @@ import pytest
 import yaml
 from catalogue_samples import FileLab, write_template
 
-from cloudlet import applications
 from cloudlet.operations.catalogue.install import is_name
 from cloudlet.operations.catalogue.search import search
 from cloudlet.operations.configuration import lab_secrets
+from cloudlet.program import applications
 from cloudlet.toolchain.layout import current_layout
 
 NAMED = 'config.domains = [{serviceName = "web", host = "${main}"}]\nvariables.main = "${domain}"\n'

@@ -11,12 +11,12 @@ import pulumi
 import pytest
 import yaml
 
-from cloudlet import lab_inputs
 from cloudlet.operations import prompts
 from cloudlet.operations.configuration import lab_file, new_lab
 from cloudlet.operations.configuration.lab_file import Answers
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
+from cloudlet.program import inputs
 from components import config
 
 SECRETS = {
@@ -46,9 +46,9 @@ def test_the_lab_to_copy_is_whole_but_for_its_secrets(monkeypatch: pytest.Monkey
     monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: True)
     given = {f"cloudlet:{key}": value for key, value in values(lab_file.FILE.read_text()).items()}
 
-    def read(**secrets: str) -> lab_inputs.LabArgs:
+    def read(**secrets: str) -> inputs.LabArgs:
         added = {f"cloudlet:{key}": value for key, value in secrets.items()}
-        return lab_inputs.read(
+        return inputs.read(
             {**given, **added}, encrypted=added.keys(), project="cloudlet", root=ROOT
         )
 

@@ -41,10 +41,10 @@ def deploy() -> Deployed:
     pulumi_compat.speed_up_program()
     _start_log()
     with pulumi_compat.starting_providers():
-        from . import lab_checks
+        from . import checks
     try:
         with run_log.span("program", "deploy"), pulumi_compat.without_source_positions():
-            lab, plan, roll_call = lab_checks.start()
+            lab, plan, roll_call = checks.start()
             if is_first:
                 pulumi_compat.send_now(roll_call)
             # The provider locks the lab during this import.

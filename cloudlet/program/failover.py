@@ -13,7 +13,7 @@ from components.volumes.failover import Failover, StackProps, Standby
 from components.volumes.standby import SETUP
 from components.volumes.volume_homes import Volumes
 
-from .lab_inputs import LabArgs
+from .inputs import LabArgs
 
 
 def make(

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from cloudlet import interruption
+from cloudlet.program import interruption
 
 ROOT = Path(__file__).parents[3]
 
@@ -50,7 +50,7 @@ def test_a_host_that_shares_its_process_with_the_program_keeps_its_own_answer() 
 def test_an_interrupted_program_lets_a_hook_answer(is_on_its_way) -> None:
     program = f"""
 import asyncio, os, signal, time
-from cloudlet import interruption
+from cloudlet.program import interruption
 from components.dynamic.hooks import in_thread
 
 def work():

@@ -9,10 +9,10 @@ from components import config
 from components.phones.roll_call import RollCall
 from components.services import stack_order
 
-from . import interruption, lab_inputs
+from . import inputs, interruption
 
 
-def start() -> tuple[lab_inputs.LabArgs, stack_order.StackOrder, RollCall]:
+def start() -> tuple[inputs.LabArgs, stack_order.StackOrder, RollCall]:
     """Ends the program if the files have a mistake."""
     with interruption.report_run_error():
         lab, plan = _read()
@@ -31,14 +31,14 @@ def start() -> tuple[lab_inputs.LabArgs, stack_order.StackOrder, RollCall]:
     return lab, plan, roll_call
 
 
-def _read() -> tuple[lab_inputs.LabArgs, stack_order.StackOrder]:
+def _read() -> tuple[inputs.LabArgs, stack_order.StackOrder]:
     project = pulumi.get_project()
     values = {**given.get_config_env(), **given.CONFIG.get()}
     namespace = config.namespace(values, project)
     if namespace != project:
         # Those are for resources of the project's own.
         values = {key: value for key, value in values.items() if not key.startswith(f"{project}:")}
-    lab = lab_inputs.read(
+    lab = inputs.read(
         values,
         encrypted={key for key in values if given.is_config_secret(key)},
         project=namespace,

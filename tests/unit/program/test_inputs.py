@@ -8,7 +8,7 @@ from pathlib import Path
 import pulumi
 import pytest
 
-from cloudlet import lab_inputs
+from cloudlet.program import inputs
 from components.stack import in_dependency_order
 from tests.unit.keys import private_key
 
@@ -34,9 +34,9 @@ def root(tmp_path: Path) -> Path:
     return tmp_path
 
 
-def read(root: Path, **changes: str) -> lab_inputs.LabArgs:
+def read(root: Path, **changes: str) -> inputs.LabArgs:
     values = {**VALUES, **{f"cloudlet:{key}": value for key, value in changes.items()}}
-    return lab_inputs.read(values, encrypted={"cloudlet:secrets"}, project="cloudlet", root=root)
+    return inputs.read(values, encrypted={"cloudlet:secrets"}, project="cloudlet", root=root)
 
 
 def test_a_stack_is_given_the_labs_secrets_and_its_entry_address(root: Path) -> None:
@@ -57,7 +57,7 @@ def test_a_registrys_login_goes_to_docker_and_counts_as_a_secret(root: Path) -> 
     logins = json.dumps({"ghcr.io": {"username": "ada", "password": "registry-password"}})
     values = {**VALUES, "cloudlet:logins": logins}
     encrypted = {"cloudlet:secrets", "cloudlet:logins"}
-    lab = lab_inputs.read(values, encrypted=encrypted, project="cloudlet", root=root)
+    lab = inputs.read(values, encrypted=encrypted, project="cloudlet", root=root)
     assert set(lab.registry_auth) == {"ghcr.io"}
     assert "registry-password" in lab.secret_values
 
@@ -71,7 +71,7 @@ def test_the_key_is_named_as_every_machine_with_the_checkout_understands_it(root
     [("/lab/stacks/x.yml", "stacks/x.yml"), ("~/.ssh/id", "~/.ssh/id"), ("/etc/key", "/etc/key")],
 )
 def test_paths_in_plans_do_not_change_with_the_machine(path: str, told: str) -> None:
-    assert lab_inputs.portable(Path(path).expanduser(), Path("/lab")) == told
+    assert inputs.portable(Path(path).expanduser(), Path("/lab")) == told
 
 
 def test_a_mistake_in_a_stack_is_an_error_that_pulumi_shows_without_a_traceback(
@@ -94,7 +94,7 @@ def test_a_wrong_variable_is_shown_unless_pulumi_keeps_it_secret(
     keys = {f"cloudlet:{key}" for key in ("secrets", *encrypted)}
     values = {**VALUES, "cloudlet:stacks": json.dumps(stacks)}
     with pytest.raises(pulumi.RunError, match=f"{told} from stacks.web.variables.COPIES is not a"):
-        lab_inputs.read(values, encrypted=keys, project="cloudlet", root=root)
+        inputs.read(values, encrypted=keys, project="cloudlet", root=root)
 
 
 def test_a_misspelt_secret_is_reported_with_the_variable_that_lacks_a_value(root: Path) -> None:
@@ -221,7 +221,7 @@ def test_a_key_under_a_name_that_nobody_reads_is_reported_with_the_one_to_write(
 ) -> None:
     values = {**VALUES, key: "{}", "cloudlet:routing": "mehs"}
     with pytest.raises(pulumi.RunError) as caught:
-        lab_inputs.read(values, encrypted={"cloudlet:secrets"}, project="cloudlet", root=root)
+        inputs.read(values, encrypted={"cloudlet:secrets"}, project="cloudlet", root=root)
     first, second = str(caught.value).splitlines()
     assert (
         first == f"{key}: cloudlet does not read this key; write cloudlet:{key.partition(':')[2]}"
@@ -233,9 +233,7 @@ def test_a_key_under_a_name_that_nobody_reads_is_reported_with_the_one_to_write(
     "key", ["pulumi:tags", "docker:host", "command:ssh", "aws:region", "cloudflare:zone"]
 )
 def test_keys_of_others_are_left_alone(root: Path, key: str) -> None:
-    lab_inputs.read(
-        {**VALUES, key: "x"}, encrypted={"cloudlet:secrets"}, project="cloudlet", root=root
-    )
+    inputs.read({**VALUES, key: "x"}, encrypted={"cloudlet:secrets"}, project="cloudlet", root=root)
 
 
 def test_what_is_external_is_left_to_the_swarm_to_say(root: Path) -> None:

@@ -18,7 +18,7 @@ from components.names.proxy_site import ProxySite, ProxySiteArgs
 from components.phone import Phone
 from components.project.hints import hint, set_secret
 
-from .lab_stacks import LabStacks
+from .stack_files import LabStacks
 
 FRONT_PAGE_TITLE = "All applications"
 # For a preview before the first `up` has made the authority, and for `acme`.

@@ -11,7 +11,7 @@ import pulumi
 import pytest
 from keys import agent, private_key, public_key
 
-from cloudlet import lab_inputs, lab_login
+from cloudlet.program import inputs, ssh_login
 from components.phone import PhoneArgs
 from components.phones.admission import Admission
 
@@ -34,13 +34,13 @@ def read(key: Path, **ssh: Any) -> PhoneArgs:
         "cloudlet:phones": json.dumps(phones),
         "cloudlet:ssh": json.dumps({"user": "me", "privateKeyFile": key.name, **ssh}),
     }
-    return lab_inputs.read(values, encrypted=(), project="cloudlet", root=key.parent).phones["a"]
+    return inputs.read(values, encrypted=(), project="cloudlet", root=key.parent).phones["a"]
 
 
 def test_an_older_lab_has_no_new_inputs_and_one_warning(own: Path, warned: list[str]) -> None:
     assert read(own).admission.to_inputs() == {}
     assert read(own, allowPasswords="anywhere").admission.to_inputs() == {}
-    assert warned == [lab_login.OPEN_TO_PASSWORDS]
+    assert warned == [ssh_login.OPEN_TO_PASSWORDS]
 
 
 @pytest.mark.parametrize("kind", ["ed25519", "ecdsa", "rsa"])

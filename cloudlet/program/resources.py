@@ -29,14 +29,14 @@ from components.volumes.copies import Copies
 from components.volumes.volume_homes import Volumes
 from components.volumes.volume_labels import VolumeLabels
 
-from . import lab_doubts, lab_failover, lab_inputs, lab_names, outputs
+from . import doubts, failover, host_names, inputs, outputs
 
 # The highest one that keepalived gives to a phone that does not own the address.
 HIGHEST_PRIORITY = 254
 
 
 def make(
-    lab: lab_inputs.LabArgs, plan: stack_order.StackOrder, roll_call: RollCall
+    lab: inputs.LabArgs, plan: stack_order.StackOrder, roll_call: RollCall
 ) -> tuple[dict[str, Phone], Swarm, dict[str, Stack], docker.Provider]:
     """Makes the resources that follow the roll call, and exports the lab's outputs."""
     phones = {
@@ -69,14 +69,14 @@ def make(
     gates = None
     if volumes:
         labels = _volume_labels(lab, swarm, linked, volumes)
-        gates = lab_doubts.Gates(lab.stacks, plan, volumes, labels)
+        gates = doubts.Gates(lab.stacks, plan, volumes, labels)
     ordered: list[pulumi.Resource] = []
     if lab.names and lab.names.acme:
         for name in lab.names.managers:
             ordered += [Acme(name, phones[name].host, lab.names.acme, after=[swarm, *ordered])]
     # So a failed order changes neither names nor stacks.
     before = dict.fromkeys(lab.stacks, ordered)
-    before[proxy.STACK] = lab_names.make(lab.names, phones, ordered)
+    before[proxy.STACK] = host_names.make(lab.names, phones, ordered)
     registry = _registry(lab, phones)
     stacks = _stacks(lab, plan, swarm, docker_provider, registry, images, gates, before=before)
     if gates:
@@ -95,7 +95,7 @@ def make(
 
 
 def _images(
-    lab: lab_inputs.LabArgs, plan: stack_order.StackOrder, phones: Mapping[str, Phone]
+    lab: inputs.LabArgs, plan: stack_order.StackOrder, phones: Mapping[str, Phone]
 ) -> SentImages | None:
     """Sends images to the phones while these join the swarm."""
     nodes = [
@@ -134,7 +134,7 @@ def _images(
     )
 
 
-def _copies(lab: lab_inputs.LabArgs, phones: Mapping[str, Phone]) -> list[Copies]:
+def _copies(lab: inputs.LabArgs, phones: Mapping[str, Phone]) -> list[Copies]:
     if not lab.backup:
         return []
     known_hosts = [
@@ -152,7 +152,7 @@ def _copies(lab: lab_inputs.LabArgs, phones: Mapping[str, Phone]) -> list[Copies
 
 
 def _volumes(
-    lab: lab_inputs.LabArgs,
+    lab: inputs.LabArgs,
     phones: Mapping[str, Phone],
     linked: Sequence[VolumeGroup],
     copies: Sequence[Copies],
@@ -178,9 +178,9 @@ def _volumes(
 
 
 def _volume_labels(
-    lab: lab_inputs.LabArgs, swarm: Swarm, linked: Sequence[VolumeGroup], volumes: Volumes
+    lab: inputs.LabArgs, swarm: Swarm, linked: Sequence[VolumeGroup], volumes: Volumes
 ) -> VolumeLabels:
-    standbys = lab_failover.make(lab, swarm, volumes, linked)
+    standbys = failover.make(lab, swarm, volumes, linked)
     # The record also has the volumes of removed stacks.
     used = {volume for group in linked for volume in group.volumes}
     return VolumeLabels(
@@ -196,7 +196,7 @@ def _volume_labels(
 
 
 def _floating_address(
-    lab: lab_inputs.LabArgs, phones: Mapping[str, Phone], swarm: Swarm, proxies: Sequence[Stack]
+    lab: inputs.LabArgs, phones: Mapping[str, Phone], swarm: Swarm, proxies: Sequence[Stack]
 ) -> None:
     if lab.floating_address is None:
         return
@@ -219,7 +219,7 @@ def _floating_address(
         first = first or [made]
 
 
-def _registry(lab: lab_inputs.LabArgs, phones: Mapping[str, Phone]) -> Registry | None:
+def _registry(lab: inputs.LabArgs, phones: Mapping[str, Phone]) -> Registry | None:
     if lab.registry is None:
         return None
     holder = phones[lab.registry.phone]
@@ -237,13 +237,13 @@ def _registry(lab: lab_inputs.LabArgs, phones: Mapping[str, Phone]) -> Registry 
 
 
 def _stacks(
-    lab: lab_inputs.LabArgs,
+    lab: inputs.LabArgs,
     plan: stack_order.StackOrder,
     swarm: Swarm,
     docker_provider: docker.Provider,
     registry: Registry | None,
     images: SentImages | None,
-    gates: lab_doubts.Gates | None,
+    gates: doubts.Gates | None,
     *,
     before: Mapping[str, Sequence[pulumi.Resource]],
 ) -> dict[str, Stack]:

@@ -4,12 +4,13 @@ import os
 import re
 from pathlib import Path
 
-from cloudlet.toolchain import lab_yaml
-from cloudlet.toolchain.errors import ToolchainError
-from cloudlet.toolchain.layout import current_layout
-from cloudlet.toolchain.project import missing_file, state_files
 from components.project.folder import lab_folder
 from components.project.hints import hint
+
+from . import lab_yaml
+from .errors import ToolchainError
+from .layout import current_layout
+from .project import missing_file, state_files
 
 # Labs of the first release may have their project's name in front of their keys.
 _LABS_KEY = re.compile(r"^ +[\"']?(cloudlet:|[\w-]+:phones\b)", re.MULTILINE)

@@ -10,7 +10,7 @@ from components.compose.identifiers import PAGE_LABEL
 from components.compose.received import received
 
 from . import stack_variables
-from .lab_stacks import LabStacks
+from .stack_files import LabStacks
 
 # SSH, mail, MQTT and databases.
 _NOT_HTTP = frozenset({22, 25, 465, 587, 993, 1883, 3306, 5432, 5672, 6379, 27017})

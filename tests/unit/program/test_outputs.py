@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from cloudlet import outputs
+from cloudlet.program import outputs
 from components.phones.survey import FACTS
 
 

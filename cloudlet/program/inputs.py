@@ -32,8 +32,8 @@ from components.project.hints import hint
 from components.remote.ssh import Host
 from components.volumes.copies import CopiesArgs
 
-from . import applications, lab_login, lab_names
-from .lab_stacks import read_stacks, text_of
+from . import applications, host_names, ssh_login
+from .stack_files import read_stacks, text_of
 
 # Secrets with such a name are for a bucket that keeps copies of volumes.
 _FOR_BUCKETS = "AWS_"
@@ -75,7 +75,7 @@ class LabArgs:
     registry_auth: Mapping[str, pulumi.Output[str]]
     secret_values: frozenset[str]
     warnings: tuple[str, ...]
-    names: lab_names.LabNames | None = None
+    names: host_names.LabNames | None = None
     applications: Mapping[str, Mapping[str, Any]] = field(default_factory=dict[str, Any])
 
 
@@ -97,7 +97,7 @@ def read(
         lab = _lab(values, encrypted=encrypted, project=project, root=root)
         found = read_stacks(lab, root)
         specs, warnings = found.specs, found.warnings
-        names = lab_names.read(lab, found)
+        names = host_names.read(lab, found)
         contexts = lab_images.contexts(lab, specs, root)
         lock, unlocked = _lock(lab, specs, root)
     except (config.ConfigError, compose.ComposeError, image_lock.LockError) as error:
@@ -160,7 +160,7 @@ def _lab(
 
 def _phones(lab: config.LabConfig, root: Path) -> dict[str, PhoneArgs]:
     key_file = lab.ssh.private_key_file
-    login = lab_login.read(lab.ssh)
+    login = ssh_login.read(lab.ssh)
     drains = battery.drains(lab.battery.drain_below, lab.battery.drain_above)
     daemon = daemon_json.wanted(
         registry_mirror=lab.engine.registry_mirror,
