@@ -17,7 +17,8 @@ from components.project.hints import set_secret
 
 from . import fields
 from .addresses import private_block
-from .model import SECRET_KEYS, WrittenStack, WrittenSwarm
+from .keys import SECRET_KEYS
+from .model import WrittenStack, WrittenSwarm
 from .paths import portable
 from .problems import ConfigProblem
 

@@ -20,6 +20,7 @@ from components.project.hints import DEFAULT_STACK
 
 from . import checks
 from .fields import compose_files, from_root, megabytes, seconds
+from .keys import KEYS, NUMBER_KEYS, SECRET_KEYS, TEXT_KEYS
 from .lab import (
     BackupConfig,
     LabConfig,
@@ -32,10 +33,6 @@ from .lab import (
     WifiConfig,
 )
 from .model import (
-    KEYS,
-    NUMBER_KEYS,
-    SECRET_KEYS,
-    TEXT_KEYS,
     Configuration,
     PhoneSsh,
     WrittenLimits,

@@ -4,7 +4,7 @@ from collections.abc import Iterable
 
 from components.compose.spelling import TYPING_MISTAKE, nearest
 
-from .model import KEYS
+from .keys import KEYS
 
 # Pulumi and its providers read keys that begin with these names.
 _READ = frozenset({"command", "docker", "pulumi"})

@@ -15,7 +15,7 @@ from cloudlet.operations.monitoring import https_status
 from cloudlet.program import inputs
 from cloudlet.toolchain import lab_files
 from components import config
-from components.config.model import SECRET_KEYS
+from components.config.keys import SECRET_KEYS
 from components.names import certificates, proxy
 from components.services import stack_order
 from components.services.fingerprints import spec_digest

@@ -23,7 +23,7 @@ from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.operations.reach import LabHosts
 from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.services import forward, logs, running
-from components.config.model import SECRET_KEYS
+from components.config.keys import SECRET_KEYS
 from components.project import hints
 from tests.unit.operations_samples import lab
 from tests.unit.swarm_answers import NOW, service, swarm, task, time

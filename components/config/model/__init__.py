@@ -1,0 +1,50 @@
+"""The settings of a lab's file: one class for each map in the YAML, and a module for each subject.
+
+Users see every description: in the editor (JSON Schema), and in messages about missing keys.
+"""
+
+from .configuration import Configuration
+from .images import WrittenLogin, WrittenRegistry
+from .names import NameEntry, WrittenAcme, WrittenName
+from .phones import (
+    Availability,
+    Battery,
+    Cleanup,
+    PhoneSsh,
+    PhoneWifi,
+    Role,
+    WrittenEngine,
+    WrittenPhone,
+    WrittenPhoneWifi,
+    WrittenSsh,
+    WrittenStatic,
+    WrittenWifi,
+)
+from .stacks import WrittenBackup, WrittenLimits, WrittenStack
+from .swarm import Routing, WrittenSwarm
+
+__all__ = [
+    "Availability",
+    "Battery",
+    "Cleanup",
+    "Configuration",
+    "NameEntry",
+    "PhoneSsh",
+    "PhoneWifi",
+    "Role",
+    "Routing",
+    "WrittenAcme",
+    "WrittenBackup",
+    "WrittenEngine",
+    "WrittenLimits",
+    "WrittenLogin",
+    "WrittenName",
+    "WrittenPhone",
+    "WrittenPhoneWifi",
+    "WrittenRegistry",
+    "WrittenSsh",
+    "WrittenStack",
+    "WrittenStatic",
+    "WrittenSwarm",
+    "WrittenWifi",
+]

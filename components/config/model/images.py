@@ -1,0 +1,35 @@
+"""The settings of registries: the lab's own one, and logins for others."""
+
+from __future__ import annotations
+
+from pydantic import Field
+
+from components.config import addresses, fields
+
+from .base import Written
+
+
+class WrittenRegistry(Written):
+    """``registry``: a registry on one of the phones, for built images and as a cache of Docker
+    Hub."""
+
+    phone: fields.PhoneName = Field(
+        description="the phone that runs the registry, for example phone-1"
+    )
+    port: addresses.RegistryPort = Field(
+        default=5080,
+        description="the first port of the registry. The registry also uses the next two ports",
+    )
+    cache_size: fields.CacheSize = Field(
+        default="4g",
+        description="the largest size of the registry's cache, for example 4g",
+    )
+
+
+class WrittenLogin(Written):
+    """One entry of ``logins``."""
+
+    username: fields.LoginName = Field(description="the user's name at the registry")
+    password: fields.Secret = Field(
+        description="the user's password or access token at the registry (secret)"
+    )

@@ -1,0 +1,54 @@
+"""The settings of names with HTTPS, and of their certificate."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from pydantic import BeforeValidator, Field
+
+from components.config import fields
+from components.config.names import UrlPath, WrittenTarget, with_service
+
+from .base import Written
+
+
+class WrittenName(Written):
+    """One entry of ``names``, in its long form."""
+
+    service: WrittenTarget = Field(
+        description="the service and its container's port, as in wiki_web:80, or "
+        "https://wiki_web:443 if the service speaks only HTTPS"
+    )
+    paths: dict[UrlPath, WrittenTarget] = Field(
+        default_factory=dict[str, str],
+        description="paths that lead to different services, as in {/api: wiki_api:3000}",
+    )
+    public: bool = Field(
+        default=False, description="whether a tunnel lets everybody on the internet open the name"
+    )
+    force: bool = Field(
+        default=False,
+        description="whether the name may be public although its stack controls Docker, or has a "
+        "password that is not a secret",
+    )
+
+
+NameEntry = Annotated[
+    WrittenName, BeforeValidator(with_service, json_schema_input_type=WrittenTarget | WrittenName)
+]
+
+
+class WrittenAcme(Written):
+    """``acme``: a certificate that the phones renew; the token is a key of its own."""
+
+    provider: fields.DnsProvider = Field(description="lego's code of the DNS provider, as in desec")
+    token_variable: fields.Variable | None = Field(
+        default=None, description="lego's variable for the token, if it is not PROVIDER_TOKEN"
+    )
+    server: fields.HttpsUrl = Field(
+        default="https://acme-v02.api.letsencrypt.org/directory",
+        description="the ACME directory of the authority",
+    )
+    environment: dict[fields.Variable, fields.Line] = Field(
+        default_factory=dict[str, str], description="more variables for lego; none is secret"
+    )
