@@ -8,7 +8,7 @@ runtime:
     virtualenv: .venv
 # A lab's configuration is in Pulumi.<lab>.yaml, each key as cloudlet:KEY.
 # Pulumi requires every key that is declared here without a default, so the optional keys are
-# missing. docs/settings.md explains all keys; docs/Pulumi.schema.json is for editors.
+# missing. docs/reference/settings.md explains all keys; docs/Pulumi.schema.json is for editors.
 config:
   phones:
     type: object

@@ -35,8 +35,8 @@ from load_test import page
 from load_test.run import Load, judged, locust, new_folder
 
 FOLDER = ROOT / ".cloudlet" / "bench"
-DOCS = ROOT / "docs" / "performance"
-# The picture that docs/performance.md shows.
+DOCS = ROOT / "docs" / "internals" / "performance"
+# The picture that docs/internals/performance.md shows.
 SHOWN = "timeline-4.png"
 
 
@@ -81,7 +81,7 @@ def parser() -> argparse.ArgumentParser:
     one.add_argument("--stack", default="dev", help="which lab (default: dev)")
     one.add_argument("--config-file", type=Path, help="the lab's file, if not the usual one")
     one.add_argument("--minutes", type=float, default=10.0)
-    add(_report, "print the table, and write the picture of docs/performance.md")
+    add(_report, "print the table, and write the picture of docs/internals/performance.md")
     return made
 
 

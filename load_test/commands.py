@@ -22,7 +22,7 @@ _KNOWN_FAULTS = (
     "This lab runs the original go-coffee programs. Lost items are a known fault of these "
     "programs, even on healthy phones. They also stop making items after a restart of RabbitMQ, "
     "and cannot list more than about 6000 orders. cloudlet's shop (stacks/shop/stack.yml) has "
-    "none of these faults; see cloudlet's docs/shop.md."
+    "none of these faults; see cloudlet's docs/guides/coffee-shop.md."
 )
 
 

@@ -1,5 +1,5 @@
 # go-coffee: a coffee shop of six services, a database and a message broker.
-# These are the original programs. docs/shop.md lists their faults; stacks/shop has none of them.
+# These are the original programs. docs/guides/coffee-shop.md lists their faults; stacks/shop has none of them.
 #
 # POSTGRES_PASSWORD and RABBITMQ_PASSWORD (letters and digits, as they become part of addresses)
 # belong under cloudlet:secrets. ENTRY_ADDRESS, where a browser reaches the published ports, comes
@@ -9,7 +9,7 @@
 #
 # One phone must carry the label storage=true: the database's volume stays there. Or the shop uses
 # a database that survives its phone, with POSTGRES_HOST and stacks/database/stack.yml: see
-# docs/shop.md, "Let the database survive its phone".
+# docs/guides/postgresql.md.
 
 x-database: &database
   IN_DOCKER: "true"

@@ -1,5 +1,5 @@
 # A tunnel for the lab's public names, through Cloudflare, which can read all their traffic. It has
-# never run against Cloudflare. docs/public.md in cloudlet's repository has the steps.
+# never run against Cloudflare. docs/guides/public-access.md in cloudlet's repository has the steps.
 #
 # Variables: TUNNEL_REPLICAS: "1" in a lab with only one 64-bit phone. TUNNEL_PROTOCOL: quic uses UDP.
 # Secret: TUNNEL_TOKEN. At Cloudflare, each public host leads to http://public-names.

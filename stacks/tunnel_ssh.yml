@@ -1,5 +1,5 @@
-# A tunnel for the lab's public names, by SSH to a server of your own. docs/public.md in cloudlet's
-# repository sets up that server.
+# A tunnel for the lab's public names, by SSH to a server of your own.
+# docs/guides/public-access.md in cloudlet's repository sets up that server.
 #
 # Variables: TUNNEL_SERVER (its host), TUNNEL_HOST_KEY (ssh-ed25519 AAAA…), TUNNEL_SSH_PORT if that
 # is not 22, and TUNNEL_REPLICAS: "1" in a lab of one phone.

@@ -1,4 +1,4 @@
-"""Makes the tables of docs/settings.md from the JSON Schema of a lab's file.
+"""Makes the tables of docs/reference/settings.md from the JSON Schema of a lab's file.
 
 Run ``python -m components.config.reference`` after a change.
 """
@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from .schema import schema
 
-PAGE: Final = Path(__file__).parents[2] / "docs" / "settings.md"
+PAGE: Final = Path(__file__).parents[2] / "docs" / "reference" / "settings.md"
 BEGIN: Final = "<!-- made by `python -m components.config.reference` -->\n"
 _HEAD: Final = "| key | value | default | meaning |\n|---|---|---|---|\n"
 

@@ -2,7 +2,7 @@
 
 IPVS forgets a connection through a virtual IP in both cases. A task's own address has neither
 fault, but it changes with the task, and nginx resolves a name only once. So only databases and
-brokers lose their virtual IP (docs/decisions/15-connections-in-the-mesh.md).
+brokers lose their virtual IP (docs/internals/decisions/15-connections-in-the-mesh.md).
 """
 
 import re

@@ -121,7 +121,7 @@ def _pin_to_volumes(service: Service) -> Service:
 # Step 4: a new task starts on local data only after the old task has ended. When a phone returns to
 # the wifi, Swarm stops the old task and starts the new one at the same time. But it never gives one
 # port of a phone to two tasks. So the guard is a port on which nothing listens
-# (docs/decisions/13-one-writer.md).
+# (docs/internals/decisions/13-one-writer.md).
 
 
 def add_guards(

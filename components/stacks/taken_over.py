@@ -1,7 +1,8 @@
 """A service, network, secret or config of a stack that ran before the state knew it.
 
-The docker provider cannot take these over; docs/decisions/14-taking-over.md says why. So in such a
-stack, this resource has the provider's job: it uses the object that exists, or makes it.
+The docker provider cannot take these over; docs/internals/decisions/14-taking-over.md says why.
+So in such a stack, this resource has the provider's job: it uses the object that exists, or makes
+it.
 """
 
 from collections.abc import Callable, Mapping

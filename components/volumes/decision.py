@@ -1,8 +1,9 @@
 """Decides which copy of a volume serves. Every command asks :func:`decide`. Pure.
 
-docs/volumes.md has the rules. In short: somebody *claims* that a phone has the newest data, either
-the stack's record or the state. A copy of a higher generation beats that claim. If the claimed data
-is gone, the copy with the newest write is next, but only the user may choose an older one, or none.
+docs/concepts/volumes.md has the rules. In short: somebody *claims* that a phone has the newest
+data, either the stack's record or the state. A copy of a higher generation beats that claim. If the
+claimed data is gone, the copy with the newest write is next, but only the user may choose an older
+one, or none.
 """
 
 from collections.abc import Sequence

@@ -2,7 +2,7 @@
 # is confirmed when two of them have it. If the phone that may write dies, another one takes over.
 #
 # Applications connect to database:5432, as the user postgres with POSTGRES_PASSWORD, which belongs
-# under cloudlet:secrets. See docs/shop.md, "Let the database survive its phone".
+# under cloudlet:secrets. See docs/guides/postgresql.md.
 #
 # Three phones must carry the label database=true, each with a hostname of its own. The lab needs a
 # registry, because cloudlet builds the images.

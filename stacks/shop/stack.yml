@@ -1,4 +1,5 @@
-# cloudlet's shop: the services of go-coffee, built from the source in this folder. See docs/shop.md.
+# cloudlet's shop: the services of go-coffee, built from the source in this folder.
+# See docs/guides/coffee-shop.md.
 # The lab's file needs a registry, and this stack:
 #   cloudlet:registry: {phone: phone-1}
 #   cloudlet:stacks: {go_coffee: {file: stacks/shop/stack.yml}}

@@ -1,4 +1,4 @@
-# DokuWiki, written as for `docker compose up`. docs/applications.md runs it on the phones.
+# DokuWiki, written as for `docker compose up`. docs/guides/applications.md runs it on the phones.
 services:
   web:
     build: image

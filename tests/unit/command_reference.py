@@ -1,4 +1,4 @@
-"""Writes docs/commands.md: ``.venv/bin/python -m tests.unit.command_reference``."""
+"""Writes docs/reference/commands.md: ``.venv/bin/python -m tests.unit.command_reference``."""
 
 import inspect
 import re
@@ -9,7 +9,7 @@ import click
 from cloudlet.cli.root import _SECTIONS, HELP, Section, cloudlet
 
 ROOT = Path(__file__).parents[2]
-PAGE = ROOT / "docs" / "commands.md"
+PAGE = ROOT / "docs" / "reference" / "commands.md"
 # Click keeps the help option that a command gets from its first context.
 TOP = click.Context(cloudlet, info_name="cloudlet", help_option_names=HELP)
 WORDS = cloudlet.list_commands(TOP)
@@ -25,7 +25,8 @@ variable, a checkout has `.venv/bin/python -m cloudlet`.
 `--stack LAB` (make: `STACK=LAB`) chooses the lab of `Pulumi.LAB.yaml`. The default is the
 environment's `STACK`, or `dev`, the simulated lab.
 
-`--debug` (make: `DEBUG=1`) [logs each step](troubleshooting.md#trace-a-run) of any command.
+`--debug` (make: `DEBUG=1`) [logs each step](../guides/troubleshooting.md#trace-a-run)
+of any command.
 
 | exit code | meaning |
 |---|---|

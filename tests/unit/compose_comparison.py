@@ -67,7 +67,7 @@ def theirs(path: Path, program: str) -> dict[str, Any]:
 
 
 def differences(spec: StackSpec, services: Mapping[str, Any]) -> Iterator[str]:
-    """Apart from the translations that docs/compose-translation.md lists."""
+    """Apart from the translations that docs/reference/compose-files.md lists."""
     # A service that fills a volume has the name of its config.
     if odd := (spec.services.keys() ^ services.keys()) - spec.configs.keys():
         yield f"services: {sorted(odd)}"

@@ -50,7 +50,7 @@ def text(seen: HealthReport, problems: Sequence[Problem]) -> str:
 
 
 def as_json(seen: HealthReport, problems: Sequence[Problem]) -> str:
-    """docs/monitoring.md lists the keys. Scripts rely on them, so only add new ones."""
+    """docs/guides/monitoring.md lists the keys. Scripts rely on them, so only add new ones."""
     return json.dumps(
         {
             "lab": seen.lab.stack.name,

@@ -30,7 +30,7 @@ def records(running: SwarmSnapshot, recorded: RecordedState) -> list[dict[str, A
 
 
 def record(service: SwarmService, running: SwarmSnapshot) -> dict[str, Any]:
-    """One service with its tasks. docs/daily.md lists the keys."""
+    """One service with its tasks. docs/guides/daily-commands.md lists the keys."""
     return {
         "name": service.name,
         "stack": service.stack,

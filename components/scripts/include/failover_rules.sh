@@ -1,5 +1,5 @@
 # The rules of failover. They read only variables, so tests run them without phones
-# (docs/decisions/16-failover.md). Times are seconds of the phone's uptime.
+# (docs/internals/decisions/16-failover.md). Times are seconds of the phone's uptime.
 #   home standby spare   the record that the phone knows; - is no phone. The spare has left the pair last
 #   role                 home, standby or none
 #   silence              since the home and the standby last spoke, or since this phone learned the record

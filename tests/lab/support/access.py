@@ -128,8 +128,8 @@ def listening(lab: Lab, phone: str) -> dict[str, bool]:
 
 
 def documented(*places: str) -> dict[str, bool]:
-    """As :func:`listening`, from the rows of docs/security.md with these texts under "open on"."""
-    rows = _PORT_ROW.findall((ROOT / "docs" / "security.md").read_text(encoding="utf-8"))
+    """As :func:`listening`, from the manual's rows of ports with these texts under "open on"."""
+    rows = _PORT_ROW.findall((ROOT / "docs" / "guides" / "security.md").read_text(encoding="utf-8"))
     assert {place for _, place, _ in rows} >= set(places)
     return {
         port: who != "the phone itself"

@@ -36,7 +36,7 @@ ask() { until wget -T 2 -qO- http://$1/ >/dev/null 2>&1; do sleep 1; done; see r
 @dataclass(frozen=True)
 class App:
     """``sees`` are the lines under Compose. If the lab's differ, ``documented`` are words of
-    docs/compose-translation.md that say so. ``files`` has a content, ``None`` for a folder, or a
+    the manual that say so. ``files`` has a content, ``None`` for a folder, or a
     pair of that and a mode."""
 
     services: Mapping[str, Mapping[str, Any]]

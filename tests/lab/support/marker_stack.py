@@ -193,7 +193,7 @@ def home_dies_without_a_standby(lab, old):
 
 
 def replace(lab, phone):
-    """As docs/phones.md says, but for the `up`."""
+    """As docs/guides/phones.md says, but for the `up`."""
     lab.lab("replace", phone).ok()
     cable = f"{LOOPBACK}:{lab.value('phones')[phone]['ssh']['port']}"
     lab.operations("adopt", phone, "--cable", cable, "--yes").ok()

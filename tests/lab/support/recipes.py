@@ -25,6 +25,25 @@ PAGES = {
     "manual_phones": ("phones",),
     "manual_apps": ("data", "applications", "shop", "names"),
 }
+FOLDERS = ("start", "concepts", "guides", "reference", "internals")
+# What one fresh lab follows, in this order: guides, or single recipes as `guide#title`. A whole
+# guide leaves out the recipes that stand here by themselves.
+TOURS = {
+    "daily": ("daily-commands", "secrets#Read or write a secret"),
+    "troubleshooting": ("troubleshooting",),
+    "lab": ("lab",),
+    "phones": ("phones",),
+    "data": ("files", "backups"),
+    "applications": (
+        "applications",
+        "updates",
+        "secrets",
+        "builds",
+        "applications#Remove an application",
+    ),
+    "shop": ("postgresql", "coffee-shop"),
+    "names": ("domains",),
+}
 FIRST_CONTACT = "First contact"
 # Before any title: what brings a lab and takes it away.
 OPENING = "Before any heading"
@@ -223,7 +242,7 @@ def opening() -> list[Step]:
 
 def first_contact() -> list[Step]:
     """From blank phones to a lab, as the page about real phones has it."""
-    return recipes((DOCS / "phones.md").read_text(encoding="utf-8"))[FIRST_CONTACT]
+    return _of_guide("phones")[FIRST_CONTACT]
 
 
 @contextmanager
@@ -257,16 +276,28 @@ def _remove_written_files() -> None:
 
 
 def of_page(name: str) -> dict[str, list[Step]]:
-    """The page's recipes for a running lab."""
-    found = recipes((DOCS / f"{name}.md").read_text(encoding="utf-8"))
-    return {title: steps for title, steps in found.items() if title != FIRST_CONTACT}
+    """The recipes of one of the ``TOURS``, for a running lab."""
+    apart = {stop for tour in TOURS.values() for stop in tour} | {f"phones#{FIRST_CONTACT}"}
+    found: dict[str, list[Step]] = {}
+    for stop in TOURS[name]:
+        guide, _, chosen = stop.partition("#")
+        written = _of_guide(guide)
+        titles = [chosen] if chosen else [one for one in written if f"{guide}#{one}" not in apart]
+        for title in titles:
+            found.setdefault(title, []).extend(written[title])
+    return found
+
+
+def _of_guide(name: str) -> dict[str, list[Step]]:
+    return recipes((DOCS / "guides" / f"{name}.md").read_text(encoding="utf-8"))
 
 
 def quick() -> list[Any]:
     """The title and the quick steps of each recipe on any page, for a test of each."""
+    pages = [page for folder in FOLDERS for page in sorted((DOCS / folder).glob("*.md"))]
     return [
         pytest.param(title, chosen, id=title)
-        for page in (README, *sorted(DOCS.glob("*.md")))
+        for page in (README, *pages)
         for title, steps in recipes(page.read_text(encoding="utf-8")).items()
         if (chosen := [step for step in steps if step.quick])
     ]

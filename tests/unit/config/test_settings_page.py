@@ -1,4 +1,4 @@
-"""docs/settings.md has every setting, as the program takes it."""
+"""docs/reference/settings.md has every setting, as the program takes it."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ def test_the_example_on_the_page_is_valid_and_has_every_key() -> None:
 
 
 def test_the_lab_on_the_readmes_first_screen_is_valid() -> None:
-    readme = (PAGE.parents[1] / "README.md").read_text(encoding="utf-8")
+    readme = (PAGE.parents[2] / "README.md").read_text(encoding="utf-8")
     (text,) = re.findall(r"^```yaml\n(.*?)^```$", readme, re.MULTILINE | re.DOTALL)
     example = yaml.safe_load(text)
     assert example["config"]["cloudlet:stacks"]

@@ -78,7 +78,7 @@ def test_what_a_person_does_with_a_lab_is_in_the_manual() -> None:
 ELSEWHERE = {
     "add": "tests/lab/apps/test_usual_style.py",
     "backup-test": "tests/lab/restore/test_copies.py",
-    "bench": "it takes hours: docs/performance.md shows what it wrote",
+    "bench": "it takes hours: docs/internals/performance.md shows what it wrote",
     "campaign": "tests/lab/campaign/test_campaign.py",
     "clean": "tests/unit/project/test_makefile.py",
     "cp": "tests/lab/cp/test_cp.py",

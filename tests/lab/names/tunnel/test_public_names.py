@@ -1,4 +1,4 @@
-"""A public name, from outside, through a server that is set up as docs/public.md says. With -s, it
+"""A public name, from outside, through a server that is set up as the manual says. With -s, it
 prints the figures."""
 
 import json
@@ -68,7 +68,7 @@ class Server:
         place = [f"--network={NAMES.network}", f"--ip={SERVER}", f"--name={self.container}"]
         docker.run("run", "--detach", "--init", *place, tags[RENTED.reference])
         self.run("cat >tunnel_key.pub", public_key)
-        page = (ROOT / "docs" / "public.md").read_text()
+        page = (ROOT / "docs" / "guides" / "public-access.md").read_text()
         (recipe,) = re.findall(r"```sh\n(apt-get .*?)```", page, re.DOTALL)
         without_systemd = "apt-get() { :; }; systemctl() { kill -HUP $(cat /run/sshd.pid); }\n"
         assert wait_for(lambda: ":22 " in self.run("ss -ltn"), 30)

@@ -151,7 +151,7 @@ def test_a_lab_runs_from_an_installed_cloudlet(installed: Installed) -> None:
 
 
 def test_pulumi_works_by_hand_with_resources_of_ones_own(installed: Installed) -> None:
-    page = (ROOT / "docs" / "install.md").read_text()
+    page = (ROOT / "docs" / "start" / "install.md").read_text()
     (program,) = re.findall(r"^```python\n(.*?)^```$", page, re.MULTILINE | re.DOTALL)
     (installed.folder / "__main__.py").write_text(program)
     hand = f'eval "$(cloudlet env --stack {NAME})" && pulumi'
@@ -182,7 +182,7 @@ def planned(preview: Run) -> dict[str, str]:
 def test_a_lab_of_the_first_release_moves_in_unchanged(
     tmp_path_factory: pytest.TempPathFactory,
 ) -> None:
-    """As docs/install.md has it: its files and .cloudlet are copied into a folder of their own."""
+    """As the manual has it: its files and .cloudlet are copied into a folder of their own."""
     if reason := released.missing():
         pytest.skip(reason)
     code = released.unpack(tmp_path_factory.mktemp("first") / "code")

@@ -1,4 +1,4 @@
-"""The program of docs/library.md runs in a Pulumi project of its own, from the wheel."""
+"""The program of docs/reference/library.md runs in a Pulumi project of its own, from the wheel."""
 
 import json
 import re
@@ -16,7 +16,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.phones(1)]
 
 
 def block(kind):
-    page = (ROOT / "docs/library.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs/reference/library.md").read_text(encoding="utf-8")
     (text,) = re.findall(rf"^```{kind}\n(.*?)^```$", page, re.MULTILINE | re.DOTALL)
     return text
 

@@ -64,7 +64,7 @@ def test_an_application_observes_the_same_or_the_manual_has_the_difference(
     assert on_lab.get(name) == (app.on_lab or app.sees)
     if app.on_lab:
         assert app.documented
-        assert app.documented in (ROOT / "docs" / "compose-translation.md").read_text()
+        assert app.documented in (ROOT / "docs" / "reference" / "compose-files.md").read_text()
 
 
 @pytest.mark.parametrize("name", NAMED)

@@ -151,7 +151,9 @@ def test_a_secret_comes_back_as_it_was_set_and_is_encrypted(notes: Lab, value: s
 
 def test_the_manuals_line_points_docker_at_the_lab(notes: Lab, tmp_path) -> None:
     """This ssh has the lab's key and knows the phone, as the user's own does."""
-    (line,) = re.findall(r"^docker -H .*", (ROOT / "docs/daily.md").read_text(), re.MULTILINE)
+    (line,) = re.findall(
+        r"^docker -H .*", (ROOT / "docs/guides/daily-commands.md").read_text(), re.MULTILINE
+    )
     host = usual_hosts(plain_file.settings(notes.config), notes.outputs()["phones"])["phone-1"]
     options = dial.ssh_options(host.key_file, [host.host_key.split()[1]])
     own = shlex.join([shutil.which("ssh"), *(f"-o{option}" for option in options)])

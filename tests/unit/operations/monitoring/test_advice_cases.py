@@ -20,7 +20,12 @@ def kinds() -> set[str]:
 
 
 def test_the_manual_lists_just_the_kinds_that_exist() -> None:
-    table = (ROOT / "docs/monitoring.md").read_text().partition("| kind |")[2].partition("\n\n")[0]
+    table = (
+        (ROOT / "docs/guides/monitoring.md")
+        .read_text()
+        .partition("| kind |")[2]
+        .partition("\n\n")[0]
+    )
     cells = " ".join(re.findall(r"^\| (.*?) \|", table, re.MULTILINE))
     assert set(re.findall("`(.*?)`", cells)) == kinds()
 
