@@ -218,17 +218,21 @@ def test_a_renamed_phone_stays_a_member_and_keeps_its_tasks(cluster: Lab) -> Non
     assert cluster.tasks() == before
 
 
-@pytest.mark.slow
-def test_destroy_leaves_every_phone_as_it_was_found(
-    cluster: Lab, as_found: dict[str, dict[str, str]]
-) -> None:
-    cluster.destroy().ok()
+def assert_as_found(cluster: Lab, as_found: dict[str, dict[str, str]]) -> None:
     assert {phone: snapshot(cluster, phone) for phone in PHONES} == {
         phone: {key: as_found[phone][key] for key in snapshot(cluster, phone)} for phone in PHONES
     }
     for phone in PHONES:
         inventory = docker_inventory(cluster, phone)
         assert inventory == {key: as_found[phone][key] for key in inventory}
+
+
+@pytest.mark.slow
+def test_destroy_leaves_every_phone_as_it_was_found(
+    cluster: Lab, as_found: dict[str, dict[str, str]]
+) -> None:
+    cluster.destroy().ok()
+    assert_as_found(cluster, as_found)
 
 
 @pytest.mark.slow
@@ -252,4 +256,5 @@ def test_up_without_a_state_restarts_no_task_and_down_still_restores_the_phones(
     cluster.up().ok()
     assert cluster.tasks() == before
     cluster.pulumi("preview", "--expect-no-changes").ok()
-    test_destroy_leaves_every_phone_as_it_was_found(cluster, as_found)
+    cluster.destroy().ok()
+    assert_as_found(cluster, as_found)

@@ -114,11 +114,16 @@ def test_a_name_that_one_phone_has_lost_is_named(notes: Lab) -> None:
     notes.operations("restart", "notes_pad").ok()
 
 
-def test_a_page_that_does_not_answer_is_named_although_its_service_runs(notes: Lab) -> None:
+def assert_a_silent_page_is_named(notes: Lab) -> None:
+    """Ends the page's server inside its task, and restarts the service afterwards."""
     notes.operations("exec", "notes_web", "sh", "-c", "kill $(pidof httpd)").ok()
     named(notes, "page-silent", "Notes", "make logs SERVICE=notes_web")
     assert len(problems(notes)) == 1
     notes.operations("restart", "notes_web").ok()
+
+
+def test_a_page_that_does_not_answer_is_named_although_its_service_runs(notes: Lab) -> None:
+    assert_a_silent_page_is_named(notes)
 
 
 def test_a_computer_outside_the_phones_network_lets_a_manager_ask_the_page(notes: Lab) -> None:
@@ -128,7 +133,7 @@ def test_a_computer_outside_the_phones_network_lets_a_manager_ask_the_page(notes
     notes.config.write_text(yaml.safe_dump(config))
     notes.up().ok()
     assert not problems(notes)
-    test_a_page_that_does_not_answer_is_named_although_its_service_runs(notes)
+    assert_a_silent_page_is_named(notes)
     notes.config.write_text(usual)
     notes.up().ok()
 
