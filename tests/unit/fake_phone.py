@@ -1,7 +1,8 @@
 """A folder that the scripts take for a phone: files of its own, and programs that pretend.
 
 The scripts run as they are but for the places of the phone's files; with BusyBox, every program
-that is not faked is BusyBox's, as on postmarketOS.
+that is not faked is BusyBox's, as on postmarketOS. To shorten a wait or to end a loop, a test
+defines the shell function `sleep` or `wait`. To run one function, it uses :func:`calling`.
 """
 
 from __future__ import annotations
@@ -32,6 +33,17 @@ _PLACES = re.compile(
     r"|proc(?=/(?:config|filesystems|meminfo|net|sys)))"
     r"(?=[/ \n\"';)])"
 )
+# What a step waits for comes at once here, or never.
+_NO_POLLING = """
+sleep() {
+	case $1 in
+	0.1 | 1) command sleep 0 ;;
+	*) command sleep "$@" ;;
+	esac
+}
+"""
+# For a program that pauses with `sleep & wait`: it ends at its first pause.
+ONE_ROUND = "sleep() { :; }\nwait() { exit 0; }\n"
 # A service is what it is told to be; both init systems keep that in the same two files.
 _RC_SERVICE = """
 case $2 in
@@ -138,6 +150,14 @@ case $* in
 *) echo $(($(cat "$STATE/clock") + $(cat "$STATE/clock_off" 2>/dev/null || echo 0))) ;;
 esac
 """
+
+
+def calling(script: str, commands: str) -> str:
+    """The script's functions and constants, with ``commands`` as its entry point."""
+    definitions, call, rest = script.rpartition('\nmain "$@"')
+    assert call, "the script must call main"
+    assert not rest.strip(), "the call of main must be the script's last line"
+    return f"{definitions}\n{commands}\n"
 
 
 def _obeys_path(busybox: str, folder: Path) -> bool:
@@ -273,21 +293,15 @@ class FakePhone:
 
     def text(self, text: str) -> str:
         """A script's text with the phone's places under this root."""
+        # The scripts put the phone's own folders behind PATH.
+        text = text.replace(":/usr/sbin:/sbin", f":{self.root}/usr/sbin:{self.root}/sbin")
         return _PLACES.sub(rf"{self.root}/\1", text)
 
     def run(
         self, name: str, *arguments: str, settings: Mapping[str, str] | None = None
     ) -> subprocess.CompletedProcess[str]:
         """Runs ``scripts/<name>`` as on a phone: by standard input."""
-        text = self.text(shell.script(name, settings))
-        # The scripts put the phone's own folders behind PATH: this one has none.
-        text = text.replace("$PATH:/usr/sbin:/sbin", f"{self._bin}:$PATH")
-        # What is waited for comes at once here, or never.
-        text = text.replace("sleep 1\n", "sleep 0\n").replace("sleep 0.1", "sleep 0")
-        for often, seldom in (("often=30\n", "often=0\n"), ("left - 1))", "left - 30))")):
-            assert often in text or "wait_for() {" not in text
-            text = text.replace(often, seldom)
-        return self.sh(text, *arguments)
+        return self.sh(_NO_POLLING + self.text(shell.script(name, settings)), *arguments)
 
     def sh(self, text: str, *arguments: str) -> subprocess.CompletedProcess[str]:
         """Runs a text whose places are the phone's already."""
@@ -323,7 +337,7 @@ class FakePhone:
 
     def takes(self, data: bytes, name: str, *arguments: str) -> subprocess.CompletedProcess[bytes]:
         """Runs ``scripts/<name>`` with data behind it on standard input."""
-        text = self.text(shell.script(name)).replace("$PATH:/usr/sbin:/sbin", f"{self._bin}:$PATH")
+        text = self.text(shell.script(name))
         line = shell.command_for_data(text, *arguments).removeprefix(shell.AS_ROOT)
         return subprocess.run(
             [*self._shell, *shlex.split(line)[1:]],

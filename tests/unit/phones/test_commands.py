@@ -7,6 +7,7 @@ from types import SimpleNamespace
 
 import pulumi
 import pytest
+from fake_phone import calling
 from needed_programs import needed
 from phone_samples import phone_args
 from recorder import HOST_KEY, run
@@ -84,7 +85,7 @@ def test_only_the_owner_can_change_an_uploaded_script(sh, monkeypatch, tmp_path)
 
 def test_the_wifis_script_reads_any_password_from_standard_input(sh, monkeypatch):
     password = " it's \\ $HOME "
-    script = wifi.command_script().removesuffix('main "$@"\n') + 'printf %s "$WIFI_PASSWORD"'
+    script = calling(wifi.command_script(), 'printf %s "$WIFI_PASSWORD"')
     assert sh(create(monkeypatch, script), f"{password}\n").stdout == password
 
 

@@ -6,6 +6,7 @@ from dataclasses import asdict
 from types import SimpleNamespace
 
 import pytest
+from fake_phone import calling
 from phone_samples import phone_args
 
 from components.phones import step
@@ -29,7 +30,7 @@ def answer(monkeypatch, run):
 def test_the_phone_gets_the_script_with_its_programs_and_variables(monkeypatch):
     def run(line, text, _seconds):
         assert line == shell.command("80", root=True)
-        shown = text.replace('\nmain "$@"\n', '\nprintf "%s|%s" "$WORD" "$WATCHDOG"\n')
+        shown = calling(text, 'printf "%s|%s" "$WORD" "$WATCHDOG"')
         printed = subprocess.check_output(["sh"], input=shown, text=True)
         return Result(status=0, stdout=printed, stderr="")
 

@@ -50,7 +50,7 @@ class Charger:
         self.phone.program(
             "minute", 'touch "$STATE/asleep"; while [ -e "$STATE/asleep" ]; do sleep 0.02; done\n'
         )
-        text = self.phone.text(PROGRAM).replace("sleep 60", "minute")
+        text = "sleep() { minute; }\n" + self.phone.text(PROGRAM)
         with self.phone.started(f"set -- 80 {' '.join(arguments)}\n{text}") as process:
             try:
                 assert wait_for((self.phone.state / "asleep").exists)

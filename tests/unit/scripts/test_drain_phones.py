@@ -22,6 +22,17 @@ info*) echo me ;;
 esac
 """
 _WGET = 'case $* in *gettable*) cat "$STATE/entries" ;; esac\n'
+# In each pause of the program, the battery gets the next charge. After the last, the program ends.
+_PAUSES = f"""
+sleep() {{ :; }}
+wait() {{
+	set -- $charges
+	[ $# -gt 0 ] || exit 0
+	echo "$1" >/{BATTERY}/capacity
+	shift
+	charges=$*
+}}
+"""
 WELL = "me ready active \ntwo ready active \nthree ready active \n"
 DRAIN = "docker node update --availability drain --label-add cloudlet.drained=hot two"
 BACK = "docker node update --availability active --label-rm cloudlet.drained two"
@@ -37,11 +48,8 @@ def looks(phone: FakePhone, *charges: int, celsius: int = 30) -> list[str]:
             (phone.state / name).write_text(text)
     phone.program("docker", _DOCKER)
     phone.program("wget", _WGET)
-    text = phone.text(PROGRAM)
-    own = f"{phone.root}/{BATTERY}/capacity"
-    text = text.replace("while :; do", f"for charge in {' '.join(map(str, charges))}; do")
-    text = text.replace("\t\tlook_at_battery\n", f"\t\techo $charge >{own}\n\t\tlook_at_battery\n")
-    done = phone.sh(text.replace("sleep 60", ":"), "10", "55")
+    pauses = f"charges='{' '.join(map(str, charges))}'{_PAUSES}"
+    done = phone.sh(phone.text(pauses + PROGRAM), "10", "55")
     assert done.returncode == 0, done.stderr
     return [" ".join(call) for call in phone.calls()]
 

@@ -3,7 +3,7 @@
 import os
 
 import pytest
-from fake_phone import FakePhone
+from fake_phone import FakePhone, calling
 
 from components.remote import shell
 from components.volumes import inventory
@@ -21,8 +21,8 @@ def phone(tmp_path):
 
 
 def listed(phone, *measured):
-    text = phone.text(shell.script(inventory.SCRIPT)).removesuffix('main "$@"\n')
-    done = phone.sh(f"{text}ensure_mounted() {{ :; }}; main {NOW} {' '.join(measured)}\n")
+    text = phone.text(shell.script(inventory.SCRIPT))
+    done = phone.sh(calling(text, f"ensure_mounted() {{ :; }}; main {NOW} {' '.join(measured)}"))
     assert done.returncode == 0, done.stderr
     return inventory.parse("a", done.stdout, {"s_one": ["s_db"]})
 

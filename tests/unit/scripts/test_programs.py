@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import os
-import re
 import signal
 import stat
 import subprocess
 import sys
 
 import pytest
-from fake_phone import DAEMON_JSON, FakePhone, wait_for
+from fake_phone import DAEMON_JSON, ONE_ROUND, FakePhone, calling, wait_for
 
 from components.phones.battery import CHARGES_IN_FULL
 from components.remote import shell
@@ -38,18 +37,29 @@ EXCHANGED = [
     "leavenetwork?nid=cloudlet-names",
     "joinnetwork?nid=cloudlet-names",
 ]
+# In the pause of 2 s, all lines of the log arrive. Loops that pause for 10 s end after two rounds.
+_PAUSES = """
+round=0
+sleep() {
+	case $1 in
+	2) command sleep 0.5 ;;
+	3 | 5) ;;
+	10) [ "$((round += 1))" -le 2 ] ;;
+	*) command sleep "$1" ;;
+	esac
+}
+"""
+_TWO_CHECKS = calling(PROGRAM, "keep_checking() { check_swarm; check_swarm; }\nmain")
 
 
-def orders(phone: FakePhone, *log: str, wget: str = _WGET, program: str = PROGRAM) -> list[str]:
+def orders(phone: FakePhone, *log: str, wget: str = _WGET, program: str = _TWO_CHECKS) -> list[str]:
     """What the program orders of Docker while Docker's log gets these lines."""
     phone.write(DAEMON_JSON, '{\n  "log-driver": "local",\n  "network-diagnostic-port": 7945\n}\n')
     phone.write("run/empty", "")
     phone.program("wget", wget)
     phone.program("curl", "exit 7\n")
     phone.program("tail", "\n".join(["cat <<'END'", *log, "END", ""]))
-    # All lines are there before somebody looks at them.
-    text = re.sub(r"sleep [35]\b", ":", phone.text(program)).replace("sleep 2", "sleep 0.5")
-    done = phone.sh(text.replace("keep_checking &", "check_swarm; check_swarm"))
+    done = phone.sh(_PAUSES + phone.text(program))
     assert done.returncode == 0, done.stderr
     before = "http://127.0.0.1:7945/"
     asked = [call[-1].removeprefix(before) for call in phone.calls() if call[0] == "wget"]
@@ -58,10 +68,14 @@ def orders(phone: FakePhone, *log: str, wget: str = _WGET, program: str = PROGRA
 
 def watchdog_orders(phone: FakePhone, *log: str, wget: str = _WGET) -> list[str]:
     """Only the log makes it check, and its loops end after two rounds."""
-    text = WATCHDOG.replace('\ttouch "$marks.join" "$marks.registers"\n', "checks=0\n")
-    text = re.sub(r"keep_connections &[^}]*watch &", "watch; keep_checking", text)
-    text = text.replace("while sleep 10", 'round=0; while [ "$((round += 1))" -le 2 ]')
+    text = calling(WATCHDOG, "checks=0; restart_if_clock_was_behind & watch; keep_checking; wait")
     return orders(phone, *log, wget=wget, program=text)
+
+
+def rounds(count: int, loop: str) -> str:
+    """The watchdog with only this loop, whose pause ends it after so many rounds."""
+    pause = f'round=0; sleep() {{ [ "$((round += 1))" -le {count} ]; }}'
+    return calling(WATCHDOG, f"{pause}\n{loop}")
 
 
 @pytest.mark.parametrize(
@@ -197,8 +211,7 @@ def test_only_a_phone_on_no_wifi_makes_networkmanager_try_again(
     phone: FakePhone, device: str, retries: bool
 ) -> None:
     phone.program("nmcli", f"echo '{device}'\n")
-    once = phone.text(WATCHDOG).replace("while sleep 30", "for once in 1")
-    done = phone.sh(once.replace('main "$@"', "keep_retrying_wifi"))
+    done = phone.sh(phone.text(rounds(1, "keep_retrying_wifi")))
     assert done.stdout + done.stderr == "", "the real nmcli prints the wifi's password"
     assert (["nmcli", "agent", "secret"] in phone.calls()) == retries
 
@@ -210,10 +223,9 @@ def test_each_load_balancer_is_set_to_continue_connections_until_that_works(
     for file in ("proc/net/ip_vs", "run/docker/netns/lb_abc", "run/docker/netns/1-abc", "asked"):
         phone.write(file, "")
     phone.program(
-        "enter", f"case $4 in *sloppy*) echo $1 >>{phone.root}/asked; exit {int(fails)} ;; esac\n"
+        "nsenter", f"case $4 in *sloppy*) echo $1 >>{phone.root}/asked; exit {int(fails)} ;; esac\n"
     )
-    text = phone.text(WATCHDOG).replace("while sleep 5", "for round in 1 2 3")
-    phone.sh(text.replace("nsenter", "enter").replace('main "$@"', "keep_connections"))
+    phone.sh(phone.text(rounds(3, "keep_connections")))
     assert phone.read("asked").split() == [f"-n{phone.root}/run/docker/netns/lb_abc"] * times
 
 
@@ -302,8 +314,7 @@ def charge(phone: FakePhone, percent: int) -> None:
     """One look of the program at the battery, with a ceiling of 80 percent."""
     phone.write(f"{BATTERY}/type", "Battery\n")
     phone.write(f"{BATTERY}/capacity", f"{percent}\n")
-    once = phone.text(CHARGING).replace("while :; do", "for once in 1; do").replace("sleep 60", ":")
-    done = phone.sh(once, "80")
+    done = phone.sh(ONE_ROUND + phone.text(CHARGING), "80")
     assert done.returncode == 0, done.stderr
 
 
@@ -346,6 +357,8 @@ def test_a_step_goes_on_if_openrc_misses_the_end_of_its_script(phone: FakePhone)
     stuck = f'echo $$ >"$STATE/pid"; exec {sys.executable} -c "{_STUCK_OPENRC}"\n'
     phone.program("rc-service", stuck)
     phone.program("pidof", 'cat "$STATE/pid" || true\n')
-    script = shell.needed_parts(shell.text("lib.sh"), "service_do").replace("sleep 4", "sleep 0.2")
+    script = "sleep() { command sleep 0.2; }\n" + shell.needed_parts(
+        shell.text("lib.sh"), "service_do"
+    )
     done = phone.sh(phone.text(script) + "service_do start docker && echo started\n")
     assert done.stdout == "started\n", done.stderr

@@ -5,10 +5,11 @@ from __future__ import annotations
 from itertools import pairwise
 
 import pytest
-from fake_phone import DAEMON_JSON, FakePhone
+from fake_phone import DAEMON_JSON, FakePhone, calling
 
 from components.remote import shell
 
+WATCHDOG = shell.program("watchdog.sh")
 # Each fault is a file in $STATE. This phone is 10.0.0.11, and its network has four phones.
 _DOCKER = """
 [ ! -e $STATE/hung ] || exit 124
@@ -48,15 +49,22 @@ esac
 """
 # The loop's pause moves the clock, and ends the loop. `faults` may change the phone before a check.
 _DRIVER = """
-clock=1000
+clock=1000 just_restarted=no
 next_check() {{ clock=$((clock + $1)); {faults}; [ $clock -le {end} ]; }}
+sleep() {{
+	case $1:$just_restarted in
+	300:*) return 1 ;;
+	1:*) ;;
+	*:yes) just_restarted=no ;;
+	*) next_check "$1" ;;
+	esac
+}}
 seconds_up() {{ echo $clock; }}
 date() {{ echo $clock; }}
-sleep() {{ [ "$1" != 300 ]; }}
 kill() {{ :; }}
 service_do() {{ [ -e $STATE/docker.on ]; }}
 docker_restart() {{ {restart}; }}
-docker_is_back_in_swarm() {{ :; }}
+docker_is_back_in_swarm() {{ just_restarted=yes; }}
 keep_repairing
 """
 
@@ -78,10 +86,8 @@ def restarts(
         phone.program(name, body)
     for file, text in (dict.fromkeys(("docker.on", *files), "") | texts).items():
         (phone.state / file).write_text(text)
-    text = phone.text(shell.program("watchdog.sh"))
-    text = text.replace('while sleep "$((checks', 'while next_check "$((checks')
     driver = _DRIVER.format(end=1000 + seconds, faults=faults, restart=restart)
-    done = phone.sh(text.replace('main "$@"', f"STATE={phone.state}{phone.text(driver)}"))
+    done = phone.sh(f"STATE={phone.state}\n{phone.text(calling(WATCHDOG, driver))}")
     assert not done.stderr
     lines = shell.parse_facts(phone.read("var/lib/cloudlet/repairs"))
     return {int(key.removeprefix("repair_")) - 1000: why for key, why in lines.items()}

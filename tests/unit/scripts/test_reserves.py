@@ -1,6 +1,7 @@
 """The memory and the disk that a phone keeps from its services."""
 
 import pytest
+from fake_phone import ONE_ROUND
 
 from components.remote import shell
 
@@ -10,8 +11,7 @@ PROGRAM = shell.program("keep_reserves.sh")
 
 
 def one_round(phone, *arguments):
-    text = phone.text(PROGRAM).replace("while :;", "for once in 1;").replace("sleep 5", "true")
-    phone.sh(text.replace("$PATH:/usr/sbin:/sbin", "$PATH"), *arguments)
+    phone.sh(ONE_ROUND + phone.text(PROGRAM), *arguments)
 
 
 def parts(phone):

@@ -9,7 +9,7 @@ import tarfile
 from pathlib import Path
 
 import pytest
-from fake_phone import SHELLS, FakePhone, wait_for
+from fake_phone import SHELLS, FakePhone, calling, wait_for
 
 from components.remote import shell
 
@@ -167,16 +167,16 @@ def test_a_killed_unpack_leaves_nothing_that_looks_complete(phone: FakePhone, mo
     assert "nothing was unpacked" in phone.fails(SCRIPT, "swap", VOLUME)
 
 
-def unread_take(phone: FakePhone) -> str:
+def unread_take(phone: FakePhone, limits: str = "STALL=10") -> str:
     """A take whose reader hangs, as restic does after a broken connection."""
     phone.write(f"{PLACE}/_data/large", "x" * 1_000_000)
     os.mkfifo(phone.state / "unread")
-    start = f"exec 1<>{phone.state}/unread; set -- take {VOLUME} one\n"
-    return start + phone.text(shell.script(SCRIPT)).replace("STALL=60", "STALL=${STALL-10}")
+    take = f"{limits}\nexec 1<>{phone.state}/unread\nmain take {VOLUME} one"
+    return calling(phone.text(shell.script(SCRIPT)), take)
 
 
 def test_containers_go_on_when_nobody_reads_their_copy(filled: FakePhone) -> None:
-    done = filled.sh(f"STALL=1\n{unread_take(filled)}")
+    done = filled.sh(unread_take(filled, "STALL=1"))
     assert done.returncode == 1
     assert "the copy of shop_data made no progress" in done.stderr
     assert not (filled.state / "paused").exists()
@@ -201,7 +201,7 @@ def test_containers_stay_paused_for_a_copy_that_runs_and_not_for_a_killed_one(
 
 
 def test_a_command_that_hangs_does_not_stay_in_its_container(filled: FakePhone) -> None:
-    text = unread_take(filled).replace("COMMAND_START=600", "COMMAND_START=2")
+    text = unread_take(filled, "COMMAND_START=2")
     done = filled.sh(f"COMMAND='echo $$ >{filled.state}/pid; exec sleep 50 2>&-'\n{text}")
     assert "made no progress" in done.stderr
     pid = (filled.state / "pid").read_text().strip()

@@ -13,7 +13,7 @@ from typing import Any
 
 import pytest
 from fake_nmcli import PROGRAM, PSK, Nmcli
-from fake_phone import SHELLS, FakePhone
+from fake_phone import SHELLS, FakePhone, calling
 
 from components.remote import shell
 
@@ -46,15 +46,12 @@ class WifiPhone(FakePhone):
         self, *forget: str, static: str = "", password: str = PASSWORD, confirm_seconds: int = 20
     ) -> str:
         """Asks for cloudlet; a route is waited for a second, so that a test can wait for it."""
-        switch = self.text(shell.script("wifi_switch.sh"))
-        for bound, short in (
-            ("ROUTE_SECONDS=20", "ROUTE_SECONDS=1"),
-            ("CONFIRM_SECONDS=60", f"CONFIRM_SECONDS={confirm_seconds}"),
-            ("sleep 0.3", "sleep 0.01"),
-            ("sleep 0.05", "sleep 0.02"),
-        ):
-            assert bound in switch
-            switch = switch.replace(bound, short)
+        in_a_hurry = (
+            f"ROUTE_SECONDS=1 CONFIRM_SECONDS={confirm_seconds}\n"
+            "sleep() { command sleep 0.02; }\n"
+            'main "$@"'
+        )
+        switch = calling(self.text(shell.script("wifi_switch.sh")), in_a_hurry)
         return self.succeeds(
             "wifi.sh", "join", "cloudlet", static, *forget, WIFI_PASSWORD=password, SWITCH=switch
         ).strip()
