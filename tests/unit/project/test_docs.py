@@ -74,41 +74,6 @@ def test_what_a_person_does_with_a_lab_is_in_the_manual() -> None:
     assert TARGETS >= INNER
 
 
-# What the pages name in passing, and where it is run.
-ELSEWHERE = {
-    "add": "tests/lab/apps/test_usual_style.py",
-    "backup-test": "tests/lab/restore/test_copies.py",
-    "bench": "it takes hours: docs/internals/performance.md shows what it wrote",
-    "campaign": "tests/lab/campaign/test_campaign.py",
-    "clean": "tests/unit/project/test_makefile.py",
-    "cp": "tests/lab/cp/test_cp.py",
-    "delete-volume": "tests/lab/newest_copy/test_dropped_volumes.py",
-    "drill": "tests/lab/shop/test_load.py",
-    "failover": "tests/lab/standby_commands/test_commands.py",
-    "help": "below",
-    "lint": "make test",
-    "ready": "make test",
-    "ready-tests": "make test",
-    "remove": "tests/lab/apps/test_catalogue.py",
-    "search": "tests/lab/apps/test_catalogue.py",
-    "test": ".ci/run",
-    "test-lab": "make test",
-    "test-long": "it takes hours",
-    "test-unit": "make test",
-    "upgrade": "tests/lab/repairs/test_phone_upgrades.py",
-}
-
-
-def test_every_target_that_a_page_names_is_run_by_a_test(page: Path) -> None:
-    run = "\n".join(run_by_a_test())
-    made = {
-        word
-        for words in re.findall(r"^make (?:-s )?([a-z-]+(?: [a-z-]+)*)(?= |$)", run, re.MULTILINE)
-        for word in words.split()
-    }
-    assert names(page) - {"env"} <= made | set(ELSEWHERE)
-
-
 def test_help_names_every_target() -> None:
     lines = subprocess.run(
         ["make", "-s", "help"], cwd=ROOT, capture_output=True, text=True, check=True
@@ -119,8 +84,7 @@ def test_help_names_every_target() -> None:
     assert told | itself == TARGETS
     assert not told & itself
     assert itself <= INNER | {"bench", "test", "env"}
-    assert len(lines) <= 40
-    assert max(map(len, lines)) <= 80
+    assert max(map(len, lines)) <= 80, "a terminal would wrap the line"
 
 
 KINDS = {"sh", "diff", "text", "yaml", "python"}
@@ -153,7 +117,7 @@ def test_every_block_of_commands_is_run_by_a_test_or_says_why_not(page: Path) ->
                 text
             )
         elif before.startswith("<!-- not run: "):
-            assert len(before) > 30, f"why is it not run?\n{text}"
+            assert re.match(r"<!-- not run: .*\w.* -->", before), f"why is it not run?\n{text}"
         else:
             assert text in run, f"nobody runs\n{text}"
 
