@@ -80,6 +80,8 @@ def _kind(value: Mapping[str, Any]) -> str:
         return "a map, or `false`"
     if "$ref" in value:
         return "a map"
+    if any(map(_by_name, _by_name(value))):
+        return f"{_kind(_by_name(value)[0])}, in a map for each stack"
     if _by_name(value):
         return " or ".join(map(_kind, _by_name(value))).replace("a map", "maps") + ", by name"
     if value.get("type") == "array":

@@ -179,10 +179,8 @@ class WrittenEngine(Written):
     )
     watchdog: bool | None = Field(
         default=None,
-        description="whether a phone restarts its Docker if its tasks do not reach what others do, "
-        "or if Docker hangs, lacks its firewall rules or does not return to the swarm by "
-        "itself; and whether it retries a broken wifi, keeps the mesh's connections open, and "
-        "reserves memory and disk for SSH and Docker; by default, the value of exchangeNames",
+        description="whether a phone repairs its Docker and its network by itself, and keeps "
+        "reserves for that. If this setting is missing, it has the value of exchangeNames",
     )
 
 
