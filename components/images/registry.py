@@ -20,7 +20,7 @@ from components.remote.engine_api import Engine, EngineError, engine, failure_in
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, Session, UnreachableError, connect
 from components.remote.swarm_api import wait_until
-from components.services.convergence import log_lines
+from components.services.log_stream import log_lines
 
 from .registry_api import RegistryApi
 from .registry_container import CONTAINER, VOLUME, stop, uninstall

@@ -1,4 +1,4 @@
-"""Decides from Docker's answers whether a service runs, and explains why it does not. Pure."""
+"""Counts a service's tasks in Docker's answers, for the rules in ``verdict.py``. Pure."""
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -30,10 +30,6 @@ CHECK_TIMEOUT = 30 * SECOND
 _CHECK_RETRIES = 3
 # Swarm's default time to watch an updated task.
 _MONITOR = 5 * SECOND
-# The first byte of a log's frame that no container wrote.
-_OF_DOCKER = 3
-# The error of a task that cannot get its network, because a restart of Docker left a link behind.
-_LEFT_OVER = "vxlan interface: file exists"
 # Swarm's scheduler says this if a task needs a port of its phone that is taken.
 _HOST_PORT = "host-mode port"
 # The reason for a task that ends well although its file does not say that it should end.
@@ -188,61 +184,6 @@ def retry_hint() -> str:
     return f"`{hint('up')}` tries it again"
 
 
-def explain(name: str, progress: Progress, log: Sequence[str], check: Sequence[str] = ()) -> str:
-    """Why ``name`` does not run: Swarm's message, the scheduler's reason, the error and the log.
-
-    ``check`` has the last lines that its health check printed.
-    """
-    parts = [f"{name}: {_count(progress)}"]
-    if progress.verdict:
-        parts.append(progress.verdict)
-    if progress.preparing:
-        parts.append(f"{progress.preparing} are still pulling their image")
-    if progress.starting:
-        parts.append(f"{progress.starting} started, but the health check has not passed")
-    if progress.waiting:
-        parts.append(progress.waiting)
-    if progress.failed:
-        parts.append(f"its last task failed: {list(progress.failed.values())[-1]}")
-        if _LEFT_OVER in parts[-1]:
-            parts.append(
-                "a restart of Docker left a network interface on the phone; "
-                f"`{hint('refresh up')}` "
-                "removes it"
-            )
-        elif "but it is not a shared" in parts[-1]:
-            parts.append(
-                "phones with OpenRC do not share their mounts, so remove the propagation, such as "
-                "`rslave`, from the service's volumes"
-            )
-    if progress.given_up:
-        parts.append(
-            "Swarm does not start the task again, because deploy.restart_policy forbids it"
-        )
-    text = "; ".join(parts)
-    for what, lines in (
-        ("what its health check printed", check),
-        ("the last lines of the log", log),
-    ):
-        if lines:
-            text += f"\n{what}:\n" + "\n".join(f"  {line}" for line in lines)
-    return text
-
-
-def log_lines(stream: bytes) -> list[str]:
-    """The lines of a Docker log stream. Each frame has an 8-byte header that ends in the length.
-
-    Docker's own messages are left out, such as those about a phone whose log it cannot read.
-    """
-    text = bytearray()
-    while len(stream) >= 8:
-        size = int.from_bytes(stream[4:8], "big")
-        if stream[0] != _OF_DOCKER:
-            text += stream[8 : 8 + size]
-        stream = stream[8 + size :]
-    return text.decode("utf-8", "replace").splitlines()
-
-
 def _with_ports(reason: str, spec: Mapping[str, Any]) -> str:
     """The scheduler's reason, with the port, which the scheduler does not name."""
     endpoint: Mapping[str, Any] = spec.get("EndpointSpec") or {}
@@ -320,15 +261,6 @@ def _version(state: str) -> str:
     if state in _ROLLED_BACK:
         return "the old version"
     return "the new version" if state in ("updating", "paused") else ""
-
-
-def _count(progress: Progress) -> str:
-    if progress.job:
-        return f"{progress.ended} of {progress.desired} tasks have ended well"
-    if progress.phones is None:
-        words = f"{progress.running} of {progress.desired} tasks run"
-        return f"{words} {progress.version}" if progress.version else words
-    return f"{progress.running} of {progress.phones} phones run {progress.version or 'it'}"
 
 
 def _failures(

@@ -18,8 +18,9 @@ from components.remote.host_cache import host_of
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import name_of, nodes_by_id, wait_until
 
-from .convergence import CHECK_TIMEOUT, log_lines
+from .convergence import CHECK_TIMEOUT
 from .log_excerpt import SEARCHED_LINES, excerpt
+from .log_stream import log_lines
 from .task_records import created_at
 
 # The error of a task that Swarm stopped because of its health check.

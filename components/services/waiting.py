@@ -17,8 +17,9 @@ from components.remote.ssh import PhoneError
 from components.remote.swarm_api import force_update, name_of, nodes_by_id, update_spec, wait_until
 
 from .activity import Work, busy, idle_seconds
-from .convergence import Progress, assess, explain, first_start_seconds, log_lines, retry_hint
+from .convergence import Progress, assess, first_start_seconds, retry_hint
 from .convergence import start_seconds as healthy_after
+from .explanation import explain
 from .health_checks import (
     UNHEALTHY,
     FailedCheck,
@@ -28,6 +29,7 @@ from .health_checks import (
     last_failed_check,
 )
 from .log_excerpt import SEARCHED_LINES, excerpt
+from .log_stream import log_lines
 from .one_time import has_ended_well, keep_ended
 from .task_records import is_given_up, last_of_each
 from .verdict import (

@@ -26,9 +26,9 @@ from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
 from components.services import image_volumes, one_time, stopping, volume_data
 from components.services.adoption import keep_equivalent_parts
-from components.services.convergence import explain
 from components.services.drift import changed_keys, changed_since_first_release, touches
 from components.services.early_start import EARLY_LABEL
+from components.services.explanation import explain
 from components.services.fingerprints import is_digest
 from components.services.sending import create_service, replicas_of, update_service
 from components.services.waiting import progress_of, resume, roll_back, wait_converged

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from components.services.convergence import assess, explain, log_lines
+from components.services.convergence import assess
+from components.services.explanation import explain
+from components.services.log_stream import log_lines
 
 TEMPLATE = {"ContainerSpec": {"Image": "web:2"}, "ForceUpdate": 0}
 

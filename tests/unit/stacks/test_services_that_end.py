@@ -7,7 +7,8 @@ from typing import Any
 import pytest
 
 from components.remote.ssh import PhoneError
-from components.services.convergence import assess, explain
+from components.services.convergence import assess
+from components.services.explanation import explain
 from components.stacks.rollout import RolloutProvider
 
 RUN = {"JobIteration": {"Index": 7}}

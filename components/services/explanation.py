@@ -1,0 +1,60 @@
+"""Says in words why a service does not run. Pure."""
+
+from collections.abc import Sequence
+
+from components.project.hints import hint
+
+from .convergence import Progress
+
+# The error of a task that cannot get its network, because a restart of Docker left a link behind.
+_LEFT_OVER = "vxlan interface: file exists"
+
+
+def explain(name: str, progress: Progress, log: Sequence[str], check: Sequence[str] = ()) -> str:
+    """Why ``name`` does not run: Swarm's message, the scheduler's reason, the error and the log.
+
+    ``check`` has the last lines that its health check printed.
+    """
+    parts = [f"{name}: {_count(progress)}"]
+    if progress.verdict:
+        parts.append(progress.verdict)
+    if progress.preparing:
+        parts.append(f"{progress.preparing} are still pulling their image")
+    if progress.starting:
+        parts.append(f"{progress.starting} started, but the health check has not passed")
+    if progress.waiting:
+        parts.append(progress.waiting)
+    if progress.failed:
+        parts.append(f"its last task failed: {list(progress.failed.values())[-1]}")
+        if _LEFT_OVER in parts[-1]:
+            parts.append(
+                "a restart of Docker left a network interface on the phone; "
+                f"`{hint('refresh up')}` "
+                "removes it"
+            )
+        elif "but it is not a shared" in parts[-1]:
+            parts.append(
+                "phones with OpenRC do not share their mounts, so remove the propagation, such as "
+                "`rslave`, from the service's volumes"
+            )
+    if progress.given_up:
+        parts.append(
+            "Swarm does not start the task again, because deploy.restart_policy forbids it"
+        )
+    text = "; ".join(parts)
+    for what, lines in (
+        ("what its health check printed", check),
+        ("the last lines of the log", log),
+    ):
+        if lines:
+            text += f"\n{what}:\n" + "\n".join(f"  {line}" for line in lines)
+    return text
+
+
+def _count(progress: Progress) -> str:
+    if progress.job:
+        return f"{progress.ended} of {progress.desired} tasks have ended well"
+    if progress.phones is None:
+        words = f"{progress.running} of {progress.desired} tasks run"
+        return f"{words} {progress.version}" if progress.version else words
+    return f"{progress.running} of {progress.phones} phones run {progress.version or 'it'}"
