@@ -1,25 +1,22 @@
-"""Checks what no single value shows: conflicts between settings, and missing files.
+"""Checks what no single value shows: conflicts between settings.
 
 The checks skip values that are already known to be wrong. So each mistake is reported once, and
 hides no other.
 """
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator
 from ipaddress import IPv4Address, IPv4Network
-from os.path import normpath
-from pathlib import Path
-from typing import TypeAlias, cast
+from typing import cast
 
 from pydantic import SecretStr
 
-from components.compose.spelling import TYPING_MISTAKE, nearest
 from components.project.hints import set_secret
 
 from . import fields
 from .addresses import private_block
+from .document import Document
 from .keys import SECRET_KEYS
-from .model import WrittenStack, WrittenSwarm
-from .paths import portable
+from .model import WrittenSwarm
 from .problems import ConfigProblem
 
 PORTAINER_PASSWORD = "PORTAINER_ADMIN_PASSWORD"
@@ -32,45 +29,9 @@ _AS_PATHS = {
     "logins": 'cloudlet:logins["REGISTRY"].password',
 }
 
-_Place: TypeAlias = tuple[str | int, ...]
-
-
-class Written:
-    """The values of the lab's file. Those with a mistake in ``problems`` are hidden."""
-
-    def __init__(self, raw: Mapping[str, object], problems: Iterable[ConfigProblem]) -> None:
-        self._raw = raw
-        self._spoilt = {problem.path for problem in problems if problem.invalidates}
-
-    def given(self, key: str) -> bool:
-        """Whether the key has a value other than an empty map, even a wrong one."""
-        return bool(self._raw.get(key))
-
-    def is_valid(self, *path: str | int) -> bool:
-        """Whether nothing is wrong with this value or with a map around it."""
-        return not any(path[:length] in self._spoilt for length in range(1, len(path) + 1))
-
-    def at(self, *path: str) -> object:
-        """The value; ``None`` if it is missing or wrong."""
-        value: object = self._raw
-        for part in path:
-            value = _map(value).get(part)
-        return value if self.is_valid(*path) else None
-
-    def text(self, *path: str) -> str | None:
-        value = self.at(*path)
-        return value if isinstance(value, str) else None
-
-    def names(self, *path: str) -> list[str]:
-        return list(_map(self.at(*path)))
-
-
-def _map(value: object) -> Mapping[str, object]:
-    return cast("Mapping[str, object]", value) if isinstance(value, Mapping) else {}
-
 
 def check_across_keys(
-    written: Written, *, root: Path, encrypted: Collection[str] | None
+    written: Document, *, encrypted: Collection[str] | None
 ) -> Iterator[ConfigProblem]:
     """All mistakes between keys. ``encrypted`` has the keys that Pulumi keeps secret, or ``None``
     if unknown."""
@@ -84,11 +45,9 @@ def check_across_keys(
     yield from _registry(written)
     yield from _backup(written)
     yield from _secrets(written, encrypted)
-    yield from _stack_files(written, root)
-    yield from _lock(written, root)
 
 
-def _members(written: Written) -> Iterator[ConfigProblem]:
+def _members(written: Document) -> Iterator[ConfigProblem]:
     if written.at("phones") is None:
         return
     names = written.names("phones")
@@ -102,7 +61,7 @@ def _members(written: Written) -> Iterator[ConfigProblem]:
         )
 
 
-def _duplicate_addresses(written: Written) -> Iterator[ConfigProblem]:
+def _duplicate_addresses(written: Document) -> Iterator[ConfigProblem]:
     for name, address, first in _duplicates(
         written, lambda phone: written.text("phones", phone, "address")
     ):
@@ -112,7 +71,7 @@ def _duplicate_addresses(written: Written) -> Iterator[ConfigProblem]:
         )
 
 
-def _duplicate_ssh(written: Written) -> Iterator[ConfigProblem]:
+def _duplicate_ssh(written: Document) -> Iterator[ConfigProblem]:
     def place(phone: str) -> str | None:
         host = written.text("phones", phone, "ssh", "host")
         port = written.at("phones", phone, "ssh", "port")
@@ -130,7 +89,7 @@ def _duplicate_ssh(written: Written) -> Iterator[ConfigProblem]:
         )
 
 
-def _first_with(written: Written, phone: str) -> str | None:
+def _first_with(written: Document, phone: str) -> str | None:
     """The phone's address, if no earlier phone has the same one."""
     address = written.text("phones", phone, "address")
     for other in written.names("phones"):
@@ -142,7 +101,7 @@ def _first_with(written: Written, phone: str) -> str | None:
 
 
 def _duplicates(
-    written: Written, what: Callable[[str], str | None]
+    written: Document, what: Callable[[str], str | None]
 ) -> Iterator[tuple[str, str, str]]:
     """Each phone that has the same value as an earlier one: its name, the value, the earlier
     phone's name."""
@@ -153,7 +112,7 @@ def _duplicates(
             yield name, value, owners[value]
 
 
-def _pool(written: Written) -> Iterator[ConfigProblem]:
+def _pool(written: Document) -> Iterator[ConfigProblem]:
     if not written.is_valid("swarm", "addressPool"):
         return
     default = WrittenSwarm()
@@ -187,7 +146,7 @@ def _pool(written: Written) -> Iterator[ConfigProblem]:
         )
 
 
-def _wifi(written: Written) -> Iterator[ConfigProblem]:
+def _wifi(written: Document) -> Iterator[ConfigProblem]:
     if written.at("wifi") is None:
         for name in written.names("phones"):
             if written.is_valid("wifi") and written.text("phones", name, "wifi", "ssid"):
@@ -211,7 +170,7 @@ def _wifi(written: Written) -> Iterator[ConfigProblem]:
         )
 
 
-def _static(written: Written) -> Iterator[ConfigProblem]:
+def _static(written: Document) -> Iterator[ConfigProblem]:
     gateway, network = written.text("wifi", "static", "gateway"), _phones_network(written)
     if gateway is None or network is None:
         return
@@ -243,7 +202,7 @@ def _static(written: Written) -> Iterator[ConfigProblem]:
         )
 
 
-def _floating_address(written: Written) -> Iterator[ConfigProblem]:
+def _floating_address(written: Document) -> Iterator[ConfigProblem]:
     address, network = written.text("floatingAddress"), _phones_network(written)
     if address is None:
         return
@@ -269,7 +228,7 @@ def _floating_address(written: Written) -> Iterator[ConfigProblem]:
         )
 
 
-def _phones_network(written: Written) -> IPv4Network | None:
+def _phones_network(written: Document) -> IPv4Network | None:
     """The network of the phones' fixed addresses, or ``None`` if they have no fixed ones."""
     gateway = written.text("wifi", "static", "gateway")
     if gateway is None or not written.is_valid("wifi", "static", "prefix"):
@@ -287,7 +246,7 @@ def _reserved(address: str, network: IPv4Network) -> str:
     return ""
 
 
-def _registry(written: Written) -> Iterator[ConfigProblem]:
+def _registry(written: Document) -> Iterator[ConfigProblem]:
     phone = written.text("registry", "phone")
     phones = written.names("phones")
     if phone is not None and phones and phone not in phones:
@@ -297,7 +256,7 @@ def _registry(written: Written) -> Iterator[ConfigProblem]:
         )
 
 
-def _backup(written: Written) -> Iterator[ConfigProblem]:
+def _backup(written: Document) -> Iterator[ConfigProblem]:
     if written.at("backup") is None:
         return
     if written.is_valid("backupPassword") and written.at("backupPassword") is None:
@@ -331,7 +290,7 @@ def _backup(written: Written) -> Iterator[ConfigProblem]:
         )
 
 
-def _secrets(written: Written, encrypted: Collection[str] | None) -> Iterator[ConfigProblem]:
+def _secrets(written: Document, encrypted: Collection[str] | None) -> Iterator[ConfigProblem]:
     password = written.text("secrets", PORTAINER_PASSWORD)
     if password:
         wrong = fields.too_short_for_portainer(SecretStr(password))
@@ -344,108 +303,6 @@ def _secrets(written: Written, encrypted: Collection[str] | None) -> Iterator[Co
                 text="is in plain text; to encrypt it, run "
                 f"{set_secret(_AS_PATHS.get(key, f'cloudlet:{key}'))}",
             )
-
-
-def _stack_files(written: Written, root: Path) -> Iterator[ConfigProblem]:
-    for name in written.names("stacks"):
-        place = ("stacks", name)
-        if not written.is_valid(*place):
-            continue
-        given = [key for key in ("file", "files", "compose") if _is_given(written, *place, key)]
-        if not given:
-            what = WrittenStack.model_fields["file"].description
-            yield ConfigProblem(path=(*place, "file"), missing=True, text=f"is missing: {what}")
-        elif len(given) > 1:
-            yield ConfigProblem(
-                path=place, text=f"has both {given[0]} and {given[1]}; remove one of them"
-            )
-        elif path := written.text(*place, "compose"):
-            if not fields.compose_files(fields.from_root(root, path)):
-                yield ConfigProblem(
-                    path=(*place, "compose"),
-                    text=f"{fields.quoted(path)} is neither a file nor a folder with compose.yaml "
-                    "or docker-compose.yml; write a path that starts at the folder of Pulumi.yaml",
-                )
-        else:
-            yield from _missing_file(written, (*place, *given), root)
-
-
-def _is_given(written: Written, *path: str) -> bool:
-    """Whether the key has a value, even a wrong one."""
-    return written.at(*path) is not None or not written.is_valid(*path)
-
-
-def _missing_file(written: Written, place: tuple[str, ...], root: Path) -> Iterator[ConfigProblem]:
-    value = written.at(*place)
-    paths: dict[_Place, object] = {place: value}
-    if isinstance(value, list):
-        paths = {(*place, index): path for index, path in enumerate(cast("list[object]", value))}
-    for where, path in paths.items():
-        if not isinstance(path, str) or not written.is_valid(*where):
-            continue
-        if not _is(fields.from_root(root, path), Path.is_file):
-            near = _similar_file(path, root)
-            remedy = "write a path that starts at the folder of Pulumi.yaml"
-            if near:
-                remedy = f"did you mean {near}?"
-            if fields.compose_files(fields.from_root(root, path)):
-                remedy = f"for an application's folder, write compose: {fields.quoted(path)}"
-            yield ConfigProblem(
-                path=where, text=f"there is no file {fields.quoted(path)}; {remedy}"
-            )
-
-
-def _similar_file(path: str, root: Path) -> str:
-    """A compose file with a similar name, in the same folder or where most labs have theirs."""
-    inside = f"{path.rstrip('/').removesuffix('.yml').removesuffix('.yaml')}/stack.yml"
-    if _is(fields.from_root(root, inside), Path.is_file):
-        return inside
-    there: dict[str, Path] = {}
-    for folder in (Path("stacks"), Path(path).parent):
-        try:
-            found = [file.name for file in fields.from_root(root, str(folder)).glob("*.y*ml")]
-        except (OSError, ValueError):  # no such name is possible, or the folder may not be read
-            continue
-        there |= {name: folder / name for name in found}
-    written = Path(path).name
-    written += "" if Path(path).suffix else ".yml"
-    near = nearest(written, there, alike=TYPING_MISTAKE)
-    return there[near].as_posix() if near else ""
-
-
-def _lock(written: Written, root: Path) -> Iterator[ConfigProblem]:
-    lock = written.text("lock")
-    if lock is None:
-        return
-    wrong = "is a folder" if _is(fields.from_root(root, lock), Path.is_dir) else ""
-    for name in written.names("stacks"):
-        several = written.at("stacks", name, "files") or written.at("stacks", name, "compose")
-        files = cast("list[object]", several) if isinstance(several, list) else []
-        if isinstance(several, str):
-            found = fields.compose_files(fields.from_root(root, several))
-            files = [portable(file, root) for file in found]
-        if _canonical_path(lock) in map(
-            _canonical_path, [written.at("stacks", name, "file"), *files]
-        ):
-            wrong = f"is a compose file of stacks.{name}"
-    if wrong:
-        yield ConfigProblem(
-            path=("lock",),
-            text=f"{fields.quoted(lock)} {wrong}; write the path of a new file, such as "
-            "stacks/lab.lock.yml",
-        )
-
-
-def _canonical_path(path: object) -> str:
-    """One spelling for all paths of the same file."""
-    return normpath(path) if isinstance(path, str) else ""
-
-
-def _is(path: Path, kind: Callable[[Path], bool]) -> bool:
-    try:
-        return kind(path)
-    except OSError:  # the name is too long, or the folder may not be read
-        return False
 
 
 def _list(names: list[str]) -> str:

@@ -1,0 +1,40 @@
+"""The values of a lab's file, for checks that go on after a mistake."""
+
+from collections.abc import Iterable, Mapping
+from typing import cast
+
+from .problems import ConfigProblem
+
+
+class Document:
+    """The values of the lab's file. Those with a mistake in ``problems`` are hidden."""
+
+    def __init__(self, raw: Mapping[str, object], problems: Iterable[ConfigProblem]) -> None:
+        self._raw = raw
+        self._spoilt = {problem.path for problem in problems if problem.invalidates}
+
+    def given(self, key: str) -> bool:
+        """Whether the key has a value other than an empty map, even a wrong one."""
+        return bool(self._raw.get(key))
+
+    def is_valid(self, *path: str | int) -> bool:
+        """Whether nothing is wrong with this value or with a map around it."""
+        return not any(path[:length] in self._spoilt for length in range(1, len(path) + 1))
+
+    def at(self, *path: str) -> object:
+        """The value; ``None`` if it is missing or wrong."""
+        value: object = self._raw
+        for part in path:
+            value = _map(value).get(part)
+        return value if self.is_valid(*path) else None
+
+    def text(self, *path: str) -> str | None:
+        value = self.at(*path)
+        return value if isinstance(value, str) else None
+
+    def names(self, *path: str) -> list[str]:
+        return list(_map(self.at(*path)))
+
+
+def _map(value: object) -> Mapping[str, object]:
+    return cast("Mapping[str, object]", value) if isinstance(value, Mapping) else {}
