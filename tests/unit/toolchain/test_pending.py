@@ -10,7 +10,7 @@ import pytest
 from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.file_checks import check_file, check_project, check_yaml
 from cloudlet.toolchain.project import parse_invocation, plain_state_file
-from cloudlet.toolchain.run import _unfinished
+from cloudlet.toolchain.recovery import _unfinished
 
 
 def state(folder: Path, **operations: str) -> Path:

@@ -1,0 +1,182 @@
+"""Makes a stack ready for a run: makes a missing one, and tidies up after a killed run."""
+
+import json
+import subprocess
+import sys
+from collections.abc import Collection, Sequence
+from pathlib import Path
+from typing import Any, Final
+
+from components.project.hints import hint
+
+from . import checkpoint, locks
+from .errors import ToolchainError
+from .project import (
+    CHANGING,
+    DEFAULT_STACK,
+    Invocation,
+    plain_state_file,
+    state_file,
+    value_of,
+)
+
+_CREATING: Final = ("creating",)
+_CHANGING: Final = ("updating", "deleting")
+
+
+def prepare(program: str, environment: dict[str, str], state: Path, about: Invocation) -> list[str]:
+    """Makes the stack ready for a run. Returns the names of resources that a killed run was
+    changing or deleting.
+
+    The state still has the old values of these resources, so only a refresh finds the difference.
+    """
+    stack = about.stack or DEFAULT_STACK
+    left = [locks.lock_status(lock) for lock in locks.read(state, about.project, stack)]
+    path = plain_state_file(state, about.project, stack)
+    plain = state_file(state, about.project, stack) in (None, path)
+    # If another run may still be writing, an incomplete file is not a damaged one.
+    alone = all(status is locks.LockStatus.LEFT_BEHIND for status in left)
+    if plain and alone and checkpoint.restore(path, killed=bool(left)):
+        # Not on standard output, because a program may read pulumi's JSON there.
+        print(
+            f"The last run was killed while it wrote the state of {stack}: using the copy.",
+            file=sys.stderr,
+        )
+    if state_file(state, about.project, stack) is None:
+        init_stack(program, environment, about, stack)
+        return []
+    if about.command not in CHANGING:
+        return []
+    _release(program, environment, state, about, stack)
+    half_changed = _unfinished(state, about.project, stack, _CHANGING)
+    # `destroy` also deletes what is half deleted.
+    done_again = (*_CREATING, *_CHANGING) if about.command == "destroy" else _CREATING
+    _forget_unfinished(program, environment, state, about, stack, done_again)
+    return half_changed
+
+
+def init_stack(program: str, environment: dict[str, str], about: Invocation, stack: str) -> None:
+    """Makes the Pulumi stack for a lab's file; raises `ToolchainError` without such a file."""
+    configuration = about.directory / f"Pulumi.{stack}.yaml"
+    if not configuration.is_file():
+        raise ToolchainError(
+            f"there is no stack {stack} and no {configuration.name}: make one with "
+            f"`{hint('new-lab', name=stack)}`, or name a different lab, as in "
+            f"`{hint('up', stack='school')}`"
+        )
+    before = configuration.read_bytes()
+    call(program, environment, about, "stack", "init", stack)
+    # The secrets belong to the salt in the lab's file. Pulumi writes a salt into a file without
+    # one.
+    if b"encryptionsalt" in before and configuration.read_bytes() != before:
+        configuration.write_bytes(before)
+
+
+def _release(
+    program: str, environment: dict[str, str], state: Path, about: Invocation, stack: str
+) -> None:
+    found = [(lock, locks.lock_status(lock)) for lock in locks.read(state, about.project, stack)]
+    for lock, status in found:
+        if status is not locks.LockStatus.LEFT_BEHIND:
+            # Whether a process on another computer still runs, nobody can see from here.
+            dead = f"; if it ended long ago, run `pulumi cancel {stack}`"
+            raise ToolchainError(
+                f"another command is changing the lab {stack} (process {lock.pid} of "
+                f"{lock.user}@{lock.host}, since {lock.since[:19]}). Wait until that command "
+                f"ends, then run yours again{dead if status is locks.LockStatus.ELSEWHERE else ''}"
+            )
+    if found:
+        names = ", ".join(str(lock.pid) for lock, _ in found)
+        print(f"The last run (process {names}) was killed: removing its lock on {stack}.")
+        call(program, environment, about, "cancel", "--yes", "--stack", stack)
+
+
+def _forget_unfinished(
+    program: str,
+    environment: dict[str, str],
+    state: Path,
+    about: Invocation,
+    stack: str,
+    kinds: Collection[str],
+) -> None:
+    """Removes creations of these `kinds` that a killed run did not finish. Otherwise, Pulumi warns
+    of them forever.
+
+    The next run makes the resources again. We export the state and import it again, which reaches
+    no phone.
+    """
+    unfinished = _unfinished(state, about.project, stack, kinds)
+    if not unfinished:
+        return
+    print(f"The last run was interrupted in {', '.join(unfinished)}: doing this again.")
+    exported = call(program, environment, about, "stack", "export", "--stack", stack)
+    call(program, environment, about, "stack", "import", "--stack", stack, given=exported)
+
+
+def latest(state: Path, project: str, stack: str) -> dict[str, Any]:
+    """The stack's deployment; empty if it is missing or compressed."""
+    path = state_file(state, project, stack)
+    if path is None or path.suffix != ".json":
+        return {}
+    return json.loads(path.read_text(encoding="utf-8")).get("checkpoint", {}).get("latest") or {}
+
+
+def _unfinished(state: Path, project: str, stack: str, kinds: Collection[str]) -> list[str]:
+    deployment = latest(state, project, stack)
+    return [
+        operation["resource"]["urn"].rsplit("::", 1)[-1]
+        for operation in deployment.get("pending_operations") or []
+        if operation.get("type") in kinds
+    ]
+
+
+def refresh(
+    program: str, environment: dict[str, str], about: Invocation, arguments: Sequence[str]
+) -> bool:
+    """Reads the phones, and prints nothing about unchanged resources. Returns false if that failed.
+
+    The following `up` shows the differences in its plan. It also reads again, and prints an error,
+    if this has failed.
+    """
+    file = value_of(arguments, "--config-file")
+    process = subprocess.Popen(
+        [
+            *(program, "--non-interactive", "refresh", "--yes", "--skip-preview"),
+            *("--stack", about.stack or DEFAULT_STACK),
+            *(["--config-file", file] if file else []),
+        ],
+        cwd=about.directory,
+        env=environment,
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.DEVNULL,
+        stderr=subprocess.DEVNULL,
+    )
+    try:
+        return process.wait() == 0
+    except KeyboardInterrupt:
+        # Pulumi got the signal, too, and ends by itself.
+        process.wait()
+        raise
+
+
+def call(
+    program: str,
+    environment: dict[str, str],
+    about: Invocation,
+    *arguments: str,
+    given: str | None = None,
+) -> str:
+    """The output of a short pulumi command; raises `ToolchainError` with its error."""
+    done = subprocess.run(
+        [program, "--non-interactive", *arguments],
+        cwd=about.directory,
+        env=environment,
+        input=given if given is not None else "",
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    if done.returncode != 0:
+        reason = " ".join((done.stderr or done.stdout).split())
+        raise ToolchainError(f"pulumi {' '.join(arguments[:2])} failed: {reason}")
+    return done.stdout
