@@ -20,7 +20,7 @@ from components.project.hints import hint
 from components.remote.ssh import PhoneError
 from components.volumes.standby import Protected
 
-from . import https_status, page_problems, service_problems, status, task_reports
+from . import https_status, page_problems, phone_problems, service_problems, status, task_reports
 from .task_reports import TaskReport
 
 
@@ -86,7 +86,7 @@ def _swarm(lab: DeployedLab) -> tuple[SwarmSnapshot | None, Mapping[str, TaskRep
 
 def _phones(seen: HealthReport) -> Iterable[Problem]:
     configured = seen.lab.configured
-    return status.problems(configured.phones, seen.cluster, configured.registry_phone)
+    return phone_problems.problems(configured.phones, seen.cluster, configured.registry_phone)
 
 
 def _services(seen: HealthReport) -> Iterator[Problem]:
@@ -167,7 +167,7 @@ def notes(seen: HealthReport) -> list[str]:
     """What the user should know, although it may be just what the user wants."""
     limits = seen.lab.configured.battery
     return [
-        *status.batteries(limits.ceiling, seen.cluster, untried=limits.untried_switches),
+        *phone_problems.batteries(limits.ceiling, seen.cluster, untried=limits.untried_switches),
         *copies.shrink_warnings(seen.copied, time.time()),
         *(f"{time.ctime(at)}: {it} restarted Docker, as {why}" for at, it, why in seen.repairs),
     ]

@@ -15,7 +15,7 @@ from cloudlet.toolchain.tables import table
 from components.project.hints import DEFAULT_STACK, simulator_hint
 from components.remote.ssh import PhoneError
 
-from . import health, status
+from . import health, status_table
 from .health import HealthReport
 
 
@@ -41,7 +41,7 @@ def text(seen: HealthReport, problems: Sequence[Problem]) -> str:
         )
     parts = [
         [headline(seen, problems), *(f"- {problem.message}" for problem in problems)],
-        table([status.COLUMNS, *status.rows(configured.phones, seen.cluster)]),
+        table([status_table.COLUMNS, *status_table.rows(configured.phones, seen.cluster)]),
         [copies.report(seen.copied, time.time())] if configured.backup else [],
         standbys.report(seen.protected),
         notes,
@@ -77,7 +77,7 @@ def as_json(seen: HealthReport, problems: Sequence[Problem]) -> str:
 
 
 def _rows(seen: HealthReport) -> list[tuple[str, ...]]:
-    return list(status.rows(seen.lab.configured.phones, seen.cluster))
+    return list(status_table.rows(seen.lab.configured.phones, seen.cluster))
 
 
 def _phone(seen: HealthReport, name: str, role: str, state: str, address: str) -> dict[str, Any]:

@@ -12,7 +12,8 @@ from components.phones.survey import Survey
 from components.project.html_page import render
 from components.remote.ssh import PhoneError
 
-from .status import EMPTY_PERCENT, HOT_CELSIUS, ClusterStatus, node_of
+from .phone_problems import EMPTY_PERCENT, HOT_CELSIUS
+from .status import ClusterStatus, node_of
 
 _TEMPLATE = Path(__file__).with_name("page.html.jinja")
 

@@ -11,14 +11,9 @@ from typing import Any
 import pytest
 
 from cloudlet.operations.monitoring import status
-from cloudlet.operations.monitoring.status import (
-    COLUMNS,
-    ClusterStatus,
-    batteries,
-    collect,
-    problems,
-    rows,
-)
+from cloudlet.operations.monitoring.phone_problems import batteries, problems
+from cloudlet.operations.monitoring.status import ClusterStatus, collect
+from cloudlet.operations.monitoring.status_table import COLUMNS, rows
 from cloudlet.operations.nodes import SwarmNode, parse
 from cloudlet.operations.parallel import gather
 from components.phones.survey import Survey

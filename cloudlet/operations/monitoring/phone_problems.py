@@ -1,0 +1,153 @@
+"""Finds the problems of phones and members, for `status`. Pure."""
+
+from collections.abc import Iterator, Mapping
+
+from cloudlet.operations.nodes import SwarmNode
+from cloudlet.operations.problems import Problem
+from components.config.lab import PhoneConfig
+from components.dial import MAJORITY_LOST, WAYS_OUT
+from components.images.registry_place import unreachable_hint
+from components.members import quorum
+from components.phones import battery
+from components.phones.survey import Survey
+from components.project.hints import hint
+from components.remote.ssh import PhoneError
+
+from .status import ClusterStatus, SlowError, has_left, is_full, node_of
+
+# Above this temperature, a battery ages fast and may swell; below this charge, the phone may soon
+# be off.
+HOT_CELSIUS = 45.0
+EMPTY_PERCENT = 20
+
+
+def problems(
+    phones: Mapping[str, PhoneConfig], cluster: ClusterStatus, registry: str = ""
+) -> Iterator[Problem]:
+    """What is wrong with phones and members. ``registry`` is the phone with the lab's registry."""
+    # A problem on this computer, such as a missing key, is the same for each phone.
+    yield from {it.message: it for it in _of_phones(cluster)}.values()
+    if registry and isinstance(cluster.phones[registry], PhoneError):
+        there = (name for name, seen in cluster.phones.items() if not isinstance(seen, PhoneError))
+        yield Problem(
+            kind="registry", subject=registry, message=unreachable_hint(registry, next(there, "…"))
+        )
+    if cluster.no_nodes:
+        yield Problem(kind="no-manager", subject="", message=cluster.no_nodes)
+        return
+    nodes = cluster.nodes or ()
+    if few := _too_few(cluster):
+        yield Problem(kind="majority-lost", subject="", message=few)
+    members = [(name, node_of(name, seen, nodes)) for name, seen in cluster.phones.items()]
+    for name, node in members:
+        if fault := _of_member(phones[name], cluster.phones[name], node):
+            yield Problem(kind="member", subject=name, message=f"{name} {fault}")
+    known = {node.id for _, node in members if node}
+    for node in nodes:
+        if node.id in known:
+            continue
+        name = node.phone or node.hostname
+        if node.phone in phones:
+            what = f"an old entry of {name} ({node.id}, {node.state})"
+        else:
+            what = f"{name} ({node.id}, {node.state}), which is not in the lab's file"
+        yield Problem(
+            kind="unknown-node",
+            subject=name,
+            message=f"The swarm also lists {what}; run `docker node rm --force {node.id}` on a "
+            "manager to remove it",
+        )
+
+
+def _of_member(phone: PhoneConfig, seen: Survey | PhoneError, node: SwarmNode | None) -> str:
+    """How the phone's place in the swarm differs from the lab's file, after the phone's name."""
+    repair = f"`{hint('refresh up')}`"
+    # Otherwise, a different problem already has the cause.
+    works = isinstance(seen, Survey) and seen.docker.state == "running"
+    if node is None:
+        return f"is no member of the swarm; with {repair} it joins" if works else ""
+    if node.role != phone.role:
+        return f"must be a {phone.role}; {repair} changes its role"
+    if node.drained:
+        return (
+            f"runs no services for now, because its battery is {node.drained}; the phones bring "
+            "it back by themselves"
+        )
+    if has_left(seen, node):
+        return f"has left the swarm; with {repair} it joins again"
+    if works and (node.state != "ready" or (node.role == "manager" and not node.reachable)):
+        return (
+            "answers you, but the managers do not reach it; if this does not change, check its "
+            f"wifi, and run `{hint('drill-reboot', phone=node.phone)}`"
+        )
+    if node.availability != phone.availability:
+        return (
+            f"has the availability {node.availability}, but the lab's file says "
+            f"{phone.availability}; {repair} changes it"
+        )
+    return ""
+
+
+def batteries(ceiling: int, cluster: ClusterStatus, *, untried: bool = False) -> list[str]:
+    """A sentence for each phone that may not stop charging at ``ceiling`` percent."""
+    if ceiling == battery.FULL:
+        return []
+    return [
+        battery.untried_warning(name, used=untried)
+        if seen.battery_untried_switch
+        else battery.warning(name)
+        for name, seen in cluster.phones.items()
+        if isinstance(seen, Survey) and not seen.battery_can_stop
+    ]
+
+
+def _of_phones(cluster: ClusterStatus) -> Iterator[Problem]:
+    for name, seen in cluster.phones.items():
+        if isinstance(seen, PhoneError):
+            yield Problem(kind="phone-silent", subject=name, message=str(seen))
+            continue
+        for kind, fault in _conditions(name, seen, cluster.full_disks.get(name, "")):
+            yield Problem(kind=kind, subject=name, message=f"{name}: {fault}")
+
+
+def _conditions(phone: str, seen: Survey, full_disk: str) -> Iterator[tuple[str, str]]:
+    if why := _without_docker(phone, seen.docker.state):
+        yield "docker", why
+    elif seen.unreached:
+        reboot = hint("drill-reboot", phone=phone)
+        yield "overlay", f"it cannot reach {seen.unreached}; if this lasts, run `{reboot}`"
+    if seen.battery_celsius is not None and seen.battery_celsius >= HOT_CELSIUS:
+        yield "battery-hot", f"its battery has {seen.battery_celsius:.0f} °C; cool the phone"
+    if seen.battery_percent is not None and seen.battery_percent < EMPTY_PERCENT:
+        yield "battery-low", f"its battery has {seen.battery_percent} %; check its charger"
+    if is_full(seen):
+        yield "disk-full", f"its disk has {seen.free_disk_mb} MB free; {full_disk}"
+
+
+def _without_docker(phone: str, state: str) -> str:
+    """What to do about a phone whose Docker does not run."""
+    match state:
+        case "stopped":
+            return f"Docker is stopped; `{hint('refresh up')}` starts it, now and at each boot"
+        case "missing":
+            return f"Docker is missing; `{hint('refresh up')}` installs it"
+        case "silent":
+            return (
+                "Docker does not answer; if this does not change, reboot the phone with "
+                f"`{hint('drill-reboot', phone=phone)}`"
+            )
+        case _:
+            return ""
+
+
+def _too_few(cluster: ClusterStatus) -> str:
+    """A sentence if too few managers answer. A leader still gives its list for a moment."""
+    managers = [node for node in cluster.nodes or () if node.role == "manager"]
+    silent = {name for name, seen in cluster.phones.items() if isinstance(seen, PhoneError)}
+    slow = {name for name, seen in cluster.phones.items() if isinstance(seen, SlowError)}
+    off = silent - slow - cluster.listing
+    verdict = quorum.check_current(
+        managers={node.id for node in managers},
+        reachable={node.id for node in managers if node.reachable and node.phone not in off},
+    )
+    return "" if verdict.keeps_majority else f"{MAJORITY_LOST}: {verdict.reason}. {WAYS_OUT}"
