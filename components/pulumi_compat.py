@@ -10,14 +10,13 @@ import inspect
 import re
 import sys
 from collections.abc import Generator, Iterator, Mapping
-from concurrent import futures
 from contextlib import contextmanager
 from importlib import metadata
 from typing import Any
 
 import grpc
 import pulumi
-from pulumi.runtime import resource, rpc, settings, sync_await
+from pulumi.runtime import resource, rpc, settings
 from pulumi.runtime.proto import engine_pb2, engine_pb2_grpc, resource_pb2, source_pb2
 
 from components.project import run_log
@@ -28,7 +27,6 @@ _debug = pulumi.log.debug
 # pyright cannot check the SDK's private names.
 _resource: Any = resource
 _settings: Any = settings
-_awaiting: Any = sync_await
 
 
 def speed_up_program() -> None:
@@ -102,42 +100,11 @@ def starting_providers() -> Generator[None]:
         for package, version in versions.items()
         if send
     ]
-    yield
-    for call in calls:
-        call.exception()
-
-
-def has_only_the_stack() -> bool:
-    """Whether the program has made no resource, output or task so far."""
-    loop = _awaiting._ensure_event_loop()
-    # One task registers the stack.
-    return len(asyncio.all_tasks(loop) - {asyncio.current_task(loop)}) <= 1
-
-
-def send_now(made: pulumi.Resource) -> None:
-    """Lets the engine work on a resource. The SDK alone sends nothing before the program ends.
-
-    Only for a program that :func:`has_only_the_stack` before: this runs all waiting callbacks, and
-    a user's callback may need a name that the program defines later.
-    """
-    monitor: Any = settings.get_monitor()
-    register, sent = monitor.RegisterResource, futures.Future[None]()
-
-    def sending(request: Any) -> Any:
-        if request.custom:
-            sent.set_result(None)
-        return register(request)
-
-    async def wait() -> None:
-        # If the registration fails before it is sent, the SDK raises the error later.
-        ends = [asyncio.wrap_future(sent), asyncio.ensure_future(made.urn.future())]
-        await asyncio.wait(ends, return_when=asyncio.FIRST_COMPLETED)
-
-    monitor.RegisterResource = sending
     try:
-        _awaiting._sync_await(wait())
+        yield
     finally:
-        monitor.RegisterResource = register
+        for call in calls:
+            call.exception()
 
 
 def _provider_process() -> Any:

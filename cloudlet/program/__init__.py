@@ -1,19 +1,10 @@
-"""The program of a lab, which ``__main__.py`` calls."""
+"""The program of a lab, which ``__main__.py`` calls: from the lab's file to its resources."""
 
 from __future__ import annotations
 
-import os
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
-
-import pulumi
-from pulumi.runtime import config
-
-from components import pulumi_compat
-from components.project import run_log
-
-from . import interruption
 
 if TYPE_CHECKING:
     from pulumi_docker import Provider
@@ -21,6 +12,42 @@ if TYPE_CHECKING:
     from components.phone import Phone
     from components.stack import Stack
     from components.swarm import Swarm
+
+
+def deploy() -> Deployed:
+    """Makes the lab that the Pulumi stack's configuration describes, and exports its outputs.
+
+    Pulumi starts a resource as soon as those among its arguments are done.
+    """
+    # Not at the top: commands use modules of this package, too, and Pulumi loads slowly.
+    from . import process
+
+    with process.prepared():
+        # Pulumi starts its providers during this import.
+        from . import checks, host_names, outputs, resources, volumes
+
+        # A mistake in the lab's file or in a compose file ends the program here.
+        lab, plan = checks.read()
+
+        # Every phone must answer, and no other admin may work. Then each phone gets its Docker.
+        roll_call = resources.roll_call(lab)
+        phones = resources.phones(lab, roll_call)
+        images = resources.sent_images(lab, plan, phones)
+
+        # The volumes' homes come first, so that they can refuse a change of a member.
+        homes = volumes.homes(lab, phones)
+        swarm = resources.swarm(lab, phones, homes)
+        docker = resources.docker_provider(swarm)
+
+        # What the stacks wait for: labels on the homes, the proxy's files, the registry.
+        gates = volumes.gates(lab, plan, swarm, homes)
+        before = host_names.make(lab.names, lab.stacks, phones, swarm)
+        registry = resources.registry(lab, phones)
+
+        stacks = resources.stacks(lab, plan, swarm, docker, registry, images, gates, before=before)
+        resources.floating_address(lab, phones, swarm, stacks)
+        outputs.export(lab, phones, swarm)
+    return Deployed(phones=phones, swarm=swarm, stacks=stacks, docker=docker)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -31,34 +58,3 @@ class Deployed:
     swarm: Swarm
     stacks: Mapping[str, Stack]
     docker: Provider
-
-
-def deploy() -> Deployed:
-    """Makes the lab that the Pulumi stack's configuration describes, and exports its outputs."""
-    is_first = pulumi_compat.has_only_the_stack()
-    pulumi.require_pulumi_version(">=3.230.0 <4.0.0")
-    interruption.end_quietly()
-    pulumi_compat.speed_up_program()
-    _start_log()
-    with pulumi_compat.starting_providers():
-        from . import checks
-    try:
-        with run_log.span("program", "deploy"), pulumi_compat.without_source_positions():
-            lab, plan, roll_call = checks.start()
-            if is_first:
-                pulumi_compat.send_now(roll_call)
-            # The provider locks the lab during this import.
-            from . import resources
-
-            phones, swarm, stacks, docker = resources.make(lab, plan, roll_call)
-    except Exception as error:
-        error.add_note(run_log.crash("program", error))
-        raise
-    interruption.expect_hooks()
-    return Deployed(phones=phones, swarm=swarm, stacks=stacks, docker=docker)
-
-
-def _start_log() -> None:
-    run_log.start_in_pulumi(pulumi.get_stack(), {**config.get_config_env(), **config.CONFIG.get()})
-    if run_log.is_debug() and run_log.READS_EVENTS not in os.environ:
-        pulumi_compat.log_registrations()

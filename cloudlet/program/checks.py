@@ -1,4 +1,4 @@
-"""What comes before any change of a lab: the check of its files, and the roll call."""
+"""Reads a lab from Pulumi's configuration, and prints its mistakes and warnings."""
 
 from pathlib import Path
 
@@ -6,29 +6,20 @@ import pulumi
 from pulumi.runtime import config as given
 
 from components import config
-from components.phones.roll_call import RollCall
 from components.services import stack_order
 
 from . import inputs, interruption
 
 
-def start() -> tuple[inputs.LabArgs, stack_order.StackOrder, RollCall]:
-    """Ends the program if the files have a mistake."""
+def read() -> tuple[inputs.LabArgs, stack_order.StackOrder]:
+    """The lab, and the order of its stacks. Ends the program if the files have a mistake."""
     with interruption.report_run_error():
         lab, plan = _read()
     for warning in (*lab.warnings, *plan.warnings):
         pulumi.warn(warning)
     for note in (note for spec in lab.stacks.values() for note in spec.notes):
         pulumi.info(note)
-
-    roll_call = RollCall(
-        "roll-call",
-        hosts=[args.host for args in lab.phones.values()],
-        password=lab.password,
-        passwords={name: args.password for name, args in lab.phones.items()},
-        managers=[name for name, role in lab.roles.items() if role == "manager"],
-    )
-    return lab, plan, roll_call
+    return lab, plan
 
 
 def _read() -> tuple[inputs.LabArgs, stack_order.StackOrder]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 
@@ -11,12 +11,13 @@ import pulumi
 
 from components import config
 from components.config.names import Names
-from components.names import acme, certificates, public, site
+from components.names import acme, certificates, proxy, public, site
 from components.names.certificates import CertificateError, ServerCertificate
 from components.names.proxy import Route
 from components.names.proxy_site import ProxySite, ProxySiteArgs
 from components.phone import Phone
 from components.project.hints import hint, set_secret
+from components.swarm import Swarm
 
 from .stack_files import LabStacks
 
@@ -93,17 +94,22 @@ def read(lab: config.LabConfig, stacks: LabStacks) -> LabNames | None:
 
 
 def make(
-    names: LabNames | None, phones: Mapping[str, Phone], ordered: Sequence[pulumi.Resource]
-) -> list[pulumi.Resource]:
-    """Makes the resources that the proxy's stack needs first, and exports the output ``names``."""
+    names: LabNames | None, stacks: Iterable[str], phones: Mapping[str, Phone], swarm: Swarm
+) -> dict[str, list[pulumi.Resource]]:
+    """Orders the certificate, gives the managers the proxy's files, and exports the output
+    ``names``. Returns the resources that each stack must wait for."""
     if names is None:
-        return []
+        return {}
+    ordered: list[pulumi.Resource] = []
+    if names.acme:
+        for name in names.managers:
+            ordered += [acme.Acme(name, phones[name].host, names.acme, after=[swarm, *ordered])]
     for note in names.notes:
         pulumi.info(note)
     for warning in names.warnings:
         pulumi.warn(warning)
     pulumi.export("names", names.output)
-    return [
+    sites: list[pulumi.Resource] = [
         ProxySite(
             f"{name}-names",
             replace(names.site, phone=phones[name].host, own_address=own_address),
@@ -111,6 +117,8 @@ def make(
         )
         for name, own_address in names.managers.items()
     ]
+    # So a failed order changes neither names nor stacks.
+    return dict.fromkeys(stacks, ordered) | {proxy.STACK: sites}
 
 
 def _without_secrets(route: Route, secrets: Collection[str]) -> Route:

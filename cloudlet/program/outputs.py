@@ -8,6 +8,9 @@ import pulumi
 from components.compose import StackSpec
 from components.compose.identifiers import PAGE_LABEL
 from components.phone import Phone
+from components.swarm import Swarm
+
+from .inputs import LabArgs
 
 # The names of facts in survey.sh and in the outputs. For a number, also by how much to divide it.
 _TEXTS = {
@@ -23,6 +26,18 @@ _NUMBERS = {
     "battery_percent": ("batteryPercent", 1),
     "battery_decidegrees": ("batteryCelsius", 10),
 }
+
+
+def export(lab: LabArgs, phones: Mapping[str, Phone], swarm: Swarm) -> None:
+    """Exports all outputs but ``names``, which ``host_names.py`` exports."""
+    named = lab.names.pages if lab.names else None
+    pulumi.export("pages", pages(lab.stacks.values(), lab.entry_address, named))
+    if lab.applications:
+        pulumi.export("applications", lab.applications)
+    pulumi.export("phones", {name: phone(made) for name, made in phones.items()})
+    pulumi.export("swarmId", swarm.access.swarm_id)
+    pulumi.export("workerJoinToken", swarm.worker_token)
+    pulumi.export("managerJoinToken", swarm.manager_token)
 
 
 def pages(

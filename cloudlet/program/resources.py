@@ -1,4 +1,4 @@
-"""The resources of a lab: phones → swarm → stacks → outputs."""
+"""Turns a lab's checked arguments into resources. :func:`deploy` has their order."""
 
 from __future__ import annotations
 
@@ -14,89 +14,40 @@ from components.images.sent_images import SentImages
 from components.images.wanted import plan_transfers
 from components.members.docker_host import provider
 from components.names import proxy
-from components.names.acme import Acme
 from components.names.floating_address import FloatingAddress, FloatingAddressArgs
 from components.phone import Phone
-from components.phones.copy_places import are_external
 from components.phones.roll_call import RollCall
 from components.placement.constraints import Node
-from components.placement.groups import VolumeGroup, volume_groups
-from components.services import stack_order
+from components.services.stack_order import StackOrder
 from components.stack import Stack, StackArgs, in_dependency_order
 from components.stacks.stack_links import StackLinks
 from components.swarm import Member, Swarm, SwarmArgs
-from components.volumes.copies import Copies
 from components.volumes.volume_homes import Volumes
-from components.volumes.volume_labels import VolumeLabels
 
-from . import doubts, failover, host_names, inputs, outputs
+from .doubts import Gates
+from .inputs import LabArgs
 
 # The highest one that keepalived gives to a phone that does not own the address.
 HIGHEST_PRIORITY = 254
 
 
-def make(
-    lab: inputs.LabArgs, plan: stack_order.StackOrder, roll_call: RollCall
-) -> tuple[dict[str, Phone], Swarm, dict[str, Stack], docker.Provider]:
-    """Makes the resources that follow the roll call, and exports the lab's outputs."""
-    phones = {
-        name: Phone(name, replace(args, after=(roll_call,))) for name, args in lab.phones.items()
-    }
-    images = _images(lab, plan, phones)
-    copies = _copies(lab, phones)
-    linked = volume_groups(lab.stacks.values(), lab.secret_values, lab.stores)
-    volumes = _volumes(lab, phones, linked, copies) if linked else None
-    swarm = Swarm(
-        "swarm",
-        SwarmArgs(
-            members={
-                name: Member(
-                    phone=phone,
-                    role=lab.roles[name],
-                    labels=lab.labels[name],
-                    availability=lab.availability[name],
-                )
-                for name, phone in phones.items()
-            },
-            settings=lab.swarm,
-            after=(volumes,) if volumes else (),
-            services=[
-                f"{each.name}_{key}" for each in lab.stacks.values() for key in each.services
-            ],
-        ),
+def roll_call(lab: LabArgs) -> RollCall:
+    """Locks the lab, and checks the phones that are new."""
+    return RollCall(
+        "roll-call",
+        hosts=[args.host for args in lab.phones.values()],
+        password=lab.password,
+        passwords={name: args.password for name, args in lab.phones.items()},
+        managers=[name for name, role in lab.roles.items() if role == "manager"],
     )
-    docker_provider = provider("entry", access=swarm.access, after=swarm)
-    gates = None
-    if volumes:
-        labels = _volume_labels(lab, swarm, linked, volumes)
-        gates = doubts.Gates(lab.stacks, plan, volumes, labels)
-    ordered: list[pulumi.Resource] = []
-    if lab.names and lab.names.acme:
-        for name in lab.names.managers:
-            ordered += [Acme(name, phones[name].host, lab.names.acme, after=[swarm, *ordered])]
-    # So a failed order changes neither names nor stacks.
-    before = dict.fromkeys(lab.stacks, ordered)
-    before[proxy.STACK] = host_names.make(lab.names, phones, ordered)
-    registry = _registry(lab, phones)
-    stacks = _stacks(lab, plan, swarm, docker_provider, registry, images, gates, before=before)
-    if gates:
-        gates.stacks |= stacks
-    _floating_address(lab, phones, swarm, [stacks[proxy.STACK]] if lab.names else [])
-
-    named = lab.names.pages if lab.names else None
-    pulumi.export("pages", outputs.pages(lab.stacks.values(), lab.entry_address, named))
-    if lab.applications:
-        pulumi.export("applications", lab.applications)
-    pulumi.export("phones", {name: outputs.phone(phone) for name, phone in phones.items()})
-    pulumi.export("swarmId", swarm.access.swarm_id)
-    pulumi.export("workerJoinToken", swarm.worker_token)
-    pulumi.export("managerJoinToken", swarm.manager_token)
-    return phones, swarm, stacks, docker_provider
 
 
-def _images(
-    lab: inputs.LabArgs, plan: stack_order.StackOrder, phones: Mapping[str, Phone]
-) -> SentImages | None:
+def phones(lab: LabArgs, after: RollCall) -> dict[str, Phone]:
+    """Prepares all phones at the same time."""
+    return {name: Phone(name, replace(args, after=(after,))) for name, args in lab.phones.items()}
+
+
+def sent_images(lab: LabArgs, plan: StackOrder, phones: Mapping[str, Phone]) -> SentImages | None:
     """Sends images to the phones while these join the swarm."""
     nodes = [
         Node(
@@ -134,92 +85,31 @@ def _images(
     )
 
 
-def _copies(lab: inputs.LabArgs, phones: Mapping[str, Phone]) -> list[Copies]:
-    if not lab.backup:
-        return []
-    known_hosts = [
-        phone.host.apply(lambda host, place=lab.ssh_places[name]: f"{place} {host['host_key']}")
-        for name, phone in phones.items()
-    ]
-    return [
-        Copies(
-            f"{name}-copies",
-            replace(lab.backup[name], phone=phone.host, known_hosts=known_hosts),
-            pulumi.ResourceOptions(depends_on=[phone]),
+def swarm(lab: LabArgs, phones: Mapping[str, Phone], volumes: Volumes | None) -> Swarm:
+    """Makes each phone a member, with the role and the labels from the lab's file."""
+    members = {
+        name: Member(
+            phone=phone,
+            role=lab.roles[name],
+            labels=lab.labels[name],
+            availability=lab.availability[name],
         )
         for name, phone in phones.items()
-    ]
-
-
-def _volumes(
-    lab: inputs.LabArgs,
-    phones: Mapping[str, Phone],
-    linked: Sequence[VolumeGroup],
-    copies: Sequence[Copies],
-) -> Volumes:
-    return Volumes(
-        "volumes",
-        phones=[
-            {
-                "name": name,
-                "host": phone.host,
-                "address": lab.phones[name].address,
-                "role": lab.roles[name],
-                "labels": dict(lab.labels[name]),
-                "availability": lab.availability[name],
-            }
-            for name, phone in sorted(phones.items())
-        ],
-        groups=linked,
-        copies=bool(lab.backup),
-        away=any(are_external(args.places) for args in lab.backup.values()),
-        opts=pulumi.ResourceOptions(depends_on=[*phones.values(), *copies]),
+    }
+    services = [f"{each.name}_{key}" for each in lab.stacks.values() for key in each.services]
+    after = (volumes,) if volumes else ()
+    return Swarm(
+        "swarm", SwarmArgs(members=members, settings=lab.swarm, after=after, services=services)
     )
 
 
-def _volume_labels(
-    lab: inputs.LabArgs, swarm: Swarm, linked: Sequence[VolumeGroup], volumes: Volumes
-) -> VolumeLabels:
-    standbys = failover.make(lab, swarm, volumes, linked)
-    # The record also has the volumes of removed stacks.
-    used = {volume for group in linked for volume in group.volumes}
-    return VolumeLabels(
-        "volume-labels",
-        homes=volumes.settled_homes.apply(lambda it: {key: it[key] for key in it if key in used}),
-        nodes=[swarm.node_ids[name] for name in sorted(swarm.node_ids)],
-        users=sorted(service for group in linked for service in group.services),
-        services=[f"{stack.name}_{key}" for stack in lab.stacks.values() for key in stack.services],
-        access=swarm.access,
-        protected=sorted(name for group in linked if group.failover for name in group.volumes),
-        opts=pulumi.ResourceOptions(depends_on=[swarm, *standbys]),
-    )
+def docker_provider(swarm: Swarm) -> docker.Provider:
+    """Reaches the swarm through any manager that answers."""
+    return provider("entry", access=swarm.access, after=swarm)
 
 
-def _floating_address(
-    lab: inputs.LabArgs, phones: Mapping[str, Phone], swarm: Swarm, proxies: Sequence[Stack]
-) -> None:
-    if lab.floating_address is None:
-        return
-    first: list[pulumi.Resource] = []
-    for number, (name, own_address) in enumerate(lab.address_holders.items()):
-        made = FloatingAddress(
-            f"{name}-floating-address",
-            FloatingAddressArgs(
-                phone=phones[name].host,
-                address=lab.floating_address,
-                own_address=own_address,
-                priority=max(HIGHEST_PRIORITY - number, 1),
-                others=[other for other in lab.address_holders.values() if other != own_address],
-                swarm_id=swarm.access.swarm_id,
-                needs_proxy=bool(proxies),
-            ),
-            pulumi.ResourceOptions(depends_on=[swarm, *proxies, *first]),
-        )
-        # Otherwise another manager may take the address first and keep it for three minutes.
-        first = first or [made]
-
-
-def _registry(lab: inputs.LabArgs, phones: Mapping[str, Phone]) -> Registry | None:
+def registry(lab: LabArgs, phones: Mapping[str, Phone]) -> Registry | None:
+    """The lab's own registry, if its file asks for one."""
     if lab.registry is None:
         return None
     holder = phones[lab.registry.phone]
@@ -236,19 +126,20 @@ def _registry(lab: inputs.LabArgs, phones: Mapping[str, Phone]) -> Registry | No
     )
 
 
-def _stacks(
-    lab: inputs.LabArgs,
-    plan: stack_order.StackOrder,
+def stacks(
+    lab: LabArgs,
+    plan: StackOrder,
     swarm: Swarm,
     docker_provider: docker.Provider,
     registry: Registry | None,
     images: SentImages | None,
-    gates: doubts.Gates | None,
+    gates: Gates | None,
     *,
     before: Mapping[str, Sequence[pulumi.Resource]],
 ) -> dict[str, Stack]:
+    """Deploys the stacks. Each one also waits for its resources in ``before``."""
     links = StackLinks(plan)
-    return {
+    made = {
         name: Stack(
             name,
             StackArgs(
@@ -268,3 +159,32 @@ def _stacks(
         )
         for name in plan.order
     }
+    if gates:
+        gates.stacks |= made
+    return made
+
+
+def floating_address(
+    lab: LabArgs, phones: Mapping[str, Phone], swarm: Swarm, stacks: Mapping[str, Stack]
+) -> None:
+    """Lets the managers share the lab's address, after the proxy for names runs."""
+    if lab.floating_address is None:
+        return
+    proxies = [stacks[proxy.STACK]] if lab.names else []
+    first: list[pulumi.Resource] = []
+    for number, (name, own_address) in enumerate(lab.address_holders.items()):
+        made = FloatingAddress(
+            f"{name}-floating-address",
+            FloatingAddressArgs(
+                phone=phones[name].host,
+                address=lab.floating_address,
+                own_address=own_address,
+                priority=max(HIGHEST_PRIORITY - number, 1),
+                others=[other for other in lab.address_holders.values() if other != own_address],
+                swarm_id=swarm.access.swarm_id,
+                needs_proxy=bool(proxies),
+            ),
+            pulumi.ResourceOptions(depends_on=[swarm, *proxies, *first]),
+        )
+        # Otherwise another manager may take the address first and keep it for three minutes.
+        first = first or [made]

@@ -108,63 +108,6 @@ def test_the_providers_process_ends_as_usual_if_it_has_served_a_users_provider(p
         assert process.stdout.read().split() == [garbage]
 
 
-# A process of its own, because the SDK has one stack in each.
-IN_A_STACK = """
-import asyncio, threading, pulumi
-from pulumi.runtime import mocks, settings
-from components import pulumi_compat
-
-arrived, answer = threading.Event(), threading.Event()
-
-class Engine(mocks.Mocks):
-    def call(self, args): ...
-    def new_resource(self, args):
-        arrived.set()
-        assert answer.wait(30)
-        return "id", {{}}
-
-def program():
-    {}
-
-loop = asyncio.new_event_loop()
-asyncio.set_event_loop(loop)
-settings.configure(mocks.MockSettings(
-    monitor=mocks.MockMonitor(Engine()), engine=mocks.MockEngine(None), project="p", stack="s"
-))
-loop.run_until_complete(pulumi.runtime.run_in_stack(program))
-"""
-
-
-def in_a_stack(*lines: str) -> subprocess.CompletedProcess[str]:
-    command = [sys.executable, "-c", IN_A_STACK.format("; ".join([*lines, "answer.set()"]))]
-    return subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
-
-
-def test_the_engine_works_on_the_first_resource_while_the_program_goes_on():
-    done = in_a_stack(
-        "print(pulumi_compat.has_only_the_stack())",
-        "pulumi_compat.send_now(pulumi.CustomResource('a:b:C', 'first'))",
-        "print(arrived.wait(10))",
-        "pulumi.CustomResource('a:b:C', 'second')",
-    )
-    assert (done.stdout.split(), done.stderr, done.returncode) == (["True", "True"], "", 0)
-
-
-def test_a_first_resource_that_cannot_be_sent_fails_the_program_instead_of_hanging():
-    done = in_a_stack(
-        "pulumi_compat.send_now(pulumi.CustomResource('a:b:C', 'c', {'d': object()}))"
-    )
-    assert done.returncode != 0
-    assert "unexpected input of type object" in done.stderr
-
-
-@pytest.mark.parametrize(
-    "own", ["pulumi.Output.secret(1).apply(str)", "pulumi.CustomResource('a:b:C', 'own')"]
-)
-def test_what_a_user_made_before_the_lab_keeps_its_callbacks_from_running_early(own):
-    assert in_a_stack(own, "print(pulumi_compat.has_only_the_stack())").stdout == "False\n"
-
-
 def run(program: Coroutine[Any, Any, None]) -> None:
     """As ``asyncio.run``, which would leave the other tests without an event loop."""
     with closing(asyncio.new_event_loop()) as loop:

@@ -1,0 +1,39 @@
+"""Prepares the process in which Pulumi runs the program: its log, its end, and the SDK."""
+
+import os
+from collections.abc import Generator
+from contextlib import contextmanager
+
+import pulumi
+from pulumi.runtime import config
+
+from components import pulumi_compat
+from components.project import run_log
+
+from . import interruption
+
+
+@contextmanager
+def prepared() -> Generator[None]:
+    """Make the lab's resources in this block. An unexpected error gets advice for a bug report."""
+    pulumi.require_pulumi_version(">=3.230.0 <4.0.0")
+    interruption.end_quietly()
+    pulumi_compat.speed_up_program()
+    _start_log()
+    try:
+        with (
+            run_log.span("program", "deploy"),
+            pulumi_compat.starting_providers(),
+            pulumi_compat.without_source_positions(),
+        ):
+            yield
+    except Exception as error:
+        error.add_note(run_log.crash("program", error))
+        raise
+    interruption.expect_hooks()
+
+
+def _start_log() -> None:
+    run_log.start_in_pulumi(pulumi.get_stack(), {**config.get_config_env(), **config.CONFIG.get()})
+    if run_log.is_debug() and run_log.READS_EVENTS not in os.environ:
+        pulumi_compat.log_registrations()

@@ -1,0 +1,101 @@
+"""The resources for the volumes of a lab's stacks: their copies, homes and labels."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+
+import pulumi
+
+from components.phone import Phone
+from components.phones.copy_places import are_external
+from components.placement.groups import VolumeGroup, volume_groups
+from components.services.stack_order import StackOrder
+from components.swarm import Swarm
+from components.volumes.copies import Copies
+from components.volumes.volume_homes import Volumes
+from components.volumes.volume_labels import VolumeLabels
+
+from . import failover
+from .doubts import Gates
+from .inputs import LabArgs
+
+
+def homes(lab: LabArgs, phones: Mapping[str, Phone]) -> Volumes | None:
+    """Finds or chooses the phone of each volume; ``None`` if no stack has one."""
+    copies = _copies(lab, phones)
+    linked = _groups(lab)
+    return _volumes(lab, phones, linked, copies) if linked else None
+
+
+def gates(lab: LabArgs, plan: StackOrder, swarm: Swarm, volumes: Volumes | None) -> Gates | None:
+    """Labels each home's node, and gives protected stacks their standby. Services with a volume
+    wait at the returned gates."""
+    if volumes is None:
+        return None
+    return Gates(lab.stacks, plan, volumes, _volume_labels(lab, swarm, _groups(lab), volumes))
+
+
+def _groups(lab: LabArgs) -> Sequence[VolumeGroup]:
+    return volume_groups(lab.stacks.values(), lab.secret_values, lab.stores)
+
+
+def _copies(lab: LabArgs, phones: Mapping[str, Phone]) -> list[Copies]:
+    if not lab.backup:
+        return []
+    known_hosts = [
+        phone.host.apply(lambda host, place=lab.ssh_places[name]: f"{place} {host['host_key']}")
+        for name, phone in phones.items()
+    ]
+    return [
+        Copies(
+            f"{name}-copies",
+            replace(lab.backup[name], phone=phone.host, known_hosts=known_hosts),
+            pulumi.ResourceOptions(depends_on=[phone]),
+        )
+        for name, phone in phones.items()
+    ]
+
+
+def _volumes(
+    lab: LabArgs,
+    phones: Mapping[str, Phone],
+    linked: Sequence[VolumeGroup],
+    copies: Sequence[Copies],
+) -> Volumes:
+    return Volumes(
+        "volumes",
+        phones=[
+            {
+                "name": name,
+                "host": phone.host,
+                "address": lab.phones[name].address,
+                "role": lab.roles[name],
+                "labels": dict(lab.labels[name]),
+                "availability": lab.availability[name],
+            }
+            for name, phone in sorted(phones.items())
+        ],
+        groups=linked,
+        copies=bool(lab.backup),
+        away=any(are_external(args.places) for args in lab.backup.values()),
+        opts=pulumi.ResourceOptions(depends_on=[*phones.values(), *copies]),
+    )
+
+
+def _volume_labels(
+    lab: LabArgs, swarm: Swarm, linked: Sequence[VolumeGroup], volumes: Volumes
+) -> VolumeLabels:
+    standbys = failover.make(lab, swarm, volumes, linked)
+    # The record also has the volumes of removed stacks.
+    used = {volume for group in linked for volume in group.volumes}
+    return VolumeLabels(
+        "volume-labels",
+        homes=volumes.settled_homes.apply(lambda it: {key: it[key] for key in it if key in used}),
+        nodes=[swarm.node_ids[name] for name in sorted(swarm.node_ids)],
+        users=sorted(service for group in linked for service in group.services),
+        services=[f"{stack.name}_{key}" for stack in lab.stacks.values() for key in stack.services],
+        access=swarm.access,
+        protected=sorted(name for group in linked if group.failover for name in group.volumes),
+        opts=pulumi.ResourceOptions(depends_on=[swarm, *standbys]),
+    )
