@@ -9,6 +9,9 @@ cache=.cloudlet/cache
 log=$cache/bootstrap.log
 ticker=
 announced=
+PROGRESS_SECONDS=5
+# `toolchain ensure` ends with this code if ssh is missing; see cloudlet/cli/entries.py.
+SSH_IS_MISSING=3
 mkdir -p "$cache"
 
 say() { printf '%s\n' "$*"; }
@@ -20,7 +23,7 @@ fail() {
 
 stop_ticking() {
 	if [ -n "$ticker" ]; then
-		# A milder signal is lost where it comes before the new shell has dropped our traps.
+		# SIGTERM would be lost if it came before the subshell has dropped our traps.
 		kill -KILL "$ticker" 2>/dev/null || :
 		wait "$ticker" 2>/dev/null || :
 		ticker=
@@ -32,21 +35,25 @@ trap 'exit 143' TERM
 
 # waiting WHAT COMMAND...: run a command into the log, and show that it is still at work.
 waiting() {
-	what=$1
+	local what="$1"
+	local status=0
 	shift
-	# Short sleeps: one that is left over when this ends keeps the output open.
+	# Short sleeps, because a sleep that outlives this script keeps its output open.
 	(
 		seconds=0
 		while sleep 1; do
 			seconds=$((seconds + 1))
-			[ $((seconds % 5)) -ne 0 ] || say "  $what: $seconds s"
+			if [ $((seconds % PROGRESS_SECONDS)) -eq 0 ]; then
+				say "  $what: $seconds s"
+			fi
 		done
 	) 9>&- &
 	ticker=$!
-	status=0
 	"$@" >"$log" 2>&1 || status=$?
 	stop_ticking
-	[ "$status" -eq 0 ] || tail -n 15 "$log" >&2
+	if [ "$status" -ne 0 ]; then
+		tail -n 15 "$log" >&2
+	fi
 	return "$status"
 }
 
@@ -62,7 +69,7 @@ as_root() {
 updated=
 # install_packages WHY PACKAGE...
 install_packages() {
-	why=$1
+	local why="$1"
 	shift
 	if ! command -v apt-get >/dev/null; then
 		fail "missing: $* ($why); install it with this system's package manager"
@@ -70,8 +77,10 @@ install_packages() {
 		fail "missing: $* ($why); ask an administrator for: apt-get install $*"
 	fi
 	say "Installing system packages: $* ($why)"
-	# Asked for here, where a person sees it, not inside a command whose output is put away.
-	[ "$(id -u)" -eq 0 ] || sudo -v || fail "sudo is refused; have an administrator install: $*"
+	# sudo asks for the password now, because the output of later commands goes into the log.
+	if [ "$(id -u)" -ne 0 ]; then
+		sudo -v || fail "sudo is refused; have an administrator install: $*"
+	fi
 	if [ -z "$updated" ]; then
 		waiting 'reading the lists of packages' as_root apt-get update -q ||
 			fail "apt-get update failed; see above"
@@ -113,7 +122,9 @@ install_python() {
 	fi
 	install_packages 'to run this project' python3 python3-venv
 	# An older release has its newer Python under a name of its own.
-	find_python || install_packages 'Python 3.11 or newer' python3.11 python3.11-venv
+	if ! find_python; then
+		install_packages 'Python 3.11 or newer' python3.11 python3.11-venv
+	fi
 	find_python || fail 'no Python 3.11 or newer is to be had; install one and set PYTHON'
 }
 
@@ -125,7 +136,10 @@ pip_install() {
 }
 
 make_venv() {
-	find_python || install_python
+	local version
+	if ! find_python; then
+		install_python
+	fi
 	if ! has_wheels "$python"; then
 		say "warning: with $("$python" --version), pip may need a compiler; if it fails, install Python 3.14 and remove .venv"
 	fi
@@ -146,26 +160,35 @@ make_venv() {
 # Two at once would write the same files.
 if command -v flock >/dev/null; then
 	exec 9>.cloudlet/bootstrap.lock
-	flock -w 5 9 || {
+	if ! flock -w "$PROGRESS_SECONDS" 9; then
 		say 'Waiting for another bootstrap of this checkout'
 		flock 9
-	}
+	fi
 fi
 
 # $1 has make's goals. `up` and `preview` install Pulumi themselves, but they cannot install ssh.
-later=$(command -v ssh >/dev/null && echo "${1-}") || :
-[ "$later" != up ] || [ -e .cloudlet/toolchain ] || say 'step 1 of 3: Python packages'
+later=
+if command -v ssh >/dev/null; then
+	later=${1-}
+fi
+if [ "$later" = up ] && [ ! -e .cloudlet/toolchain ]; then
+	say 'step 1 of 3: Python packages'
+fi
 
 if ! [ -x .venv/bin/python ] || ! new_enough .venv/bin/python; then
 	make_venv
 elif ! [ -e .venv/bin/pip3 ]; then
 	# uv makes an environment without pip, which this script and Pulumi need.
-	.venv/bin/python -m ensurepip >"$log" 2>&1 || make_venv
+	if ! .venv/bin/python -m ensurepip >"$log" 2>&1; then
+		make_venv
+	fi
 fi
 
 wanted="$(cksum requirements.txt) $(.venv/bin/python --version)"
 if [ "$(cat .venv/installed 2>/dev/null)" != "$wanted" ]; then
-	[ -n "$announced" ] || say 'Installing Python packages into .venv'
+	if [ -z "$announced" ]; then
+		say 'Installing Python packages into .venv'
+	fi
 	waiting 'installing Python packages' pip_install requirements.txt ||
 		fail 'the Python packages could not be installed; see above'
 	printf '%s\n' "$wanted" >.venv/installed
@@ -181,11 +204,12 @@ if [ -e /etc/debian_version ] && ! [ -e /etc/ssl/certs/ca-certificates.crt ]; th
 	install_packages 'to trust download servers' ca-certificates
 fi
 
-case $later in up | preview) exit 0 ;; esac
+if [ "$later" = up ] || [ "$later" = preview ]; then
+	exit 0
+fi
 status=0
 .venv/bin/python -m cloudlet.toolchain ensure || status=$?
-# ssh is missing: see cloudlet/cli/entries.py.
-if [ "$status" -eq 3 ]; then
+if [ "$status" -eq "$SSH_IS_MISSING" ]; then
 	install_packages "for Pulumi's Docker plugin" openssh-client
 	status=0
 	.venv/bin/python -m cloudlet.toolchain ensure || status=$?

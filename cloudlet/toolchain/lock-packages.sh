@@ -5,8 +5,12 @@
 set -eu
 cd "$(dirname "$0")/../.."
 uv=.cloudlet/cache/uv
-[ -x $uv/bin/uv ] || { .venv/bin/python -m venv $uv && $uv/bin/pip install --quiet uv; }
+if [ ! -x $uv/bin/uv ]; then
+	.venv/bin/python -m venv $uv
+	$uv/bin/pip install --quiet uv
+fi
 uv=$PWD/$uv/bin/uv
+
 # lock FOLDER SOURCE OPTION...: FOLDER/requirements.txt from SOURCE there.
 lock() {
 	(

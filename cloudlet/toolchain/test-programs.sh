@@ -6,11 +6,14 @@ set -eu
 cd "$(dirname "$0")/../.."
 programs=$PWD/.venv/programs
 
-if [ -x "$programs/busybox" ] && [ -x "$programs/promtool" ]; then exit; fi
+if [ -x "$programs/busybox" ] && [ -x "$programs/promtool" ]; then
+	exit
+fi
 if ! command -v apt-get >/dev/null; then
 	for program in busybox promtool; do
-		command -v "$program" >/dev/null ||
+		if ! command -v "$program" >/dev/null; then
 			echo "warning: some tests will fail without $program; install it with this system's package manager" >&2
+		fi
 	done
 	exit
 fi
@@ -32,8 +35,12 @@ packages() {
 packages update || true
 packages download busybox
 # Before Debian 13, promtool has no package of its own.
-packages download promtool 2>/dev/null || packages download prometheus
-for package in ./*.deb; do dpkg-deb --extract "$package" files; done
+if ! packages download promtool 2>/dev/null; then
+	packages download prometheus
+fi
+for package in ./*.deb; do
+	dpkg-deb --extract "$package" files
+done
 for program in busybox promtool; do
 	cp "$(find files -type f -path "*/bin/$program")" "$programs/$program.part"
 	mv "$programs/$program.part" "$programs/$program"

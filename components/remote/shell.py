@@ -3,6 +3,11 @@
 A script travels on standard input, and the command line has only its arguments. So plans and errors
 show one short line, and no file of cloudlet stays on the phone. Secrets are set before the script,
 so they are not in the command line.
+
+A phone gets a script without its comments, and only those parts of ``lib.sh`` that the script
+needs. The reason is that the text's digest decides whether a step runs again, and whether a program
+on the phone or the registry's container restarts. An edit of a comment, or of a function that the
+script does not use, must cause none of that.
 """
 
 from __future__ import annotations
@@ -48,7 +53,7 @@ def script(name: str, secrets: Mapping[str, str] | None = None) -> str:
     """The text for standard input: ``secrets`` as shell variables, then ``scripts/<name>``.
 
     The caller must mark the text as secret if ``secrets`` are. Of ``lib.sh``, it has only what the
-    script needs, because Pulumi writes the whole state again at each step.
+    script needs.
     """
     own = text(name)
     _NAMES[own] = name
@@ -56,7 +61,8 @@ def script(name: str, secrets: Mapping[str, str] | None = None) -> str:
 
 
 def describe(line: str, stdin: str = "") -> str:
-    """For the log: the script and its task, or the command's first words. Never their values."""
+    """Names a command for the log: by its script and task, or by its first words. The result has no
+    value of a variable."""
     words = line.removeprefix(AS_ROOT).split()
     for own, name in _NAMES.copy().items():
         if f"count={len(script(name).encode())} " in line:
@@ -82,8 +88,7 @@ def program(name: str) -> str:
 
 @functools.cache
 def text(name: str) -> str:
-    """``scripts/<name>`` with the files that it includes. It has no comments, because the state
-    has it twice for every phone."""
+    """``scripts/<name>`` with the files that it includes, and without comments."""
     own = without_comments((_SCRIPTS / name).read_text(encoding="utf-8"))
     return _INCLUDE.sub(lambda line: text(line[1]), own)
 
@@ -94,8 +99,8 @@ def digest(script: str) -> str:
 
 
 def without_comments(script: str) -> str:
-    """``script`` without empty lines and comments. Texts that it writes into files (here-documents)
-    do not change."""
+    """``script`` without empty lines and lines of comment. Here-documents do not change, but a
+    quoted text of several lines loses such lines, too."""
     kept: list[str] = []
     end = None
     for line in script.splitlines(keepends=True):

@@ -4,7 +4,7 @@
 # back by itself, unless `confirm` comes in time.
 # These variables come before this text: KEYS has the wanted lines of authorized_keys; ONLY is yes if the keys
 # of earlier first contacts must go, too; ROLL_BACK is this script, for the phone's timer.
-# shellcheck shell=sh disable=SC2153
+# shellcheck shell=sh
 . include/sshd.sh
 
 CONFIRM_SECONDS=120
@@ -23,12 +23,17 @@ cable_only() {
 	END
 }
 
-wanted_settings() { [ "$passwords" != cable ] || cable_only; }
+wanted_settings() {
+	if [ "$passwords" = cable ]; then
+		cable_only
+	fi
+}
 
 settings_differ() { [ "$(cat "$SSHD_FILE" 2>/dev/null)" != "$(wanted_settings)" ]; }
 
-# sort_keys lines|report. Our lines end in `cloudlet`, or in `cloudlet:ADMIN`. A key that must go also goes
-# from the owner's lines, because pmbootstrap copies the key of whoever flashed the phone.
+# sort_keys lines|report: prints the new lines of authorized_keys, or `removed=NAME` for each key that goes and
+# `unlisted=NAME` for each foreign key that stays. Our lines end in `cloudlet`, or in `cloudlet:ADMIN`. A key that must
+# go also goes from the owner's lines, because pmbootstrap copies the key of whoever flashed the phone.
 sort_keys() {
 	KEYS=$KEYS awk -v only="$ONLY" -v show="$1" '
 		function key_of(line) { return match(line, /[ \t]AAAA[A-Za-z0-9+\/=]+/) ? substr(line, RSTART + 1, RLENGTH - 1) : "" }
@@ -36,50 +41,74 @@ sort_keys() {
 		function write(line) { if (show == "lines") print line }
 		BEGIN {
 			count = split(ENVIRON["KEYS"], wanted, "\n")
-			for (n = 1; n <= count; n++) { is_wanted[wanted[n]] = 1; stays[key_of(wanted[n])] = 1 }
+			for (n = 1; n <= count; n++) {
+				is_wanted[wanted[n]] = 1
+				stays[key_of(wanted[n])] = 1
+			}
 		}
 		{ lines[NR] = $0 }
 		/^[ \t]*#/ { next }
-		{ keys[NR] = key_of($0); names[NR] = $NF }
+		{
+			keys[NR] = key_of($0)
+			names[NR] = $NF
+		}
 		NF == 3 && ($3 ~ /^cloudlet:/ || ($3 == "cloudlet" && only == "yes")) {
 			ours[NR] = 1
 			if (!(keys[NR] in stays)) goes[keys[NR]] = 1
 		}
 		END {
 			for (n = 1; n <= NR; n++) {
-				if (keys[n] != "" && (keys[n] in goes)) { if (n in ours) report("removed=" names[n]); continue }
+				if (keys[n] != "" && (keys[n] in goes)) {
+					if (n in ours) report("removed=" names[n])
+					continue
+				}
 				if ((n in ours) && !(lines[n] in is_wanted)) continue
 				if (keys[n] != "" && !(keys[n] in stays)) report("unlisted=" (names[n] == keys[n] ? "" : names[n]))
 				there[lines[n]] = 1
 				write(lines[n])
 			}
 			for (n = 1; n <= count; n++) if (!(wanted[n] in there)) write(wanted[n])
-		}' "$keys"
+		}' "$keys_file"
 }
 
-keys_differ() { [ "$(sort_keys lines)" != "$(cat "$keys")" ]; }
+keys_differ() { [ "$(sort_keys lines)" != "$(cat "$keys_file")" ]; }
 
 # The folder of a change that nobody has confirmed.
-unconfirmed() { find "$HELD" -maxdepth 1 -name 'admission.*' 2>/dev/null || true; }
+unconfirmed() { find "$CLOUDLET_DIR" -maxdepth 1 -name 'admission.*' 2>/dev/null || true; }
 
+# read_arguments USER cable|anywhere: sets $passwords and $keys_file
 read_arguments() {
+	local home
 	passwords=$2
 	home=$(getent passwd "$1" 2>/dev/null | cut -d: -f6)
-	[ -n "$home" ] || home=$(awk -F: -v user="$1" '$1 == user { print $6 }' /etc/passwd)
-	keys=$home/.ssh/authorized_keys
-	[ -f "$keys" ] || die "$keys is missing, so cloudlet cannot decide which keys log in"
+	if [ -z "$home" ]; then
+		home=$(awk -F: -v user="$1" '$1 == user { print $6 }' /etc/passwd)
+	fi
+	keys_file=$home/.ssh/authorized_keys
+	[ -f "$keys_file" ] || die "$keys_file is missing, so cloudlet cannot decide which keys log in"
 }
 
 look() {
 	read_arguments "$@"
-	if settings_differ; then echo differs=passwords; fi
-	if keys_differ; then echo differs=keys; fi
-	if [ -n "$(unconfirmed)" ]; then echo differs=unconfirmed; fi
+	if settings_differ; then
+		echo differs=passwords
+	fi
+	if keys_differ; then
+		echo differs=keys
+	fi
+	if [ -n "$(unconfirmed)" ]; then
+		echo differs=unconfirmed
+	fi
 	sort_keys report
 }
 
 # replace FILE <TEXT: in one step, with the file's owner and mode. A full disk leaves the old file.
-replace() { cp -p "$1" "$1.new" && cat >"$1.new" && sync_file "$1.new" && mv "$1.new" "$1"; }
+replace() {
+	cp -p "$1" "$1.new" || return
+	cat >"$1.new" || return
+	sync_file "$1.new"
+	mv "$1.new" "$1"
+}
 
 # After a power cut, a renamed file may be empty if its data was not on the disk yet.
 sync_file() { dd if=/dev/null of="$1" conv=notrunc,fsync 2>/dev/null || true; }
@@ -96,7 +125,9 @@ start_timer() {
 	fi
 }
 
+# stop_timer FOLDER
 stop_timer() {
+	local timer
 	if booted_with_systemd; then
 		systemctl stop --no-block "cloudlet-admission.${1##*.}.service" 2>/dev/null || true
 	elif read -r timer <"$1/pid" && grep -qsa "admission.${1##*.}" "/proc/$timer/cmdline"; then
@@ -104,9 +135,9 @@ stop_timer() {
 	fi 2>/dev/null
 }
 
-# take FOLDER: only one of the timer and cloudlet gets it. Sets $taken.
+# take FOLDER: renames it, and sets $taken to its new name. If the timer and `confirm` both try, only one succeeds.
 take() {
-	taken=$HELD/taken.${1##*.}
+	taken=$CLOUDLET_DIR/taken.${1##*.}
 	mv "$1" "$taken" 2>/dev/null
 }
 
@@ -118,9 +149,15 @@ confirm() {
 
 roll_back() {
 	take "$1" || return 0
-	[ ! -e "$taken/keys" ] || replace "$(cat "$taken/place")" <"$taken/keys"
+	if [ -e "$taken/keys" ]; then
+		replace "$(cat "$taken/place")" <"$taken/keys"
+	fi
 	if [ -e "$taken/settings" ]; then
-		if [ -s "$taken/settings" ]; then mv "$taken/settings" "$SSHD_FILE"; else rm -f "$SSHD_FILE"; fi
+		if [ -s "$taken/settings" ]; then
+			mv "$taken/settings" "$SSHD_FILE"
+		else
+			rm -f "$SSHD_FILE"
+		fi
 		sshd_reload || true
 	fi
 	rm -r "$taken"
@@ -137,6 +174,7 @@ settings_on_wifi() {
 }
 
 change_settings() {
+	local said
 	cat "$SSHD_FILE" >"$folder/settings" 2>/dev/null || true
 	if [ "$passwords" = cable ]; then
 		put_file "$SSHD_FILE" 644 "$(cable_only)" || true
@@ -151,22 +189,31 @@ change_settings() {
 }
 
 change() {
+	local interrupted earlier
 	read_arguments "$@"
 	# If cloudlet is killed, this script still runs to its end, unless systemd kills it with the login.
 	trap '' HUP PIPE
 	# The key has just logged in, so an interrupted change did no harm. But sshd may not know of it.
 	interrupted=$(unconfirmed)
-	for earlier in $interrupted; do (confirm "$earlier") || true; done
-	mkdir -p "$HELD"
-	folder=$(mktemp -d "$HELD/admission.XXXXXX")
+	for earlier in $interrupted; do
+		(confirm "$earlier") || true
+	done
+	mkdir -p "$CLOUDLET_DIR"
+	# Global: start_timer, change_settings and give_up use it.
+	folder=$(mktemp -d "$CLOUDLET_DIR/admission.XXXXXX")
 	start_timer
 	if keys_differ; then
-		printf '%s\n' "$keys" >"$folder/place"
+		printf '%s\n' "$keys_file" >"$folder/place"
 		sort_keys lines >"$folder/wanted"
-		cp "$keys" "$folder/old" && mv "$folder/old" "$folder/keys"
-		replace "$keys" <"$folder/wanted" || give_up "cannot write $keys"
+		# In two steps, so that the timer never restores half a file.
+		if cp "$keys_file" "$folder/old"; then
+			mv "$folder/old" "$folder/keys"
+		fi
+		replace "$keys_file" <"$folder/wanted" || give_up "cannot write $keys_file"
 	fi
-	if settings_differ || [ -n "$interrupted" ]; then change_settings; fi
+	if settings_differ || [ -n "$interrupted" ]; then
+		change_settings
+	fi
 	printf '%s\n' "$folder"
 }
 

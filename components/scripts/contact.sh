@@ -5,44 +5,54 @@
 # take cloudlet's settings for the owner's, and does not undo them.
 # shellcheck shell=sh
 
+docker_socket_listens() { booted_with_systemd && service_do status docker.socket; }
+
+# survey USER
 survey() {
-	printf 'docker_enabled=%s\n' "$(service_is_enabled docker && echo yes || echo no)"
-	printf 'docker_running=%s\n' "$(service_do status docker && echo yes || echo no)"
-	printf 'docker_socket=%s\n' "$(booted_with_systemd && service_do status docker.socket && echo yes || echo no)"
+	printf 'docker_enabled=%s\n' "$(yes_or_no service_is_enabled docker)"
+	printf 'docker_running=%s\n' "$(yes_or_no service_do status docker)"
+	printf 'docker_socket=%s\n' "$(yes_or_no docker_socket_listens)"
 	printf 'daemon_json=%s\n' "$(base64 2>/dev/null </etc/docker/daemon.json | tr -d '\n')"
-	printf 'in_docker_group=%s\n' "$(user_in_group "$1" docker && echo yes || echo no)"
+	printf 'in_docker_group=%s\n' "$(yes_or_no user_in_group "$1" docker)"
 }
 
 install_key() {
+	local home keys group
 	home=$(getent passwd "$1" 2>/dev/null | cut -d: -f6)
-	[ -n "$home" ] || home=$(awk -F: -v user="$1" '$1 == user { print $6 }' /etc/passwd)
+	if [ -z "$home" ]; then
+		home=$(awk -F: -v user="$1" '$1 == user { print $6 }' /etc/passwd)
+	fi
 	[ -d "$home" ] || die "the user $1 has no home directory; make one, because sshd reads the key there"
 	keys=$home/.ssh/authorized_keys
 	# admission.sh adds the admin's name to the line.
-	sed 's/ cloudlet:[^ ]*$/ cloudlet/' "$keys" 2>/dev/null | grep -qxF "$PUBLIC_KEY" && return
+	if sed 's/ cloudlet:[^ ]*$/ cloudlet/' "$keys" 2>/dev/null | grep -qxF "$PUBLIC_KEY"; then
+		return 0
+	fi
 	group=$(id -gn "$1")
 	if [ ! -d "$home/.ssh" ]; then
 		(umask 077 && mkdir "$home/.ssh")
 		chown "$1:$group" "$home/.ssh"
 	fi
-	if [ -s "$keys" ] && [ -n "$(tail -c 1 "$keys")" ]; then echo >>"$keys"; fi
+	if [ -s "$keys" ] && [ -n "$(tail -c 1 "$keys")" ]; then
+		echo >>"$keys"
+	fi
 	printf '%s\n' "$PUBLIC_KEY" >>"$keys"
 	chmod 600 "$keys"
 	chown "$1:$group" "$keys"
 }
 
 keep_record() {
-	mkdir -p "$HELD"
-	if [ ! -s "$HELD/found" ]; then
-		survey "$2" >"$HELD/found.new"
-		mv "$HELD/found.new" "$HELD/found"
+	mkdir -p "$CLOUDLET_DIR"
+	if [ ! -s "$CLOUDLET_DIR/found" ]; then
+		survey "$2" >"$CLOUDLET_DIR/found.new"
+		mv "$CLOUDLET_DIR/found.new" "$CLOUDLET_DIR/found"
 	fi
-	printf '%s\n' "$1" >"$HELD/name"
+	printf '%s\n' "$1" >"$CLOUDLET_DIR/name"
 }
 
 main() {
 	keep_record "$1" "$2"
-	cat "$HELD/found"
+	cat "$CLOUDLET_DIR/found"
 	install_key "$2"
 	set_clock "$3"
 }

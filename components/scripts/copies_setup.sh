@@ -2,12 +2,12 @@
 # and lets the lab's other phones leave their copies here.
 # These variables come before this text: SETTINGS, PLACES, COMMANDS, ENVIRONMENT, PASSWORD, KEY, PUBLIC_KEYS,
 # KNOWN_HOSTS, COPIES_SCRIPT, VOLUME_SCRIPT. COMMANDS has lines with volume, service and command, between tabs.
-# shellcheck shell=sh disable=SC2153
+# shellcheck shell=sh
 . include/services.sh
 . include/faults.sh
 
-PLACE=$HELD/copies
-# Outside of $HELD, so that the copies stay when the phone leaves the lab.
+PLACE=$CLOUDLET_DIR/copies
+# Outside of $CLOUDLET_DIR, so that the copies stay when the phone leaves the lab.
 KEPT=/var/lib/cloudlet-copies
 GUEST=cloudlet-copies
 # This file is there while the service may still run with older files.
@@ -16,19 +16,24 @@ RESTART_DUE=$PLACE/restart-due
 can_copy() { have restic && restic backup --help 2>/dev/null | grep -q -e --stdin-from-command; }
 
 install_restic() {
-	can_copy && return
+	if can_copy; then
+		return 0
+	fi
 	install_package restic
 	can_copy || die "backups need restic 0.17 or newer, and the phone's packages have none; remove cloudlet:backup," \
 		"or upgrade the phone"
 }
 
 # restic starts ssh to reach an sftp:// place.
+# shellcheck disable=SC2153 # PLACES comes before this text
 needs_ssh() { printf '%s\n' "$PLACES" | grep -qF ' sftp://'; }
 
 # postmarketOS comes with the SSH server only.
 install_ssh() {
 	needs_ssh || return 0
-	have ssh || install_package openssh-client || true
+	if ! have ssh; then
+		install_package openssh-client || true
+	fi
 	have ssh || die "copies of volumes need ssh, and the package openssh-client could not be installed;" \
 		"check that the phone reaches the internet, or remove cloudlet:backup"
 }
@@ -46,7 +51,9 @@ let_copies_in() {
 		# No password fits, but unlike a locked user this one may log in with a key.
 		echo "$GUEST:*" | chpasswd -e 2>/dev/null
 		# The copies of an earlier lab belong to a user with perhaps another number.
-		[ ! -d "$KEPT/volumes" ] || chown -R "$GUEST" "$KEPT/volumes"
+		if [ -d "$KEPT/volumes" ]; then
+			chown -R "$GUEST" "$KEPT/volumes"
+		fi
 	fi
 	mkdir -p "$KEPT/.ssh" "$KEPT/volumes"
 	chmod 755 "$KEPT" "$KEPT/.ssh"
@@ -66,6 +73,7 @@ each_file() {
 
 # each_command COMMAND: calls COMMAND FILE TEXT for each volume that a command copies
 each_command() {
+	local volume service command
 	printf '%s\n' "$COMMANDS" | while IFS="$(printf '\t')" read -r volume service command; do
 		if [ -n "$volume" ]; then
 			"$1" "$PLACE/commands/$volume" "$(printf '%s\n%s' "$service" "$command")"
@@ -111,6 +119,7 @@ install() {
 
 # ssh adds the key of a server outside of the lab, so the file may have more lines.
 known_hosts_fault() {
+	local line
 	printf '%s\n' "$KNOWN_HOSTS" | while read -r line; do
 		if [ -n "$line" ] && ! grep -qsxF -e "$line" "$PLACE/known_hosts"; then
 			echo "$PLACE/known_hosts lacks the key of ${line%% *}"
@@ -144,7 +153,11 @@ remove() {
 	sh "$PLACE/volume.sh" release 2>/dev/null || true
 	rm -rf "$PLACE" "$KEPT/.ssh"
 	if id -u "$GUEST" >/dev/null 2>&1; then
-		if have userdel; then userdel -f "$GUEST" 2>/dev/null; else deluser "$GUEST"; fi
+		if have userdel; then
+			userdel -f "$GUEST" 2>/dev/null
+		else
+			deluser "$GUEST"
+		fi
 	fi
 	rmdir "$KEPT/volumes" "$KEPT" 2>/dev/null || true
 	if [ -d "$KEPT/volumes" ]; then

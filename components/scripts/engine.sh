@@ -2,13 +2,21 @@
 # Installs and starts Docker, now and at each boot after the wifi; lets USER use it; keeps the phone awake.
 # shellcheck shell=sh
 
+# This step does not fail if the swarm takes longer, because the other phones may be off.
+REJOIN_SECONDS=20
+
+# Not empty once a file of the init system has changed.
+changed=''
+
 install_docker() {
 	if have apk; then
 		install_package docker docker-cli
 	elif have apt-get; then
 		install_package docker.io
 		# From Debian 13 on, the command `docker` has its own package.
-		if apt-cache show docker-cli >/dev/null 2>&1; then install_package docker-cli; fi
+		if apt-cache show docker-cli >/dev/null 2>&1; then
+			install_package docker-cli
+		fi
 	else
 		die "Docker is missing, and the phone has neither apk nor apt-get to install it; install Docker by hand"
 	fi
@@ -16,12 +24,17 @@ install_docker() {
 
 # A module may be built into the kernel, so errors do not matter here; preflight.sh finds what is missing.
 load_modules() {
+	local module
 	for module in overlay br_netfilter vxlan ip_vs; do
-		[ -e "/sys/module/$module" ] || modprobe "$module" 2>/dev/null || true
+		if [ ! -e "/sys/module/$module" ]; then
+			modprobe "$module" 2>/dev/null || true
+		fi
 	done
 	# Docker loads ip_vs only after it has tried to configure it, so its first networks would lack their settings.
 	if [ -e /proc/net/ip_vs ] && put_file "$MODULES_FILE" 644 '# Made by cloudlet.
-ip_vs'; then echo "ip_vs loads at each boot"; fi
+ip_vs'; then
+		echo "ip_vs loads at each boot"
+	fi
 }
 
 # At boot, Docker fails while the wifi is not up, because a node must find its own address. After a few
@@ -51,28 +64,38 @@ END
 }
 
 # A stopped Docker may leave a link of an overlay network. The next Docker could not make that network.
-# shellcheck disable=SC2016
+# shellcheck disable=SC2016 # the init system's shell expands it
 CLEAR_LINKS='for link in /sys/class/net/vx-*; do ip link delete "${link##*/}" 2>/dev/null; done'
 # Docker cannot start on a full disk.
-RELEASE_RESERVE="/bin/sh $HELD/keep-reserves release"
+RELEASE_RESERVE="/bin/sh $CLOUDLET_DIR/keep-reserves release"
+
+# Prints the owner's settings for OpenRC's service, and then ours.
+openrc_settings() {
+	if [ -e "$DOCKER_SETTINGS" ]; then
+		sed "/^$SETTINGS_BEGIN\$/,/^$SETTINGS_END\$/d" "$DOCKER_SETTINGS"
+	fi
+	cat <<-END
+		$SETTINGS_BEGIN
+		pidof dockerd >/dev/null || $CLEAR_LINKS
+		pidof dockerd >/dev/null || $RELEASE_RESERVE 2>/dev/null
+		rc_need="\${rc_need-} ${WIFI_ONLINE##*/}"
+		respawn_delay=10
+		respawn_max=0
+		LOGPROXY_ROTATION_SIZE=5242880
+		LOGPROXY_ROTATED_FILES=2
+		$SETTINGS_END
+	END
+}
 
 await_wifi_with_openrc() {
-	if put_file "$WIFI_ONLINE" 755 "$(wifi_online)"; then changed=yes; fi
-	settings=$(
-		[ ! -e "$DOCKER_SETTINGS" ] || sed "/^$SETTINGS_BEGIN\$/,/^$SETTINGS_END\$/d" "$DOCKER_SETTINGS"
-		cat <<-END
-			$SETTINGS_BEGIN
-			pidof dockerd >/dev/null || $CLEAR_LINKS
-			pidof dockerd >/dev/null || $RELEASE_RESERVE 2>/dev/null
-			rc_need="\${rc_need-} ${WIFI_ONLINE##*/}"
-			respawn_delay=10
-			respawn_max=0
-			LOGPROXY_ROTATION_SIZE=5242880
-			LOGPROXY_ROTATED_FILES=2
-			$SETTINGS_END
-		END
-	)
-	if put_file "$DOCKER_SETTINGS" 644 "$settings"; then changed=yes; fi
+	local settings
+	if put_file "$WIFI_ONLINE" 755 "$(wifi_online)"; then
+		changed=yes
+	fi
+	settings=$(openrc_settings)
+	if put_file "$DOCKER_SETTINGS" 644 "$settings"; then
+		changed=yes
+	fi
 }
 
 await_wifi_with_systemd() {
@@ -85,40 +108,57 @@ StartLimitIntervalSec=0
 [Service]
 ExecStartPre=-/bin/sh -c '$(printf '%s' "$CLEAR_LINKS" | sed 's/\$/$$/g')'
 ExecStartPre=-$RELEASE_RESERVE
-RestartSec=10"; then changed=yes; fi
+RestartSec=10"; then
+		changed=yes
+	fi
 }
 
 await_wifi() {
-	if booted_with_systemd; then await_wifi_with_systemd; else await_wifi_with_openrc; fi
-	[ -z "$changed" ] || echo "Docker waits for the network at boot"
+	if booted_with_systemd; then
+		await_wifi_with_systemd
+	else
+		await_wifi_with_openrc
+	fi
+	if [ -n "$changed" ]; then
+		echo "Docker waits for the network at boot"
+	fi
 }
 
 # postmarketOS lets systemd-oomd kill programs in Docker's slice and in its parent. A phone with 2 GB
 # reaches that memory pressure when it starts a few containers.
 exempt_from_oomd() {
+	local file
 	systemctl cat systemd-oomd.service >/dev/null 2>&1 || return 0
 	for file in "$OOMD_SLICE" "$OOMD_ROOT"; do
 		if put_file "$file" 644 '# Made by cloudlet: containers are not to be killed for memory pressure.
 [Slice]
-ManagedOOMMemoryPressure=auto'; then changed=yes; fi
+ManagedOOMMemoryPressure=auto'; then
+			changed=yes
+		fi
 	done
 }
 
 # In some releases, the unit looks for containerd in the wrong folder, and Docker waits forever.
 find_containerd() {
+	local program
 	program=$(systemctl show --property=ExecStart containerd.service 2>/dev/null |
 		sed -n 's/.*{ path=\([^ ;]*\).*/\1/p')
-	if [ -n "$program" ] && [ ! -x "$program" ] && have containerd && put_file "$CONTAINERD_UNIT" 644 \
-		"# Made by cloudlet: $program is not there.
+	if [ -z "$program" ] || [ -x "$program" ] || ! have containerd; then
+		return 0
+	fi
+	if put_file "$CONTAINERD_UNIT" 644 "# Made by cloudlet: $program is not there.
 [Service]
 ExecStart=
-ExecStart=$(command -v containerd)"; then changed=yes; fi
+ExecStart=$(command -v containerd)"; then
+		changed=yes
+	fi
 }
 
-# A magnet, an idle desktop or a short press of a key sends a phone to sleep, even on the charger. Both
-# programs read this file each time. Masking the targets would work, too, but then systemd-logind tries
-# again and again and keeps a processor busy.
+# A magnet, an idle desktop or a short press of a key sends a phone to sleep, even on the charger. systemd and
+# elogind read this file before each sleep. Masking systemd's sleep targets would work, too, but then systemd-logind
+# tries again and again and keeps a processor busy.
 disable_sleep() {
+	local file
 	if booted_with_systemd; then
 		file=$AWAKE_SYSTEMD
 	elif [ -d /etc/elogind ]; then
@@ -131,22 +171,27 @@ disable_sleep() {
 AllowSuspend=no
 AllowHibernation=no
 AllowSuspendThenHibernate=no
-AllowHybridSleep=no'; then echo "the phone stays awake"; fi
+AllowHybridSleep=no'; then
+		echo "the phone stays awake"
+	fi
 }
 
 # Whether the kernel accepts the kind of rule that Docker makes; tried in our own chain.
 kernel_accepts_nat_rules() {
+	local accepted
 	docker_uses_iptables || return 0
 	iptables -w -t nat -N CLOUDLET 2>/dev/null || true
-	taken=$(yes_or_no iptables -w -t nat -A CLOUDLET -m addrtype --dst-type LOCAL -j RETURN)
+	accepted=$(yes_or_no iptables -w -t nat -A CLOUDLET -m addrtype --dst-type LOCAL -j RETURN)
 	iptables -w -t nat -F CLOUDLET 2>/dev/null || true
 	iptables -w -t nat -X CLOUDLET 2>/dev/null || true
-	[ "$taken" = yes ]
+	[ "$accepted" = yes ]
 }
 
 # die_with_reason WHAT: fails with the reason why Docker does not run, if it can be found
 die_with_reason() {
-	if kernel_was_upgraded; then die "$1: $KERNEL_UPGRADED"; fi
+	if kernel_was_upgraded; then
+		die "$1: $KERNEL_UPGRADED"
+	fi
 	die "$1. The last lines of its log: $(docker_last_words)"
 }
 
@@ -154,49 +199,62 @@ die_with_reason() {
 is_no_longer_starting() { [ ! -e "/run/openrc/starting/$1" ]; }
 
 start_docker() {
-	kernel_was_upgraded || kernel_accepts_nat_rules ||
+	if ! kernel_was_upgraded && ! kernel_accepts_nat_rules; then
 		die "the kernel refuses Docker's firewall rules (it lacks CONFIG_NFT_COMPAT or" \
 			"CONFIG_NETFILTER_XT_MATCH_ADDRTYPE); try a newer kernel for this phone"
-	# shellcheck disable=SC2046
-	clear_links $(links_left)
-	wait_for 60 is_no_longer_starting docker || true
+	fi
+	clear_all_links
+	wait_for "$DOCKER_START_SECONDS" is_no_longer_starting docker || true
 	service_do start docker || die_with_reason "Docker did not start"
-	wait_for 60 docker info || die_with_reason "Docker did not answer within 60 s"
-	wait_for 20 docker_is_back_in_swarm || true
+	wait_for "$DOCKER_START_SECONDS" docker info || die_with_reason "Docker did not answer within $DOCKER_START_SECONDS s"
+	wait_for "$REJOIN_SECONDS" docker_is_back_in_swarm || true
 	echo "started Docker"
 }
 
 # Removes what a restart of Docker left over, without stopping Docker.
 clear_leftovers() {
-	left=$(links_left)
-	[ -n "$left" ] || return 0
+	local links
+	links=$(links_left)
+	[ -n "$links" ] || return 0
+	# Docker may be about to move a new link.
 	sleep 1
-	# shellcheck disable=SC2086
-	left=$(links_left $left)
-	[ -n "$left" ] || return 0
-	# shellcheck disable=SC2086
-	clear_links $left
-	echo "removed leftovers of overlay networks: $(printf '%s\n' "$left" | xargs)"
+	# shellcheck disable=SC2086 # a list of names
+	links=$(links_left $links)
+	[ -n "$links" ] || return 0
+	# shellcheck disable=SC2086 # a list of names
+	clear_links $links
+	echo "removed leftovers of overlay networks: $(printf '%s\n' "$links" | xargs)"
 }
 
 join_docker_group() {
-	user_in_group "$1" docker && return
-	if have usermod; then usermod -aG docker "$1"; else addgroup "$1" docker >/dev/null; fi
+	if user_in_group "$1" docker; then
+		return 0
+	fi
+	if have usermod; then
+		usermod -aG docker "$1"
+	else
+		addgroup "$1" docker >/dev/null
+	fi
 	echo "added $1 to the group docker"
 }
 
 main() {
-	if ! have dockerd || ! have docker; then install_docker; fi
-	have busybox || install_package busybox || echo "without BusyBox, forward and the lab's registry cannot use this phone"
+	if ! have dockerd || ! have docker; then
+		install_docker
+	fi
+	if ! have busybox && ! install_package busybox; then
+		echo "without BusyBox, forward and the lab's registry cannot use this phone"
+	fi
 	load_modules
 	join_docker_group "$1"
-	changed=''
-	# A cable has no address either while the router boots after a power cut.
+	# Also on a phone with a network cable, which has no address while the router boots after a power cut.
 	await_wifi
 	if booted_with_systemd; then
 		exempt_from_oomd
 		find_containerd
-		[ -z "$changed" ] || systemctl daemon-reload
+		if [ -n "$changed" ]; then
+			systemctl daemon-reload
+		fi
 	fi
 	disable_sleep
 	if ! service_is_enabled docker; then
@@ -207,7 +265,7 @@ main() {
 		start_docker
 	elif docker_rules_are_gone; then
 		docker_restart || die_with_reason "Docker did not restart"
-		wait_for 20 docker_is_back_in_swarm || true
+		wait_for "$REJOIN_SECONDS" docker_is_back_in_swarm || true
 		echo "restarted Docker, because its firewall rules were missing"
 	else
 		clear_leftovers

@@ -7,18 +7,22 @@
 . include/faults.sh
 
 NAME=cloudlet-address
-PLACE=$HELD/floating-address
+PLACE=$CLOUDLET_DIR/floating-address
 ADDRESS_FIREWALL=/etc/nftables.d/61_$NAME.nft
 ADDRESS_MARK='floating address'
 
 install_keepalived() {
-	have keepalived && return
+	if have keepalived; then
+		return 0
+	fi
 	install_package keepalived
 	have keepalived || die "a floating address needs keepalived, and the phone's packages have none;" \
 		"remove cloudlet:floatingAddress"
 }
 
-# The address moves back late: after a cut, Swarm restarts the phone's tasks, and it may need two minutes for that.
+# configuration PEER...: prints keepalived.conf, with the variables of `hold`.
+#
+# preempt_delay moves the address back late: when a phone returns, Swarm may need two minutes to restart its tasks.
 #
 # keepalived 2.3 never leaves its fault state if a first check recovers before a second one has ended for the first
 # time, as after a boot. So there is one check only.
@@ -58,16 +62,23 @@ configuration() {
 
 # A line for the check. Without Docker's firewall rules, a published port answers only on the phone itself.
 rules_check() {
-	if docker_uses_iptables; then echo "$(command -v iptables) -w -t nat -n -L DOCKER >/dev/null 2>&1 || exit 1"; fi
+	if docker_uses_iptables; then
+		echo "$(command -v iptables) -w -t nat -n -L DOCKER >/dev/null 2>&1 || exit 1"
+	fi
 }
 
-# proxy_check PEER...: lines for the check, in a lab with names. If no proxy answers at all, the address must stay, because
-# other services use it, too.
+# proxy_check PEER...: in a lab with names, prints the end of the check; its first line continues the line `esac`.
+# A manager is not healthy if its proxy is silent while a peer's proxy answers. If no proxy answers at all, the address
+# must stay, because other services use it, too.
 proxy_check() {
+	local fetch='busybox wget -q -O'
 	[ -n "${NEEDS_PROXY-}" ] || return 0
-	fetch='busybox wget -q -O'
-	if have wget; then fetch='wget -q -O'; fi
-	if have curl; then fetch='curl -fs -o'; fi
+	if have wget; then
+		fetch='wget -q -O'
+	fi
+	if have curl; then
+		fetch='curl -fs -o'
+	fi
 	cat <<-END
 		 || exit
 		answers() { timeout 3 $fetch /dev/null "http://\$1/" 2>/dev/null; }
@@ -78,11 +89,15 @@ proxy_check() {
 
 # hold ADDRESS OWN_ADDRESS PRIORITY SWARM [PEER...]
 hold() {
-	address=$1 own=$2 priority=$3 swarm=$4
+	local address="$1"
+	local own="$2"
+	local priority="$3"
+	local swarm="$4"
+	local changed=''
+	local interface started
 	shift 4
 	interface=$(interface_with "$own")
 	install_keepalived
-	changed=''
 	# A phone that left the lab while it was off does not manage our swarm. Until the swarm has a new leader, managers
 	# do not know its id or do not answer, but the applications run all the same.
 	if put_file "$PLACE/healthy" 755 "#!/bin/sh
@@ -92,14 +107,20 @@ case \$(timeout 5 docker info --format '{{.Swarm.ControlAvailable}} {{with .Swar
 'true $swarm' | 'true ') ;;
 '') timeout 10 docker version >/dev/null 2>&1 ;;
 *) exit 1 ;;
-esac$(proxy_check "$@")"; then changed=yes; fi
-	if put_file "$PLACE/keepalived.conf" 644 "$(configuration "$@")"; then changed=yes; fi
+esac$(proxy_check "$@")"; then
+		changed=yes
+	fi
+	if put_file "$PLACE/keepalived.conf" 644 "$(configuration "$@")"; then
+		changed=yes
+	fi
 	started="$(command -v keepalived) --vrrp --dont-fork --log-console --use-file=$PLACE/keepalived.conf"
 	put_service address "The lab's floating address" "$started --pid=/run/$NAME.pid --vrrp_pid=/run/$NAME-vrrp.pid" || true
 	# Managers ask each other with a protocol of its own, VRRP.
 	open_firewall "$ADDRESS_FIREWALL" "$ADDRESS_MARK" "$interface" "ip protocol vrrp"
 	# A restart would drop the address.
-	if [ -n "$changed" ] && service_do status "$NAME"; then kill -HUP "$(cat "/run/$NAME.pid")"; fi
+	if [ -n "$changed" ] && service_do status "$NAME"; then
+		kill -HUP "$(cat "/run/$NAME.pid")"
+	fi
 	start_service address
 }
 

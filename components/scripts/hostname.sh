@@ -5,10 +5,14 @@
 main() {
 	# sudo looks the hostname up, and would wait for the name server.
 	if ! tr -s ' \t' '\n' </etc/hosts | grep -qxF "$1"; then
-		[ -z "$(tail -c 1 /etc/hosts)" ] || echo >>/etc/hosts
+		if [ -n "$(tail -c 1 /etc/hosts)" ]; then
+			echo >>/etc/hosts
+		fi
 		printf '127.0.1.1\t%s\n' "$1" >>/etc/hosts
 	fi
-	[ "$(cat /etc/hostname 2>/dev/null)" = "$1" ] || printf '%s\n' "$1" >/etc/hostname
+	if [ "$(cat /etc/hostname 2>/dev/null)" != "$1" ]; then
+		printf '%s\n' "$1" >/etc/hostname
+	fi
 	hostname "$1"
 }
 

@@ -16,11 +16,14 @@ PLACE=/var/lib/cloudlet-failover
 
 # print_copy KIND STACK NAME FOLDER
 print_copy() {
+	local content=files
+	local kilobytes=''
+	local written=''
+	local generation
 	generation=$(cat "${4%/*}/$GENERATION" 2>/dev/null)
-	content=files
-	kilobytes=''
-	written=''
-	[ -n "$(find "$4/" -mindepth 1 -maxdepth 1 | head -n 1)" ] || content=empty
+	if [ -z "$(find "$4/" -mindepth 1 -maxdepth 1 | head -n 1)" ]; then
+		content=empty
+	fi
 	case " $measured " in
 	*" ${3%%.moved-*} "* | " --all ")
 		kilobytes=$(du -sk "$4/" | cut -f 1)
@@ -34,8 +37,11 @@ print_copy() {
 awaits_files() { [ -e "$1/$WAITS" ] && [ -z "$(docker ps -aq --filter "volume=${1##*/}" 2>/dev/null)" ]; }
 
 list_plain() {
+	local own
 	for own in "$root"/volumes/*; do
-		if [ ! -d "$own" ] || [ -e "$own/$PROTECTED" ]; then continue; fi
+		if [ ! -d "$own" ] || [ -e "$own/$PROTECTED" ]; then
+			continue
+		fi
 		if is_sealed "$own/_data"; then
 			# The files are on their way into a store, or out of it.
 			if [ -d "$own/$PLAIN" ]; then
@@ -46,15 +52,20 @@ list_plain() {
 			continue
 		fi
 		finish_swap "$own/_data"
-		if [ -d "$own/_data" ] && ! awaits_files "$own"; then print_copy plain - "${own##*/}" "$own/_data"; fi
+		if [ -d "$own/_data" ] && ! awaits_files "$own"; then
+			print_copy plain - "${own##*/}" "$own/_data"
+		fi
 	done
 }
 
 # list_subvolume KIND SUBVOLUME
 list_subvolume() {
+	local stored kind folder
 	for stored in "$STORE/$2"/*; do
 		kind=$1
-		if [ "$kind" = live ] && [ -e "$DOCKER/${stored##*/}/$PROTECTED" ]; then kind=open; fi
+		if [ "$kind" = live ] && [ -e "$DOCKER/${stored##*/}/$PROTECTED" ]; then
+			kind=open
+		fi
 		# A restore may be between the two steps of its swap.
 		for folder in "$stored/_data" "$stored/$NEW"; do
 			if [ -d "$folder" ]; then
@@ -66,6 +77,7 @@ list_subvolume() {
 }
 
 list_stores() {
+	local image snapshot
 	for image in "$root"/cloudlet-failover/*.btrfs; do
 		[ -e "$image" ] || continue
 		locate_store "$(basename "$image" .btrfs)"
@@ -74,15 +86,20 @@ list_stores() {
 			continue
 		fi
 		list_subvolume live live
-		if snapshot=$(pinned latest); then list_subvolume snapshot "snapshots/$snapshot"; fi
+		if snapshot=$(pinned latest); then
+			list_subvolume snapshot "snapshots/$snapshot"
+		fi
 	done
 }
 
 list_records() {
+	local record
 	[ -s "$PLACE/settings" ] || return 0
 	sed -n 's/^PHONE=/name /p' "$PLACE/settings"
 	for record in "$PLACE"/stacks/*/record; do
-		[ ! -s "$record" ] || echo "record $(basename "${record%/*}") $(cat "$record")"
+		if [ -s "$record" ]; then
+			echo "record $(basename "${record%/*}") $(cat "$record")"
+		fi
 	done
 	# Without a leader, Docker would wait for a long time.
 	timeout 5 docker config ls --filter label=cloudlet.failover \

@@ -7,44 +7,57 @@
 # shellcheck shell=sh
 
 LOCK=/run/cloudlet-lock
-STAMP=$HELD/last-change
+STAMP=$CLOUDLET_DIR/last-change
 
 now() { cut -d . -f 1 /proc/uptime; }
 
+# Sets $renewed, $process, $from and $holder to what write_lock wrote.
 read_lock() { read -r renewed process from holder 2>/dev/null <"$LOCK"; }
 
 is_mine() { read_lock && [ "$process" = $$ ]; }
 
 write_lock() { printf '%s\n' "$(now) $$ $place $who" >"$LOCK.$$"; }
 
+# has_ended SECONDS
 has_ended() {
+	local age
 	read_lock || return 0
 	age=$(($(now) - renewed))
 	[ ! -d "/proc/$process" ] || [ "$from" = "$place" ] || [ "$age" -gt "$1" ] || [ "$age" -lt 0 ]
 }
 
-# Of two links with one name, only one succeeds.
+# take SECONDS. If two runs make the hard link at the same time, only one succeeds.
 take() {
 	write_lock
-	if [ -e "$LOCK" ] && has_ended "$1"; then rm -f "$LOCK"; fi
-	ln "$LOCK.$$" "$LOCK" 2>/dev/null && rm "$LOCK.$$"
+	if [ -e "$LOCK" ] && has_ended "$1"; then
+		rm -f "$LOCK"
+	fi
+	ln "$LOCK.$$" "$LOCK" 2>/dev/null || return
+	rm "$LOCK.$$"
 }
 
 release() {
 	rm -f "$LOCK.$$"
-	if is_mine; then rm -f "$LOCK"; fi
+	if is_mine; then
+		rm -f "$LOCK"
+	fi
 }
 
 # A phone that is in no lab gets no stamp, because nothing would remove it. A full disk must not end the lock: the
 # other phones have the stamp, too.
 stamp() {
 	make_room
-	if [ -d "$HELD" ] && printf '%s\n' "$1" >"$STAMP.new"; then mv "$STAMP.new" "$STAMP"; fi
+	if [ -d "$CLOUDLET_DIR" ] && printf '%s\n' "$1" >"$STAMP.new"; then
+		mv "$STAMP.new" "$STAMP"
+	fi
 	echo stamped
 }
 
 main() {
-	place=$1 who=$2 holder=somebody
+	local line
+	place=$1
+	who=$2
+	holder=somebody
 	trap release EXIT
 	# A short run may end before this phone has answered.
 	trap 'exit 1' HUP PIPE TERM
@@ -57,7 +70,9 @@ main() {
 	while read -r line && is_mine; do
 		write_lock
 		mv "$LOCK.$$" "$LOCK"
-		[ -z "$line" ] || stamp "$line"
+		if [ -n "$line" ]; then
+			stamp "$line"
+		fi
 	done
 }
 

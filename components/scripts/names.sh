@@ -1,6 +1,6 @@
 # names.sh serve|state OWN_ADDRESS ADDRESS [HOST...]; names.sh remove; as root. Writes the files of the proxy, and lets
 # Avahi answer with ADDRESS for each HOST. The files' texts are in variables in front of this text.
-# shellcheck shell=sh disable=SC2153
+# shellcheck shell=sh
 . include/services.sh
 . include/firewall.sh
 . include/proxy.sh
@@ -12,6 +12,7 @@ RELOAD_DUE=$FOLDER/reload-due
 STARTED_AVAHI=$FOLDER/started-avahi
 NAMES_FIREWALL=/etc/nftables.d/62_cloudlet-names.nft
 NAMES_MARK='names by mDNS'
+RELOAD_SECONDS=5
 
 # each_file COMMAND: calls COMMAND FILE MODE TEXT. The Caddyfile comes last, because it names the others.
 each_file() {
@@ -27,24 +28,43 @@ differs() { [ "$(cat "$1" 2>/dev/null)" != "$3" ]; }
 write_file() {
 	differs "$@" || return 0
 	touch "$RELOAD_DUE"
-	if [ -n "$3" ]; then put_file "$@"; else rm "$1"; fi
+	if [ -n "$3" ]; then
+		put_file "$@"
+	else
+		rm "$1"
+	fi
 }
 
-name_changed_file() { if differs "$@"; then echo "somebody changed $1"; fi; }
+name_changed_file() {
+	if differs "$@"; then
+		echo "somebody changed $1"
+	fi
+}
 
 reload() {
+	local words
 	[ -e "$RELOAD_DUE" ] || return 0
-	wait_for 5 try_reload || words=$(try_reload 2>&1) ||
-		die "the proxy did not load its new files: $(printf '%s\n' "$words" | tail -n 1)"
+	if ! wait_for "$RELOAD_SECONDS" try_reload; then
+		# wait_for hides the error, so try once more.
+		words=$(try_reload 2>&1) || die "the proxy did not load its new files: $(printf '%s\n' "$words" | tail -n 1)"
+	fi
 	rm "$RELOAD_DUE"
 }
 
 start_avahi() {
 	if ! have avahi-daemon; then
-		if have apk; then install_package avahi; else install_package avahi-daemon; fi
+		if have apk; then
+			install_package avahi
+		else
+			install_package avahi-daemon
+		fi
 	fi
 	if ! have avahi-publish; then
-		if have apk; then install_package avahi-tools; else install_package avahi-utils; fi
+		if have apk; then
+			install_package avahi-tools
+		else
+			install_package avahi-utils
+		fi
 	fi
 	have avahi-publish || die "names that end with .local need Avahi, and the phone's packages have none;" \
 		"write cloudlet:domain"
@@ -52,14 +72,18 @@ start_avahi() {
 		touch "$STARTED_AVAHI"
 		service_enable avahi-daemon
 	fi
-	service_do status avahi-daemon || service_do start avahi-daemon || die "the service avahi-daemon did not start"
+	if ! service_do status avahi-daemon; then
+		service_do start avahi-daemon || die "the service avahi-daemon did not start"
+	fi
 }
 
 stop_avahi() {
 	close_firewall "$NAMES_FIREWALL" "$NAMES_MARK"
 	[ -e "$STARTED_AVAHI" ] || return 0
 	service_do stop avahi-daemon || true
-	if service_is_enabled avahi-daemon; then service_disable avahi-daemon; fi
+	if service_is_enabled avahi-daemon; then
+		service_disable avahi-daemon
+	fi
 	rm "$STARTED_AVAHI"
 }
 
@@ -68,29 +92,40 @@ service_of() { echo "name-${1%.local}"; }
 # One service for each name, so that a new name withdraws no other. All managers give the same answer, which mDNS
 # allows. Avahi's own file of hosts refuses a second name for one address.
 announce() {
-	address=$1 due=''
+	local address="$1"
+	local due=''
+	local host how command each
 	shift
 	for host in "$@"; do
 		how=''
 		command="$(command -v avahi-publish) --address --no-reverse --no-fail $host $address"
-		if put_service "$(service_of "$host")" "Announces $host" "$command"; then how=restart; fi
+		if put_service "$(service_of "$host")" "Announces $host" "$command"; then
+			how=restart
+		fi
 		due="$due $(service_of "$host"):$how"
 	done
-	for each in $due; do start_service "${each%:*}" "${each#*:}"; done
+	for each in $due; do
+		start_service "${each%:*}" "${each#*:}"
+	done
 }
 
 # withdraw_all_but [HOST...]
 withdraw_all_but() {
+	local file name
 	for file in "$SERVICES"/cloudlet-name-* "$UNITS"/cloudlet-name-*.service; do
 		[ -e "$file" ] || continue
 		name=${file##*/cloudlet-name-}
-		case " $* " in *" ${name%.service}.local "*) ;; *) remove_service "name-${name%.service}" ;; esac
+		name=${name%.service}
+		if ! contains " $* " " $name.local "; then
+			remove_service "name-$name"
+		fi
 	done
 }
 
 serve() {
+	local address="$2"
+	local interface
 	interface=$(interface_with "$1")
-	address=$2
 	shift 2
 	# put_file sets a file's mode only after it has written the text.
 	mkdir -p "$FOLDER"
@@ -108,10 +143,15 @@ serve() {
 }
 
 faults() {
+	local host
 	each_file name_changed_file
 	[ $# -gt 0 ] || return 0
-	service_do status avahi-daemon || echo "Avahi does not run"
-	if firewall_lacks "$NAMES_MARK"; then echo "the firewall drops mDNS"; fi
+	if ! service_do status avahi-daemon; then
+		echo "Avahi does not run"
+	fi
+	if firewall_lacks "$NAMES_MARK"; then
+		echo "the firewall drops mDNS"
+	fi
 	for host in "$@"; do
 		if service_do status "cloudlet-$(service_of "$host")"; then
 			boot_fault "cloudlet-$(service_of "$host")"

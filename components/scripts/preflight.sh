@@ -39,17 +39,19 @@ check_kernel() {
 }
 
 main() {
+	local reboot=''
+	local info=''
+	local memory root disk
 	check_kernel "$1"
-	reboot=''
 	if [ -n "$missing" ] && kernel_was_upgraded; then
 		reboot=yes
 		missing=''
 	fi
-	[ -e /sys/fs/cgroup/cgroup.controllers ] || [ -d /sys/fs/cgroup/memory ] ||
+	if [ ! -e /sys/fs/cgroup/cgroup.controllers ] && [ ! -d /sys/fs/cgroup/memory ]; then
 		lacks "no cgroups are mounted at /sys/fs/cgroup"
+	fi
 	memory=$(($(awk '/^MemTotal:/ { print $2 }' /proc/meminfo) / 1024))
 	[ "$memory" -ge "$MIN_MEMORY_MB" ] || lacks "$memory MB of memory, but it needs $MIN_MEMORY_MB"
-	info=''
 	if pidof dockerd >/dev/null; then
 		info=$(docker info --format '{{.Swarm.LocalNodeState}} {{.DockerRootDir}}' 2>/dev/null) || info=''
 	fi
@@ -62,9 +64,12 @@ main() {
 		[ "$disk" -ge "$MIN_DISK_MB" ] || lacks "$disk MB free under $root, but it needs $MIN_DISK_MB"
 		;;
 	esac
-	[ -z "$reboot" ] || die "$KERNEL_UPGRADED${missing:+. The phone also cannot join a swarm:$missing}"
-	[ -z "$missing" ] || die "this phone cannot join a swarm:$missing
+	if [ -n "$reboot" ]; then
+		die "$KERNEL_UPGRADED${missing:+. The phone also cannot join a swarm:$missing}"
+	elif [ -n "$missing" ]; then
+		die "this phone cannot join a swarm:$missing
 A newer kernel for this phone may have the missing features."
+	fi
 }
 
 main "$@"

@@ -3,37 +3,57 @@
 # shellcheck shell=sh
 . include/services.sh
 
-# keep NAME TEXT DESCRIPTION [ARGUMENTS]
+# keep NAME TEXT DESCRIPTION [ARGUMENTS]: writes or removes a program. Adds `NAME:` to $programs, or `NAME:restart`
+# if the program has changed.
 keep() {
+	local how=''
 	if [ -z "$2" ]; then
 		remove_program "$1"
 		return
 	fi
-	how=''
-	if put_file "$HELD/$1" 755 "$2"; then how=restart; fi
-	if put_service "$1" "$3" "/bin/sh $HELD/$1 ${4-}"; then how=restart; fi
+	if put_file "$CLOUDLET_DIR/$1" 755 "$2"; then
+		how=restart
+	fi
+	if put_service "$1" "$3" "/bin/sh $CLOUDLET_DIR/$1 ${4-}"; then
+		how=restart
+	fi
 	programs="$programs $1:$how"
 }
 
+has_http_client() { have wget || have curl || have busybox; }
+
 need_http_client() {
-	have wget || have curl || have busybox || install_package wget
-	have wget || have curl || have busybox || die "the phone has none of wget, curl and busybox; install one of them"
+	if ! has_http_client; then
+		install_package wget
+	fi
+	has_http_client || die "the phone has none of wget, curl and busybox; install one of them"
 }
 
 main() {
-	programs=''
+	local programs=''
+	local program
 	# These programs talk to Docker's diagnostic port.
-	if [ -n "${EXCHANGE_NAMES-}${WATCHDOG-}${DRAIN_PHONES-}" ]; then need_http_client; fi
+	if [ -n "${EXCHANGE_NAMES-}${WATCHDOG-}${DRAIN_PHONES-}" ]; then
+		need_http_client
+	fi
 	keep exchange-names "${EXCHANGE_NAMES-}" "Exchanges the names of services with phones that are back on the wifi"
 	keep watchdog "${WATCHDOG-}" "Restarts a Docker that cannot return to the swarm"
 	keep keep-reserves "${KEEP_RESERVES-}" "Keeps memory and disk for SSH and Docker"
-	[ -n "${KEEP_RESERVES-}" ] || rm -rf "$(reserve_folder)"
+	if [ -z "${KEEP_RESERVES-}" ]; then
+		rm -rf "$(reserve_folder)"
+	fi
 	keep limit-charging "${LIMIT_CHARGING-}" "Stops charging the battery at $1 percent" "$1${UNTRIED_SWITCHES:+ untried}"
 	keep drain-phones "${DRAIN_PHONES-}" "Moves services away from phones that are hot or nearly empty" "$2 $3"
 	# After all files are written, because each init system then reads all services anew.
-	for program in $programs; do start_service "${program%:*}" "${program#*:}"; done
+	for program in $programs; do
+		start_service "${program%:*}" "${program#*:}"
+	done
 	if [ "$1" -lt 100 ] && grep -qsx Battery /sys/class/power_supply/*/type && ! can_stop_charging; then
-		if has_untried_switch; then echo "has an untried switch"; else echo "charges in full"; fi
+		if has_untried_switch; then
+			echo "has an untried switch"
+		else
+			echo "charges in full"
+		fi
 	fi
 }
 

@@ -5,12 +5,13 @@
 . include/faults.sh
 
 main() {
+	local program name
 	for program in "$@"; do
 		name=${program%=*}
-		if [ ! -s "$HELD/$name" ]; then
-			file_fault "$HELD/$name"
-		elif [ "$(sha256sum <"$HELD/$name" | cut -d ' ' -f 1)" != "${program#*=}" ]; then
-			echo "somebody changed $HELD/$name"
+		if [ ! -s "$CLOUDLET_DIR/$name" ]; then
+			file_fault "$CLOUDLET_DIR/$name"
+		elif [ "$(sha256sum <"$CLOUDLET_DIR/$name" | cut -d ' ' -f 1)" != "${program#*=}" ]; then
+			echo "somebody changed $CLOUDLET_DIR/$name"
 		else
 			service_fault "$name"
 		fi

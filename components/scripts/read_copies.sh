@@ -19,21 +19,27 @@
 KEPT=/var/lib/cloudlet-copies/volumes
 
 report() {
+	local file name used times folder newest
 	for file in "$PLACE"/status/*; do
 		[ -s "$file" ] || continue
-		used=no
-		if grep -qs " ${file##*/}\$" "$PLACE/in_use"; then used=yes; fi
-		printf 'made\t%s\t%s%s\n' "${file##*/}" "$(cut -d= -f2- "$file" | tr '\n' '\t')" "$used"
-		times=$(cat "$PLACE/shrank/${file##*/}" 2>/dev/null || true)
-		[ -z "$times" ] || printf 'shrank\t%s\t%s\t%s\n' "${file##*/}" "${times% *}" "${times#* }"
+		name=${file##*/}
+		used=$(yes_or_no grep -qs " $name\$" "$PLACE/in_use")
+		printf 'made\t%s\t%s%s\n' "$name" "$(cut -d= -f2- "$file" | tr '\n' '\t')" "$used"
+		times=$(cat "$PLACE/shrank/$name" 2>/dev/null || true)
+		if [ -n "$times" ]; then
+			printf 'shrank\t%s\t%s\t%s\n' "$name" "${times% *}" "${times#* }"
+		fi
 	done
 	for folder in "$KEPT"/*/snapshots; do
 		newest=$(find "$folder" -type f -exec stat -c %Y {} + 2>/dev/null | sort -n | tail -n 1)
-		[ -z "$newest" ] || printf 'kept\t%s\t%s\n' "$(basename "${folder%/snapshots}")" "$newest"
+		if [ -n "$newest" ]; then
+			printf 'kept\t%s\t%s\n' "$(basename "${folder%/snapshots}")" "$newest"
+		fi
 	done
 }
 
 list() {
+	local name url
 	while read -r name url; do
 		[ -n "$url" ] || continue
 		snapshots "$url/$1" "${2-}" | NAME=$name awk '$1 == "unread" { $1 = "unread " ENVIRON["NAME"] ":" } 1'
@@ -42,29 +48,42 @@ list() {
 
 # choose NAME [PHONE [TIME]]: sets $chosen to the lines of list for one copy
 choose() {
+	local all unread
 	[ -s "$PLACE/places" ] || die "cannot read the copies of $1: this phone has no list of their places"
 	all=$(list "$1" "${2-}")
-	chosen=$(printf '%s\n' "$all" | awk -v time="${3-}" '$1 != "unread" { if (time == "") time = $1; if ($1 == time) print }')
+	chosen=$(printf '%s\n' "$all" | awk -v time="${3-}" '$1 != "unread" {
+		if (time == "") time = $1
+		if ($1 == time) print
+	}')
 	unread=$(printf '%s\n' "$all" | sort | awk 'sub(/^unread /, "") { printf "%s%s", (n++ ? "; " : ""), $0 }')
-	[ -n "$chosen" ] || [ -z "$unread" ] || die "cannot read the copies of $1 on $unread"
+	if [ -z "$chosen" ] && [ -n "$unread" ]; then
+		die "cannot read the copies of $1 on $unread"
+	fi
 }
 
 newest() {
 	choose "$@"
-	[ -z "$chosen" ] || printf '%s\n' "$chosen" | cut -d ' ' -f 1-6
+	if [ -n "$chosen" ]; then
+		printf '%s\n' "$chosen" | cut -d ' ' -f 1-6
+	fi
 }
 
 # unpack VOLUME STACK USER:GROUP MODE SNAPSHOT REPOSITORY BYTES: one copy, beside the files that the volume has
 unpack() {
+	local end
 	kilobytes=$(($7 / 1024))
-	# tar accepts an archive that ends between two files, so restic must confirm the end.
+	# tar accepts an archive that ends between two files, so restic must have succeeded, too. A pipe hides the status
+	# of its first command, so the word `complete` goes around the pipe, on descriptor 3.
 	end=$({
 		{ ask "$6" dump --no-lock "$5" /files.tar 3>&- && echo complete >&3; } |
 			sh "$PLACE/volume.sh" unpack "$1" "$2" "$3" "$4" >/dev/null
-	} 3>&1) && [ "$end" = complete ]
+	} 3>&1) || return
+	[ "$end" = complete ]
 }
 
 check() {
+	local owner mode snapshot repository bytes
+	# Global, for the trap.
 	volume=${1%@*}
 	docker volume inspect "$volume" >/dev/null 2>&1 || die "the volume is not here any more"
 	choose "$1"
@@ -78,6 +97,7 @@ check() {
 }
 
 bring() {
+	local owner mode snapshot repository bytes
 	choose "$1" "${3-}" "${4-}"
 	[ -n "$chosen" ] || die "there is no copy of $1${4:+ from $4}"
 	while read -r _ _ owner mode snapshot repository bytes _; do

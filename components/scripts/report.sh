@@ -9,14 +9,18 @@ show() { printf '%s: %s\n' "$1" "$(tr -s '\n\t ' '   ')"; }
 
 # A kernel need not publish its configuration, so this also shows what is loaded.
 kernel() {
+	local module
 	zcat /proc/config.gz | grep -E "CONFIG_($FEATURES)[= ]" | sed 's/^# //; s/CONFIG_//; s/ is not set/=n/' | show 'kernel features'
 	for module in overlay vxlan br_netfilter ip_vs nf_tables; do
-		[ ! -d "/sys/module/$module" ] || echo "$module"
+		if [ -d "/sys/module/$module" ]; then
+			echo "$module"
+		fi
 	done | show 'kernel modules'
 	{ cat /sys/fs/cgroup/cgroup.controllers || ls /sys/fs/cgroup; } | show cgroups
 }
 
 programs() {
+	local file name
 	for file in /etc/init.d/cloudlet-* /etc/systemd/system/cloudlet-*.service; do
 		[ -e "$file" ] || continue
 		name=$(basename "$file" .service)
@@ -24,9 +28,21 @@ programs() {
 	done
 }
 
+system() {
+	uname -m
+	if booted_with_systemd; then
+		echo systemd
+	else
+		echo OpenRC
+	fi
+}
+
 facts() {
-	{ uname -m && if booted_with_systemd; then echo systemd; else echo OpenRC; fi; } | show system
-	for program in sudo doas apk apt-get nmcli nft iptables avahi-daemon; do command -v "$program"; done | show tools
+	local program
+	system | show system
+	for program in sudo doas apk apt-get nmcli nft iptables avahi-daemon; do
+		command -v "$program"
+	done | show tools
 	show load </proc/loadavg
 	kernel
 	ip -o -4 address show | awk '$2 !~ /^(lo|docker|veth)/ { print $2, $4 }' | show addresses
@@ -37,12 +53,21 @@ facts() {
 	programs
 }
 
+# Leaves out each line that differs from an earlier one only in its time.
+without_repeats() {
+	awk '{
+		text = $0
+		sub(/^time=[^ ]*/, "", text)
+		if (!seen[text]++) print
+	}'
+}
+
 log() {
 	if booted_with_systemd; then
 		journalctl --quiet --no-pager --output=cat --unit=docker --unit='cloudlet-*' --lines=300
 	else
 		tail -n 300 /var/log/docker.log
-	fi | grep -vE 'level=(info|debug)' | awk '{ text = $0; sub(/^time=[^ ]*/, "", text) } !seen[text]++' | tail -n 15
+	fi | grep -vE 'level=(info|debug)' | without_repeats | tail -n 15
 }
 
 main() { "$1" 2>/dev/null </dev/null || true; }

@@ -7,7 +7,8 @@
 
 # Removes what Swarm leaves behind: stopped tasks, as on a phone that was off, and a network that the
 # next join makes again.
-remove_leavings() {
+remove_swarm_leftovers() {
+	local container
 	[ "$(docker info --format '{{.Swarm.LocalNodeState}}' 2>/dev/null)" = inactive ] || return 0
 	docker ps -aq --filter label=com.docker.swarm.task.id | while read -r container; do
 		docker rm -f "$container" >/dev/null || echo "container $container could not be removed"
@@ -17,6 +18,7 @@ remove_leavings() {
 
 # Removes an old registry of the lab, which moved to another phone while this one was off.
 remove_registry() {
+	local container
 	docker ps -aq --filter label=cloudlet.registry | while read -r container; do
 		docker rm -f "$container" >/dev/null || echo "container $container could not be removed"
 		docker volume rm cloudlet-registry >/dev/null || echo "volume cloudlet-registry could not be removed"
@@ -24,6 +26,7 @@ remove_registry() {
 }
 
 remove_volumes() {
+	local volume
 	docker volume ls -q --filter label=com.docker.stack.namespace | while read -r volume; do
 		docker volume rm "$volume" >/dev/null || echo "volume $volume could not be removed"
 	done
@@ -31,9 +34,12 @@ remove_volumes() {
 
 # Removes our firewall rules.
 close_firewall() {
+	local removals
 	if firewall_drops; then
 		removals=$(firewall_removals)
-		[ -z "$removals" ] || printf '%s\n' "$removals" | nft -f -
+		if [ -n "$removals" ]; then
+			printf '%s\n' "$removals" | nft -f -
+		fi
 	fi
 	rm -f "$FIREWALL_FILE"
 }
@@ -41,6 +47,7 @@ close_firewall() {
 # Removes our settings, which made Docker wait for the wifi, loaded ip_vs, protected its containers and kept the
 # phone awake. Settings of others stay.
 remove_settings() {
+	local file
 	if [ -e "$WIFI_ONLINE" ]; then
 		# Stopping it would stop a Docker that was running before cloudlet came.
 		rc-service "${WIFI_ONLINE##*/}" zap >/dev/null 2>&1 || true
@@ -48,7 +55,9 @@ remove_settings() {
 	fi
 	if grep -qsxF "$SETTINGS_BEGIN" "$DOCKER_SETTINGS"; then
 		sed -i "/^$SETTINGS_BEGIN\$/,/^$SETTINGS_END\$/d" "$DOCKER_SETTINGS"
-		[ -s "$DOCKER_SETTINGS" ] || rm "$DOCKER_SETTINGS"
+		if [ ! -s "$DOCKER_SETTINGS" ]; then
+			rm "$DOCKER_SETTINGS"
+		fi
 	fi
 	for file in "$DOCKER_UNIT" "$CONTAINERD_UNIT" "$OOMD_SLICE" "$OOMD_ROOT" "$AWAKE_SYSTEMD" "$AWAKE_ELOGIND"; do
 		if [ -e "$file" ]; then
@@ -57,7 +66,11 @@ remove_settings() {
 		fi
 	done
 	rm -f "$MODULES_FILE"
-	if booted_with_systemd; then systemctl daemon-reload; else rc-update -u >/dev/null 2>&1 || true; fi
+	if booted_with_systemd; then
+		systemctl daemon-reload
+	else
+		rc-update -u >/dev/null 2>&1 || true
+	fi
 }
 
 allow_passwords() {
@@ -69,49 +82,72 @@ allow_passwords() {
 # Prints the file that lets USER become root without a password. The file and our key stay, because the
 # next `make up` may not know the password.
 root_rule() {
-	for file in "/etc/sudoers.d/zz-cloudlet-$1" "/etc/doas.d/zz-cloudlet-$1.conf" /etc/doas.conf; do
-		if [ "${file##*/}" != doas.conf ] || grep -qsx "permit nopass $1" "$file"; then
-			[ ! -e "$file" ] || printf 'root_rule=%s\n' "$file"
+	local file
+	for file in "/etc/sudoers.d/zz-cloudlet-$1" "/etc/doas.d/zz-cloudlet-$1.conf"; do
+		if [ -e "$file" ]; then
+			printf 'root_rule=%s\n' "$file"
 		fi
 	done
+	if grep -qsx "permit nopass $1" /etc/doas.conf; then
+		echo "root_rule=/etc/doas.conf"
+	fi
 }
 
 # With systemd, Docker also started its socket, which would start Docker again at the next request.
 stop_docker() {
 	service_do stop docker || die "Docker did not stop"
-	if booted_with_systemd && grep -qsx 'docker_socket=no' "$HELD/found"; then
+	if booted_with_systemd && grep -qsx 'docker_socket=no' "$CLOUDLET_DIR/found"; then
 		systemctl stop docker.socket 2>/dev/null || true
 	fi
-	# shellcheck disable=SC2046
-	clear_links $(links_left)
+	clear_all_links
 }
 
 main() {
-	if held_by_another "$1"; then
-		echo "the phone is now $(cat "$HELD/name"), so it stays as it is"
+	local phone="$1"
+	local user="$2"
+	local was_enabled="$3"
+	local was_running="$4"
+	local was_in_group="$5"
+	local program
+	shift 5
+	if has_different_name "$phone"; then
+		echo "the phone is now $(cat "$CLOUDLET_DIR/name"), so it stays as it is"
 		return
 	fi
-	shift
-	for program in watchdog exchange-names limit-charging drain-phones keep-reserves; do remove_program "$program"; done
+	for program in watchdog exchange-names limit-charging drain-phones keep-reserves; do
+		remove_program "$program"
+	done
 	rm -rf "$(reserve_folder)"
-	remove_leavings
+	remove_swarm_leftovers
 	remove_registry
-	case " $* " in *' images '*) docker image prune -af >/dev/null ;; esac
-	case " $* " in *' volumes '*) remove_volumes ;; esac
+	if contains " $* " ' images '; then
+		docker image prune -af >/dev/null
+	fi
+	if contains " $* " ' volumes '; then
+		remove_volumes
+	fi
 	close_firewall
-	if [ "$2" = no ] && service_is_enabled docker; then service_disable docker; fi
-	if [ "$3" = no ]; then
-		! service_do status docker || stop_docker
+	if [ "$was_enabled" = no ] && service_is_enabled docker; then
+		service_disable docker
+	fi
+	if [ "$was_running" = no ]; then
+		if service_do status docker; then
+			stop_docker
+		fi
 	elif [ -e "$DOCKER_RESTART_DUE" ]; then
 		docker_restart || die "Docker did not restart with its old settings"
 	fi
 	remove_settings
-	if [ "$4" = no ] && user_in_group "$1" docker; then
-		if have gpasswd; then gpasswd -d "$1" docker >/dev/null; else delgroup "$1" docker >/dev/null; fi
+	if [ "$was_in_group" = no ] && user_in_group "$user" docker; then
+		if have gpasswd; then
+			gpasswd -d "$user" docker >/dev/null
+		else
+			delgroup "$user" docker >/dev/null
+		fi
 	fi
 	allow_passwords
-	rm -rf "$HELD" /run/cloudlet-steps
-	root_rule "$1"
+	rm -rf "$CLOUDLET_DIR" /run/cloudlet-steps
+	root_rule "$user"
 }
 
 main "$@"

@@ -3,10 +3,13 @@
 
 # Of the network, the image and the container.
 NAME=cloudlet-self-test
+REMOVE_SECONDS=20
 
 # try_switch FILE VALUE BEFORE. The trap also lets the phone charge again if the connection breaks.
 try_switch() {
-	switch=$1 before=$3
+	# Global, for the trap.
+	switch=$1
+	before=$3
 	trap 'echo "$before" >"$switch"' EXIT
 	trap 'exit 1' HUP INT TERM PIPE
 	echo "$2" >"$switch"
@@ -16,6 +19,7 @@ try_switch() {
 
 # Only the kernel's usual switches: nobody knows whether a charger's own switch turns on again.
 charge() {
+	local supply
 	for supply in /sys/class/power_supply/*; do
 		if [ -e "$supply/charge_control_end_threshold" ]; then
 			try_switch "$supply/charge_control_end_threshold" 80 "$(cat "$supply/charge_control_end_threshold")"
@@ -32,8 +36,9 @@ temperature() { grep -s . /sys/class/power_supply/*/temp || echo "no battery rep
 
 # The image is the phone's own BusyBox, so it needs no download and fits the processor.
 container() {
+	local busybox
 	busybox=$(command -v busybox)
-	# shellcheck disable=SC2046
+	# shellcheck disable=SC2046 # a list of libraries
 	tar -chf - "$busybox" $(ldd "$busybox" 2>/dev/null | grep -o '/[^ ]*' | sort -u) 2>/dev/null |
 		docker import - "$NAME" >/dev/null
 	docker run --rm --name "$NAME" --network "$NAME" --entrypoint "$busybox" "$@" </dev/null
@@ -58,11 +63,15 @@ remove_image() {
 
 # clean [network]
 clean() {
-	wait_for 20 remove_image || die "cannot remove the container and the image $NAME"
+	wait_for "$REMOVE_SECONDS" remove_image || die "cannot remove the container and the image $NAME"
 	# identify.sh leaves its text on the console.
-	[ ! -w /dev/tty1 ] || printf '\033[H\033[2J' >/dev/tty1 || true
-	[ $# = 0 ] || ! docker network inspect "$NAME" >/dev/null 2>&1 || wait_for 20 docker network rm "$NAME" ||
-		die "cannot remove the network $NAME; run docker network rm $NAME"
+	if [ -w /dev/tty1 ]; then
+		printf '\033[H\033[2J' >/dev/tty1 || true
+	fi
+	if [ $# -gt 0 ] && docker network inspect "$NAME" >/dev/null 2>&1; then
+		wait_for "$REMOVE_SECONDS" docker network rm "$NAME" ||
+			die "cannot remove the network $NAME; run docker network rm $NAME"
+	fi
 	echo ok
 }
 

@@ -4,7 +4,9 @@
 # shellcheck shell=sh
 
 main() {
-	if ! have dockerd || [ -n "$(pidof dockerd)" ]; then return; fi
+	if ! have dockerd || [ -n "$(pidof dockerd)" ]; then
+		return
+	fi
 	if booted_with_systemd; then
 		systemctl start --no-block docker
 	else

@@ -4,11 +4,17 @@
 # shellcheck shell=sh
 
 SECONDS_FOR_ONE=${SECONDS_FOR_ONE:-8}
+# A manager that was removed while it ran asks the others for 20 s before it answers.
+REMOVED_MANAGER_SECONDS=25
+# A Docker that does not print its version in this time hangs.
+VERSION_SECONDS=3
 
 # first_line FILE
 first_line() {
-	line=''
-	[ ! -r "$1" ] || read -r line <"$1" 2>/dev/null || true
+	local line=''
+	if [ -r "$1" ]; then
+		read -r line <"$1" 2>/dev/null || true
+	fi
 	printf '%s\n' "$line"
 }
 
@@ -22,33 +28,41 @@ model() {
 	fi
 }
 
-os_release() { (
+os_release() (
 	# shellcheck source=/dev/null
-	. /etc/os-release && printf '%s\n' "${PRETTY_NAME:-$ID}"
-) 2>/dev/null; }
+	. /etc/os-release || exit
+	printf '%s\n' "${PRETTY_NAME:-$ID}"
+)
 
 machine() {
 	printf 'model=%s\n' "$(model)"
 	printf 'kernel=%s\n' "$(uname -r)"
-	printf 'os=%s\n' "$(os_release)"
+	printf 'os=%s\n' "$(os_release 2>/dev/null)"
 	awk '/^MemTotal:/ { printf "memory_mb=%d\n", $2 / 1024 }
 		/^MemAvailable:/ { printf "free_memory_mb=%d\n", $2 / 1024 }' /proc/meminfo
 }
 
 battery() {
+	local supply
 	for supply in /sys/class/power_supply/*; do
 		if [ "$(first_line "$supply/type")" = Battery ]; then
 			printf 'battery_percent=%s\n' "$(first_line "$supply/capacity")"
-			[ ! -r "$supply/temp" ] || printf 'battery_decidegrees=%s\n' "$(first_line "$supply/temp")"
+			if [ -r "$supply/temp" ]; then
+				printf 'battery_decidegrees=%s\n' "$(first_line "$supply/temp")"
+			fi
 			printf 'battery_can_stop=%s\n' "$(yes_or_no can_stop_charging)"
-			if has_untried_switch; then echo battery_untried_switch=yes; fi
+			if has_untried_switch; then
+				echo battery_untried_switch=yes
+			fi
 			return
 		fi
 	done
 }
 
 disk() {
-	free_mb "$(docker_root "$(printf '%s\n' "$info" | sed -n 's/^docker_root=//p')")" 2>/dev/null | sed 's/^/free_disk_mb=/'
+	local reported
+	reported=$(printf '%s\n' "$info" | sed -n 's/^docker_root=//p')
+	free_mb "$(docker_root "$reported")" 2>/dev/null | sed 's/^/free_disk_mb=/'
 }
 
 # docker_info SECONDS
@@ -66,28 +80,32 @@ swarm_id={{with .Swarm.Cluster}}{{.ID}}{{end}}
 swarm_error={{.Swarm.Error}}' 2>/dev/null
 }
 
+# Whether $info comes from a Docker that runs.
+has_version() {
+	case $info in
+	*docker_version=[0-9]*) return 0 ;;
+	*) return 1 ;;
+	esac
+}
+
+# Also sets $info to what docker_info printed.
 engine() {
-	info='' docker_runs=''
+	info=''
 	if ! have dockerd; then
 		echo docker=missing
 		return
 	fi
 	info=$(docker_info "$SECONDS_FOR_ONE") || true
-	case $info in
-	*docker_version=[0-9]*) ;;
-	*)
-		# A manager that was removed while it ran asks the others for 20 s before it answers. An engine
-		# that hangs does not even print its version.
-		if bounded 3 docker version >/dev/null 2>&1; then info=$(docker_info 25) || true; fi
-		;;
-	esac
-	case $info in
-	*docker_version=[0-9]*)
-		docker_runs=yes
+	if ! has_version && bounded "$VERSION_SECONDS" docker version >/dev/null 2>&1; then
+		info=$(docker_info "$REMOVED_MANAGER_SECONDS") || true
+	fi
+	if has_version; then
 		printf 'docker=running\n%s\n' "$info"
-		;;
-	*) if service_do status docker; then echo docker=silent; else echo docker=stopped; fi ;;
-	esac
+	elif service_do status docker; then
+		echo docker=silent
+	else
+		echo docker=stopped
+	fi
 }
 
 # The files that engine.sh writes on this phone.
@@ -109,6 +127,7 @@ engine_files() {
 }
 
 missing_engine_files() {
+	local file
 	for file in $(engine_files); do
 		if [ ! -s "$file" ]; then
 			echo "$file"
@@ -119,13 +138,27 @@ missing_engine_files() {
 # docker_settings USER
 docker_settings() {
 	have dockerd || return 0
-	if [ -n "$docker_runs" ] && [ "$root" = yes ] && docker_rules_are_gone; then echo docker_rules=gone; fi
+	if has_version && [ "$root" = yes ] && docker_rules_are_gone; then
+		echo docker_rules=gone
+	fi
 	printf 'docker_at_boot=%s\n' "$(yes_or_no service_is_enabled docker)"
-	[ -z "$device" ] || printf 'docker_awaits_wifi=%s\n' "$(yes_or_no docker_awaits_wifi)"
+	if [ -n "$device" ]; then
+		printf 'docker_awaits_wifi=%s\n' "$(yes_or_no docker_awaits_wifi)"
+	fi
 	# The user may not see into a folder that only root can open.
-	[ "$root" = no ] || printf 'missing_files=%s\n' "$(missing_engine_files | tr '\n' ' ')"
+	if [ "$root" = yes ]; then
+		printf 'missing_files=%s\n' "$(missing_engine_files | tr '\n' ' ')"
+	fi
 	printf 'user_may_use_docker=%s\n' "$(yes_or_no user_in_group "$1" docker)"
 	printf 'daemon_json=%s\n' "$(base64 2>/dev/null </etc/docker/daemon.json | tr -d '\n')"
+}
+
+# print_profile <SETTINGS
+print_profile() {
+	local ssid autoconnect priority
+	if read -r ssid && read -r autoconnect && read -r priority; then
+		printf 'wifi_ssid=%s\nwifi_autoconnect=%s\nwifi_priority=%s\n' "$ssid" "$autoconnect" "$priority"
+	fi
 }
 
 wifi() {
@@ -133,15 +166,13 @@ wifi() {
 	printf 'wifi_device=%s\n' "$device"
 	[ -n "$profile" ] || return 0
 	bounded "$SECONDS_FOR_ONE" nmcli -e no -g "802-11-wireless.ssid,connection.autoconnect,connection.autoconnect-priority" \
-		connection show "$profile" 2>/dev/null | {
-		read -r ssid && read -r autoconnect && read -r priority &&
-			printf 'wifi_ssid=%s\nwifi_autoconnect=%s\nwifi_priority=%s\n' "$ssid" "$autoconnect" "$priority"
-	} || true
+		connection show "$profile" 2>/dev/null | print_profile
 	bounded "$SECONDS_FOR_ONE" nmcli -e no -t -f IN-USE,SIGNAL device wifi list ifname "$device" --rescan no 2>/dev/null |
 		sed -n 's/^\*:/wifi_signal=/p'
 }
 
 firewall() {
+	local at_boot=''
 	[ "$root" = yes ] || return 0
 	if ! firewall_drops; then
 		echo firewall=none
@@ -149,7 +180,10 @@ firewall() {
 	fi
 	echo firewall=drops
 	printf 'firewall_lets_in=%s\n' "$(nft list chain inet filter input | firewall_marks)"
-	printf 'firewall_at_boot=%s\n' "$([ ! -r "$FIREWALL_FILE" ] || firewall_marks <"$FIREWALL_FILE")"
+	if [ -r "$FIREWALL_FILE" ]; then
+		at_boot=$(firewall_marks <"$FIREWALL_FILE")
+	fi
+	printf 'firewall_at_boot=%s\n' "$at_boot"
 	printf 'containers_get_out=%s\n' "$(yes_or_no containers_get_out)"
 }
 
@@ -161,10 +195,19 @@ space() {
 }
 
 main() {
-	if [ "${2-}" = space ]; then space && return; fi
+	# The functions above read $root, $device and $profile.
+	local root device profile links
+	if [ "${2-}" = space ]; then
+		space || true
+		return 0
+	fi
 	# First the clock, because cloudlet compares it with its own at once.
 	printf 'clock=%s\n' "$(date -u +%s)"
-	if [ "$(id -u)" = 0 ]; then root=yes; else root=no; fi
+	if [ "$(id -u)" = 0 ]; then
+		root=yes
+	else
+		root=no
+	fi
 	printf 'root=%s\n' "$root"
 	links=$(links_left)
 	machine
@@ -175,15 +218,19 @@ main() {
 		return
 	fi
 	profile=$(wifi_device || true)
-	device=${profile%% *} profile=${profile#* }
+	device=${profile%% *}
+	profile=${profile#* }
 	docker_settings "$1"
 	disk
-	printf 'certificate=%s\n' "$(cat "$HELD/acme/validity" "$HELD/acme/error" 2>/dev/null | tr '\n' ' ')"
+	printf 'certificate=%s\n' "$(cat "$CLOUDLET_DIR/acme/validity" "$CLOUDLET_DIR/acme/error" 2>/dev/null | tr '\n' ' ')"
 	wifi
 	firewall
-	tail -q -n 100 "$HELD/repairs" /run/cloudlet-watchdog.unreached 2>/dev/null || true
-	# shellcheck disable=SC2086
-	[ -z "$links" ] || printf 'docker_links_left=%s\n' "$(links_left $links | xargs)"
+	tail -q -n 100 "$CLOUDLET_DIR/repairs" /run/cloudlet-watchdog.unreached 2>/dev/null || true
+	# Docker moves a new link at once, so only a link that was there during the whole survey is left over.
+	if [ -n "$links" ]; then
+		# shellcheck disable=SC2086 # a list of names
+		printf 'docker_links_left=%s\n' "$(links_left $links | xargs)"
+	fi
 }
 
 main "$@"

@@ -4,6 +4,10 @@
 # shellcheck shell=sh
 
 ATTEMPTS=5
+STOP_OR_START_SECONDS=90
+CHANGE_SECONDS=10
+# An older copy belongs to a take that was killed.
+LEFTOVER_MINUTES=60
 CANNOT_COPY="cannot copy the swarm's folder; check that the phone's disk is not full"
 
 answers() { docker version --format '{{.Server.Version}}' >/dev/null 2>&1; }
@@ -12,29 +16,35 @@ is_gone() { ! pidof dockerd >/dev/null; }
 
 # docker.socket would start Docker again at the next request, so it stops first.
 stop_docker() {
-	if booted_with_systemd; then service_do stop docker.socket || true; fi
+	if booted_with_systemd; then
+		service_do stop docker.socket || true
+	fi
 	service_do stop docker || true
-	wait_for 90 is_gone
+	wait_for "$STOP_OR_START_SECONDS" is_gone
 }
 
 start_docker() {
-	# shellcheck disable=SC2046
-	if is_gone; then clear_links $(links_left); fi
+	if is_gone; then
+		clear_all_links
+	fi
 	service_do start docker || true
-	wait_for 90 answers
+	wait_for "$STOP_OR_START_SECONDS" answers
 }
 
 # Starts Docker again, whatever failed.
 leave() {
 	rm -f "$tar"
-	if is_gone; then start_docker || true; fi
+	if is_gone; then
+		start_docker || true
+	fi
 }
 
 # Raft notes on disk that a change is committed only when it writes the next change, and a restore drops
 # what lacks this note. So the last change before a copy must be one that changes nothing.
 flush_log() {
+	local node
 	node=$(docker info --format '{{.Swarm.NodeID}}')
-	wait_for 10 docker node update "$node" || die "the swarm accepts no change, so its copy would be incomplete"
+	wait_for "$CHANGE_SECONDS" docker node update "$node" || die "the swarm accepts no change, so its copy would be incomplete"
 }
 
 # needed [TEST...]: the paths that a restore needs. Docker makes the others again: worker/tasks.db, which
@@ -44,6 +54,7 @@ needed() { find swarm -path swarm/worker -prune -o ! -name '*.tmp' "$@" -print; 
 # Changes with each new key, snapshot or file of the log. It ignores new entries, which a busy swarm writes
 # all the time: Raft only appends them to a file of fixed size, and reads a copy as it does after a power cut.
 fingerprint() {
+	local file
 	needed -type f | sort | while read -r file; do
 		case $file in
 		*.wal) stat -c '%s %n' "$file" ;;
@@ -53,6 +64,7 @@ fingerprint() {
 }
 
 copy_files() {
+	local path
 	needed | while read -r path; do
 		if [ -d "$path" ]; then
 			mkdir "$work/$path" || exit 1
@@ -64,6 +76,7 @@ copy_files() {
 
 # Copies the folder into $work, so that its files match each other.
 copy_folder() {
+	local before is_copied
 	for _ in $(seq "$ATTEMPTS"); do
 		rm -rf "$work/swarm"
 		before=$(fingerprint)
@@ -80,8 +93,9 @@ copy_folder() {
 take() {
 	[ -d "$root/swarm" ] || die "the phone is in no swarm"
 	# No trap runs after SIGKILL or a power cut, and a copy has the swarm's keys.
-	find "$HELD" -maxdepth 1 -name 'swarm.??????' -mmin +60 -exec rm -rf {} +
-	work=$(mktemp -d "$HELD/swarm.XXXXXX")
+	find "$CLOUDLET_DIR" -maxdepth 1 -name 'swarm.??????' -mmin "+$LEFTOVER_MINUTES" -exec rm -rf {} +
+	# Global, for the trap.
+	work=$(mktemp -d "$CLOUDLET_DIR/swarm.XXXXXX")
 	trap 'rm -rf "$work"' EXIT
 	trap 'exit 1' HUP INT TERM PIPE
 	flush_log
@@ -92,6 +106,7 @@ take() {
 }
 
 put() {
+	local state
 	trap leave EXIT
 	state=$(docker info --format '{{.Swarm.LocalNodeState}}')
 	[ "$state" = inactive ] || die "the phone is already in a swarm; its state there is $state"
@@ -110,13 +125,15 @@ put() {
 }
 
 main() {
+	local task="$1"
+	local root
 	umask 077
-	task=$1
+	# Global, for the traps.
 	tar=${2-}
 	trap 'rm -f "$tar"' EXIT
 	answers || die "Docker does not answer"
 	root=$(docker info --format '{{.DockerRootDir}}')
-	mkdir -p "$HELD"
+	mkdir -p "$CLOUDLET_DIR"
 	"$task"
 }
 

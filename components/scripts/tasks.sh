@@ -3,10 +3,14 @@
 #   report [PID,CONTAINER,NAME]...   prints `now SECONDS`, Docker's log lines about failed tasks, `unhealthy SERVICE`, and
 #                                    `name NAME ADDRESS...` with what each name means to the task with that process
 #   connect PID CONTAINER PORT       connects standard input and output to this port of the task
-# shellcheck shell=sh disable=SC2046
+# shellcheck shell=sh
 
 # Under `compose:`, a health check has endless retries, so Docker still calls such a task healthy.
 UNHEALTHY='{{if ge .State.Health.FailingStreak 3}}unhealthy {{index .Config.Labels "com.docker.swarm.service.name"}}{{end}}'
+
+DOCKER_ANSWER_SECONDS=10
+# Docker's name server, as a task sees it.
+NAME_SERVER=127.0.0.11
 
 # is_there PID CONTAINER: the task may have ended, and a different process may have its number now.
 is_there() { grep -qsF "$2" "/proc/$1/cgroup"; }
@@ -21,30 +25,39 @@ failures() {
 
 # look_up PID CONTAINER NAME. Docker answers at once for its own names, and asks the router for all others.
 look_up() {
+	local addresses=''
+	local answer word
 	is_there "$1" "$2" || return 0
-	answer=$(busybox nsenter -t "$1" -n busybox nslookup -type=a -timeout=3 "$3." 127.0.0.11 2>&1) || true
+	answer=$(busybox nsenter -t "$1" -n busybox nslookup -type=a -timeout=3 "$3." "$NAME_SERVER" 2>&1) || true
 	is_there "$1" "$2" || return 0
 	case $answer in
 	*'nsenter:'* | *'applet not found'* | *'Usage:'*) die "$answer" ;;
 	esac
-	addresses=''
 	for word in $answer; do
-		case $word in *[!0-9.]* | 127.0.0.11) ;; *) addresses="$addresses $word" ;; esac
+		case $word in
+		*[!0-9.]* | "$NAME_SERVER") ;;
+		*) addresses="$addresses $word" ;;
+		esac
 	done
 	printf 'name %s%s\n' "$3" "$addresses"
 }
 
 report() {
+	local asking=''
+	local containers question rest process
 	printf 'now %s\n' "$(date -u +%s)"
 	failures
-	bounded 10 docker inspect --format "$UNHEALTHY" $(bounded 10 docker ps -q -f health=healthy) 2>/dev/null || true
-	asking=''
+	containers=$(bounded "$DOCKER_ANSWER_SECONDS" docker ps -q -f health=healthy) || true
+	# shellcheck disable=SC2086 # a list of containers
+	bounded "$DOCKER_ANSWER_SECONDS" docker inspect --format "$UNHEALTHY" $containers 2>/dev/null || true
 	for question; do
 		rest=${question#*,}
 		look_up "${question%%,*}" "${rest%%,*}" "${rest#*,}" &
 		asking="$asking $!"
 	done
-	for process in $asking; do wait "$process"; done
+	for process in $asking; do
+		wait "$process"
+	done
 }
 
 connect() {

@@ -8,7 +8,7 @@
 
 RUN=/run/cloudlet-upgrade
 UNIT=cloudlet-upgrade
-UNFINISHED=$HELD/upgrade-unfinished
+UNFINISHED=$CLOUDLET_DIR/upgrade-unfinished
 
 # quietly COMMAND...: shows what COMMAND printed only if it fails; sets $printed
 quietly() { printed=$("$@" 2>&1 </dev/null) || die "$(printf '%s\n' "$printed" | tail -n 8)"; }
@@ -16,10 +16,17 @@ quietly() { printed=$("$@" 2>&1 </dev/null) || die "$(printf '%s\n' "$printed" |
 # apk keeps the new version of a package whose script failed, and only `apk fix` lists that package.
 # Until then, even a complete simulation fails, with a summary such as `1 error; 900 MiB in 300 packages`.
 simulate_apk() {
+	local action plan failed
 	for action in upgrade fix; do
-		if plan=$(apk "$action" --simulate 2>&1); then failed=no; else failed=yes; fi
+		if plan=$(apk "$action" --simulate 2>&1); then
+			failed=no
+		else
+			failed=yes
+		fi
 		printf '%s\n' "$plan"
-		[ "$failed" = no ] || printf '%s\n' "$plan" | grep -Eq '^[0-9]+ errors?;' || return 1
+		if [ "$failed" = yes ] && ! printf '%s\n' "$plan" | grep -Eq '^[0-9]+ errors?;'; then
+			return 1
+		fi
 	done
 }
 
@@ -43,21 +50,35 @@ waiting() {
 # `apk fix` comes second, because the mirror may have only a newer version of the broken package.
 job() {
 	cat <<'END'
-if command -v apk >/dev/null; then
-	run() { apk "$1" --wait 1800 --no-interactive; }
-	run upgrade || { run fix && run upgrade; }
-else
-	export DEBIAN_FRONTEND=noninteractive
-	dpkg --configure -a --force-confdef --force-confold &&
+LOCK_SECONDS=1800
+
+run_apk() { apk "$1" --wait "$LOCK_SECONDS" --no-interactive; }
+
+upgrade() {
+	if ! command -v apk >/dev/null; then
+		export DEBIAN_FRONTEND=noninteractive
+		dpkg --configure -a --force-confdef --force-confold || return
 		apt-get -y -q -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold \
-			-o DPkg::Lock::Timeout=1800 upgrade --with-new-pkgs
-fi && echo done >"$1/state" || echo failed >"$1/state"
+			-o "DPkg::Lock::Timeout=$LOCK_SECONDS" upgrade --with-new-pkgs
+	elif ! run_apk upgrade; then
+		run_apk fix || return
+		run_apk upgrade
+	fi
+}
+
+if upgrade; then
+	echo done >"$1/state"
+else
+	echo failed >"$1/state"
+fi
 END
 }
 
 start() {
-	if [ "$(result)" = running ]; then return; fi
-	mkdir -p "$RUN" "$HELD"
+	if [ "$(result)" = running ]; then
+		return
+	fi
+	mkdir -p "$RUN" "$CLOUDLET_DIR"
 	touch "$UNFINISHED"
 	job >"$RUN/job"
 	echo running >"$RUN/state"

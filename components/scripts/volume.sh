@@ -16,7 +16,7 @@
 
 # A paused service must not wait for a connection that broke: taking a volume may last this long, and a
 # second more for each megabyte.
-PATIENCE=60
+PAUSE_SECONDS=60
 # Seconds for each piece of a tar, at most 4 MB: while a service is paused, and while none is.
 STALL=60
 LONG_STALL=120
@@ -26,24 +26,31 @@ COMMAND_START=600
 TAKES=/run/cloudlet-copies.takes
 
 list() {
+	local volumes name folder
 	volumes=$(docker volume ls -q) || die "Docker does not answer"
 	[ -n "$volumes" ] || return 0
-	# shellcheck disable=SC2086
+	# shellcheck disable=SC2086 # a list of volumes
 	docker volume inspect --format '{{.Name}} {{.Mountpoint}}' $volumes | while read -r name folder; do
 		# The files of a sealed volume are in a store.
-		if is_sealed "$folder"; then continue; fi
+		if is_sealed "$folder"; then
+			continue
+		fi
 		finish_swap "$folder"
-		# Docker may have started a service with the empty volume: then it has newer data.
-		[ -e "${folder%/*}/$WAITS" ] && [ -z "$(docker ps -aq --filter "volume=$name")" ] || echo "$name"
+		# A volume that waits for a restore counts only if Docker has started a service with it: then it has newer data.
+		if [ ! -e "${folder%/*}/$WAITS" ] || [ -n "$(docker ps -aq --filter "volume=$name")" ]; then
+			echo "$name"
+		fi
 	done
 }
 
 look() {
+	local folder
 	folder=$(folder_of "$1") || die "the volume $1 is not here"
 	printf '%s %s\n' "$(stat -c '%u:%g %a' "$folder")" "$(du -sk "$folder" | cut -f 1)"
 }
 
-# identity PID: with the time of its start, because Linux uses a number again. Nothing if the process has ended.
+# identity PID: prints PID.START, with the time of the process's start, because Linux uses a PID again. Prints nothing
+# if the process has ended.
 identity() { awk '$3 != "Z" { print $1 "." $22 }' "/proc/$1/stat" 2>/dev/null || true; }
 
 is_paused() { [ "$(docker inspect --format '{{.State.Paused}}' "$1" 2>/dev/null)" = true ]; }
@@ -51,13 +58,18 @@ is_paused() { [ "$(docker inspect --format '{{.State.Paused}}' "$1" 2>/dev/null)
 # end_command MARK: kills the processes with this variable. When `docker exec` dies, its command stays in the
 # container for ever, and PostgreSQL keeps all its logs for a pg_basebackup that hangs.
 end_command() {
-	for each in /proc/[0-9]*; do
-		if tr '\000' '\n' <"$each/environ" | grep -qxF "$1"; then kill -9 "${each##*/}" || true; fi
+	local process
+	for process in /proc/[0-9]*; do
+		if tr '\000' '\n' <"$process/environ" | grep -qxF "$1"; then
+			kill -9 "${process##*/}" || true
+		fi
 	done 2>/dev/null
 }
 
 release() {
-	needed='' ended=''
+	local needed=''
+	local ended=''
+	local record process mark snapshot containers container
 	for record in "$TAKES"/*; do
 		[ -d "$record" ] || continue
 		process=${record##*/}
@@ -68,7 +80,9 @@ release() {
 		fi
 	done
 	for record in $ended; do
-		if mark=$(grep -s . "$record/command"); then end_command "$mark"; fi
+		if mark=$(grep -s . "$record/command"); then
+			end_command "$mark"
+		fi
 		if snapshot=$(grep -s . "$record/snapshot"); then
 			rm -f "${snapshot%/store/*}/in_flight.${snapshot##*/}"
 			btrfs -q subvolume delete "$snapshot" 2>/dev/null || true
@@ -76,8 +90,13 @@ release() {
 		containers=$(cat "$record/paused" 2>/dev/null || true)
 		for container in $containers; do
 			# `make backup` and a scheduled copy may read one volume at the same time.
-			case "$needed " in *" $container "*) continue ;; esac
-			docker unpause "$container" >/dev/null 2>&1 || ! is_paused "$container" || continue 2
+			if contains "$needed " " $container "; then
+				continue
+			fi
+			if ! docker unpause "$container" >/dev/null 2>&1 && is_paused "$container"; then
+				# The record stays, so that the next release tries again.
+				continue 2
+			fi
 		done
 		rm -rf "$record"
 	done
@@ -86,9 +105,10 @@ release() {
 # relay FIRST NEXT: as cat, but fails if the first piece or a next one takes more seconds. After a broken
 # connection, restic 0.18 and sshd neither read their input nor close it.
 relay() {
-	allowed=$1
-	while bounded "$allowed" dd bs=65536 count=64 2>"$own/counts"; do
-		read -r counts _ <"$own/counts"
+	local allowed="$1"
+	local counts
+	while bounded "$allowed" dd bs=65536 count=64 2>"$own_record/counts"; do
+		read -r counts _ <"$own_record/counts"
 		[ "$counts" != 0+0 ] || return 0
 		allowed=$2
 	done
@@ -97,11 +117,12 @@ relay() {
 
 # stream FIRST NEXT COMMAND...: prints the command's output through relay
 stream() {
-	first=$1 next=$2
+	local first="$1"
+	local next="$2"
 	shift 2
-	mkfifo "$own/tar"
-	"$@" >"$own/tar" </dev/null &
-	if ! relay "$first" "$next" <"$own/tar"; then
+	mkfifo "$own_record/tar"
+	"$@" >"$own_record/tar" </dev/null &
+	if ! relay "$first" "$next" <"$own_record/tar"; then
 		kill "$!" 2>/dev/null || true
 		die "the copy of $volume made no progress"
 	fi
@@ -109,28 +130,34 @@ stream() {
 }
 
 take() {
-	volume=$1
+	local volume="$1"
+	local folder megabytes mark store snapshot container
 	shift
 	folder=$(folder_of "$volume") || die "the volume $volume is not here"
 	megabytes=$(($(du -sk "$folder" 2>/dev/null | cut -f 1) / 1024))
-	own=$TAKES/$(identity $$)
-	(umask 077 && mkdir -p "$own")
-	trap 'mv "$own" "$own.ended" && release' EXIT
+	# Global, for the trap.
+	own_record=$TAKES/$(identity $$)
+	(umask 077 && mkdir -p "$own_record")
+	trap 'mv "$own_record" "$own_record.ended" && release' EXIT
 	trap 'exit 1' HUP INT TERM PIPE
 	if [ -n "${COMMAND-}" ]; then
-		mark=CLOUDLET_COPY=${own##*/}
-		echo "$mark" >"$own/command"
+		mark=CLOUDLET_COPY=${own_record##*/}
+		echo "$mark" >"$own_record/command"
 		stream $((COMMAND_START + megabytes)) "$LONG_STALL" docker exec -e "$mark" "$1" sh -c "$COMMAND" ||
 			die "the command that copies $volume failed"
-		rm "$own/command"
+		rm "$own_record/command"
 		return
 	fi
 	if store=$(grep -s . "${folder%/*}/$PROTECTED"); then
-		snapshot=$store/snapshots/${own##*/}
-		echo "$snapshot" >"$own/snapshot"
-		echo "${own##*/}" >"${store%/*}/in_flight.${own##*/}"
+		snapshot=$store/snapshots/${own_record##*/}
+		echo "$snapshot" >"$own_record/snapshot"
+		echo "${own_record##*/}" >"${store%/*}/in_flight.${own_record##*/}"
 		# A full store takes no snapshot, so the containers pause as usual.
-		if btrfs -q subvolume snapshot -r "$store/live" "$snapshot"; then folder=$snapshot/$volume/_data && set --; fi
+		if btrfs -q subvolume snapshot -r "$store/live" "$snapshot"; then
+			folder=$snapshot/$volume/_data
+			# No container needs to pause.
+			set --
+		fi
 	fi
 	if [ $# -eq 0 ]; then
 		# No service waits, so a slow wifi may take its time.
@@ -138,17 +165,22 @@ take() {
 		return
 	fi
 	# Callers write a container's id in its long or its short form.
-	printf '%.12s ' "$@" >"$own/paused"
+	printf '%.12s ' "$@" >"$own_record/paused"
 	if ! docker pause "$@" >/dev/null 2>&1; then
-		for container; do is_paused "$container" || die "Docker cannot pause the containers that use $volume"; done
+		for container; do
+			is_paused "$container" || die "Docker cannot pause the containers that use $volume"
+		done
 	fi
-	stream "$STALL" "$STALL" bounded $((PATIENCE + megabytes)) tar -C "$folder" --numeric-owner -cf - . ||
+	stream "$STALL" "$STALL" bounded $((PAUSE_SECONDS + megabytes)) tar -C "$folder" --numeric-owner -cf - . ||
 		die "copying $volume failed or took too long"
-	for container; do is_paused "$container" || die "a container of $volume was unpaused during the copy"; done
+	for container; do
+		is_paused "$container" || die "a container of $volume was unpaused during the copy"
+	done
 }
 
 # discard FOLDER...: renames each first, because an unpack whose caller was killed may still work there
 discard() {
+	local unwanted bin
 	for unwanted; do
 		[ -d "$unwanted" ] || continue
 		bin=$(mktemp -u "${unwanted%/*}/$PART.XXXXXX")
@@ -158,11 +190,14 @@ discard() {
 }
 
 unpack() {
+	local folder root beside part
 	if ! folder=$(folder_of "$1"); then
 		# The mark comes first, so that the empty volume never exists without it.
 		root=$(docker info --format '{{.DockerRootDir}}') || die "Docker does not answer"
 		mkdir -p "${root:?}/volumes/$1"
-		[ -d "$root/volumes/$1/_data" ] || touch "$root/volumes/$1/$WAITS"
+		if [ ! -d "$root/volumes/$1/_data" ]; then
+			touch "$root/volumes/$1/$WAITS"
+		fi
 		docker volume create --label "com.docker.stack.namespace=$2" "$1" >/dev/null
 		folder=$(folder_of "$1")
 	fi
@@ -185,6 +220,7 @@ unpack() {
 }
 
 swap() {
+	local folder beside
 	folder=$(folder_of "$1")
 	beside=${folder%/*}
 	[ -d "$beside/$NEW" ] || die "nothing was unpacked for $1"
@@ -197,12 +233,14 @@ swap() {
 }
 
 count() {
+	local folder new
 	folder=$(folder_of "$1")
 	new=${folder%/*}/$NEW
 	printf '%s %s\n' "$(find "$new" -type f | wc -l)" "$(du -sk "$new" | cut -f 1)"
 }
 
 clean() {
+	local folder beside
 	folder=$(folder_of "$1") || return 0
 	beside=${folder%/*}
 	finish_swap "$folder"

@@ -27,24 +27,27 @@ enter_volume() {
 	cd -P "$1" 2>/dev/null || die "this phone does not serve the volume any more; run the command again"
 }
 
-# No trap runs after a power cut.
+# remove_old_parts FOLDER: deletes the files of each put whose process has ended. No trap runs after a power cut.
 remove_old_parts() {
-	for part in "${1%/*}/$PART".cp.*; do
-		if ! grep -qsF "$1" "/proc/${part##*.}/cmdline"; then
-			rm -rf "$part"
+	local old_part
+	for old_part in "${1%/*}/$PART".cp.*; do
+		if ! grep -qsF "$1" "/proc/${old_part##*.}/cmdline"; then
+			rm -rf "$old_part"
 		fi
 	done
 }
 
 # search ARGUMENT...: as find, but a service may delete a file meanwhile
 search() {
+	local errors
 	{ errors=$(find "$@" 2>&1 >&3 | grep -v 'No such file or directory' || true); } 3>&1
 	[ -z "$errors" ] || die "$errors"
 }
 
 list() {
-	volume=$1
-	levels=$2
+	local volume="$1"
+	local levels="$2"
+	local folder step
 	shift 2
 	folder=$(folder_of "$volume") || die "the volume $volume is not here"
 	case $(docker volume inspect --format '{{.Options}}' "$volume") in
@@ -64,7 +67,7 @@ list() {
 	done
 	search "$step" -mindepth 1 -maxdepth "$levels" -exec stat -c "$FORMAT" {} +
 	printf '\000'
-	# shellcheck disable=SC2016
+	# shellcheck disable=SC2016 # the inner shell expands it
 	search "$step" -maxdepth "$levels" -type l \
 		-exec sh -c 'for link; do printf "%s\000" "$link"; readlink "$link"; printf "\000"; done' sh {} +
 }
@@ -78,6 +81,7 @@ get() {
 
 # merge UNPACKED TARGET OPTION: renames the content of one folder into the other, with this option of mv
 merge() {
+	local inner
 	for inner in "$1"/* "$1"/.[!.]* "$1"/..?*; do
 		if is_folder "$inner" && exists "$2/${inner##*/}"; then
 			merge "$inner" "$2/${inner##*/}" "$3"
@@ -98,9 +102,10 @@ merge() {
 }
 
 put() {
+	local top
 	enter_volume "$1"
 	top=$PWD
-	# No container sees this folder, so none can redirect tar, or read half a file.
+	# No container sees this folder, so none can redirect tar, or read half a file. It is global, for the trap.
 	part=${top%/*}/$PART.cp.$$
 	trap 'rm -rf "$part"' EXIT
 	trap 'exit 1' HUP INT TERM PIPE

@@ -12,27 +12,40 @@
 # shellcheck shell=sh
 . include/volumes.sh
 
-is_empty() { [ -d "$1" ] && entries=$(ls -A "$1") && [ -z "$entries" ]; }
+is_empty() {
+	local entries
+	[ -d "$1" ] || return 1
+	entries=$(ls -A "$1") || return 1
+	[ -z "$entries" ]
+}
 
 claim() {
+	local folder file
 	folder=$(folder_of "$1") || die "the volume $1 is not here"
-	if is_sealed "$folder"; then rm "$folder" && mkdir "$folder"; fi
+	if is_sealed "$folder" && rm "$folder"; then
+		mkdir "$folder"
+	fi
 	file=${folder%/*}/$GENERATION
 	echo "$2" >"$file.new"
 	mv "$file.new" "$file"
-	[ -n "${3-}" ] || rm -f "${folder%/*}/$WAITS"
+	if [ -z "${3-}" ]; then
+		rm -f "${folder%/*}/$WAITS"
+	fi
 }
 
 # each TYPE COMMAND...: runs it for the entries of this type, in the same order on every phone
 each() {
-	type=$1
+	local type="$1"
 	shift
 	find . -type "$type" -print0 | LC_ALL=C sort -z | xargs -0 -r "$@"
 }
 
 checksum() {
+	local folder
 	folder=$(folder_of "$1") || die "the volume $1 is not here"
-	[ -z "${2-}" ] || folder=${folder%/*}/$NEW
+	if [ -n "${2-}" ]; then
+		folder=${folder%/*}/$NEW
+	fi
 	cd "$folder" || exit
 	# The files must outlive a power cut before their phone becomes the home.
 	sync
@@ -42,12 +55,14 @@ checksum() {
 		each l stat -c %n
 		each l -n 1 readlink
 		each f cat
+		# The pipe hides a failure of these commands, so the caller looks for this word.
 		echo complete >&3
 	} | sha256sum
 } 3>&1
 
 # Docker removes no volume of a stopped task. Swarm may remove the same task just now.
 remove_tasks() {
+	local container
 	[ -z "$(docker ps -q --filter "volume=$1")" ] || die "a container still uses $1"
 	for container in $(docker ps -aq --filter "volume=$1" --filter label=com.docker.swarm.task.id); do
 		docker rm "$container" >/dev/null 2>&1 || true
@@ -61,11 +76,14 @@ create() {
 }
 
 retire() {
+	local folder name kept
 	folder=$(folder_of "$1") || return 0
 	remove_tasks "$1"
 	trap '' HUP PIPE
 	rm -f "${folder%/*}/$GENERATION"
-	if is_sealed "$folder"; then rm "$folder"; fi
+	if is_sealed "$folder"; then
+		rm "$folder"
+	fi
 	if [ -d "$folder" ] && ! is_empty "$folder"; then
 		name=$(name_for_old_data "${folder%/*/*}" "$1")
 		kept=$(create "$name" "$2")
@@ -79,17 +97,23 @@ retire() {
 }
 
 revive() {
+	local kept folder
 	kept=$(folder_of "$1") || die "the volume $1 is not here"
 	remove_tasks "$1"
 	folder=$(create "$2" "$3")
 	trap '' HUP PIPE
-	if is_sealed "$folder"; then rm "$folder"; else rmdir "$folder"; fi
+	if is_sealed "$folder"; then
+		rm "$folder"
+	else
+		rmdir "$folder"
+	fi
 	mv "$kept" "$folder"
 	mkdir "$kept"
 	docker volume rm "$1" >/dev/null 2>&1 || true
 }
 
 seal() {
+	local folder
 	folder=$(create "$1" "$2")
 	if is_empty "$folder"; then
 		rmdir "$folder"

@@ -15,6 +15,9 @@
 
 PRIORITY=100
 RUN=/run/cloudlet-wifi
+DEVICE_SECONDS=10
+# How long result and confirm wait for the job's next state. phones/wifi.py must wait longer for their answer.
+STATE_SECONDS=2
 # What cloudlet reads of a profile, in this order. NetworkManager leaves out the lines of an open network
 # that are about its password.
 PROFILE=connection.stable-id
@@ -23,14 +26,28 @@ PROFILE=$PROFILE,802-11-wireless.ssid,802-11-wireless-security.psk,802-11-wirele
 PROFILE=$PROFILE,802-11-wireless.powersave,802-11-wireless.cloned-mac-address
 PROFILE=$PROFILE,ipv4.method,ipv4.addresses,ipv4.gateway,ipv4.dns
 
-# read_profile UUID: sets a variable for each setting; $link has those from key-mgmt on, a line each
+# read_settings <LINES, in the order of PROFILE
+read_settings() {
+	read -r stable_id || return
+	read -r automatic || return
+	read -r priority || return
+	read -r retries || return
+	IFS= read -r network || return
+	IFS= read -r password || return
+	link=$(normalize_settings)
+}
+
+# read_profile UUID: sets a global variable for each setting; $link has those from key-mgmt on, a line each
 read_profile() {
-	stable_id='' automatic='' priority='' retries='' network='' password='' link=''
+	stable_id=''
+	automatic=''
+	priority=''
+	retries=''
+	network=''
+	password=''
+	link=''
 	[ -n "$1" ] || return 0
-	{
-		read -r stable_id && read -r automatic && read -r priority && read -r retries &&
-			IFS= read -r network && IFS= read -r password && link=$(normalize_settings)
-	} <<END || true
+	read_settings <<END || true
 $(nmcli -e no -s -g "$PROFILE" connection show "$1" 2>/dev/null)
 END
 }
@@ -41,22 +58,29 @@ normalize_settings() {
 	awk 'NR == 2 { $0 = /^(2|disable)/ ? "off" : "on" }
 		NR == 3 { $0 = /^(stable|([0-9A-Fa-f][0-9A-Fa-f]:)+[0-9A-Fa-f][0-9A-Fa-f])$/ ? "fixed" : "free" }
 		NR == 4 { automatic = $0 == "auto" }
-		NR > 4 { gsub(" ", ""); if (automatic) $0 = "" }
+		NR > 4 { gsub(" ", "") }
+		NR > 4 && automatic { $0 = "" }
 		{ print }'
 }
 
 # Whether the profile that was read leads to the wanted network, with the wanted address.
 profile_matches() {
-	# shellcheck disable=SC2086
-	[ "$network" = "$ssid" ] && [ "$password" = "$WIFI_PASSWORD" ] &&
-		[ "$link" = "$(printf '%s\n' wpa-psk off fixed ${static:+manual} ${static:-auto})" ]
+	[ "$network" = "$ssid" ] || return 1
+	[ "$password" = "$WIFI_PASSWORD" ] || return 1
+	if [ -n "$static" ]; then
+		# shellcheck disable=SC2086 # address, gateway and name servers
+		[ "$link" = "$(printf '%s\n' wpa-psk off fixed manual $static)" ]
+	else
+		[ "$link" = "$(printf '%s\n' wpa-psk off fixed auto)" ]
+	fi
 }
 
 # set_autoconnect UUID: changes settings that need no new connection
 set_autoconnect() {
-	[ "$automatic $priority ${retries%% *}" = "yes $PRIORITY 0" ] ||
+	if [ "$automatic $priority ${retries%% *}" != "yes $PRIORITY 0" ]; then
 		nmcli connection modify "$1" connection.autoconnect yes \
 			connection.autoconnect-priority "$PRIORITY" connection.autoconnect-retries 0
+	fi
 }
 
 # Only nmcli's editor reads the password from standard input; an argument could be read by every user of
@@ -68,6 +92,7 @@ set_password() {
 
 # Removes passwords that the editor saved in its history.
 clean_history() {
+	local file
 	for file in "${HOME-}/.nmcli-history" "${XDG_CACHE_HOME:-${HOME-}/.cache}/nmcli-history"; do
 		if [ -e "$file" ] && grep -qF 802-11-wireless-security.psk "$file"; then
 			sed -i '/802-11-wireless-security[.]psk/d' "$file"
@@ -88,6 +113,7 @@ hardware_address() {
 # Sets $candidate to the new profile's UUID. The profile is without autoconnect: after a reboot during the
 # switch, the phone joins its old network.
 make_candidate() {
+	local rest
 	set -- 802-11-wireless.cloned-mac-address "$(hardware_address)" connection.stable-id cloudlet
 	if [ -n "$static" ]; then
 		rest=${static#* }
@@ -102,7 +128,9 @@ make_candidate() {
 	candidate=${candidate%%\)*}
 	set_password "$candidate"
 	read_profile "$candidate"
-	profile_matches && return
+	if profile_matches; then
+		return 0
+	fi
 	nmcli connection delete "$candidate" >/dev/null
 	[ "$password" = "$WIFI_PASSWORD" ] || die "NetworkManager did not accept the password of wifi '$ssid'"
 	die "NetworkManager changed the settings of wifi '$ssid' that cloudlet wrote, to $(printf '%s\n' "$network" "$link" | xargs)"
@@ -128,6 +156,7 @@ start_switch() {
 }
 
 job_runs() {
+	local job
 	if booted_with_systemd; then
 		systemctl is-active --quiet cloudlet-wifi
 	else
@@ -138,16 +167,20 @@ job_runs() {
 # Sets $state to the first word that the job wrote last, and $joined to when it joined the network, in
 # seconds since boot. After a reboot, there is no file.
 read_state() {
-	state='' joined=''
-	[ ! -e "$RUN/state" ] || read -r state joined <"$RUN/state"
+	state=''
+	joined=''
+	if [ -e "$RUN/state" ]; then
+		read -r state joined <"$RUN/state"
+	fi
 }
 
 has_joined_or_failed() { read_state && [ "$state" != switching ]; }
 
 # A job that ended has written its result first. So look at the job before its state.
 is_underway() {
-	job_runs && read_state || return 1
-	case $state in switching | joined) ;; *) return 1 ;; esac
+	job_runs || return 1
+	read_state || return 1
+	[ "$state" = switching ] || [ "$state" = joined ]
 }
 
 has_ended() { ! is_underway; }
@@ -163,25 +196,36 @@ print_state() {
 	read_state
 	case $state in
 	'' | switching | joined) echo none ;;
-	*) if [ -e "$RUN/outdated" ]; then echo none; else cat "$RUN/state"; fi ;;
+	*)
+		if [ -e "$RUN/outdated" ]; then
+			echo none
+		else
+			cat "$RUN/state"
+		fi
+		;;
 	esac
 }
 
 result() {
-	wait_for 2 has_joined_or_failed || true
+	wait_for "$STATE_SECONDS" has_joined_or_failed || true
 	print_state
 }
 
+# Sets $device, and $before to the UUID of its present profile.
 find_device() {
+	local found
 	found=$(wifi_device) || return 1
-	device=${found%% *} before=${found#* }
+	device=${found%% *}
+	before=${found#* }
 }
 
 # The time makes each answer different, so that Pulumi runs the confirmation after each switch.
 print_switching() { echo "switching to wifi '$ssid' at $(date +%T)"; }
 
 join() {
-	ssid=$1 static=$2
+	# The functions above read these two.
+	local ssid="$1"
+	local static="$2"
 	shift 2
 	have nmcli || die "nmcli is missing; install NetworkManager on the phone, or delete cloudlet:wifi from the lab's file"
 	if is_underway; then
@@ -191,14 +235,16 @@ join() {
 	fi
 	if ! find_device || [ -z "$before" ]; then
 		nmcli radio wifi on
-		wait_for 10 find_device ||
+		wait_for "$DEVICE_SECONDS" find_device ||
 			die "NetworkManager finds no wifi device; check that the phone's wifi firmware is installed"
 	fi
 	clean_history
 	read_profile "$before"
 	if profile_matches; then
 		set_autoconnect "$before"
-		[ $# -eq 0 ] || wifi_forget "$before" '' "$@"
+		if [ $# -gt 0 ]; then
+			wifi_forget "$before" '' "$@"
+		fi
 		echo "already on wifi '$ssid'"
 	else
 		make_candidate
@@ -207,20 +253,23 @@ join() {
 	fi
 }
 
-main() {
-	task=$1
-	shift
-	case $task in
-	join) join "$@" ;;
-	watch) if is_underway; then result; else echo none; fi ;;
-	result) result ;;
-	confirm)
-		read_state
-		[ "$state" != joined ] || (umask 077 && : >"$RUN/confirmed")
-		wait_for 2 has_ended || true
-		print_state
-		;;
-	esac
+watch() {
+	if is_underway; then
+		result
+	else
+		echo none
+	fi
 }
+
+confirm() {
+	read_state
+	if [ "$state" = joined ]; then
+		(umask 077 && : >"$RUN/confirmed")
+	fi
+	wait_for "$STATE_SECONDS" has_ended || true
+	print_state
+}
+
+main() { "$@"; }
 
 main "$@"

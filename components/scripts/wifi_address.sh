@@ -1,15 +1,18 @@
 # wifi_address.sh: the IPv4 address that the phone has on its wifi.
 # shellcheck shell=sh
 
+DHCP_SECONDS=20
+
 address() { ip -4 -o address show dev "$1" scope global 2>/dev/null | sed -n 's/.* inet \([0-9.]*\).*/\1/p' | head -n 1; }
 
 has_address() { [ -n "$(address "$device")" ]; }
 
 main() {
+	local device
 	device=$(wifi_device) || true
 	device=${device%% *}
 	[ -n "$device" ] || die "NetworkManager finds no wifi device; check that the phone's wifi firmware is installed"
-	wait_for 20 has_address || die "the phone has no address on its wifi ($device)"
+	wait_for "$DHCP_SECONDS" has_address || die "the phone has no address on its wifi ($device)"
 	address "$device"
 }
 

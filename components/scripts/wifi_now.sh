@@ -3,6 +3,7 @@
 # shellcheck shell=sh
 
 main() {
+	local found
 	found=$(wifi_device) || return 0
 	echo "addresses=$(ip -4 -o address show dev "${found%% *}" | sed -n 's/.* inet \([0-9.]*\).*/\1/p' | xargs)"
 	[ -n "${found#* }" ] || return 0

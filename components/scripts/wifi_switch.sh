@@ -6,6 +6,7 @@
 JOIN_SECONDS=45
 ROUTE_SECONDS=20
 CONFIRM_SECONDS=60
+ROLL_BACK_TRIES=3
 
 set_state() {
 	printf '%s\n' "$*" >"$run/state.new"
@@ -18,7 +19,9 @@ read_uptime() {
 	uptime=${uptime%%.*}
 }
 
+# within SECONDS COMMAND...: retries COMMAND, and fails if it has not succeeded in this time
 within() {
+	local uptime end
 	read_uptime
 	end=$((uptime + $1))
 	shift
@@ -39,11 +42,14 @@ is_in_range() { nmcli -e no -t -f SSID device wifi list ifname "$device" 2>/dev/
 failure_reason() {
 	case "$1 $2" in
 	*ecrets\ were\ required*)
-		echo "could not join wifi '$ssid': it refuses the password; check cloudlet:wifiPassword." ;;
+		echo "could not join wifi '$ssid': it refuses the password; check cloudlet:wifiPassword."
+		;;
 	*network\ could\ not\ be\ found* | *"No network with SSID"*)
-		echo "could not join wifi '$ssid': there is no such network here; check cloudlet:wifi.ssid." ;;
+		echo "could not join wifi '$ssid': there is no such network here; check cloudlet:wifi.ssid."
+		;;
 	*IP\ configuration\ could\ not\ be\ reserved* | *"(getting IP configuration)"*)
-		echo "joined wifi '$ssid' but got no address; check that its router runs DHCP." ;;
+		echo "joined wifi '$ssid' but got no address; check that its router runs DHCP."
+		;;
 	*)
 		if is_in_range; then
 			echo "could not join wifi '$ssid' (${1##*Error: }); check cloudlet:wifiPassword."
@@ -56,15 +62,22 @@ failure_reason() {
 
 # After a broken handshake, NetworkManager takes the password for wrong, and never retries by itself.
 join_old_wifi() {
-	for _ in 1 2 3; do
-		output=$(nmcli --wait "$JOIN_SECONDS" connection up "$before" 2>&1) && return
-		case $output in *ecrets\ were\ required*) ;; *) return ;; esac
+	local output
+	for _ in $(seq "$ROLL_BACK_TRIES"); do
+		if output=$(nmcli --wait "$JOIN_SECONDS" connection up "$before" 2>&1); then
+			return 0
+		fi
+		contains "$output" 'ecrets were required' || return 1
 	done
+	return 1
 }
 
 # The old profile was not changed, so it is enough to delete the candidate.
 roll_back() {
-	[ -z "$before" ] || join_old_wifi || true
+	local now
+	if [ -n "$before" ]; then
+		join_old_wifi || true
+	fi
 	nmcli connection delete "$candidate" >/dev/null 2>&1 || true
 	now=$(wifi_device) || now=''
 	if [ -n "${now#* }" ]; then
@@ -77,19 +90,30 @@ roll_back() {
 }
 
 main() {
-	run=$1 device=$2 ssid=$3 candidate=$4 before=$5
+	# The functions above read these five.
+	local run="$1"
+	local device="$2"
+	local ssid="$3"
+	local candidate="$4"
+	local before="$5"
+	local output joined
 	shift 5
 	# First let wifi.sh send its answer.
 	sleep 0.3 2>/dev/null || sleep 1
 	# If nmcli stops waiting while NetworkManager still asks for an address, the password was right.
-	output=$(nmcli --wait "$JOIN_SECONDS" connection up "$candidate" 2>&1) ||
+	if ! output=$(nmcli --wait "$JOIN_SECONDS" connection up "$candidate" 2>&1); then
 		roll_back "$(failure_reason "$output" "$(nmcli -e no -g GENERAL.STATE device show "$device" 2>/dev/null)")"
-	within "$ROUTE_SECONDS" has_route || roll_back "joined wifi '$ssid' but got no gateway within\
+	fi
+	if ! within "$ROUTE_SECONDS" has_route; then
+		roll_back "joined wifi '$ssid' but got no gateway within\
  $ROUTE_SECONDS s; check the router's DHCP, or write a gateway under cloudlet:wifi.static."
+	fi
 	read -r joined _ </proc/uptime
 	set_state "joined $joined"
-	within "$CONFIRM_SECONDS" is_confirmed || roll_back "joined wifi '$ssid', but cloudlet could not reach\
+	if ! within "$CONFIRM_SECONDS" is_confirmed; then
+		roll_back "joined wifi '$ssid', but cloudlet could not reach\
  it there within $CONFIRM_SECONDS s; check that your computer is on that network, and the phone's address."
+	fi
 	wifi_forget "$candidate" "$ssid" "$@" || true
 	nmcli connection modify "$candidate" connection.id "$ssid" connection.autoconnect yes
 	set_state 'done'

@@ -6,6 +6,7 @@
 
 # show KIND FOLDER_OF_A_VOLUME
 show() {
+	local journal
 	for journal in "$2"/_data/journal "$2"/cloudlet.*/journal; do
 		if [ -s "$journal" ]; then
 			echo "copy $1 ${2##*/} $(tr '\n' ' ' <"$journal")"
@@ -14,6 +15,7 @@ show() {
 }
 
 show_store() {
+	local volume
 	for volume in "$1"/live/*; do
 		show live "$volume"
 	done

@@ -1,6 +1,9 @@
 # For programs that watch Docker. Its diagnostic port takes orders, but only from programs on this phone.
 # shellcheck shell=sh
 
+REQUEST_SECONDS=60
+DOCKER_ANSWER_SECONDS=30
+
 docker_log() {
 	if booted_with_systemd; then
 		journalctl --follow --lines=0 --output=cat --unit=docker
@@ -9,27 +12,28 @@ docker_log() {
 	fi
 }
 
+# ask REQUEST: prints the answer of the diagnostic port. Call open_port first.
 ask() {
 	set -- "http://127.0.0.1:$port/$1"
 	if have wget; then
-		wget -q -T 60 -O - "$1"
+		wget -q -T "$REQUEST_SECONDS" -O - "$1"
 	elif have busybox; then
-		timeout 60 busybox wget -q -O - "$1"
+		timeout "$REQUEST_SECONDS" busybox wget -q -O - "$1"
 	else
-		curl -s -m 60 "$1"
+		curl -s -m "$REQUEST_SECONDS" "$1"
 	fi 2>/dev/null
 }
 
-# Docker opens the port when it reads its settings again. The signal for that would end a Docker that starts and
-# does not answer yet.
+# Sets $port, and opens it if it is closed. Docker opens the port when SIGHUP makes it read its settings again. That
+# signal would end a Docker that starts and does not answer yet.
 open_port() {
 	port=$(sed -n 's/.*"network-diagnostic-port" *: *\([0-9]*\).*/\1/p' /etc/docker/daemon.json)
 	[ -n "$port" ] || return
-	ask ready >/dev/null || {
-		timeout 30 docker version >/dev/null 2>&1 || return
+	if ! ask ready >/dev/null; then
+		timeout "$DOCKER_ANSWER_SECONDS" docker version >/dev/null 2>&1 || return
 		kill -HUP "$(pidof dockerd)"
 		sleep 1
-	}
+	fi
 }
 
 # The addresses of the phones that Docker reaches, and this one's.
@@ -38,16 +42,20 @@ members() { ask clusterpeers | sed -n 's/.* -> //p'; }
 # join_phones LINES, each with an address
 join_phones() { ask "join?members=$(printf '%s' "$1" | tr '\n' ,)"; }
 
-# When a phone joins a network, Docker exchanges all lists with its members. cloudlet-names is for that only.
-# Docker retries only the addresses of its last join. So a phone that is alone must not join itself.
+# Makes Docker exchange its lists of services with the other phones. Docker does that when it joins a network, so
+# this leaves and joins cloudlet-names, a network that exists only for this purpose.
 exchange() {
+	local reached
 	reached=$(members)
-	[ "$(echo "$reached" | wc -l)" -lt 2 ] || join_phones "$reached"
+	# Docker retries only the addresses of its last join. So a phone that is alone must not join itself.
+	if [ "$(echo "$reached" | wc -l)" -gt 1 ]; then
+		join_phones "$reached"
+	fi
 	ask 'leavenetwork?nid=cloudlet-names'
 	ask 'joinnetwork?nid=cloudlet-names'
 } >/dev/null
 
-about_docker() { timeout 30 docker info --format "$1" 2>/dev/null; }
+about_docker() { timeout "$DOCKER_ANSWER_SECONDS" docker info --format "$1" 2>/dev/null; }
 
 # OpenRC stops only the program's own shell.
 stop_children_at_end() { trap 'trap "" TERM; kill 0; exit 0' TERM; }

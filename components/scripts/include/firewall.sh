@@ -10,21 +10,22 @@ interface_with() {
 
 # open_firewall FILE MARK INTERFACE MATCH
 open_firewall() {
-	firewall_drops || return 0
-	written=''
-	if put_file "$1" 644 "table inet filter {
+	local rule="table inet filter {
 	chain input {
 		iifname \"$3\" $4 accept comment \"$2\"
 	}
-}"; then written=yes; fi
-	if [ -n "$written" ] || firewall_lacks "$2"; then
+}"
+	firewall_drops || return 0
+	if put_file "$1" 644 "$rule" || firewall_lacks "$2"; then
 		{ firewall_rules "$2" && cat "$1"; } | nft -f -
 	fi
 }
 
 # close_firewall FILE MARK
 close_firewall() {
-	if firewall_drops; then firewall_rules "$2" | nft -f -; fi
+	if firewall_drops; then
+		firewall_rules "$2" | nft -f -
+	fi
 	rm -f "$1"
 }
 

@@ -1,10 +1,14 @@
 # The proxy's folder on a manager, and how the proxy loads it again.
-# shellcheck shell=sh disable=SC2034
-FOLDER=$HELD/names
+# shellcheck shell=sh
+
+PROXY_SERVICE=cloudlet-names_proxy
+# shellcheck disable=SC2034 # for the scripts that include this file
+FOLDER=$CLOUDLET_DIR/names
 
 # A proxy that does not run reads the files when it starts. One that has just started does not answer yet.
 try_reload() {
-	for container in $(docker ps -q --filter label=com.docker.swarm.service.name=cloudlet-names_proxy); do
+	local container
+	for container in $(docker ps -q --filter "label=com.docker.swarm.service.name=$PROXY_SERVICE"); do
 		docker exec "$container" caddy reload --force --config /names/Caddyfile --adapter caddyfile || return
 	done
 }

@@ -1,115 +1,288 @@
 # For watchdog.sh: restarts Docker if this phone misses what the other phones reach.
-# shellcheck shell=sh disable=SC2046,SC2154
+#
+# A target is what the phone must reach: a service's name, a task's address, a network, the other phones, its own
+# Docker or its published ports. A miss is a line `PHONES TARGET`, where PHONES is how many phones should reach the
+# target. Each check in a row that finds a miss adds to the target's score. The highest score decides what happens.
+# shellcheck shell=sh
 . include/overlays.sh
 
-# The phone with this address may restart. ARP finds it even if Docker's gossip is broken, as in address conflict
-# detection (RFC 5227). The address is reserved for examples, so no device has it.
+# Two targets that are in no network.
+HUNG='its Docker'
+CLOSED='its published ports'
+
+# A miss adds 1 to the score. These add more, because waiting does not mend them.
+CLOSED_WEIGHT=3
+LOST_NETWORK_WEIGHT=2
+# From this score on, the phone exchanges the names of services.
+EXCHANGE_SCORE=2
+# From this score on, it restarts Docker. Five checks take about a minute, in which Docker repairs most misses itself.
+RESTART_SCORE=5
+# A busy phone makes only three checks in that minute, so it gets the rest as a bonus.
+BUSY_SCORE=3
+BUSY_SECONDS=60
+BUSY_BONUS=2
+# From this score on, nothing has helped, and the phone checks seldom.
+HOPELESS_SCORE=30
+
+# The pause before a check: without a miss, with one, and with a hopeless one.
+QUIET_CHECK_SECONDS=20
+MISS_CHECK_SECONDS=10
+HOPELESS_CHECK_SECONDS=120
+# The cheap probe does not show every miss, so the full one also runs this often.
+FULL_PROBE_SECONDS=900
+
+# After each restart, the pause before the next one doubles and grows by one step, until it has passed the limit.
+# Each check without a miss halves it.
+PAUSE_STEP_SECONDS=60
+PAUSE_LIMIT_SECONDS=10800
+
+HUNG_SECONDS=15
+LIST_NODES_SECONDS=10
+REJOIN_SECONDS=60
+# After a restart, the phone keeps the lock this long, so that its tasks can start.
+SETTLE_SECONDS=10
+# The lock ends after this time, even if the restart hangs.
+LOCK_SECONDS=300
+# An entry in Docker's gossip must fit into a packet.
+ENTRY_BYTES=1000
+
+# Only one phone restarts at a time: the one with this address. ARP finds it even if Docker's gossip is broken, as in
+# address conflict detection (RFC 5227). The address is reserved for examples, so no device has it.
 MUTEX=198.51.100.1
-HUNG='its Docker' CLOSED='its published ports'
+
+# What the checks remember: the last output of the cheap probe and of the full one, the misses, and a line
+# `SCORE TARGET` for each miss that counts, the highest first.
+known_state=''
+network_misses=''
+misses=''
+scores=''
+# In seconds since boot.
+last_restart=0
+restart_pause=0
 
 seconds_up() { cut -d . -f 1 /proc/uptime; }
+
 unlock() { ip address del "$MUTEX/32" dev lo 2>/dev/null; }
 
-# The address comes first, so that two phones cannot both find it free.
+# Fails if a different phone has the lock. Call unlock in either case.
 lock() {
+	local device
+	# The address comes first, so that two phones cannot both find it free.
 	ip address add "$MUTEX/32" dev lo scope link
 	device=$(ip -o -4 address show to "$own_address" | awk '{ print $2; exit }')
 	! busybox arping -D -f -c 4 -w 4 -I "$device" "$MUTEX" | grep -q 'reply from'
 }
 
-# majority_stays TARGET. Fewer than three managers cannot spare one, but their ports must not stay closed for good.
+# majority_stays TARGET: whether the managers keep their majority while this phone restarts. Fewer than three managers
+# cannot spare one, but their ports must not stay closed for good.
 majority_stays() {
-	[ "$(about_docker '{{.Swarm.ControlAvailable}}')" = false ] ||
-		timeout 10 docker node ls --format '{{.ManagerStatus}}' |
-		awk -v closed="$([ "$1" != "$CLOSED" ] || echo 1)" '/./ { all++ } /Leader|Reachable/ { up++ }
-			END { exit !((up - 1) * 2 > all || (closed && all && all < 3)) }'
+	local closed=0
+	if [ "$(about_docker '{{.Swarm.ControlAvailable}}')" = false ]; then
+		return 0
+	fi
+	if [ "$1" = "$CLOSED" ]; then
+		closed=1
+	fi
+	timeout "$LIST_NODES_SECONDS" docker node ls --format '{{.ManagerStatus}}' | awk -v closed="$closed" '
+		/./ { all++ }
+		/Leader|Reachable/ { up++ }
+		END { exit !((up - 1) * 2 > all || (closed == 1 && all && all < 3)) }'
 }
 
-# Puts this phone's misses into the gossip, where an entry must fit into a packet. Prints those of the other phones.
+# Puts the targets of $misses into Docker's gossip. Prints those of the other phones: a line for each phone, with a
+# comma on both sides of each target.
 share_misses() {
-	table='nid=cloudlet-stuck&tname=misses&unsafe'
-	entry="$table&key=$own_address&value=,$(echo "$misses" | cut -d ' ' -f 2 | tr '\n' , | cut -c 1-1000)"
+	local table='nid=cloudlet-stuck&tname=misses&unsafe'
+	local targets entry
+	targets=$(echo "$misses" | cut -d ' ' -f 2 | tr '\n' , | cut -c "1-$ENTRY_BYTES")
+	entry="$table&key=$own_address&value=,$targets"
 	ask "joinnetwork?$table" >/dev/null
-	ask "updateentry?$entry" | grep -q '^OK' || ask "createentry?$entry" >/dev/null
+	if ! ask "updateentry?$entry" | grep -q '^OK'; then
+		ask "createentry?$entry" >/dev/null
+	fi
 	ask "gettable?$table" | grep -vF "k:\`$own_address\`"
 }
 
-# count_misses OTHERS: prints `CHECKS TARGET`, the oldest first. If most phones miss a target, the target is at fault.
-count_misses() {
+# weight TARGET
+weight() {
+	case $1 in
+	"$CLOSED") echo "$CLOSED_WEIGHT" ;;
+	'the network '*) echo "$LOST_NETWORK_WEIGHT" ;;
+	*) echo 1 ;;
+	esac
+}
+
+# next_scores OTHERS: prints the new text for $scores. OTHERS is what share_misses printed.
+next_scores() {
+	local phones target others before
 	echo "$misses" | sort -u -k 2 | while read -r phones target; do
-		[ "$((2 * ($(echo "$1" | grep -cF ",$target,") + 1)))" -le "${phones:-0}" ] || continue
-		case $target in "$CLOSED") weight=3 ;; 'the network '*) weight=2 ;; *) weight=1 ;; esac # waiting mends neither
-		echo "$(($(echo "$counts" | sed -n "s/^\([0-9]*\) $target\$/\1/p") + weight)) $target"
+		others=$(echo "$1" | grep -cF ",$target,")
+		# If most phones miss a target, the target is at fault.
+		[ $((2 * (others + 1))) -le "${phones:-0}" ] || continue
+		before=$(echo "$scores" | sed -n "s/^\([0-9]*\) $target\$/\1/p")
+		echo "$((${before:-0} + $(weight "$target"))) $target"
 	done | sort -rn
 }
 
-# find_misses LINES: probes the networks that begin these lines, and those that had a miss.
+# is_cut_off ADDRESSES: whether these have a manager other than this phone, while the gossip has only this phone
+is_cut_off() { echo "$1" | grep -qvE "^$own_address(:|\$)" && [ "$(members | wc -l)" -le 1 ]; }
+
+# find_misses LINES: runs the full probe in the networks that begin these lines, and in those that had a miss. Sets
+# $misses and $scores. Fails if Docker cannot be asked.
 find_misses() {
+	local earlier="$misses"
+	local others=''
+	local addresses networks
 	addresses=$(about_docker '{{println .Swarm.NodeAddr}}{{range .Swarm.RemoteManagers}}{{println .Addr}}{{end}}')
-	own_address=$(echo "$addresses" | head -n 1 | grep .) && open_port || return
-	facts=$(describe --verbose $(printf '%s\n' "$1" "$found" | cut -d ' ' -f 1 | sort -u))
-	found=$(each_overlay overlay_misses)
-	shared=$misses misses=$(
-		echo "$found" | sed -n 's/^[^ ]* //p'
-		echo "$addresses" | grep -qvE "^$own_address(:|\$)" && [ "$(members | wc -l)" -le 1 ] && echo '2 the other phones'
+	own_address=$(echo "$addresses" | head -n 1 | grep .) || return
+	open_port || return
+	networks=$(printf '%s\n' "$1" "$network_misses" | cut -d ' ' -f 1 | sort -u)
+	# shellcheck disable=SC2086 # a list of networks
+	facts=$(describe --verbose $networks)
+	network_misses=$(each_overlay overlay_misses)
+	misses=$(
+		echo "$network_misses" | sed -n 's/^[^ ]* //p'
+		if is_cut_off "$addresses"; then
+			echo '2 the other phones'
+		fi
 	)
-	counts=$(count_misses "$([ -z "$misses$shared" ] || share_misses)")
+	# The other phones must also learn that earlier misses have ended.
+	if [ -n "$misses$earlier" ]; then
+		others=$(share_misses)
+	fi
+	scores=$(next_scores "$others")
 }
 
-# Sets $counts. No restart helps while the wifi fails, and without a leader nobody would start the tasks again.
-check() {
-	if ! service_do status docker; then # first, because systemd's socket starts a stopped Docker at any request
-		counts='' known=''
-	elif ! timeout 15 docker version >/dev/null 2>&1; then
-		misses="2 $HUNG" known=''
-		counts=$(count_misses '')
-	elif docker_rules_are_gone; then
-		misses="2 $CLOSED" known=''
-		counts=$(count_misses '')
-	elif rm "$marks.leaderless" 2>/dev/null; then
-		counts='' known=''
-	else
-		facts=$(describe $(overlays))
-		split=$(unreachable_peers)
-		# Not every miss changes the state, so all of it also counts as changed four times an hour.
-		state=$({ echo "$facts" && each_overlay overlay_state; } | sed "s/\$/ $((now / 900))${split:+ split}/" | sort -u)
-		changed=$(printf '%s\n' "$known" "$state" | sort | uniq -u)
-		[ -z "$counts$changed" ] || { find_misses "$changed" && known=$state; } || counts=''
-		[ -n "$counts$split" ] || pause=$((pause / 2))
-		# A phone that is split off still shares its misses, because silence would say that it reaches all targets.
-		[ -z "$split" ] || counts=''
+# check_networks NOW: runs the cheap probe, and the full one where something has changed or was missed
+check_networks() {
+	local split suffix state changed
+	# shellcheck disable=SC2046 # a list of networks
+	facts=$(describe $(overlays))
+	split=$(unreachable_peers)
+	# When this suffix changes, all lines count as changed.
+	suffix="$(($1 / FULL_PROBE_SECONDS))${split:+ split}"
+	state=$({ echo "$facts" && each_overlay overlay_state; } | sed "s/\$/ $suffix/" | sort -u)
+	changed=$(printf '%s\n' "$known_state" "$state" | sort | uniq -u)
+	if [ -n "$scores$changed" ]; then
+		if find_misses "$changed"; then
+			known_state=$state
+		else
+			scores=''
+		fi
+	fi
+	if [ -n "$split" ]; then
+		# No restart helps while the wifi fails. The phone has shared its misses all the same, because the others would
+		# take its silence to mean that it reaches all targets.
+		scores=''
+	elif [ -z "$scores" ]; then
+		restart_pause=$((restart_pause / 2))
 	fi
 }
 
-# repair TARGET. A Docker that hangs has no vote among the managers, and ignores the signal to stop.
+forget_checks() {
+	scores=''
+	known_state=''
+}
+
+# miss_only TARGET: for a fault that hides all other misses
+miss_only() {
+	misses="2 $1"
+	known_state=''
+	scores=$(next_scores '')
+}
+
+# check NOW: sets $scores
+check() {
+	# This question comes first, because systemd's socket starts a stopped Docker at any request.
+	if ! service_do status docker; then
+		forget_checks
+	elif ! timeout "$HUNG_SECONDS" docker version >/dev/null 2>&1; then
+		miss_only "$HUNG"
+	elif docker_rules_are_gone; then
+		miss_only "$CLOSED"
+	elif rm "$MARKS.leaderless" 2>/dev/null; then
+		# Without a leader, nobody would start the tasks again after a restart.
+		forget_checks
+	else
+		check_networks "$1"
+	fi
+}
+
+# may_restart TARGET
+may_restart() {
+	# A Docker that hangs has no vote among the managers anyway.
+	if [ "$1" != "$HUNG" ] && ! majority_stays "$1"; then
+		return 1
+	fi
+	service_do status docker
+}
+
+# restart_for TARGET, with the lock
+restart_for() {
+	local timer
+	{ sleep "$LOCK_SECONDS" && unlock; } &
+	timer=$!
+	if [ "$1" = "$HUNG" ]; then
+		# It would ignore the signal to stop.
+		# shellcheck disable=SC2046 # a list of processes
+		kill -KILL $(pidof dockerd)
+	fi
+	if restart_docker "it could not reach $1" && wait_for "$REJOIN_SECONDS" docker_is_back_in_swarm; then
+		sleep "$SETTLE_SECONDS"
+	fi
+	kill "$timer"
+	forget_checks
+	last_restart=$(seconds_up)
+	if [ "$restart_pause" -lt "$PAUSE_LIMIT_SECONDS" ]; then
+		restart_pause=$((2 * restart_pause + PAUSE_STEP_SECONDS))
+	fi
+}
+
+# repair TARGET
 repair() {
-	if lock && { [ "$1" = "$HUNG" ] || majority_stays "$1"; } && service_do status docker; then
-		{ sleep 300 && unlock; } & # in case the restart hangs
-		lease=$!
-		[ "$1" != "$HUNG" ] || kill -KILL $(pidof dockerd)
-		restart_docker "it could not reach $1" && wait_for 60 docker_is_back_in_swarm && sleep 10
-		kill "$lease"
-		counts='' known='' restarted=$(seconds_up) pause=$((pause < 10800 ? 2 * pause + 60 : pause))
+	if lock && may_restart "$1"; then
+		restart_for "$1"
 	fi
 	unlock
 }
 
-# Five checks take about a minute, in which Docker repairs most misses itself. A busy phone makes only three.
+# pause_before_check SCORE
+pause_before_check() {
+	if [ "$1" -eq 0 ]; then
+		sleep "$QUIET_CHECK_SECONDS"
+	elif [ "$1" -lt "$HOPELESS_SCORE" ]; then
+		sleep "$MISS_CHECK_SECONDS"
+	else
+		sleep "$HOPELESS_CHECK_SECONDS"
+	fi
+}
+
 keep_repairing() {
+	local score=0
+	local missed_since=0
+	local now highest target
 	trap 'unlock; exit' TERM
 	unlock
-	own_address='' found='' misses='' counts='' known='' checks=0 since=0 restarted=0 pause=0
-	while sleep "$((checks == 0 ? 20 : checks < 30 ? 10 : 120))" && now=$(seconds_up); do
-		[ "$checks" -gt 0 ] || since=$now
-		check
-		oldest=$(echo "${counts:-0 }" | head -n 1)
-		checks=${oldest%% *} target=${oldest#* }
-		if [ "$checks" -ge 3 ] && [ "$((now - since))" -ge 60 ] && [ "$target" != "$HUNG" ]; then checks=$((checks + 2)); fi
-		if [ "$checks" -ge 5 ]; then echo "unreached=$target"; fi >"$marks.unreached"
-		if [ "$checks" -ge 5 ] && [ "$now" -ge "$((restarted + pause))" ]; then
+	while pause_before_check "$score"; do
+		now=$(seconds_up) || break
+		if [ "$score" -eq 0 ]; then
+			missed_since=$now
+		fi
+		check "$now"
+		highest=$(echo "${scores:-0 }" | head -n 1)
+		score=${highest%% *}
+		target=${highest#* }
+		if [ "$score" -ge "$BUSY_SCORE" ] && [ $((now - missed_since)) -ge "$BUSY_SECONDS" ] && [ "$target" != "$HUNG" ]; then
+			score=$((score + BUSY_BONUS))
+		fi
+		# survey.sh prints this file.
+		if [ "$score" -ge "$RESTART_SCORE" ]; then
+			echo "unreached=$target"
+		fi >"$MARKS.unreached"
+		if [ "$score" -ge "$RESTART_SCORE" ] && [ "$now" -ge $((last_restart + restart_pause)) ]; then
 			repair "$target"
-		elif [ "$checks" -ge 2 ] && [ "$target" != "$HUNG" ]; then
-			open_port && exchange
+		elif [ "$score" -ge "$EXCHANGE_SCORE" ] && [ "$target" != "$HUNG" ] && open_port; then
+			exchange
 		fi
 	done
 }

@@ -1,46 +1,58 @@
 # Reaches the places of copies with restic. copies_setup.sh writes the files that this needs.
-# shellcheck shell=sh disable=SC2153
+# shellcheck shell=sh
 
-PLACE=$HELD/copies
+PLACE=$CLOUDLET_DIR/copies
 # shellcheck source=/dev/null
 . "$PLACE/settings"
-# Seconds for a call of restic that moves no data, and for one that does. The latter gets a second more for
-# each SLOWEST kilobytes.
-QUESTION=120
-TRANSFER=1800
-SLOWEST=50
-secret=$PLACE/password
+# The time for a call of restic that moves no data, and for one that does. The latter also gets the time that its
+# data needs at the slowest speed.
+QUESTION_SECONDS=120
+TRANSFER_SECONDS=1800
+SLOWEST_KB_PER_SECOND=50
+# restic's exit codes, and that of a process after SIGKILL.
+NO_REPOSITORY=10
+LOCKED=11
+WRONG_PASSWORD=12
+KILLED=137
+
+password_file=$PLACE/password
+# Callers set this to the size of the volume that they copy.
 kilobytes=0
 
 # ask REPOSITORY ARGUMENT...: restic, with our password and our SSH key
 ask() {
-	repository=$1
+	local repository="$1"
+	local limit
 	shift
 	case $1 in
-	backup | copy | forget | dump) limit=$((TRANSFER + kilobytes / SLOWEST)) ;;
-	*) limit=$QUESTION ;;
+	backup | copy | forget | dump) limit=$((TRANSFER_SECONDS + kilobytes / SLOWEST_KB_PER_SECOND)) ;;
+	*) limit=$QUESTION_SECONDS ;;
 	esac
 	# With few small packs under way, restic reads steadily, so that volume.sh can see when a copy hangs.
-	set -- restic --quiet --retry-lock 30s --repo "$repository" --password-file "$secret" \
+	set -- restic --quiet --retry-lock 30s --repo "$repository" --password-file "$password_file" \
 		--pack-size 4 -o sftp.connections=2 -o s3.connections=2 \
 		--cache-dir "$PLACE/cache" -o "sftp.args=-i $PLACE/key -o UserKnownHostsFile=$PLACE/known_hosts \
 -o StrictHostKeyChecking=$HOST_KEYS -o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=15" "$@"
-	if have nice; then set -- nice -n 10 "$@"; fi
+	if have nice; then
+		set -- nice -n 10 "$@"
+	fi
 	# restic takes more memory with each core. After SIGTERM, it would still wait for a server that hangs.
 	TZ=UTC GOMAXPROCS=2 timeout -s KILL "$limit" "$@" </dev/null
 }
 
 # reason STATUS <MESSAGES: why restic failed, in one line
 reason() {
+	local words
 	words=$(grep -v '^ *$' | tail -n 2 | tr '\n\t' '  ')
 	case $1:$words in
-	11:*) echo "its copies are locked; the lock of a phone that died ends after 30 minutes" ;;
-	137:*) echo "restic took too long, or was killed" ;;
-	12:*) echo "the password is wrong, because its copies have another one" ;;
+	"$LOCKED":*) echo "its copies are locked; the lock of a phone that died ends after 30 minutes" ;;
+	"$KILLED":*) echo "restic took too long, or was killed" ;;
+	"$WRONG_PASSWORD":*) echo "the password is wrong, because its copies have another one" ;;
 	*SSH_FX_FAILURE* | *'sftp: no space left'*) echo "its disk is full" ;;
 	*'no space left'* | *'No space left'*) echo "the disk of $PHONE is full" ;;
 	*'Connection refused'* | *'No route to host'* | *'timed out'* | *'unable to start the sftp session'*)
-		echo "it does not answer" ;;
+		echo "it does not answer"
+		;;
 	*'connection lost'* | *'ssh command exited'*) echo "the connection broke" ;;
 	*) printf '%s\n' "${words# }" ;;
 	esac
@@ -48,7 +60,8 @@ reason() {
 
 # attempt REPOSITORY ARGUMENT...: as ask; if it fails, prints the reason
 attempt() {
-	status=0
+	local status=0
+	local messages
 	messages=$(ask "$@" 2>&1 >/dev/null) || status=$?
 	[ "$status" -ne 0 ] || return 0
 	printf '%s\n' "$messages" | reason "$status"
@@ -59,21 +72,51 @@ attempt() {
 renew() {
 	[ -s "$PLACE/password.old" ] || return 1
 	(
-		secret=$PLACE/password.old
+		password_file=$PLACE/password.old
 		attempt "$1" key passwd --new-password-file "$PLACE/password" >/dev/null
 	)
 }
 
-# snapshots REPOSITORY [PHONE]: its copies, as list prints them. If some cannot be read, also `unread REASON`.
+# parse_snapshots REPOSITORY <JSON: prints a line for each copy: time, phone, user:group, mode, snapshot, repository,
+# bytes, files. Phones have no jq, so this splits restic's JSON at its quotes: a value is two fields after its key.
+parse_snapshots() {
+	tr '{' '\n' | REPOSITORY=$1 awk -F '"' '{
+		for (i = 2; i < NF; i++) {
+			is_key = $(i + 1) ~ /^:/
+			if (!is_key) continue
+			if ($i == "time") {
+				time = $(i + 2)
+				owner = ""
+				bytes = 0
+				files = "-"
+			}
+			if ($i == "hostname") phone = $(i + 2)
+			if ($i == "tags") {
+				owner = $(i + 2)
+				mode = $(i + 4)
+				if ($(i + 6) ~ /^files=/) files = substr($(i + 6), 7)
+			}
+			if ($i == "total_bytes_processed") {
+				bytes = $(i + 1)
+				gsub(/[^0-9]/, "", bytes)
+			}
+			if ($i == "id" && owner ~ /^[0-9]+:[0-9]+$/)
+				print time, phone, owner, mode, $(i + 2), ENVIRON["REPOSITORY"], bytes, files
+		}
+	}'
+}
+
+# snapshots REPOSITORY [PHONE]: prints its copies, the newest first. If some cannot be read, also `unread REASON`.
 snapshots() {
-	status=0
+	local status=0
+	local answer
 	# A phone that died may have left a lock.
 	answer=$(ask "$1" snapshots --no-lock --json ${2:+--host "$2"} 2>&1) || status=$?
 	case $status in
 	0) ;;
-	10) return 0 ;;
+	"$NO_REPOSITORY") return 0 ;;
 	*)
-		if [ "$status" -eq 12 ] && renew "$1"; then
+		if [ "$status" -eq "$WRONG_PASSWORD" ] && renew "$1"; then
 			snapshots "$@"
 		else
 			echo "unread $(printf '%s\n' "$answer" | reason "$status")"
@@ -82,16 +125,8 @@ snapshots() {
 		;;
 	esac
 	# restic skips a snapshot that it cannot load, and ends with 0.
-	case $answer in *Ignoring* | *'could not load snapshots'*) echo "unread a copy there is damaged" ;; esac
-	printf '%s\n' "$answer" | tr '{' '\n' | REPOSITORY=$1 awk -F '"' '{
-		for (i = 2; i < NF; i++) {
-			if ($(i + 1) !~ /^:/) continue
-			if ($i == "time") { time = $(i + 2); owner = ""; bytes = 0; files = "-" }
-			if ($i == "hostname") phone = $(i + 2)
-			if ($i == "tags") { owner = $(i + 2); mode = $(i + 4); if ($(i + 6) ~ /^files=/) files = substr($(i + 6), 7) }
-			if ($i == "total_bytes_processed") { bytes = $(i + 1); gsub(/[^0-9]/, "", bytes) }
-			if ($i == "id" && owner ~ /^[0-9]+:[0-9]+$/)
-				print time, phone, owner, mode, $(i + 2), ENVIRON["REPOSITORY"], bytes, files
-		}
-	}' | sort -r
+	case $answer in
+	*Ignoring* | *'could not load snapshots'*) echo "unread a copy there is damaged" ;;
+	esac
+	printf '%s\n' "$answer" | parse_snapshots "$1" | sort -r
 }

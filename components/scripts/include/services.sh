@@ -3,6 +3,7 @@
 
 SERVICES=/etc/init.d
 UNITS=/etc/systemd/system
+# Not empty while systemd has not read a changed unit.
 reload_due=''
 
 # put_service NAME DESCRIPTION COMMAND: fails if the service is written like this already
@@ -18,7 +19,8 @@ ExecStart=$3
 Restart=always
 RestartSec=10
 [Install]
-WantedBy=multi-user.target" && reload_due=yes
+WantedBy=multi-user.target" || return
+		reload_due=yes
 	else
 		put_file "$SERVICES/cloudlet-$1" 755 "#!/sbin/openrc-run
 description=\"$2 (made by cloudlet)\"
@@ -33,24 +35,36 @@ depend() { after docker; }"
 
 # start_service NAME [restart]: it then runs, now and after each boot
 start_service() {
-	[ -z "$reload_due" ] || systemctl daemon-reload
+	if [ -n "$reload_due" ]; then
+		systemctl daemon-reload
+	fi
 	reload_due=''
-	service_is_enabled "cloudlet-$1" || service_enable "cloudlet-$1"
-	if [ -z "${2-}" ] && service_do status "cloudlet-$1"; then return; fi
+	if ! service_is_enabled "cloudlet-$1"; then
+		service_enable "cloudlet-$1"
+	fi
+	if [ -z "${2-}" ] && service_do status "cloudlet-$1"; then
+		return
+	fi
 	service_do restart "cloudlet-$1" || die "the service cloudlet-$1 did not start"
 	echo "started cloudlet-$1"
 }
 
 remove_service() {
-	[ -e "$SERVICES/cloudlet-$1" ] || [ -e "$UNITS/cloudlet-$1.service" ] || return 0
+	if [ ! -e "$SERVICES/cloudlet-$1" ] && [ ! -e "$UNITS/cloudlet-$1.service" ]; then
+		return 0
+	fi
 	service_do stop "cloudlet-$1" || true
-	if service_is_enabled "cloudlet-$1"; then service_disable "cloudlet-$1"; fi
+	if service_is_enabled "cloudlet-$1"; then
+		service_disable "cloudlet-$1"
+	fi
 	rm -f "$SERVICES/cloudlet-$1" "$UNITS/cloudlet-$1.service"
-	if booted_with_systemd; then systemctl daemon-reload; fi
+	if booted_with_systemd; then
+		systemctl daemon-reload
+	fi
 }
 
 # remove_program NAME: one that programs.sh has installed
 remove_program() {
 	remove_service "$1"
-	rm -rf "${HELD:?}/$1" "/run/cloudlet-$1".*
+	rm -rf "${CLOUDLET_DIR:?}/$1" "/run/cloudlet-$1".*
 }

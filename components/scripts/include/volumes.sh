@@ -1,20 +1,28 @@
 # Where a volume's files are, and what cloudlet puts beside them.
-# shellcheck shell=sh disable=SC2034
+# shellcheck shell=sh
 
-# A container that still runs keeps the files that it started with, even after swap renamed their folder.
+# `volume.sh unpack` puts files into NEW. `volume.sh swap` then renames the volume's folder to OLD, and NEW to the
+# volume's folder. A container that still runs keeps the files that it started with.
 NEW=cloudlet.new
+# shellcheck disable=SC2034 # for volume.sh
 OLD=cloudlet.old
 # Folders that are half written or half deleted have this name and a number, so that swap never takes one.
+# shellcheck disable=SC2034 # for volume.sh and volume_cp.sh
 PART=cloudlet.part
-# Stands beside a volume that unpack made, until it gets its files: an interrupted restore must not look done.
+# This file marks a volume that unpack made, until swap gives it its files. So an interrupted restore does not look done.
 WAITS=cloudlet.waits
+# This file has a number that grows when the volume gets a new home.
+# shellcheck disable=SC2034 # for volume_home.sh and inventory.sh
 GENERATION=cloudlet.generation
-# Stands beside a volume that is in the store of a protected stack, and has the store's path (store.sh).
+# This file marks a volume that is in the store of a protected stack, and has the store's path.
+# shellcheck disable=SC2034 # for volume.sh and inventory.sh
 PROTECTED=cloudlet.protected
 
 # finish_swap FOLDER: a swap that was killed between its two steps left the volume without a folder
 finish_swap() {
-	[ ! -d "$1" ] && [ -d "${1%/*}/$NEW" ] || return 0
+	if [ -d "$1" ] || [ ! -d "${1%/*}/$NEW" ]; then
+		return 0
+	fi
 	rm -f "$1"
 	mv "${1%/*}/$NEW" "$1"
 	rm -f "${1%/*}/$WAITS"
@@ -25,8 +33,13 @@ is_sealed() { [ -L "$1" ] && [ ! -e "$1" ]; }
 
 # name_for_old_data VOLUMES VOLUME: a name that no volume in the folder VOLUMES has
 name_for_old_data() {
-	while old_name=$2.moved-$(date -u +%Y%m%d-%H%M%S) && [ -e "$1/$old_name" ]; do sleep 1; done
-	echo "$old_name"
+	local name
+	while :; do
+		name=$2.moved-$(date -u +%Y%m%d-%H%M%S)
+		[ -e "$1/$name" ] || break
+		sleep 1
+	done
+	echo "$name"
 }
 
 folder_of() { docker volume inspect --format '{{.Mountpoint}}' "$1" 2>/dev/null; }

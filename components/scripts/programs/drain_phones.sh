@@ -9,15 +9,23 @@
 set +e
 . include/dockerd.sh
 
-# The phone comes back when it is so much better than at the limit.
-charge_back=20 cooler=10
+# A drained phone comes back when it is so much better than at the limit.
+BACK_PERCENT=20
+BACK_DEGREES=10
+# A phone that needs nothing says so for so many minutes, also after a start, because it may still be drained.
+REPORTS=20
 # The entries belong to this network, which is for them only.
-network=cloudlet-drained
-# The leader marks the phones that it drained, and lets others be that a person drained.
-mark=cloudlet.drained
+NETWORK=cloudlet-drained
+# The leader gives this label to a phone that it drains. It never brings back a phone that a person drained.
+LABEL=cloudlet.drained
+
+highest_charge=0
+# Why this phone wants to be drained: none, hot or empty.
+need=none
 
 # figure FILE: the number in the battery's FILE, or nothing
 figure() {
+	local battery
 	for battery in /sys/class/power_supply/*; do
 		if [ "$(cat "$battery/type" 2>/dev/null)" = Battery ]; then
 			cat "$battery/$1" 2>/dev/null
@@ -26,70 +34,93 @@ figure() {
 	done
 }
 
-# Some phones always report the same low charge, and run well. So a low charge counts only if it falls.
+# look_at_battery PERCENT DEGREES: sets $need. Some phones always report the same low charge, and run well. So a low
+# charge counts only if it has fallen.
 look_at_battery() {
-	charge=$(figure capacity) tenths=$(figure temp)
-	charge=${charge:-100} tenths=${tenths:-0}
-	[ "$charge" -le "$highest" ] || highest=$charge
+	local below="$1"
+	local above="$2"
+	local charge tenths
+	charge=$(figure capacity)
+	charge=${charge:-100}
+	tenths=$(figure temp)
+	tenths=${tenths:-0}
+	if [ "$charge" -gt "$highest_charge" ]; then
+		highest_charge=$charge
+	fi
 	if [ "$tenths" -gt $((above * 10)) ]; then
 		need=hot
-	elif [ "$charge" -lt "$below" ] && [ "$charge" -lt "$highest" ]; then
+	elif [ "$charge" -lt "$below" ] && [ "$charge" -lt "$highest_charge" ]; then
 		need=empty
-	elif [ "$need" = hot ] && [ "$tenths" -gt $(((above - cooler) * 10)) ]; then
-		:
-	elif [ "$need" = empty ] && [ "$charge" -lt $((below + charge_back)) ]; then
-		:
+	elif [ "$need" = hot ] && [ "$tenths" -gt $(((above - BACK_DEGREES) * 10)) ]; then
+		need=hot
+	elif [ "$need" = empty ] && [ "$charge" -lt $((below + BACK_PERCENT)) ]; then
+		need=empty
 	else
 		need=none
 	fi
 }
 
-# Each time anew, because phones forget the entries of one that is off the wifi, and Docker may have restarted.
+# Writes the entry anew each time, because phones forget the entries of a phone that is off the wifi, and Docker may
+# have restarted.
 report_need() {
+	local node entry
 	node=$(about_docker '{{.Swarm.NodeID}}')
-	[ -n "$node" ] && open_port || return
-	entry="nid=$network&tname=needs&key=$node&value=$need&unsafe"
-	ask "joinnetwork?nid=$network"
-	ask "updateentry?$entry" | grep -q '^OK' || ask "createentry?$entry"
+	[ -n "$node" ] || return
+	open_port || return
+	entry="nid=$NETWORK&tname=needs&key=$node&value=$need&unsafe"
+	ask "joinnetwork?nid=$NETWORK"
+	if ! ask "updateentry?$entry" | grep -q '^OK'; then
+		ask "createentry?$entry"
+	fi
 } >/dev/null
 
 leads() { docker node ls --format '{{.Self}} {{.ManagerStatus}}' 2>/dev/null | grep -qx 'true Leader'; }
 
 # Prints a line for each phone: its node, state and availability, and why it is drained if the leader did that.
 phones() {
-	# shellcheck disable=SC2046
-	docker node inspect --format "{{.ID}} {{.Status.State}} {{.Spec.Availability}} {{index .Spec.Labels \"$mark\"}}" \
+	# shellcheck disable=SC2046 # a list of nodes
+	docker node inspect --format "{{.ID}} {{.Status.State}} {{.Spec.Availability}} {{index .Spec.Labels \"$LABEL\"}}" \
 		$(docker node ls -q)
 }
 
 # others_for CONSTRAINT NODE: whether another phone meets the constraint of a service
 others_for() {
+	local filter
 	filter=$(printf '%s\n' "$1" | sed -n 's/^node\.labels\.\([^ =]*\) *== */node.label=\1=/p; s/^node\.role *== */role=/p')
 	if [ -z "$filter" ]; then
-		case $1 in node.hostname*==* | node.id*==*) return 1 ;; *) return 0 ;; esac
+		case $1 in
+		node.hostname*==* | node.id*==*) return 1 ;;
+		*) return 0 ;;
+		esac
 	fi
 	docker node ls --filter "$filter" \
 		--format '{{.ID}} {{.Status}} {{.Availability}}' | grep -v "^$2" | grep -q 'Ready Active'
 }
 
 # What a service of the phone needs there: `volume NAME`, and its constraints.
-# shellcheck disable=SC2016
-needs_of_service='{{if .Spec.Mode.Replicated}}{{$leaves := lower (index .Spec.Labels "cloudlet.leaves-volume")}}
+# shellcheck disable=SC2016 # Docker expands it
+NEEDS_OF_SERVICE='{{if .Spec.Mode.Replicated}}{{$leaves := lower (index .Spec.Labels "cloudlet.leaves-volume")}}
 {{if not (eq $leaves "true" "yes" "on" "1")}}
 {{range .Spec.TaskTemplate.ContainerSpec.Mounts}}{{if eq .Type "volume"}}volume {{println .Source}}{{end}}{{end}}{{end}}
 {{with .Spec.TaskTemplate.Placement}}{{range .Constraints}}{{println .}}{{end}}{{end}}{{end}}'
 
 # can_move NODE: whether all services there can go on elsewhere, with their data
 can_move() {
+	local services movable constraint volume
 	services=$(docker node ps --filter desired-state=running --format '{{.Name}}' "$1" | sed 's/\.[^.]*$//' | sort -u)
 	[ -n "$services" ] || return 0
 	# A drained home hands these volumes over to their standby.
 	movable=$(sh "/var/lib/cloudlet-failover/failover.sh" movable 2>/dev/null | tr '\n' ' ')
-	# shellcheck disable=SC2086
-	docker service inspect --format "$needs_of_service" $services | while read -r constraint; do
+	# shellcheck disable=SC2086 # a list of services
+	docker service inspect --format "$NEEDS_OF_SERVICE" $services | while read -r constraint; do
+		# A volume has two lines: `volume NAME`, and the constraint `node.labels.cloudlet.volume.NAME == true`.
 		volume=${constraint#*volume[ .]}
-		case " $movable" in *" ${volume% == true} "*) continue ;; esac
-		[ "${constraint%% *}" != volume ] && others_for "$constraint" "$1" || exit 1
+		if contains " $movable" " ${volume% == true} "; then
+			continue
+		fi
+		if [ "${constraint%% *}" = volume ] || ! others_for "$constraint" "$1"; then
+			exit 1
+		fi
 	done
 }
 
@@ -99,22 +130,25 @@ may_go() {
 	phones | awk -v node="$1" '
 		$1 == node && $3 != "active" || $2 != "ready" || $4 != "" { no = 1 }
 		$1 != node && $3 == "active" { others++ }
-		END { exit no || others * 2 < NR }' && can_move "$1"
+		END { exit no || others * 2 < NR }' || return
+	can_move "$1"
 }
 
-bring_back() { docker node update --availability active --label-rm "$mark" "$1"; } >/dev/null
+bring_back() { docker node update --availability active --label-rm "$LABEL" "$1"; } >/dev/null
 
 look_after_others() {
-	leads && open_port || return 0
-	ask "joinnetwork?nid=$network" >/dev/null
+	local node needs drained
+	leads || return 0
+	open_port || return 0
+	ask "joinnetwork?nid=$NETWORK" >/dev/null
 	# A line is: 0) k:`NODE` -> v:`hot` owner:`1f0c…`
-	ask "gettable?nid=$network&tname=needs&unsafe" | tr '`' ' ' | while read -r _ _ node _ _ needs _; do
+	ask "gettable?nid=$NETWORK&tname=needs&unsafe" | tr '`' ' ' | while read -r _ _ node _ _ needs _; do
 		drained=$(phones | awk -v node="$node" '$1 == node { print $4 }')
 		case $needs:$drained in
 		none:?*) bring_back "$node" ;;
 		hot: | empty:)
 			if may_go "$node"; then
-				docker node update --availability drain --label-add "$mark=$needs" "$node" >/dev/null
+				docker node update --availability drain --label-add "$LABEL=$needs" "$node" >/dev/null
 			fi
 			;;
 		esac
@@ -123,25 +157,28 @@ look_after_others() {
 
 # Without this program, nobody would bring these phones back.
 end() {
+	local node
 	if leads; then
-		phones | awk '$4 != "" { print $1 }' | while read -r node; do bring_back "$node"; done
+		phones | awk '$4 != "" { print $1 }' | while read -r node; do
+			bring_back "$node"
+		done
 	fi
 	exit 0
 }
 
 main() {
-	below=$1 above=$2
+	local reports_left="$REPORTS"
 	trap end TERM INT
-	# After a start, the phone may still be drained from before. So it reports for a while that it needs nothing.
-	highest=0 need=none reports=20
 	while :; do
-		# First of all, because a phone that has just started is busy.
+		# The pause comes first, because a phone that has just started is busy. Unlike sleep, wait lets a trap run at once.
 		sleep 60 &
 		wait $!
-		look_at_battery
-		[ "$need" = none ] || reports=20
-		if [ "$reports" -gt 0 ]; then
-			reports=$((reports - 1))
+		look_at_battery "$1" "$2"
+		if [ "$need" != none ]; then
+			reports_left=$REPORTS
+		fi
+		if [ "$reports_left" -gt 0 ]; then
+			reports_left=$((reports_left - 1))
 			report_need
 		fi
 		look_after_others

@@ -14,72 +14,110 @@
 set +e
 . include/dockerd.sh
 
-# What the log said in the last seconds; and whether somebody looks at it already.
-news=/run/cloudlet-exchange-names.news
-busy=/run/cloudlet-exchange-names.busy
+# What Docker's log said in the last seconds, a line for each event.
+NEWS=/run/cloudlet-exchange-names.news
+# This folder is there while `look` runs.
+BUSY=/run/cloudlet-exchange-names.busy
 # This file is there if Docker has started or lost a phone since the last check for missing managers.
-changed=/run/cloudlet-exchange-names.changed
+CHANGED=/run/cloudlet-exchange-names.changed
 
-# A phone that was away has suspected several others of being away, or finds nobody again, as it missed nobody.
-# The others have suspected only that phone. They find it again, and leave the exchange to it.
+# The pause between two checks for missing managers. Docker logs each order to the flash, so the pause is long while
+# all is well, and grows after many failures, as while a manager stays off.
+WELL_SECONDS=600
+RETRY_SECONDS=10
+MANY_FAILURES=30
+SLOW_RETRY_SECONDS=60
+# How soon a pause ends when CHANGED appears.
+POLL_SECONDS=10
+
+# Whether this phone was the one that was away; only that phone starts the exchange. Each of the others has suspected
+# just one phone, and has found it again. So it was this phone if it has found nobody, has just started, or has suspected
+# several phones. With only two phones, neither can tell, so both exchange.
 was_away() {
-	! grep -q found "$news" || grep -q started "$news" ||
-		[ "$(grep -c suspected "$news")" -ge 2 ] || [ "$(members | wc -l)" -le 2 ]
+	! grep -q found "$NEWS" || grep -q started "$NEWS" ||
+		[ "$(grep -c suspected "$NEWS")" -ge 2 ] || [ "$(members | wc -l)" -le 2 ]
 }
 
 # join_managers ADDRESS:PORT...: fails if one was missing. Docker waits seconds for each phone that is off, so
 # an exchange does not include this.
 join_managers() {
-	open_port && known=$(members | grep .) || return
+	local known missing
+	open_port || return
+	known=$(members | grep .) || return
 	missing=$(printf '%s\n' "$@" | sed 's/:[0-9]*$//' | grep -vxF "$known") || return 0
-	if join_phones "$missing" | grep -q '^OK'; then exchange; fi
+	if join_phones "$missing" | grep -q '^OK'; then
+		exchange
+	fi
 	return 1
 }
 
 # Fails if the next check should come soon.
 check_swarm() {
-	# shellcheck disable=SC2046
+	# shellcheck disable=SC2046 # a state, and a list of addresses
 	set -- $(about_docker '{{.Swarm.LocalNodeState}}{{range .Swarm.RemoteManagers}} {{.Addr}}{{end}}')
 	case $* in
 	inactive | locked | error) ;;
-	*:*) shift && join_managers "$@" ;;
+	*:*)
+		shift
+		join_managers "$@"
+		;;
 	*) return 1 ;;
 	esac
 }
 
-# Docker logs each order to the flash. So the pause grows to a minute while a manager stays off, and is ten minutes
-# while all is well.
-keep_checking() {
-	failures=0
-	while :; do
-		if rm "$changed" 2>/dev/null; then failures=0; fi
-		if check_swarm; then
-			failures=0 pause=600
-		else
-			failures=$((failures + 1))
-			pause=$((failures < 30 ? 10 : 60))
+# pause SECONDS: ends early if CHANGED appears
+pause() {
+	local left="$1"
+	while sleep "$POLL_SECONDS"; do
+		left=$((left - POLL_SECONDS))
+		if [ "$left" -le 0 ] || [ -e "$CHANGED" ]; then
+			break
 		fi
-		while sleep 10 && pause=$((pause - 10)) && [ "$pause" -gt 0 ] && [ ! -e "$changed" ]; do :; done
 	done
 }
 
-# The second time is for phones that came back a little later.
+keep_checking() {
+	local failures=0
+	while :; do
+		if rm "$CHANGED" 2>/dev/null; then
+			failures=0
+		fi
+		if check_swarm; then
+			failures=0
+			pause "$WELL_SECONDS"
+		else
+			failures=$((failures + 1))
+			if [ "$failures" -lt "$MANY_FAILURES" ]; then
+				pause "$RETRY_SECONDS"
+			else
+				pause "$SLOW_RETRY_SECONDS"
+			fi
+		fi
+	done
+}
+
+# Waits for the rest of the news, and then exchanges twice. The second time is for phones that came back a little later.
 look() {
-	mkdir "$busy" 2>/dev/null || return
+	mkdir "$BUSY" 2>/dev/null || return
 	sleep 2
 	if open_port && was_away; then
 		exchange
 		sleep 3
 		exchange
 	fi
-	rm -f "$news"
-	rmdir "$busy"
+	rm -f "$NEWS"
+	rmdir "$BUSY"
 }
 
-# note WORDS: each news only once
-note() { grep -qsxF "$1" "$news" || echo "$1" >>"$news"; }
+# note EVENT: adds it to NEWS, but only once
+note() {
+	if ! grep -qsxF "$1" "$NEWS"; then
+		echo "$1" >>"$NEWS"
+	fi
+}
 
 watch() {
+	local line
 	docker_log | while read -r line; do
 		case $line in
 		*'memberlist: Suspect '*)
@@ -88,8 +126,14 @@ watch() {
 			continue
 			;;
 		*', joined gossip cluster'*) note found ;;
-		*'API listen on'* | *'Initializing Libnetwork Agent'*) touch "$changed" && note started ;;
-		*', left gossip cluster'*) touch "$changed" && continue ;;
+		*'API listen on'* | *'Initializing Libnetwork Agent'*)
+			touch "$CHANGED"
+			note started
+			;;
+		*', left gossip cluster'*)
+			touch "$CHANGED"
+			continue
+			;;
 		*'memberlist: Refuting a'*) note missed ;;
 		*) continue ;;
 		esac
@@ -99,8 +143,10 @@ watch() {
 
 main() {
 	stop_children_at_end
-	rm -rf "$busy" "$news"
-	if open_port; then exchange; fi
+	rm -rf "$BUSY" "$NEWS"
+	if open_port; then
+		exchange
+	fi
 	keep_checking &
 	watch &
 	wait

@@ -4,54 +4,113 @@
 # Keeps some memory and disk from the services, so that SSH and Docker work when a service takes all the rest.
 set +e
 
-# All containers together get five sixths of the memory, or all but 384 MB. While they use more, the limit would kill
-# one of them, so it waits. With cgroups of version 2, systemd gives them no common parent: the daemons get a minimum.
+# The containers together get all memory but one part in so many, and but this much at most.
+MEMORY_PARTS=6
+SPARE_MEMORY_MB=384
+OOM_SCORE=-500
+# The reserve on the disk has numbered files, which make_room deletes one by one.
+RESERVE_FILES=16
+RESERVE_FILE_MB=8
+# The reserve grows only while the disk has more room. So it leaves more than the 200 MB below which `status` reports
+# a full disk.
+SPARE_DISK_MB=300
+
+# Sets $group to the containers' cgroup, $limit to the name of its file with the limit, and $none to the value for no limit.
+find_cgroup() {
+	if [ -e /sys/fs/cgroup/cgroup.controllers ]; then
+		group=/sys/fs/cgroup/docker
+		limit=memory.max
+		none=max
+	else
+		group=/sys/fs/cgroup/memory/docker
+		limit=memory.limit_in_bytes
+		none=-1
+	fi
+}
+
+bytes_for_containers() {
+	awk -v parts="$MEMORY_PARTS" -v most="$((SPARE_MEMORY_MB * 1024))" '/^MemTotal:/ {
+		spare = $2 / parts
+		if (spare > most + 0) spare = most
+		printf "%.0f", ($2 - spare) * 1024
+	}' /proc/meminfo
+}
+
+# Fails while the containers use more than their limit, because the limit would kill one of them.
 protect_memory() {
+	local unit bytes
+	# With systemd and cgroups of version 2, the containers have no common parent. So the daemons get a minimum instead.
 	if [ "$limit" = memory.max ] && booted_with_systemd; then
 		for unit in system.slice:208M docker:128M containerd:48M sshd:16M ssh:16M NetworkManager:16M; do
 			systemctl set-property --runtime "${unit%:*}" "MemoryMin=${unit#*:}"
 		done
 		return 0
 	fi
-	bytes=$(awk '/^MemTotal:/ { printf "%.0f", ($2 - ($2 < 6 * 393216 ? $2 / 6 : 393216)) * 1024 }' /proc/meminfo)
-	mkdir -p "$group" && awk -v most="$bytes" '/^(anon|total_rss) / && $2 > most + 0 { exit 1 }' "$group/memory.stat" &&
-		echo "$bytes" >"$group/$limit"
+	bytes=$(bytes_for_containers)
+	mkdir -p "$group" || return
+	awk -v most="$bytes" '/^(anon|total_rss) / && $2 > most + 0 { exit 1 }' "$group/memory.stat" || return
+	echo "$bytes" >"$group/$limit"
 }
 
 # The kernel kills the largest process, which is dockerd if a service has many small ones. sshd protects itself.
 lower_oom_scores() {
+	local pid score
 	for pid in $(pidof dockerd containerd NetworkManager wpa_supplicant iwd); do
-		read -r score <"/proc/$pid/oom_score_adj" && [ "$score" = 0 ] && echo -500 >"/proc/$pid/oom_score_adj"
+		if read -r score <"/proc/$pid/oom_score_adj" && [ "$score" = 0 ]; then
+			echo "$OOM_SCORE" >"/proc/$pid/oom_score_adj"
+		fi
 	done
 }
 
-# It leaves more than the 200 MB below which `status` reports a full disk.
+# The highest numbers come first, because those files are for Docker's starts.
 fill_reserve() {
-	reserve=$(reserve_folder) && mkdir -p "$reserve" || return
-	for part in $(seq 16 -1 1); do
-		[ -s "$reserve/$part" ] || { [ "$(free_mb "$reserve")" -gt 300 ] && fallocate -l 8M "$reserve/$part"; } || return
+	local reserve number
+	reserve=$(reserve_folder) || return
+	mkdir -p "$reserve" || return
+	for number in $(seq "$RESERVE_FILES" -1 1); do
+		if [ ! -s "$reserve/$number" ]; then
+			[ "$(free_mb "$reserve")" -gt "$SPARE_DISK_MB" ] || return
+			fallocate -l "${RESERVE_FILE_MB}M" "$reserve/$number" || return
+		fi
 	done
 }
 
-# Containers outlive a crashed Docker, and would take its room. Docker would end them at its start anyway.
+# Makes room for Docker's start on a full disk. It first kills the containers, which outlive a crashed Docker and would
+# take that room. Docker would end them at its start anyway.
 release() {
-	[ "$(free_mb "$(reserve_folder)")" -lt 8 ] || return 0
+	[ "$(free_mb "$(reserve_folder)")" -lt "$FULL_DISK_MB" ] || return 0
 	cat "$group"/*/cgroup.procs /sys/fs/cgroup/system.slice/docker-*.scope/cgroup.procs | xargs -r kill -9
-	make_room 16
+	make_room "$RESERVE_FILES"
 } 2>/dev/null
 
 main() {
-	group=/sys/fs/cgroup/memory/docker limit=memory.limit_in_bytes none=-1 protected='' served=''
-	[ ! -e /sys/fs/cgroup/cgroup.controllers ] || group=/sys/fs/cgroup/docker limit=memory.max none=max
-	if [ "${1-}" = release ]; then release && return; fi
+	local protected=''
+	# The process of the last Docker that got room for its tasks.
+	local served=''
+	local dockerd
+	find_cgroup
+	if [ "${1-}" = release ]; then
+		release
+		return
+	fi
 	trap 'echo "$none" >"$group/$limit"; exit 0' TERM
 	while :; do
-		if [ -z "$protected" ] && protect_memory; then protected=yes; fi
+		if [ -z "$protected" ] && protect_memory; then
+			protected=yes
+		fi
 		lower_oom_scores
-		# OpenRC starts a crashed Docker again after 10 s, without the argument `release`.
-		if dockerd=$(pidof dockerd); then fill_reserve; else release; fi
+		# OpenRC starts a crashed Docker again after 10 s, and does not run `keep-reserves release` before that start.
+		if dockerd=$(pidof dockerd); then
+			fill_reserve
+		else
+			release
+		fi
 		# A manager that starts takes up to 64 MB for Raft's log, so its tasks need room afterwards.
-		if [ "${dockerd:-$served}" != "$served" ] && docker_is_back_in_swarm >/dev/null; then make_room 16 && served=$dockerd; fi
+		if [ -n "$dockerd" ] && [ "$dockerd" != "$served" ] && docker_is_back_in_swarm >/dev/null; then
+			if make_room "$RESERVE_FILES"; then
+				served=$dockerd
+			fi
+		fi
 		sleep 5 &
 		wait $!
 	done 2>/dev/null

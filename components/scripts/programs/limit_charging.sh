@@ -6,40 +6,68 @@
 # every minute. When it ends, the phone charges as before.
 set +e
 
+# Charging resumes so many percent below the limit.
+RESUME_BELOW=5
+
 # write FILE VALUE: only a new value, because some chargers start anew at each write
-write() { [ "$(cat "$1")" = "$2" ] || echo "$2" >"$1"; }
+write() {
+	if [ "$(cat "$1")" != "$2" ]; then
+		echo "$2" >"$1"
+	fi
+}
 
 # A file such as `[auto] inhibit-charge` has the present behaviour in brackets.
-behave() { grep -qF "[$2]" "$1" || echo "$2" >"$1"; }
+behave() {
+	if ! grep -qF "[$2]" "$1"; then
+		echo "$2" >"$1"
+	fi
+}
 
 # switch_charger stop|resume. UNTRIED on a phone: the values come from the drivers' source.
 # has_untried_switch in lib.sh names the same files.
 switch_charger() {
+	local switch stop resume
 	[ "$untried" = untried ] || return 0
 	for switch in /sys/class/power_supply/*/charge_type /sys/class/power_supply/*/status; do
 		case $switch in
 		# Nexus 5. Never write this charger's `online`, which disconnects the battery.
-		*/bq24190-charger/charge_type) stop=N/A resume=Fast ;;
+		*/bq24190-charger/charge_type)
+			stop=N/A
+			resume=Fast
+			;;
 		# Snapdragon 845 and 670. This cuts the USB input, so the phone runs on its battery.
-		*/pmi8998-charger/status | */pm660-charger/status) stop=0 resume=1 ;;
+		*/pmi8998-charger/status | */pm660-charger/status)
+			stop=0
+			resume=1
+			;;
 		*) continue ;;
 		esac
-		if [ "$1" = stop ]; then write "$switch" "$stop"; else write "$switch" "$resume"; fi
+		if [ "$1" = stop ]; then
+			write "$switch" "$stop"
+		else
+			write "$switch" "$resume"
+		fi
 	done
 }
 
-# A charger does not know the charge.
+# Prints the battery's percentage. A charger is a separate power supply, and does not know it.
 battery_charge() {
+	local battery
 	for battery in /sys/class/power_supply/*; do
-		if grep -qsx Battery "$battery/type" && grep -s . "$battery/capacity"; then return; fi
+		if grep -qsx Battery "$battery/type" && grep -s . "$battery/capacity"; then
+			return
+		fi
 	done
 }
 
 # decide PERCENT: prints stop, resume, or nothing in between. An unknown charge must not empty the battery.
 decide() {
+	local charge
 	charge=$(battery_charge)
-	case $charge in '' | *[!0-9]*) charge=0 ;; esac
-	if [ "$1" = 100 ] || [ "$charge" -le $(($1 - 5)) ]; then
+	case $charge in
+	'' | *[!0-9]*) charge=0 ;;
+	esac
+	if [ "$1" = 100 ] || [ "$charge" -le $(($1 - RESUME_BELOW)) ]; then
 		echo resume
 	elif [ "$charge" -ge "$1" ]; then
 		echo stop
@@ -47,7 +75,8 @@ decide() {
 }
 
 charge_up_to() {
-	limited=no
+	local limited=no
+	local supply action
 	for supply in /sys/class/power_supply/*; do
 		if [ -e "$supply/charge_control_end_threshold" ]; then
 			limited=yes
@@ -62,7 +91,9 @@ charge_up_to() {
 	done
 	[ "$limited" = no ] || return 0
 	action=$(decide "$1")
-	[ -z "$action" ] || switch_charger "$action"
+	if [ -n "$action" ]; then
+		switch_charger "$action"
+	fi
 }
 
 main() {

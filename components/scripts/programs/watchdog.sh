@@ -20,20 +20,31 @@ set +e
 . include/dockerd.sh
 . include/repair.sh
 
-stuck='nid=cloudlet-stuck&tname=nodes&unsafe'
-# Marks from the log: this phone `.registers` anew, must `.join` as it may have missed entries, or is `.leaderless`.
-marks=/run/cloudlet-watchdog
+# The table in Docker's gossip where the leader lists the phones that Swarm keeps down.
+STUCK='nid=cloudlet-stuck&tname=nodes&unsafe'
+# `watch` reads Docker's log, and tells the other loops what it saw through files with these endings:
+#   .registers    the phone registers with the managers anew, so it may get on the list
+#   .join         the phone may have missed entries of the list, so it must join the list's network again
+#   .leaderless   the phone has lost its session with the managers
+MARKS=/run/cloudlet-watchdog
+# The leader waits this long before it lists a phone. It then looks so many times whether the phone is back.
+READY_SECONDS=5
+LOOKS_WHILE_LISTED=10
+# A phone reads the list so many times after it has registered.
+READS_OF_LIST=6
 
 is_down() { [ "$(docker node inspect --format '{{.Status.State}}' "$1" 2>/dev/null)" = down ]; }
 
 # report_if_stuck NODE, which has just registered, and so should be ready.
 report_if_stuck() {
-	sleep 5
-	is_down "$1" && open_port || return
-	ask "joinnetwork?$stuck"
-	entry="$stuck&key=$1-$(date +%s)"
+	local entry
+	sleep "$READY_SECONDS"
+	is_down "$1" || return
+	open_port || return
+	ask "joinnetwork?$STUCK"
+	entry="$STUCK&key=$1-$(date +%s)"
 	ask "createentry?$entry&value=down"
-	for _ in 1 2 3 4 5 6 7 8 9 10; do
+	for _ in $(seq "$LOOKS_WHILE_LISTED"); do
 		sleep 3
 		is_down "$1" || break
 	done
@@ -43,28 +54,42 @@ report_if_stuck() {
 # restart_docker REASON. survey.sh prints the file as it is.
 restart_docker() {
 	logger -t cloudlet "Docker restarts, because $1"
-	echo "repair_$(date +%s)=$1" >>"$HELD/repairs"
+	echo "repair_$(date +%s)=$1" >>"$CLOUDLET_DIR/repairs"
 	docker_restart
 }
 
 # restart_once KEY REASON
-restart_once() { ! mkdir "$marks.restarted-$1" 2>/dev/null || restart_docker "$2"; }
+restart_once() {
+	if mkdir "$MARKS.restarted-$1" 2>/dev/null; then
+		restart_docker "$2"
+	fi
+}
 
 restart_if_stuck() {
-	if [ -e "$marks.join" ] && open_port; then rm "$marks.join" && ask "joinnetwork?$stuck" >/dev/null; fi
-	list=$(ask "gettable?$stuck" | grep down) && node=$(about_docker '{{.Swarm.NodeID}}' | grep .) || return
+	local list node entry
+	if [ -e "$MARKS.join" ] && open_port && rm "$MARKS.join"; then
+		ask "joinnetwork?$STUCK" >/dev/null
+	fi
+	list=$(ask "gettable?$STUCK" | grep down) || return
+	node=$(about_docker '{{.Swarm.NodeID}}' | grep .) || return
 	entry=$(printf '%s\n' "$list" | grep -o "$node-[0-9]*" | sort -r | head -n 1)
-	[ -z "$entry" ] || restart_once "$entry" 'Swarm kept it down although it was connected'
+	if [ -n "$entry" ]; then
+		restart_once "$entry" 'Swarm kept it down although it was connected'
+	fi
 }
 
 restart_if_clock_was_behind() {
+	local saved
 	while sleep 10 && about_docker '{{.Swarm.Error}}' | grep -Eq 'not valid before|current time .* is before'; do
 		saved=$(stat -c %Y "$(about_docker '{{.DockerRootDir}}')/swarm/certificates/swarm-node.crt")
-		[ "$(date +%s)" -ge "$saved" ] && restart_once clock 'Docker started before the clock was right' && return
+		if [ "$(date +%s)" -ge "$saved" ] && restart_once clock 'Docker started before the clock was right'; then
+			return 0
+		fi
 	done
 }
 
 watch() {
+	local line
 	docker_log | while read -r line; do
 		case $line in
 		*'"worker '*' was successfully registered"'*)
@@ -72,18 +97,24 @@ watch() {
 			report_if_stuck "${line%% *}" &
 			;;
 		*'API listen on'*) restart_if_clock_was_behind & ;;
-		*'agent: session failed'*) touch "$marks.join" "$marks.registers" "$marks.leaderless" ;;
-		*'Initializing Libnetwork Agent'* | *'memberlist: Refuting a'*) touch "$marks.join" "$marks.registers" ;;
-		*', joined gossip cluster'*) touch "$marks.join" ;;
+		*'agent: session failed'*) touch "$MARKS.join" "$MARKS.registers" "$MARKS.leaderless" ;;
+		*'Initializing Libnetwork Agent'* | *'memberlist: Refuting a'*) touch "$MARKS.join" "$MARKS.registers" ;;
+		*', joined gossip cluster'*) touch "$MARKS.join" ;;
 		esac
 	done
 }
 
 # Docker logs each order to the flash. So the phone reads the list only for a minute after it has registered.
 keep_checking() {
+	local reads_left=0
 	while sleep 10; do
-		if rm "$marks.registers" 2>/dev/null; then checks=6; fi
-		if [ "$((checks -= 1))" -ge 0 ]; then restart_if_stuck; fi
+		if rm "$MARKS.registers" 2>/dev/null; then
+			reads_left=$READS_OF_LIST
+		fi
+		if [ "$reads_left" -gt 0 ]; then
+			reads_left=$((reads_left - 1))
+			restart_if_stuck
+		fi
 	done
 }
 
@@ -91,14 +122,20 @@ keep_checking() {
 # it, so its output must reach no log.
 keep_retrying_wifi() {
 	while sleep 30; do
-		case $(wifi_device) in *' ') timeout 10 nmcli agent secret </dev/null >/dev/null 2>&1 ;; esac
+		case $(wifi_device) in
+		# A device without a profile.
+		*' ') timeout 10 nmcli agent secret </dev/null >/dev/null 2>&1 ;;
+		esac
 	done
 }
 
-# continue_connections NAMESPACE. With sloppy_tcp, the client's next packet makes IPVS's entry anew. Until then, two
-# rules drop the connection's packets, and both sides repeat them. The server's packets, which Docker does not mark,
-# would get a reset. While the virtual IP is missing, the client's would leave a wrong entry in conntrack.
+# continue_connections NAMESPACE: lets this load balancer (IPVS) continue a TCP connection that it has forgotten. With
+# sloppy_tcp, the client's next packet makes the connection's entry anew. Until then, two rules drop packets that would
+# do harm, and both sides repeat them:
+#   INPUT     the server's packets, which Docker does not mark, would get a reset
+#   FORWARD   while the virtual IP is missing, the client's packets would leave a wrong entry in conntrack
 continue_connections() {
+	local rule
 	for rule in 'INPUT -m mark --mark 0' 'FORWARD -m conntrack --ctstate NEW'; do
 		rule="$rule -p tcp ! --syn -j DROP"
 		nsenter "-n$1" sh -c "iptables -w -C $rule || iptables -w -A $rule" || return
@@ -108,21 +145,24 @@ continue_connections() {
 
 # Docker makes a network's namespace anew when the phone gets its first task in that network.
 keep_connections() {
-	known=''
+	local known=''
+	local now namespace
 	while sleep 5; do
 		[ -e /proc/net/ip_vs ] || continue
 		now=$(stat -c '%n %i %Z' /run/docker/netns/lb_* /run/docker/netns/ingress_sbox 2>/dev/null)
 		[ "$now" != "$known" ] || continue
 		known=$now
 		for namespace in $(printf '%s\n' "$now" | cut -d ' ' -f 1); do
-			continue_connections "$namespace" 2>/dev/null || known=''
+			if ! continue_connections "$namespace" 2>/dev/null; then
+				known=''
+			fi
 		done
 	done
 }
 
 main() {
 	stop_children_at_end
-	touch "$marks.join" "$marks.registers"
+	touch "$MARKS.join" "$MARKS.registers"
 	restart_if_clock_was_behind &
 	keep_connections &
 	keep_repairing &

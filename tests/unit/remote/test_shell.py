@@ -101,3 +101,18 @@ def test_nothing_runs_before_the_whole_script_is_read(path: Path) -> None:
     lines = [line for line in path.read_text().splitlines() if line.strip()]
     if path.name != "lib.sh" and path.parent.name != "include":
         assert lines[-1] == 'main "$@"'
+
+
+def test_no_script_switches_a_check_off_for_its_whole_file_or_without_a_reason() -> None:
+    """shellcheck applies a directive to the whole file if it stands before the first command."""
+    faults = []
+    for path in sorted(SCRIPTS.rglob("*.sh")):
+        if "failover" in path.name or path.stem in ("store", "stores"):
+            continue
+        in_head = True
+        for line in map(str.strip, path.read_text().splitlines()):
+            in_head = in_head and (not line or line.startswith("#"))
+            is_switch = line.startswith("# shellcheck") and "disable=" in line
+            if is_switch and (in_head or " # " not in line):
+                faults.append(f"{path.name}: {line}")
+    assert faults == []

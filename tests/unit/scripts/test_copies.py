@@ -198,7 +198,7 @@ def staying(phone: FakePhone, sizes: list[str], hours: float) -> list[int]:
         kept[number] = f"{made.isoformat()}Z phone-1 0:0 755 {number} place {size}\n"
         if len(sizes) - number > 10:
             continue
-        done = phone.takes("".join(kept.values()).encode(), PROGRAM, "sift")
+        done = phone.takes("".join(kept.values()).encode(), PROGRAM, "plan_retention")
         for kind, which, *_ in map(str.split, done.stdout.decode().splitlines()):
             if kind == "forget":
                 del kept[int(which)]

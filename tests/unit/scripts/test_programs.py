@@ -68,7 +68,7 @@ def orders(phone: FakePhone, *log: str, wget: str = _WGET, program: str = _TWO_C
 
 def watchdog_orders(phone: FakePhone, *log: str, wget: str = _WGET) -> list[str]:
     """Only the log makes it check, and its loops end after two rounds."""
-    text = calling(WATCHDOG, "checks=0; restart_if_clock_was_behind & watch; keep_checking; wait")
+    text = calling(WATCHDOG, "restart_if_clock_was_behind & watch; keep_checking; wait")
     return orders(phone, *log, wget=wget, program=text)
 
 

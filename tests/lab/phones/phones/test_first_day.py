@@ -65,7 +65,7 @@ def test_a_portainer_that_missed_its_agent_has_no_environment_for_good(first_day
 def test_a_hot_phone_keeps_a_service_that_may_not_leave_its_volume(first_day, value, stays):
     lab = first_day
     program = (ROOT / "components/scripts/programs/drain_phones.sh").read_text()
-    template = re.search(r"needs_of_service='(.*?)'", program, re.DOTALL)[1]
+    template = re.search(r"NEEDS_OF_SERVICE='(.*?)'", program, re.DOTALL)[1]
     needs = lab.on(
         PHONE,
         f"docker service create -q -d --no-resolve-image --name {value} --replicas 0 "
