@@ -232,25 +232,28 @@ SIDE_BY_SIDE = --numprocesses logical --maxprocesses 4 --dist loadfile --no-load
 
 # The lab tests first wait minutes for Docker and for images, so lint runs meanwhile.
 # The unit tests take longer, and would starve the phones.
-test: test-unit #@ everything that CI runs; under 25 minutes on a fresh machine
+test: test-unit test-simulation #@ everything that CI runs; under 25 minutes on a fresh machine
 	@$(MAKE) --no-print-directory --jobs=2 test-lab lint
 
 test-unit: ready-tests #@ all tests that need no phone and no Docker; some minutes
 	@$(UNIT_TESTS) -m "not slow"
+
+test-simulation: ready-tests #@ failover's real code in 2,000 imitated lives of a lab
+	@$(PYTHON) -m pytest -q -m "not slow" tests/simulation
 
 test-lab: ready-tests #@ the real Pulumi engine against simulated phones
 	@$(PYTHON) -m pytest -v -m "not slow" $(SIDE_BY_SIDE) tests/lab
 
 # Lab tests are in tests/lab/SUBJECT/PART.
 PART_FOLDERS = $(patsubst %/,%,$(dir $(wildcard tests/lab/*/*/test_*.py)))
-PARTS = unit $(sort $(notdir $(PART_FOLDERS)))
+PARTS = unit simulation $(sort $(notdir $(PART_FOLDERS)))
 SUBJECTS = $(sort $(patsubst tests/lab/%,%,$(dir $(PART_FOLDERS))))
 
 # Here and not in the recipe, so that a mistake fails before the installation, and before hours of tests.
 ifneq ($(filter test-long,$(MAKECMDGOALS)),)
 $(if $(filter command,$(origin part)),$(error `make test-long` has no variable `part`; write PART))
 $(foreach name,$(filter-out $(PARTS) $(SUBJECTS) $(SUBJECTS:/=),$(PART)),$(error PART: there is no part $(name); write one, or several with spaces in quotes: $(PARTS). Or write a subject: $(SUBJECTS)))
-else ifneq ($(filter test test-unit test-lab,$(MAKECMDGOALS)),)
+else ifneq ($(filter test test-unit test-simulation test-lab,$(MAKECMDGOALS)),)
 $(if $(filter command,$(origin PART)),$(error PART is only for test-long; write `make test-long PART=$(PART)`))
 endif
 

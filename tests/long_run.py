@@ -1,6 +1,7 @@
 """`make test-long`: runs the parts that have no result for the present source, and prints a table.
 
-A part is a folder tests/lab/SUBJECT/PART. A part that is named runs even if it has a result.
+A part is a folder tests/lab/SUBJECT/PART, or tests/simulation. A part that is named runs even if
+it has a result.
 """
 
 from __future__ import annotations
@@ -25,6 +26,7 @@ from cloudlet.toolchain.tables import table
 
 RECORD = Path(".cloudlet/test-long.json")
 LAB_TESTS = Path("tests/lab")
+SIMULATION = Path("tests/simulation")
 UNIT = "unit"
 # The schema is among the docs, but the product copies it into each project.
 _DOC = re.compile(r"docs(/(?!Pulumi\.schema\.json).*)?|(.*/)?(README|CONTRIBUTING)\.md")
@@ -42,8 +44,9 @@ class Result:
 
 
 def folders() -> dict[str, Path]:
-    """The folder of each part of the lab tests."""
-    found = sorted({file.parent for file in LAB_TESTS.glob("*/*/test_*.py")})
+    """The folder of each part but the unit tests."""
+    files = [*LAB_TESTS.glob("*/*/test_*.py"), *SIMULATION.glob("test_*.py")]
+    found = sorted({file.parent for file in files})
     return {folder.name: folder for folder in found}
 
 

@@ -24,7 +24,7 @@ jobs:
       - id: find
         run: |
           folders=$(printf '%s\n' tests/lab/*/*/test_*.py | cut -d / -f 4 | sort -u | xargs printf ', "%s"')
-          echo "names=[\"unit\"$folders]" >>"$GITHUB_OUTPUT"
+          echo "names=[\"unit\", \"simulation\"$folders]" >>"$GITHUB_OUTPUT"
 
   test:
     needs: parts

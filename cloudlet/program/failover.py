@@ -6,11 +6,9 @@ from collections.abc import Sequence
 import pulumi
 
 from components.placement.groups import VolumeGroup
-from components.remote import shell
 from components.swarm import Swarm
-from components.volumes import failover
+from components.volumes import failover, failover_package
 from components.volumes.failover import Failover, StackProps, Standby
-from components.volumes.standby import SETUP
 from components.volumes.volume_homes import Volumes
 
 from .inputs import LabArgs
@@ -38,9 +36,9 @@ def make(
         "stacks": stacks,
         # Whoever has this token can become a manager, so the phones' keys add no secret.
         "secret": swarm.manager_token,
-        # All timers of failover_rules.sh follow from these seconds. Tests shorten them.
+        # All timers of the failover program follow from these seconds. Tests shorten them.
         "tick": os.environ.get("CLOUDLET_FAILOVER_TICK", "10"),
-        "scripts": shell.digest(shell.script(SETUP) + shell.program("failover.sh")),
+        "scripts": failover_package.digest(),
     }
     after = pulumi.ResourceOptions(depends_on=[swarm])
     programs = Failover(failover.FailoverProvider(), "failover", common | inputs, after)

@@ -12,8 +12,6 @@
 set +e
 . include/store.sh
 
-PLACE=/var/lib/cloudlet-failover
-
 # print_copy KIND STACK NAME FOLDER
 print_copy() {
 	local content=files
@@ -86,7 +84,7 @@ list_stores() {
 			continue
 		fi
 		list_subvolume live live
-		if snapshot=$(pinned latest); then
+		if snapshot=$(latest_snapshot); then
 			list_subvolume snapshot "snapshots/$snapshot"
 		fi
 	done

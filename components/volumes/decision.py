@@ -10,9 +10,10 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from enum import Enum, auto
 
+from components.failover.record import NOBODY, Record
 from components.placement.groups import VolumeGroup
 
-from .locating import NOBODY, Copy, Kind, Record, VolumeScan
+from .locating import Copy, Kind, VolumeScan
 
 # The clocks of two phones may differ by so many seconds.
 CLOCK_SKEW = 60

@@ -1,4 +1,4 @@
-"""The resources for failover: the program on all phones, and the standby of each stack."""
+"""The resources for failover: the program on the phones, and the standby of each stack."""
 
 import os
 from collections.abc import Iterable, Sequence
@@ -21,7 +21,7 @@ from components.remote import shell
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, UnreachableError, connect
 
-from . import copies, inventory, on_phones, standby, switching
+from . import copies, failover_package, inventory, on_phones, standby, switching
 from .decision import decide
 from .locating import StoredHomes
 from .standby import SETUP, Protected
@@ -66,7 +66,7 @@ class _Standby(SwarmProps):
 
 
 class FailoverProvider(Provider):
-    """Keeps the program on all phones, and switches off each stack that is not in ``stacks``."""
+    """Keeps the program on the phones, and switches off each stack that is not in ``stacks``."""
 
     updates = ("phones", "places", "nodes", "stacks", "secret", "tick", "scripts", UNSETTLED, DRIFT)
 
@@ -94,8 +94,10 @@ class FailoverProvider(Provider):
                 return []
             return [f"{host.name}: {line}" for line in printed.splitlines()[:1]]
 
+        needing = _needing_program(props)
+        hosts = [host for name, host in _hosts(props).items() if name in needing]
         with ThreadPoolExecutor(on_phones.PARALLEL) as pool:
-            lines = [line for own in pool.map(missing, _hosts(props).values()) for line in own]
+            lines = [line for own in pool.map(missing, hosts) for line in own]
         known = {key: value for key, value in props.items() if key != DRIFT}
         return ReadResult(id_, {**known, DRIFT: lines} if lines else known)
 
@@ -186,7 +188,9 @@ def _install(props: _Programs, phone: str) -> bool:
         "PUBLIC_KEYS": copies.public_keys(props["secret"], list(hosts)),
         "KNOWN_HOSTS": "\n".join(f"{name} {host.host_key}" for name, host in hosts.items()),
         "SSH_CONFIG": "".join(peers) + _SSH_CONFIG,
-        "PROGRAM": shell.program("failover.sh"),
+        "PACKAGE": failover_package.archive(),
+        "LAUNCHER": shell.program(failover_package.LAUNCHER),
+        "NEEDED": "yes" if phone in _needing_program(props) else "no",
     }
     try:
         with connect(hosts[phone]) as session:
@@ -195,6 +199,16 @@ def _install(props: _Programs, phone: str) -> bool:
         echo_once(f"{error} It gets the settings for failover at the next `{hint('up')}`")
         return False
     return True
+
+
+def _needing_program(props: _Programs) -> list[str]:
+    """The phones that may run a protected stack, and the managers, which keep the records."""
+    return [
+        node.name
+        for node in (Node(**each) for each in props["nodes"])
+        if node.role == "manager"
+        or any(meets(node, stack["constraints"]) for stack in props["stacks"].values())
+    ]
 
 
 def _settings(stack: StackProps, nodes: Sequence[Node]) -> str:

@@ -9,12 +9,11 @@ from typing import Any
 
 from components.compose.identifiers import VOLUME_LABEL
 from components.compose.storage import home_constraint
+from components.failover.record import Record
 from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import name_of, nodes_by_id, update_node, update_spec
 from components.services.docker_spec import Spec
-
-from .locating import Record
 
 # A service that a move has stopped has its number of replicas in this label.
 STOPPED_LABEL = "cloudlet.stopped-for-move"
@@ -124,12 +123,11 @@ def read_record(manager: Engine, stack: str) -> Record:
 
 
 def write_record(manager: Engine, stack: str, record: Record) -> None:
-    """As ``answer_propose`` on the phones. Raises RecordChangedError if a phone was sooner."""
-    text = " ".join(map(str, record))
-    labels = {"cloudlet.failover": stack, "cloudlet.record": text}
+    """As a phone proposes one. Raises RecordChangedError if a phone was sooner."""
+    labels = {"cloudlet.failover": stack, "cloudlet.record": record.text}
     spec = {"Name": f"failover.{stack}.{record.epoch}", "Labels": labels}
     if read_record(manager, stack).epoch < record.epoch:
-        data = base64.b64encode(text.encode()).decode()
+        data = base64.b64encode(record.text.encode()).decode()
         try:
             manager.post("/configs/create", spec | {"Data": data})
         except EngineError as error:

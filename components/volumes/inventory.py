@@ -8,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, TypedDict
 
+from components.failover.record import Record
 from components.phones.copy_places import READ_SCRIPT, copied_volumes, parse_time
 from components.placement.constraints import Node
 from components.placement.groups import VolumeGroup
@@ -17,7 +18,7 @@ from components.remote.ssh import Host, PhoneError, UnreachableError
 
 from . import on_phones
 from .decision import CLOCK_SKEW, Outcome, decide
-from .locating import MOVED, Copy, Inventory, Kind, Record, StoredHomes, VolumeScan
+from .locating import MOVED, Copy, Inventory, Kind, StoredHomes, VolumeScan
 
 # `status` uses this module, and starts sooner without Pulumi.
 if TYPE_CHECKING:

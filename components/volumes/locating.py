@@ -8,16 +8,16 @@ phones change the home by themselves, and the *epoch* of their record grows.
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from enum import StrEnum
-from typing import NamedTuple, Self
+from functools import cached_property
+from typing import Self
 
+from components.failover.record import Record
 from components.placement.constraints import Node
 
 # The output that lists the volumes of unfinished moves. It makes the next `up` ask the phones.
 MOVING = "moving"
 # Stands between a volume's name and a time in the name of a set-aside copy.
 MOVED = ".moved-"
-# In the place of a phone in a record: there is none; and the volumes are to be plain again.
-NOBODY, OFF = "-", "_off"
 
 
 class HomeError(Exception):
@@ -65,29 +65,6 @@ class Copy:
     @property
     def is_on_phone(self) -> bool:
         return self.kind not in (Kind.SCHEDULED, Kind.BACKUP)
-
-
-class Record(NamedTuple):
-    """The roles in a protected stack. The record with the highest ``epoch`` counts. The ``spare``
-    has left the pair last."""
-
-    epoch: int = 0
-    home: str = NOBODY
-    standby: str = NOBODY
-    spare: str = NOBODY
-
-    @classmethod
-    def parse(cls, text: str) -> Self:
-        epoch, *phones = text.split()
-        return cls(int(epoch), *phones)
-
-    @property
-    def has_standby(self) -> bool:
-        return self.standby not in (NOBODY, OFF)
-
-    @property
-    def is_on(self) -> bool:
-        return bool(self.epoch) and self.standby != OFF
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -194,7 +171,7 @@ class VolumeScan:
             known.append((own, own.home == phone))
         return max(known, key=lambda each: (each[0].epoch, each[1]))[0]
 
-    @property
+    @cached_property
     def renamed(self) -> dict[str, str]:
         """By the name in the records, the name that a phone has in the lab's file now."""
         return {
@@ -204,6 +181,8 @@ class VolumeScan:
         }
 
     def _with_present_names(self, record: Record) -> Record:
+        if not self.renamed:
+            return record
         epoch, *phones = record
         return Record(epoch, *(self.renamed.get(phone, phone) for phone in phones))
 

@@ -5,13 +5,14 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
+from components.failover.record import Record
 from components.placement.groups import VolumeGroup
 from components.remote.engine_api import Engine
 from components.remote.shell import parse_facts
 from components.remote.ssh import Host, PhoneError
 
 from . import in_swarm, on_phones
-from .locating import HomeError, Record, VolumeScan
+from .locating import HomeError, VolumeScan
 
 SETUP = "failover_setup.sh"
 # Longer than the pauses between the phones' steps, which add up to three periods of 60 s.
@@ -20,7 +21,7 @@ STALL_SECONDS = 300.0
 
 @dataclass(frozen=True, kw_only=True)
 class Protected:
-    """A stack, and what ``report`` of ``programs/failover.sh`` prints on each phone that answers.
+    """A stack, and the ``report`` of the failover program on each phone that answers.
     ``without_btrfs`` are the phones whose kernel can have no store, and ``without_program`` those
     that answer, but do not know the stack."""
 
@@ -42,6 +43,17 @@ class Protected:
         """The reports of the home and the standby, if they have a store."""
         phones = (self.record.home, self.record.standby)
         return {phone: self.reports[phone] for phone in phones if self.fact(phone, "used")}
+
+    @property
+    def lacking_program(self) -> list[str]:
+        """The phones ``without_program`` that need it: those that fit, and the managers."""
+        known = (
+            self.record.home if self.record.home in self.reports else min(self.reports, default="")
+        )
+        managers = self.fact(known, "managers").split()
+        needing = [*self.fact(known, "fitting").split(), *managers]
+        # In an older release, all phones have the program, and no report names the managers.
+        return [phone for phone in self.without_program if phone in needing or not managers]
 
     def fact(self, phone: str, key: str) -> str:
         """Empty if the phone does not answer."""
@@ -83,7 +95,7 @@ def ask(hosts: Mapping[str, Host], stacks: Collection[str] = ()) -> dict[str, Pr
 
 
 def on(host: Host, stack: str, *words: object) -> None:
-    """Runs a function of the phone's program."""
+    """Makes a request of the phone's program (``answer_user`` there)."""
     on_phones.run(host, SETUP, "on", stack, *map(str, words), seconds=on_phones.FILES_SECONDS)
 
 

@@ -2,11 +2,12 @@
 
 from collections.abc import Callable, Collection, Iterable, Mapping
 
+from components.failover.record import OFF
 from components.remote.ssh import Host
 
 from . import advice, on_phones
 from .decision import Outcome, Verdict, decide
-from .locating import OFF, Kind, VolumeScan
+from .locating import Kind, VolumeScan
 
 SCRIPT = "stores.sh"
 

@@ -8,6 +8,7 @@ from typing import TypeVar
 
 from components.dynamic import echo, show
 from components.dynamic.props import SwarmProps
+from components.failover.record import OFF, Record
 from components.project.hints import hint
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import NoManagerError, manager_of
@@ -15,7 +16,7 @@ from components.services.settling import await_tasks
 
 from . import advice, in_swarm, inventory, on_phones, standby, stores
 from .decision import Outcome, Verdict, decide
-from .locating import OFF, Kind, Record, StoredHomes, VolumeScan
+from .locating import Kind, StoredHomes, VolumeScan
 from .standby import SETUP, Protected
 
 T = TypeVar("T")
@@ -116,6 +117,10 @@ def switch_off(protected: Protected, phones: Mapping[str, Host], swarm: SwarmPro
         for host in hosts.values():
             standby.on(host, stack, "learn", *record)
         standby.wait(hosts, stack, lambda now: all(now.fact(it, "data") != "live" for it in hosts))
+        # The state may know an older home. Swarm would start an empty volume there, once the
+        # phone has forgotten the stack.
+        with suppress(NoManagerError), manager_of(swarm) as manager:
+            in_swarm.label(manager, {verdict.volume: verdict.homes for verdict in serving})
     _forget(hosts, stack, serving)
     with suppress(PhoneError), manager_of(swarm) as manager:
         await_tasks(manager)
@@ -172,7 +177,9 @@ def rescue(hosts: Mapping[str, Host], protected: Protected) -> None:
     home = scan.record(stack).home
     is_diverged = any(verdict.outcome is Outcome.DIVERGED for verdict in verdicts)
     live = {copy.phone for copy in scan.in_stores(stack) if copy.kind is Kind.LIVE}
-    keeping = live if is_diverged else live & {home}
+    # A home that is just taking over has only its snapshot.
+    at_home = {copy.phone for copy in scan.in_stores(stack)} & {home}
+    keeping = live | at_home if is_diverged else at_home
     echo(
         f"warning: {stack} stays in the store of {' and '.join(sorted(keeping)) or home}. The next "
         f"`{hint('up')}` uses the newest data; switch that phone on for it"

@@ -22,7 +22,7 @@ from components.remote.swarm_api import name_of, nodes_by_id
 from . import choosing, inventory, on_phones, recovery, standby, stores
 from .choosing import Choice
 from .decision import Outcome, Verdict
-from .locating import MOVING, Kind, VolumeScan
+from .locating import MOVING, VolumeScan
 
 
 class _Inputs(TypedDict):
@@ -229,7 +229,7 @@ def _is_stranded(verdict: Verdict, scan: VolumeScan) -> bool:
     """Whether the data is in a store that no running lab looks after, as after a `down` during
     which its phone was off."""
     best = verdict.best
-    if verdict.outcome is not Outcome.SERVES or not best or best.kind is not Kind.LIVE:
+    if verdict.outcome is not Outcome.SERVES or not best or not best.stack:
         return False
     has_peers = any(own.known_as for phone, own in scan.inventories.items() if phone != best.phone)
     return not best.is_open and not (has_peers and scan.agreed_record(best.stack).epoch)
@@ -248,7 +248,8 @@ def _spread_record(stack: str, scan: VolumeScan, hosts: Mapping[str, Host]) -> N
 def _is_settled(group: VolumeGroup, scan: VolumeScan) -> bool:
     verdicts = choosing.verdicts_of(group, scan).values()
     for verdict in verdicts:
-        is_known = verdict.record.is_on or verdict.homes == scan.stored.homes.get(verdict.volume)
+        is_protected = group.failover and verdict.record.is_on
+        is_known = is_protected or verdict.homes == scan.stored.homes.get(verdict.volume)
         if not (verdict.homes and is_known) and not verdict.silent:
             return False
         if not group.failover and _is_stranded(verdict, scan):

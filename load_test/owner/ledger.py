@@ -8,7 +8,7 @@ from itertools import combinations, pairwise
 from typing import NamedTuple
 
 NANO = 10**9
-# What failover_rules.sh has, in ticks.
+# What components/failover/state.py has, in ticks.
 PERIOD, LEASE = 6, 8
 # The manual's limit for a transfer does not shrink with the tick.
 TRANSFER_SECONDS = 30

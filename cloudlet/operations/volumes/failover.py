@@ -9,13 +9,14 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.prompts import confirm
 from components.compose.spelling import misspelt
+from components.failover.record import NOBODY
 from components.project.hints import hint
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import any_manager, name_of, nodes_by_id, wait_until
 from components.services.waiting import wait_converged
 from components.volumes import advice, in_swarm, inventory, on_phones, standby
 from components.volumes.decision import Outcome, Verdict, decide, successor
-from components.volumes.locating import NOBODY, Copy, Kind, VolumeScan
+from components.volumes.locating import Copy, Kind, VolumeScan
 from components.volumes.standby import Protected
 
 from . import homes

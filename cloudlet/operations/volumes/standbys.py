@@ -6,10 +6,10 @@ from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.nodes import SwarmNode
 from cloudlet.operations.problems import Problem
 from cloudlet.toolchain.tables import table
+from components.failover.record import NOBODY
 from components.project.hints import hint
 from components.project.spans import format_duration
 from components.volumes import standby
-from components.volumes.locating import NOBODY
 from components.volumes.standby import Protected
 
 COLUMNS = ("protected", "phone", "role", "age", "store", "written a day")
@@ -62,8 +62,8 @@ def problems(
 
 def _program_faults(each: Protected) -> Iterator[str]:
     repair = f"`{hint('refresh up')}`"
-    if each.reports and each.without_program:
-        phones = ", ".join(each.without_program)
+    if each.reports and each.lacking_program:
+        phones = ", ".join(each.lacking_program)
         yield f"the service cloudlet-failover is missing on {phones}; {repair} installs it"
     if stopped := [phone for phone, it in each.reports.items() if it.get("looping") == "no"]:
         phones = ", ".join(stopped)

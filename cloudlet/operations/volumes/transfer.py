@@ -14,6 +14,7 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.lifecycle import state_edits
 from components.compose.units import SECOND
+from components.failover.record import OFF, Record
 from components.placement.groups import VolumeGroup, meets
 from components.project.hints import hint
 from components.remote.engine_api import Engine
@@ -21,7 +22,7 @@ from components.remote.ssh import PhoneError, connect
 from components.remote.swarm_api import name_of, nodes_by_id, wait_until
 from components.services.waiting import wait_converged
 from components.volumes import choosing, in_swarm, on_phones, stores
-from components.volumes.locating import OFF, Copy, Kind, Record
+from components.volumes.locating import Copy, Kind
 
 from . import homes, volume_files
 from .mounted import MountedVolume, PhoneVolume, format_size

@@ -170,8 +170,8 @@ def await_slow_transfer(lab, pair):
     lab.on(pair.standby, f"nft 'table ip slow {{ chain in {{ {rule} }}; }}'")
     lab.on(pair.home, f"head -c 40M /dev/urandom >{VOLUMES}/db_sqlite/_data/ballast")
     partial = (
-        "cd /run/cloudlet-failover/db; id=$(cat in_flight._received) && "
-        '[ "$id" != "$(cat store/pins/latest)" ] && ls store/snapshots/$id'
+        "cd /run/cloudlet-failover/db/store; "
+        'ls snapshots/*/db_sqlite/_data/ballast | grep -v "$(cat pins/latest)"'
     )
     assert poll(lambda: read(lab, pair.standby, partial), 90), logs(lab)
 

@@ -97,7 +97,7 @@ def test_a_subject_runs_its_parts_unless_a_part_has_its_name(run, name, parts):
 def test_no_two_parts_of_this_checkout_have_one_name_and_each_lab_test_is_in_a_part(monkeypatch):
     monkeypatch.chdir(ROOT)
     with_tests = {file.parent for file in long_run.LAB_TESTS.rglob("test_*.py")}
-    assert with_tests == set(long_run.folders().values())
+    assert with_tests | {long_run.SIMULATION} == set(long_run.folders().values())
 
 
 @pytest.mark.parametrize(

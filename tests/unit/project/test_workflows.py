@@ -149,4 +149,8 @@ def test_the_scheduled_run_has_every_file_of_lab_tests(tmp_path: Path) -> None:
     environment = os.environ | {"GITHUB_OUTPUT": str(output)}
     subprocess.run(["bash", "-ec", script["run"]], cwd=ROOT, env=environment, check=True)
     folders = {file.parent.name for file in (ROOT / "tests/lab").rglob("test_*.py")}
-    assert {*json.loads(output.read_text().removeprefix("names="))} == {"unit", *folders}
+    assert {*json.loads(output.read_text().removeprefix("names="))} == {
+        "unit",
+        "simulation",
+        *folders,
+    }

@@ -5,9 +5,10 @@ import os
 import pytest
 from fake_phone import FakePhone, calling
 
+from components.failover.record import Record
 from components.remote import shell
 from components.volumes import inventory
-from components.volumes.locating import Kind, Record
+from components.volumes.locating import Kind
 
 VOLUMES, STORE = "var/lib/docker/volumes", "run/cloudlet-failover/s/store"
 NOW = 2_000_000_000

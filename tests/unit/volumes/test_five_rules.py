@@ -10,19 +10,11 @@ from dataclasses import dataclass, replace
 import pytest
 from volume_scans import GROUP, IN_USE, VOLUME
 
+from components.failover.record import NOBODY, OFF, Record
 from components.placement.constraints import Node
 from components.volumes import advice, choosing, stores
 from components.volumes.decision import Outcome, decide
-from components.volumes.locating import (
-    NOBODY,
-    OFF,
-    Copy,
-    Inventory,
-    Kind,
-    Record,
-    StoredHomes,
-    VolumeScan,
-)
+from components.volumes.locating import Copy, Inventory, Kind, StoredHomes, VolumeScan
 
 PHONES = "abcd"
 LIVES = 5 * int(os.environ.get("CLOUDLET_FUZZ", "100"))

@@ -28,12 +28,13 @@ pytestmark = pytest.mark.slow
 IDLE_SECONDS = int(os.environ.get("CLOUDLET_STANDBY_IDLE", "300"))
 STORE = "/run/cloudlet-failover/db/store"
 PLAIN_HOME = "phone-4"
-# The program with its children, and the sshd processes that serve it.
-PROCESSES = "$(pgrep -f 'cloudlet-failove[r]|sshd.*: roo[t]')"
+DAEMON = "$(cat /run/cloudlet-failover/.daemon.pid)"
+# The connections that stay: ssh on this phone, and the sshd processes that serve other phones.
+CONNECTIONS = "$(pgrep -f 'ssh: /run/cloudlet-failove[r]|sshd.*: roo[t]')"
 # Unwritten blocks take no time. cat takes those that fallocate leaves.
 FILL = f"""cd {STORE} || exit
 for n in $(seq 120); do fallocate -l 10M filler.$n || break; done
-! cat /dev/zero >filler"""
+! cat /dev/urandom >filler"""
 BALLAST = f"{VOLUMES}/db_sqlite/_data/ballast"
 
 
@@ -104,10 +105,21 @@ def a_day(count, seconds):
 
 
 def megabytes_of_memory(lab, phone):
-    shares = lab.on(
-        phone, f"for it in {PROCESSES}; do grep -s ^Pss: /proc/$it/smaps_rollup; done; :"
+    """All pages of the daemon, because only simulated phones share Python's code with each other.
+    The connections share theirs with the phone's sshd."""
+    lines = lab.on(
+        phone,
+        f"""grep ^Rss: /proc/{DAEMON}/smaps_rollup
+        for it in {CONNECTIONS}; do grep -s ^Pss_Anon: /proc/$it/smaps_rollup; done; :""",
     )
-    return sum(int(line.split()[1]) for line in shares.splitlines()) / 1024
+    return sum(int(line.split()[1]) for line in lines.splitlines()) * 1024 / 1e6
+
+
+def processor_seconds(lab, phone):
+    """With all programs that the daemon and its connections have started."""
+    lines = lab.on(phone, f"for it in {DAEMON} {CONNECTIONS}; do cat /proc/$it/stat; done; :")
+    times = (line.rpartition(")")[2].split()[11:15] for line in lines.splitlines())
+    return sum(int(ticks) for own in times for ticks in own) / 100
 
 
 def latest(lab, phone):
@@ -123,13 +135,18 @@ def test_a_stack_under_load_has_every_write_and_a_fresh_standby(protected):
     def count():
         return {it: store_bytes(lab, getattr(pair, it), "db") for it in ("home", "standby")}
 
-    record("MB a day at 6 writes a second", **a_day(count, 60))
+    before, start = {it: processor_seconds(lab, it) for it in PHONES}, time.monotonic()
+    record("MB a day in the store, at 6 writes a second", **a_day(count, 120))
+    seconds = time.monotonic() - start
+    used = {it: 1000 * (processor_seconds(lab, it) - before[it]) / seconds for it in PHONES}
+    record("thousandths of a core", **used)
     for stack, phone in [("db", pair.home), ("plain", PLAIN_HOME)] * 3:
         timed = in_task(lab, phone, "client", "python3 /writer.py time", stack=stack)
         record(f"{stack}: microseconds for a commit", **json.loads(timed))
     memory = {it: megabytes_of_memory(lab, it) for it in PHONES}
     record(f"MB of memory for {pair} and {protected_stack.pair(lab, 'idle')}", **memory)
     assert missing(lab, began) == []
+    assert max(memory.values()) <= 25
 
 
 def test_a_full_store_is_reported_and_a_larger_one_loses_no_write(protected, more):

@@ -69,7 +69,7 @@ def stopped(lab, phone):
 
 
 def is_looping(lab, phone):
-    return bool(read(lab, phone, "pgrep -f 'failover[.]sh loop'"))
+    return bool(read(lab, phone, "pgrep -f 'failover loo[p]'"))
 
 
 def test_up_does_not_switch_failover_on_without_a_fence(lab):

@@ -1,5 +1,6 @@
 """No old home acknowledges a write after the new one has started, whatever cuts it off."""
 
+import os
 import time
 from contextlib import ExitStack, contextmanager
 from datetime import datetime
@@ -20,11 +21,14 @@ from tests.lab.support.protected_stack import (
 
 pytestmark = pytest.mark.slow
 
-FROZEN_SECONDS = 300
+# The rules count in ticks. The manual's figures come from the usual 10 s.
+TICK = int(os.environ.get("CLOUDLET_FAILOVER_TICK", "5"))
+FROZEN_SECONDS = 30 * TICK
 
 
 @pytest.fixture(scope="module")
 def protected(lab):
+    lab.environment["CLOUDLET_FAILOVER_TICK"] = str(TICK)
     return protected_stack.deploy(lab)
 
 
@@ -78,7 +82,7 @@ def test_the_old_home_stops_before_the_new_one_starts(protected, fault):
     await_writes(lab, began)
     cut = time.time()
     with fault(old.home):
-        await_writes(lab, cut + 30, without=[old.home])
+        await_writes(lab, cut + 3 * TICK, without=[old.home])
         started = first_start(lab, old.standby)
     assert await_standby(lab, [old.home]).home == old.standby
     await_recovery(lab)
@@ -99,7 +103,7 @@ def test_a_split_between_home_and_standby_alone_moves_nothing(protected, fault):
     lab, old = protected, await_standby(protected)
     began = time.time()
     with fault(old.standby, old.home):
-        time.sleep(150)
+        time.sleep(15 * TICK)
     await_recovery(lab)
     assert pair(lab).home == old.home
     assert missing(lab, began) == []

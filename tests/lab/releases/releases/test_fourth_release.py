@@ -1,16 +1,19 @@
 """A protected lab of the fourth release, and its backup, under today's code."""
 
 import shutil
+from contextlib import ExitStack, contextmanager
 
 import pytest
 
 from tests.lab.support import marker_stack, released
 from tests.lab.support.harness import ROOT
-from tests.lab.support.marker_stack import await_standby, containers, markers, record
+from tests.lab.support.marker_stack import PROGRAM, await_standby, containers, markers, record
+from tests.lab.support.protected_stack import FAULTS
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(3)]
 
-FOURTH = "773a54a28e34db8055f099ce6942f90c135b6e80"
+# The release's whole failover program.
+SHELL_PROGRAM = "/root/failover.sh"
 
 
 @pytest.fixture(scope="module")
@@ -18,7 +21,7 @@ def saved(lab, tmp_path_factory):
     """A marker that the release's lab has, and its backup, too."""
     if reason := released.missing():
         pytest.skip(reason)
-    code = released.unpack(tmp_path_factory.mktemp("fourth") / "code", FOURTH)
+    code = released.unpack(tmp_path_factory.mktemp("fourth") / "code", released.FOURTH)
     marker_stack.configure(lab)
     with marker_stack.editing(lab, "ssh") as ssh:
         # Outside of both checkouts, so that both write the same path, as after `git pull`.
@@ -28,6 +31,8 @@ def saved(lab, tmp_path_factory):
         await_standby(lab)
         marker = marker_stack.write_to_both(lab, "saved")
         lab.operations("backup", "--file", str(lab.folder / "backup"), "--yes").ok()
+    for phone in lab.phones:
+        lab.on(phone, f"cp {PROGRAM} {SHELL_PROGRAM}")
     # That backup has stopped Docker on a manager.
     marker_stack.until(lab, lambda: marker_stack.is_whole(lab))
     return marker
@@ -46,6 +51,46 @@ def test_an_upgrade_keeps_data_standby_and_tasks_while_a_phone_is_off(lab, saved
     assert (await_standby(lab)[1:3], containers(lab)) == (old[1:3], tasks)
     assert markers(lab) == {saved, since}
     assert marker_stack.problems(lab) == ""
+
+
+@contextmanager
+def with_the_released_program(lab, phone):
+    """As a phone that `up` has not reached yet."""
+
+    def install(file):
+        marker_stack.switch_service(lab, phone, "stop", "cloudlet-failover")
+        lab.on(phone, f"cp {file} {PROGRAM}")
+        marker_stack.switch_service(lab, phone, "start", "cloudlet-failover")
+
+    lab.on(phone, f"cp {PROGRAM} /root/launcher.sh")
+    install(SHELL_PROGRAM)
+    try:
+        yield
+    finally:
+        install("/root/launcher.sh")
+
+
+def test_two_phones_never_serve_while_old_and_new_programs_meet(lab, saved):
+    """The old program is first on the standby, and after the takeover on the home."""
+
+    def has_taken_over(phone):
+        serving = marker_stack.serving(lab)
+        assert len(serving) <= 1, marker_stack.logs(lab)
+        return serving == [phone]
+
+    def cut_off_the_home():
+        old, marker = await_standby(lab), marker_stack.write_to_both(lab, "mixed")
+        with ExitStack() as faults:
+            for other in {*lab.phones} - {old.home}:
+                faults.enter_context(FAULTS.split(old.home, other))
+            marker_stack.until(lab, lambda: has_taken_over(old.standby))
+        marker_stack.until(lab, lambda: record(lab)[1:3] == (old.standby, old.home))
+        marker_stack.until(lab, lambda: marker_stack.is_whole(lab))
+        assert {saved, marker} <= markers(lab)
+
+    with with_the_released_program(lab, await_standby(lab).standby):
+        cut_off_the_home()
+        cut_off_the_home()
 
 
 def test_its_backup_comes_back_on_blank_phones_and_is_protected_again(lab, saved):

@@ -1,0 +1,34 @@
+"""Started by ``failover.sh`` on a phone:
+
+loop                  looks after all protected stacks
+answer PHONE          answers the request of a different phone; sshd starts it
+on STACK REQUEST...   answers a request of the user's computer
+movable               prints the volumes whose standby can take over
+"""
+
+import sys
+
+from .linux import client
+
+
+def main(words: list[str]) -> int:
+    """Only the daemon loads the whole program, because sshd starts a client in each tick."""
+    # asyncio would load OpenSSL, which takes 4 MB. It works without.
+    sys.modules["ssl"] = None  # pyright: ignore[reportArgumentType]
+    if words == ["loop"]:
+        from .linux import daemon  # noqa: PLC0415
+
+        return daemon.main()
+    try:
+        return client.main(words)
+    except client.NoDaemonError as error:
+        if words[:1] != ["on"] or words[2:] != ["report"]:
+            print(error, file=sys.stderr)
+            return 1
+    from .linux import daemon  # noqa: PLC0415
+
+    return daemon.report_alone(words[1])
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

@@ -1,0 +1,115 @@
+"""The phone's Docker, by its API. The command `docker` would take ten times the processor time."""
+
+import base64
+import json
+import socket
+from collections.abc import Mapping, Sequence
+from typing import Any
+from urllib.parse import quote
+
+from ..interfaces import FailoverError
+from ..record import Record
+from ..state import Settings
+from .blocking import REQUEST_SECONDS, in_thread
+
+# Without a leader, Docker would wait for a long time.
+SWARM_SECONDS = 10
+STACK_LABEL = "com.docker.stack.namespace"
+_FIRST_ERROR = 400
+
+
+def request(
+    method: str,
+    path: str,
+    body: object = None,
+    *,
+    filters: Mapping[str, Sequence[str]] | None = None,
+    seconds: float | None = REQUEST_SECONDS,
+) -> Any:
+    """One request, which blocks. A path without a version gets Docker's newest one.
+
+    HTTP/1.0 has no chunks. ``http.client`` would add two megabytes to the daemon.
+    """
+    if filters:
+        path += f"{'&' if '?' in path else '?'}filters={quote(json.dumps(filters))}"
+    data = b"" if body is None else json.dumps(body).encode()
+    head = (
+        f"{method} {path} HTTP/1.0\r\nHost: docker\r\nContent-Type: application/json\r\n"
+        f"Content-Length: {len(data)}\r\n\r\n"
+    )
+    try:
+        with socket.socket(socket.AF_UNIX) as connection:
+            connection.settimeout(seconds)
+            connection.connect("/var/run/docker.sock")
+            connection.sendall(head.encode() + data)
+            with connection.makefile("rb") as stream:
+                headers, _, payload = stream.read().partition(b"\r\n\r\n")
+        status, answer = int(headers.split()[1]), json.loads(payload or b"null")
+    except (OSError, ValueError, IndexError) as error:
+        raise FailoverError(f"Docker does not answer ({error})") from None
+    if status >= _FIRST_ERROR:
+        raise FailoverError(f"Docker says: {answer['message']}")
+    return answer
+
+
+class DockerSwarm:
+    """See :class:`interfaces.Swarm`. The record is the config ``failover.STACK.EPOCH``."""
+
+    def __init__(self, settings: Settings) -> None:
+        self._stack = settings.stack
+        self._labels = [f"cloudlet.volume.{volume}" for volume in settings.volumes]
+
+    @in_thread
+    def record(self) -> Record:
+        return max(self._records(), default=Record())
+
+    @in_thread
+    def propose(self, record: Record) -> None:
+        """Raft gives a name to only one config."""
+        spec = {
+            "Name": f"failover.{self._stack}.{record.epoch}",
+            "Labels": {"cloudlet.failover": self._stack, "cloudlet.record": record.text},
+            "Data": base64.b64encode(record.text.encode()).decode(),
+        }
+        request("POST", "/configs/create", spec)
+        for _, config in sorted(self._records().items())[:-1]:
+            request("DELETE", f"/configs/{config}")
+
+    def _records(self) -> dict[Record, str]:
+        """The id of the config of each record."""
+        filters = {"label": [f"cloudlet.failover={self._stack}"]}
+        configs = request("GET", "/configs", filters=filters, seconds=SWARM_SECONDS)
+        return {Record.parse(it["Spec"]["Labels"]["cloudlet.record"]): it["ID"] for it in configs}
+
+    @in_thread
+    def nodes(self) -> dict[str, str]:
+        states = [
+            (_phone_of(node), f"{node['Status']['State']}/{node['Spec']['Availability']}")
+            for node in request("GET", "/nodes", seconds=SWARM_SECONDS)
+        ]
+        # A phone that has joined again also has its old node, which is down.
+        return dict(sorted(states, key=lambda each: each[1].startswith("ready/")))
+
+    @in_thread
+    def label(self, phone: str) -> None:
+        nodes = request("GET", "/nodes", seconds=SWARM_SECONDS)
+        # Removing comes first, so that a volume never has two homes.
+        for node in sorted(nodes, key=lambda node: _phone_of(node) == phone):
+            labels: dict[str, str] = node["Spec"].get("Labels") or {}
+            wanted = {key: value for key, value in labels.items() if key not in self._labels}
+            if _phone_of(node) == phone:
+                wanted |= dict.fromkeys(self._labels, "true")
+            if wanted != labels:
+                path = f"/nodes/{node['ID']}/update?version={node['Version']['Index']}"
+                request("POST", path, node["Spec"] | {"Labels": wanted})
+
+    @in_thread
+    def images(self) -> list[str]:
+        filters = {"label": [f"{STACK_LABEL}={self._stack}"]}
+        services = request("GET", "/services", filters=filters, seconds=SWARM_SECONDS)
+        return [service["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"] for service in services]
+
+
+def _phone_of(node: Mapping[str, Any]) -> str:
+    labels: dict[str, str] = node["Spec"].get("Labels") or {}
+    return labels.get("cloudlet.phone", "")

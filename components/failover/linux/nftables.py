@@ -1,0 +1,72 @@
+"""The fence: a rule of nftables in the network namespace of each container."""
+
+import time
+from collections.abc import Sequence
+from contextlib import suppress
+
+from ..interfaces import FailoverError
+from ..state import Settings
+from . import docker
+from .blocking import REQUEST_SECONDS, CommandError, Commands, in_thread
+from .scheduler import uptime
+
+# `meta time` needs Linux 5.4.
+_RULES = """add table inet cloudlet
+add chain inet cloudlet lease {{ type filter hook output priority 0; policy drop; }}
+flush chain inet cloudlet lease
+add rule inet cloudlet lease meta time < {end} accept"""
+
+
+class NftablesFence:
+    """See :class:`interfaces.Fence`."""
+
+    def __init__(self, settings: Settings) -> None:
+        self._settings = settings
+        self._commands = Commands()
+        # The namespace and the present end of each container.
+        self._fenced: dict[str, tuple[str, float]] = {}
+
+    @in_thread
+    def check(self) -> None:
+        try:
+            self._commands.run("nft", "--check", _RULES.format(end=int(time.time())))
+        except CommandError as error:
+            raise FailoverError(
+                f"{self._settings.phone} cannot fence the containers of {self._settings.stack}, "
+                f"because nft refuses a rule with meta time, which needs Linux 5.4: {error}"
+            ) from None
+
+    @in_thread
+    def move(self, containers: Sequence[str], end: float) -> None:
+        # The wall clock comes first: if the phone freezes here, the end only comes sooner.
+        rules = _RULES.format(end=int(time.time() - uptime() + end))
+        known, self._fenced = self._fenced, {}
+        failure = None
+        for container in containers:
+            namespace, old_end = known.get(container) or (_namespace_of(container), None)
+            try:
+                if namespace and end != old_end:
+                    self._run_in(namespace, "nft", rules)
+                    self._fenced[container] = namespace, end
+                elif namespace:
+                    self._fenced[container] = known[container]
+            except CommandError as error:
+                # A container that ends meanwhile takes its namespace along.
+                with suppress(CommandError):
+                    self._run_in(namespace, "true")
+                    failure = FailoverError(str(error) or "nft failed")
+        if failure:
+            raise failure
+
+    def _run_in(self, namespace: str, *words: str) -> None:
+        self._commands.run("nsenter", f"-n{namespace}", *words, seconds=REQUEST_SECONDS)
+
+
+def _namespace_of(container: str) -> str:
+    """Empty if the container has ended, or is on the phone's own network."""
+    with suppress(FailoverError):
+        path = docker.request("GET", f"/containers/{container}/json")["NetworkSettings"][
+            "SandboxKey"
+        ]
+        return "" if path.endswith("/default") else path
+    return ""

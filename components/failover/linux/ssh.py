@@ -1,0 +1,69 @@
+"""Requests to other phones. Their sshd lets this phone's key start only ``failover.sh answer``."""
+
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+
+from ..interfaces import STALL_SECONDS, FailoverError, UnreachableError
+from ..state import Settings
+from . import PLACE
+from .blocking import REQUEST_SECONDS, CommandError, Commands, in_thread
+from .btrfs import BtrfsStore
+
+# It keeps each connection for later requests, because sshd logs each login to the flash.
+_SSH = ("ssh", "-F", f"{PLACE}/ssh_config")
+# A snapshot gets a connection of its own, so that no lease waits behind it.
+_FOR_DATA = ("-C", "-S", "none", "-o", "ServerAliveInterval=15")
+_CONNECTION_FAILED = 255
+
+
+class SshPeers:
+    """See :class:`interfaces.Peers`. ``answer_self`` answers this phone's own requests."""
+
+    def __init__(
+        self, settings: Settings, store: BtrfsStore, answer_self: Callable[[str], Awaitable[str]]
+    ) -> None:
+        self._settings = settings
+        self._store = store
+        self._answer_self = answer_self
+        self._commands = Commands()
+
+    async def call(self, phone: str, request: str) -> str:
+        if phone == self._settings.phone:
+            return await self._answer_self(request)
+        return await self._call(phone, request)
+
+    @in_thread
+    def _call(self, phone: str, request: str) -> str:
+        name, _, arguments = request.partition(" ")
+        # Before its first snapshot, a phone writes a whole store. It goes on after a timeout.
+        seconds = STALL_SECONDS if name == "latest" else REQUEST_SECONDS
+        words = (*_SSH, phone, name, self._settings.stack, arguments)
+        try:
+            return self._commands.run(*words, seconds=seconds).rstrip("\n")
+        except CommandError as error:
+            raise _failure(phone, error, is_broken=error.status is None) from None
+
+    @in_thread
+    def send(self, phone: str, snapshot: str, parent: str) -> None:
+        commands = self._store.commands
+        sender = self._store.start_send(snapshot, parent)
+        try:
+            assert sender.stdout
+            words = (*_SSH, *_FOR_DATA, phone, "receive", self._settings.stack, snapshot)
+            ssh = commands.start(*words, stdin=sender.stdout.fileno())
+            commands.finish(ssh, STALL_SECONDS, unless_busy=True)
+        except CommandError as error:
+            raise _failure(phone, error, is_broken=False) from None
+        finally:
+            # Only the receiver knows whether the snapshot is complete.
+            sender.kill()
+            with suppress(CommandError):
+                commands.finish(sender)
+
+
+def _failure(phone: str, error: CommandError, *, is_broken: bool) -> FailoverError:
+    text = str(error) and f"{phone}: {error}"
+    was_killed = error.status is not None and error.status < 0
+    if is_broken or was_killed or error.status == _CONNECTION_FAILED:
+        return UnreachableError(text)
+    return FailoverError(text)

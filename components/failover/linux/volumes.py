@@ -1,0 +1,248 @@
+"""Docker's volumes of a protected stack, and their way into the store and out of it.
+
+A sealed volume's ``_data`` is a broken link, so Docker starts no container with it. An open volume
+has its folder of the live store mounted over that. After a boot, nothing is mounted.
+"""
+
+import os
+import time
+from collections.abc import Collection, Sequence
+from contextlib import suppress
+from pathlib import Path
+
+from ..interfaces import LIVE, FailoverError
+from ..state import Settings
+from . import docker
+from .blocking import CommandError, Commands, entries, in_thread, read_line, replace_text
+from .btrfs import GENERATION, MB, BtrfsStore, free_bytes
+
+# The names beside a volume's files. scripts/include/volumes.sh has them, too.
+DATA = "_data"
+# The files that the volume had before it was sealed, until the store has them.
+PLAIN = "cloudlet.plain"
+# Complete files that wait to become the volume's.
+NEW = "cloudlet.new"
+PART = "cloudlet.part.copy"
+WAITS = "cloudlet.waits"
+# Only in the store, so an open volume shows it. It has the store's path.
+PROTECTED = "cloudlet.protected"
+_SEAL = "sealed by cloudlet's failover"
+# A task that found its volume a moment ago may still be starting.
+START_SECONDS = 2
+
+
+class DockerVolumes:
+    """See :class:`interfaces.Volumes`. ``root`` is Docker's folder of volumes."""
+
+    def __init__(self, settings: Settings, root: Path, store: BtrfsStore) -> None:
+        self._settings = settings
+        self._root = root
+        self._store = store
+        self._live = store.folder(LIVE)
+        self._run = store.commands.run
+
+    def is_open(self, volume: str) -> bool:
+        return os.path.exists(self._root / volume / PROTECTED)  # noqa: PTH110  never raises
+
+    def exists(self, volume: str) -> bool:
+        return (self._root / volume / DATA).is_dir()
+
+    @in_thread
+    def containers(self) -> list[str]:
+        return _users(self._settings.volumes)
+
+    @in_thread
+    def open(self, volume: str) -> None:
+        self._run("mount", "--bind", self._live / volume, self._root / volume)
+
+    @in_thread
+    def close(self) -> None:
+        stored = entries(self._live)
+        for volume in {*self._settings.volumes, *stored}:
+            if self.is_open(volume):
+                self._run("umount", "-l", self._root / volume)
+        self._stop_users(stored)
+
+    def _stop_users(self, volumes: Sequence[str]) -> None:
+        if volumes:
+            time.sleep(START_SECONDS)
+            while running := _users(volumes):
+                self._run("docker", "stop", *running)
+
+    def _seal(self, volume: str) -> None:
+        own, stored = self._root / volume, self._live / volume
+        self._create(volume)
+        if stored.is_dir():
+            self._remove(own / NEW)
+        else:
+            _finish_swap(own)
+        if (own / DATA).is_dir():
+            if not stored.is_dir() and not self._has_room(own / DATA, self._store.path):
+                raise FailoverError(f"the store has no room for {volume}")
+            (own / DATA).rename(own / PLAIN)
+        if not (own / DATA).is_symlink():
+            (own / DATA).symlink_to(_SEAL)
+        if not stored.is_dir():
+            self._copy_into_store(volume)
+        elif (own / PLAIN).is_dir():
+            self._stop_users([volume])
+            self._set_aside(own / PLAIN, volume)
+        self._remove(own / PLAIN, own / GENERATION)
+        # A snapshot may come from the middle of a restore.
+        _finish_swap(stored)
+
+    seal = in_thread(_seal)
+
+    @in_thread
+    def seal_missing(self) -> None:
+        for volume in self._settings.volumes:
+            if not (self._root / volume).exists():
+                self._create(volume)
+                (self._root / volume / DATA).rmdir()
+                (self._root / volume / DATA).symlink_to(_SEAL)
+
+    def _copy_into_store(self, volume: str) -> None:
+        own, new = self._root / volume, self._live / ".new"
+        self._remove(new)
+        new.mkdir()
+        (own / PLAIN).mkdir(exist_ok=True)
+        self._stop_users([volume])
+        self._copy(own / PLAIN, new / DATA)
+        (new / PROTECTED).write_text(f"{self._store.path}\n")
+        if generation := read_line(own / GENERATION):
+            (new / GENERATION).write_text(f"{generation}\n")
+        self._rename_durably(new, self._live / volume)
+
+    @in_thread
+    def unseal(self, volume: str) -> None:
+        own, stored = self._root / volume, self._live / volume
+        if stored.is_dir():
+            self._seal(volume)
+            self._copy(stored / DATA, own / NEW)
+            replace_text(own / GENERATION, str(self._store.generations(LIVE)[volume] + 1))
+            self._remove(self._live / ".old")
+            self._rename_durably(stored, self._live / ".old")
+        elif (own / PLAIN).is_dir():
+            (own / PLAIN).rename(own / NEW)
+        _finish_swap(own)
+
+    @in_thread
+    def set_aside(self, name: str, volume: str) -> None:
+        self._set_aside(self._store.folder(name) / volume / DATA, volume)
+
+    def _set_aside(self, files: Path, volume: str) -> None:
+        if not files.is_dir() or not any(files.iterdir()):
+            return
+        # The volume appears only when its files are complete.
+        copy = self._store.image.with_suffix(".aside")
+        self._remove(copy)
+        copy.mkdir()
+        self._copy(files, copy / DATA)
+        while (aside := self._root / _name_for_old_data(volume)).exists():
+            time.sleep(1)
+        self._create(aside.name)
+        self._rename_durably(copy / DATA, aside / DATA)
+        copy.rmdir()
+
+    @in_thread
+    def drop_removed(self, kept: Collection[str]) -> None:
+        for volume in entries(self._live):
+            stored = self._live / volume
+            if volume in kept or (stored / DATA).is_dir() or (stored / NEW).is_dir():
+                continue
+            if os.path.ismount(self._root / volume):
+                self._run("umount", "-l", self._root / volume)
+            with suppress(FailoverError):
+                docker.request("DELETE", f"/volumes/{volume}")
+            self._remove(stored)
+
+    @in_thread
+    def remove_sealed(self) -> None:
+        for volume in self._settings.volumes:
+            own = self._root / volume
+            if not (own / DATA).is_symlink() or (own / PLAIN).is_dir():
+                continue
+            # Docker removes no volume of a stopped task. Swarm may remove the same task just now.
+            for task in docker.request(
+                "GET", "/containers/json?all=1", filters={"volume": [volume]}
+            ):
+                with suppress(FailoverError):
+                    docker.request("DELETE", f"/containers/{task['Id']}")
+            docker.request("DELETE", f"/volumes/{volume}")
+
+    @in_thread
+    def check_room_in_store(self) -> None:
+        folders = [self._root / it / DATA for it in self._settings.volumes if self.exists(it)]
+        # Twice, because a snapshot keeps old data.
+        needed = 2 * sum(map(self._size, folders)) // MB
+        if needed > self._settings.megabytes:
+            raise FailoverError(
+                f"the volumes of {self._settings.stack} need a larger store; write failoverSize: "
+                f"{needed // 1024 + 1}g beside failover"
+            )
+
+    @in_thread
+    def check_room_on_disk(self) -> None:
+        if self._live.is_dir() and not self._has_room(self._live, self._root):
+            raise FailoverError(
+                f"the disk has no room for the volumes of {self._settings.stack} beside their "
+                "store; free disk"
+            )
+
+    @in_thread
+    def pull(self, images: Sequence[str]) -> None:
+        for image in images:
+            try:
+                docker.request("GET", f"/images/{image}/json")
+            except FailoverError:
+                # An image that needs a login comes with its task.
+                with suppress(CommandError):
+                    Commands().run("docker", "pull", "-q", image)
+
+    def _create(self, volume: str) -> None:
+        labels = {docker.STACK_LABEL: self._settings.stack}
+        docker.request("POST", "/volumes/create", {"Name": volume, "Labels": labels})
+
+    def _size(self, folder: Path) -> int:
+        # du fails if a running service deletes a file meanwhile, but still prints the sum.
+        printed = self._run("sh", "-c", 'du -sk "$0" || true', folder)
+        return int(printed.split()[0]) * 1024 if printed else 0
+
+    def _has_room(self, folder: Path, place: Path) -> bool:
+        return self._size(folder) < free_bytes(place)
+
+    def _copy(self, source: Path, target: Path) -> None:
+        """Afterwards ``target`` is complete, or it does not exist."""
+        part = target.with_name(PART)
+        self._remove(part)
+        if not self._has_room(source, target.parent):
+            raise FailoverError(f"{target.parent} has no room for {source}")
+        self._run("cp", "-a", source, part)
+        self._rename_durably(part, target)
+
+    def _rename_durably(self, source: Path, target: Path) -> None:
+        """After a power cut, the folder could otherwise have its new name and empty files."""
+        self._run("sync", "-f", source)
+        source.rename(target)
+        self._run("sync", "-f", target)
+
+    def _remove(self, *paths: Path) -> None:
+        if any(map(os.path.lexists, paths)):
+            self._run("rm", "-rf", *paths)
+
+
+def _users(volumes: Sequence[str]) -> list[str]:
+    running = docker.request("GET", "/containers/json", filters={"volume": volumes})
+    return [container["Id"] for container in running]
+
+
+def _finish_swap(volume: Path) -> None:
+    """A swap that was killed between its two steps has left the volume without its folder."""
+    if not (volume / DATA).is_dir() and (volume / NEW).is_dir():
+        (volume / DATA).unlink(missing_ok=True)
+        (volume / NEW).rename(volume / DATA)
+        (volume / WAITS).unlink(missing_ok=True)
+
+
+def _name_for_old_data(volume: str) -> str:
+    return f"{volume}.moved-{time.strftime('%Y%m%d-%H%M%S', time.gmtime())}"

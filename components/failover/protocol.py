@@ -1,0 +1,307 @@
+"""The lease protocol of one phone for one stack: a state machine without I/O.
+
+The standby grants the home a lease in each tick. When the two lose each other, each proposes a
+record without the other, and Raft lets one proposal win:
+
+    after  3 ticks   the home proposes to go on alone. If that wins, it needs no lease
+    after  8 ticks   the lease ends, and the home stops serving
+    after 11 ticks   the standby grants no more leases, and proposes itself as the home
+"""
+
+from collections.abc import Mapping
+from enum import Enum, StrEnum, auto
+
+from .record import NOBODY, OFF, Record
+from .state import ACTIVE, DRAINED, NEVER, HardState, Observation, Settings, SoftState, View
+
+
+class Role(StrEnum):
+    """What the record that a phone knows says of it."""
+
+    HOME = "home"
+    STANDBY = "standby"
+    NONE = "none"
+
+
+class Action(Enum):
+    """Work that may take long, so it runs beside the ticks."""
+
+    OPEN_VOLUMES = auto()  # let Docker start the services
+    CLOSE_VOLUMES = auto()  # stop them
+    REPLICATE = auto()  # send the standby a snapshot
+    SEED_STANDBY = auto()  # send one to a phone that would be a better standby
+    HAND_OVER = auto()  # stop the services, send their last writes, and resign
+    STEP_DOWN = auto()  # give up the live data of a former home
+    SWITCH_OFF = auto()  # make the volumes plain again
+    PULL_IMAGES = auto()  # so that a takeover need not wait for them
+
+
+class StateMachine:
+    """The methods ``on_…`` take observations, and the others decide. A method that returns a
+    :class:`HardState` changes nothing: the caller saves it, and then calls :meth:`on_saved`."""
+
+    def __init__(self, settings: Settings, hard: HardState, soft: SoftState, now: float) -> None:
+        self.phone = settings.phone
+        self.fitting = settings.fitting
+        self.timers = settings.timers
+        self.hard = hard
+        self.soft = soft
+        self.record = hard.record
+        self.role = self._role()
+        if soft.learned == NEVER:
+            soft.learned = now
+        # When home and standby last spoke. An earlier process may have granted a lease just now.
+        self.spoke = now
+        # For how long the managers have answered without a break; None if they do not.
+        self.contact: float | None = None
+        self._contact_since = now
+        self.nodes: Mapping[str, str] = {}
+        # Since when the managers call this phone down, and start no task on its standby.
+        self._down_since: float | None = None
+        self._unfit_since: float | None = None
+        # The phone that has got a snapshot under this record, and so may become the standby.
+        self.seeded = ""
+        self._refused: dict[str, float] = {}
+        self.is_handing_over = False
+        self._last_run: dict[str, float] = {}
+
+    # The record.
+
+    def learn(self, record: Record) -> HardState:
+        """The highest epoch counts, so an old message does no harm."""
+        if record.epoch <= self.record.epoch:
+            return self.hard
+        return self.hard._replace(record=record)
+
+    def on_saved(self, hard: HardState, now: float) -> None:
+        old, new = self.record, hard.record
+        self.hard, self.record = hard, new
+        if new == old:
+            return
+        self.role = self._role()
+        self.spoke = self.soft.learned = now
+        self._down_since = self._unfit_since = None
+        self.seeded = ""
+        if new.home != old.home:
+            self.soft.lease_start = NEVER
+            self.soft.wanted = ""
+            self.soft.synced.clear()
+            if old.home != NOBODY and new == Record(new.epoch, self.phone, NOBODY, old.home):
+                self.soft.took_over = now
+
+    def _role(self) -> Role:
+        if self.phone == self.record.home:
+            return Role.HOME
+        return Role.STANDBY if self.phone == self.record.standby else Role.NONE
+
+    @property
+    def has_resigned(self) -> bool:
+        return self.hard.resigned == self.record.epoch
+
+    # The lease, on the home.
+
+    @property
+    def lease_end(self) -> float:
+        return self.soft.lease_start + self.timers.lease
+
+    def may_serve(self, now: float) -> bool:
+        return self.role is Role.HOME and not self.has_resigned and now < self.lease_end
+
+    def may_open(self, now: float) -> bool:
+        return self.may_serve(now) and not self.is_handing_over and self.record.standby != OFF
+
+    def may_renew_alone(self) -> bool:
+        """Without a standby, no phone takes over by itself. But the user may have chosen a
+        different home while this phone was off, so a manager must have answered."""
+        return self.record.standby == NOBODY and self.soft.saw_manager
+
+    def on_lease(self, record: Record, asked: float) -> None:
+        """The lease counts from the request, so a slow answer only makes it shorter."""
+        if record == self.record:
+            self.soft.lease_start = max(self.soft.lease_start, asked)
+            if record.has_standby:
+                self.spoke = max(self.spoke, asked)
+
+    # The lease, on the standby.
+
+    def on_lease_request(self, record: Record, caller: str, now: float) -> bool:
+        """Returns whether the caller gets the lease. The phone must :meth:`arm` before it says
+        so."""
+        if record.epoch != self.record.epoch or caller != self.record.home:
+            return False
+        self.spoke = now
+        self.soft.heard_home = True
+        self.soft.wanted = ""
+        return self.role is Role.STANDBY and not self.has_resigned
+
+    def arm(self) -> HardState:
+        return self.hard._replace(armed=self.record.epoch)
+
+    def may_take_over(self, now: float, *, has_snapshot: bool) -> bool:
+        silence = now - self.spoke
+        if silence < self.timers.takeover or not self.is_active(self.phone):
+            return False
+        if self.soft.wanted == self.phone:
+            return True
+        is_armed = self.role is Role.STANDBY and self.hard.armed == self.record.epoch
+        if not (is_armed and has_snapshot and self._has_contact(self.timers.settle)):
+            return False
+        return self.soft.heard_home or silence >= self.timers.takeover_after_boot
+
+    # The managers.
+
+    def wants_takeover(self, now: float) -> bool:
+        """Whether a phone that is not the home should ask the managers."""
+        is_suspicious = self.role is Role.STANDBY and now - self.spoke >= self.timers.suspicion
+        return is_suspicious or self.soft.wanted == self.phone
+
+    def needs_view(self, seen: Observation, now: float) -> bool:
+        """Whether the home should. While all is well, it seldom does."""
+        return not self._is_settled(seen, now) or self._is_due("view", now)
+
+    def _is_settled(self, seen: Observation, now: float) -> bool:
+        """The services run, the standby keeps up, and no change of the pair is under way."""
+        if not seen.containers or self.lag(now) >= self.timers.late:
+            return False
+        if self.soft.wanted or self.has_resigned or self.seeded:
+            return False
+        return self._down_since is None and self._unfit_since is None
+
+    def on_view(self, view: View, now: float) -> None:
+        if self.contact is None:
+            self._contact_since = now
+        self.contact = now - self._contact_since
+        self.soft.saw_manager = True
+        self.nodes = view.nodes
+        if view.nodes.get(self.phone, "").startswith("ready/"):
+            self._down_since = None
+        elif self._down_since is None:
+            self._down_since = now
+        if not self.record.has_standby or self.is_active(self.record.standby):
+            self._unfit_since = None
+        elif self._unfit_since is None:
+            self._unfit_since = now
+
+    def on_no_view(self) -> None:
+        """No manager has answered in this tick, or none was asked."""
+        self.contact = self._down_since = self._unfit_since = None
+
+    def _has_contact(self, seconds: float) -> bool:
+        return self.contact is not None and self.contact >= seconds
+
+    def is_active(self, phone: str) -> bool:
+        """Whether Swarm could start the services on the phone."""
+        return self.nodes.get(phone) == ACTIVE and phone in self.fitting
+
+    def proposal(self, now: float, *, has_snapshot: bool) -> Record | None:
+        """The next record that this phone wants; mostly none. A phone that is not the home must
+        :meth:`resign` before it proposes."""
+        if self.contact is None:
+            return None
+        epoch, home, standby, spare = self.record
+        if self.role is not Role.HOME:
+            if self.may_take_over(now, has_snapshot=has_snapshot):
+                return Record(epoch + 1, self.phone, NOBODY, home)
+            return None
+        if standby == OFF:
+            return None
+        if self.has_resigned:
+            return Record(epoch + 1, standby, self.phone, NOBODY)
+        if self.seeded and now - self.soft.synced.get(self.seeded, NEVER) < self.timers.period:
+            spare = NOBODY if self.seeded == spare else spare
+            return Record(epoch + 1, self.phone, self.seeded, spare)
+        is_lost = now - self.spoke >= self.timers.alone or self.lag(now) >= self.timers.late
+        if standby != NOBODY and is_lost and self._has_contact(self.timers.tick):
+            return Record(epoch + 1, self.phone, NOBODY, standby)
+        return None
+
+    def resign(self) -> HardState:
+        """A home that resigns has stopped, so it is an armed standby in the next epoch."""
+        epoch = self.record.epoch
+        armed = epoch + 1 if self.role is Role.HOME else self.hard.armed
+        return HardState(self.record, resigned=epoch, armed=armed)
+
+    # The data.
+
+    def lag(self, now: float) -> float:
+        """The seconds since the home last knew that the standby has all data."""
+        return now - max(self.soft.learned, self.soft.synced.get(self.record.standby, NEVER))
+
+    def on_synced(self, phone: str, began: float) -> None:
+        self.soft.synced[phone] = began
+
+    def on_refused(self, phone: str, now: float) -> None:
+        self._refused[phone] = now
+
+    def has_refused(self, phone: str, now: float) -> bool:
+        return now - self._refused.get(phone, NEVER) < self.timers.backoff
+
+    def on_wanted(self, phone: str) -> None:
+        """The user has chosen the home; without a ``phone``, the user has given up."""
+        self.soft.wanted = phone
+        self._refused.clear()
+        self._last_run.pop("seed", None)
+
+    def candidates(self, now: float) -> list[str]:
+        """The phones that would be a better standby, the best first."""
+        standby, spare = self.record.standby, self.record.spare
+        if self.soft.wanted:
+            phones = [self.soft.wanted]
+        elif self._needs_different_standby(now):
+            phones = [spare, *self.fitting]
+        else:
+            phones = [spare]
+        taken = (self.phone, standby)
+        return [it for it in dict.fromkeys(phones) if self.is_active(it) and it not in taken]
+
+    def _needs_different_standby(self, now: float) -> bool:
+        """One that was off the wifi, or on which Swarm starts no task, gets a period to return."""
+        standby = self.record.standby
+        if standby == NOBODY:
+            return self.record.spare == NOBODY or now - self.spoke >= self.timers.period
+        if standby not in self.fitting or self.nodes.get(standby) == DRAINED:
+            return True
+        return self._unfit_since is not None and now - self._unfit_since >= self.timers.period
+
+    def must_hand_over(self, now: float) -> bool:
+        """Swarm starts no task on a phone that is drained or down, such as one that has left it."""
+        if self.contact is None:
+            return False
+        is_down = self._down_since is not None and now - self._down_since >= self.timers.takeover
+        return is_down or self.nodes.get(self.phone) == DRAINED
+
+    def actions(self, seen: Observation, now: float) -> list[Action]:
+        """What the phone should begin now, unless it is at that work already."""
+        if self.role is not Role.HOME:
+            if seen.has_live:
+                return [Action.STEP_DOWN]
+            if self.role is Role.STANDBY and self._is_due("pull", now):
+                return [Action.PULL_IMAGES]
+            return []
+        if self.record.standby == OFF:
+            return [Action.SWITCH_OFF] if seen.has_live else []
+        if not self.may_serve(now):
+            return [Action.CLOSE_VOLUMES] if seen.is_open or seen.containers else []
+        if not seen.can_serve or self.is_handing_over:
+            return []
+        return self._while_serving(now) if seen.is_open else [Action.OPEN_VOLUMES]
+
+    def _while_serving(self, now: float) -> list[Action]:
+        standby = self.record.standby
+        successor = self.soft.wanted or (standby if self.must_hand_over(now) else "")
+        has_just_spoken = now - self.soft.lease_start < self.timers.tick
+        if successor == standby and self.is_active(standby) and has_just_spoken:
+            return [Action.HAND_OVER]
+        found: list[Action] = []
+        if standby != NOBODY and self._is_due("replicate", now):
+            found.append(Action.REPLICATE)
+        if self._is_due("seed", now):
+            found.append(Action.SEED_STANDBY)
+        return found
+
+    def _is_due(self, work: str, now: float) -> bool:
+        """True once in each period. A tick may come a little early."""
+        if now - self._last_run.get(work, NEVER) < self.timers.period - self.timers.tick / 2:
+            return False
+        self._last_run[work] = now
+        return True

@@ -1,0 +1,33 @@
+"""Packs the phones' failover program, ``components/failover``, for ``failover_setup.sh``."""
+
+import base64
+import functools
+import io
+import tarfile
+from pathlib import Path
+
+from components import failover
+from components.remote import shell
+
+from .standby import SETUP
+
+LAUNCHER = "failover.sh"
+
+
+@functools.cache
+def archive() -> str:
+    """A tar in base64. The same source always gives the same text."""
+    folder = Path(failover.__file__).parent
+    packed = io.BytesIO()
+    with tarfile.open(fileobj=packed, mode="w", format=tarfile.USTAR_FORMAT) as tar:
+        for file in sorted(folder.rglob("*.py")):
+            data = file.read_text(encoding="utf-8").encode()
+            member = tarfile.TarInfo(file.relative_to(folder).as_posix())
+            member.size = len(data)
+            tar.addfile(member, io.BytesIO(data))
+    return base64.b64encode(packed.getvalue()).decode()
+
+
+def digest() -> str:
+    """It changes with all that `up` installs, so that `up` then installs it again."""
+    return shell.digest(shell.script(SETUP) + shell.program(LAUNCHER) + archive())
