@@ -1,0 +1,466 @@
+"""The world as cloudlet's commands see it: SSH, the phones' scripts, Docker's API, and time.
+
+A command runs as ordinary code. Whenever it asks a phone or sleeps, the lab's time goes on, so
+faults strike between any two of its steps.
+"""
+
+import re
+import sys
+from contextlib import ExitStack, contextmanager, nullcontext
+from types import SimpleNamespace
+from unittest.mock import patch
+
+from cloudlet.operations.volumes import homes, volume_files
+from components.compose.identifiers import PHONE_LABEL, VOLUME_LABEL
+from components.failover import requests
+from components.failover.agent import Agent
+from components.failover.interfaces import FailoverError, World
+from components.failover.record import Record
+from components.failover.state import HardState, Settings, Timers
+from components.project import hints
+from components.remote import swarm_api
+from components.remote.engine_api import EngineError, NoLeaderError
+from components.remote.ssh import PhoneError, UnreachableError
+from components.volumes import failover, on_phones
+
+from .disk import SERVICE, STACK, VOLUME, Files
+from .loop import Scheduler
+from .phone import Installation
+from .swarm import MANAGERS
+
+LABEL = VOLUME_LABEL + VOLUME
+TIMERS = Timers(10)
+# A command that polls each second sees little news. This keeps the simulation quick.
+SHORTEST_SLEEP = 8
+PATIENCE = 600
+# The modules whose clock, threads, connections and output are imitated.
+PACKAGES = ("components.volumes.", "cloudlet.operations.volumes.")
+
+
+class KilledError(BaseException):
+    """The command got `kill -9`."""
+
+
+class Computer:
+    """``said`` has all that the present command has printed."""
+
+    def __init__(self, lab):
+        self.lab = lab
+        self.said = []
+        self.is_killed = False
+
+    # Time.
+
+    def time(self):
+        return self.lab.time()
+
+    def monotonic(self):
+        return self.lab.loop.now
+
+    def sleep(self, seconds):
+        self._wait(max(seconds, SHORTEST_SLEEP))
+
+    def _wait(self, seconds, task=None):
+        loop = self.lab.loop
+        loop.run(seconds, task)
+        if loop.interrupt:
+            loop.interrupt = None
+            self.lab.strike()
+        if self.is_killed:
+            raise KilledError
+
+    def change(self):
+        """The command has changed something."""
+        self.lab.count_change()
+        self._wait(0.2)
+
+    # The user.
+
+    def echo(self, line):
+        self.said.append(line)
+
+    def confirm(self, question, **_):
+        """The owner does what the question asks first, and says yes."""
+        self.said.append(question)
+        for names in re.findall(r"First switch (\w) off|(\w) may have newer data", question):
+            self.lab.phones["".join(names)].cut_power()
+            self.lab.swarm.on_fault()
+        self.lab.rules.has_agreed = True
+
+    # SSH.
+
+    def reach(self, host):
+        phone = self.lab.phones[host.name]
+        is_off_wifi = all(
+            self.lab.cuts.get((phone.name, it)) for it in self.lab.phones if it != phone.name
+        )
+        if not phone.runs or is_off_wifi:
+            raise UnreachableError(f"{host.name} does not answer.")
+        if host.host_key not in ("", phone.host_key):
+            raise PhoneError(f"{host.name} has a different host key")
+        return phone
+
+    def run(self, host, script, *words, **_):
+        phone = self.reach(host)
+        try:
+            if script == "inventory.sh":
+                return _inventory(phone, measures=len(words) > 1)
+            name = f"_{script.removesuffix('.sh')}_{words[0]}"
+            printed = getattr(self, name)(phone, *words[1:])
+        except FailoverError as error:
+            raise PhoneError(f"{host.name}: {error}") from None
+        if words[0] not in ("report", "state", "checksum"):
+            self.change()
+        return printed or ""
+
+    # failover_setup.sh
+
+    def install(self, props, name):
+        try:
+            phone = self.reach(failover._hosts(props)[name])
+        except UnreachableError:
+            return False
+        names = [*props["phones"]]
+        settings = Settings(
+            phone=name,
+            stack=STACK,
+            volumes=[VOLUME],
+            fitting=names,
+            managers=MANAGERS,
+            megabytes=100,
+            timers=TIMERS,
+        )
+        keys = {name: props["phones"][name]["host_key"] for name in names}
+        phone.installation = Installation(settings=settings, secret=props["secret"], host_keys=keys)
+        phone.restart_program()
+        self.change()
+        return True
+
+    def _failover_setup_start(self, phone):
+        phone.restart_program()
+
+    def _failover_setup_state(self, phone, _):
+        return "" if phone.process else "the service cloudlet-failover does not run"
+
+    def _failover_setup_report(self, phone):
+        if not phone.installation:
+            return "btrfs"
+        return f"btrfs\n\n{requests.report(phone.agent or _agent_that_never_ran(phone))}"
+
+    def _failover_setup_on(self, phone, _, *words):
+        if not phone.installation:
+            raise FailoverError(f"this phone does not protect {STACK}")
+        phone.start_program()
+        task = self.lab.loop.spawn(phone.process, requests.answer_user(phone.agent, words))
+        self._wait(PATIENCE, task)
+        if not task.is_done or task.error:
+            raise task.error or FailoverError("the connection broke")
+        return task.result
+
+    def _failover_setup_forget(self, phone, stack):
+        if phone.installation:
+            self._failover_setup_on(phone, stack, "remove_store")
+            phone.stop_program()
+            phone.installation = None
+            phone.memory.__init__(phone)
+
+    # stores.sh
+
+    def _stores_dissolve(self, phone, _, *kept):
+        store, volumes = phone.store, phone.volumes
+        phone.stop_program()
+        try:
+            name = ""
+            if store.live and store.live.files:
+                phone.need_docker()
+                volumes.is_mounted = False
+                phone.stop_container()
+            if kept:
+                found = (it.files for it in (store.live, store.latest) if it and it.files)
+                name = volumes.keep_aside(next(found, None))
+            phone.memory.hard = HardState()
+            phone.memory.soft.wanted = ""
+            store.erase()
+            if volumes.is_sealed and (kept or phone.installation):
+                volumes.new, volumes.waiting = volumes.waiting or volumes.new, None
+                volumes.finish_swap()
+        finally:
+            phone.start_program()
+        return name and f"{VOLUME} {name}"
+
+    # volume_home.sh and volume.sh
+
+    def _volume_home_claim(self, phone, _, generation, unpacked=""):
+        phone.need_docker()
+        volumes = phone.volumes
+        if not unpacked and not volumes.visible:
+            volumes.plain, volumes.is_sealed = Files(), False
+        (phone.unpacked if unpacked else volumes.visible).generation = int(generation)
+
+    def _volume_home_retire(self, phone, *_):
+        volumes = phone.volumes
+        if not phone.docker_runs:
+            return ""
+        if phone.container or volumes.is_mounted:
+            raise FailoverError(f"a container still uses {VOLUME}")
+        name = volumes.keep_aside(volumes.plain)
+        removed = volumes.plain, volumes.waiting, volumes.new
+        volumes.plain = volumes.waiting = volumes.new = None
+        volumes.is_sealed = False
+        phone.on_removed(*removed)
+        return name
+
+    def _volume_home_revive(self, phone, name, *_):
+        phone.need_docker()
+        if phone.volumes.visible and phone.volumes.visible.writes:
+            raise FailoverError("the folder is not empty")
+        phone.volumes.plain, phone.volumes.is_sealed = phone.volumes.aside.pop(name), False
+
+    def _volume_home_checksum(self, phone, _, unpacked=""):
+        return f"complete {(phone.unpacked if unpacked else _files_of(phone)).writes}"
+
+    def describe(self, host, _):
+        self._files(host)
+        return SimpleNamespace(name=VOLUME, stack=STACK, phone=host.name, size=1)
+
+    def download(self, host, _):
+        return [[self._files(host).copy(generation=0)]]
+
+    def _files(self, host):
+        try:
+            return _files_of(self.reach(host))
+        except FailoverError as error:
+            raise PhoneError(f"{host.name}: {error}") from None
+
+    def unpack(self, host, _, pieces):
+        ((self.reach(host).unpacked,),) = pieces
+        self.change()
+
+    def swap(self, host, _):
+        phone = self.reach(host)
+        old, phone.volumes.plain, phone.volumes.is_sealed = (
+            phone.volumes.plain,
+            phone.unpacked,
+            False,
+        )
+        phone.on_removed(old)
+        self.change()
+
+    def list_volumes(self, host):
+        return {VOLUME} if self.reach(host).volumes.visible else set()
+
+    # Docker's API.
+
+    def engine(self, host, *_):
+        phone = self.reach(host)
+        if not phone.docker_runs:
+            raise PhoneError(f"{host.name}: Docker did not answer")
+        return nullcontext(Engine(self, host, phone))
+
+    def any_manager(self, hosts, swarm_id, **_):
+        swarm = self.lab.swarm
+        if swarm.election_end > self.lab.loop.now:
+            self._wait(swarm.election_end - self.lab.loop.now)
+        for host in hosts if swarm_id == swarm.id else ():
+            try:
+                if self.reach(host) in swarm.quorum():
+                    return self.engine(host)
+            except PhoneError:
+                continue
+        raise swarm_api.NoManagerError("no manager answers")
+
+    def manager_of(self, props):
+        return self.any_manager(swarm_api.hosts_of(props), props["swarm_id"])
+
+    def wait_until(self, done, seconds, every=0):
+        end = self.monotonic() + seconds
+        while not done():
+            if self.monotonic() > end:
+                return False
+            self.sleep(every)
+        return True
+
+    def wait_converged(self, *_):
+        if not self.wait_until(self.lab.swarm.serving, 60):
+            raise PhoneError(f"{SERVICE} does not start")
+
+
+def _files_of(phone):
+    phone.need_docker()
+    if not phone.volumes.visible:
+        raise FailoverError(f"the volume {VOLUME} is not here")
+    return phone.volumes.visible
+
+
+def _agent_that_never_ran(phone):
+    scheduler = Scheduler(phone.loop, None, phone.boot_time)
+    parts = {"memory": phone.memory, "store": phone.store, "volumes": phone.volumes}
+    world = World(scheduler=scheduler, peers=None, swarm=None, fence=phone, **parts)
+    return Agent(phone.installation.settings, world)
+
+
+def _inventory(phone, *, measures):
+    """What ``inventory.sh`` prints."""
+    store, volumes, swarm = phone.store, phone.volumes, phone.lab.swarm
+    lines = ["room 9000 900"]
+    if phone.installation:
+        lines.append(f"name {phone.name}")
+        if phone.memory.hard.record.epoch:
+            lines.append(f"record {STACK} {phone.memory.hard.record.text}")
+        if phone in swarm.quorum() and swarm.record.epoch:
+            lines.append(f"agreed {STACK} {swarm.record.text}")
+    own = volumes.plain or volumes.waiting or volumes.new
+    for kind, stack, name, files in (
+        ("open" if volumes.is_mounted else "live", STACK, VOLUME, store.live and store.live.files),
+        ("snapshot", STACK, VOLUME, store.latest and store.latest.files),
+        ("plain", "-", VOLUME, not volumes.is_mounted and own),
+        *(("plain", "-", name, files) for name, files in volumes.aside.items()),
+    ):
+        if files:
+            content = "files" if files.writes else "empty"
+            measured = f"4 {files.written}" if measures else "- 0"
+            lines.append(f"copy {kind} {stack} {name} {files.generation} {content} {measured}")
+    return "\n".join(lines)
+
+
+class Engine:
+    """The requests that the commands make of a phone's Docker."""
+
+    def __init__(self, computer, host, phone):
+        self._computer, self._host, self._phone = computer, host, phone
+        self._swarm = computer.lab.swarm
+
+    def _check(self, path):
+        self._computer.engine(self._host)
+        is_local = path.startswith(("/info", "/containers", "/volumes"))
+        if not is_local and self._phone not in self._swarm.quorum():
+            raise NoLeaderError(self._phone.name, 503, "no leader")
+
+    def get(self, path, **_):
+        self._check(path)
+        phone, swarm = self._phone, self._swarm
+        match path.split("/")[1:]:
+            case ["info"]:
+                node = {"NodeID": phone.name if phone.swarm_id else ""}
+                return {"Name": phone.name, "Architecture": "aarch64", "Swarm": node}
+            case ["containers", "json"]:
+                labels = {"com.docker.swarm.service.name": SERVICE}
+                return [{"Labels": labels, "Mounts": [{"Name": VOLUME}]}] if phone.container else []
+            case ["nodes"]:
+                return [self._node(name) for name in swarm.ready]
+            case ["nodes", name]:
+                return self._node(name)
+            case ["configs"]:
+                spec = {"Labels": {"cloudlet.record": swarm.record.text}}
+                return [{"Spec": spec}] if swarm.record.epoch else []
+            case ["services"]:
+                return [self._service()] if swarm.service else []
+            case ["services", _]:
+                return self._service()
+            case ["tasks"]:
+                return [{"DesiredState": "running"}]
+        raise NotImplementedError(path)
+
+    def _node(self, name):
+        labels = {PHONE_LABEL: name, **({LABEL: "true"} if name in self._swarm.labelled else {})}
+        role = "manager" if name in MANAGERS else "worker"
+        spec = {"Labels": labels, "Role": role, "Availability": self._swarm.availability[name]}
+        return {"ID": name, "Version": {"Index": 1}, "Spec": spec}
+
+    def _service(self):
+        own = self._swarm.service
+        spec = service_spec(own["Mode"]["Replicated"]["Replicas"], own["Labels"])
+        return {"Spec": spec, "Version": {"Index": 1}}
+
+    def post(self, path, body, **_):
+        self._check(path)
+        swarm, volumes = self._swarm, self._phone.volumes
+        match path.split("/")[1:]:
+            case ["volumes", "create"]:
+                if not volumes.visible and not volumes.is_sealed:
+                    volumes.plain = Files()
+            case ["nodes", name, "update"]:
+                swarm.labelled = (swarm.labelled - {name}) | (
+                    {name} if LABEL in body["Labels"] else set()
+                )
+            case ["services", _, "update"]:
+                swarm.service = body
+            case ["configs", "create"]:
+                if not swarm.commit(Record.parse(body["Labels"]["cloudlet.record"]), "computer"):
+                    raise EngineError(self._phone.name, 409, "the config exists")
+            case _:
+                raise NotImplementedError(path)
+        swarm.stir()
+        self._computer.change()
+
+
+def service_spec(replicas=1, labels=()):
+    task = {"ContainerSpec": {"Mounts": [{"Source": VOLUME}]}, "Placement": {"Constraints": []}}
+    mode = {"Replicated": {"Replicas": replicas}}
+    return {"Name": SERVICE, "Labels": dict(labels), "Mode": mode, "TaskTemplate": task}
+
+
+class _OneThread:
+    """In the place of a ThreadPoolExecutor."""
+
+    def __init__(self, *_):
+        self.map = map
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        pass
+
+
+class Wiring:
+    """Connects cloudlet's modules to whichever ``computer`` it has. Patching takes longer than a
+    life, so many lives share one wiring."""
+
+    computer = None
+
+    def _method(self, name):
+        def call(*arguments, **options):
+            return getattr(self.computer, name)(*arguments, **options)
+
+        return call
+
+    @contextmanager
+    def in_place(self, find_homes):
+        clock = {name: self._method(name) for name in ("time", "monotonic", "sleep")}
+        everywhere = {
+            "time": SimpleNamespace(**clock),
+            "ThreadPoolExecutor": _OneThread,
+            "connect": nullcontext,
+            "exclusive": lambda *_: nullcontext(),
+            "await_tasks": lambda _: None,
+            **dict.fromkeys(("echo", "echo_once", "show"), self._method("echo")),
+            **{
+                name: self._method(name)
+                for name in (
+                    *("confirm", "engine", "any_manager", "manager_of"),
+                    *("wait_until", "wait_converged"),
+                )
+            },
+        }
+        patches = [
+            (module, name, imitation)
+            for path, module in list(sys.modules.items())
+            if path.startswith(PACKAGES)
+            for name, imitation in everywhere.items()
+            if hasattr(module, name)
+        ]
+        transfers = ("describe", "download", "unpack", "swap", "list_volumes")
+        patches += [
+            (on_phones, "run", self._method("run")),
+            (failover, "_install", self._method("install")),
+            *((volume_files, name, self._method(name)) for name in transfers),
+            (volume_files, "clean", lambda *_: None),
+            (homes, "find_homes", find_homes),
+            (hints, "lab_folder", lambda: None),
+            (hints, "is_checkout", lambda _: True),
+        ]
+        with ExitStack() as stack:
+            for module, name, imitation in patches:
+                stack.enter_context(patch.object(module, name, imitation))
+            yield self

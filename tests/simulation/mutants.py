@@ -1,0 +1,109 @@
+"""Faults that cloudlet once had, or must never get. Each function puts one back with ``patch``, and
+returns the rules by which the simulation must notice."""
+
+from dataclasses import replace
+
+from components.failover.live_data import LiveData
+from components.failover.protocol import StateMachine
+from components.failover.replication import Replication
+from components.failover.state import DRAINED
+from components.remote.ssh import PhoneError
+from components.volumes import decision, switching
+from components.volumes.locating import Kind, VolumeScan
+
+from . import rules
+from .disk import STACK
+
+
+def an_old_record_hides_newer_plain_volumes(patch):
+    real = VolumeScan.copies
+
+    def copies(scan, volume):
+        found, record = real(scan, volume), scan.record(STACK)
+        has_live = any(it.kind is Kind.LIVE and it.phone == record.home for it in found)
+        return [it for it in found if it.stack] if record.is_on and has_live else found
+
+    patch(VolumeScan, "copies", copies)
+    return {rules.NEWEST_WINS}
+
+
+def up_overlooks_the_snapshot_of_a_former_standby(patch):
+    real = decision._without_home
+
+    def without_home(*arguments):
+        verdict = real(*arguments)
+        best = verdict.best
+        if best and best.kind is Kind.SNAPSHOT and best.phone != verdict.record.standby:
+            return replace(verdict, outcome=decision.Outcome.NEW, best=None)
+        return verdict
+
+    patch(decision, "_without_home", without_home)
+    return {rules.NEVER_EMPTY}
+
+
+def a_snapshot_replaces_one_from_which_it_does_not_descend(patch):
+    async def keep_nothing(*_):
+        pass
+
+    patch(Replication, "_keep_unless_ancestor", keep_nothing)
+    return {rules.NO_COPY_DELETED, rules.NO_COPY_HIDDEN}
+
+
+def the_record_in_a_backup_blocks_up(patch):
+    real = switching._next_epoch
+
+    def next_epoch(verdict, scan, stack, agreed):
+        if agreed.has_standby and not scan.in_stores(stack):
+            raise PhoneError(f"{agreed.home} is still the home. Run `make failover`")
+        return real(verdict, scan, stack, agreed)
+
+    patch(switching, "_next_epoch", next_epoch)
+    return {rules.SERVES_AGAIN}
+
+
+def a_standby_that_cannot_run_tasks_is_kept(patch):
+    real = StateMachine.on_view
+
+    def on_view(machine, *arguments):
+        real(machine, *arguments)
+        machine._unfit_since = None
+
+    patch(StateMachine, "on_view", on_view)
+    return {rules.PROTECTED_AGAIN}
+
+
+def a_home_out_of_the_swarm_never_hands_over(patch):
+    def must_hand_over(machine, _):
+        return machine.contact is not None and machine.nodes.get(machine.phone) == DRAINED
+
+    patch(StateMachine, "must_hand_over", must_hand_over)
+    return {rules.SERVES_AGAIN}
+
+
+def a_tick_deletes_the_store_that_is_just_adopted(patch):
+    async def adopt(live_data, record):
+        """Without the mutex, so the tick finds live data on a phone that is not the home."""
+        if not live_data._store.has_live():
+            await live_data._replication.unpin_all("")
+            await live_data._store.create_live()
+        await live_data._node.save(live_data._machine.learn(record))
+
+    patch(LiveData, "adopt", adopt)
+    return {rules.SERVES_AGAIN}
+
+
+def the_home_does_not_stop_itself(patch):
+    patch(StateMachine, "lease_end", float("inf"))
+    return {rules.ONE_WRITER}
+
+
+ALL = (
+    an_old_record_hides_newer_plain_volumes,
+    up_overlooks_the_snapshot_of_a_former_standby,
+    a_snapshot_replaces_one_from_which_it_does_not_descend,
+    the_record_in_a_backup_blocks_up,
+    a_standby_that_cannot_run_tasks_is_kept,
+    a_home_out_of_the_swarm_never_hands_over,
+    a_tick_deletes_the_store_that_is_just_adopted,
+    the_home_does_not_stop_itself,
+)

@@ -1,0 +1,342 @@
+"""The owner's commands. Each runs cloudlet's own code; `up` and `down` call the providers for
+volumes and failover in the order of a lab's program, as Pulumi's engine would."""
+
+import inspect
+import os
+import re
+from collections import Counter
+from dataclasses import asdict
+from types import SimpleNamespace
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import DeployedLab
+from cloudlet.operations.lifecycle import state_edits
+from cloudlet.operations.volumes import failover as failover_command
+from cloudlet.operations.volumes import homes, move
+from components.dynamic import COMMAND, changed_keys
+from components.placement.groups import VolumeGroup
+from components.remote.ssh import Host, PhoneError
+from components.volumes.failover import FailoverProvider, StandbyProvider
+from components.volumes.locating import HomeError
+from components.volumes.volume_homes import VolumesProvider
+from components.volumes.volume_labels import VolumeLabelsProvider
+
+from .computer import Computer, KilledError, service_spec
+from .disk import SERVICE, STACK, VOLUME
+from .phone import Phone
+from .swarm import MANAGERS
+
+PROVIDERS = {
+    "Volumes": VolumesProvider(),
+    "Failover": FailoverProvider(),
+    "Standby": StandbyProvider(),
+    "VolumeLabels": VolumeLabelsProvider(),
+}
+STACK_SETTINGS = {"volumes": [VOLUME], "constraints": [], "megabytes": 100}
+DYNAMIC = "pulumi-python:dynamic/cloudlet:"
+
+
+def find_homes(lab, measured=()):
+    """In the place of the one that reads the compose files."""
+    return homes._find(lab, [lab.configured.group], [VOLUME], measured)
+
+
+class State:
+    """Pulumi's state, with the methods of a ``PulumiStack`` that the commands use."""
+
+    def __init__(self, computer):
+        self._computer = computer
+        self.resources = {}
+
+    def export(self):
+        return {"deployment": {"resources": [*self.resources.values()]}}
+
+    def replace_state(self, state):
+        resources = state["deployment"]["resources"]
+        self.resources = {it["type"].removeprefix(DYNAMIC): it for it in resources}
+        self._computer.change()
+
+    def outputs(self, kind):
+        return self.resources[kind]["outputs"] if kind in self.resources else None
+
+    def put(self, kind, inputs, outputs, id_=""):
+        type_ = kind if ":" in kind else DYNAMIC + kind
+        resource = {"type": type_, "urn": kind, "id": id_, "inputs": inputs, "outputs": outputs}
+        self.resources[kind] = resource
+
+
+class Owner:
+    """``has_failover`` stands in the lab's file. ``is_settled``: the last `up` has ended well, and
+    no command has failed since."""
+
+    def __init__(self, lab):
+        self.lab = lab
+        self.computer = Computer(lab)
+        self.state = State(self.computer)
+        self.has_failover = True
+        self.is_settled = False
+        self.successes = Counter()
+        self._backup = None
+        self._was_killed = False
+        self._learn_hosts()
+
+    def run(self, command, *arguments):
+        """Returns the error that the command ends with; nothing if it ends well."""
+        computer = self.computer
+        computer.said = []
+        os.environ[COMMAND] = command.__name__.removeprefix("refresh_")
+        try:
+            command(*arguments)
+        except (PhoneError, OperationError, HomeError, KilledError) as error:
+            self.is_settled = False
+            self._was_killed |= isinstance(error, KilledError)
+            return str(error) or "killed"
+        finally:
+            os.environ.pop(COMMAND, None)
+            computer.is_killed = False
+        self.successes[command.__name__] += 1
+        return ""
+
+    # The lab's file.
+
+    def _learn_hosts(self):
+        self.hosts = {
+            name: Host(name=name, host=name, port=22, user="me", key_file="", host_key=it.host_key)
+            for name, it in self.lab.phones.items()
+        }
+        self._phones = {name: host.to_inputs() for name, host in self.hosts.items()}
+
+    def _group(self):
+        services = {SERVICE: []}
+        return VolumeGroup(
+            stack=STACK, volumes={VOLUME: {}}, services=services, failover=self.has_failover
+        )
+
+    def deployed(self):
+        phones = {
+            name: SimpleNamespace(address=name, role=_role(name), labels={}, availability="active")
+            for name in self.hosts
+        }
+        stores = {STACK: 100} if self.has_failover else {}
+        file = SimpleNamespace(phones=phones, stores=stores, backup=None, group=self._group())
+        swarm_id = state_edits.swarm_id(self.state.export())
+        return DeployedLab(stack=self.state, configured=file, hosts=self.hosts, swarm_id=swarm_id)
+
+    # Pulumi.
+
+    def _call(self, kind, method, *arguments):
+        """Without the wrapper that logs, and stamps the lab's lock."""
+        provider = PROVIDERS[kind]
+        return inspect.unwrap(getattr(type(provider), method))(provider, *arguments)
+
+    def _ensure(self, kind, inputs):
+        old = self.state.outputs(kind)
+        if old is None:
+            outputs = self._call(kind, "create", inputs).outs
+        elif changed_keys(old, inputs, PROVIDERS[kind].updates):
+            outputs = self._call(kind, "update", kind, old, inputs).outs
+        else:
+            return old
+        self.computer.change()
+        self.state.put(kind, inputs, outputs)
+        return outputs
+
+    def _delete_failover(self):
+        self.state.resources.pop("Standby", None)
+        if outputs := self.state.outputs("Failover"):
+            self._call("Failover", "delete", "failover", outputs)
+            self.computer.change()
+            del self.state.resources["Failover"]
+
+    def _answering(self):
+        found = []
+        for host in self.hosts.values():
+            try:
+                found.append(self.computer.reach(host))
+            except PhoneError:
+                continue
+        return found
+
+    # The commands.
+
+    def refresh_up(self):
+        self._refresh()
+        self.up(repairs=True)
+
+    def _refresh(self):
+        for kind in PROVIDERS:
+            if outputs := self.state.outputs(kind):
+                read = self._call(kind, "read", kind, outputs)
+                self.state.resources[kind] = self.state.resources[kind] | {"outputs": read.outs}
+        self._was_killed = False
+
+    def up(self, *, repairs=False):
+        # As cloudlet/toolchain/recovery.py asks for.
+        if self._was_killed:
+            self._refresh()
+        self._prepare_phones(repairs=repairs)
+        phones = [
+            {"name": name, "host": host, "address": name, "role": _role(name)}
+            | {"labels": {}, "availability": "active"}
+            for name, host in self._phones.items()
+        ]
+        group = {key: it for key, it in asdict(self._group()).items() if it or key != "failover"}
+        inputs = {"phones": phones, "groups": [group], "copies": False, "away": False}
+        volumes = self._ensure("Volumes", inputs)
+        access = self._make_swarm(repairs=repairs)
+        doubts = volumes.get("doubts") or {}
+        home = {} if doubts else {it: volumes["homes"][it] for it in volumes["homes"]}
+        if self.has_failover:
+            self._protect(access, home.get(VOLUME, []), volumes["generations"])
+        members = [it.host_key for it in self.lab.phones.values() if it.swarm_id]
+        labels = {"homes": home, "nodes": members, "users": [], "services": [SERVICE]}
+        protected = {"protected": [VOLUME]} if self.has_failover else {}
+        self._ensure("VolumeLabels", labels | access | protected)
+        if doubts:
+            raise HomeError(doubts[VOLUME])
+        swarm = self.lab.swarm
+        if not swarm.service:
+            swarm.service = service_spec()
+            swarm.stir()
+            self.computer.wait_converged()
+        if not self.has_failover:
+            self._delete_failover()
+        self.is_settled = True
+
+    def _prepare_phones(self, *, repairs):
+        answering = self._answering()
+        if "pulumi:pulumi:Stack" not in self.state.resources and len(answering) < len(self.hosts):
+            raise PhoneError("the first `up` needs every phone")
+        keys = {name: {"hostKey": host.host_key} for name, host in self.hosts.items()}
+        self.state.put("pulumi:pulumi:Stack", {}, {"phones": keys})
+        for phone in answering:
+            if repairs or not phone.docker_is_enabled:
+                phone.docker_runs = phone.docker_is_enabled = True
+        self.lab.swarm.on_fault()
+
+    def _make_swarm(self, *, repairs):
+        swarm, answering = self.lab.swarm, self._answering()
+        is_new = not swarm.id
+        if is_new:
+            if not all(self.lab.phones[name] in answering for name in MANAGERS):
+                raise PhoneError("a new swarm needs its managers")
+            swarm.id = self.lab.new_name()
+            self.state.put("SwarmInit", {}, {}, swarm.id)
+        else:
+            self.computer.any_manager(self.hosts.values(), swarm.id)
+        for phone in (it for it in answering if it.docker_runs):
+            if phone.swarm_id != swarm.id and (repairs or is_new or not phone.installation):
+                phone.stop_container()
+                swarm.join(phone)
+            elif repairs and phone.swarm_id == swarm.id:
+                swarm.availability[phone.name] = "active"
+        self.computer.change()
+        return {"managers": [self._phones[name] for name in MANAGERS], "swarm_id": swarm.id}
+
+    def _protect(self, access, home, generations):
+        common = {"phones": self._phones, **access}
+        nodes = [{"name": name, "role": _role(name)} for name in self.hosts]
+        programs = {"nodes": nodes, "stacks": {STACK: STACK_SETTINGS}, "secret": access["swarm_id"]}
+        self._ensure("Failover", common | programs)
+        own = {"stack": STACK, "settings": STACK_SETTINGS, "homes": home}
+        self._ensure("Standby", common | own | {"generations": dict(generations)})
+
+    def down(self):
+        lab, swarm = self.lab, self.lab.swarm
+        self.is_settled = False
+        if swarm.id:
+            self.computer.any_manager(self.hosts.values(), swarm.id)
+            swarm.service = None
+            swarm.stir()
+            self.computer.sleep(2)
+        self.state.resources.pop("VolumeLabels", None)
+        self._delete_failover()
+        for phone in self._answering():
+            phone.stop_docker()
+            phone.swarm_id, phone.docker_is_enabled = "", False
+        swarm.end()
+        swarm.on_fault()
+        self.state.resources = {}
+        lab.rules.forgive_lost_writes()
+
+    def toggle_failover(self):
+        self.has_failover = not self.has_failover
+        self.up()
+
+    def failover(self):
+        failover_command.fail_over(self._running_lab(), STACK, self.computer.echo, yes=True)
+
+    def move(self, phone, volume=VOLUME, copy=True):
+        move.move(self._running_lab(), volume, phone, self.computer.echo, copy=copy, yes=True)
+
+    def _running_lab(self):
+        if "Volumes" not in self.state.resources:
+            raise OperationError("the lab is not running")
+        return self.deployed()
+
+    def replace(self, name):
+        """A blank phone takes this one's place, and the owner adopts it."""
+        swarm = self.lab.swarm
+        others = [self.lab.phones[it] for it in MANAGERS if it != name]
+        # Without two managers, only `recover` helps, which is not imitated.
+        if "Volumes" not in self.state.resources or any(it.swarm_id != swarm.id for it in others):
+            raise OperationError("the owner waits with that")
+        self.is_settled = False
+        self._blank(name)
+        key = self.lab.phones[name].host_key
+        self.state.replace_state(state_edits.replace_phone(self.state.export(), name, key))
+
+    def _blank(self, name):
+        self.lab.phones[name].cut_power()
+        self.lab.phones[name] = Phone(name, self.lab)
+        self.lab.swarm.labelled.discard(name)
+        self.lab.swarm.on_fault()
+        self._learn_hosts()
+
+    def backup(self):
+        swarm = self.lab.swarm
+        if not (self.is_settled and (home := swarm.serving())):
+            raise OperationError("nothing serves")
+        files = home.container.files.copy()
+        self._backup = home.name, files, swarm.id, swarm.records[:], {**self.state.resources}
+
+    def restore(self):
+        """All phones are lost. Blank ones get the backup's swarm, state and volume."""
+        if not self._backup:
+            self.backup()
+        home, files, swarm_id, records, resources = self._backup
+        lab, swarm = self.lab, self.lab.swarm
+        self.is_settled, lab.rules.has_agreed = False, True
+        self.state.resources = dict(resources)
+        state = self.state.export()
+        swarm.end()
+        swarm.id, swarm.records, swarm.service = swarm_id, records[:], service_spec()
+        for name in lab.phones:
+            self._blank(name)
+            swarm.join(lab.phones[name])
+            state = state_edits.replace_phone(state, name, lab.phones[name].host_key)
+        lab.phones[home].volumes.plain = files.copy(generation=int(lab.time()) + 1)
+        self.state.replace_state(state)
+
+    def follow_advice(self, error=""):
+        """Takes the first way on that `up` names."""
+        error = error or self.run(self.refresh_up)
+        os.environ[COMMAND] = "advice"
+        for words in re.findall(r"`make ([^`]*)`", error.partition("The ways on:")[2] or error):
+            values = dict(word.split("=") for word in words.split() if "=" in word)
+            if words.startswith("failover"):
+                return self.failover()
+            if words.startswith("move"):
+                phone = values["PHONE"] if values["PHONE"] in self.hosts else self._newest_holder()
+                return self.move(phone, values["VOLUME"], copy="NO_COPY" not in values)
+        return None
+
+    def _newest_holder(self):
+        def written(phone):
+            return phone.volumes.plain.written if phone.volumes.plain else -1
+
+        return max(self.lab.phones.values(), key=written).name
+
+
+def _role(name):
+    return "manager" if name in MANAGERS else "worker"

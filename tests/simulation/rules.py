@@ -1,0 +1,109 @@
+"""The five rules for a volume's data, checked at each step that could break one.
+
+The rules know the truth: which writes each copy has.
+"""
+
+NEWEST_WINS = "rule 1, the newest copy wins"
+NEVER_EMPTY = "rule 2, a volume never starts empty"
+NO_COPY_DELETED = "rule 3, no copy is deleted without a descendant"
+ONE_WRITER = "rule 4, a volume has one writer"
+NO_COPY_HIDDEN = "rule 5, no copy is hidden"
+SERVES_AGAIN = "the application serves again"
+PROTECTED_AGAIN = "a phone that could take over is the standby"
+
+
+class RuleError(BaseException):
+    """No command may catch it."""
+
+    def __init__(self, rule, detail):
+        super().__init__(f"{rule}: {detail}")
+        self.rule = rule
+
+
+class Rules:
+    """``served`` has the writes that the application has shown its clients, and ``replicated``
+    those that a standby has got. Only a takeover may lose some, and only unreplicated ones; or the
+    owner, who ``has_agreed``."""
+
+    def __init__(self, lab):
+        self._lab = lab
+        self.served = self.replicated = 0
+        self.has_agreed = self._was_taken_over = False
+        self._next_write = 1
+        self._newest_container = 0
+        self.takeovers = self.hand_overs = 0
+
+    def on_record(self, old, new, proposer):
+        if old.is_on and new.is_on and new.home != old.home:
+            if proposer == new.home:
+                self._was_taken_over = True
+                self.takeovers += 1
+            elif proposer == old.home:
+                self.replicated |= self._lab.phones[old.home].store.live.files.writes
+                self.hand_overs += 1
+        if new.has_standby:
+            self.on_snapshot(self._lab.phones[new.standby])
+
+    def on_snapshot(self, phone):
+        latest = phone.store.latest
+        if phone.name == self._lab.swarm.record.standby and latest and latest.files:
+            self.replicated |= latest.files.writes
+
+    def on_start(self, phone):
+        writes = phone.container.files.writes
+        if missing := self.served & ~writes:
+            may_lose = self._was_taken_over and not missing & self.replicated
+            if not may_lose and not self.has_agreed:
+                detail = f"{phone.name} serves without {missing.bit_count()} acknowledged writes"
+                raise RuleError(NEWEST_WINS if writes else NEVER_EMPTY, detail)
+            self.has_agreed = self.has_agreed and may_lose
+            self._was_taken_over = False
+        self.served = writes
+        self.replicated &= writes
+        self._newest_container = phone.container.number
+
+    def on_answer(self, phone, *, writes):
+        container = phone.container
+        is_newest = container.number == self._newest_container
+        # A documented limit: the fence reaches a new container only with the program's next tick.
+        if not is_newest and not (container.missed_fence and container.fence_end is None):
+            raise RuleError(ONE_WRITER, f"{phone.name} answers after a newer task has started")
+        if writes:
+            container.files.writes |= self._next_write
+            container.files.written = int(self._lab.time())
+            if container.subvolume:
+                container.subvolume.changes += 1
+            if is_newest:
+                self.served |= self._next_write
+            self._next_write <<= 1
+
+    def on_removed(self, phone, files):
+        """The files are deleted, or `volumes` lists them no more."""
+        phones = (phone, *self._lab.phones.values())
+        if any(_descends(copy, files) for each in phones for copy in listed_copies(each)):
+            return
+        stored = (it.files for each in phones for it in each.store.subvolumes.values())
+        rule = NO_COPY_HIDDEN if any(_descends(it, files) for it in stored) else NO_COPY_DELETED
+        raise RuleError(rule, f"{phone.name} had the only copy of some writes")
+
+    def forgive_lost_writes(self):
+        """The owner has destroyed the phone with the newest data, and then the state. Nothing can
+        know what is missing."""
+        copies = (it for phone in self._lab.phones.values() for it in _writable_copies(phone))
+        if not any(copy and not self.served & ~copy.writes for copy in copies):
+            self.has_agreed = True
+
+
+def _descends(copy, files):
+    return copy is not None and not files.writes & ~copy.writes
+
+
+def _writable_copies(phone):
+    volumes, live = phone.volumes, phone.store.live
+    return live and live.files, volumes.plain, volumes.waiting, volumes.new
+
+
+def listed_copies(phone):
+    """Those that ``inventory.sh`` prints; some are None."""
+    latest = phone.store.latest
+    return *_writable_copies(phone), latest and latest.files, *phone.volumes.aside.values()

@@ -1,0 +1,60 @@
+"""Seeded lives of a lab keep the five rules, and the simulation notices when they do not."""
+
+import pytest
+
+from tests.simulation import life, mutants, search
+
+LIVES, MANY_LIVES = 2000, 100_000
+
+
+def assert_all_pass(seeds, capsys):
+    result = search.search(seeds)
+    if result.failures:
+        pytest.fail(str(search.shorten(result.failures[0])), pytrace=False)
+    with capsys.disabled():
+        print(f"\n{result.rate}")
+    return result.counts
+
+
+def test_lives_keep_the_five_rules_and_serve_again(capsys):
+    counts = assert_all_pass(range(LIVES), capsys)
+    assert counts["lives"] == LIVES
+    # Otherwise the faults would be too mild, or would let no command end.
+    rare = {it: counts[it] for it in ("takeovers", "hand_overs", *life.COMMANDS)}
+    assert min(rare.values()) > LIVES / 100, rare
+
+
+@pytest.mark.slow
+def test_many_more_lives_do(capsys):
+    assert assert_all_pass(range(LIVES, LIVES + MANY_LIVES), capsys)["lives"] == MANY_LIVES
+
+
+def test_a_seed_repeats_its_life():
+    def story(seed):
+        with search.wired() as wiring:
+            one = life.Life(life.plan(seed), wiring)
+            one.run()
+        return one.told()
+
+    first = [story(seed) for seed in range(10)]
+    assert [story(seed) for seed in reversed(range(10))] == first[::-1]
+    assert len({*first}) == len(first)
+
+
+def test_a_failure_is_shortened_to_the_events_that_cause_it(monkeypatch):
+    (rule,) = mutants.the_home_does_not_stop_itself(monkeypatch.setattr)
+    found = search.search(range(LIVES)).failures[0]
+    short = search.shorten(found)
+    assert short.kind == found.kind == rule
+    assert len(short.plan.events) < life.EVENTS / 4
+    assert f"--seed {found.plan.seed}" in str(short)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("mutant", mutants.ALL, ids=lambda mutant: mutant.__name__)
+def test_the_lives_of_make_test_notice_that(mutant, monkeypatch, capsys):
+    rules = mutant(monkeypatch.setattr)
+    result = search.search(range(LIVES))
+    assert rules & {failure.kind for failure in result.failures}, result.failures[:1]
+    with capsys.disabled():
+        print(f" seed {result.failures[0].plan.seed}, after {result.seconds:.0f} s ", end="")

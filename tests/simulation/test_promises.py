@@ -1,0 +1,149 @@
+"""Single faults in the simulation, at many moments: what the manual promises for each."""
+
+import pytest
+
+from components.failover.record import NOBODY
+from tests.simulation import faults, search
+from tests.simulation.lab import Lab
+from tests.simulation.loop import sleep
+from tests.simulation.owner import Owner
+
+SEEDS = range(20)
+
+
+@pytest.fixture
+def protected():
+    """Makes labs with an armed standby, one after the other. Each has its owner."""
+
+    def labs():
+        for seed in SEEDS:
+            lab = Lab("abcd", seed)
+            lab.owner = Owner(lab)
+            wiring.computer = lab.owner.computer
+            assert lab.owner.run(lab.owner.up) == ""
+            lab.loop.run(60 + 3 * seed)
+            record = lab.swarm.record
+            yield lab, lab.phones[record.home], lab.phones[record.standby]
+            lab.close()
+
+    with search.wired() as wiring:
+        yield labs()
+
+
+def strike(lab, fault, phone):
+    end = fault(lab, phone)
+    lab.swarm.on_fault()
+    return lambda: (end(), lab.swarm.on_fault())
+
+
+def until(lab, condition, seconds):
+    for _ in range(seconds):
+        if condition():
+            return True
+        lab.loop.run(1)
+    return False
+
+
+def homes(lab):
+    return {record.home for record in lab.swarm.records[1:]}
+
+
+@pytest.mark.parametrize("with_leader", [False, True])
+def test_the_standby_of_a_dead_home_serves_within_180_s_and_lacks_90_s(protected, with_leader):
+    for lab, home, standby in protected:
+        died = lab.time()
+        strike(lab, faults.power_cut, home)
+        if with_leader:
+            faults.election(lab, home)
+        assert until(lab, lab.swarm.serving, 180)
+        assert lab.swarm.serving() is standby
+        assert died - standby.store.subvolumes[standby.store.pins()["sent._old"]].files.written < 90
+
+
+def test_a_dead_standby_stops_nothing_even_if_it_was_the_leader(protected):
+    for lab, home, standby in protected:
+        container = home.container
+        strike(lab, faults.power_cut, standby)
+        faults.election(lab, standby)
+        for _ in range(240):
+            lab.loop.run(1)
+            assert (lab.swarm.serving(), home.container) == (home, container)
+        assert lab.swarm.record.standby not in (NOBODY, standby.name)
+
+
+def wifi_drop(lab, home):
+    end = strike(lab, faults.wifi_drop, home)
+    lab.loop.run(20 + 40 * lab.random())
+    end()
+
+
+def router_reboot(lab, home):
+    ends = [strike(lab, fault, home) for fault in (faults.router_reboot, faults.wifi_drop)]
+    for end, seconds in zip(ends, (600, 30), strict=True):
+        lab.loop.run(seconds * lab.random())
+        end()
+
+
+def power_cut(lab, home):
+    ends = {phone: strike(lab, faults.power_cut, phone) for phone in lab.phones.values()}
+    lab.loop.run(600 * lab.random())
+    for phone, end in ends.items():
+        if phone is not home:
+            end()
+    lab.loop.run(240 * lab.random())
+    ends[home]()
+
+
+@pytest.mark.parametrize("fault", [wifi_drop, router_reboot, power_cut])
+def test_the_home_stays_although_it_returns_last(protected, fault):
+    for lab, home, _ in protected:
+        fault(lab, home)
+        lab.loop.run(200)
+        assert homes(lab) == {home.name}
+        assert lab.swarm.serving() is home
+
+
+def test_a_restart_of_all_programs_restarts_no_task(protected):
+    for lab, home, _ in protected:
+        container, record = home.container, lab.swarm.record
+        for phone in lab.phones.values():
+            faults.program_crash(lab, phone)
+        lab.loop.run(200)
+        assert (home.container, lab.swarm.record) == (container, record)
+
+
+def test_a_hand_over_sets_nothing_aside(protected):
+    for lab, home, standby in protected:
+        assert lab.owner.run(lab.owner.failover) == ""
+        lab.loop.run(200)
+        assert lab.swarm.record[1:3] == (standby.name, home.name)
+        assert not any(phone.volumes.aside for phone in lab.phones.values())
+
+
+def test_a_snapshot_that_is_newer_than_the_new_homes_is_set_aside(protected):
+    """The home dies for good just after it has sent its data to a third phone."""
+    for lab, home, standby in protected:
+        third = next(it for it in lab.phones.values() if it not in (home, standby))
+        standby.store.is_full = True
+        lab.loop.run(20)
+        lab.loop.spawn(home.process, home.agent.replication._transfer(third.name))
+        assert until(lab, lambda: "seeded." + home.name in third.store.pins(), 100)  # noqa: B023
+        newest = third.store.latest.files.writes
+        strike(lab, faults.power_cut, home)
+        lab.loop.run(400)
+        assert lab.swarm.record[1:3] == (standby.name, third.name)
+        assert [files.writes for files in third.volumes.aside.values()] == [newest]
+
+
+def test_a_standby_whose_disk_hangs_does_not_keep_the_snapshots_from_the_next_one(protected):
+    for lab, home, standby in protected:
+        standby.store.receive = lambda *_: hang()
+        lab.loop.run(800)
+        record = lab.swarm.record
+        assert record.standby not in (NOBODY, standby.name)
+        assert lab.time() - lab.phones[record.standby].store.latest.files.written < 90
+        assert homes(lab) == {home.name}
+
+
+async def hang():
+    await sleep(None)
