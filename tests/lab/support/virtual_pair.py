@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import shutil
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import replace
@@ -62,10 +62,11 @@ def start() -> None:
         own = replace(machine(phone), image=state.parent)
         own.start(System(), state / "disk.qcow2", state / "state")
     with ThreadPoolExecutor() as pool:
-        list(pool.map(_individualize, PHONES))
+        list(pool.map(individualize, PHONES))
 
 
-def _individualize(phone: str) -> None:
+def individualize(phone: str) -> None:
+    """All phones start from one state, so each needs its own name, address and host key."""
     on(
         phone,
         f"""set -e
@@ -100,8 +101,9 @@ def cut() -> Iterator[None]:
         machine("phone-1").control("set_link", name="wire", up=True)
 
 
-def settings() -> dict[str, object]:
-    """The keys of a lab's file for a manager and a worker."""
+def settings(roles: Mapping[str, str] | None = None) -> dict[str, object]:
+    """The keys of a lab's file; without ``roles``, for a manager and a worker."""
+    roles = roles or dict(zip(PHONES, ("manager", "worker"), strict=True))
     return {
         "phones": {
             phone: {
@@ -109,7 +111,7 @@ def settings() -> dict[str, object]:
                 "role": role,
                 "ssh": {"host": LOOPBACK, "port": port(phone, 22)},
             }
-            for phone, role in zip(PHONES, ("manager", "worker"), strict=True)
+            for phone, role in roles.items()
         },
         "ssh": {"user": topology.USER, "privateKeyFile": str(FOLDER / ssh.KEY)},
         "engine": {"registryMirror": "http://127.0.0.1:5000"},

@@ -16,7 +16,17 @@ PAGES = [ROOT / "README.md", ROOT / "CONTRIBUTING.md", *sorted((ROOT / "docs").r
 MAKEFILE = (ROOT / "Makefile").read_text()
 TARGETS = set(re.findall(r"^([a-z][a-z-]*):.* #", MAKEFILE, re.MULTILINE))
 # For whoever works on cloudlet itself, not for whoever has a lab.
-INNER = {"ready", "lab", "env", "lint", "test-unit", "test-lab", "test-long", "clean"}
+INNER = {
+    "ready",
+    "lab",
+    "env",
+    "lint",
+    "test-unit",
+    "test-lab",
+    "test-simulation",
+    "test-long",
+    "clean",
+}
 
 
 def names(page: Path) -> set[str]:
