@@ -79,6 +79,10 @@ add: ready ## add APP=..., a name from the catalogue or a compose folder
 remove: ready ## take APP=... out of the lab's file; its data stays
 	$(FORWARD) "$$APP"
 
+update: ready ## list newer images, or update APP=...; UNDO=1 goes back, data too
+	$(call typos,APP,app SERVICE NAME)$(call typos,UNDO,undo)$(call no_bare_word,APP=$(BARE_WORD))
+	$(FORWARD) "$$APP" $(call flag,UNDO,--undo) $(call option,TIME,--seconds) $(call flag,YES,--yes)
+
 status: ready ## say whether the lab is well; HTML=FILE also writes a web page
 	$(FORWARD) $(call flag,CHECK,--check) $(call flag,JSON,--json) $(call option,HTML,--html)
 
@@ -160,9 +164,10 @@ backup-test: ready ## check that the newest scheduled copies can be restored
 	$(FORWARD)
 
 restore: ready ## restore the lab from FILE=..., or only VOLUMES=...
-	$(CHECK_VOLUMES)$(call typos,AT,at)$(call typos,PHONE,phone PHONES)$(call typos,LIST,list)
+	$(CHECK_VOLUMES)$(call typos,AT,at)$(call typos,PHONE,phone PHONES)$(call typos,LIST,list)$(call typos,IMAGES,IMAGE images)
 	$(FORWARD) "$$FILE" $(call option,VOLUMES,--volumes) \
-		$(call option,PHONE,--phone) $(call option,AT,--at) $(call flag,LIST,--list) $(call flag,YES,--yes)
+		$(call option,PHONE,--phone) $(call option,AT,--at) $(call flag,LIST,--list) \
+		$(call flag,IMAGES,--images) $(call flag,YES,--yes)
 
 # $(call install,FOLDER,WHAT): the packages that FOLDER/requirements.txt locks, where they have changed.
 define install

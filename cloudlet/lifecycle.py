@@ -30,7 +30,7 @@ def up(stack: str, *, phones_run: bool = False) -> int:
     code."""
     if stack == DEFAULT_STACK and not phones_run:
         simulator.up(SimulatedLab(name=stack), _lab_file(stack))
-    status = pulumi("up", "--stack", stack, *_AT_ONCE, *_QUIETLY)
+    status = deploy(stack)
     if status:
         if status < _SIGNALLED:
             print(f"Is the cause unclear? {run_log.advice()}", file=sys.stderr)
@@ -39,6 +39,11 @@ def up(stack: str, *, phones_run: bool = False) -> int:
 
     after_up.show(PulumiStack(name=stack, config_file=_lab_file(stack)))
     return 0
+
+
+def deploy(stack: str) -> int:
+    """Only Pulumi's part of :func:`up`. Returns the exit code."""
+    return pulumi("up", "--stack", stack, *_AT_ONCE, *_QUIETLY)
 
 
 def refresh(stack: str, *, before_up: bool) -> int:

@@ -14,7 +14,9 @@ from .images.build_context import Context
 from .images.image_lock import Lock
 from .images.registry import Registry
 from .images.registry_login import header_for
+from .images.update_record import Stage, Update
 from .placement.pipeline import add_guards
+from .services import updating
 from .services.adoption import idle_service
 from .services.docker_spec import ServiceReferences, scheduler_platforms, service_spec
 from .services.early_start import EarlyStart, may_start_early
@@ -61,6 +63,8 @@ class StackArgs:
     """The resource that sends images to the phones. Without it, each phone pulls them."""
     volume_labels: pulumi.Input[pulumi.Resource] | None = None
     """The resource that labels each volume's home. Without it, no service is pinned to a home."""
+    update: Update | None = None
+    """An `update` of this stack that has not ended. Meanwhile, no service rolls back."""
 
     def __post_init__(self) -> None:
         for key, service in self.spec.services.items():
@@ -234,6 +238,7 @@ class Stack(pulumi.ComponentResource):
     ) -> Rollout:
         args = self._args
         full = f"{args.spec.name}_{service.name}"
+        service, stage = _during(args.update, full, service)
         contents = [
             *(self._around.secrets[item.source][1] for item in service.secrets),
             *(self._around.configs[item.source][1] for item in service.configs),
@@ -241,7 +246,7 @@ class Stack(pulumi.ComponentResource):
         # The image and the names of secrets may be known only later.
         resolved = pulumi.Output.all(reference, *contents)
         for_scheduler = pulumi.Output.from_input(platforms).apply(scheduler_platforms)
-        is_first = not after and may_start_early(service)
+        is_first = not after and not stage and may_start_early(service)
         early = self._early_start(service, reference, for_scheduler) if is_first else None
         # The official provider waits for two seconds after it has made a network or a service. So
         # both are made at the same time. The provider puts the service into no network.
@@ -290,6 +295,7 @@ class Stack(pulumi.ComponentResource):
                 ),
                 login=header_for(service.image, args.registry_auth),
                 access=args.swarm.access,
+                updating=stage,
             ),
             pulumi.ResourceOptions(parent=self, depends_on=after, deleted_with=args.swarm.end),
         )
@@ -301,6 +307,18 @@ class Stack(pulumi.ComponentResource):
         if any(value in text for value in self._args.secret_values if value):
             return pulumi.Output.secret(text)
         return text
+
+
+def _during(update: Update | None, name: str, service: Service) -> tuple[Service, str]:
+    """The service as this stage of an update needs it, and :attr:`RolloutArgs.updating`."""
+    if update is None:
+        return service, ""
+    if update.holds_services:
+        return updating.held(service), updating.HELD
+    if update.stage is not Stage.TRYING:
+        return service, updating.STARTING
+    is_checked = name in update.health_checked
+    return updating.patient(service) if is_checked else service, updating.TRYING
 
 
 def _unpinned(spec: StackSpec) -> StackSpec:

@@ -23,6 +23,11 @@ def phones(context: click.Context, _parameter: click.Parameter, start: str) -> l
     return _matching(start, _setting(context, "phones"))
 
 
+def stacks(context: click.Context, _parameter: click.Parameter, start: str) -> list[str]:
+    """The stacks in the lab's file."""
+    return _matching(start, _setting(context, "stacks"))
+
+
 def services(context: click.Context, _parameter: click.Parameter, start: str) -> list[str]:
     """The services in the lab's compose files."""
     folder, stacks = lab_folder(), _setting(context, "stacks")

@@ -42,7 +42,8 @@ def _choose_lab(_context: click.Context, _parameter: click.Parameter, name: str)
     return name
 
 
-def _reboot_seconds(text: str) -> float:
+def whole_seconds(text: str) -> float:
+    """The type of --seconds."""
     if not text.isdecimal() or not 1 <= int(text) <= 3600:
         raise OperationError(
             f"{text!r} is not a number of seconds from 1 to 3600; write one like 300"
@@ -79,7 +80,7 @@ phone = click.argument(
 )
 yes = click.option("--yes", is_flag=True, help="Answer yes to every question.")
 seconds = click.option(
-    "--seconds", type=_reboot_seconds, metavar="N", help="How long a reboot may take. Default: 180."
+    "--seconds", type=whole_seconds, metavar="N", help="How long a reboot may take. Default: 180."
 )
 volumes = click.option(
     "--volumes", default="", help="Only these volumes, those of these stacks, or `none`."

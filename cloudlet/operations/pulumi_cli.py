@@ -7,7 +7,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from cloudlet.toolchain.project import missing_file
+from cloudlet.toolchain import locks
+from cloudlet.toolchain.environment import pulumi_environment
+from cloudlet.toolchain.layout import current_layout
+from cloudlet.toolchain.project import file_backend, missing_file, parse_invocation
 from components.project.folder import lab_folder
 
 from .errors import OperationError
@@ -99,6 +102,18 @@ class PulumiStack:
     def refresh(self) -> None:
         """Makes Pulumi read the present state of all resources."""
         self._call("refresh", "--yes", "--skip-preview", *self._from_file())
+
+    def refuse_running(self) -> None:
+        """Raises OperationError if Pulumi changes this stack now, as after a kill of its caller. It
+        sees that only for a state on this computer."""
+        backend = file_backend(pulumi_environment(current_layout(), stack=self.name))
+        project = parse_invocation(("up", "--stack", self.name), ROOT).project
+        for lock in locks.read(ROOT / backend, project, self.name) if backend else ():
+            if locks.lock_status(lock) is locks.LockStatus.HELD:
+                raise OperationError(
+                    f"another command is changing the lab {self.name} (process {lock.pid}). Wait "
+                    "until that command ends, then run yours again"
+                )
 
     def _from_file(self) -> list[str]:
         return [] if self.config_file is None else ["--config-file", str(self.config_file)]

@@ -4,11 +4,12 @@ import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 from cloudlet.toolchain.environment import pulumi_environment
 from cloudlet.toolchain.layout import current_layout
 from cloudlet.toolchain.project import file_backend, parse_invocation, plain_state_file
+from components.images.image_lock import Locked
 from components.project.hints import DEFAULT_STACK, hint
 
 from .errors import OperationError
@@ -23,13 +24,15 @@ class RecordedState:
 
     ``stacks`` has the stack of each service that should exist, by the service's name in Swarm.
     ``replicas`` has the number of tasks of those services that have such a number.
-    ``volumes`` are the outputs of the resource ``Volumes``.
+    ``volumes`` are the outputs of the resource ``Volumes``. ``versions`` has the version of each
+    service whose image comes from a registry, and is no secret.
     """
 
     outputs: Mapping[str, Any] = field(default_factory=dict[str, Any])
     stacks: Mapping[str, str] = field(default_factory=dict[str, str])
     replicas: Mapping[str, int] = field(default_factory=dict[str, int])
     volumes: Mapping[str, Any] = field(default_factory=dict[str, Any])
+    versions: Mapping[str, Locked] = field(default_factory=dict[str, Locked])
 
 
 def not_up(lab: str) -> str:
@@ -86,9 +89,36 @@ def parse(resources: Sequence[Mapping[str, Any]]) -> RecordedState:
             # If the whole map is a secret, its values are texts.
             if isinstance(known, dict)
         },
+        versions=_versions(
+            of(f"{_DYNAMIC}Rollout", "inputs"), of(f"{_DYNAMIC}Compatibility", "inputs")
+        ),
         replicas={
             inputs["service"]: int(count)
             for inputs in of(f"{_DYNAMIC}Rollout", "inputs")
             if isinstance(count := inputs.get("replicas"), int | float) and count >= 0
         },
     )
+
+
+def _versions(
+    rollouts: Sequence[Mapping[str, Any]], checks: Sequence[Mapping[str, Any]]
+) -> dict[str, Locked]:
+    builds = {
+        f"{inputs['stack']}_{key}": cast("dict[str, Any]", known)
+        for inputs in checks
+        for key, known in inputs["services"].items()
+        if isinstance(known, dict)
+    }
+    found: dict[str, Locked] = {}
+    for inputs in rollouts:
+        known = builds.get(inputs["service"], {})
+        match inputs.get("spec"):
+            case {"TaskTemplate": {"ContainerSpec": {"Image": str(reference)}}}:
+                image, _, digest = reference.partition("@")
+            case _:
+                continue
+        if digest and not known.get("built"):
+            platforms: Any = known.get("platforms")
+            names = cast("list[str]", platforms) if isinstance(platforms, list) else []
+            found[inputs["service"]] = Locked(image=image, digest=digest, platforms=tuple(names))
+    return found

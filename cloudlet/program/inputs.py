@@ -5,6 +5,7 @@ It finds all mistakes in a lab's configuration and compose files together, befor
 
 from __future__ import annotations
 
+import os
 from collections.abc import Container, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -18,17 +19,16 @@ from components.compose import StackSpec
 from components.compose.units import parse_duration
 from components.config.model import Availability, Role
 from components.config.paths import portable
-from components.images import image_lock, lab_images, registry_login
+from components.images import image_lock, lab_images, lock_file, registry_login
 from components.images.build_context import Context
-from components.images.image_lock import Lock
 from components.images.lab_images import registry_place
+from components.images.lock_file import LockFile
 from components.images.registry_place import RegistryPlace
 from components.members.swarm_init import SwarmSettings
 from components.phone import PhoneArgs, Wifi
 from components.phones import battery, copy_places, daemon_json
 from components.phones.copy_places import ssh_place
 from components.phones.wifi import Static
-from components.project.hints import hint
 from components.remote.ssh import Host
 from components.volumes.copies import CopiesArgs
 
@@ -37,6 +37,8 @@ from .stack_files import read_stacks, text_of
 
 # Secrets with such a name are for a bucket that keeps copies of volumes.
 _FOR_BUCKETS = "AWS_"
+# The environment variable with the stack whose `update` has started this run.
+UPDATING = "CLOUDLET_UPDATING"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -68,7 +70,7 @@ class LabArgs:
     registry: RegistryPlace | None
     cache_mb: int
     upstream: str | None
-    lock: Lock
+    lock: LockFile
     entry_address: str
     floating_address: str | None
     address_holders: Mapping[str, str]
@@ -239,18 +241,18 @@ def _wifi(wifi: config.WifiConfig | None, address: str) -> Wifi | None:
 
 def _lock(
     lab: config.LabConfig, stacks: Mapping[str, StackSpec], root: Path
-) -> tuple[Lock, list[str]]:
-    """The lab's lock file, and a line about images of its stacks that are missing there."""
+) -> tuple[LockFile, list[str]]:
+    """The lab's lock file, and the warnings about it."""
     if lab.lock is None:
-        return {}, []
+        return LockFile(), []
     name = portable(lab.lock, root)
-    lock = image_lock.read(text_of(lab.lock, root), source=name) if lab.lock.exists() else {}
-    images = lab_images.pulled_images(stacks)
-    if missing := sorted(image_lock.missing(lock, images)):
-        return lock, [
-            f"lock: {name} does not have {', '.join(missing)}; run `{hint('lock')}` to add them"
-        ]
-    return lock, []
+    lock = lock_file.read(text_of(lab.lock, root) if lab.lock.exists() else "", source=name)
+    unfinished = [
+        lock_file.unfinished(stack, update)
+        for stack in stacks
+        if (update := lock.own(stack).update) and os.environ.get(UPDATING) != stack
+    ]
+    return lock, [*unfinished, *lock_file.warnings(lock, stacks, source=name)]
 
 
 def _password(password: SecretStr | None) -> pulumi.Output[str]:

@@ -8,6 +8,7 @@ from dataclasses import replace
 import pulumi
 import pulumi_docker as docker
 
+from components.images import image_lock
 from components.images.registry import Registry, RegistryArgs
 from components.images.registry_login import header_for, header_for_cache, host_of
 from components.images.sent_images import SentImages
@@ -59,11 +60,13 @@ def sent_images(lab: LabArgs, plan: StackOrder, phones: Mapping[str, Phone]) -> 
         for name in phones
     ]
     services = [
-        each for name in plan.order for each in in_dependency_order(lab.stacks[name].services)
+        replace(each, image=image_lock.reference(lab.lock.of(name), each.image))
+        for name in plan.order
+        for each in in_dependency_order(lab.stacks[name].services)
     ]
     images = [
         each
-        for each in plan_transfers(services, nodes, lab.lock)
+        for each in plan_transfers(services, nodes, {})
         if not any(secret in each.image for secret in lab.secret_values if secret)
     ]
     if not images:
@@ -147,7 +150,8 @@ def stacks(
                 swarm=swarm,
                 docker_provider=docker_provider,
                 secret_values=lab.secret_values,
-                lock=lab.lock,
+                lock=lab.lock.of(name),
+                update=lab.lock.own(name).update,
                 registry=registry,
                 contexts=lab.contexts.get(name, {}),
                 registry_auth=lab.registry_auth,

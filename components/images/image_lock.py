@@ -1,4 +1,4 @@
-"""Reads and writes the lock file, which has the build that each image's tag means. Pure.
+"""Reads and writes the entries of a lock file: the build that each image's tag means. Pure.
 
 With a lock file, a plan asks no registry. If somebody moves a tag, nothing changes until the lock
 file changes, and everybody can read that in a commit.
@@ -11,13 +11,15 @@ from typing import Any, cast
 
 import yaml
 
-from components.compose.image_references import familiar
+from components.compose.image_references import familiar, is_reference
 from components.project.hints import hint
 
+# The key of the part for single stacks (lock_file.py). An image's key has a colon.
+STACKS = "stacks"
 _DIGEST = re.compile(r"sha256:[0-9a-f]{64}")
 _HEAD = """\
-# The exact version (digest) of each image. `{0}` wrote this file; run it again to update the
-# versions. Commit this file.
+# The exact version (digest) of each image. `{0}` and `{1}` write this file.
+# Commit it.
 """
 
 
@@ -27,29 +29,51 @@ class LockError(Exception):
 
 @dataclass(frozen=True, kw_only=True)
 class Locked:
-    """``digest`` is the image's digest, ``platforms`` are its builds."""
+    """``digest`` is the image's digest, ``platforms`` are its builds. ``image`` is its name and
+    tag, if these may differ from what the compose file says."""
 
     digest: str
     platforms: tuple[str, ...]
+    image: str = ""
+
+    def name(self, written: str = "") -> str:
+        """Name and tag of what runs, for a compose file that has ``written``."""
+        return self.image or familiar(written)
+
+    def reference(self, written: str = "") -> str:
+        """As :meth:`name`, with the digest."""
+        return f"{self.name(written)}@{self.digest}"
 
 
 Lock = Mapping[str, Locked]
 
 
 def read(text: str, *, source: str) -> dict[str, Locked]:
-    """The entries of a lock file, by the images' names as Docker writes them.
+    """The entries for all stacks, by the images' names as Docker writes them.
 
     Raises:
         LockError: the text is not a lock file, or is damaged.
     """
+    written = load(text, source=source)
+    written.pop(STACKS, None)
+    return entries(written, source=source)
+
+
+def load(text: str, *, source: str) -> dict[object, Any]:
+    """The file's YAML. Raises LockError."""
     try:
-        document: object = yaml.safe_load(text) or {}
+        written: object = yaml.safe_load(text) or {}
     except yaml.YAMLError:
-        raise LockError(f"{source}: is not YAML; {_remedy()}") from None
-    if not isinstance(document, dict):
-        raise LockError(f"{source}: is not a lock file; {_remedy()}")
+        raise LockError(f"{source}: is not YAML; {remedy()}") from None
+    if not isinstance(written, dict):
+        raise LockError(f"{source}: is not a lock file; {remedy()}")
+    return cast("dict[object, Any]", written)
+
+
+def entries(written: Mapping[object, object], *, source: str) -> dict[str, Locked]:
+    """The opposite of :func:`document`. Raises LockError."""
     found: dict[str, Locked] = {}
-    for image, entry in cast("dict[object, object]", document).items():
+    for key, entry in written.items():
         known = cast("dict[str, Any]", entry) if isinstance(entry, dict) else {}
         digest, platforms = known.get("digest"), known.get("platforms")
         if (
@@ -58,28 +82,42 @@ def read(text: str, *, source: str) -> dict[str, Locked]:
             or not isinstance(platforms, list)
         ):
             raise LockError(
-                f"{source}: {image}: must have a digest (sha256:…) and a list of platforms; "
-                f"{_remedy()}"
+                f"{source}: {key}: must have a digest (sha256:…) and a list of platforms; "
+                f"{remedy()}"
             )
+        image = str(known.get("image", ""))
+        if image and ("@" in image or not is_reference(image)):
+            raise LockError(f"{source}: {key}: image must be a name with a tag; {remedy()}")
         builds = tuple(str(build) for build in cast("list[object]", platforms))
-        found[str(image)] = Locked(digest=digest, platforms=builds)
+        found[str(key)] = Locked(digest=digest, platforms=builds, image=image)
     return found
 
 
-def write(lock: Lock) -> str:
-    """The text of a lock file, sorted by the images' names."""
-    document = {
-        image: {"digest": lock[image].digest, "platforms": list(lock[image].platforms)}
-        for image in sorted(lock)
+def document(lock: Lock) -> dict[str, Any]:
+    """The entries as YAML has them, sorted."""
+    return {
+        key: ({"image": it.image} if it.image else {})
+        | {"digest": it.digest, "platforms": list(it.platforms)}
+        for key, it in sorted(lock.items())
     }
-    return _HEAD.format(hint("lock")) + yaml.safe_dump(
-        document, sort_keys=False, default_flow_style=False
-    )
+
+
+def write(lock: Lock, more: Mapping[str, Any] | None = None) -> str:
+    """The text of a lock file; ``more`` follows the entries."""
+    whole = document(lock) | dict(more or {})
+    text = yaml.safe_dump(whole, sort_keys=False, default_flow_style=False)
+    return _HEAD.format(hint("lock"), hint("update")) + text
 
 
 def find(lock: Lock, image: str) -> Locked | None:
     """The entry of an image, by its name in a compose file."""
     return lock.get(familiar(image))
+
+
+def reference(lock: Lock, image: str) -> str:
+    """What a service with this image runs: with a digest, if the lock has one."""
+    locked = find(lock, image)
+    return locked.reference(image) if locked else familiar(image)
 
 
 def missing(lock: Lock, images: Iterable[str]) -> set[str]:
@@ -89,5 +127,6 @@ def missing(lock: Lock, images: Iterable[str]) -> set[str]:
     return {image for image in named if "@" not in image and image not in lock}
 
 
-def _remedy() -> str:
+def remedy() -> str:
+    """What helps against a damaged file."""
     return f"write a new one with `{hint('lock')}`"

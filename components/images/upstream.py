@@ -31,6 +31,9 @@ SECONDS = 20.0
 HUB = "https://registry-1.docker.io"
 # Servers behind Cloudflare may refuse Python's own name.
 _AGENT = "cloudlet"
+# Some registries refuse a larger page of tags.
+_TAGS_AT_ONCE = 1000
+_MOST_PAGES = 500
 RATE_LIMIT = (
     "limits the pulls of your public address. Write a login for it under cloudlet:logins (for "
     "Docker Hub: docker.io), use a mirror (cloudlet:engine.registryMirror), or wait some hours"
@@ -94,31 +97,51 @@ class Upstream:
         """Headers and body of ``manifests/…`` or ``blobs/…``."""
         return self._asked(what, lambda answer: (answer.headers, answer.read()))
 
+    def digest(self, tag: str) -> str:
+        """What the tag means now. Docker Hub does not count this request as a pull."""
+        found = self._asked(f"manifests/{tag}", lambda answer: answer.headers, "HEAD")
+        return found.get("Docker-Content-Digest", "")
+
+    def tags(self) -> list[str]:
+        """All tags of the repository. Docker Hub does not count these requests either."""
+        found: list[str] = []
+        query = f"n={_TAGS_AT_ONCE}"
+        for _ in range(_MOST_PAGES):
+            headers, body = self.get(f"tags/list?{query}")
+            found += parsed(body).get("tags") or ()
+            link = re.search(r"<([^>]*)>", headers.get("Link", ""))
+            if not link:
+                return found
+            query = urlsplit(link[1]).query
+        raise RefusedError(f"lists more than {len(found)} tags")
+
     def download(self, digest: str, file: SupportsWrite[bytes]) -> None:
         """Writes a blob into ``file``."""
         self._asked(f"blobs/{digest}", lambda answer: shutil.copyfileobj(answer, file))
 
-    def _asked(self, what: str, read: Callable[[Any], T]) -> T:
+    def _asked(self, what: str, read: Callable[[Any], T], method: str = "GET") -> T:
         """The answer, as ``read`` returns it. If the registry wants a login, this asks again with
         one."""
         url = f"{self._base}/v2/{self._repository}/{what}"
         try:
             try:
-                return self._open(url, self._authorization, read)
+                return self._open(url, self._authorization, read, method)
             except urllib.error.HTTPError as error:
                 if error.code != 401:
                     raise
                 self._authorization = self._authorized(error.headers.get("WWW-Authenticate", ""))
-                return self._open(url, self._authorization, read)
+                return self._open(url, self._authorization, read, method)
         except urllib.error.HTTPError as error:
             raise RefusedError(self._words(error)) from None
         except (OSError, HTTPException, ValueError) as error:
             raise NoResponseError(f"does not answer ({reason(error)})") from None
 
-    def _open(self, url: str, authorization: str, read: Callable[[Any], T]) -> T:
+    def _open(
+        self, url: str, authorization: str, read: Callable[[Any], T], method: str = "GET"
+    ) -> T:
         if not url.startswith(("https://", "http://")):
             raise RefusedError(f"{url} is not a registry's address")
-        request = urllib.request.Request(url)  # noqa: S310  only the two schemes above
+        request = urllib.request.Request(url, method=method)  # noqa: S310  only those schemes
         request.add_header("Accept", ACCEPT)
         request.add_header("User-Agent", _AGENT)
         if authorization:

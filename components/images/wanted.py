@@ -4,7 +4,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 
 from components.compose import Service
-from components.compose.image_references import familiar, registry_of
+from components.compose.image_references import registry_of
 from components.placement.constraints import Node, candidates
 
 from . import image_lock
@@ -38,8 +38,7 @@ def plan_transfers(
         tasks = {"global": len(phones), "replicated": service.replicas}.get(service.mode, 0)
         if min(tasks, len(phones)) < 2 or 2 * tasks < len(phones):
             phones, tasks = [], 0
-        locked = image_lock.find(lock, service.image)
-        image = familiar(service.image) + (f"@{locked.digest}" if locked else "")
+        image = image_lock.reference(lock, service.image)
         before = found.get(image, ImageTransfer(image=image, phones=(), tasks=0))
         found[image] = replace(
             before,

@@ -1,5 +1,7 @@
 """Tells the user that a rollback brings back a service's version, but not its data."""
 
+from collections.abc import Iterator
+
 from components.compose.identifiers import NAMESPACE_LABEL
 from components.compose.model import Mount
 from components.compose.storage import is_local_data
@@ -8,16 +10,20 @@ from components.project.hints import hint
 from .docker_spec import Spec
 
 
-def backup_advice(spec: Spec) -> str:
-    """The plan's line for a service that gets a new image; empty if it writes to no local
-    volume."""
+def image_warnings(spec: Spec, *, is_built: bool) -> Iterator[str]:
+    """The plan's line for a service that gets a new image, if it writes to a local volume."""
     mounts = spec["TaskTemplate"]["ContainerSpec"].get("Mounts", ())
     volumes = sorted({mount["Source"] for mount in mounts if _is_written_local_volume(mount)})
     if not volumes:
-        return ""
-    return (
+        return
+    if is_built:
+        remedy = f"run `{hint('backup')}` before such an update"
+    else:
+        stack = spec.get("Labels", {}).get(NAMESPACE_LABEL, "…")
+        remedy = f"`{hint('update', app=stack)}` in place of `up` can take both back"
+    yield (
         f"{spec['Name']}: if its new image changes the data in {', '.join(volumes)}, that data "
-        f"will not roll back; run `{hint('backup')}` before such an update"
+        f"will not roll back; {remedy}"
     )
 
 

@@ -81,6 +81,7 @@ __all__ = [
     "UNHEALTHY_FAILURES",
     "WAITING_SECONDS",
     "WORK_SECONDS",
+    "FailureRecord",
     "progress_of",
     "resume",
     "roll_back",
@@ -195,7 +196,7 @@ class _Observer:
         self.manager = manager
         self.name = name
         self.service = manager.get(f"/services/{name}")
-        self.failures = _FailureRecord(manager=manager, name=name)
+        self.failures = FailureRecord(manager=manager, name=name)
         self._work = work
         self._placed: frozenset[tuple[str, str]] = frozenset()
 
@@ -230,7 +231,7 @@ class _Observer:
 
 
 @dataclass(kw_only=True)
-class _FailureRecord:
+class FailureRecord:
     """Failures while we wait for a service. Swarm deletes old tasks with their logs and the output
     of their health checks, so we read these as soon as a task fails.
 
@@ -389,7 +390,7 @@ def _explain_old_version(manager: Engine, name: str, state: str) -> str:
 
     Empty if it does run: Swarm pauses a rollback at the first failed task, but starts it again.
     """
-    failures = _FailureRecord(manager=manager, name=name)
+    failures = FailureRecord(manager=manager, name=name)
     progress = _progress_of_present_spec(manager, name)
     failures.add(progress)
     for _ in range(_OLD_VERSION_LOOKS):

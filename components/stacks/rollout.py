@@ -11,13 +11,13 @@ from dataclasses import dataclass, replace
 from typing import Any, NotRequired, cast
 
 import pulumi
-from pulumi.dynamic import CheckResult, CreateResult, ReadResult, Resource, UpdateResult
+from pulumi.dynamic import CheckResult, CreateResult, DiffResult, ReadResult, Resource, UpdateResult
 from pulumi.output import Unknown
 
 from components.compose import Service
 from components.compose.model import ENDLESS
 from components.compose.units import SECOND, whole_numbers
-from components.dynamic import Provider, echo_once, plan_words
+from components.dynamic import Provider, echo_once, lab_lock, plan_words
 from components.dynamic.props import SwarmProps
 from components.images import arrivals, pull_errors
 from components.pulumi_compat import recorded_inputs
@@ -31,6 +31,8 @@ from components.services.early_start import EARLY_LABEL
 from components.services.explanation import explain
 from components.services.fingerprints import is_digest
 from components.services.sending import create_service, replicas_of, update_service
+from components.services.updating import HELD, TRYING
+from components.services.verdict import WORK_SECONDS
 from components.services.waiting import progress_of, resume, roll_back, wait_converged
 
 from .drain import Drain
@@ -54,6 +56,7 @@ class _Common(SwarmProps):
     until_done: NotRequired[bool]
     may_end: NotRequired[str]
     job: NotRequired[str]
+    attempt: NotRequired[str]  # differs in each run with ``updating``
 
 
 class _Inputs(_Common):
@@ -62,6 +65,8 @@ class _Inputs(_Common):
     first_digest: str
     parts: dict[str, str]
     takes_back: bool
+    updating: NotRequired[str]
+    built: NotRequired[bool]
 
 
 class _Outputs(_Common):
@@ -101,7 +106,15 @@ class RolloutProvider(Provider):
         same = before == digest if before else _olds.get("spec_digest") == news["first_digest"]
         return CheckResult({**news, "spec_digest": _olds["spec_digest"] if same else digest}, [])
 
+    def diff(self, _id: str, _olds: _Outputs, _news: _Inputs) -> DiffResult:
+        """`update` stops services without Pulumi, so meanwhile the state says nothing of them."""
+        found = super().diff(_id, _olds, _news)
+        found.changes = found.changes or _is_new_attempt(_olds, _news)
+        return found
+
     def reasons(self, olds: _Outputs, news: _Inputs) -> Iterable[str]:
+        if _is_new_attempt(olds, news):
+            return
         name, old, new = news["service"], olds["replicas"], news["replicas"]
         if old != new and min(old, new) >= 0:
             yield f"{name}: {old:.0f} → {new:.0f} replicas"
@@ -114,8 +127,8 @@ class RolloutProvider(Provider):
         elif "parts" in olds:
             changed = plan_words.service_changes(olds["parts"], news["parts"])
             yield f"{name}: {', '.join(changed) or 'its image is a different version'}"
-        if _gets_new_image(olds, news) and (line := volume_data.backup_advice(news["spec"])):
-            yield line
+        if _gets_new_image(olds, news):
+            yield from volume_data.image_warnings(news["spec"], is_built="built" in news)
 
     def create(self, props: _Inputs) -> CreateResult:
         outs = dict(props)
@@ -175,6 +188,7 @@ class RolloutProvider(Provider):
         _await_image(_news)
         with manager_of(_news) as manager:
             running = manager.get(f"/services/{_news['service']}")
+            asked = asked or ("updating" in _news and not one_time.is_kept_ended(running))
             # A new `depends_on` alone changes the digest, and leaves nothing to roll back.
             rolls_back = changed and sent != _news["spec"] and _takes_back(manager, _news, running)
             served = bool(_news.get("may_end")) and _was_healthy(manager, running)
@@ -217,7 +231,8 @@ class RolloutArgs:
     ``grace_seconds`` is how long its tasks may take to stop, ``start_seconds`` how long until they
     are healthy. ``rolls_back``: roll back a failed update. ``until_done``: another service waits
     until the tasks of this one have ended well. ``login`` is the header ``X-Registry-Auth`` for the
-    phones' pulls.
+    phones' pulls. ``updating`` is one of the values in ``services/updating.py``, while an `update`
+    of the stack has not ended.
     """
 
     service: str
@@ -235,6 +250,8 @@ class RolloutArgs:
     until_done: bool = False
     may_end: bool = False
     job: str = ""
+    updating: str = ""
+    is_built: bool = False
 
     @classmethod
     def of(cls, service: Service, /, **known: Any) -> RolloutArgs:
@@ -250,6 +267,7 @@ class RolloutArgs:
             # If the file sets another action, the user has decided.
             rolls_back=service.update.failure_action in (None, "rollback"),
             may_end=service.may_end,
+            is_built=service.build is not None,
             job=service.mode if service.mode.endswith("job") else "",
             **known,
         )
@@ -272,6 +290,9 @@ class Rollout(Resource, module="cloudlet", name="Rollout"):
             more["may_end"] = pulumi.Output.from_input("yes")
         if args.job:
             more["job"] = pulumi.Output.from_input(args.job)
+        if args.updating:
+            more["updating"] = pulumi.Output.from_input(args.updating)
+            more["attempt"] = pulumi.Output.from_input(lab_lock.new_id())
         drain = Drain(
             # Two names: Pulumi would drain a service to replace this resource by that of a job,
             # before the rollout refuses this change.
@@ -298,11 +319,17 @@ class Rollout(Resource, module="cloudlet", name="Rollout"):
                 "until_done": args.until_done,
                 "docker_id": None,
                 **more,
+                **({"built": True} if args.is_built else {}),
                 **args.access.to_inputs(),
             },
             pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(depends_on=[drain])),
         )
         self.running_id = self.docker_id if args.job else self.service_id
+
+
+def _is_new_attempt(olds: _Outputs, news: _Inputs) -> bool:
+    """False in a refresh, which gets the state's inputs, and after the update has ended."""
+    return "attempt" in news and news["attempt"] != olds.get("attempt")
 
 
 def _await_image(props: _Inputs) -> None:
@@ -334,20 +361,22 @@ def _has_spec(props: Mapping[str, Any]) -> bool:
 
 def _takes_back(manager: Engine, props: _Inputs, running: dict[str, Any]) -> bool:
     """Whether a failed update returns to the ``running`` version."""
-    if not props["takes_back"] or props.get("until_done"):
+    if not props["takes_back"] or props.get("until_done") or "updating" in props:
         return False
     return not one_time.is_one_time(manager, running)
 
 
 def _wait(manager: Engine, props: _Inputs, *, rolls_back: bool, served: bool) -> None:
     """``served``: the old version kept running, so the new one fails if it ends."""
-    name = props["service"]
+    name, stage = props["service"], props.get("updating")
+    if stage == HELD:
+        return
     try:
         until_done = props.get("until_done", False)
         wait_converged(
             manager,
             name,
-            props["start_seconds"],
+            max(props["start_seconds"], WORK_SECONDS if stage == TRYING else 0),
             until_done=until_done,
             may_end=bool(props.get("may_end")) and not served,
             echo=echo_once,

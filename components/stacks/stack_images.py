@@ -8,7 +8,7 @@ from typing import Any
 import pulumi
 
 from components.compose import Build, Service
-from components.compose.image_references import familiar, registry_of
+from components.compose.image_references import registry_of
 from components.images import image_lock
 from components.images.architecture import platforms_to_build
 from components.images.build_context import Context
@@ -59,7 +59,7 @@ class Images:
             return self._built(name, service, service.build, platforms).reference, platforms
         locked = image_lock.find(self.lock, service.image)
         if locked is not None:
-            return f"{familiar(service.image)}@{locked.digest}", list(locked.platforms)
+            return locked.reference(service.image), list(locked.platforms)
         image = Image(
             f"{name}-image",
             image=self.conceal(service.image),
@@ -77,7 +77,7 @@ class Images:
         """The check of those images whose digests come from the lock file, if there are any."""
         references = sorted(
             {
-                f"{familiar(service.image)}@{locked.digest}"
+                locked.reference(service.image)
                 for service in services
                 if service.build is None and (locked := image_lock.find(self.lock, service.image))
             }

@@ -1,7 +1,9 @@
+from functools import partial
 from pathlib import Path
 
 import click
 
+from cloudlet import lifecycle
 from cloudlet.cli import completers, options, prepare
 from cloudlet.cli.root import Section, command, echo
 from cloudlet.operations.errors import OperationError
@@ -16,9 +18,12 @@ from components.project.hints import hint, option_hint
 )
 @click.option("--at", default="", help="Use the last copy up to then: 2026-12-01T08:00, or 12h.")
 @click.option("--list", "show", is_flag=True, help="Only print the scheduled copies.")
+@click.option("--images", is_flag=True, help="Also bring back the images of FILE's volumes.")
 @options.yes
 @options.stack
-def run(file: str, volumes: str, phone: str, at: str, show: bool, yes: bool, stack: str) -> None:
+def run(
+    file: str, volumes: str, phone: str, at: str, show: bool, images: bool, yes: bool, stack: str
+) -> None:
     """Restore a backup's file, or scheduled copies of volumes."""
     from cloudlet.operations.backup import restore
     from cloudlet.operations.volumes import copy_restore
@@ -28,12 +33,18 @@ def run(file: str, volumes: str, phone: str, at: str, show: bool, yes: bool, sta
             f"{option_hint('at', at) if at else option_hint('list')} is for scheduled copies, but "
             "a file has only one backup; leave out one of the two"
         )
+    if images and not file:
+        raise OperationError(
+            f"{option_hint('images')} needs the file of a backup, because a scheduled copy does "
+            "not know its images"
+        )
     if show:
         copy_restore.show(prepare.lab(stack), volumes, phone, echo)
     elif file:
         # The lab's file may be lost: the backup has one.
         chosen = prepare.stack(stack, check=False)
-        restore.restore(chosen, Path(file), echo, yes=yes, wanted=volumes)
+        deploy = partial(lifecycle.deploy, stack) if images else None
+        restore.restore(chosen, Path(file), echo, yes=yes, wanted=volumes, with_images=deploy)
     elif volumes:
         copy_restore.restore(prepare.lab(stack), volumes, phone, echo, yes=yes, at=at)
     else:

@@ -6,6 +6,7 @@
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, replace
 from functools import cache, partial
+from itertools import chain
 from pathlib import Path
 
 from cloudlet.operations.errors import OperationError
@@ -16,7 +17,8 @@ from cloudlet.operations.parallel import gather
 from cloudlet.operations.prompts import confirm, passphrase
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.operations.swarm import sole_manager, swarm_folder
-from cloudlet.operations.volumes import restore_plan, volume_restore
+from cloudlet.operations.updates import from_backup, running_lab
+from cloudlet.operations.volumes import mounted, restore_plan, volume_restore
 from components.phones.contact import first_contact
 from components.project.hints import hint
 from components.remote.engine_api import engine
@@ -56,12 +58,19 @@ class LabBeforeRestore:
 
 
 def restore(
-    stack: PulumiStack, file: Path, echo: Callable[[str], None], *, yes: bool, wanted: str = ""
+    stack: PulumiStack,
+    file: Path,
+    echo: Callable[[str], None],
+    *,
+    yes: bool,
+    wanted: str = "",
+    with_images: Callable[[], int] | None = None,
 ) -> None:
     """Brings the lab back as it was when ``file`` was written, after a question.
 
     ``wanted`` names stacks and volumes as :func:`volumes.chosen` takes them. In a lab that runs,
-    only these volumes are restored. Can be run again where it was interrupted.
+    only these volumes are restored. Can be run again where it was interrupted. With
+    ``with_images``, which runs `up`, their stacks also get the backup's images.
 
     Raises:
         OperationError: it is a backup of another lab, the lab lives, or the answer was no.
@@ -88,8 +97,7 @@ def restore(
                 f"`{hint('restore', file=str(file), volumes='…')}`"
             )
         # The backup may have older host keys.
-        lab = open_lab(stack)
-        volume_restore.replace_running(lab, backup, file, secret(), wanted, echo, yes=yes)
+        _into_running(open_lab(stack), backup, file, secret(), wanted, echo, with_images, yes=yes)
         return
     if target.name in found.silent and not found.alive:
         raise OperationError(
@@ -99,7 +107,9 @@ def restore(
     if not found.alive:
         scan = restore_plan.scan_phones(lab, backup, found.shown, found.blank)
         plan = restore_plan.plan(lab, backup, wanted, scan)
-    confirm("\n".join([question(backup, found), *plan.lines()]), yes=yes)
+    to_lock, notes = _about_images(lab, backup, file, plan, with_images=bool(with_images))
+    confirm("\n".join([question(backup, found), *plan.lines(), *notes]), yes=yes)
+    from_backup.lock_versions(lab, backup, to_lock, echo)
     state = state_edits.as_restored(state_edits.with_images_to_check(backup.state))
     # The phones may have changed since the backup, so `up` must look at each as at a new one.
     for name, key in found.shown.items():
@@ -131,6 +141,52 @@ def restore(
         f"Now run `{hint('up', stack=stack.name)}`: it prepares the phones and joins them to the "
         "swarm"
     )
+
+
+def _into_running(
+    lab: DeployedLab,
+    backup: Backup,
+    file: Path,
+    secret: str,
+    wanted: str,
+    echo: Callable[[str], None],
+    with_images: Callable[[], int] | None,
+    *,
+    yes: bool,
+) -> None:
+    known = {volume.name: volume.stack for volume in backup.volumes}
+    names = mounted.select_volumes(wanted, known)
+    stacks = sorted({known[name] for name in names})
+    if with_images and stacks:
+        for name in stacks:
+            with running_lab.locked(lab, name, with_images, echo) as app:
+                from_backup.restore_with_images(app, backup, file, secret, names, yes=yes)
+    else:
+        notes = from_backup.offer(backup, file, stacks, from_backup.running_now(lab), runs=True)
+        volume_restore.replace_running(
+            lab, backup, file, secret, wanted, echo, yes=yes, notes=notes
+        )
+
+
+def _about_images(
+    lab: DeployedLab,
+    backup: Backup,
+    file: Path,
+    plan: restore_plan.RestorePlan,
+    *,
+    with_images: bool,
+) -> tuple[list[str], list[str]]:
+    """The stacks that are to keep the backup's images, and lines for the question. Only a stack
+    that gets all its data from the backup may: other data may be newer."""
+    restored = {volume.name for volume, _ in plan.places}
+    partly = {volume.stack for volume in backup.volumes if volume.name not in restored}
+    whole = {volume.stack for volume, _ in plan.places} - partly
+    present = from_backup.named_in_files(lab) if whole else {}
+    lines = {it: [*from_backup.differences(backup, it, present)] for it in sorted(whole)}
+    differing = [stack for stack in lines if lines[stack]]
+    if with_images and differing:
+        return differing, ["These services keep the backup's images:", *chain(*lines.values())]
+    return [], from_backup.offer(backup, file, differing, present, runs=False)
 
 
 def inspect_lab(lab: DeployedLab, backup: Backup) -> LabBeforeRestore:

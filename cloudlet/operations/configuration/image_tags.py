@@ -4,14 +4,18 @@ If the registry wants a login, it gets the one from the lab's file.
 """
 
 import hashlib
-from typing import Any
+from collections.abc import Callable
+from typing import Any, TypeVar
 
 from cloudlet.operations.errors import OperationError
-from components.compose.image_references import familiar, registry_of
+from components.compose.image_references import familiar, registry_of, untagged
 from components.images.architecture import is_described, platform_name
 from components.images.image_lock import Locked
 from components.images.media_types import INDEXES
+from components.images.tag_versions import tag_of
 from components.images.upstream import HUB, RefusedError, Upstream, endpoints, parsed
+
+T = TypeVar("T")
 
 
 def resolve(image: str, mirror: str | None = None, login: tuple[str, str] | None = None) -> Locked:
@@ -22,12 +26,29 @@ def resolve(image: str, mirror: str | None = None, login: tuple[str, str] | None
     Raises:
         OperationError: nobody has it; the text has each one's reason.
     """
-    name, _, tag = familiar(image).rpartition(":")
+    version = image.partition("@")[2] or tag_of(image)
+    return _ask(image, mirror, login, lambda upstream: _locked(upstream, version))
+
+
+def digest_of(image: str, mirror: str | None, login: tuple[str, str] | None) -> str:
+    """As :func:`resolve`, for the digest alone, and with no request that Docker Hub counts."""
+    tag = tag_of(image)
+    return _ask(image, mirror, login, lambda it: it.digest(tag) or _locked(it, tag).digest)
+
+
+def tags_of(image: str, mirror: str | None, login: tuple[str, str] | None) -> list[str]:
+    """All tags of the image's repository. Raises as :func:`resolve`."""
+    return _ask(image, mirror, login, Upstream.tags)
+
+
+def _ask(
+    image: str, mirror: str | None, login: tuple[str, str] | None, ask: Callable[[Upstream], T]
+) -> T:
     reasons: list[str] = []
-    for base, repository in endpoints(name, mirror, HUB):
+    for base, repository in endpoints(untagged(familiar(image)), mirror, HUB):
         try:
             own = base == HUB or registry_of(image)
-            return _locked(Upstream(base, repository, login if own else None), tag)
+            return ask(Upstream(base, repository, login if own else None))
         except RefusedError as error:
             reasons.append(f"{base.partition('://')[2]}: {error}")
     raise OperationError(f"image {familiar(image)}: {'; '.join(reasons)}")

@@ -1,20 +1,26 @@
-"""``make lock``: writes the build that each image's tag means now into the lab's lock file."""
+"""The command `lock`, and the lab's lock file on the disk."""
 
+import os
 from collections.abc import Callable, Iterable, Mapping
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from pathlib import Path
 
 import pulumi
 
+from cloudlet.operations import recorded
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
-from cloudlet.program import inputs, stack_files
+from cloudlet.program import stack_files
 from components import compose
 from components.compose.image_references import familiar
 from components.config.lab import LabConfig
-from components.images import image_lock, lab_images
+from components.config.paths import portable
+from components.images import lab_images, lock_file, tag_versions
 from components.images.image_lock import Lock, Locked, LockError
+from components.images.lock_file import LockFile
 from components.images.registry_login import login_for
+from components.project.hints import hint
 
 from .image_tags import resolve
 
@@ -25,29 +31,53 @@ _IN_EVERY_ENTRY = b"digest: sha256:"
 
 
 def lock(stack: PulumiStack, lab: LabConfig, echo: Callable[[str], None]) -> None:
-    """Asks the registries which build each tag means, and writes the lock file. Reaches no phone.
+    """Writes the lock file. Reaches no phone.
 
-    If the lab's file names no lock file, this adds ``cloudlet:lock`` with
-    ``stacks/<lab>.lock.yml``.
+    An image without an entry keeps the version that runs. The others get what their tag means now,
+    except in a stack that has versions of its own.
 
     Raises:
         OperationError: nothing was written; one line for each thing that is wrong.
     """
-    file = lab.lock or ROOT / "stacks" / f"{stack.name}.lock.yml"
-    name = inputs.portable(file, ROOT)
-    before = _read(file, name, stack)
-    images = {familiar(image) for image in _images(lab)}
-    found = _resolved(sorted(image for image in images if "@" not in image), lab)
-    try:
-        file.write_text(image_lock.write(found), encoding="utf-8")
-    except OSError as error:
-        raise OperationError(f"{name}: cannot be written: {error.strerror}") from None
-    for line in changes(before, found):
-        echo(line)
-    echo(f"wrote {name}: {len(found)} image{'s' * (len(found) != 1)}")
-    if lab.lock is None:
-        stack.set("cloudlet:lock", name)
-        echo(f"wrote cloudlet:lock: {name} into {stack.file.name}")
+    before, specs = _read_or_give_up(stack, lab), stacks_of(lab)
+    kept = keep_running(before, specs, recorded.read(stack).versions)
+    images = {
+        image
+        for name, spec in specs.items()
+        for image in map(familiar, lab_images.pulled_images({name: spec}))
+        if "@" not in image and image not in kept.own(name).images
+    }
+    running = {image: kept.shared[image] for image in kept.shared.keys() - before.shared.keys()}
+    found = dict(sorted((running | _resolved(sorted(images - running.keys()), lab)).items()))
+    save(stack, lab, replace(kept, shared=found))
+    for line in changes(before.shared, found):
+        echo(line + (", which runs now" if line.partition(": ")[0] in running else ""))
+    for name in (name for name in specs if kept.own(name).images):
+        echo(f"{name} keeps versions of its own; `{hint('update', app=name)}` changes them")
+    echo(f"wrote {name_of(stack, lab)}: {len(found)} image{'s' * (len(found) != 1)}")
+    name_in_lab(stack, lab, echo)
+
+
+def keep_running(
+    file: LockFile, specs: Mapping[str, compose.StackSpec], running: Mapping[str, Locked]
+) -> LockFile:
+    """The file with the ``running`` version, by service, of each image that has no entry. Pure."""
+    shared = dict(file.shared)
+    for name, spec in specs.items():
+        own = dict(file.own(name).images)
+        for key, service in spec.services.items():
+            image, runs = familiar(service.image), running.get(f"{name}_{key}")
+            if runs is None or service.build or "@" in image or image in file.of(name):
+                continue
+            plain = replace(runs, image="")
+            if runs.image == image and shared.setdefault(image, plain).digest == runs.digest:
+                continue
+            # A different stack looked the tag up at a different time, or a lock file was lost.
+            if runs.image == image or tag_versions.is_newer(runs.image, image):
+                own.setdefault(image, runs)
+        if own:
+            file = file.with_own(name, replace(file.own(name), images=own))
+    return replace(file, shared=shared)
 
 
 def changes(before: Lock, after: Lock) -> Iterable[str]:
@@ -67,28 +97,77 @@ def _short(locked: Locked) -> str:
     return locked.digest[:_SHORT]
 
 
-def _images(lab: LabConfig) -> list[str]:
+def stacks_of(lab: LabConfig) -> dict[str, compose.StackSpec]:
+    """The lab's stacks. Raises OperationError if a compose file has a mistake."""
     try:
-        stacks, _ = stack_files.stacks(lab, ROOT)
+        return stack_files.stacks(lab, ROOT)[0]
     except (compose.ComposeError, pulumi.RunError) as error:
         raise OperationError(str(error)) from None
-    return sorted(lab_images.pulled_images(stacks))
 
 
-def _read(file: Path, name: str, stack: PulumiStack) -> Mapping[str, Locked]:
-    """The present lock file; empty if it is missing or damaged, because it will be replaced.
+def name_of(stack: PulumiStack, lab: LabConfig) -> str:
+    """The lock file's path, for people and for the lab's file."""
+    return portable(_path(stack, lab), ROOT)
+
+
+def name_in_lab(stack: PulumiStack, lab: LabConfig, echo: Callable[[str], None]) -> None:
+    """Adds ``cloudlet:lock`` to a lab's file that lacks it."""
+    if lab.lock is None:
+        stack.set("cloudlet:lock", name_of(stack, lab))
+        echo(f"wrote cloudlet:lock: {name_of(stack, lab)} into {stack.file.name}")
+
+
+def load(stack: PulumiStack, lab: LabConfig) -> LockFile:
+    """An empty one if there is no file. Raises OperationError if it is damaged."""
+    file = _path(stack, lab)
+    try:
+        text = stack_files.text_of(file, ROOT) if file.exists() else ""
+        return lock_file.read(text, source=name_of(stack, lab))
+    except (compose.ComposeError, LockError) as error:
+        raise OperationError(str(error)) from None
+
+
+def save(stack: PulumiStack, lab: LabConfig, content: LockFile) -> None:
+    """Replaces the file in one step, which outlives a power cut."""
+    file = _path(stack, lab).resolve()
+    part = file.with_name(f".{file.name}.new")
+    try:
+        file.parent.mkdir(exist_ok=True)
+        with part.open("w", encoding="utf-8") as out:
+            out.write(lock_file.write(content))
+            out.flush()
+            os.fsync(out.fileno())
+        part.replace(file)
+        folder = os.open(file.parent, os.O_RDONLY)
+        try:
+            os.fsync(folder)
+        finally:
+            os.close(folder)
+    except OSError as error:
+        raise OperationError(
+            f"{name_of(stack, lab)}: cannot be written: {error.strerror}"
+        ) from None
+
+
+def _path(stack: PulumiStack, lab: LabConfig) -> Path:
+    return lab.lock or ROOT / "stacks" / f"{stack.name}.lock.yml"
+
+
+def _read_or_give_up(stack: PulumiStack, lab: LabConfig) -> LockFile:
+    """The present lock file; empty if it is damaged, because it will be replaced.
 
     Raises OperationError for any other file, which the user would lose.
     """
     try:
-        content = file.read_bytes()
+        content = _path(stack, lab).read_bytes()
     except OSError:
-        return {}
+        return LockFile()
+    name = name_of(stack, lab)
     try:
-        return image_lock.read(content.decode(), source=name)
+        return lock_file.read(content.decode(), source=name)
     except (UnicodeDecodeError, LockError):
         if _IN_EVERY_ENTRY in content:
-            return {}
+            return LockFile()
     raise OperationError(
         f"lock: {name} is not a lock file, and this command would overwrite it; write the path of "
         f"a new file, such as stacks/{stack.name}.lock.yml"

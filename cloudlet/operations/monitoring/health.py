@@ -14,6 +14,7 @@ from cloudlet.operations.problems import Problem
 from cloudlet.operations.recorded import RecordedState, not_up
 from cloudlet.operations.services import running
 from cloudlet.operations.services.running import SwarmSnapshot
+from cloudlet.operations.updates.problems import unfinished
 from cloudlet.operations.volumes import copies, doubts, standbys
 from components.phones.survey import Survey
 from components.project.hints import hint
@@ -148,6 +149,7 @@ def _unchecked(seen: HealthReport) -> Iterator[Problem]:
 CHECKS: Sequence[Callable[[HealthReport], Iterable[Problem]]] = (
     _phones,
     lambda seen: doubts.problems(seen.in_doubt),
+    lambda seen: unfinished(seen.lab.configured),
     _services,
     _dns,
     _pages,

@@ -9,6 +9,7 @@ from functools import partial
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.prompts import confirm
+from cloudlet.operations.updates import from_backup
 from cloudlet.toolchain.tables import table
 from components.phones.copy_places import age, parse_time
 from components.project.hints import hint
@@ -149,7 +150,8 @@ def restore(
             f"{age(copy.time, datetime.now(UTC))} old ({copies.format_time(copy.time)}, "
             f"{mounted.format_size(copy.size)})"
         )
-        lines += [f"  warning: {line}" for line in listing.warnings()]
+        older = from_backup.before_update(lab, each.volume.stack, parse_time(copy.time).timestamp())
+        lines += [f"  warning: {line}" for line in (*listing.warnings(), *older)]
     if not chosen:
         raise OperationError("no phone that answers has such a volume")
     lines += [line for move in moves for line in volume_restore.lines_for_others(move, names)]

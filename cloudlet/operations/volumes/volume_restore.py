@@ -121,8 +121,10 @@ def replace_running(
     echo: Callable[[str], None],
     *,
     yes: bool,
+    notes: Sequence[str] = (),
 ) -> None:
-    """Replaces volumes of a lab that runs, after a question. Services restart with the old files.
+    """Replaces volumes of a lab that runs, after a question that ends with ``notes``. Services
+    restart with the old files.
 
     Raises:
         OperationError: a phone does not answer, or a service does not start with these files.
@@ -147,7 +149,7 @@ def replace_running(
     others = [line for move in moves for line in lines_for_others(move, names)]
     confirm(
         f"This replaces the data in these volumes by their data of {backup.day}. Newer data is "
-        "lost:\n" + "\n".join([*everything.lines(), *others]),
+        "lost:\n" + "\n".join([*everything.lines(), *others, *notes]),
         yes=yes,
     )
     for move in moves:

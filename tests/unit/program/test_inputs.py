@@ -279,7 +279,7 @@ def test_a_service_stays_with_its_volume_without_a_line_in_its_file(root: Path) 
 def test_a_lab_has_the_digests_that_its_lock_file_has(root: Path) -> None:
     (root / "lock.yml").write_text(f"web:1: {{digest: '{DIGEST}', platforms: [linux/arm64]}}\n")
     lab = read(root, lock="lock.yml")
-    assert lab.lock["web:1"].digest == DIGEST
+    assert lab.lock.of("shop")["web:1"].digest == DIGEST
     assert lab.warnings == ()
 
 

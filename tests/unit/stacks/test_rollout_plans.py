@@ -12,7 +12,7 @@ from components.stacks.rollout import RolloutProvider
 VOLUME = {"Type": "volume", "Source": "wiki_data", "Target": "/data"}
 NO_WAY_BACK = (
     "wiki_db: if its new image changes the data in wiki_data, that data will not roll back; "
-    "run `make backup` before such an update"
+    "`make update APP=wiki` in place of `up` can take both back"
 )
 
 
@@ -24,6 +24,7 @@ def talk(monkeypatch: pytest.MonkeyPatch) -> Iterator[Any]:
 def props(digest: str, image: Any = "db:1", **container: Any) -> dict[str, Any]:
     spec = {
         "Name": "wiki_db",
+        "Labels": {"com.docker.stack.namespace": "wiki"},
         "Mode": {"Replicated": {"Replicas": 1}},
         "TaskTemplate": {"ContainerSpec": {"Image": image, **container}},
     }
@@ -37,12 +38,27 @@ def plan(olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
 
 
 @pytest.mark.parametrize("image", ["db:2", "db:1@sha256:new", Unknown()])
-def test_a_new_image_on_a_local_volume_names_the_backup(image):
+def test_a_new_image_on_a_local_volume_names_update(image):
     _change, *more = plan(props("a", Mounts=[VOLUME]), props("b", image, Mounts=[VOLUME]))
     assert more == [NO_WAY_BACK]
 
 
-def test_a_service_of_the_first_release_names_the_backup_only_for_a_new_image():
+def test_a_built_image_names_the_backup_because_update_cannot_take_it_back():
+    news = props("b", "db:2", Mounts=[VOLUME]) | {"built": True}
+    assert plan(props("a", Mounts=[VOLUME]), news)[1].endswith(
+        "`make backup` before such an update"
+    )
+
+
+@pytest.mark.parametrize(
+    ("before", "now", "changes"), [("a", "b", True), ("a", "a", False), ("a", "", False)]
+)
+def test_each_run_during_an_update_looks_at_the_service_but_no_later_one(before, now, changes):
+    news = props("a") | ({"updating": "trying", "attempt": now} if now else {})
+    assert RolloutProvider().diff("", props("a") | {"attempt": before}, news).changes is changes
+
+
+def test_a_service_of_the_first_release_names_update_only_for_a_new_image():
     olds = props("a")
     del olds["spec"]
     assert NO_WAY_BACK in plan(olds, props("b", "db:2", Mounts=[VOLUME]))

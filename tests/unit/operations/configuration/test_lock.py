@@ -176,10 +176,19 @@ def lab(file: Path | None) -> LabConfig:
 STACK = PulumiStack(name="mine")
 
 
+@pytest.fixture(autouse=True)
+def running(monkeypatch: pytest.MonkeyPatch) -> dict[str, Locked]:
+    """The version of each service in the state."""
+    versions: dict[str, Locked] = {}
+    monkeypatch.setattr(lock.recorded, "read", lambda _stack: SimpleNamespace(versions=versions))
+    return versions
+
+
 def locked(
     file: Path, images: list[str], served: Registry, monkeypatch: pytest.MonkeyPatch
 ) -> list[str]:
-    monkeypatch.setattr(lock, "_images", lambda _lab: images)
+    services = {f"s{at}": SimpleNamespace(image=it, build=None) for at, it in enumerate(images)}
+    monkeypatch.setattr(lock, "stacks_of", lambda _lab: {"app": SimpleNamespace(services=services)})
     told: list[str] = []
     lock.lock(STACK, lab(file), told.append)
     return told
@@ -205,12 +214,25 @@ def test_what_is_written_is_what_the_program_reads_and_a_second_time_says_nothin
     assert locked(file, images, served, monkeypatch) == [f"wrote {file}: 1 image"]
 
 
+def test_the_first_lock_keeps_what_runs_and_the_second_follows_the_tag(
+    tmp_path, served, monkeypatch, running
+):
+    file, old = tmp_path / "lock.yml", f"sha256:{'0' * 64}"
+    running["app_s0"] = Locked(image="web:1", digest=old, platforms=("linux/arm64",))
+    served.answers["/v2/library/web/manifests/1"] = (INDEX, {"mediaType": INDEX, "manifests": []})
+    told = locked(file, ["web:1"], served, monkeypatch)
+    assert told[0] == "web:1: sha256:000000000000 for linux/arm64, which runs now"
+    assert served.asked == []
+    locked(file, ["web:1"], served, monkeypatch)
+    assert image_lock.read(file.read_text(), source="lock.yml")["web:1"].digest == DIGEST
+
+
 def test_a_lab_that_names_no_lock_file_has_one_named_once_it_is_there(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     (tmp_path / "stacks").mkdir()
     monkeypatch.setattr(lock, "ROOT", tmp_path)
-    monkeypatch.setattr(lock, "_images", lambda _lab: [])
+    monkeypatch.setattr(lock, "stacks_of", lambda _lab: {})
     keys: dict[str, str] = {}
     monkeypatch.setattr(PulumiStack, "set", lambda _self, key, value: keys.update({key: value}))
     told: list[str] = []

@@ -1,0 +1,38 @@
+from dataclasses import replace
+from functools import partial
+
+import click
+
+from cloudlet import lifecycle
+from cloudlet.cli import completers, options, prepare, questions
+from cloudlet.cli.root import Section, command, echo
+from cloudlet.operations.errors import OperationError
+from components.project.hints import hint
+
+
+@command(Section.APPLICATIONS)
+@click.argument("app", default="", shell_complete=completers.stacks)
+@click.option("--undo", is_flag=True, help="Go back to the version and data before APP's update.")
+@click.option(
+    "--seconds",
+    type=options.whole_seconds,
+    metavar="N",
+    help="How long the new version must run well. Default: 60.",
+)
+@options.yes
+@options.stack
+def run(app: str, undo: bool, seconds: float | None, yes: bool, stack: str) -> int:
+    """List newer images, or update APP. If that fails, its data goes back, too."""
+    from cloudlet.operations.updates import running_lab, update
+
+    if not app:
+        if undo:
+            raise OperationError(f"name a stack, as in `{hint('update', app='wiki', undo=True)}`")
+        return update.show(prepare.lab(stack), echo)
+    lab = prepare.lab(stack)
+    prepare.authority(lab.stack)
+    questions.before_up(lab.stack, yes=yes)
+    with running_lab.locked(lab, app, partial(lifecycle.deploy, stack), echo) as opened:
+        act = update.undo if undo else update.update
+        act(replace(opened, seconds=seconds or opened.seconds), yes=yes)
+    return 0

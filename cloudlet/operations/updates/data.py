@@ -1,0 +1,175 @@
+"""Finds a stack's volumes, copies them on their homes, and puts such a copy back."""
+
+import time
+from collections import Counter
+from collections.abc import Callable, Collection, Mapping
+from dataclasses import replace
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import DeployedLab
+from cloudlet.operations.volumes import homes, volume_files
+from cloudlet.operations.volumes.mounted import MountedVolume, PhoneVolume, format_size
+from cloudlet.operations.volumes.transfer import SPARE_MB
+from components.compose import StackSpec, storage
+from components.project.hints import hint
+from components.remote.ssh import Host, connect
+from components.volumes import choosing, inventory, on_phones, standby
+from components.volumes.decision import Outcome, decide
+
+from .steps import Places
+
+SCRIPT = "volume_update.sh"
+# After a power cut, a home opens its store within this time.
+OPEN_SECONDS = 60.0
+# A phone that has just got its first snapshot becomes the standby within this time.
+ALONE_SECONDS = 30.0
+_KB = 1024
+
+
+def written_data(stack: str, specs: Mapping[str, StackSpec]) -> tuple[list[str], list[str]]:
+    """The volumes that go back with the stack's version, and the other data that it may write."""
+    own = specs[stack].services.values()
+    others = [it for name in specs if name != stack for it in specs[name].services.values()]
+    written = {
+        mount.source
+        for service in own
+        for mount in service.mounts
+        if not mount.read_only and mount.source
+        if storage.is_local_data(mount)
+        or storage.is_remote(mount.volume_driver, mount.volume_driver_options)
+    }
+    # A service without a home may have a different volume of this name on each phone.
+    homeless = {
+        it.source for one in own for it in one.mounts if it.source not in one.pinned_volumes
+    }
+    shared = {mount.source for service in others for mount in service.mounts}
+    return sorted(written - homeless - shared), sorted(written & (homeless | shared))
+
+
+def look(lab: DeployedLab, volumes: Collection[str]) -> Places:
+    """Leaves out the volumes that are new. Raises OperationError if nobody serves one."""
+    if not volumes:
+        return Places(homes={})
+    deadline = time.monotonic() + OPEN_SECONDS
+    while True:
+        places, closed = _places(homes.find_deployed_homes(lab), volumes)
+        if not closed:
+            return places
+        if time.monotonic() > deadline:
+            raise OperationError(f"{closed}; `{hint('status')}` has the reason")
+        time.sleep(2)
+
+
+def _places(found: homes.Homes, volumes: Collection[str]) -> tuple[Places, str]:
+    """Also a sentence about a store that is not open."""
+    scan, groups = found.scan, inventory.volumes_of(found.groups)
+    serving: dict[str, str] = {}
+    in_stores: list[str] = []
+    closed = ""
+    for volume in volumes:
+        group = groups.get(volume)
+        verdict = decide(volume, scan, group)
+        if verdict.outcome is Outcome.NEW:
+            continue
+        if verdict.outcome is Outcome.WAITS:
+            raise OperationError(
+                f"{volume} is on {verdict.homes[0]}. {scan.why_silent(*verdict.homes)}"
+            )
+        if group and (lines := choosing.explain(group, scan)):
+            raise OperationError("\n".join(lines))
+        best = verdict.best
+        if verdict.outcome is not Outcome.SERVES or not best or len(verdict.homes) > 1:
+            raise OperationError(f"{volume} does not have one home; `{hint('up')}` has the ways on")
+        serving[volume] = best.phone
+        if best.stack or verdict.record.is_on:
+            in_stores.append(volume)
+            closed = closed if best.is_open else f"{best.phone} does not serve {volume} just now"
+    holders: dict[str, list[str]] = {}
+    for copy in (copy for copy in scan.all_copies if copy.name):
+        holders.setdefault(copy.name, []).append(copy.phone)
+    silent = {phone: scan.why_silent(phone) for phone in scan.silent if phone in scan.nodes}
+    return Places(homes=serving, holders=holders, silent=silent, in_stores=in_stores), closed
+
+
+def check_room(lab: DeployedLab, stack: str, places: Places) -> None:
+    """Raises OperationError unless there is room for the copies, and for the way back."""
+    needed, free = Counter[str](), dict[str, int]()
+    stored, free_in_store = 0, 0
+    for volume, home in places.homes.items():
+        size, beside, free[home] = map(int, _run(lab.hosts[home], "room", volume).split())
+        needed[home] += size
+        if volume in places.in_stores:
+            # The way back copies the new version's data out of the store, and the old data into it.
+            needed[home] += size
+            stored, free_in_store = stored + size, beside
+    for home, size in needed.items():
+        if size + SPARE_MB * _KB > free[home]:
+            raise OperationError(
+                f"{home} has only {format_size(free[home] * _KB)} free, but the copies of {stack} "
+                f"need {format_size((size + SPARE_MB * _KB) * _KB)}; `{hint('volumes')}` lists old "
+                "copies that you may delete"
+            )
+    if stored > free_in_store:
+        raise OperationError(
+            f"stacks.{stack}.failoverSize: the store has only {format_size(free_in_store * _KB)} "
+            f"free, but the way back needs {format_size(stored * _KB)}; write a larger size, and "
+            f"run `{hint('up')}`"
+        )
+
+
+def keep(host: Host, volume: str, name: str, stack: str, *, link: bool) -> None:
+    """Makes the set-aside copy ``name``."""
+    _run(host, "keep", volume, name, stack, *["link"] * link)
+
+
+def put_back(name: str, source: Host, volume: MountedVolume, home: Host, mark: str) -> None:
+    """Replaces the volume's files by those of the set-aside copy ``name``."""
+    if source.name == home.name:
+        _run(home, "stage", name, volume.name)
+    else:
+        held = PhoneVolume(volume=replace(volume, name=name), phone=source.name)
+        parcel = replace(volume_files.describe(source, held), name=volume.name)
+        with connect(home) as session:
+            volume_files.unpack(session, parcel, volume_files.download(source, held))
+        if on_phones.checksum(home, volume.name, unpacked=True) != on_phones.checksum(source, name):
+            raise OperationError(f"{name}: the checksums on the two phones differ")
+    with connect(home) as session:
+        volume_files.swap(session, volume.name)
+        volume_files.clean(session, volume.name)
+    _run(home, "mark", volume.name, mark)
+
+
+def await_standby(
+    hosts: Mapping[str, Host],
+    stack: str,
+    home: str,
+    marks: Mapping[str, str],
+    echo: Callable[[str], None],
+) -> None:
+    """Returns when the standby's snapshot has these marks, by volume, or if there is no standby."""
+    echo(f"waiting until the standby of {stack} has the old data, too")
+    began = paired = time.monotonic()
+    while time.monotonic() - began < on_phones.FILES_SECONDS:
+        now = standby.ask(hosts, [stack])[stack]
+        record = now.record
+        if record.home != home or home not in now.reports:
+            raise OperationError(f"{home} no longer serves {stack}")
+        if record.has_standby:
+            paired = time.monotonic()
+            if record.standby in now.reports:
+                found = _run(hosts[record.standby], "marks", stack, *marks).split()
+                if found == [*marks.values()]:
+                    return
+        elif time.monotonic() - paired > ALONE_SECONDS:
+            return
+        time.sleep(2)
+    raise OperationError(f"the standby of {stack} takes no snapshot; `{hint('status')}` says why")
+
+
+def drop(host: Host, name: str) -> None:
+    """Deletes a set-aside copy, also an incomplete one."""
+    _run(host, "drop", name)
+
+
+def _run(host: Host, *arguments: str) -> str:
+    return on_phones.run(host, SCRIPT, *arguments, seconds=on_phones.FILES_SECONDS)

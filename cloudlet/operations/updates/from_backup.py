@@ -1,0 +1,142 @@
+"""Tells `restore` that data comes from a different image, and brings that image back with it."""
+
+from collections.abc import Callable, Collection, Iterator, Mapping
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+
+from cloudlet.operations import recorded
+from cloudlet.operations.backup import archive
+from cloudlet.operations.backup.archive import Backup
+from cloudlet.operations.configuration import lock
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import DeployedLab
+from cloudlet.operations.prompts import confirm
+from cloudlet.operations.volumes import volume_files
+from components.images import image_lock, lock_file
+from components.images.lock_file import StackLock
+from components.images.update_record import Stage, Update, Versions
+from components.project.hints import hint
+from components.remote.ssh import connect
+
+from . import data, steps, update
+from .running_lab import RunningLab
+from .versions import Offer
+
+
+def versions_in(backup: Backup, stack: str) -> Versions:
+    """The versions that the stack had when the backup was made."""
+    state = recorded.parse(backup.state.get("deployment", {}).get("resources") or ())
+    return {name: it for name, it in state.versions.items() if state.stacks.get(name) == stack}
+
+
+def running_now(lab: DeployedLab) -> dict[str, str]:
+    """The reference of each service, as the last `up` has left it."""
+    return {name: it.reference() for name, it in recorded.read(lab.stack).versions.items()}
+
+
+def named_in_files(lab: DeployedLab) -> dict[str, str]:
+    """The reference that the next `up` gives each service; none if the files cannot be read."""
+    with suppress(OperationError):
+        locks = lock.load(lab.stack, lab.configured)
+        return {
+            f"{name}_{key}": image_lock.reference(locks.of(name), service.image)
+            for name, spec in lock.stacks_of(lab.configured).items()
+            for key, service in spec.services.items()
+        }
+    return {}
+
+
+def differences(backup: Backup, stack: str, present: Mapping[str, str]) -> Iterator[str]:
+    """A line for each service whose ``present`` reference is not the backup's. Pure."""
+    for name, version in sorted(versions_in(backup, stack).items()):
+        if present.get(name, version.image) not in (version.image, version.reference()):
+            now, then = Offer(
+                service=name, runs=present[name], target=version.reference()
+            ).in_words()
+            yield f"- {name}: {then} in the backup, {now} now"
+
+
+def offer(
+    backup: Backup, file: Path, stacks: Collection[str], present: Mapping[str, str], *, runs: bool
+) -> list[str]:
+    """Lines for the question of a restore that keeps the ``present`` images. ``runs``: the lab."""
+    found = {stack: [*differences(backup, stack, present)] for stack in sorted(stacks)}
+    differing = [stack for stack, lines in found.items() if lines]
+    if not differing:
+        return []
+    again = hint("restore", file=str(file), volumes=" ".join(differing) * runs, images=True)
+    return [
+        "The data comes from different images. The present ones may migrate it, or refuse it:",
+        *(line for stack in differing for line in found[stack]),
+        f"`{again}` also brings back the images of the backup.",
+    ]
+
+
+def lock_versions(
+    lab: DeployedLab, backup: Backup, stacks: Collection[str], echo: Callable[[str], None]
+) -> None:
+    """Lets the next `up` keep the backup's images for these stacks."""
+    if not stacks:
+        return
+    specs, locks = lock.stacks_of(lab.configured), lock.load(lab.stack, lab.configured)
+    for stack in sorted(specs.keys() & {*stacks}):
+        own = StackLock(images=locks.own(stack).images)
+        locks = locks.with_own(stack, own.with_versions(specs[stack], versions_in(backup, stack)))
+    lock.save(lab.stack, lab.configured, locks)
+    lock.name_in_lab(lab.stack, lab.configured, echo)
+    echo(f"wrote the backup's versions into {lock.name_of(lab.stack, lab.configured)}")
+
+
+def restore_with_images(
+    app: RunningLab, backup: Backup, file: Path, secret: str, names: Collection[str], *, yes: bool
+) -> None:
+    """Takes a running stack back to the backup, as `update --undo` does to its own copy.
+
+    Raises:
+        OperationError, PhoneError: the backup lacks a volume, or the old version does not run.
+    """
+    stack, lab = app.stack, app.lab
+    if pending := app.own_lock().update:
+        raise OperationError(lock_file.unfinished(stack, pending))
+    volumes, uncopied = data.written_data(stack, app.specs)
+    saved = {it.name: it for it in backup.volumes if it.name in names and it.stack == stack}
+    if lacking := sorted({*volumes} - saved.keys()):
+        raise OperationError(
+            f"the old images must not start on the present data of {', '.join(lacking)}; name the "
+            f"whole stack {stack}, and a backup that has all its volumes"
+        )
+    homes = app.look(volumes).homes
+    old = versions_in(backup, stack)
+    back = update.from_what_runs(
+        app,
+        Update(stage=Stage.DONE, began=app.now(), old=old, new={}, volumes=volumes, copies=homes),
+    )
+    lines = [
+        f"This takes {stack} back to {backup.day}, and sets its present data aside:",
+        *differences(backup, stack, {name: it.reference() for name, it in back.new.items()}),
+        *(f"- {volume} on {home}" for volume, home in homes.items()),
+        *(f"{it} stays as it is." for it in sorted({*uncopied, *saved} - {*volumes})),
+    ]
+    confirm("\n".join(lines), yes=yes)
+    for volume, pieces in archive.contents(file, secret, [saved[it] for it in volumes]):
+        copy = replace(volume, name=steps.copy_name(volume.name, back.began))
+        with connect(lab.hosts[homes[volume.name]]) as session:
+            volume_files.unpack(session, copy, pieces)
+            volume_files.swap(session, copy.name)
+            volume_files.clean(session, copy.name)
+    lock.name_in_lab(lab.stack, lab.configured, app.say)
+    update.report(app, app.run(steps.undoing(back, app.now())), wanted=steps.Outcome.TAKEN_BACK)
+
+
+def before_update(lab: DeployedLab, stack: str, made: float) -> Iterator[str]:
+    """A warning if a scheduled copy of this time is older than the stack's last update."""
+    with suppress(OperationError):
+        last = lock.load(lab.stack, lab.configured).own(stack).last_update
+        if last and made < last.began:
+            images = sorted({it.image for name, it in last.old.items() if it != last.new.get(name)})
+            yield (
+                f"this copy is from before the update of {stack}, so the present version may "
+                f"migrate it. To get {', '.join(images)} back, first run "
+                f"`{hint('update', app=stack, undo=True)}`"
+            )

@@ -1,0 +1,19 @@
+"""Finds the updates that have not ended, for `status`."""
+
+from collections.abc import Iterator
+from contextlib import suppress
+
+from cloudlet.operations.problems import Problem
+from components.config.lab import LabConfig
+from components.images import lock_file
+from components.images.image_lock import LockError
+
+
+def unfinished(lab: LabConfig) -> Iterator[Problem]:
+    """`up` reports a lock file that cannot be read."""
+    with suppress(OSError, UnicodeDecodeError, LockError):
+        locks = lock_file.read(lab.lock.read_text("utf-8") if lab.lock else "", source="")
+        for stack in lab.stacks:
+            if update := locks.own(stack).update:
+                message = lock_file.unfinished(stack, update)
+                yield Problem(kind="update-unfinished", subject=stack, message=message)

@@ -1,0 +1,178 @@
+"""Gives the steps of an update the real phones, the lock file and `up`."""
+
+import os
+import time
+from collections.abc import Callable, Collection, Generator, Mapping
+from contextlib import AbstractContextManager, contextmanager
+from dataclasses import dataclass, replace
+
+from cloudlet.operations.configuration import lock
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import DeployedLab
+from cloudlet.operations.lifecycle import take_over
+from cloudlet.operations.recorded import not_up
+from cloudlet.operations.volumes.mounted import MountedVolume
+from cloudlet.program.inputs import UPDATING
+from cloudlet.toolchain.file_lock import exclusive
+from cloudlet.toolchain.layout import current_layout
+from components.compose import StackSpec
+from components.images.lock_file import StackLock
+from components.images.update_record import Stage, Update
+from components.project.hints import hint
+from components.remote import host_cache
+from components.remote.engine_api import Engine
+from components.remote.ssh import PhoneError
+from components.remote.swarm_api import any_manager
+from components.services.verdict import CONVERGE_SECONDS, WORK_SECONDS
+
+from . import data, services, steps, watching
+from .trial import Rules
+
+# The new version must run well for so long.
+WATCH_SECONDS = 60.0
+# A shell's exit code after a signal is at least this.
+_SIGNALLED = 128
+
+
+@dataclass(frozen=True, kw_only=True)
+class RunningLab:
+    """The :class:`steps.Lab` of the stack ``spec``. ``deploy`` runs `up`, and returns its exit
+    code. ``specs`` are all stacks of the lab."""
+
+    lab: DeployedLab
+    spec: StackSpec
+    specs: Mapping[str, StackSpec]
+    deploy: Callable[[], int]
+    say: Callable[[str], None]
+    seconds: float = WATCH_SECONDS
+
+    @property
+    def stack(self) -> str:
+        return self.spec.name
+
+    def manager(self) -> AbstractContextManager[Engine]:
+        return any_manager(self.lab.managers, self.lab.swarm_id)
+
+    def own_lock(self) -> StackLock:
+        return lock.load(self.lab.stack, self.lab.configured).own(self.stack)
+
+    def run(self, update: Update) -> steps.Result:
+        """As :func:`steps.run`; an error also says how to go on."""
+        again = (
+            f"The update of {self.stack} has not ended; `{hint('update', app=self.stack)}` ends it"
+        )
+        try:
+            result = steps.run(update, self)
+        except (OperationError, PhoneError) as error:
+            raise OperationError(f"{error}\nNo data is lost. {again}") from None
+        except KeyboardInterrupt:
+            self.say(f"{again}, and `{hint('update', app=self.stack, undo=True)}` takes it back")
+            raise
+        if result.outcome is steps.Outcome.UPDATED and update.health_checked:
+            self.say("giving the health checks their own start period again")
+            if not self.up():
+                self.say(f"warning: that has failed; `{hint('up')}` tries it again")
+        return result
+
+    def now(self) -> int:
+        return int(time.time())
+
+    def echo(self, line: str) -> None:
+        self.say(line)
+
+    def record(self, update: Update) -> None:
+        own = self.own_lock().with_versions(self.spec, update.versions)
+        last = own.last_update
+        # An update that is being undone cannot be undone a second time.
+        last = None if last and last.began == update.began else last
+        self._save(replace(own, update=update, last_update=last))
+
+    def close(self, update: Update) -> None:
+        own = self.own_lock().with_versions(self.spec, update.versions)
+        last = update if update.stage is Stage.DONE else own.last_update
+        self._save(replace(own, update=None, last_update=last))
+
+    def look(self, volumes: Collection[str]) -> steps.Places:
+        places = data.look(self.lab, volumes)
+        if empty := sorted({*volumes} - places.homes.keys()):
+            raise OperationError(f"no phone has {', '.join(empty)}; `{hint('up')}` makes it")
+        return places
+
+    def stop(self, update: Update) -> None:
+        self.lab.stack.refuse_running()
+        self.say(f"stopping {self.stack}")
+        changing = [name for name, it in update.new.items() if it != update.old.get(name)]
+        with self.manager() as manager:
+            services.stop(manager, self.stack, changing)
+
+    def keep(self, volume: str, name: str, phone: str, *, is_replaced: bool) -> None:
+        data.keep(self.lab.host(phone), volume, name, self.stack, link=is_replaced)
+
+    def put_back(self, name: str, source: str, volume: str, home: str, mark: str) -> None:
+        used = MountedVolume(name=volume, stack=self.stack, services=(self.stack,))
+        data.put_back(name, self.lab.host(source), used, self.lab.host(home), mark)
+
+    def await_standby(self, volumes: Collection[str], home: str, mark: str) -> None:
+        marks = dict.fromkeys(volumes, mark)
+        data.await_standby(self.lab.hosts, self.stack, home, marks, self.say)
+
+    def drop(self, name: str, phone: str) -> None:
+        data.drop(self.lab.host(phone), name)
+
+    def up(self) -> bool:
+        self.lab.stack.refuse_running()
+        os.environ[UPDATING] = self.stack
+        status = self.deploy()
+        if status >= _SIGNALLED:
+            raise KeyboardInterrupt
+        # `up` has taken the lab's lock over, and has freed it.
+        take_over.refuse_old(self.lab.stack.export())
+        return not status
+
+    def resume(self, update: Update) -> None:
+        with self.manager() as manager:
+            services.resume(manager, self.stack, update.old)
+
+    def watch(self, update: Update) -> str:
+        named = {f"{self.stack}_{key}": it for key, it in self.spec.services.items()}
+        with self.manager() as manager:
+            names = sorted(named.keys() & services.read(manager).keys())
+        serving = [it for it in update.serving if it in named and named[it].replicas]
+        rules = Rules(calm_seconds=0, patience=CONVERGE_SECONDS, serving=serving)
+        undo = ""
+        if update.stage is Stage.TRYING:
+            rules = replace(rules, calm_seconds=self.seconds, patience=WORK_SECONDS)
+            undo = f"; Ctrl-C and `{hint('update', app=self.stack, undo=True)}` give it up"
+            watched = " and ".join(["its tasks", *update.pages])
+            self.say(f"watching {self.stack} for {self.seconds:.0f} s: {watched}")
+        for host in self.lab.hosts.values():
+            host_cache.remember(host.to_inputs())
+        return watching.watch(
+            self.lab, names, update.pages, rules, lambda it: self.say(f"waiting: {it}{undo}")
+        )
+
+    def _save(self, own: StackLock) -> None:
+        stack, configured = self.lab.stack, self.lab.configured
+        lock.save(stack, configured, lock.load(stack, configured).with_own(self.stack, own))
+
+
+@contextmanager
+def locked(
+    lab: DeployedLab, stack: str, deploy: Callable[[], int], echo: Callable[[str], None]
+) -> Generator[RunningLab]:
+    """The stack, while no other command changes the lab.
+
+    Raises:
+        OperationError, PhoneError: there is no such stack, or somebody else changes the lab.
+    """
+    specs = lock.stacks_of(lab.configured)
+    if stack not in lab.configured.stacks:
+        known = ", ".join(lab.configured.stacks) or "none"
+        raise OperationError(f"{lab.stack.file.name} has no stack {stack!r}; it has {known}")
+    if not lab.swarm_id:
+        raise OperationError(not_up(lab.stack.name))
+    mutex = current_layout().generated / f"update-{lab.swarm_id}.lock"
+    with exclusive(mutex, lambda: echo("waiting until a different update has ended")):
+        lab.stack.refuse_running()
+        take_over.refuse_old(lab.stack.export())
+        yield RunningLab(lab=lab, spec=specs[stack], specs=specs, deploy=deploy, say=echo)

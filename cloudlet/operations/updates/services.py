@@ -1,0 +1,129 @@
+"""Reads, stops and starts the services of one stack without Pulumi, and pulls their images."""
+
+from collections.abc import Callable, Collection, Mapping
+from dataclasses import dataclass
+from functools import partial
+from typing import Any
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import DeployedLab
+from components.compose.identifiers import NAMESPACE_LABEL
+from components.compose.units import SECOND
+from components.images import image_cleanup, pull_errors, registry, registry_login
+from components.images.image_lock import Locked
+from components.images.update_record import Versions
+from components.remote.engine_api import Engine, EngineError, engine
+from components.remote.swarm_api import name_of, nodes_by_id, update_spec, wait_until
+from components.services import one_time, stopping, updating
+from components.services.convergence import ALIVE, assess
+from components.services.verdict import PULL_SECONDS
+from components.volumes import in_swarm
+
+# Added to a service's stop_grace_period.
+STOP_SECONDS = 60.0
+
+
+@dataclass(frozen=True, kw_only=True)
+class RunningService:
+    """``image`` has a digest, unless somebody loaded it by hand. ``phones`` run its tasks, or have
+    its volumes, and are ready."""
+
+    stack: str
+    image: str
+    has_ended: bool = False
+    is_serving: bool = False
+    phones: Collection[str] = ()
+
+
+def read(manager: Engine) -> dict[str, RunningService]:
+    """The services of all stacks, by name."""
+    nodes, homes = _ready_nodes(manager), in_swarm.homes(manager)
+    all_tasks: list[dict[str, Any]] = manager.get("/tasks")
+    found: dict[str, RunningService] = {}
+    for service in manager.get("/services", status=True):
+        spec = service["Spec"]
+        labels: dict[str, str] = spec.get("Labels") or {}
+        if NAMESPACE_LABEL not in labels:
+            continue
+        container = spec["TaskTemplate"]["ContainerSpec"]
+        tasks = [task for task in all_tasks if task.get("ServiceID") == service["ID"]]
+        progress = assess(service, tasks)
+        phones = {nodes.get(task.get("NodeID", "")) for task in tasks}
+        for mount in container.get("Mounts") or ():
+            phones.update(homes.get(mount.get("Source", ""), ()))
+        has_ended = one_time.is_kept_ended(service) or 0 < progress.ended == progress.desired
+        found[spec["Name"]] = RunningService(
+            stack=labels[NAMESPACE_LABEL],
+            image=container["Image"],
+            has_ended=has_ended,
+            is_serving=progress.running > 0 and not progress.ended and not progress.job,
+            phones=sorted(phone for phone in nodes.values() if phone in phones),
+        )
+    return found
+
+
+def stop(manager: Engine, stack: str, changing: Collection[str]) -> None:
+    """Returns when no task of the stack runs on a phone that is ready.
+
+    A service whose work is done would do it again, so it stays, unless its image is ``changing``.
+    """
+    own = {name: it for name, it in read(manager).items() if it.stack == stack}
+    names = [name for name, it in own.items() if not it.has_ended or name in changing]
+    for name in names:
+        change = partial(updating.stop, has_ended=own[name].has_ended)
+        update_spec(manager, f"/services/{name}", change)
+
+    def alive() -> list[dict[str, Any]]:
+        nodes = nodes_by_id(manager)
+        up = {key for key, node in nodes.items() if node["Status"]["State"] != "down"}
+        tasks = manager.get("/tasks", filters={"service": names}) if names else ()
+        return [it for it in tasks if it["Status"]["State"] in ALIVE and it.get("NodeID") in up]
+
+    periods = (it["Spec"]["ContainerSpec"].get("StopGracePeriod", 0) / SECOND for it in alive())
+    seconds = max([stopping.GRACE_SECONDS, *periods]) + STOP_SECONDS
+    if not wait_until(lambda: not alive(), seconds):
+        raise OperationError(f"some tasks of {stack} did not stop within {seconds:.0f} s")
+
+
+def resume(manager: Engine, stack: str, versions: Versions) -> None:
+    """Gives the stack's services these versions, and starts those that :func:`stop` has stopped."""
+    for name in (name for name, it in read(manager).items() if it.stack == stack):
+        image = versions[name].reference() if name in versions else ""
+        update_spec(manager, f"/services/{name}", partial(updating.resume, image=image))
+
+
+def pull(
+    lab: DeployedLab, stack: str, version: Locked, phone: str, echo: Callable[[str], None]
+) -> bool:
+    """Brings the version onto the phone. Returns whether the image has a health check.
+
+    Raises:
+        OperationError: the phone cannot pull it.
+    """
+    host, reference = lab.hosts[phone], version.reference()
+    with engine(host, PULL_SECONDS) as client:
+        try:
+            image = client.get(f"/images/{reference}/json")
+        except EngineError:
+            echo(f"{phone} pulls {version.image}")
+            # Otherwise the image would count as the phone's own, and stay for ever.
+            image_cleanup.run(host, "claim", stack, version.digest)
+            if reason := registry.pull(client, reference, "", _login(version.image, lab)):
+                advice = pull_errors.advice(reason) or "Nothing was changed"
+                raise OperationError(
+                    f"{phone} cannot pull {reference} ({reason}). {advice}"
+                ) from None
+            image = client.get(f"/images/{reference}/json")
+    settings: Mapping[str, Any] = image.get("Config") or {}
+    check: Mapping[str, Any] = settings.get("Healthcheck") or {}
+    return check.get("Test", ["NONE"])[:1] not in ([], ["NONE"])
+
+
+def _login(image: str, lab: DeployedLab) -> str:
+    login = registry_login.login_for(image, lab.configured.logins)
+    return registry_login.header(registry_login.host_of(image), *login) if login else ""
+
+
+def _ready_nodes(manager: Engine) -> dict[str, str]:
+    nodes = nodes_by_id(manager).items()
+    return {key: name_of(node) for key, node in nodes if node["Status"]["State"] == "ready"}

@@ -1,0 +1,109 @@
+"""Decides whether a version runs well, from what its tasks and pages do after `up`. Pure.
+
+Only an end counts against a version, never slowness: a migration may keep a page silent for long.
+"""
+
+from collections import Counter
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, field, replace
+
+from components.project.spans import format_duration
+from components.services.convergence import Progress
+
+# A wifi drop ends a task, too, and a service may fail while its database migrates.
+ENDS = 3
+# A proxy answers 502, and an application in maintenance 503. This one is the application's fault.
+_BROKEN = "error 500"
+
+
+@dataclass(frozen=True, kw_only=True)
+class Rules:
+    """All must be well for ``calm_seconds`` without a break, and begin so within ``patience``.
+    The services ``serving`` must not end."""
+
+    calm_seconds: float
+    patience: float
+    serving: Collection[str] = ()
+
+
+@dataclass(frozen=True, kw_only=True)
+class Sight:
+    """One look, ``at`` so many seconds. ``pages`` has the fault of each address, or nothing."""
+
+    at: float
+    services: Mapping[str, Progress]
+    pages: Mapping[str, str] = field(default_factory=dict[str, str])
+
+
+@dataclass(frozen=True, kw_only=True)
+class Trial:
+    """It is over if it ``has_passed``, or has a ``fault``, perhaps of the service ``culprit``.
+    ``awaited`` says what is not well yet."""
+
+    has_passed: bool = False
+    fault: str = ""
+    culprit: str = ""
+    awaited: str = ""
+    calm_since: float | None = None
+    broken_since: float | None = None
+    tasks: Mapping[str, frozenset[str]] = field(default_factory=dict[str, frozenset[str]])
+    ends: Counter[str] = field(default_factory=Counter[str])
+
+
+def judge(rules: Rules, before: Trial, seen: Sight) -> Trial:
+    """The trial after one more look. It begins with ``Trial()``."""
+    tasks = {name: frozenset(it for it, _ in own.placed) for name, own in seen.services.items()}
+    ended = +Counter({name: len(before.tasks.get(name, own) - own) for name, own in tasks.items()})
+    awaited = _awaited(seen)
+    broken = [address for address, fault in seen.pages.items() if _BROKEN in fault]
+    trial = Trial(
+        awaited=awaited,
+        calm_since=None if awaited or ended else _since(before.calm_since, seen.at),
+        broken_since=_since(before.broken_since, seen.at) if broken else None,
+        tasks=tasks,
+        ends=before.ends + ended,
+    )
+    for name, progress in seen.services.items():
+        if fault := _fault(progress, trial.ends[name], must_run=name in rules.serving):
+            return replace(trial, fault=f"{name} {fault}", culprit=name)
+    if trial.calm_since is not None:
+        return replace(trial, has_passed=seen.at - trial.calm_since >= rules.calm_seconds)
+    if trial.broken_since is not None and seen.at - trial.broken_since > _broken_seconds(rules):
+        return replace(trial, fault=f"{broken[0]} keeps reporting the {_BROKEN}")
+    if seen.at > rules.patience:
+        waited = format_duration(int(rules.patience))
+        return replace(trial, fault=f"after {waited}, {awaited or 'tasks still end'}")
+    return trial
+
+
+def _broken_seconds(rules: Rules) -> float:
+    """An application may report errors while a different service migrates its database."""
+    return max(2 * rules.calm_seconds, rules.patience / 12)
+
+
+def _since(before: float | None, now: float) -> float:
+    return now if before is None else before
+
+
+def _awaited(seen: Sight) -> str:
+    lines = [
+        *(
+            f"{name} does not run all tasks"
+            for name, it in seen.services.items()
+            if not it.converged
+        ),
+        *(f"{address} does not answer ({fault})" for address, fault in seen.pages.items() if fault),
+    ]
+    return next(iter(lines), "")
+
+
+def _fault(progress: Progress, ends: int, *, must_run: bool) -> str:
+    if progress.given_up or progress.verdict:
+        return "has failed"
+    if ends >= ENDS * max(progress.desired, 1):
+        return f"keeps failing: {ends} of its tasks have ended"
+    # `up` scales a service to 0 if it takes it for a one-time task.
+    is_idle = not progress.desired and progress.phones is None
+    if must_run and (progress.ended or is_idle):
+        return "has ended, but it kept running before the update"
+    return ""

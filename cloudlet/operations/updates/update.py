@@ -1,0 +1,315 @@
+"""The command `update`: lists newer versions, and checks and asks before the steps begin."""
+
+from collections.abc import Callable, Collection, Mapping, Sequence
+from dataclasses import replace
+from datetime import datetime
+
+from cloudlet.operations import recorded
+from cloudlet.operations.configuration import lock
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import DeployedLab
+from cloudlet.operations.prompts import confirm
+from cloudlet.operations.volumes import homes
+from cloudlet.toolchain.tables import table
+from components.images import architecture, lock_file
+from components.images.image_lock import Locked
+from components.images.update_record import Stage, Update, Versions
+from components.placement.constraints import Node
+from components.project.hints import hint
+from components.project.spans import format_duration
+from components.remote.swarm_api import any_manager
+from components.services import updating
+from components.volumes import advice, stores
+from components.volumes.decision import decide
+
+from . import data, services, steps, versions, watching
+from .running_lab import RunningLab
+from .services import RunningService
+from .steps import Outcome, Result
+from .versions import Offer
+
+COLUMNS = ("stack", "service", "runs", "newer", "next major version")
+
+
+def show(lab: DeployedLab, echo: Callable[[str], None]) -> int:
+    """Prints what is newer. Returns 1 if a registry gave no answer."""
+    if not lab.swarm_id:
+        raise OperationError(recorded.not_up(lab.stack.name))
+    specs, locks = lock.stacks_of(lab.configured), lock.load(lab.stack, lab.configured)
+    with any_manager(lab.managers, lab.swarm_id) as manager:
+        running = services.read(manager)
+    found = {
+        name: versions.offers(lab.configured, specs[name], locks.of(name), running)
+        for name in lab.configured.stacks
+    }
+    for line in listing(found):
+        echo(line)
+    for name in found:
+        if update := locks.own(name).update:
+            echo(f"warning: {lock_file.unfinished(name, update)}")
+    return int(any("@" in it.runs and it.problem for own in found.values() for it in own))
+
+
+def listing(found: Mapping[str, Sequence[Offer]]) -> list[str]:
+    """A table of the offers by stack, and the next steps. Pure."""
+    offers = [(stack, offer) for stack, own in found.items() for offer in own]
+    if not offers:
+        return ["No service of the lab runs an image from a registry."]
+    rows = [
+        (
+            stack,
+            it.service,
+            runs,
+            "?" if it.problem else new if it.changes else "-",
+            it.major or "-",
+        )
+        for stack, it in offers
+        for runs, new in [it.in_words()]
+    ]
+    lines = [*table([COLUMNS, *rows]), *dict.fromkeys(it.problem for _, it in offers if it.problem)]
+    if newer := [stack for stack, it in offers if it.changes]:
+        lines.append(f"`{hint('update', app=newer[0])}` updates one stack, and can go back.")
+    if any(it.major for _, it in offers):
+        lines.append("For a major version, first write its tag into the compose file.")
+    return lines
+
+
+def update(app: RunningLab, *, yes: bool) -> None:
+    """Updates the stack, or ends its last update.
+
+    Raises:
+        OperationError, PhoneError: the new version does not run.
+    """
+    if pending := app.own_lock().update:
+        app.say(f"the last update of {app.stack} has not ended, so this run goes on with it")
+    else:
+        pending = _prepare(app, yes=yes)
+    if pending:
+        report(app, app.run(pending), wanted=Outcome.UPDATED)
+
+
+def undo(app: RunningLab, *, yes: bool) -> None:
+    """Brings back the versions and the data from before the stack's last update, after a question.
+
+    Raises:
+        OperationError, PhoneError: the old version does not run.
+    """
+    own = app.own_lock()
+    last = own.update or own.last_update
+    if last is None:
+        restore = hint("restore", file="<file>", volumes=app.stack, images=True)
+        raise OperationError(
+            f"{app.stack} has no update to undo; `{restore}` goes back to a backup"
+        )
+    if last.stage in (Stage.TRYING, Stage.DONE):
+        places = app.look(last.volumes)
+        if steps.sources(last, places) is None:
+            names = ", ".join(steps.copy_name(volume, last.began) for volume in last.volumes)
+            raise OperationError(
+                f"the old data of {app.stack} is gone ({names}), and the old version must not "
+                "start on the new data; nothing was done"
+            )
+        if last.stage is Stage.DONE:
+            last = from_what_runs(app, last)
+        confirm(_undo_question(app, last), yes=yes)
+    report(app, app.run(steps.undoing(last, app.now())), wanted=Outcome.TAKEN_BACK)
+
+
+def from_what_runs(app: RunningLab, update: Update) -> Update:
+    """The ``update``, to be undone in the stack as it is now. It pulls the old versions."""
+    running = _running(app)
+    state = recorded.read(app.lab.stack)
+    known = [*update.new.values(), *state.versions.values()]
+    now = {
+        name: _running_version(running[name].image, known) for name in update.old if name in running
+    }
+    now = {name: version for name, version in now.items() if version.digest}
+    _pull(app, {name: it for name, it in update.old.items() if it != now.get(name)}, running)
+    pages = watching.answering_pages(app.lab, state, app.spec)
+    return replace(update, new=now, pages=pages, serving=_serving(running), health_checked=())
+
+
+def report(app: RunningLab, result: Result, *, wanted: Outcome) -> None:
+    """Prints how the steps have ended. Raises OperationError unless that is as ``wanted``."""
+    stack, ended = app.stack, result.update
+    file = lock.name_of(app.lab.stack, app.lab.configured)
+    changed = {
+        it.name() for name, it in ended.versions.items() if ended.old[name] != ended.new.get(name)
+    }
+    runs = ", ".join(sorted(changed)) or "its version"
+    logs = f"`{hint('ps')}` and `{hint('logs', service='<service>')}` show more"
+    if result.outcome is Outcome.NO_WAY_BACK:
+        raise OperationError(
+            f"{result.fault}\nThe copy of the old data is gone, so {stack} stays at {runs}. {logs}"
+        )
+    if result.outcome is Outcome.UPDATED:
+        for volume, phone in ended.copies.items():
+            app.say(stores.kept_as(steps.copy_name(volume, ended.began), phone))
+        back = f" `{hint('update', app=stack, undo=True)}` goes back."
+        text = f"{stack} runs {runs}.{back * (wanted is Outcome.UPDATED)} Commit {file}"
+    elif result.fault:
+        raise OperationError(
+            f"{result.fault}\n{stack} has {runs} and its old data again, but does not run well. "
+            f"{logs}"
+        )
+    else:
+        text = (
+            f"{stack} runs {runs} again{', with its old data' * bool(ended.volumes)}. Commit {file}"
+        )
+    if result.outcome is not wanted:
+        raise OperationError(
+            f"The {'update' if wanted is Outcome.UPDATED else 'way back'} has failed. {text}"
+        )
+    app.say(text)
+
+
+def _prepare(app: RunningLab, *, yes: bool) -> Update | None:
+    """All that can fail or take long before a service stops. ``None`` if nothing is newer."""
+    lab, running = app.lab, _running(app)
+    locks = lock.load(lab.stack, lab.configured).of(app.stack)
+    offers = versions.offers(lab.configured, app.spec, locks, running)
+    problems = [it.problem for it in offers if it.problem and (it.is_asked or "@" in it.runs)]
+    if problems:
+        raise OperationError("\n".join(dict.fromkeys(problems)))
+    for line in _offer_lines(app, offers):
+        app.say(line)
+    if not any(it.changes for it in offers):
+        app.say(f"{app.stack} has nothing to update")
+        return None
+    state = recorded.read(lab.stack)
+    known = [*locks.values(), *state.versions.values()]
+    old = {it.service: _running_version(it.runs, known) for it in offers if "@" in it.runs}
+    changing = {
+        it.service: versions.resolved(it.target, lab.configured, known)
+        for it in offers
+        if it.changes
+    }
+    _check_processors(app, state, changing)
+    volumes, uncopied = data.written_data(app.stack, app.specs)
+    places = data.look(lab, volumes)
+    data.check_room(lab, app.stack, places)
+    if lines := _cautions(offers, uncopied):
+        confirm("\n".join(lines), yes=yes)
+    with_check = _pull(app, changing, running)
+    lock.name_in_lab(lab.stack, lab.configured, app.say)
+    last = app.own_lock().last_update
+    return Update(
+        stage=Stage.COPYING,
+        # The name of a copy has this time, and the computer's clock may have been set back.
+        began=max(app.now(), last.began + 1 if last else 0),
+        old=old,
+        new=old | changing,
+        volumes=sorted(places.homes),
+        serving=_serving(running),
+        pages=watching.answering_pages(lab, state, app.spec),
+        health_checked=[
+            name
+            for key, service in app.spec.services.items()
+            if (name := f"{app.stack}_{key}") in changing and places.homes
+            if updating.can_turn_unhealthy(service, image_has_check=name in with_check)
+        ],
+    )
+
+
+def _running(app: RunningLab) -> dict[str, RunningService]:
+    with app.manager() as manager:
+        running = {name: it for name, it in services.read(manager).items() if it.stack == app.stack}
+    if not running:
+        raise OperationError(f"{app.stack} does not run yet; `{hint('up')}` starts it")
+    return running
+
+
+def _serving(running: Mapping[str, RunningService]) -> list[str]:
+    return sorted(name for name, it in running.items() if it.is_serving)
+
+
+def _running_version(reference: str, known: Sequence[Locked]) -> Locked:
+    """It asks no registry, which may have lost this version."""
+    image, _, digest = reference.partition("@")
+    platforms = next((it.platforms for it in known if it.digest == digest), ())
+    return Locked(image=image, digest=digest, platforms=platforms)
+
+
+def _offer_lines(app: RunningLab, offers: Sequence[Offer]) -> list[str]:
+    built = [f"{app.stack}_{key}" for key, it in app.spec.services.items() if it.build]
+    return [
+        *(f"{it.service}: {' → '.join(it.in_words())}" for it in offers if it.changes),
+        *(
+            f"{it.service}: {it.major} is a new major version; to get it, write it into the "
+            "compose file, and update again"
+            for it in offers
+            if it.major
+        ),
+        *(
+            f"{name} is built here, so no update changes its image or takes it back"
+            for name in built
+        ),
+    ]
+
+
+def _cautions(offers: Sequence[Offer], uncopied: Collection[str]) -> list[str]:
+    lines = [
+        f"The tag of {it.target.partition('@')[0]} has no number, so this may be a new major "
+        "version."
+        for it in offers
+        if it.may_cross_major
+    ]
+    if uncopied:
+        lines.append(
+            f"cloudlet copies only volumes that have one home and one stack, so not "
+            f"{', '.join(uncopied)}. If the update goes back, the old version gets that data as "
+            "the new version has left it."
+        )
+    return [*dict.fromkeys(lines)]
+
+
+def _check_processors(app: RunningLab, state: recorded.RecordedState, changing: Versions) -> None:
+    facts = state.outputs.get("phones", {})
+    nodes = [
+        Node(
+            name=name,
+            role=phone.role,
+            labels=phone.labels,
+            availability=phone.availability,
+            architecture=facts.get(name, {}).get("facts", {}).get("architecture", ""),
+        )
+        for name, phone in app.lab.configured.phones.items()
+    ]
+    for key, service in app.spec.services.items():
+        version = changing.get(f"{app.stack}_{key}")
+        if version and (
+            reason := architecture.incompatibility(
+                version.image, version.platforms, service.placement, nodes
+            )
+        ):
+            raise OperationError(f"stacks.{app.stack}: services.{key}: {reason}")
+
+
+def _pull(app: RunningLab, wanted: Versions, running: Mapping[str, RunningService]) -> set[str]:
+    """Returns the services whose image has a health check."""
+    return {
+        name
+        for name, version in wanted.items()
+        for phone in (running[name].phones if name in running else ())
+        if phone in app.lab.hosts and services.pull(app.lab, app.stack, version, phone, app.say)
+    }
+
+
+def _undo_question(app: RunningLab, last: Update) -> str:
+    day = datetime.fromtimestamp(last.began).astimezone().strftime("%Y-%m-%d %H:%M")
+    lines = [
+        f"This takes {app.stack} back to {day}, {format_duration(app.now() - last.began)} ago:"
+    ]
+    for name, old in last.old.items():
+        if name in last.new and last.new[name] != old:
+            offer = Offer(service=name, runs=last.new[name].reference(), target=old.reference())
+            lines.append(f"- {name}: {' → '.join(offer.in_words())}")
+    if last.volumes:
+        scan = homes.find_homes(app.lab, measured=last.volumes).scan
+        lines.append(f"All writes since then are set aside, and {app.stack} no longer sees them:")
+        for volume in last.volumes:
+            best = decide(volume, scan).best
+            lines.append(f"- {volume}: {advice.describe(best) if best else 'its present data'}")
+    if uncopied := data.written_data(app.stack, app.specs)[1]:
+        lines.append(f"The old version gets {', '.join(uncopied)} as the new version has left it.")
+    return "\n".join(lines)

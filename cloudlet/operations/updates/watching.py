@@ -1,0 +1,86 @@
+"""Watches the tasks and pages of a stack, until ``trial.py`` has a verdict."""
+
+import time
+from collections.abc import Callable, Collection
+from dataclasses import replace
+
+from cloudlet.operations.labs import DeployedLab
+from cloudlet.operations.monitoring.page_problems import probe_pages
+from cloudlet.operations.recorded import RecordedState
+from cloudlet.program import stack_variables
+from components.compose import StackSpec
+from components.compose.identifiers import PAGE_LABEL
+from components.remote.ssh import PhoneError
+from components.remote.swarm_api import any_manager
+from components.services.verdict import LOOK_SECONDS
+from components.services.waiting import FailureRecord, progress_of
+
+from .trial import Rules, Sight, Trial, judge
+
+PAGE_SECONDS = 2.0
+# So long may no manager answer, as during an election.
+BLIND_SECONDS = 60.0
+REMINDER_SECONDS = 30.0
+
+
+def answering_pages(lab: DeployedLab, recorded: RecordedState, spec: StackSpec) -> list[str]:
+    """Those addresses of the stack that answer now: its names, pages and published ports."""
+    titles = [
+        title
+        for service in spec.services.values()
+        for label, title in service.labels.items()
+        if label.startswith(PAGE_LABEL)
+    ]
+    ports = recorded.outputs.get("applications", {}).get(spec.name, {}).get("ports", ())
+    addresses = {
+        *(f"https://{host}" for host in stack_variables.hosts(lab.configured, spec.name).values()),
+        *(lab.pages[title] for title in titles if title in lab.pages),
+        *(port for port in ports if port.startswith(("http://", "https://"))),
+    }
+    return sorted(address for address, fault in _probe(lab, addresses).items() if not fault)
+
+
+def watch(
+    lab: DeployedLab,
+    services: Collection[str],
+    pages: Collection[str],
+    rules: Rules,
+    remind: Callable[[str], None],
+) -> str:
+    """Why the stack does not run well; empty if it does. ``remind`` gets what is still awaited.
+
+    Raises:
+        PhoneError: no manager answers.
+    """
+    began = seen_at = reminded = time.monotonic()
+    trial, probed, faults = Trial(), float("-inf"), dict[str, str]()
+    while True:
+        try:
+            with any_manager(lab.managers, lab.swarm_id) as manager:
+                failures = {name: FailureRecord(manager=manager, name=name) for name in services}
+                while not trial.has_passed:
+                    if time.monotonic() - probed > PAGE_SECONDS:
+                        faults, probed = _probe(lab, pages), time.monotonic()
+                    found = {name: progress_of(manager, name) for name in services}
+                    for name, progress in found.items():
+                        failures[name].add(progress)
+                    seen_at = time.monotonic()
+                    sight = Sight(at=seen_at - began, services=found, pages=faults)
+                    trial = judge(rules, trial, sight)
+                    if name := trial.culprit:
+                        return f"{trial.fault}\n{failures[name].explain(found[name])}"
+                    if trial.fault:
+                        return trial.fault
+                    if trial.awaited and seen_at - reminded > REMINDER_SECONDS:
+                        remind(trial.awaited)
+                        reminded = seen_at
+                    time.sleep(LOOK_SECONDS)
+                return ""
+        except PhoneError:
+            if time.monotonic() - seen_at > BLIND_SECONDS:
+                raise
+            time.sleep(1)
+
+
+def _probe(lab: DeployedLab, addresses: Collection[str]) -> dict[str, str]:
+    return probe_pages(replace(lab, pages={it: it for it in addresses})) if addresses else {}

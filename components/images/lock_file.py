@@ -1,0 +1,155 @@
+"""The whole lock file: the versions for all stacks, and below ``stacks`` those of one. Pure.
+
+A stack's versions and the stage of its update stand in one file, so one rename changes both.
+"""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field, replace
+from typing import Any, Self
+
+from components.compose import StackSpec
+from components.compose.image_references import familiar
+from components.project.hints import hint
+
+from . import image_lock, lab_images, tag_versions
+from .image_lock import STACKS, Lock, Locked
+from .update_record import Stage, Update, Versions
+
+
+@dataclass(frozen=True, kw_only=True)
+class StackLock:
+    """``images`` count before those for all stacks. ``update`` has not ended, and ``last_update``
+    can be undone."""
+
+    images: Lock = field(default_factory=dict[str, Locked])
+    update: Update | None = None
+    last_update: Update | None = None
+
+    def with_versions(self, spec: StackSpec, versions: Versions) -> Self:
+        """Entries of images that the stack names no more stay: the user may take an edit back."""
+        images = {
+            familiar(service.image): versions[name]
+            for key, service in spec.services.items()
+            if service.build is None and (name := f"{spec.name}_{key}") in versions
+        }
+        return replace(self, images={**self.images, **images})
+
+
+@dataclass(frozen=True, kw_only=True)
+class LockFile:
+    """``stacks`` may have stacks that have left the lab's file, because their volumes stay, too."""
+
+    shared: Lock = field(default_factory=dict[str, Locked])
+    stacks: Mapping[str, StackLock] = field(default_factory=dict[str, StackLock])
+
+    def own(self, stack: str) -> StackLock:
+        return self.stacks.get(stack, StackLock())
+
+    def of(self, stack: str) -> Lock:
+        """The versions that the stack gets."""
+        return {**self.shared, **self.own(stack).images}
+
+    def with_own(self, stack: str, own: StackLock) -> Self:
+        return replace(self, stacks={**self.stacks, stack: own})
+
+
+def read(text: str, *, source: str) -> LockFile:
+    """Raises LockError if the text is not a lock file, or is damaged."""
+    document = image_lock.load(text, source=source)
+    try:
+        written: dict[object, Any] = document.pop(STACKS, None) or {}
+        stacks = {str(name): _stack_lock(own, source) for name, own in written.items()}
+    except (AttributeError, KeyError, TypeError, ValueError):
+        raise image_lock.LockError(
+            f"{source}: {STACKS}: is damaged; take your edit back, or {image_lock.remedy()}"
+        ) from None
+    return LockFile(shared=image_lock.entries(document, source=source), stacks=stacks)
+
+
+def write(file: LockFile) -> str:
+    """The text of the file."""
+    stacks = {
+        name: _filled(
+            images=image_lock.document(own.images),
+            update=own.update and _update_document(own.update),
+            lastUpdate=own.last_update and _update_document(own.last_update),
+        )
+        for name, own in sorted(file.stacks.items())
+    }
+    return image_lock.write(file.shared, _filled(**{STACKS: stacks}))
+
+
+def unfinished(stack: str, update: Update) -> str:
+    """A sentence about an update that has not ended."""
+    stopped = ", so its services stay stopped" if update.holds_services else ""
+    return f"the update of {stack} has not ended{stopped}; `{hint('update', app=stack)}` ends it"
+
+
+def warnings(file: LockFile, specs: Mapping[str, StackSpec], *, source: str) -> Iterator[str]:
+    """What a plan says about the lock file."""
+    missing: set[str] = set()
+    for name, spec in specs.items():
+        images, own = lab_images.pulled_images({name: spec}), file.own(name)
+        missing |= image_lock.missing(file.of(name), images)
+        for image in sorted(map(familiar, images)) if own.update is None else ():
+            runs = own.images[image].name(image) if image in own.images else image
+            if runs != image.partition("@")[0] and not tag_versions.is_newer(runs, image):
+                yield (
+                    f"lock: {name} runs {runs} in place of {image}, because it went back to that "
+                    f"version; `{hint('update', app=name)}` tries {image}"
+                )
+    # A file that only `update` has written is not meant to have the other stacks.
+    if missing and (file.shared or not file.stacks):
+        yield (
+            f"lock: {source} does not have {', '.join(sorted(missing))}; run `{hint('lock')}` to "
+            "add them"
+        )
+
+
+def _stack_lock(written: dict[str, Any], source: str) -> StackLock:
+    update, last = written.get("update"), written.get("lastUpdate")
+    return StackLock(
+        images=image_lock.entries(written.get("images") or {}, source=source),
+        update=_update(update, source) if update else None,
+        last_update=_update(last, source) if last else None,
+    )
+
+
+def _update(written: dict[str, Any], source: str) -> Update:
+    def names(key: str) -> list[str]:
+        return [str(it) for it in written.get(key, ())]
+
+    def phones(key: str) -> dict[str, str]:
+        return {str(volume): str(phone) for volume, phone in written.get(key, {}).items()}
+
+    return Update(
+        stage=Stage(written["stage"]),
+        began=int(written["began"]),
+        old=image_lock.entries(written.get("old", {}), source=source),
+        new=image_lock.entries(written.get("new", {}), source=source),
+        volumes=names("volumes"),
+        copies=phones("copies"),
+        undone=int(written.get("undone", 0)),
+        set_aside=phones("setAside"),
+        serving=names("serving"),
+        pages=names("pages"),
+        health_checked=names("healthChecked"),
+    )
+
+
+def _update_document(update: Update) -> dict[str, Any]:
+    return {"stage": update.stage.value, "began": update.began} | _filled(
+        old=image_lock.document(update.old),
+        new=image_lock.document(update.new),
+        volumes=[*update.volumes],
+        copies={**update.copies},
+        undone=update.undone,
+        setAside={**update.set_aside},
+        serving=[*update.serving],
+        pages=[*update.pages],
+        healthChecked=[*update.health_checked],
+    )
+
+
+def _filled(**values: object) -> dict[str, Any]:
+    return {key: value for key, value in values.items() if value}

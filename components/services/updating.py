@@ -1,0 +1,70 @@
+"""Changes a service for the time of its stack's `update`. Pure."""
+
+from dataclasses import replace
+
+from components.compose import Service
+from components.compose.model import ENDLESS, Healthcheck
+from components.compose.units import SECOND
+
+from .docker_spec import Spec
+from .stopping import NOWHERE
+from .verdict import WORK_SECONDS
+
+# A stopped service has its number of replicas in this label. A move has a label of its own, because
+# `up` starts all services with that one.
+STOPPED_LABEL = "cloudlet.stopped-for-update"
+# The values of a rollout's input `updating`.
+HELD, TRYING, STARTING = "held", "trying", "starting"
+
+
+def held(service: Service) -> Service:
+    """The service as :func:`stop` leaves it."""
+    labels = {**service.labels, STOPPED_LABEL: str(service.replicas)}
+    if service.mode == "replicated":
+        return replace(service, labels=labels, replicas=0)
+    placement = replace(service.placement, constraints=(*service.placement.constraints, NOWHERE))
+    return replace(service, labels=labels, placement=placement)
+
+
+def patient(service: Service) -> Service:
+    """The service with so long a start period that Swarm does not end its migration."""
+    check = service.healthcheck or Healthcheck()
+    period = max(check.start_period or 0, int(WORK_SECONDS * SECOND))
+    return replace(service, healthcheck=replace(check, start_period=period))
+
+
+def can_turn_unhealthy(service: Service, *, image_has_check: bool) -> bool:
+    """Whether Swarm ends a task of this service that fails its health check."""
+    check = service.healthcheck or Healthcheck()
+    if check.retries == ENDLESS or check.test[:1] == ("NONE",):
+        return False
+    return bool(check.test) or image_has_check
+
+
+def stop(spec: Spec, *, has_ended: bool) -> None:
+    """Takes all tasks from a service. One that ``has_ended`` gets none back from :func:`resume`."""
+    replicated: Spec = spec["Mode"].get("Replicated") or {}
+    count = 0 if has_ended else replicated.get("Replicas", 1)
+    spec.setdefault("Labels", {}).setdefault(STOPPED_LABEL, str(count))
+    if "Replicated" in spec["Mode"]:
+        spec["Mode"]["Replicated"] = {"Replicas": 0}
+    elif NOWHERE not in (constraints := _constraints(spec)):
+        constraints.append(NOWHERE)
+
+
+def resume(spec: Spec, image: str) -> None:
+    """Gives a service this image, if any, and the tasks that :func:`stop` took."""
+    if image:
+        spec["TaskTemplate"]["ContainerSpec"]["Image"] = image
+    count = int(spec["Labels"].get(STOPPED_LABEL, 0))
+    if not count:
+        return
+    del spec["Labels"][STOPPED_LABEL]
+    if "Replicated" in spec["Mode"]:
+        spec["Mode"]["Replicated"] = {"Replicas": count}
+    elif NOWHERE in (constraints := _constraints(spec)):
+        constraints.remove(NOWHERE)
+
+
+def _constraints(spec: Spec) -> list[str]:
+    return spec["TaskTemplate"].setdefault("Placement", {}).setdefault("Constraints", [])

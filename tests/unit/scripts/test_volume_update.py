@@ -1,0 +1,62 @@
+"""The copy of an update is complete or hidden, and the way back needs no room on the disk."""
+
+import pytest
+from fake_phone import SHELLS, FakePhone
+
+SCRIPT = "volume_update.sh"
+VOLUMES = "var/lib/docker/volumes"
+_DOCKER = """
+folder=${STATE%/*}/root/var/lib/docker/volumes
+for name; do :; done
+case $* in
+"volume inspect"*) [ -d "$folder/$name" ] && echo "$folder/$name/_data" ;;
+"volume create"*) mkdir -p "$folder/$name/_data" ;;
+"volume rm"*) rm -r "$folder/$name" ;;
+info*) echo "${folder%/*}" ;;
+ps*) cat "$STATE/users" 2>/dev/null || true ;;
+esac
+"""
+
+
+@pytest.fixture(params=SHELLS)
+def phone(request, tmp_path):
+    made = FakePhone(tmp_path, request.param)
+    made.program("docker", _DOCKER)
+    made.program("sync", "")
+    made.program("flock", "")
+    made.write("run/nothing", "")
+    made.write(f"{VOLUMES}/data/_data/deep/rows", "seven")
+    (made.root / VOLUMES / "data/_data/link").symlink_to("nowhere")
+    return made
+
+
+def inode(phone, folder):
+    return (phone.root / VOLUMES / folder / "deep/rows").stat().st_ino
+
+
+def test_the_copy_shares_no_file_with_the_volume_but_the_way_back_does(phone):
+    assert phone.run(SCRIPT, "keep", "data", "old", "app").returncode == 0
+    assert inode(phone, "old/_data") != inode(phone, "data/_data")
+    assert [it.name for it in (phone.root / VOLUMES / "old").iterdir()] == ["_data"]
+    assert phone.run(SCRIPT, "keep", "data", "new", "app", "link").returncode == 0
+    assert inode(phone, "new/_data") == inode(phone, "data/_data")
+    assert phone.run(SCRIPT, "stage", "old", "data").returncode == 0
+    assert inode(phone, "data/cloudlet.new") == inode(phone, "old/_data")
+    assert str((phone.root / VOLUMES / "data/cloudlet.new/link").readlink()) == "nowhere"
+
+
+def test_a_copy_that_fails_stays_hidden_and_frees_its_disk(phone):
+    phone.program("cp", 'mkdir "$3"; echo "No space left on device" >&2; exit 1')
+    done = phone.run(SCRIPT, "keep", "data", "old", "app")
+    assert done.returncode == 1
+    assert "No space left on device" in done.stderr
+    left = {it.name for it in (phone.root / VOLUMES / "old").iterdir()}
+    assert left == {"_data", "cloudlet.waits"}
+
+
+@pytest.mark.parametrize("words", [("keep", "data", "old", "app"), ("stage", "data", "data")])
+def test_a_volume_in_use_is_neither_copied_nor_replaced(phone, words):
+    (phone.state / "users").write_text("app_web.1\n")
+    done = phone.run(SCRIPT, *words)
+    assert done.returncode == 1
+    assert "data is still in use by app_web.1" in done.stderr
