@@ -14,7 +14,8 @@ _SYSTEM = re.compile(
 # An entry of /run that is no socket or process id, and that no usual part of a system makes.
 _MADE_AT_RUN_TIME = re.compile(
     r"(/var)?/run/(?!(NetworkManager|avahi-daemon|containerd|cups|dbus|docker|lock|log|netns|openrc"
-    r"|podman|systemd|udev|user|utmp)(/|$))(?!.*\.(sock(et)?|pid|lock)$).+"
+    r"|libvirt|pcscd|podman|pulse|systemd|tailscale|udev|user|utmp)(/|$))"
+    r"(?!.*\.(sock(et)?|pid|lock)$).+"
 )
 _FILE = re.compile(
     r".*([^/]\.(cfg|cnf|conf|crt|db|ini|js|json|key|log|pem|php|properties|py|sh|sql|sqlite3?|toml"

@@ -15,6 +15,7 @@ _BETWEEN = re.compile(r"(?:\s+|#[^\n]*)*+")
 _BLANKS = r"[ \t\v\f\r\x85\xa0]*+"
 _NAME = re.compile(rf"(?:export[ \t]+)?([\w.\[\]-]++){_BLANKS}(?:([=:]){_BLANKS}|(?=\n)|\Z)")
 _VALUE = re.compile(r""""(?:[^"\\]|\\.)*+"|'(?:[^'\\]|\\.)*+'|(?!["'])[^\n]*""", re.DOTALL)
+_OLD_LINE_END = re.compile(r"\r\s*\S")
 _ESCAPE = re.compile(r"\\(0[0-3][0-7]{2}|.)", re.DOTALL)
 _MEANINGS = dict(zip('abfnrtv"\\', '\a\b\f\n\r\t\v"\\', strict=True)) | {"$": "$$"}
 # Linux starts no program with a longer variable. Lines that repeat each other grow fast.
@@ -39,6 +40,12 @@ def parse_env(
             report.problem(place, what)
             break
         position = value.end()
+        if _OLD_LINE_END.search(value[0]) and value[0][0] not in "\"'":
+            report.warn(
+                place,
+                "has the line ends of an old Mac, so the next lines become part of its value; "
+                "save the file with Unix line ends",
+            )
         if name[2]:
             found[name[1]] = _value(value[0], known, place, report)
             known[name[1]] = variables.get(name[1], found[name[1]])

@@ -66,11 +66,11 @@ def translate_folders(draft: Draft, disk: Disk) -> None:
     for name in draft.services:
         _volumes_from(name, draft)
     uses: dict[str, list[_Use]] = {}
+    shared = _shared_below_run(draft)
     for service in draft.services.values():
         if "volumes" in service:
-            kept = [
-                _bind(it) for it in items(service, "volumes") if _stays(it, service, uses, draft)
-            ]
+            mounts = items(service, "volumes")
+            kept = [_bind(it) for it in mounts if _stays(it, service, uses, draft, shared)]
             service["volumes"] = node_like(service["volumes"], kept)
     folders = _Folders(draft, disk, uses)
     # The longest first: a folder's archive depends on what is mounted inside the folder.
@@ -150,7 +150,32 @@ def _bind(item: YamlNode) -> YamlNode:
     return without(without(item, ("bind", "create_host_path")), ("bind", "selinux"))
 
 
-def _stays(item: YamlNode, service: Keys, uses: dict[str, list[_Use]], draft: Draft) -> bool:
+def _may_create(mount: Keys) -> bool:
+    return flag(entries(mount, "bind"), "create_host_path", default=True)
+
+
+def _shared_below_run(draft: Draft) -> set[str]:
+    """Folders below ``/run`` that one service writes for a different one, as for a socket.
+
+    Every other such folder stays a bind, because a program of the phone may make it.
+    """
+    users: dict[str, dict[str, Keys]] = {}
+    for name, service in draft.services.items():
+        for mount in (each.entries() for each in _mounts(service).values()):
+            if text(mount, "type") == "bind" and is_missing_below_run(text(mount, "source")):
+                users.setdefault(text(mount, "source"), {})[name] = mount
+    return {
+        path
+        for path, mounts in users.items()
+        if len(mounts) > 1
+        and all(map(_may_create, mounts.values()))
+        and not all(flag(each, "read_only") for each in mounts.values())
+    }
+
+
+def _stays(
+    item: YamlNode, service: Keys, uses: dict[str, list[_Use]], draft: Draft, shared: set[str]
+) -> bool:
     """Whether the mount needs no translation. Otherwise, ``uses`` gets it."""
     keys = item.entries() if item.is_mapping else {}
     path, target = text(keys, "source"), text(keys, "target")
@@ -162,14 +187,13 @@ def _stays(item: YamlNode, service: Keys, uses: dict[str, list[_Use]], draft: Dr
     if path == "/etc/timezone":
         draft.note("mounts that are left out, because postmarketOS has no such file", path)
         return False
-    if path.startswith("/"):
-        may_create = flag(entries(keys, "bind"), "create_host_path", default=True)
-        # No volume, because a program of the phone may make this folder in a running lab.
+    if path.startswith("/") and path not in shared:
+        may_create = _may_create(keys)
         if may_create and is_missing_below_run(path):
             item.report.warn(
                 item.path,
                 f"the service starts only on a phone that has {path}, because Swarm does not make "
-                "it; to share a folder between services, mount a named volume in each of them. For "
+                "it; for a folder of the service's own, mount a named volume. For "
                 "the phone's own folder, write the long form with bind: {create_host_path: false}",
             )
         if is_system(path) or not may_create:
@@ -211,20 +235,15 @@ class _Folders:
     def _file(self, entry: Entry) -> None:
         uses, key = self._uses[entry.path], key_of(entry.path, "file")
         self._note_private([entry])
-        if not 0 < entry.size <= LARGEST["config"] or any(use.writable for use in uses):
+        fits = 0 < entry.size <= LARGEST["config"]
+        data = self._disk.read(entry.path) if fits else b""
+        is_database = data.startswith(_SQLITE)
+        if not fits or any(use.writable or (is_database and not use.read_only) for use in uses):
             name = posixpath.basename(entry.path)
             self._volume(entry.path, key, uses, {name: entry}, subpath=name)
             return
-        data = self._disk.read(entry.path)
         add_config(self._draft, key, data, uses[0].place)
         for use in uses:
-            # No volume, because that would restart a service that only reads the database.
-            if data.startswith(_SQLITE) and not use.read_only:
-                use.place.report.warn(
-                    use.place.path,
-                    f"{_shown(entry.path)} is a SQLite database, and the service cannot write into "
-                    "it; add :rw to the mount, or :ro if the service only reads it",
-                )
             self._draft.note(_CONFIGS if use.read_only else _NO_WRITING, _shown(entry.path))
             rights: dict[str, Value] = {"mode": entry.usual_mode & 0o555}
             if _is_private(entry):

@@ -261,25 +261,39 @@ def test_groups_and_a_protocol_in_capitals_are_taken() -> None:
 
 
 @pytest.mark.parametrize(
-    ("mount", "warns"),
+    ("mount", "kind"),
     [
-        ("/run/notes:/s", True),
-        ("/var/run/notes:/s", True),
-        ("/run/dbus:/run/dbus", False),
-        ("/var/run/docker.sock:/s", False),
-        ("{type: bind, source: /run/notes, target: /s, bind: {create_host_path: false}}", False),
+        ("/run/notes:/s", "volume"),
+        ("/var/run/notes:/s", "volume"),
+        ("/run/notes:/s:ro", "bind"),
+        ("/run/dbus:/run/dbus", "bind"),
+        ("/var/run/docker.sock:/s", "bind"),
+        ("{type: bind, source: /run/notes, target: /s, bind: {create_host_path: false}}", "bind"),
     ],
 )
-def test_a_folder_below_run_that_no_phone_has_gets_a_warning(mount: str, warns: bool) -> None:
+def test_a_folder_below_run_that_services_share_is_one_volume(mount: str, kind: str) -> None:
     spec = ours(app(f"volumes: [{mount}]", f"volumes: [{mount}]"))
-    assert any("mount a named volume" in line for line in spec.warnings) == warns
-    assert {each.type for each in spec.services["web"].mounts} == {"bind"}
+    ((first,), (second,)) = (each.mounts for each in spec.services.values())
+    assert (first.type, first.source) == (kind, second.source)
 
 
-@pytest.mark.parametrize(("mode", "warns"), [("", True), (":ro", False), (":rw", False)])
-def test_a_sqlite_file_that_would_be_read_only_gets_a_warning(mode: str, warns: bool) -> None:
+@pytest.mark.parametrize(("text", "warns"), [("A=1\rB=2\r", True), ("A=1\r\nB=2\r\n", False)])
+def test_an_env_file_with_the_line_ends_of_an_old_mac_gets_a_warning(text, warns) -> None:
+    Path(".env").write_bytes(text.encode())
+    spec = ours(app("environment: [A]"))
+    assert any("line ends of an old Mac" in line for line in spec.warnings) == warns
+
+
+def test_a_folder_below_run_of_one_service_stays_the_phones_with_a_warning() -> None:
+    spec = ours(app("volumes: ['/run/notes:/s']"))
+    assert any("only on a phone that has /run/notes" in line for line in spec.warnings)
+    assert [each.type for each in spec.services["web"].mounts] == ["bind"]
+
+
+@pytest.mark.parametrize(("mode", "writable"), [("", True), (":rw", True), (":ro", False)])
+def test_a_service_can_write_into_a_sqlite_file(mode: str, writable: bool) -> None:
     with closing(sqlite3.connect("notes.db")) as database:
         database.execute("create table t(x)")
-    spec = ours(app(f"volumes: ['./notes.db:/data/notes.db{mode}']"))
-    assert any("./notes.db is a SQLite database" in line for line in spec.warnings) == warns
-    assert bool(spec.services["web"].mounts) == (mode == ":rw")
+    web = ours(app(f"volumes: ['./notes.db:/data/notes.db{mode}']")).services["web"]
+    written = [it.target for it in web.mounts if it.type == "volume" and not it.read_only]
+    assert (written, len(web.configs)) == ((["/data/notes.db"], 0) if writable else ([], 1))
