@@ -23,13 +23,17 @@ from components.remote.tunnel import copy
 from .https_status import address_to_ask
 
 SECONDS = 5.0
+# A busy phone accepts a connection at once, but its application may be slow.
+ANSWER_SECONDS = 15.0
+_TOO_LATE = "no answer in time"
+_NO_MANAGER = "no manager answers"
 
 
 def probe_pages(lab: DeployedLab) -> dict[str, str]:
     """By title, the reason why a page does not answer, or an empty text."""
     jobs = {title: partial(_fault, lab, address) for title, address in lab.pages.items()}
-    answers = gather(jobs, 3 * SECONDS)
-    return {title: str(answers.get(title, f"no answer within {SECONDS:.0f} s")) for title in jobs}
+    answers = gather(jobs, 2 * SECONDS + ANSWER_SECONDS)
+    return {title: str(answers.get(title, _TOO_LATE)) for title in jobs}
 
 
 def of_pages(
@@ -38,7 +42,10 @@ def of_pages(
     """``faults`` are from :func:`probe_pages`."""
     services = {title: service.name for service in running.services for title in service.pages}
     for title, fault in faults.items():
-        if fault:
+        if fault == _NO_MANAGER:
+            text = f'cloudlet cannot check the page "{title}" at {pages[title]}, because {fault}'
+            yield Problem(kind="page-silent", subject=title, message=text)
+        elif fault:
             advice = (
                 f"`{hint('logs', service=services[title])}` shows what its service prints, and "
                 f"`{hint('restart', service=services[title])}` starts it anew"
@@ -56,7 +63,13 @@ def _fault(lab: DeployedLab, address: str) -> str:
     if entry in inside and all(phone.ssh_host != phone.address for phone in phones):
         # This computer is in a different network, where the address may belong to a stranger.
         return fault_of(address, partial(_through, lab.managers, entry))
-    return fault_of(address, lambda port: socket.create_connection((entry, port), SECONDS))
+    return fault_of(address, partial(_directly, entry))
+
+
+def _directly(address: str, port: int) -> socket.socket:
+    connection = socket.create_connection((address, port), SECONDS)
+    connection.settimeout(ANSWER_SECONDS)
+    return connection
 
 
 def fault_of(address: str, connect: Callable[[int], AbstractContextManager[socket.socket]]) -> str:
@@ -72,7 +85,7 @@ def fault_of(address: str, connect: Callable[[int], AbstractContextManager[socke
             page.request("GET", place.path or "/")
             status = page.getresponse().status
     except TimeoutError:
-        return f"no answer within {SECONDS:.0f} s"
+        return _TOO_LATE
     except (OSError, http.client.HTTPException) as error:
         return (getattr(error, "strerror", "") or reason(error)).lower()
     return f"it reports the error {status}" if status >= 500 else ""
@@ -95,11 +108,11 @@ def _through(managers: Sequence[Host], address: str, port: int) -> Generator[soc
     try:
         manager, _ = first_answer(managers, log_in, SECONDS, "whether it does")
     except OperationError:
-        raise OSError("no manager can ask it") from None
+        raise OSError(_NO_MANAGER) from None
     here, there = socket.socketpair()
     line = f"busybox nc {address} {port}{ENDS_LAST}"
     with here, there, logins.connect(manager) as session, session.open_channel(line) as far:
         for source, target in ((there, far), (far, there)):
             threading.Thread(target=copy, args=(source, target), daemon=True).start()
-        here.settimeout(SECONDS)
+        here.settimeout(ANSWER_SECONDS)
         yield here

@@ -183,7 +183,8 @@ def test_the_file_has_the_problems_of_status_and_a_wrong_place_is_a_sentence(
     page_file.write(tmp_path / "lab.html", looked, [problem])
     written = (tmp_path / "lab.html").read_text()
     assert "The lab lab has 1 problem:" in written
-    assert f"<li>{problem.message}</li>" in written
+    assert f"<li>{problem.message}</li>" in re.sub("</?code>", "`", written)
+    assert "<code>make " in written
     assert "2 of 2 phones are well" in written
     assert [file.name for file in tmp_path.iterdir()] == ["lab.html"]
     with pytest.raises(OperationError, match="cannot be written: No such file or directory"):

@@ -177,6 +177,16 @@ def test_a_page_answers_unless_it_reports_its_own_failure(status: int, fault: st
         assert fault_of(f"http://shop-school.local:{server.server_port}") == fault
 
 
+def test_a_page_that_no_manager_can_ask_is_not_blamed() -> None:
+    def through_nobody(port: int):
+        return page_problems._through([], "10.0.0.1", port)
+
+    pages = {"The shop": "http://10.0.0.1"}
+    faults = {"The shop": page_problems.fault_of(pages["The shop"], through_nobody)}
+    (problem,) = page_problems.of_pages(pages, faults, swarm([], []))
+    assert problem.message.startswith('cloudlet cannot check the page "The shop"')
+
+
 def test_a_closed_page_is_named_with_the_service_to_look_at() -> None:
     web = service("shop_web", Labels={"cloudlet.page.80": "The shop"})
     with socket.socket() as closed:
