@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Annotated
 
@@ -114,6 +115,10 @@ def _domain(value: str) -> str:
             "clients ask no name server for names that end with .local; remove this setting to "
             "use mDNS, or write a domain such as school.internal"
         )
+    if not value.isascii():
+        with suppress(UnicodeError):
+            coded = value.encode("idna").decode()
+            raise ValueError(f"DNS has only ASCII letters; write the Punycode, probably {coded}")
     if not re.fullmatch(_DOMAIN, value):
         raise ValueError(
             f"{quoted(value)} is not a domain; write one like school.internal or "

@@ -260,7 +260,7 @@ def _restore_file(stack: PulumiStack, backup: Backup, echo: Callable[[str], None
         stack.file.write_text(backup.configuration, encoding="utf-8")
         echo(f"restored {stack.file.name} of {backup.day}")
     elif stack.file.read_text(encoding="utf-8") != backup.configuration:
-        echo(f"{stack.file.name} has changed since {backup.day}, so it was not restored")
+        echo(f"{stack.file.name} stays as it is, with your changes since {backup.day}")
 
 
 def _with_backup_host_key(host: Host, keys: Mapping[str, str]) -> Host:

@@ -147,6 +147,7 @@ def test_a_title_stays_text_and_a_secret_stays_off_the_page(tmp_path: Path) -> N
         ),
         ({"domain": "school.local"}, "domain: clients ask no name server"),
         ({"domain": "a.org {"}, "domain: 'a.org {' is not a domain"),
+        ({"domain": "schüle.de"}, "write the Punycode, probably xn--schle-mva.de"),
         ({"certificate": "text"}, "certificate: needs a domain"),
         ({"certificate": "text", "domain": "a.org"}, "certificate: has no certificate in PEM"),
         ({"authority": "text"}, "authority: has no certificate in PEM format, or is"),

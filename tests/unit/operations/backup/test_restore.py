@@ -125,7 +125,7 @@ def test_a_file_that_is_there_stays_as_it_is(world: World) -> None:
     told = world.restore()
     assert world.lab.stack.file.read_text() == "config: {}\n"
     assert told[0] == (
-        "Pulumi.lab.yaml has changed since 2026-11-23 09:30 UTC, so it was not restored"
+        "Pulumi.lab.yaml stays as it is, with your changes since 2026-11-23 09:30 UTC"
     )
 
 
