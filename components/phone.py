@@ -69,6 +69,8 @@ class PhoneArgs:
     """The percentage of charge below which the phone is drained; 0 means never."""
     drain_above: int = battery.HOTTEST
     """The battery's temperature in °C above which the phone is drained; 100 means never."""
+    dns_port: int = 0
+    """The published port that gets the network's questions for port 53; 0 means none."""
     key_in_agent: bool = False
     """Whether ssh-agent has the key, as it must if the key has a passphrase."""
     admission: Admission = field(default_factory=Admission)
@@ -84,6 +86,7 @@ class PhoneArgs:
         for each in self.cleanup:
             check_choice("PhoneArgs.cleanup", each, Cleanup)
         check_range("PhoneArgs.data_path_port", self.data_path_port, 1024, 49151)
+        check_range("PhoneArgs.dns_port", self.dns_port, 0, 65535)
         check_range("PhoneArgs.ceiling", self.ceiling, 1, battery.FULL)
         check_range("PhoneArgs.drain_below", self.drain_below, 0, battery.FULL)
         check_range("PhoneArgs.drain_above", self.drain_above, 1, battery.HOTTEST)
@@ -199,6 +202,7 @@ class Phone(pulumi.ComponentResource):
                     "battery.drainAbove": args.drain_above,
                     # Older states lack this key, and their plan must not name it as a change.
                     **({"battery.untriedSwitches": True} if args.untried_switches else {}),
+                    **({"a name server on port 53": True} if args.dns_port else {}),
                 },
             ),
             pulumi.ResourceOptions(parent=self, depends_on=steps),
@@ -231,7 +235,10 @@ class Phone(pulumi.ComponentResource):
             name="programs.sh",
             arguments=[str(args.ceiling), str(args.drain_below), str(args.drain_above)],
             programs=_enabled_programs(args),
-            variables={"UNTRIED_SWITCHES": "yes" if args.untried_switches else ""},
+            variables={
+                "UNTRIED_SWITCHES": "yes" if args.untried_switches else "",
+                "DNS_PORT": str(args.dns_port),
+            },
         )
         self._steps["programs"] = script.digest()
         opts = pulumi.ResourceOptions(parent=self, depends_on=[after])
@@ -245,6 +252,7 @@ def _enabled_programs(args: PhoneArgs) -> list[str]:
         "watchdog": watchdog,
         "keep_reserves": watchdog,
         "limit_charging": args.ceiling < battery.FULL,
+        "share_dns_port": bool(args.dns_port),
         "drain_phones": battery.drains(args.drain_below, args.drain_above),
     }
     return [name for name, on in switches.items() if on]

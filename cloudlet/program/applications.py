@@ -12,8 +12,8 @@ from components.compose.received import received
 from . import stack_variables
 from .stack_files import LabStacks
 
-# SSH, mail, MQTT and databases.
-_NOT_HTTP = frozenset({22, 25, 465, 587, 993, 1883, 3306, 5432, 5672, 6379, 27017})
+# SSH, mail, DNS, MQTT and databases.
+_NOT_HTTP = frozenset({22, 25, 53, 465, 587, 993, 1883, 3306, 5432, 5672, 6379, 27017})
 _PASSWORD = re.compile(r"(.*?)(?:PASSWORD|PASSWD|PASS|PWD?)|(.*ADMIN_)TOKEN")
 # Passwords with which one service logs in to a different one.
 _OF_SERVERS = re.compile(
@@ -37,7 +37,7 @@ def describe(lab: config.LabConfig, stacks: LabStacks) -> dict[str, dict[str, An
             entry["ports"] = [
                 _address(port, f"{name}_{key}", lab)
                 for key, service in spec.services.items()
-                for port in service.ports
+                for port in service.written_ports
                 if port.protocol == "tcp"
             ]
         if stack.lab_secrets is not None:

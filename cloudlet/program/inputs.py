@@ -29,6 +29,7 @@ from components.phone import PhoneArgs, Wifi
 from components.phones import battery, copy_places, daemon_json
 from components.phones.copy_places import ssh_place
 from components.phones.wifi import Static
+from components.placement import dns_port
 from components.remote.ssh import Host
 from components.volumes.copies import CopiesArgs
 
@@ -105,7 +106,7 @@ def read(
     except (config.ConfigError, compose.ComposeError, image_lock.LockError) as error:
         raise pulumi.RunError(str(error)) from None
     return LabArgs(
-        phones=_phones(lab, root),
+        phones=_phones(lab, root, has_name_server=dns_port.is_wanted(specs.values())),
         password=_password(lab.password),
         roles={name: phone.role for name, phone in lab.phones.items()},
         labels={name: dict(phone.labels) for name, phone in lab.phones.items()},
@@ -160,7 +161,7 @@ def _lab(
     return lab
 
 
-def _phones(lab: config.LabConfig, root: Path) -> dict[str, PhoneArgs]:
+def _phones(lab: config.LabConfig, root: Path, *, has_name_server: bool) -> dict[str, PhoneArgs]:
     key_file = lab.ssh.private_key_file
     login = ssh_login.read(lab.ssh)
     drains = battery.drains(lab.battery.drain_below, lab.battery.drain_above)
@@ -194,6 +195,7 @@ def _phones(lab: config.LabConfig, root: Path) -> dict[str, PhoneArgs]:
             untried_switches=lab.battery.untried_switches,
             drain_below=lab.battery.drain_below,
             drain_above=lab.battery.drain_above,
+            dns_port=dns_port.SPARE_PORT if has_name_server else 0,
             wifi=_wifi(phone.wifi, phone.address),
             cleanup=tuple(sorted(lab.cleanup)),
         )

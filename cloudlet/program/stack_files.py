@@ -14,10 +14,11 @@ from components.compose.service_defaults import with_limits, with_timezone
 from components.config.paths import portable
 from components.images import build_secrets, lab_images
 from components.names import one_machine, proxy, public
-from components.placement import diagnostics, protection
+from components.names.own_hosts import with_own_hosts
+from components.placement import diagnostics, dns_port, protection
 from components.placement.constraints import Node
 from components.placement.pipeline import Ingress, place
-from components.services.reserved import Reserved, name_server_warnings
+from components.services.reserved import Reserved
 
 from . import sandbox, stack_variables
 from .app_folder import AppFolder
@@ -114,6 +115,7 @@ def read_stacks(lab: config.LabConfig, root: Path) -> LabStacks:
     problems += [
         *diagnostics.errors(specs.values(), ingress, nodes),
         *protection.errors(specs, lab.stores, nodes),
+        *dns_port.problems(specs),
     ]
     if problems:
         # A variable may have no value because its name is misspelt in the lab's file.
@@ -122,6 +124,7 @@ def read_stacks(lab: config.LabConfig, root: Path) -> LabStacks:
         *unused,
         *expected,
         *protection.warnings(specs, lab.stores),
+        *dns_port.warnings(lab, specs),
         *diagnostics.writers_across_stacks(specs.values(), nodes),
         *(
             warning
@@ -129,12 +132,23 @@ def read_stacks(lab: config.LabConfig, root: Path) -> LabStacks:
             for warning in (
                 *spec.warnings,
                 *build_secrets.warnings(spec, secrets),
-                *name_server_warnings(spec),
                 *diagnostics.warnings(spec, ingress, nodes),
             )
         ),
     ]
-    return LabStacks(specs=specs, routes=routes, warnings=warnings)
+    return LabStacks(
+        specs=_with_own_hosts(lab, dns_port.on_spare_port(specs)), routes=routes, warnings=warnings
+    )
+
+
+def _with_own_hosts(lab: config.LabConfig, specs: dict[str, StackSpec]) -> dict[str, StackSpec]:
+    """Containers find the names of a domain at its name server."""
+    if lab.names is None or lab.names.domain:
+        return specs
+    return {
+        name: with_own_hosts(spec, stack_variables.hosts(lab, name).values(), lab.proxy_address)
+        for name, spec in specs.items()
+    }
 
 
 def load(

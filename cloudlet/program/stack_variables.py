@@ -9,6 +9,10 @@ from components.project.hints import set_secret
 
 HOST = "CLOUDLET_HOST"
 URL = "CLOUDLET_URL"
+ROOT_CERTIFICATE = "CLOUDLET_ROOT_CERTIFICATE"
+_CERTIFICATE = re.compile(r"-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----")
+# Swarm refuses an empty config, and `add` reads the files before the first `up` makes the root.
+_NO_ROOT = "# This lab has no root certificate."
 
 
 def values(lab: config.LabConfig, stack: config.StackConfig) -> dict[str, str]:
@@ -59,11 +63,19 @@ def with_own_secrets(message: str, stack: config.StackConfig) -> str:
     return message if own == message else own + shared
 
 
+def _root_certificate(lab: config.LabConfig) -> str:
+    """The authority without its key."""
+    authority = lab.names.authority if lab.names else None
+    found = _CERTIFICATE.search(authority.get_secret_value()) if authority else None
+    return f"{found[0] if found else _NO_ROOT}\n"
+
+
 def _variables(
     lab: config.LabConfig, stack: config.StackConfig
 ) -> dict[str, tuple[str, Origin | None]]:
     """Later ones replace earlier ones."""
     found: dict[str, tuple[str, Origin | None]] = {"ENTRY_ADDRESS": (lab.entry_address, None)}
+    found[ROOT_CERTIFICATE] = (_root_certificate(lab), None)
     for name, host in hosts(lab, stack.name).items():
         origin = Origin(key=f"names.{name}", plain=True)
         found[host_variable(name)] = (host, origin)

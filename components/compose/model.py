@@ -257,6 +257,14 @@ class Service:
     guard_port: int = 0
     pinned_volumes: tuple[str, ...] = ()
     default_sysctls: Mapping[str, str] = field(default_factory=dict[str, str])
+    own_hosts: tuple[tuple[str, str], ...] = ()
+    """Like ``extra_hosts``, for the names of its stack. No file sets them, and no digest counts
+    them."""
+
+    @property
+    def written_ports(self) -> tuple[Port, ...]:
+        """The ports at which clients reach the service. Swarm may publish different ones."""
+        return self.as_written.get("ports", self.ports)
 
 
 def with_defaults(service: Service, /, **changes: Any) -> Service:

@@ -8,6 +8,7 @@
 # shellcheck shell=sh
 . include/services.sh
 . include/faults.sh
+. include/nft.sh
 
 # Not with cloudlet's other files, so that a store stays in use if `make down` could not empty it.
 PLACE=/var/lib/cloudlet-failover
@@ -55,7 +56,7 @@ follow_new_name() {
 install_packages() {
 	have btrfs || install_package btrfs-progs
 	have ssh || install_package openssh-client
-	have nft || install_package nftables
+	need_nft
 	have python3 || install_package python3
 	python3 -c 'import sys; sys.exit(sys.version_info < (3, 11))' ||
 		die "failover needs Python 3.11 or newer, and the phone has $(python3 --version); upgrade its system"

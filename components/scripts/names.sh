@@ -12,6 +12,9 @@ RELOAD_DUE=$FOLDER/reload-due
 STARTED_AVAHI=$FOLDER/started-avahi
 NAMES_FIREWALL=/etc/nftables.d/62_cloudlet-names.nft
 NAMES_MARK='names by mDNS'
+# A container reaches its own phone's proxy through the chain input. Docker's package opens that only at the next boot.
+OWN_FIREWALL=/etc/nftables.d/63_cloudlet-own-names.nft
+OWN_MARK='names for containers'
 RELOAD_SECONDS=5
 
 # each_file COMMAND: calls COMMAND FILE MODE TEXT. The Caddyfile comes last, because it names the others.
@@ -132,6 +135,7 @@ serve() {
 	chmod 700 "$FOLDER"
 	each_file write_file
 	reload
+	open_firewall "$OWN_FIREWALL" "$OWN_MARK" "docker*" "tcp dport { 80, 443 }"
 	withdraw_all_but "$@"
 	if [ $# -eq 0 ]; then
 		stop_avahi
@@ -145,6 +149,7 @@ serve() {
 faults() {
 	local host
 	each_file name_changed_file
+	firewall_fault "$OWN_FIREWALL"
 	[ $# -gt 0 ] || return 0
 	if ! service_do status avahi-daemon; then
 		echo "Avahi does not run"
@@ -173,6 +178,7 @@ state() {
 remove() {
 	withdraw_all_but
 	stop_avahi
+	close_firewall "$OWN_FIREWALL" "$OWN_MARK"
 	rm -rf "$FOLDER"
 }
 

@@ -2,6 +2,7 @@
 # variables in front of this text, and an empty text removes its program.
 # shellcheck shell=sh
 . include/services.sh
+. include/nft.sh
 
 # keep NAME TEXT DESCRIPTION [ARGUMENTS]: writes or removes a program. Adds `NAME:` to $programs, or `NAME:restart`
 # if the program has changed.
@@ -44,6 +45,13 @@ main() {
 	fi
 	keep limit-charging "${LIMIT_CHARGING-}" "Stops charging the battery at $1 percent" "$1${UNTRIED_SWITCHES:+ untried}"
 	keep drain-phones "${DRAIN_PHONES-}" "Moves services away from phones that are hot or nearly empty" "$2 $3"
+	if [ -n "${SHARE_DNS_PORT-}" ]; then
+		need_nft
+	fi
+	keep share-dns-port "${SHARE_DNS_PORT-}" "Sends the network's DNS questions to a service" "${DNS_PORT-}"
+	if [ -z "${SHARE_DNS_PORT-}" ]; then
+		remove_dns_rules
+	fi
 	# After all files are written, because each init system then reads all services anew.
 	for program in $programs; do
 		start_service "${program%:*}" "${program#*:}"

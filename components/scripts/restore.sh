@@ -3,6 +3,7 @@
 # Removes images and volumes only if the owner asked for it.
 # shellcheck shell=sh
 . include/services.sh
+. include/nft.sh
 . include/sshd.sh
 
 # Removes what Swarm leaves behind: stopped tasks, as on a phone that was off, and a network that the
@@ -114,9 +115,10 @@ main() {
 		echo "the phone is now $(cat "$CLOUDLET_DIR/name"), so it stays as it is"
 		return
 	fi
-	for program in watchdog exchange-names limit-charging drain-phones keep-reserves; do
+	for program in watchdog exchange-names limit-charging drain-phones keep-reserves share-dns-port; do
 		remove_program "$program"
 	done
+	remove_dns_rules
 	rm -rf "$(reserve_folder)"
 	remove_swarm_leftovers
 	remove_registry

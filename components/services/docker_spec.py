@@ -18,6 +18,8 @@ Spec = dict[str, Any]
 Conceal = Callable[[str], Any]
 # Long enough for a manager to hear that a task has failed.
 PAUSE = 2 * SECOND
+# An alias that tells cloudlet's lines of /etc/hosts from those of a file.
+OWN_HOST = "cloudlet-proxy"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -117,7 +119,10 @@ def _container(service: Service, image: Any, around: ServiceReferences) -> Spec:
         TTY=service.tty,
         OpenStdin=service.stdin_open,
         ReadOnly=service.read_only,
-        Hosts=[f"{ip} {host}" for host, ip in service.extra_hosts],
+        Hosts=[
+            *(f"{ip} {host}" for host, ip in service.extra_hosts),
+            *(f"{ip} {host} {OWN_HOST}" for host, ip in service.own_hosts),
+        ],
         DNSConfig=_omit_empty(
             Nameservers=list(service.dns),
             Search=list(service.dns_search),

@@ -10,7 +10,7 @@ from typing import Any, cast
 from components.compose.model import IMAGE_CHECK
 from components.compose.units import SECOND
 
-from .docker_spec import PAUSE, Spec, health_spec
+from .docker_spec import OWN_HOST, PAUSE, Spec, health_spec
 
 _CONTAINER = ("TaskTemplate", "ContainerSpec")
 _TASK = ("TaskTemplate",)
@@ -94,7 +94,26 @@ def _differing(sent: Spec, running: Spec, *, sort: bool) -> list[str]:
         key
         for key in PLACES
         if _shape(key, _at(sent, key), sort=sort) != _shape(key, _at(running, key), sort=sort)
+        or (key == "extra_hosts" and moved_proxy(running, sent))
     ]
+
+
+def moved_proxy(old: Spec, new: Spec) -> str:
+    """The new address of the stack's own names, if both specs have one and it has changed.
+
+    No other difference of these lines is worth a restart, so an upgrade causes none.
+    """
+    before, after = _proxy_address(old), _proxy_address(new)
+    return after if before and before != after else ""
+
+
+def _proxy_address(spec: Spec) -> str:
+    lines: list[str] = _at(spec, "extra_hosts") or []
+    return next((line.split()[0] for line in lines if _is_own_host(line)), "")
+
+
+def _is_own_host(line: str) -> bool:
+    return line.split()[2:] == [OWN_HOST]
 
 
 def touches(keys: Collection[str], part: str) -> bool:
@@ -143,6 +162,8 @@ def _shape(key: str, value: Any, *, sort: bool) -> Any:
         return _GRACE if value is None else value
     if key == "healthcheck" and _is_for_images(value):
         return None
+    if key == "extra_hosts" and value:
+        value = [line for line in value if not _is_own_host(line)]
     if key in _EXACT:
         return value if isinstance(value, bool) else value or None
     value = _plain(value, sort=sort and key not in _IN_ORDER)

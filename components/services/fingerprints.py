@@ -34,9 +34,10 @@ _FIRST_RELEASE: Final = {
     "placement endpoint_mode logging depends_on",
     "UpdatePolicy": "parallelism delay failure_action monitor max_failure_ratio order",
 }
-# These do not change the spec: an image's digest shows a new build, and the others steer `up`.
+# These change no digest: an image's digest shows a new build, a running service gets its own hosts
+# with its next update, and the others steer `up`.
 _NOT_OF_SPEC = (
-    *("build", "as_written", "may_end"),
+    *("build", "as_written", "may_end", "own_hosts"),
     *("depends_on_done", "depends_on_outside", "depends_on_started"),
 )
 # Keys of the compose file whose names differ from the model's.
@@ -117,6 +118,11 @@ def _spec_digest(
         counts.pop(key, None)
     text = json.dumps([counts, *contents], sort_keys=True, default=fields_of)
     return hashlib.pbkdf2_hmac("sha256", text.encode(), service.name.encode(), 10_000).hex()[:16]
+
+
+def digest_at(digest: str, address: str) -> str:
+    """The digest of an unchanged service whose own hosts have moved to this address."""
+    return hashlib.sha256(f"{digest} {address}".encode()).hexdigest()[:16]
 
 
 def is_digest(text: str) -> bool:

@@ -7,8 +7,6 @@ from ipaddress import ip_address, ip_network
 from components.compose import StackSpec
 from components.config.addresses import SWARM_PORTS
 
-_DNS_PORT = 53
-
 
 @dataclass(frozen=True, kw_only=True)
 class Reserved:
@@ -65,30 +63,3 @@ class Reserved:
                         f"stacks.{spec.name}: networks.{key}: {subnet} contains the address of "
                         f"{', '.join(inside)}; choose a subnet that nothing else uses"
                     )
-
-
-def name_server_warnings(spec: StackSpec) -> Iterator[str]:
-    """A line for each service on port 53. ``spec`` has the changes for the lab's routing.
-
-    postmarketOS looks names up at a server on the phone itself. The mesh redirects a port for all
-    local addresses, also for the phone's own packets. A machine without such a server is not
-    harmed, so this is no mistake.
-    """
-    for service in spec.services.values():
-        modes = {port.mode for port in service.ports if port.published == _DNS_PORT}
-        if "ingress" in modes:
-            harm = (
-                f"the mesh takes port {_DNS_PORT} from each phone's own name server, so the phones "
-                "look up names only while this service answers, and without names they pull no "
-                "image and send no alert"
-            )
-        else:
-            harm = (
-                f"the service cannot start on a phone whose own name server has port {_DNS_PORT}, "
-                "as with postmarketOS"
-            )
-        if modes:
-            yield (
-                f"stacks.{spec.name}: services.{service.name}.ports: {harm}; publish a different "
-                "port, as in 5300:53/udp, and let the router forward its questions to that port"
-            )

@@ -26,10 +26,15 @@ from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
 from components.services import image_volumes, one_time, stopping, volume_data
 from components.services.adoption import keep_equivalent_parts
-from components.services.drift import changed_keys, changed_since_first_release, touches
+from components.services.drift import (
+    changed_keys,
+    changed_since_first_release,
+    moved_proxy,
+    touches,
+)
 from components.services.early_start import EARLY_LABEL
 from components.services.explanation import explain
-from components.services.fingerprints import is_digest
+from components.services.fingerprints import digest_at, is_digest
 from components.services.sending import create_service, replicas_of, update_service
 from components.services.updating import HELD, TRYING
 from components.services.verdict import WORK_SECONDS
@@ -73,6 +78,7 @@ class _Outputs(_Common):
     # Missing if the first release made the service, and nobody has changed it since.
     spec: NotRequired[dict[str, Any]]
     parts: NotRequired[dict[str, str]]
+    file_digest: NotRequired[str]
     docker_id: NotRequired[str]  # of a job
     amiss: NotRequired[str]
     drifted_keys: NotRequired[list[str]]
@@ -104,6 +110,9 @@ class RolloutProvider(Provider):
                 "nothing in the swarm"
             )
         same = before == digest if before else _olds.get("spec_digest") == news["first_digest"]
+        has_specs = _has_spec(_olds) and _has_spec(news)
+        if same and has_specs and (address := moved_proxy(_olds["spec"], news["spec"])):
+            same, digest = False, digest_at(digest, address)
         return CheckResult({**news, "spec_digest": _olds["spec_digest"] if same else digest}, [])
 
     def diff(self, _id: str, _olds: _Outputs, _news: _Inputs) -> DiffResult:
@@ -124,6 +133,8 @@ class RolloutProvider(Provider):
         if not is_digest(olds["spec_digest"]):
             # What a refresh of the first release found.
             yield f"{olds['spec_digest']}; `up` waits until all tasks run"
+        elif olds.get("file_digest") == news["file_digest"]:
+            yield f"{name}: the names of its stack lead to a different address"
         elif "parts" in olds:
             changed = plan_words.service_changes(olds["parts"], news["parts"])
             yield f"{name}: {', '.join(changed) or 'its image is a different version'}"

@@ -280,7 +280,8 @@ def test_the_programs_are_there_as_written_run_at_boot_and_go_again(
 
 def test_a_phone_that_leaves_the_lab_keeps_no_program(phone: FakePhone) -> None:
     before = phone.files()
-    phone.succeeds("programs.sh", "80", "10", "55", **TEXTS)
+    phone.program("nft", "exit 1\n")
+    phone.succeeds("programs.sh", "80", "10", "55", SHARE_DNS_PORT="sleep 1", **TEXTS)
     phone.succeeds("restore.sh", "phone-1", "cloudlet", "yes", "yes", "yes")
     assert phone.files() == before
 
@@ -362,3 +363,28 @@ def test_a_step_goes_on_if_openrc_misses_the_end_of_its_script(phone: FakePhone)
     )
     done = phone.sh(phone.text(script) + "service_do start docker && echo started\n")
     assert done.stdout == "started\n", done.stderr
+
+
+def test_the_program_for_port_53_brings_nft_without_the_packages_firewall(phone: FakePhone) -> None:
+    phone.with_few_programs()
+    phone.program("apk", 'echo "$*" >"$STATE/added"; rc-update add nftables\n')
+    phone.succeeds("programs.sh", "100", "0", "100", SHARE_DNS_PORT="sleep 1", DNS_PORT="20053")
+    assert (phone.state / "added").read_text().endswith(" nftables\n")
+    assert not (phone.state / "nftables.enabled").exists()
+    assert "share-dns-port 20053" in phone.read("etc/init.d/cloudlet-share-dns-port")
+
+
+@pytest.mark.parametrize(
+    "call",
+    [
+        ("programs.sh", "100", "0", "100"),
+        ("restore.sh", "phone-1", "cloudlet", "yes", "yes", "yes"),
+    ],
+)
+def test_the_rules_for_port_53_go_even_if_their_program_was_killed(phone: FakePhone, call) -> None:
+    phone.program("nft", '[ "$*" = "delete table ip cloudlet-dns" ] && rm "$STATE/rules"\n')
+    (phone.state / "rules").touch()
+    phone.succeeds("programs.sh", "100", "0", "100", SHARE_DNS_PORT="sleep 1")
+    assert (phone.state / "rules").exists()
+    phone.succeeds(*call)
+    assert not (phone.state / "rules").exists()

@@ -158,24 +158,6 @@ def test_search_says_which_recommended_applications_never_ran(lab):
     ]
 
 
-@pytest.mark.parametrize(
-    ("routing", "port", "said"),
-    [
-        ("mesh", "'53:53/udp', '53:53'", "phones look up names only while this service answers"),
-        ("host", "'53:53/udp'", "cannot start on a phone whose own name server"),
-        ("mesh", "{target: 53, published: 53, mode: host}", "cannot start on a phone whose own"),
-    ],
-)
-def test_add_and_the_plan_say_what_port_53_does_to_the_phones(lab, routing, port, said):
-    lab.set_all({"cloudlet:routing": routing})
-    assert said in added(lab, web(f"ports: [{port}]"))
-    assert [said in line for line in lab.stacks().warnings if "port 53" in line] == [True]
-
-
-def test_a_name_server_on_a_different_port_gets_no_warning(lab):
-    assert "warning" not in added(lab, web("ports: ['5300:53/udp']"))
-
-
 def test_simulated_phones_count_with_this_computers_processor(tmp_path, platforms, monkeypatch):
     monkeypatch.setattr(platform, "machine", lambda: "x86_64")
     platforms.remove("linux/arm64")
