@@ -1,7 +1,8 @@
-"""Variables that an application needs in a lab, and that its template does not pass on. Pure."""
+"""What an application needs in a lab, and its template does not give it. Pure."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from copy import deepcopy
+from dataclasses import dataclass, field
 
 import yaml
 
@@ -14,15 +15,25 @@ _HEADER = "# cloudlet's corrections of the template. The values are in .env.\n"
 @dataclass(frozen=True, kw_only=True)
 class Correction:
     """The ``services`` get the ``variables``. A value of ``None`` keeps the template's, and
-    ``{pool}`` means the addresses from which the lab's proxy calls."""
+    ``{pool}`` means the addresses from which the lab's proxy calls. ``entrypoint`` is a line for
+    sh, as a compose file has it."""
 
     services: tuple[str, ...]
-    variables: Mapping[str, str | None]
+    variables: Mapping[str, str | None] = field(default_factory=dict[str, str | None])
+    entrypoint: str = ""
 
 
 _BY_TEMPLATE = {
     # It answers only for hosts that it knows: https://github.com/gethomepage/homepage/discussions/5090
     "homepage": Correction(services=("homepage",), variables={"HOMEPAGE_ALLOWED_HOSTS": None}),
+    # It wants a hash of the password, and the template gives it the password:
+    # https://ihatemoney.readthedocs.io/en/latest/configuration.html#admin-password
+    "ihatemoney": Correction(
+        services=("ihatemoney",),
+        entrypoint="ADMIN_PASSWORD=$$(python -c 'import os, werkzeug.security as it; "
+        'print(it.generate_password_hash(os.environ["ADMIN_PASSWORD"]))\') '
+        "&& exec /src/conf/entrypoint.sh",
+    ),
     # It has no sign-up: https://linkding.link/options
     "linkding": Correction(
         services=("linkding",),
@@ -49,7 +60,7 @@ def corrected(template: str, compose: str, pool: str) -> tuple[dict[str, str], d
     """Values for ``.env``, and further files by name. Raises ComposeError if it is not YAML.
 
     A different catalogue may have a different template of this name. So only services that exist
-    get variables, and only those that the compose file does not mention.
+    are corrected, and only in what the compose file does not mention.
     """
     if template not in _BY_TEMPLATE:
         return {}, {}
@@ -57,8 +68,12 @@ def corrected(template: str, compose: str, pool: str) -> tuple[dict[str, str], d
     written = parse(compose, source=template).get("services")
     services = [it for it in correction.services if isinstance(written, dict) and it in written]
     missing = {name: it for name, it in correction.variables.items() if name not in compose}
-    if not services or not missing:
+    keys = {"environment": [*missing]} if missing else {}
+    if correction.entrypoint and "entrypoint" not in compose:
+        keys["entrypoint"] = ["sh", "-c", correction.entrypoint]
+    if not services or not keys:
         return {}, {}
-    override = {"services": {name: {"environment": [*missing]} for name in services}}
+    # Copies, because PyYAML would write an anchor for a shared value.
+    override = {"services": {name: deepcopy(keys) for name in services}}
     values = {name: it.replace("{pool}", pool) for name, it in missing.items() if it is not None}
     return values, {OVERRIDE_FILE: _HEADER + yaml.safe_dump(override)}

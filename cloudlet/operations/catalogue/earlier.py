@@ -12,6 +12,7 @@ from cloudlet.program import sandbox
 from components.compose.report import one_line
 
 from . import source
+from .corrections import OVERRIDE_FILE
 from .template import COMPOSE_FILE, Application
 
 _VERSION = "# The template's version, for a later add: "
@@ -41,8 +42,10 @@ def comparison(folder: Path, shown: str, application: Application, version: str)
         if line and not line.startswith("#") and line not in own
     ]
     if version in compose:
-        return [f"{stays}; its template has not changed"]
-    if _VERSION in compose:
+        if OVERRIDE_FILE not in application.files or (folder / OVERRIDE_FILE).exists():
+            return [f"{stays}; its template has not changed"]
+        lines = [f"{stays}, but it lacks cloudlet's corrections of its template"]
+    elif _VERSION in compose:
         lines = [f"{stays}, but its template has changed"]
     elif lacking:
         lines = [f"{stays}; you edited it, or its template has changed"]

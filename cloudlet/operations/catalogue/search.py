@@ -15,22 +15,28 @@ from components.project.hints import hint
 from . import source
 from .source import Catalogue
 
-# Small applications that ask for nothing of their phone: the name to type, and the template's.
+# Applications that ask for nothing of their phone: the name to type, and the template's.
 RECOMMENDED = {
+    "code-server": "code-server",
     "etherpad": "etherpad",
     "excalidraw": "excalidraw",
     "freshrss": "freshrss",
     "gitea": "gitea-sqlite",
+    "ihatemoney": "ihatemoney",
     "linkding": "linkding",
     "memos": "memos",
     "miniflux": "miniflux",
     "navidrome": "navidrome",
     "nextcloud": "nextcloud-aio",
+    "otterwiki": "otterwiki",
     "privatebin": "privatebin",
     "vaultwarden": "vaultwarden",
+    "wordpress": "wordpress",
 }
-# The templates whose real program runs in a test of tests/lab/catalogue/apps, with a login.
-_TRIED = frozenset({"miniflux"})
+# The templates whose real program runs in tests/lab/catalogue/recommended, with a login.
+_TRIED = frozenset(
+    {"code-server", "gitea-sqlite", "ihatemoney", "miniflux", "otterwiki", "wordpress"}
+)
 _NOT_TRIED = "* not tried"
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shlex
 import subprocess
 import sys
 import threading
@@ -151,6 +152,12 @@ class Visitor:
     def browse(self, *urls: str) -> list[dict[str, Any]]:
         printed = self.run(f"python3 - {' '.join(urls)}", (FILES / "browse.py").read_text())
         return [json.loads(line) for line in printed.splitlines()]
+
+    def steps(self, *steps: dict[str, Any]) -> dict[str, Any]:
+        """The last page, in a browser without cookies. ``browse.py`` describes a step."""
+        pages = self.browse("--steps", *(shlex.quote(json.dumps(each)) for each in steps))
+        assert len(pages) == len(steps), pages
+        return pages[-1]
 
     @contextmanager
     def watching(self, url: str, what: str) -> Iterator[list[bool]]:

@@ -6,20 +6,12 @@ import re
 import pytest
 
 from cloudlet.operations.lifecycle.summary import summary
-from cloudlet.simulator import registry
-from cloudlet.simulator.engine import LocalDaemon
-from cloudlet.simulator.images import build
-from cloudlet.simulator.images.catalogue import DebianImage
-from cloudlet.simulator.images.needed import CADDY
+from tests.lab.support import real_programs
 from tests.lab.support.harness import wait_for
-from tests.lab.support.https import CATALOGUE, NAMES, Visitor, make_authority
+from tests.lab.support.https import CATALOGUE, Visitor, make_authority
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(1)]
 
-MINIFLUX = DebianImage(
-    reference="docker.io/library/debian-miniflux:1",
-    folder=CATALOGUE / "miniflux",
-)
 VAULT = """
 services: {web: {image: "busybox:1", init: true, command: sleep 1d, secrets: [key]}}
 secrets: {key: {environment: KEY}}
@@ -36,9 +28,8 @@ services:
 
 
 @pytest.fixture(scope="module")
-def visitor(lab):
-    docker = LocalDaemon(log=print).ensure()
-    registry.put(docker, NAMES, build(print, docker, [MINIFLUX, CADDY]), print)
+def visitor(lab, tmp_path_factory):
+    real_programs.provide(["miniflux"], tmp_path_factory.mktemp("images"))
     made = Visitor()
     made.arrive()
     yield made

@@ -1,6 +1,9 @@
 """browse.py URL...: uses each application in Chromium, and prints a line of JSON for each.
 
 browse.py --log-in URL USER PASSWORD: fills in a login form, and prints the page that follows.
+
+browse.py --steps JSON...: each step opens its "url", and sends the form with its "fields". It
+prints the page that follows, with the "value" of its "script".
 """
 
 import json
@@ -23,16 +26,26 @@ USE = """(async () => {
   return {url: location.href, title: document.title, heard, uploaded: sent == await answer.text()};
 })()"""  # noqa: E501
 
+# A real application's page may name pictures and fonts on the internet.
+ONLY_THE_LAB = "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE *.local"
+SEND = """{
+  const fields = Object.entries(FIELDS), form = document.getElementsByName(fields[0][0])[0].form;
+  for (const [name, value] of fields) {
+    Object.assign(form.querySelector(`[name="${name}"]`), {value, disabled: false});
+  }
+  HTMLFormElement.prototype.submit.call(form);
+}"""
+
 
 class Chromium:
     """Talks the DevTools protocol over the pipes 3 and 4."""
 
-    def __init__(self, profile):
+    def __init__(self, profile, more):
         # The pipes must not get these two numbers themselves.
         taken = [os.open(os.devnull, os.O_RDONLY) for _ in range(2)]
         (theirs_in, self.out), (self.into, theirs_out) = os.pipe(), os.pipe()
         options = ["--headless", "--no-sandbox", "--disable-background-networking"]
-        options += ["--log-level=3"]
+        options += ["--log-level=3", *more]
         options += ["--no-proxy-server", "--remote-debugging-pipe", f"--user-data-dir={profile}"]
         pipes = [(os.POSIX_SPAWN_DUP2, theirs_in, 3), (os.POSIX_SPAWN_DUP2, theirs_out, 4)]
         self.pid = os.posix_spawnp(
@@ -99,11 +112,28 @@ class Chromium:
             self.message()
         return self.run("({url: location.href, text: document.body.innerText})")
 
+    def step(self, url, fields=None, script="null"):
+        before = self.loads
+        if error := self.call("Page.navigate", url=url).get("errorText"):
+            return {"error": error}
+        while self.loads == before:
+            self.message()
+        if fields:
+            before = self.loads
+            self.run(SEND.replace("FIELDS", json.dumps(fields)))
+            while self.loads == before:
+                self.message()
+        page = self.run("({url: location.href, text: document.body.innerText})")
+        return {**page, "value": self.run(script)}
+
 
 with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
-    browser = Chromium(folder)
+    browser = Chromium(folder, [ONLY_THE_LAB] if sys.argv[1] == "--steps" else [])
     if sys.argv[1] == "--log-in":
         print(json.dumps(browser.log_in(*sys.argv[2:])), flush=True)
+    elif sys.argv[1] == "--steps":
+        for each in sys.argv[2:]:
+            print(json.dumps(browser.step(**json.loads(each))), flush=True)
     else:
         for address in sys.argv[1:]:
             print(json.dumps(browser.use(address)), flush=True)

@@ -91,6 +91,16 @@ def test_add_says_whether_the_template_has_changed(lab, folder):
     assert everything_in(lab.root) == before
 
 
+def test_add_names_corrections_that_a_folder_lacks(lab):
+    publish(lab, COMPOSE.replace("web:", "homepage:"), "", template="homepage")
+    lab.add("homepage")
+    assert "its template has not changed" in lab.add("homepage")
+    (lab.root / "apps" / "homepage" / "compose.override.yaml").unlink()
+    printed = lab.add("homepage")
+    assert "lacks cloudlet's corrections" in printed
+    assert "compose.override.yaml: - HOMEPAGE_ALLOWED_HOSTS" in printed
+
+
 def test_a_folder_without_a_version_is_compared_with_the_template(lab, folder):
     lines = (folder / "compose.yaml").read_text().splitlines(keepends=True)
     (folder / "compose.yaml").write_text("".join([lines[0], *lines[2:]]))

@@ -1,6 +1,7 @@
 services:
   web:
-    image: debian-miniflux:1
+    image: packaged-miniflux:1
+    command: miniflux -c /etc/miniflux.conf
     restart: always
     depends_on: {db: {condition: service_healthy}}
     environment: [ADMIN_USERNAME, ADMIN_PASSWORD, "BASE_URL=http://${HOST}"]

@@ -1,3 +1,4 @@
+# Debian's Miniflux, with the port of the public image.
 ARG BASE=debian:trixie-slim
 FROM ${BASE}
 RUN apt-get update -qq \
@@ -5,4 +6,5 @@ RUN apt-get update -qq \
         dbconfig-no-thanks miniflux >/dev/null \
     && rm -rf /var/lib/apt/lists/*
 USER nobody
-CMD ["miniflux", "-c", "/etc/miniflux.conf"]
+ENV LISTEN_ADDR=0.0.0.0:8080 DISABLE_SCHEDULER_SERVICE=1
+CMD ["miniflux"]

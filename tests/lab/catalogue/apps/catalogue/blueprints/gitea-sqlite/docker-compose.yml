@@ -1,0 +1,7 @@
+services:
+  gitea:
+    image: packaged-gitea:1
+    restart: always
+    volumes: ["data:/data"]
+volumes:
+  data:
