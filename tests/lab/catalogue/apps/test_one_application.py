@@ -4,8 +4,9 @@ import shutil
 import urllib.request
 
 import pytest
+import yaml
 
-from tests.lab.support import built_images
+from tests.lab.support import built_images, versioned_app
 from tests.lab.support.daily_stack import until_ctrl_c
 from tests.lab.support.harness import http
 
@@ -59,6 +60,24 @@ def test_a_change_by_hand_is_shown_and_repaired(lab, folder):
     printed = lab.pulumi("up", "--refresh", "--yes", "--skip-preview").ok().output
     assert "page_web: somebody changed its environment" in printed
     assert "Hello from attic" in http(8000, "/")[1]
+
+
+def test_update_takes_the_data_back_if_the_new_version_migrates_and_dies(lab, folder):
+    image = versioned_app.new_repository()
+    versioned_app.release(image, "1.0", 1)
+    versioned_app.release(image, "1.1", 2, dies_after=2)
+    once = {"restart_policy": {"condition": "none"}}
+    whole = yaml.safe_load(lab.config.read_text())
+    stacks = whole["config"]["cloudlet:stacks"]
+    stacks["notes"] = versioned_app.write_stack(lab, f"{image}:1.0", deploy=once)
+    whole["config"]["cloudlet:lock"] = str(versioned_app.lock_file(lab))
+    lab.config.write_text(yaml.safe_dump(whole, sort_keys=False))
+    lab.up().ok()
+    versioned_app.write_rows()
+    assert versioned_app.update(lab, "notes", "--yes").status == 1
+    versioned_app.assert_old_version_with_every_row(lab)
+    migrated, _ = versioned_app.set_aside(lab, "phone-1")
+    assert versioned_app.rows_in(lab, "phone-1", migrated) == ["2:ada", "2:bob"]
 
 
 def test_a_failed_update_rolls_back(lab, folder):
