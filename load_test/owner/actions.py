@@ -17,6 +17,9 @@ from .rounds import FAULTS, HOME, PLAIN, PLAIN_HOME, SAFE, STANDBY, Step
 _NOTICED, _TAKEN_OVER = 5, 18
 # A leader needs so long to notice that it is alone.
 _LEADERLESS_SECONDS = 10
+_WATCH_SECONDS = 12
+# Only an update that has succeeded offers its way back.
+_UPDATED = "` goes back."
 
 
 class Actions:
@@ -73,6 +76,18 @@ class Actions:
         with self.desk.editing("stacks") as stacks:
             stacks[step.stack]["variables"]["VERSION"] = f"at-{time.time():.0f}"
         self.up()
+
+    def update(self, step: Step, dies_after: int = 0) -> bool:
+        self.owner.release(step.stack, dies_after)
+        return self.owner.follow("update", step.stack, "--seconds", str(_WATCH_SECONDS))
+
+    def update_dies(self, step: Step) -> None:
+        if self.update(step, _WATCH_SECONDS // 2) and _UPDATED in self.owner.last_said.text:
+            raise RoundError(f"`update` has kept a version that dies:\n{self.owner.last_said.text}")
+
+    def update_undo(self, step: Step) -> None:
+        if self.update(step) and _UPDATED in self.owner.last_said.text:
+            self.owner.follow("update", step.stack, "--undo")
 
     def switch_failover(self, step: Step) -> None:
         with self.desk.editing("stacks") as stacks:

@@ -25,8 +25,9 @@ _MENDING = {
     "adopt": ("PHONE",),
     "drill-reboot": ("PHONE",),
     "restart": ("SERVICE",),
+    "update": ("APP",),
 }
-_FLAGS = ("NO_COPY", "YES", "LIST")
+_FLAGS = ("NO_COPY", "YES", "LIST", "UNDO", "IMAGES")
 # "Undo this change" is left out, because the owner wants the change.
 _WAYS = re.compile(
     r"`(?P<command>[^`]+)`"

@@ -92,6 +92,8 @@ def _on_blank_phones(owner: Owner, waiting: list[int], numbers: Sequence[int]) -
 def deployed(owner: Owner) -> Generator[None]:
     """A lab that is well, with both databases and their clients."""
     owner.phones.start_blank(owner.desk.file)
+    for stack in owner.ledgers:
+        owner.release(stack)
     owner.desk.make_state()
     with ExitStack() as clients:
         for writers in owner.writers.values():

@@ -2,6 +2,7 @@
 
 import os
 import pty
+import secrets
 import signal
 import subprocess
 import sys
@@ -48,7 +49,9 @@ class Desk:
             CONFIG_FILE: str(self.file),
             PASSPHRASE: "campaign",
         }
-        self.file.write_text(yaml.safe_dump(_lab_file(own.file, lab), sort_keys=False), "utf-8")
+        self.file.write_text(
+            yaml.safe_dump(_lab_file(own.file, lab, folder), sort_keys=False), "utf-8"
+        )
 
     def make_state(self) -> None:
         # cloudlet makes a Pulumi stack only for a file in the project's folder.
@@ -131,17 +134,20 @@ def _printed(log: Path) -> str:
     return log.read_text("utf-8", "replace").partition("\n")[2]
 
 
-def _lab_file(own: Path, lab: SimulatedLab) -> dict[str, Any]:
+def _lab_file(own: Path, lab: SimulatedLab, folder: Path) -> dict[str, Any]:
     """The user's passwords and routing, with the campaign's phones and stacks."""
     whole = yaml.safe_load(own.read_text("utf-8"))
     config = {key: value for key, value in whole["config"].items() if key in _COPIED}
     config |= yaml.safe_load(configuration.block(lab, PHONES))["config"]
     # It names one machine, but the owner changes the first manager.
     del config["cloudlet:entryAddress"]
+    config["cloudlet:lock"] = str(folder / "lock.yml")
+    # The registry outlives a lab, with the versions of earlier campaigns.
+    token = secrets.token_hex(3)
     config["cloudlet:stacks"] = {
         stack: {
             "file": str(Path(__file__).with_name("stack.yml")),
-            "variables": {"PORT": str(port)},
+            "variables": {"PORT": str(port), "IMAGE": f"campaign/{stack}-{token}:1.0"},
         }
         for stack, port in PORTS.items()
     }

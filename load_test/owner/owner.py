@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 
 from components.remote.swarm_api import wait_until
 
-from . import advice
+from . import advice, releases
 from .advice import ANY, PUT_BACK, SWITCH_ON, UP, WAIT, RoundError, Said, Way, Words
 from .desk import PORTS, Desk
 from .ledger import LIVE, SNAPSHOT, TRANSFER_SECONDS, Allowance, Copy, Ledger, promise, writes_of
@@ -25,6 +25,8 @@ HEAL_SECONDS = 180
 PATIENCE_SECONDS = 60
 _APPLYING = ("up", "refresh", "take-over")
 _UNFINISHED = re.compile(r"the next `\w+ up|is back")
+_DATABASE = Path(__file__).with_name("database.sh").read_text("utf-8")
+_WENT_BACK = re.compile(r"^The update has failed\. .* again", re.MULTILINE)
 _SWITCH_OFF = re.compile(r"\bswitch(?: [\w-]+){1,4} off\b", re.IGNORECASE)
 
 
@@ -50,6 +52,20 @@ class Owner:
         self.removed: dict[str, dict[str, Any]] = {}
         self.backup: Backup | None = None
         self.is_up_due = True
+        self.last_said = Said(ok=True, text="")
+        self._releases = Counter[str]()
+        # By stack: when its last update began, and the servers that had answered until then.
+        self._before_update: dict[str, tuple[float, set[str]]] = {}
+
+    def release(self, stack: str, dies_after: int = 0) -> None:
+        """Puts the next version of the stack's database into the registry."""
+        number = self._releases[stack]
+        self._releases[stack] += 1
+        self._before_update.pop(stack, None)
+        name = self.desk.read("stacks")[stack]["variables"]["IMAGE"].partition(":")[0]
+        settings = {"SCHEMA": number, "DIES_AFTER": dies_after or ""}
+        base, program = "library/postgres:14-alpine", ["sh", "-c", _DATABASE]
+        releases.publish(self.phones.lab, base, f"{name}:1.{number}", settings, program)
 
     def follow(self, *words: str, advised: bool = False) -> bool:
         """Runs the command, and what its failures advise. Returns whether it has succeeded."""
@@ -209,7 +225,13 @@ class Owner:
                         self.begin_fault("power", machine, stays=held.stays)
 
         served = {it: self.writers[it].served() or set() for it in STACKS if words[0] == "backup"}
+        if words[0] == "update" and words[1] not in self._before_update:
+            servers = {it.server for it in self.ledgers[words[1]].writes}
+            self._before_update[words[1]] = time.time(), servers
         said = self.desk.run(words, read)
+        if words[0] == "update":
+            said = self._after_update(words[1], said)
+        self.last_said = said
         if served and said.ok and not any("will be without" in it for it, _, _ in asked):
             if self.backup:
                 self.backup.file.unlink()
@@ -221,6 +243,15 @@ class Owner:
         result = "ok" if said.ok else "fails"
         self.say(f"  [{self.desk.last_log}] {shown}: {result}, {said.seconds:.0f} s")
         return said
+
+    def _after_update(self, stack: str, said: Said) -> Said:
+        """An update that goes back may take the new version's writes out of the database, if it
+        says so. It has ended then, so the owner does not try it again."""
+        ledger, (since, servers) = self.ledgers[stack], self._before_update[stack]
+        if "lacks the new version's writes" in said.text:
+            keeps = {it.number for it in ledger.writes if it.server in servers}
+            ledger.allowances.append(Allowance("set aside by an update", since, time.time(), keeps))
+        return said._replace(ok=said.ok or bool(_WENT_BACK.search(said.text)))
 
     def _confirm(self, words: Words, question: str, asked: float, copies: list[Copy]) -> None:
         """Records the loss to which the owner has said yes. ``copies`` are those of that moment."""

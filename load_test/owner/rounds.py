@@ -53,13 +53,15 @@ _LONG = (
     ("remove-dead", "add"),
     ("switch-failover", "switch-failover"),
 )
-ACTIONS = frozenset({step.kind for step in _SHORT}.union(*_LONG))
+_UPDATES = (("update",), ("update-dies",), ("update-undo",), (), ())
+ACTIONS = frozenset({step.kind for step in _SHORT}.union(*_LONG, *_UPDATES))
 _WITH_AIM = ("recover", "replace", "rename", "remove", "remove-dead")
 _WITH_STACK = ("restore-volumes", "edit", "switch-failover")
 
 
 def draw(seed: int, number: int) -> list[Step]:
-    """One long action, two short ones, and one or two faults. Other rounds have no influence."""
+    """One long action, two short ones, one or two faults, and perhaps an update. Other rounds have
+    no influence."""
     chance = _chance(seed, number)
     aim, stack = chance.choice(_AIMS), chance.choice((SAFE, SAFE, PLAIN))
     (long,) = _deal(_LONG, 1, seed, number)
@@ -76,7 +78,15 @@ def draw(seed: int, number: int) -> list[Step]:
         steps.insert(chance.randint(start + 1, len(steps)), Step("end", target))
         waits, stays = chance.random() < 0.6, chance.random() < 0.6
         steps.insert(start, Step(kind, target, waits=waits, stays=stays))
+    for kind in _deal(_UPDATES, 1, seed, number)[0]:
+        steps.insert(chance.choice(_places_for_update(steps)), Step(kind, stack=stack))
     return steps
+
+
+def _places_for_update(steps: Sequence[Step]) -> list[int]:
+    """`update` runs `up`, so it must not come between the halves of a long action."""
+    halves = [place for place, it in enumerate(steps) if any(it.kind in long for long in _LONG)]
+    return [place for place in range(len(steps) + 1) if not halves[0] < place <= halves[-1]]
 
 
 def _deal(deck: Sequence[Card], count: int, seed: int, number: int) -> list[Card]:

@@ -1,7 +1,8 @@
 # An owner's campaign deploys this file twice: with failover, and without. An edit changes VERSION.
+# IMAGE is PostgreSQL behind database.sh.
 services:
   database:
-    image: postgres:14-alpine
+    image: ${IMAGE}
     environment: {POSTGRES_PASSWORD: campaign, VERSION: "${VERSION:-first}"}
     volumes: ["data:/var/lib/postgresql/data"]
   # One on each phone, so that the client also reaches a home that the other phones have lost.

@@ -10,7 +10,7 @@ ROUNDS = [draw(seed, number) for seed in range(-2, 20) for number in range(1, 13
 
 def test_a_round_has_the_same_steps_in_every_run():
     assert ", ".join(map(str, draw(1, 2))) == (
-        "power home (waits, stays), down, up, end home, failover, status"
+        "power home (waits, stays), down, up, end home, failover, status, update safe"
     )
     assert draw(1, 2) not in (draw(2, 2), draw(1, 3), draw(1, 7))
 
