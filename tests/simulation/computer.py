@@ -34,7 +34,11 @@ TIMERS = Timers(10)
 SHORTEST_SLEEP = 8
 PATIENCE = 600
 # The modules whose clock, threads, connections and output are imitated.
-PACKAGES = ("components.volumes.", "cloudlet.operations.volumes.")
+PACKAGES = (
+    "components.volumes.",
+    "cloudlet.operations.volumes.",
+    "cloudlet.operations.updates.data",
+)
 
 
 class KilledError(BaseException):
@@ -85,7 +89,7 @@ class Computer:
         for names in re.findall(r"First switch (\w) off|(\w) may have newer data", question):
             self.lab.phones["".join(names)].cut_power()
             self.lab.swarm.on_fault()
-        self.lab.rules.has_agreed = True
+        self.lab.rules.has_agreed = self.lab.rules.has_chosen = True
 
     # SSH.
 
@@ -109,7 +113,7 @@ class Computer:
             printed = getattr(self, name)(phone, *words[1:])
         except FailoverError as error:
             raise PhoneError(f"{host.name}: {error}") from None
-        if words[0] not in ("report", "state", "checksum"):
+        if words[0] not in ("report", "state", "checksum", "marks"):
             self.change()
         return printed or ""
 

@@ -8,6 +8,7 @@ from . import faults
 from .lab import Lab
 from .owner import Owner
 from .rules import PROTECTED_AGAIN, SERVES_AGAIN, RuleError
+from .updates import UPDATE_ENDS
 
 EVENTS = 20
 FOR_GOOD = 10**6
@@ -25,6 +26,8 @@ COMMANDS = {
     "restore": 0.2,
     "follow_advice": 0.7,
 }
+# Every fourth life gets these in the place of some events, so that its updates meet each other.
+UPDATES = ("update", "update", "update", "undo_update", "undo_update")
 WITH_PHONE = ("move", "replace")
 KILL = "kill_command"
 WEIGHTS = {**{name: faults.WEIGHTS[it] for name, it in FAULTS.items()}, **COMMANDS, KILL: 1.5}
@@ -72,6 +75,9 @@ def plan(seed, count=EVENTS):
             seed=chance.getrandbits(32),
         )
         events.append(event)
+    if seed % 4 == 1:
+        for place, what in zip(chance.sample(range(count), count // 4), UPDATES, strict=False):
+            events[place] = events[place]._replace(what=what)
     return Plan(seed, phones, tuple(events))
 
 
@@ -111,7 +117,7 @@ class Life:
         lab = self.lab
         lab.chance.seed(event.seed)
         lab.loop.run(event.pause)
-        if event.what in COMMANDS:
+        if event.what in (*COMMANDS, *UPDATES):
             phone = [self._phone(event.phone).name] if event.what in WITH_PHONE else []
             self._command(event.what, *phone)
         elif event.what == KILL:
@@ -207,11 +213,19 @@ class Life:
         error = ""
         for _ in range(PATIENCE):
             error = self._command("refresh_up")
+            if not error and self.owner.updates.pending:
+                self._end_update()
+                error = self._command("refresh_up")
             if not error and self.owner.computer.wait_until(self.lab.swarm.serving, 200):
                 return
             if error:
                 self._command("follow_advice", error)
         raise RuleError(SERVES_AGAIN, f"not after the owner has followed the advice: {error}")
+
+    def _end_update(self):
+        error = self._command("update")
+        if self.owner.updates.pending:
+            raise RuleError(UPDATE_ENDS, f"not in a lab that is well: {error}")
 
     def told(self):
         """The story as text, with the swarm's record wherever it has changed."""

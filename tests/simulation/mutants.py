@@ -11,7 +11,7 @@ from components.remote.ssh import PhoneError
 from components.volumes import decision, switching
 from components.volumes.locating import Kind, VolumeScan
 
-from . import rules
+from . import rules, updates
 from .disk import STACK
 
 
@@ -97,6 +97,11 @@ def the_home_does_not_stop_itself(patch):
     return {rules.ONE_WRITER}
 
 
+def the_old_version_does_not_wait_for_the_standby(patch):
+    patch(updates.Updates, "await_standby", lambda *_: None)
+    return {updates.OLD_ON_MIGRATED}
+
+
 ALL = (
     an_old_record_hides_newer_plain_volumes,
     up_overlooks_the_snapshot_of_a_former_standby,
@@ -106,4 +111,5 @@ ALL = (
     a_home_out_of_the_swarm_never_hands_over,
     a_tick_deletes_the_store_that_is_just_adopted,
     the_home_does_not_stop_itself,
+    the_old_version_does_not_wait_for_the_standby,
 )

@@ -25,6 +25,7 @@ from .computer import Computer, KilledError, service_spec
 from .disk import SERVICE, STACK, VOLUME
 from .phone import Phone
 from .swarm import MANAGERS
+from .updates import Updates
 
 PROVIDERS = {
     "Volumes": VolumesProvider(),
@@ -78,6 +79,7 @@ class Owner:
         self.successes = Counter()
         self._backup = None
         self._was_killed = False
+        self.updates = Updates(self)
         self._learn_hosts()
 
     def run(self, command, *arguments):
@@ -194,14 +196,10 @@ class Owner:
         self._ensure("VolumeLabels", labels | access | protected)
         if doubts:
             raise HomeError(doubts[VOLUME])
-        swarm = self.lab.swarm
-        if not swarm.service:
-            swarm.service = service_spec()
-            swarm.stir()
-            self.computer.wait_converged()
+        self.updates.deploy()
         if not self.has_failover:
             self._delete_failover()
-        self.is_settled = True
+        self.is_settled = not self.updates.pending
 
     def _prepare_phones(self, *, repairs):
         answering = self._answering()
@@ -264,12 +262,20 @@ class Owner:
         self.up()
 
     def failover(self):
-        failover_command.fail_over(self._running_lab(), STACK, self.computer.echo, yes=True)
+        failover_command.fail_over(self.running_lab(), STACK, self.computer.echo, yes=True)
 
     def move(self, phone, volume=VOLUME, copy=True):
-        move.move(self._running_lab(), volume, phone, self.computer.echo, copy=copy, yes=True)
+        move.move(self.running_lab(), volume, phone, self.computer.echo, copy=copy, yes=True)
 
-    def _running_lab(self):
+    def update(self):
+        self.updates.update()
+        self.up()
+
+    def undo_update(self):
+        self.updates.undo()
+        self.up()
+
+    def running_lab(self):
         if "Volumes" not in self.state.resources:
             raise OperationError("the lab is not running")
         return self.deployed()
@@ -306,7 +312,7 @@ class Owner:
             self.backup()
         home, files, swarm_id, records, resources = self._backup
         lab, swarm = self.lab, self.lab.swarm
-        self.is_settled, lab.rules.has_agreed = False, True
+        self.is_settled, lab.rules.has_agreed, lab.rules.has_chosen = False, True, True
         self.state.resources = dict(resources)
         state = self.state.export()
         swarm.end()

@@ -30,6 +30,7 @@ class Container:
     missed_fence: bool
     fence_end: float | None = None
     is_orphan: bool = False
+    version: int = 0
 
 
 @dataclass(frozen=True, kw_only=True)

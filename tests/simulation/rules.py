@@ -3,6 +3,8 @@
 The rules know the truth: which writes each copy has.
 """
 
+from dataclasses import replace
+
 NEWEST_WINS = "rule 1, the newest copy wins"
 NEVER_EMPTY = "rule 2, a volume never starts empty"
 NO_COPY_DELETED = "rule 3, no copy is deleted without a descendant"
@@ -32,6 +34,8 @@ class Rules:
         self._next_write = 1
         self._newest_container = 0
         self.takeovers = self.hand_overs = 0
+        # Whether the owner has ever chosen a copy, and the rules of updates.py.
+        self.has_chosen, self.versions = False, None
 
     def on_record(self, old, new, proposer):
         if old.is_on and new.is_on and new.home != old.home:
@@ -50,6 +54,8 @@ class Rules:
             self.replicated |= latest.files.writes
 
     def on_start(self, phone):
+        if self.versions:
+            self.versions.on_start(phone)
         writes = phone.container.files.writes
         if missing := self.served & ~writes:
             may_lose = self._was_taken_over and not missing & self.replicated
@@ -75,10 +81,14 @@ class Rules:
                 container.subvolume.changes += 1
             if is_newest:
                 self.served |= self._next_write
+            if self.versions:
+                self.versions.on_write(container, self._next_write)
             self._next_write <<= 1
 
     def on_removed(self, phone, files):
         """The files are deleted, or `volumes` lists them no more."""
+        if self.versions and (given_up := self.versions.given_up()):
+            files = replace(files, writes=files.writes & ~given_up)
         phones = (phone, *self._lab.phones.values())
         if any(_descends(copy, files) for each in phones for copy in listed_copies(each)):
             return
@@ -91,7 +101,7 @@ class Rules:
         know what is missing."""
         copies = (it for phone in self._lab.phones.values() for it in _writable_copies(phone))
         if not any(copy and not self.served & ~copy.writes for copy in copies):
-            self.has_agreed = True
+            self.has_agreed = self.has_chosen = True
 
 
 def _descends(copy, files):

@@ -20,7 +20,7 @@ def test_lives_keep_the_five_rules_and_serve_again(capsys):
     counts = assert_all_pass(range(LIVES), capsys)
     assert counts["lives"] == LIVES
     # Otherwise the faults would be too mild, or would let no command end.
-    rare = {it: counts[it] for it in ("takeovers", "hand_overs", *life.COMMANDS)}
+    rare = {it: counts[it] for it in ("takeovers", "hand_overs", *life.COMMANDS, *life.UPDATES)}
     assert min(rare.values()) > LIVES / 100, rare
 
 
