@@ -12,8 +12,11 @@ UNIT_TESTS = $(PYTHON) -m pytest -q --numprocesses logical --maxprocesses 4 --di
 # A target only forwards to the command with its name. A value travels in the environment, so the shell does not read it.
 FORWARD = @exec $(CLOUDLET) $@ --stack $(STACK)
 option = $(if $($(1)),$(2) "$$$(1)")
-# YES=no must not answer yes.
-flag = $(if $(filter-out 0 n N no No NO false False FALSE off Off OFF,$($(1))),$(2))
+MEANS_YES := 1 y Y yes Yes YES t T true True TRUE on On ON ok Ok OK
+MEANS_NO := 0 n N no No NO f F false False FALSE off Off OFF
+# $(call flag,VARIABLE,OPTION): the option if the variable means yes. A guess at YES=never could delete data.
+flag = $(if $(call is_unclear,$($(1))),$(error $(1)=$($(1)) is neither yes nor no; write $(1)=1 or $(1)=0))$(if $(filter $(MEANS_YES),$($(1))),$(2))
+is_unclear = $(word 2,$(1))$(filter-out $(MEANS_YES) $(MEANS_NO),$(1))
 COMMAND_LINE = $(if $(filter command,$(origin COMMAND)),$(error `make $@` has no COMMAND; write CMD))$(if $(value CMD),-- sh -c '$(subst ','\'',$(value CMD))')
 # $(call typos,RIGHT,WRONG...): make ignores an unknown variable, and the command would then take all volumes, or all phones.
 typos = $(foreach wrong,$(2),$(if $(filter command,$(origin $(wrong))),$(error `make $@` has no $(wrong); write $(1)=$($(wrong)))))
@@ -35,7 +38,7 @@ help:
 	@sed -n -e 's/^##@ //p' -e 's/^\([a-z-]*\):.*## /  \1\t/p' Makefile | expand -t 16
 	@echo "cloudlet itself:" $$(sed -n 's/^\([a-z-]*\):.*#@ .*/\1/p' Makefile)
 
-##@ A lab: make TARGET STACK=<lab>; without STACK it is dev, the simulated lab
+##@ A lab: make TARGET STACK=<lab>. STACK names a lab, not an application; without it, dev, the simulated lab
 
 up: ready ## start the lab, or change it, as Pulumi.<lab>.yaml says
 	$(FORWARD) $(call flag,YES,--yes)
@@ -128,7 +131,7 @@ identify: ready ## let PHONE=... show its name on its screen, blink and vibrate
 	$(FORWARD) "$$PHONE"
 
 upgrade: ready ## install newer packages on one phone after the other
-	$(if $(filter command,$(origin PHONES)),$(error `make upgrade` has no PHONES; write PHONE=phone-2 for one phone, or nothing for all))
+	$(call typos,PHONE,phone phones PHONES)$(call no_bare_word,PHONE=$(BARE_WORD))
 	$(FORWARD) $(if $(PHONE),"$$PHONE") $(call option,TIME,--seconds) $(call flag,YES,--yes)
 
 drill-reboot: ready ## reboot PHONE=..., and check that it is back within 180 s
@@ -160,7 +163,7 @@ backup: ready ## save the lab and its volumes in one encrypted FILE=...
 	$(CHECK_VOLUMES)
 	$(FORWARD) $(call option,FILE,--file) $(call option,VOLUMES,--volumes) $(call flag,YES,--yes)
 
-backup-test: ready ## check that the newest scheduled copies can be restored
+backup-test: ready ## check the newest scheduled copies, not a backup's file
 	$(FORWARD)
 
 restore: ready ## restore the lab from FILE=..., or only VOLUMES=...

@@ -129,12 +129,26 @@ def test_a_search_for_a_bare_word_names_the_variable(checkout: Checkout) -> None
     assert checkout.asked == ["ready"]
 
 
-def test_a_misspelt_phone_does_not_upgrade_all_phones(checkout: Checkout) -> None:
-    assert "write PHONE=phone-2" in checkout.make("upgrade", "PHONES=phone-2").stderr
+@pytest.mark.parametrize("typed", ["PHONES=phone-3", "phone=phone-3", "phone-3"])
+def test_a_misspelt_phone_does_not_upgrade_all_phones(checkout: Checkout, typed: str) -> None:
+    assert "write PHONE=phone-3" in checkout.make("upgrade", typed).stderr
     assert checkout.asked == ["ready"]
 
 
-@pytest.mark.parametrize(("value", "is_yes"), [("1", True), ("0", False), ("No", False)])
+@pytest.mark.parametrize("value", ["never", "nein", "yes no", "00"])
+def test_a_flag_that_is_neither_yes_nor_no_runs_nothing(checkout: Checkout, value: str) -> None:
+    done = checkout.make("delete-volume", "VOLUME=v", f"YES={value}")
+    assert f"YES={value} is neither yes nor no; write YES=1 or YES=0" in done.stderr
+    assert (done.returncode, checkout.asked) == (2, ["ready"])
+
+
+@pytest.mark.parametrize(
+    ("value", "is_yes"),
+    [
+        *((value, True) for value in ("1", "y", "yes", "True", "ON")),
+        *((value, False) for value in ("", "0", "No", "false", "off")),
+    ],
+)
 def test_no_does_not_switch_a_flag_on(tmp_path: Path, value: str, is_yes: bool) -> None:
     Checkout(tmp_path).make("move", "VOLUME=v", "PHONE=p", f"NO_COPY={value}", f"YES={value}")
     asked = (tmp_path / "asked").read_text()
