@@ -5,17 +5,19 @@ phone's old settings, and it must not fail or wait forever if the phone is dead.
 """
 
 import base64
+import os
 import time
 from collections.abc import Iterable, Sequence
+from pathlib import Path
 from typing import NotRequired, TypedDict
 
 import paramiko
 import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, Resource, UpdateResult
 
-from components.dynamic import Provider, echo, echo_once, plan_words
+from components.dynamic import COMMAND, Provider, echo, echo_once, plan_words
 from components.dynamic.props import HostProps
-from components.project.hints import hint
+from components.project.hints import DEFAULT_STACK, hint
 from components.remote import shell
 from components.remote.logins import connect
 from components.remote.scripts import run_script
@@ -92,6 +94,8 @@ class ContactProvider(Provider):
         except PhoneError as error:
             # A dead phone must not stop a destroy; we print what stays on it.
             echo_once(str(error))
+            if _goes_with_the_lab(host):
+                return
             echo(
                 f"{host.name} still has its place in the swarm and cloudlet's settings of Docker. "
                 f"When the phone answers again, add it to the lab's file and run `{hint('up')}`; "
@@ -136,8 +140,16 @@ class Contact(Resource, module="cloudlet", name="Contact"):
         )
 
 
+def _goes_with_the_lab(host: Host) -> bool:
+    """Whether this is a simulated phone of the dev lab, which `down` deletes after the destroy."""
+    is_simulated = Path(host.key_file).parent.match(f".cloudlet/labs/{DEFAULT_STACK}")
+    return is_simulated and os.environ.get(COMMAND) == "destroy"
+
+
 def _print_leftovers(host: Host, printed: str) -> None:
     """Prints what stays on the phone; ``printed`` is the output of restore.sh."""
+    if _goes_with_the_lab(host):
+        return
     for line in printed.splitlines():
         if not line.startswith("root_rule="):
             echo(f"{host.name}: {line}")

@@ -12,7 +12,7 @@ from cloudlet.operations.problems import Problem
 from cloudlet.operations.services import ps
 from cloudlet.operations.volumes import copies, standbys
 from cloudlet.toolchain.tables import table
-from components.project.hints import DEFAULT_STACK, simulator_hint
+from components.project.hints import DEFAULT_STACK, hint, simulator_hint
 from components.remote.ssh import PhoneError
 
 from . import health, status_table
@@ -31,14 +31,19 @@ def headline(seen: HealthReport, problems: Sequence[Problem]) -> str:
     )
 
 
+def _of_simulated_phones(seen: HealthReport) -> str:
+    note = f"These phones are simulated: `{simulator_hint('status')}` shows their containers."
+    if any(isinstance(phone, PhoneError) for phone in seen.cluster.phones.values()):
+        return f"{note} `{hint('up')}` starts a phone that is stopped."
+    return note
+
+
 def text(seen: HealthReport, problems: Sequence[Problem]) -> str:
     """The headline with the problems, the tables of phones and copies, and the notes."""
     configured = seen.lab.configured
     notes = health.notes(seen)
     if seen.lab.stack.name == DEFAULT_STACK:
-        notes.append(
-            f"These phones are simulated: `{simulator_hint('status')}` shows their containers."
-        )
+        notes.append(_of_simulated_phones(seen))
     parts = [
         [headline(seen, problems), *(f"- {problem.message}" for problem in problems)],
         table([status_table.COLUMNS, *status_table.rows(configured.phones, seen.cluster)]),

@@ -12,9 +12,10 @@ import pytest
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
+from components.dynamic import COMMAND
 from components.phones import contact
 from components.phones.contact import ContactProvider
-from components.remote.ssh import Host
+from components.remote.ssh import Host, PhoneError
 
 HOST = Host(name="phone-7", host="h", port=22, user="cloudlet", key_file="k")
 RECORDED, OTHER = "ssh-ed25519 AAAA", "ssh-ed25519 BBBB"
@@ -77,3 +78,24 @@ def test_destroy_says_once_what_lets_the_next_up_in(
         "next `make up` needs no password. Remove both before you give a phone away\nphone-8: "
         "volume shop_data could not be removed\n"
     )
+
+
+@pytest.mark.parametrize("answers", [True, False])
+@pytest.mark.parametrize(("command", "advises"), [("destroy", False), ("up", True)])
+def test_down_gives_no_advice_about_simulated_phones_that_it_deletes(
+    monkeypatch, capsys, answers, command, advises
+):
+    def restore(*_arguments):
+        if not answers:
+            raise PhoneError("phone-7 does not answer")
+        return f"root_rule=/etc/sudoers.d/zz-cloudlet-{command}\n"
+
+    monkeypatch.setenv(COMMAND, command)
+    monkeypatch.setattr(contact, "connect", lambda _host: nullcontext())
+    monkeypatch.setattr(contact, "run_script", restore)
+    phone = replace(HOST, key_file="/labs/.cloudlet/labs/dev/id_ed25519").to_inputs()
+    found = dict.fromkeys(contact.FOUND, "no")
+    state = {"phone": phone, "host_key": RECORDED, "found": found, "cleanup": []}
+    ContactProvider().delete("phone-7", state)
+    advice = "give a phone away" if answers else "remove it for good"
+    assert (advice in capsys.readouterr().out) == advises

@@ -17,10 +17,11 @@ from typing import Any
 import pytest
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.monitoring import health, page, page_file
+from cloudlet.operations.monitoring import health, health_report, page, page_file
 from cloudlet.operations.monitoring.health import HealthReport
 from cloudlet.operations.monitoring.status import ClusterStatus
 from cloudlet.operations.nodes import SwarmNode
+from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.services.running import SwarmService, SwarmSnapshot, Task
 from components.phones.survey import Survey
@@ -220,3 +221,21 @@ def test_a_browser_shows_thirty_phones_whole(width: int, tmp_path: Path) -> None
     found = re.search(r'data-seen="(.*?)"', shown)
     assert found
     assert json.loads(unescape(found[1])) == {"wide": False, "cut": 0, "phones": 30}
+
+
+@pytest.mark.parametrize("is_stopped", [True, False])
+def test_status_says_how_to_start_a_stopped_simulated_phone(tmp_path, is_stopped):
+    deployed = lab_of(tmp_path, {"phone-1": "manager", "phone-2": "worker"})
+    stopped = {"phone-2": PhoneError("phone-2 does not answer")} if is_stopped else {}
+    cluster = lab().cluster
+    looked = HealthReport(
+        lab=replace(deployed, stack=PulumiStack(name="dev")),
+        recorded=RecordedState(),
+        cluster=replace(cluster, phones={**cluster.phones, **stopped}),
+        running=RUNNING,
+        reports={},
+        pages={},
+        copied=[],
+    )
+    printed = health_report.text(looked, [])
+    assert ("`make up` starts a phone that is stopped." in printed) == is_stopped
