@@ -73,7 +73,8 @@ stack = click.option(
     callback=_choose_lab,
     is_eager=True,
     shell_complete=completers.labs,
-    help="The lab of Pulumi.LAB.yaml. Default: $STACK, or dev, the simulated lab.",
+    help="The lab of Pulumi.LAB.yaml, not an application's stack. "
+    "Default: $STACK, or dev, the simulated lab.",
 )
 phone = click.argument(
     "phone", callback=not_empty("a phone", phone="phone-2"), shell_complete=completers.phones

@@ -6,12 +6,15 @@ import atexit
 import gc
 import os
 import sys
+from collections.abc import Generator, Mapping
+from contextlib import contextmanager
 from importlib import import_module
 from pathlib import Path
 from types import ModuleType
 from typing import TYPE_CHECKING, cast
 
 from cloudlet import project
+from cloudlet.operations.errors import OperationError, SimulatorStoppedError
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.toolchain import lab_files, plugins
 from cloudlet.toolchain.errors import ToolchainError
@@ -67,23 +70,46 @@ def authority(stack: PulumiStack) -> None:
         ensure(stack)
 
 
-def lab(name: str) -> DeployedLab:
-    """The lab with a way to each of its phones."""
+def lab(name: str, *, phone: str = "", app: str = "") -> DeployedLab:
+    """The lab with a way to each of its phones. ``phone`` and ``app`` are the user's arguments."""
     from cloudlet.operations.labs import open_lab
 
-    return open_lab(stack(name))
+    chosen = stack(name)
+    with _also_naming_unknown(chosen, {"phone": phone, "stack": app}):
+        return open_lab(chosen)
 
 
-def reach(name: str) -> LabHosts:
+def reach(name: str, *, phone: str = "") -> LabHosts:
     """As :func:`lab`, but quicker, and with only what a daily command needs."""
     from cloudlet.operations.reach import open_hosts
     from cloudlet.operations.recorded import not_up
 
-    opened = open_hosts(stack(name))
+    chosen = stack(name)
+    with _also_naming_unknown(chosen, {"phone": phone}):
+        opened = open_hosts(chosen)
     # The command goes on, because an admin without a state may look at a running lab.
     if not opened.recorded.outputs:
         print(f"warning: {not_up(name)}", file=sys.stderr)
     return opened
+
+
+@contextmanager
+def _also_naming_unknown(chosen: PulumiStack, names: Mapping[str, str]) -> Generator[None]:
+    """If the simulated lab does not run, also reports each of ``names`` that the lab's file lacks.
+    Otherwise the user would start the lab only to learn of a typo. In a lab that runs, the command
+    itself decides, because some commands accept a name that has left the file."""
+    try:
+        yield
+    except SimulatorStoppedError as stopped:
+        from cloudlet.operations import plain_file
+
+        written = plain_file.settings(chosen.file) or {}
+        mistakes = [
+            f"{chosen.file.name} has no {kind} {name!r}; it has {', '.join(known)}"
+            for kind, name in names.items()
+            if name and (known := written.get(f"{kind}s")) and name not in known
+        ]
+        raise OperationError("\n".join([*mistakes, str(stopped)])) from None
 
 
 def skip_slow_imports() -> None:

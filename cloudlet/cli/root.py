@@ -39,6 +39,12 @@ class Section(Enum):
 
 
 _SECTIONS: dict[click.Command, Section] = {}
+# The help begins with these commands, in this order, and leaves them out of their sections.
+DAILY: Final = (
+    *("up", "preview", "status"),
+    *("add", "update", "remove"),
+    *("ps", "logs", "exec", "restart", "secret", "backup"),
+)
 
 
 def _debug(_context: click.Context, _parameter: click.Parameter, given: bool) -> None:
@@ -95,10 +101,14 @@ class LazyGroup(click.Group):
         raise click.exceptions.NoSuchCommand(cmd_name, possibilities=known, ctx=ctx)
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        found = [it for name in self.list_commands(ctx) if (it := self.get_command(ctx, name))]
+        found = {
+            name: it for name in self.list_commands(ctx) if (it := self.get_command(ctx, name))
+        }
+        parts = {"Daily use": [found.pop(name) for name in DAILY if name in found]}
         for section in Section:
-            own = [it for it in found if _SECTIONS[it] is section]
-            with formatter.section(section.value):
+            parts[section.value] = [it for it in found.values() if _SECTIONS[it] is section]
+        for title, own in parts.items():
+            with formatter.section(title):
                 formatter.write_dl([(f"{it.name:12}", it.get_short_help_str(80)) for it in own])
 
 
@@ -111,7 +121,11 @@ class LazyGroup(click.Group):
 @_debug_option
 @click.pass_context
 def cloudlet(context: click.Context) -> None:
-    """A Docker Swarm out of old phones. `cloudlet COMMAND --help` has the options."""
+    """A Docker Swarm out of old phones. `cloudlet COMMAND --help` has the options.
+
+    A lab is all phones and applications of one file, Pulumi.LAB.yaml. A stack is the services of
+    one application. Only `--stack LAB` uses Pulumi's word, and chooses a lab.
+    """
     if context.invoked_subcommand is None:
         echo(context.get_help())
 
@@ -131,6 +145,7 @@ def run(group: click.Command, words: Sequence[str]) -> int:
     except click.exceptions.Exit as end:
         return end.exit_code
     except click.ClickException as error:
+        _name_variable_of_make(error)
         error.show()
         return error.exit_code
     except BrokenPipeError:
@@ -156,8 +171,20 @@ def run(group: click.Command, words: Sequence[str]) -> int:
     return 1
 
 
+def _name_variable_of_make(error: click.ClickException) -> None:
+    """Lets the error name ROUNDS instead of --rounds, if that is what the user typed. make puts
+    such a variable into the environment."""
+    if not isinstance(error, click.BadParameter) or not isinstance(error.param, click.Option):
+        return
+    variable = max(error.param.opts, key=len).removeprefix("--").replace("-", "_").upper()
+    if variable in os.environ and is_checkout(SOURCE):
+        error.param_hint = variable
+        # With a context, Click would also print the usage of a command that the user did not type.
+        error.ctx = None
+
+
 def _reader_has_ended() -> bool:
-    """As `head` does in a pipe. A different pipe that breaks is a fault."""
+    """Whether the program that reads our output has ended, as `head` does in a pipe."""
     output = select.poll()
     output.register(sys.stdout, select.POLLERR)
     return bool(output.poll(0))

@@ -3,3 +3,7 @@
 
 class OperationError(Exception):
     """A problem that the user can solve; the text is the whole message."""
+
+
+class SimulatorStoppedError(OperationError):
+    """The lab has simulated phones, and they do not exist now."""

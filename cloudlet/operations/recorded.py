@@ -12,7 +12,7 @@ from cloudlet.toolchain.project import file_backend, parse_invocation, plain_sta
 from components.images.image_lock import Locked
 from components.project.hints import DEFAULT_STACK, hint
 
-from .errors import OperationError
+from .errors import SimulatorStoppedError
 from .pulumi_cli import ROOT, PulumiStack
 
 _DYNAMIC = "pulumi-python:dynamic/cloudlet:"
@@ -44,13 +44,13 @@ def not_up(lab: str) -> str:
 
 
 def check_simulator_runs(stack: PulumiStack, key: Path) -> None:
-    """Raises OperationError without the key that exists as long as the simulated phones."""
+    """Raises SimulatorStoppedError if the simulated phones' key is missing: it goes with them."""
     if (
         stack.name == DEFAULT_STACK
         and current_layout().generated in key.parents
         and not key.exists()
     ):
-        raise OperationError(f"the simulated lab is not running; `{hint('up')}` starts it")
+        raise SimulatorStoppedError(f"the simulated lab is not running; `{hint('up')}` starts it")
 
 
 def read(stack: PulumiStack) -> RecordedState:

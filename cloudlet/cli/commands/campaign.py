@@ -15,12 +15,18 @@ def _seeds(text: str) -> str:
     return text
 
 
+def _rounds(text: str) -> int:
+    if not text.isdecimal() or int(text) < 1:
+        raise click.BadParameter(f"{text!r} is not a number from 1 on; write one like 3")
+    return int(text)
+
+
 @command(Section.LOAD, context_settings={"show_default": True})
 @click.option(
     "--seed", type=_seeds, metavar="N[,N]", default="1", help="The same seed draws the same faults."
 )
-@click.option("--rounds", type=click.IntRange(1), default=10, help="How many rounds run.")
-@click.option("--round", "only", type=click.IntRange(1), help="Run only this round.")
+@click.option("--rounds", type=_rounds, metavar="N", default="10", help="How many rounds run.")
+@click.option("--round", "only", type=_rounds, metavar="N", help="Run only this round.")
 @click.option("--lab", metavar="NAME", default="dev", help="The simulated lab that has the phones.")
 @click.option(
     "--owner", is_flag=True, help="Also act as an owner, on blank phones; never on dev's."

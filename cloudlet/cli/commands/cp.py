@@ -27,4 +27,4 @@ def run(source: str, target: str, phone: str, yes: bool, stack: str) -> None:
 
     from cloudlet.operations.files.copying import copy_files
 
-    copy_files(prepare.lab(stack), request, phone, echo, yes=yes)
+    copy_files(prepare.lab(stack, phone=phone), request, phone, echo, yes=yes)

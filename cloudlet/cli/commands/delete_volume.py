@@ -16,4 +16,4 @@ def run(volume: str, phone: str, yes: bool, stack: str) -> None:
     """
     from cloudlet.operations.volumes.delete import delete
 
-    delete(prepare.lab(stack), volume, phone, echo, yes=yes)
+    delete(prepare.lab(stack, phone=phone), volume, phone, echo, yes=yes)

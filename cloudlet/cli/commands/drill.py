@@ -17,4 +17,6 @@ from components.project.hints import DEFAULT_STACK
 def run(stack: str, lab: str | None, **given: Any) -> int:
     """Lose each phone under load, and count the lost orders."""
     simulated = stack if lab is None and stack == DEFAULT_STACK else lab or None
-    return prepare.load_test().run_drill(prepare.lab(stack), echo, simulated, **given)
+    return prepare.load_test().run_drill(
+        prepare.lab(stack, phone=given["phone"]), echo, simulated, **given
+    )

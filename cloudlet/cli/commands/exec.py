@@ -46,5 +46,5 @@ def run(
 
     # A terminal would change the line ends of a dump that goes into a file.
     terminal = sys.stdin.isatty() and sys.stdout.isatty() and not no_tty
-    host, task = task_exec.find(prepare.reach(stack), service, phone)
+    host, task = task_exec.find(prepare.reach(stack, phone=phone), service, phone)
     task_exec.exec_in_task(host, task, cmd, terminal=terminal, user=user)

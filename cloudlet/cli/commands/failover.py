@@ -12,4 +12,4 @@ def run(app: str, yes: bool, stack: str) -> None:
     """Let the standby of a protected stack take over."""
     from cloudlet.operations.volumes.failover import fail_over
 
-    fail_over(prepare.lab(stack), app, echo, yes=yes)
+    fail_over(prepare.lab(stack, app=app), app, echo, yes=yes)

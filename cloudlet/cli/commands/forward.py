@@ -22,4 +22,4 @@ def run(service: str, port: str, phone: str, stack: str) -> None:
     local, _, inside = port.rpartition(":")
     ports = int(local) if local else None, int(inside)
     with suppress(KeyboardInterrupt):
-        forward.serve(prepare.reach(stack), service, ports, phone, echo)
+        forward.serve(prepare.reach(stack, phone=phone), service, ports, phone, echo)

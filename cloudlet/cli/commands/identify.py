@@ -9,4 +9,4 @@ def run(phone: str, stack: str) -> None:
     """Let a phone show its name on its screen, blink and vibrate."""
     from cloudlet.operations.phones.identify import identify
 
-    identify(prepare.lab(stack).host(phone), echo)
+    identify(prepare.lab(stack, phone=phone).host(phone), echo)

@@ -22,7 +22,7 @@ _state = click.argument("state", type=click.Choice(["on", "off"]))
 @command(Section.TOOLS, cls=click.Group)
 @click.option("--name", default=DEFAULT_STACK, help="Which simulated lab. Default: dev.")
 def run(name: str) -> None:
-    """Control the simulated phones."""
+    """Control the simulated phones; never a lab of real ones."""
     prepare.folder()
     click.get_current_context().obj = SimulatedLab(name=name)
 
@@ -45,7 +45,7 @@ def up(count: int, kind: tuple[str, ...], blank: bool, images_for: Path | None) 
 @click.option("--keep-images", is_flag=True, help="Keep the lab's images in Docker.")
 @click.option("--only-own", is_flag=True, help="Only if the lab runs for this folder.")
 def down(keep_images: bool, only_own: bool) -> None:
-    """Remove the lab, with its containers and images."""
+    """Remove the simulated phones, with their images."""
     commands.down(_lab(), keep_images=keep_images, only_own=only_own)
 
 

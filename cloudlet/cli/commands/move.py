@@ -16,4 +16,4 @@ def run(volume: str, phone: str, no_copy: bool, yes: bool, stack: str) -> None:
     """Move a volume with its services to a different phone."""
     from cloudlet.operations.volumes.move import move
 
-    move(prepare.lab(stack), volume, phone, echo, copy=not no_copy, yes=yes)
+    move(prepare.lab(stack, phone=phone), volume, phone, echo, copy=not no_copy, yes=yes)

@@ -9,6 +9,9 @@ from components.project.hints import DEFAULT_STACK
 @command(Section.LAB)
 @options.stack
 def run(stack: str) -> None:
-    """Show what `up` would change; reaches no phone."""
+    """Show what `up` would change; reaches no phone.
+
+    A `Drain` in the plan drains no phone. It stops one service before that service is deleted.
+    """
     prepare.stack(stack, create=stack == DEFAULT_STACK)
     pulumi(current_layout(), event_log.logged(("preview", "--stack", stack, "--suppress-progress")))

@@ -10,4 +10,4 @@ def run(phone: str, yes: bool, stack: str) -> None:
     """If most managers are lost, let one continue alone."""
     from cloudlet.operations.swarm.recover import recover
 
-    recover(prepare.lab(stack), phone, echo, yes=yes)
+    recover(prepare.lab(stack, phone=phone), phone, echo, yes=yes)

@@ -1,3 +1,4 @@
+from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
 
@@ -38,15 +39,18 @@ def run(
             f"{option_hint('images')} needs the file of a backup, because a scheduled copy does "
             "not know its images"
         )
+    if at:
+        # This mistake needs no phone, so a lab that is off must not hide it.
+        copy_restore.parse_at(at, datetime.now(UTC))
     if show:
-        copy_restore.show(prepare.lab(stack), volumes, phone, echo)
+        copy_restore.show(prepare.lab(stack, phone=phone), volumes, phone, echo)
     elif file:
         # The lab's file may be lost: the backup has one.
         chosen = prepare.stack(stack, check=False)
         deploy = partial(lifecycle.deploy, stack) if images else None
         restore.restore(chosen, Path(file), echo, yes=yes, wanted=volumes, with_images=deploy)
     elif volumes:
-        copy_restore.restore(prepare.lab(stack), volumes, phone, echo, yes=yes, at=at)
+        copy_restore.restore(prepare.lab(stack, phone=phone), volumes, phone, echo, yes=yes, at=at)
     else:
         raise OperationError(
             f"name the file of a backup, as in `{hint('restore', file='backups/<file>')}`; or name "

@@ -21,8 +21,9 @@ def run() -> None:
     """Read or write a secret of the lab's file.
 
     NAME is a name under `secrets`, such as POSTGRES_PASSWORD; `STACK.NAME` for a stack's own
-    secret; or `password`, `wifiPassword`, `backupPassword`, `certificate`, `dnsToken`,
-    `phonePasswords.PHONE` or `logins.REGISTRY.password`.
+    secret, where STACK is an application and not the lab; or `password`, `wifiPassword`,
+    `backupPassword`, `certificate`, `dnsToken`, `phonePasswords.PHONE` or
+    `logins.REGISTRY.password`.
     """
 
 

@@ -14,4 +14,6 @@ def run(phone: str, cmd: tuple[str, ...], stack: str) -> None:
     """Open a shell on a phone, or run a command there."""
     from cloudlet.operations.phones import ssh_command
 
-    ssh_command.exec_ssh(prepare.lab(stack).host(phone), cmd, terminal=sys.stdin.isatty())
+    ssh_command.exec_ssh(
+        prepare.lab(stack, phone=phone).host(phone), cmd, terminal=sys.stdin.isatty()
+    )

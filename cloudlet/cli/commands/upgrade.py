@@ -10,10 +10,15 @@ from cloudlet.cli.root import Section, command, echo
 @options.yes
 @options.stack
 def run(phone: str, seconds: float | None, yes: bool, stack: str) -> None:
-    """Install newer packages on one phone after the other."""
+    """Install newer packages on one phone after the other.
+
+    It first drains the phone: it moves all tasks off that phone.
+    """
     from cloudlet.operations.phones.reboot import SECONDS
     from cloudlet.operations.phones.upgrade import upgrade
 
-    done = upgrade(prepare.lab(stack), phone, echo, seconds=seconds or SECONDS, yes=yes)
+    done = upgrade(
+        prepare.lab(stack, phone=phone), phone, echo, seconds=seconds or SECONDS, yes=yes
+    )
     newest = f"{phone} has" if phone else "all phones have"
     print(f"upgraded {', '.join(done)}" if done else f"{newest} the newest packages")

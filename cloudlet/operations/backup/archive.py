@@ -8,6 +8,7 @@ needs memory or disk for a whole volume at once.
 import gzip
 import io
 import json
+import os
 import tarfile
 import time
 import zlib
@@ -101,7 +102,7 @@ def reserve_file(file: Path) -> Generator[None]:
         file.parent.mkdir(parents=True, exist_ok=True)
         file.touch(mode=0o600, exist_ok=False)
     except FileExistsError as error:
-        raise OperationError(f"{error.filename} exists already; choose a different FILE") from None
+        raise _exists_already(error.filename) from None
     except OSError as error:
         raise OperationError(f"{file} cannot be written: {error.strerror}") from None
     try:
@@ -109,6 +110,16 @@ def reserve_file(file: Path) -> Generator[None]:
     finally:
         if file.exists() and file.stat().st_size == 0:
             file.unlink()
+
+
+def refuse_existing(file: Path) -> None:
+    """Raises OperationError if ``file`` is there already."""
+    if os.path.lexists(file):
+        raise _exists_already(file)
+
+
+def _exists_already(file: Path | str) -> OperationError:
+    return OperationError(f"{file} exists already; choose a different FILE")
 
 
 class BackupWriter:

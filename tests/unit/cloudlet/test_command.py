@@ -41,8 +41,18 @@ def test_there_is_a_word_for_each_thing_that_make_does() -> None:
 def test_help_has_one_line_for_each_command(capsys, monkeypatch) -> None:
     monkeypatch.setenv("COLUMNS", "80")
     assert cli.main([]) == 0
-    lines = capsys.readouterr().out.partition("A lab:")[2].splitlines()
+    lines = capsys.readouterr().out.partition("Daily use:")[2].splitlines()
     assert sorted(line.split()[0] for line in lines if line.startswith(" ")) == sorted(WORDS)
+
+
+def test_help_begins_with_the_commands_of_daily_use(capsys, monkeypatch) -> None:
+    monkeypatch.setenv("COLUMNS", "80")
+    assert cli.main([]) == 0
+    part = capsys.readouterr().out.partition("Daily use:\n")[2].partition("\n\n")[0]
+    first = [line.split()[0] for line in part.splitlines()]
+    assert first[:3] == ["up", "preview", "status"]
+    assert {"add", "logs", "backup"} < set(first)
+    assert "campaign" not in first
 
 
 def test_help_loads_no_slow_library() -> None:

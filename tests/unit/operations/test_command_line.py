@@ -104,11 +104,11 @@ def test_a_mistake_in_the_file_is_reported_by_its_key(
     assert "phonez: unknown key; did you mean phones?" in capsys.readouterr().err
 
 
-@pytest.mark.parametrize("command", [("status",), ("shell", "phone-1"), ("logs", "shop_web")])
-def test_a_simulated_lab_that_does_not_run_is_reported_with_the_command_that_starts_it(
-    pulumi: Pulumi, capsys: pytest.CaptureFixture[str], command: tuple[str, ...], lab_file: Path
-) -> None:
+@pytest.fixture
+def stopped_lab(pulumi: Pulumi, lab_file: Path) -> None:
+    """A lab of simulated phones that do not exist now."""
     values = {
+        "stacks": {"portainer": {"file": "stacks/portainer.yml"}},
         "phones": {"phone-1": {"address": "10.213.1.11", "role": "manager"}},
         "ssh": {"user": "cloudlet", "privateKeyFile": ".cloudlet/labs/none/id_ed25519"},
     }
@@ -119,8 +119,48 @@ def test_a_simulated_lab_that_does_not_run_is_reported_with_the_command_that_sta
             for key, value in values.items()
         }
     )
+
+
+@pytest.mark.usefixtures("stopped_lab")
+@pytest.mark.parametrize("command", [("status",), ("shell", "phone-1"), ("logs", "shop_web")])
+def test_a_simulated_lab_that_does_not_run_is_reported_with_the_command_that_starts_it(
+    capsys: pytest.CaptureFixture[str], command: tuple[str, ...]
+) -> None:
     assert cli.main(command) == 1
     assert capsys.readouterr().err == "the simulated lab is not running; `make up` starts it\n"
+
+
+@pytest.mark.usefixtures("stopped_lab")
+@pytest.mark.parametrize(
+    ("command", "mistake"),
+    [
+        ("shell phone-9", "has no phone 'phone-9'; it has phone-1"),
+        ("upgrade phone-9", "has no phone 'phone-9'; it has phone-1"),
+        ("move shop_data phone-9", "has no phone 'phone-9'; it has phone-1"),
+        ("forward shop_web 80 --phone phone-9", "has no phone 'phone-9'; it has phone-1"),
+        ("failover nots", "has no stack 'nots'; it has portainer"),
+        ("restore --volumes shop --at soon", "'soon' is not a time"),
+        ("backup --file /dev/null", "/dev/null exists already"),
+    ],
+)
+def test_a_lab_that_does_not_run_hides_no_mistake_in_an_argument(
+    capsys: pytest.CaptureFixture[str], command: str, mistake: str
+) -> None:
+    assert cli.main(command.split()) == 1
+    assert mistake in capsys.readouterr().err.splitlines()[0]
+
+
+@pytest.mark.parametrize("variable", ["ROUNDS", "ROUND", "SEED"])
+def test_a_wrong_value_is_named_as_the_user_typed_it(
+    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch, variable: str
+) -> None:
+    option = f"--{variable.lower()}"
+    monkeypatch.delenv(variable, raising=False)
+    assert cli.main(["campaign", option, "many"]) == 2
+    assert f"Invalid value for '{option}': 'many' is not" in capsys.readouterr().err
+    monkeypatch.setenv(variable, "many")
+    assert cli.main(["campaign", option, "many"]) == 2
+    assert capsys.readouterr().err.startswith(f"Error: Invalid value for {variable}: 'many' is not")
 
 
 def test_the_labs_file_is_named_where_it_is_not_the_usual_one(

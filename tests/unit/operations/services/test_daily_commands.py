@@ -54,7 +54,7 @@ def sent(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> list[Any]:
     recorded = RecordedState(stacks={"shop_cache": "shop"})
     reach = LabHosts(hosts=made.hosts, managers=made.managers, recorded=recorded)
     commands: list[Any] = []
-    monkeypatch.setattr(prepare, "reach", lambda _: reach)
+    monkeypatch.setattr(prepare, "reach", lambda _name, **_: reach)
     monkeypatch.setattr(after_up, "open_hosts", lambda _: reach)
     monkeypatch.setattr(running, "read_from", lambda *_: SWARM)
     monkeypatch.setattr(logs.os, "dup2", lambda *_: None)
