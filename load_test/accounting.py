@@ -98,9 +98,9 @@ def book(orders: Iterable[Mapping[str, Any]]) -> Book:
     return Book(members=frozenset(members), items=items, made=made)
 
 
-def depth(ready: int, hands: int) -> Depth:
-    """The messages of one queue: ``ready`` ones, and those in ``hands`` of baristas."""
-    return Depth(least=ready + (hands if ready else 0), most=ready + hands)
+def depth(ready: int, prefetched: int) -> Depth:
+    """The messages of one queue: ``ready`` ones, and those that workers have ``prefetched``."""
+    return Depth(least=ready + (prefetched if ready else 0), most=ready + prefetched)
 
 
 def judge(

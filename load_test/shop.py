@@ -80,9 +80,9 @@ class Shop:
         first = self._ask(self.broker, f"{path}/get", one)
         ready = first[0]["message_count"] + 1 if first else 0
         held = about.get("consumer_details") or []
-        hands = sum(consumer.get("prefetch_count", 0) for consumer in held)
+        prefetched = sum(consumer.get("prefetch_count", 0) for consumer in held)
         # The counter records a report within moments.
-        return depth(ready, 0 if queue == QUEUES[-1] and not ready else hands)
+        return depth(ready, 0 if queue == QUEUES[-1] and not ready else prefetched)
 
     def _ask(self, base: str, path: str, body: Any = None) -> Any:
         token = base64.b64encode(self.login.encode()).decode()

@@ -51,12 +51,12 @@ class Move:
         name. ``fill`` puts files there, while the services are stopped."""
         scan, volumes = self.found.scan, sorted(self.group.volumes)
         origins = {volume: copy.phone for volume, copy in chosen.items()}
-        parcels = [
+        outgoing = [
             volume_files.describe(self.found.hosts[source], self.held(volume, source))
             for volume, source in origins.items()
             if source != self.target
         ]
-        self._check_room(parcels)
+        self._check_room(outgoing)
         record = scan.record(self.group.stack)
         generation = on_phones.next_generation(max([record.epoch, *map(scan.generation, volumes)]))
         verdicts = choosing.verdicts_of(self.group, scan).values()
@@ -67,10 +67,10 @@ class Move:
         stack.replace_state(state_edits.begin_move(stack.export(), volumes))
         try:
             if not is_in_place:
-                self._keep_sources(parcels, generation)
+                self._keep_sources(outgoing, generation)
                 stopped = self._stop()
                 self._unpack_own(chosen)
-                self._transfer(parcels, generation, stopped)
+                self._transfer(outgoing, generation, stopped)
             if fill:
                 fill()
         except (OperationError, PhoneError) as error:
@@ -94,7 +94,7 @@ class Move:
         """Ends the stack's failover, and makes plain volumes of the target's chosen copies."""
         scan, stack = self.found.scan, self.group.stack
         if self.found.swarm_id and (record := scan.record(stack)).is_on:
-            # So a home or standby that is off now never serves again.
+            # A newer record keeps a home or standby that is off now from serving when it returns.
             with self.found.manager() as manager:
                 in_swarm.write_record(manager, stack, Record(record.epoch + 1, self.target, OFF))
         verdicts = choosing.verdicts_of(self.group, scan).values()
@@ -117,14 +117,15 @@ class Move:
             if name:
                 self.echo(stores.kept_as(name, phone))
 
-    def _keep_sources(self, parcels: Iterable[BackupVolume], generation: int) -> None:
-        """Without a generation, only its running task shows that a phone has the valid data."""
-        for parcel in parcels:
-            if not self.found.scan.generation(parcel.name):
-                on_phones.claim(self.found.hosts[parcel.phone], parcel.name, generation - 2)
+    def _keep_sources(self, outgoing: Iterable[BackupVolume], generation: int) -> None:
+        """Gives a generation to each source that has none. Until then, only its running task shows
+        that a phone has the valid data, and the move stops that task."""
+        for volume in outgoing:
+            if not self.found.scan.generation(volume.name):
+                on_phones.claim(self.found.hosts[volume.phone], volume.name, generation - 2)
 
-    def _check_room(self, parcels: Iterable[BackupVolume]) -> None:
-        needed = sum(parcel.size for parcel in parcels)
+    def _check_room(self, outgoing: Iterable[BackupVolume]) -> None:
+        needed = sum(volume.size for volume in outgoing)
         free = self.found.scan.inventories[self.target].free_disk_mb * _MB
         if needed and needed + SPARE_MB * _MB > free:
             raise OperationError(
@@ -133,40 +134,40 @@ class Move:
             )
 
     def _transfer(
-        self, parcels: Sequence[BackupVolume], generation: int, stopped: Sequence[str]
+        self, outgoing: Sequence[BackupVolume], generation: int, stopped: Sequence[str]
     ) -> None:
         hosts = self.found.hosts
         target = hosts[self.target]
-        for parcel in parcels:
-            name, source = parcel.name, hosts[parcel.phone]
-            if old := on_phones.retire(target, name, parcel.stack):
+        for volume in outgoing:
+            name, source = volume.name, hosts[volume.phone]
+            if old := on_phones.retire(target, name, volume.stack):
                 self.echo(stores.kept_as(old, self.target))
             self.echo(
-                f"copying {name} from {parcel.phone} to {self.target}: {format_size(parcel.size)}"
+                f"copying {name} from {volume.phone} to {self.target}: {format_size(volume.size)}"
             )
-            pieces = volume_files.download(source, self.held(name, parcel.phone))
+            pieces = volume_files.download(source, self.held(name, volume.phone))
             with connect(target) as session:
-                volume_files.unpack(session, parcel, self._with_progress(parcel, pieces))
+                volume_files.unpack(session, volume, self._with_progress(volume, pieces))
             self.echo(f"{name}: comparing checksums")
             if on_phones.checksum(target, name, unpacked=True) != on_phones.checksum(source, name):
                 raise OperationError(f"{name}: the checksums on the two phones differ")
             self.echo(f"{name}: the checksums are equal")
         if self._stopped() != stopped or self._users():
             raise OperationError(f"something started {self.group.users} during the move")
-        for parcel in parcels:
-            if parcel.name in volume_files.list_volumes(target):
+        for volume in outgoing:
+            if volume.name in volume_files.list_volumes(target):
                 raise OperationError(
-                    f"a stopped container on {self.target} uses {parcel.name}; remove the container"
+                    f"a stopped container on {self.target} uses {volume.name}; remove the container"
                 )
             # Until the swap, `volume.sh list` hides the volume, and with it this generation.
-            on_phones.run(target, on_phones.HOME, "claim", parcel.name, str(generation), "unpacked")
+            on_phones.run(target, on_phones.HOME, "claim", volume.name, str(generation), "unpacked")
         with connect(target) as session:
-            for parcel in parcels:
-                volume_files.swap(session, parcel.name)
-            for parcel in parcels:
-                volume_files.clean(session, parcel.name)
+            for volume in outgoing:
+                volume_files.swap(session, volume.name)
+            for volume in outgoing:
+                volume_files.clean(session, volume.name)
 
-    def _with_progress(self, parcel: BackupVolume, pieces: Iterable[bytes]) -> Iterator[bytes]:
+    def _with_progress(self, volume: BackupVolume, pieces: Iterable[bytes]) -> Iterator[bytes]:
         sent, printed = 0, time.monotonic()
         for piece in pieces:
             yield piece
@@ -174,7 +175,7 @@ class Move:
             if time.monotonic() - printed >= PROGRESS_SECONDS:
                 printed = time.monotonic()
                 self.echo(
-                    f"{parcel.name}: {format_size(sent)} of {format_size(max(sent, parcel.size))}"
+                    f"{volume.name}: {format_size(sent)} of {format_size(max(sent, volume.size))}"
                 )
 
     def _stop(self) -> list[str]:

@@ -65,9 +65,9 @@ def test_messages_sent_twice_after_a_fault_are_reported() -> None:
 
 
 def test_all_consumers_have_a_message_in_flight_while_messages_wait() -> None:
-    assert depth(7, hands=5) == exactly(12)
-    assert depth(0, hands=5) == Depth(least=0, most=5)
-    assert depth(7, hands=5) + depth(0, hands=5) == Depth(least=12, most=17)
+    assert depth(7, prefetched=5) == exactly(12)
+    assert depth(0, prefetched=5) == Depth(least=0, most=5)
+    assert depth(7, prefetched=5) + depth(0, prefetched=5) == Depth(least=12, most=17)
 
 
 def account_of(missing: int, lost: str = "") -> Account:
