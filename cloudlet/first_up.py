@@ -14,7 +14,8 @@ from cloudlet.toolchain.layout import Layout
 from components.project import folder, hints
 
 _INSTALL = (sys.executable, "-m", "cloudlet.toolchain", "ensure")
-# Ends its process group when standard input closes, so even if cloudlet is killed.
+# A shell line that kills its process group when its standard input closes. That happens even if
+# cloudlet is killed.
 _UNTIL_EOF = 'exec 3<&0; (read -r _ <&3; kill 0) >/dev/null 2>&1 & exec "$@" </dev/null'
 
 
@@ -39,7 +40,8 @@ def install(layout: Layout, simulated: Path | None) -> bool:
             raise KeyboardInterrupt
 
         before = signal.signal(signal.SIGINT, interrupt)
-        # The last step does not wait for the deletion.
+        # When the installation ends, a thread deletes the build's files, so that `up` need not wait
+        # for that. If the installation failed, the thread stops the simulator instead.
         Thread(target=lambda: system.cancelled.set() if it.wait() else build.clean(layout)).start()
         if simulated:
             commands.up(topology.SimulatedLab(name=hints.DEFAULT_STACK), simulated)

@@ -136,7 +136,9 @@ class Stack(pulumi.ComponentResource):
                 opts=pulumi.ResourceOptions(parent=self, depends_on=[args.swarm]),
             ),
         ]
-        # By name: set when no leftover of a killed `up` has the network's name.
+        # A killed `up` may have left a network that the state does not know, and Swarm refuses a
+        # second one with that name. So each network has an event, which is set when its name is
+        # free.
         self._cleared = {each.name: Event() for each in spec.networks.values()}
         own = StackObjects(
             name,
@@ -189,7 +191,7 @@ class Stack(pulumi.ComponentResource):
             for key, service in spec.services.items()
         }
         self.ports = self.service_ids.apply(lambda _: ports)
-        # The state has both outputs already, in the rollouts.
+        # No outputs, to keep the state small: the rollouts already have the ids and the ports.
         self.register_outputs({})
 
     def _options(

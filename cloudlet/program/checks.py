@@ -27,7 +27,7 @@ def _read() -> tuple[inputs.LabArgs, stack_order.StackOrder]:
     values = {**given.get_config_env(), **given.CONFIG.get()}
     namespace = config.namespace(values, project)
     if namespace != project:
-        # Those are for resources of the project's own.
+        # Keys with the project's name belong to the user's own resources, not to the lab.
         values = {key: value for key, value in values.items() if not key.startswith(f"{project}:")}
     lab = inputs.read(
         values,

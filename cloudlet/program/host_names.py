@@ -81,7 +81,7 @@ def read(lab: config.LabConfig, stacks: LabStacks) -> LabNames | None:
         ),
         acme=ordered,
         managers={phone.name: phone.address for phone in lab.managers},
-        # Over HTTP, because a visitor gets the root there.
+        # Over HTTP, because a visitor downloads the root certificate from this page.
         pages={FRONT_PAGE_TITLE: f"http://{front_page}", **_pages(by_host)},
         output={
             "address": address,

@@ -53,7 +53,7 @@ def _exit_after(in_flight: Collection[object]) -> None:
     deadline = time.monotonic() + _HOOK_SECONDS
     while time.monotonic() < deadline:
         busy = bool(in_flight)
-        # Also gives the last answer time to leave.
+        # This pause also lets gRPC send the last hook's answer before the process ends.
         time.sleep(0.2)
         if not busy and not in_flight:
             break

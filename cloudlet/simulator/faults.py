@@ -11,7 +11,7 @@ from cloudlet.simulator.topology import SimulatedLab
 
 Fault = AbstractContextManager[None]
 
-# An empty file with this name makes phone-init bound the disk.
+# If this file exists, phone-init limits the size of the phone's disk.
 _DISK = "/var/lib/docker/.disk"
 _IS_BOUNDED = "findmnt -no SOURCE /var/lib/docker | grep -q ^/dev/loop"
 # Unwritten blocks take no space on this computer. dd takes those that fallocate leaves.
@@ -20,7 +20,8 @@ _FILL = f"""
 cd /var/lib/docker && fallocate -l 9G filler
 dd if=/dev/zero of=filler.rest bs=4k count=50000 || true
 """
-# A file ends it, because Docker may not answer then. ulimit is twice the phone's memory.
+# Fills the phone's memory until the file /run/hog/on is deleted. `docker stop` would not do,
+# because Docker may not answer then. ulimit is twice the phone's memory.
 _HOG = """
 mkdir -p /run/hog && touch /run/hog/on && docker run -d --rm -v /run/hog:/hog busybox:1 \
 sh -c 'ulimit -v 4194304; while [ -e /hog/on ]; do pidof tail || tail /dev/zero & sleep 2; done'

@@ -6,7 +6,8 @@ from typing import Any, cast
 
 import yaml
 
-# Beyond these, the parser of compose files decides, which has the limits and their messages.
+# A larger or deeper file goes to the slower parser of compose files, which has the real limits and
+# their messages.
 _USUAL_VALUES = 50_000
 _USUAL_DEPTH = 50
 

@@ -82,7 +82,8 @@ class _Printer:
         self._rows: set[bytes] = set()
         # Messages that Pulumi will repeat under Diagnostics. After an interruption, it does not.
         self._held: dict[bytes, None] = {}
-        # The headline and the resource of messages, which are printed if one of these is.
+        # The headline and the resource's line above the next messages. They are printed only if one
+        # of those messages is printed.
         self._above: dict[str, bytes] = {}
         self._in_diagnostics = False
 
@@ -121,7 +122,7 @@ class _Printer:
         elif _RESOURCE.fullmatch(line):
             self._above["resource"] = line
         elif line == b"\n":
-            # Ends a resource. If nothing of it was printed, neither is this.
+            # An empty line ends a resource's messages. Leave it out if none of them was printed.
             if "resource" not in self._above:
                 _write(line)
         elif line.startswith(b"    "):

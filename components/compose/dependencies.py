@@ -36,7 +36,8 @@ def depends_on(node: YamlNode, known: frozenset[str]) -> Dependencies:
     else:
         names = list(dict.fromkeys(item.text() for item in node.items() if item.text()))
     inside = tuple(name for name in names if name in known)
-    # docker stack deploy has no order, so cloudlet chooses the safe one for its files.
+    # docker stack deploy starts services in no order, so for its files cloudlet chooses the safe
+    # order.
     started = inside if node.report.compose else ()
     return Dependencies(
         inside=inside,

@@ -114,8 +114,8 @@ def load_compose(
     )
     spec = as_at_run_time(spec, done.draft)
     report.raise_problems()
-    # A value that is part of a name, such as "postgres" or a tag, is hidden only after NAME=.
-    # Otherwise the plan could not show the image.
+    # A secret such as "postgres" may also be a part of an image's name. Such a value is hidden only
+    # where it follows `=`, so that the plan can still show the image.
     names = " ".join([stack, *{each.image for each in spec.services.values()}])
     hidden = {
         f"={value}" if value in names else value

@@ -23,7 +23,7 @@ _MOST_NAMED = 12
 _MOST_SHOWN = 80
 # Two words that differ by one letter are at least this alike.
 _ONE_LETTER = 0.88
-# Looks like ulimits, but is a key itself: deploy.resources.limits.
+# This word looks like a typo of `ulimits`, but it is the key deploy.resources.limits.
 _NO_SLIP = "limits"
 
 _Word = TypeVar("_Word", bound=str)

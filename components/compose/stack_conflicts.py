@@ -126,7 +126,8 @@ def _volumes(stacks: Mapping[str, StackSpec]) -> Iterator[str]:
         if volume.is_written and not is_private_name(volume.name)
     ]
     owners: dict[str, _DefinedVolume] = {}
-    # A derived name owns the volume, because a data folder has no name that the user could change.
+    # Volumes with a fixed name come last, so the error is about them. The user can change such a
+    # name, but not the one that cloudlet derives for a data folder.
     for volume in sorted(written, key=lambda each: each.has_fixed_name):
         owner = owners.setdefault(volume.name, volume)
         if owner is not volume and volume.has_fixed_name and (owner.is_local or volume.is_local):

@@ -6,10 +6,10 @@ that an older release did not store is ``NotRequired``. Pulumi returns every num
 
 from typing import Final, TypedDict
 
-# A resource that works on one phone has the input `phone`, and that phone's name as its id. One
-# that works on all phones has the input `phones`. If a different machine may have become such a
-# phone, both get these outputs: true, and the names of the phones. No input shows that change, so a
-# provider that installs something must update while it has them.
+# A phone's name may come to mean a different machine, as after a replacement. No input shows that,
+# so cloudlet adds outputs to the resources that work on the phone: those with the input `phone` or
+# `phones`. UNSETTLED is then true, and REPLACED has the names of these phones. A provider that
+# installs something must update while it has these outputs.
 UNSETTLED: Final = "unsettled"
 REPLACED: Final = "replaced"
 

@@ -16,7 +16,8 @@ from typing import Any
 REVISION, LINEAGE = "revision", "lineage"
 # As a revision: somebody restored this state on purpose.
 RESTORED = "restored"
-# The phones with a run's stamp may be off during the next runs.
+# A state remembers the stamps of so many runs, because a phone that was off still has an older
+# stamp.
 _REMEMBERED = 20
 
 

@@ -112,7 +112,7 @@ def _has_requested_platforms(made: str, platforms: Sequence[str]) -> bool:
     except (ValueError, KeyError):
         return True
     found = ["/".join(filter(None, map(each.get, _PLATFORM))) for each in listed]
-    # Every arm64 is v8, said or not.
+    # arm64 and arm64/v8 are the same platform.
     return sorted(each.replace("arm64/v8", "arm64") for each in found) == sorted(platforms)
 
 
@@ -121,7 +121,7 @@ def _buildah_build(order: BuildRequest, made: str, folder: Path) -> list[str]:
         *("buildah", "build", "--layers"),
         # Needs no runtime and no cgroups of its own, so it works in a container, too.
         "--isolation=chroot",
-        # OCI's has no place for a HEALTHCHECK.
+        # The OCI format has no place for a HEALTHCHECK.
         "--format=docker",
         f"--manifest={made}",
         f"--platform={','.join(order.platforms)}",

@@ -88,7 +88,7 @@ def _cleaned(line: str) -> str:
     """The shortest path with the same meaning. Docker ignores a slash at its start."""
     sign, written = ("!", line[1:].strip()) if line.startswith("!") else ("", line)
     path = os.path.normpath(written).replace("//", "/", 1) if written else ""
-    # Docker looks for the sign at this point.
+    # Docker cleans the pattern once more, with its `!`, before it looks for that sign.
     return os.path.normpath(sign + (path.removeprefix("/") or path))
 
 

@@ -34,7 +34,8 @@ class PlatformImage:
 
     @property
     def chains(self) -> list[tuple[str, ...]]:
-        """For each layer, this one and all below it. Docker finds a layer on a phone by these."""
+        """For each layer, a chain of this layer and all below it. Docker finds a layer on a phone
+        by its chain."""
         return _chains(parsed(self.config)["rootfs"]["diff_ids"])
 
     @property

@@ -255,7 +255,8 @@ def _remedy(reason: str, else_: str) -> str:
 
 def _start(session: Session, client: Engine, props: _Props, name_servers: list[str]) -> None:
     asked = container(props)
-    # The mark does not include them: they belong to the network, not to the lab's settings.
+    # The name servers are not in the container's digest, because they belong to the network and not
+    # to the lab's settings.
     asked["HostConfig"]["Dns"] = name_servers
     try:
         client.post("/containers/create", asked, name=CONTAINER)

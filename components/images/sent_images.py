@@ -65,7 +65,7 @@ class SentImagesProvider(Provider):
 def _due_images(olds: _Outputs, news: _Inputs) -> list[_Image]:
     """The images to send, with their phones. If only more tasks are to run an image, phones pull
     it."""
-    # The outputs lack images that came when there was nothing to send.
+    # Prefer the recorded inputs: the outputs lack an image if a run had nothing to send.
     known = {each["image"] for each in (recorded_inputs() or olds)["images"]}
     due: list[_Image] = []
     for each in news["images"]:

@@ -17,7 +17,7 @@ from components.dynamic import Provider, echo_once
 from components.dynamic.props import ManagerProps
 from components.remote.swarm_api import set_known_managers
 
-# One must answer, and one may be off.
+# With two, one manager still answers while the other is off.
 MIN_MANAGERS = 2
 
 

@@ -83,8 +83,8 @@ class SwarmEnd(Resource, module="cloudlet", name="SwarmEnd"):
 
         async def decide() -> bool:
             if not await self.taken_over.is_known() and not pulumi.runtime.is_dry_run():
-                # As after a failure with --continue-on-error. With a wrong guess, Pulumi would
-                # delete the stack's services.
+                # The swarm's resource has failed, and --continue-on-error let the run go on. If
+                # this guessed wrongly, Pulumi would delete the stack's services.
                 raise pulumi.RunError("the swarm is not ready, so no stack is changed")
             return stack in (await self.taken_over.future() or ())
 

@@ -8,7 +8,8 @@ from components.config.model import WrittenAcme
 from components.project.hints import set_secret
 
 _WAIT = "LEGO_DNS_PROPAGATION_WAIT"
-# lego gives these providers at most two minutes, so a fixed wait of three takes no time from them.
+# With these providers, lego would give up after two minutes. So a fixed wait of three minutes is
+# never shorter than lego's own.
 _QUICK = ("cloudflare", "desec", "duckdns", "httpreq")
 _TOKEN_VARIABLES = {"cloudflare": "CLOUDFLARE_DNS_API_TOKEN"}
 _AUTHORITIES = ("letsencrypt", "zerossl", "buypass", "certbot")
@@ -46,7 +47,7 @@ def secret_names(acme: WrittenAcme) -> dict[str, str]:
 def _waiting(acme: WrittenAcme) -> dict[str, str]:
     """By default, lego waits until the phone's own name server has the record. That server caches
     "no such record" for longer than lego waits: https://github.com/go-acme/lego/pull/3052"""
-    # lego means to refuse a fixed wait together with its other settings for this.
+    # The user has chosen how to wait, and lego does not allow a fixed wait beside such a setting.
     if any(name.startswith("LEGO_DNS_PROPAGATION_") for name in acme.environment):
         return {}
     has_own_limit = any(name.endswith("_PROPAGATION_TIMEOUT") for name in acme.environment)

@@ -89,7 +89,7 @@ class Commands:
             create=shell.AS_ROOT + shlex.join(words),
             stdin=stdin,
             add_previous_output_in_env=False,
-            # An error repeats stderr.
+            # The plugin's error already has stderr, so the log needs only stdout.
             logging=remote.Logging.STDOUT,
             opts=pulumi.ResourceOptions.merge(opts, own),
         )

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 READ_SCRIPT = "read_copies.sh"
 # The user on each phone as whom other phones leave their copies.
 GUEST = "cloudlet-copies"
-# One more than the phone that has the volume may die.
+# With two copies, the data survives if its phone and one more die.
 COPIES = 2
 
 

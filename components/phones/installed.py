@@ -15,7 +15,8 @@ from components.remote.ssh import COMMAND_SECONDS, Host, PhoneError, Unreachable
 INSTALL_SECONDS = 3600.0
 # The output with a sentence about a problem that a refresh found.
 DRIFT = "amiss"
-# The outputs with which a phone may lack something. They belong into each provider's `updates`.
+# While a resource has one of these outputs, its phone may lack something. So each provider must
+# list them in its `updates`.
 INCOMPLETE = (DRIFT, UNSETTLED)
 _SHOWN_FAULTS = 3
 

@@ -48,7 +48,8 @@ class RollCallProvider(Provider):
         if news[_PREVIEW]:
             return CheckResult({**inputs, REVISION: stored}, [])
         if stored in (None, RESTORED):
-            # A new state takes the lab as it is now. That of an older release knows no change.
+            # A new state accepts all changes of the lab up to now. The state of an older release
+            # has seen no recorded change, so its time is 0.
             before = Revision(lineage=lab_lock.new_id(), time=0 if _olds else int(time.time()))
         else:
             before = Revision.from_inputs(stored)

@@ -61,7 +61,7 @@ class StepProvider(Provider):
             yield f"{olds[DRIFT]}; {repair_hint()}"
 
     def read(self, id_: str, props: _Inputs) -> ReadResult:
-        # The survey prints that a phone is off.
+        # No message here, because the survey has already printed that the phone is off.
         seen = cached_survey(Host.from_inputs(props["phone"]))
         if seen is None:
             return ReadResult(id_, dict(props))
@@ -100,7 +100,8 @@ def _run(props: _Inputs) -> dict[str, Any]:
 
 
 def _faults(props: _Inputs) -> str:
-    """Nothing for the step of a different release: it has other programs, and `up` runs it anew."""
+    """What is wrong with the step's programs on the phone. Empty for the step of a different
+    release: that has other programs, and `up` runs it anew."""
     script = Script(**props["script"])
     try:
         if not script.programs or script.digest() != props["digest"]:

@@ -102,7 +102,7 @@ class Wifi:
 class WifiProvider(Provider):
     """Confirms the switch that the command has started."""
 
-    # Each switch has a different `ordered`, so none stays without its confirmation.
+    # `ordered` differs for each switch, so every switch gets its confirmation.
     updates = ("ssid", "forget", "static", "password", "ordered")
 
     def create(self, props: _Props) -> CreateResult:

@@ -89,7 +89,8 @@ def _joined(one: VolumeGroup, other: VolumeGroup) -> VolumeGroup:
     volumes = {**one.volumes, **other.volumes}
     return VolumeGroup(
         stack=one.stack,
-        # A stack to which the volume is external has no labels for it.
+        # Keep the labels of the stack that defines a volume; a stack that calls it external has
+        # none.
         volumes={name: labels or one.volumes.get(name, {}) for name, labels in volumes.items()},
         services={**one.services, **other.services},
         has_replicas=one.has_replicas or other.has_replicas,

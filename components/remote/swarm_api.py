@@ -46,7 +46,7 @@ class Access:
 
     def to_inputs(self) -> dict[str, Any]:
         """The properties that :func:`manager_of` needs."""
-        # States have the key `managers`.
+        # The key is `managers`, because running labs have that name in their state.
         return {"managers": self.reachable_through, "swarm_id": self.swarm_id}
 
 

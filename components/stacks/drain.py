@@ -37,8 +37,8 @@ class DrainProvider(Provider):
         with stopping.unless_gone(), manager_of({**recorded_inputs(), **_props}) as manager:
             if _props["service_id"]:
                 stopping.drain(manager, _props["service_id"])
-            # The rollout makes a job, so nothing else deletes one that failed. By now, a service
-            # may have taken the job's name.
+            # A job has no docker.Service that would delete it, so this does, also if its rollout
+            # failed. It checks first, because a service may have taken the job's name by now.
             elif stopping.is_job(found := manager.get(f"/services/{_id}")):
                 stopping.remove(manager, found["ID"])
 

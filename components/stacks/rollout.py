@@ -305,8 +305,9 @@ class Rollout(Resource, module="cloudlet", name="Rollout"):
             more["updating"] = pulumi.Output.from_input(args.updating)
             more["attempt"] = pulumi.Output.from_input(lab_lock.new_id())
         drain = Drain(
-            # Two names: Pulumi would drain a service to replace this resource by that of a job,
-            # before the rollout refuses this change.
+            # A job's Drain has a different name than a service's. With one name, a service that
+            # becomes a job would replace its Drain, and so be stopped before the rollout can refuse
+            # that change.
             f"{name.removesuffix('-rollout')}-{'job-' if args.job else ''}drain",
             service=args.service,
             service_id=args.service_id,

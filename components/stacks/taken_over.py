@@ -70,7 +70,8 @@ class TakenOver(Resource, module="cloudlet", name="TakenOver"):
         name = spec["Name"]
         super().__init__(
             TakenOverProvider(),
-            # Not the key in the compose file: two resources must never have the same object.
+            # Named after the object in Docker, not after its key in the compose file. Otherwise a
+            # renamed key would give two resources the same object.
             f"{name}-{kind.removesuffix('s')}",
             {"kind": kind, "name": name, "spec": pulumi.Output.secret(spec), **access.to_inputs()},
             pulumi.ResourceOptions(

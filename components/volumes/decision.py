@@ -152,7 +152,8 @@ def _claim(volume: str, copies: Sequence[Copy], record: Record, scan: VolumeScan
         return by_state
     outside = [copy.generation for copy in copies if copy.kind is Kind.PLAIN]
     outside += [by_state.generation] if by_state else []
-    # A record's first epoch is the time, and so is a generation that a command gives.
+    # An epoch and a generation can be compared, because both begin as the time at which cloudlet
+    # made them.
     if max(outside, default=0) > max(in_stores, default=record.epoch):
         return by_state
     return _Claim(phones=[record.home], generation=max([0, *in_stores, *outside]), record=record)

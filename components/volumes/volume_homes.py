@@ -106,7 +106,8 @@ class Volumes(Resource, module="cloudlet", name="Volumes"):
         away: bool,
         opts: pulumi.ResourceOptions | None = None,
     ) -> None:
-        # That resource knows the phones of the last `up`, and so which ones were replaced.
+        # Older states have this resource as LostVolumes. Its outputs have the phones of the last
+        # `up`, and so show which phones were replaced.
         older = pulumi.Alias(
             name="lost-volumes", type_="pulumi-python:dynamic/cloudlet:LostVolumes"
         )

@@ -13,7 +13,8 @@ def run(yes: bool, stack: str) -> int:
     """Start the lab, or change it, as its file says."""
     prepared = prepare.stack(stack, create=stack == DEFAULT_STACK, install=False)
     is_first = not current_layout().report.is_file()
-    # `prepare.authority` checks the whole file, which must come before phones start.
+    # Simulated phones may start during the installation, except in a lab that still needs its
+    # authority: `prepare.authority` checks the whole file, and no phone may start before that.
     early = is_first and stack == DEFAULT_STACK and not lab_files.lacks_authority(prepared.file)
     if is_first and not first_up.install(current_layout(), prepared.file if early else None):
         return 1

@@ -55,7 +55,8 @@ class AgeWriter:
     def write(self, data: ReadableBuffer, /) -> int:
         piece = memoryview(data).cast("B")
         self._waiting += piece
-        # The last chunk is marked and never empty, so one always waits.
+        # age marks the last chunk, which must not be empty. So a full chunk is written only when
+        # more data follows it.
         while len(self._waiting) > _CHUNK:
             self._put(bytes(self._waiting[:_CHUNK]), last=False)
             del self._waiting[:_CHUNK]

@@ -242,7 +242,7 @@ def _members(file: Path, secret: Callable[[], str]) -> Iterator[tuple[str, Itera
                     content = tar.extractfile(member)
                     if content is not None:
                         yield member.name, iter(partial(content.read, _PIECE), b"")
-            # The mark of the last chunk is checked at the very end.
+            # Read to the end, because only the last chunk's mark shows that the file is complete.
             while plain.read(_PIECE):
                 pass
     except age_file.AgeError:

@@ -29,7 +29,7 @@ from components.remote.swarm_api import cluster_id, delete_node, nodes_by_id, sw
 from . import archive
 from .archive import Backup
 
-# Longer than we wait for a phone that is off.
+# Longer than a connection needs to fail, so that the error says that the phone is off.
 LOOK_SECONDS = 20.0
 # Docker itself waits 20 s for a leader.
 SWARM_SECONDS = 45.0
@@ -214,7 +214,7 @@ def inspect_lab(lab: DeployedLab, backup: Backup) -> LabBeforeRestore:
     # After `down` and `up`, the lab runs with a different swarm.
     alive = bool({backup.swarm_id, state_edits.swarm_id(state)} - {""} & {*swarms.values()})
     for name, swarm in swarms.items():
-        # One manager may only be cut off from a majority that lives.
+        # If the swarm lives elsewhere, a manager without a leader is just cut off from it.
         if swarm == LEADERLESS and not alive:
             raise OperationError(
                 f"{name} still manages a swarm that has lost its majority. This swarm is newer "

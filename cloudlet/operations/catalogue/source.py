@@ -51,7 +51,7 @@ def read(stack: PulumiStack, root: Path) -> Catalogue:
     if settings is None:
         settings = {key: each["value"] for key, each in own_values(stack).items()}
     place = str(settings.get("catalogue") or DEFAULT)
-    # Only the default one never changes.
+    # Only the default catalogue is cached, because it is one fixed commit.
     cache = Layout(root=root).cache / f"catalogue-{COMMIT}.json" if place == DEFAULT else None
     with suppress(OSError, ValueError):
         if cache:

@@ -188,7 +188,7 @@ class _Marks:
     def make_secrets(self, names: Mapping[str, str], kept: Mapping[str, str]) -> dict[str, str]:
         def value(mark: str) -> str:
             if mark in names and names[mark] not in made:
-                # A token may name its own variable as its key.
+                # A token may use its own variable as its key. The empty value ends that recursion.
                 made[names[mark]] = ""
                 made[names[mark]] = helpers.secret(self._secrets[mark][0], revealed)
             return made.get(names.get(mark, ""), "")

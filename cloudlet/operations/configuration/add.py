@@ -58,7 +58,8 @@ def add(
                 for line in stack_secrets.separate(edit, name):
                     show(line)
         _, privileges = check(edit, name, show)
-        # Scripts add their own folders without an answer.
+        # A script that adds the user's own folder cannot answer a question, so it gets only
+        # warnings.
         if privileges and not sys.stdin.isatty() and not edit.get("stacks", name).get("sandbox"):
             show("\n".join(f"warning: {each.meaning}" for each in privileges))
         else:

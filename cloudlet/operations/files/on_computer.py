@@ -24,7 +24,7 @@ def explained(path: Path | str) -> Generator[None]:
 
 
 def look(path: Path) -> FileEntry:
-    """It does not follow a link."""
+    """Describes the file at this path; a link itself, not its target."""
     found = path.lstat()
     return FileEntry(
         origin=str(path),

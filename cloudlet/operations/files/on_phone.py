@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from _typeshed import WriteableBuffer
 
 SCRIPT = "volume_cp.sh"
-# Linux allows no path with more.
+# No path on Linux has more levels than this.
 ALL_LEVELS = 4096
 # The folders of the tar that `put` reads.
 NEW, CHANGED = "new", "changed"

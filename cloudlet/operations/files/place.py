@@ -72,7 +72,7 @@ def _serving(volume: str, scan: VolumeScan, group: VolumeGroup | None) -> list[C
             f"{volume} is on {verdict.homes[0]}. {scan.why_silent(*verdict.homes)}"
         )
     if verdict.outcome is Outcome.NEW and not group:
-        # It fails with the name that the user may have meant.
+        # This call raises an error that names the volume that the user may have meant.
         named_copies(volume, "", scan)
     if verdict.outcome is not Outcome.SERVES or not verdict.best:
         raise OperationError(f"no phone serves {volume} yet; run `{hint('up')}` first")

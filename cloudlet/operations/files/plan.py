@@ -36,11 +36,11 @@ class FileEntry:
 
     @property
     def permissions(self) -> int:
-        """Without setuid and setgid, because the copy has a different owner."""
+        """The mode without setuid and setgid, because the copy has a different owner."""
         return self.mode & 0o777 | (0o700 if self.is_folder else 0)
 
 
-# By the path below the target's top, which is "".
+# The entries of a folder, by their path below it. The folder itself has the path "".
 Tree = Mapping[str, FileEntry]
 
 

@@ -57,7 +57,7 @@ def _listed(headline: str, state: State, phones: Sequence[str], stacks: Sequence
         lines.append(f"- the stack {stack}" + (f": {', '.join(services)}" if services else ""))
     if phones:
         lines.append(f"- the phone{'s' if len(phones) > 1 else ''} {', '.join(phones)}")
-    # The state has the setting that counts, not the lab's file.
+    # Pulumi deletes with the `cleanup` that the state has, whatever the lab's file says now.
     cleaned = sorted(
         contact["id"]
         for contact in state_edits.resources_of_type(state, "Contact")

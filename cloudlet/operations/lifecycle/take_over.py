@@ -19,7 +19,7 @@ from components.remote.ssh import AuthenticationError, Host, PhoneError, connect
 
 from . import state_edits
 
-# Longer than we wait for a phone that is off.
+# Longer than a connection needs to fail, so that the error says that the phone is off.
 LOOK_SECONDS = 20.0
 
 

@@ -15,7 +15,8 @@ def free_names(lines: ContactSettings, taken: Collection[str]) -> Iterator[str]:
     """First the file's phones that are not ``taken``, then numbers after the highest one. A wired
     machine's name is never free."""
     wired = {name for name, phone in lines.phones.items() if phone.wifi and not phone.wifi.ssid}
-    # Pulumi returns the phones sorted as text, with phone-10 before phone-2.
+    # Sort by number, because Pulumi returns the phones sorted as text, with phone-10 before
+    # phone-2.
     yield from sorted(lines.phones.keys() - set(taken) - wired, key=_by_number)
     numbered = (re.fullmatch(r"phone-([0-9]+)", name) for name in (*lines.phones, *taken))
     highest = max((int(found[1]) for found in numbered if found), default=0)

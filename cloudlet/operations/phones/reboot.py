@@ -35,6 +35,7 @@ def drill(
         try:
             node_id = swarm_state(Engine(session, ANSWER_SECONDS))["NodeID"]
         except PhoneError:
+            # This Docker does not answer, so ask the managers. The command must work then, because
             # `status` advises a reboot for a Docker that hangs.
             node_id = next((it.id for it in list_nodes(managers) if it.phone == phone), "")
         before = _entry(managers, node_id)

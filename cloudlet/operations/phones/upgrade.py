@@ -175,7 +175,8 @@ def _upgrade_phone(lab: DeployedLab, node: SwarmNode, echo: Echo, seconds: float
     """Drains, upgrades, reboots and checks one phone, and puts it back into service."""
     host = lab.host(node.phone)
     before = _condition(lab, host)
-    # The drain would do this, too, but the reboot must not come first.
+    # A drained home hands its stacks over by itself, but perhaps not before the reboot. So do it
+    # now.
     for protected in standbys.collect(lab).values():
         if protected.record.home == node.phone and protected.record.has_standby:
             failover.hand_over(lab, protected, protected.record.standby, echo)

@@ -33,7 +33,7 @@ def logged(arguments: Sequence[str]) -> Sequence[str]:
     if file:
         # The program and the providers find the lab's file, and so its logs, only in this way.
         os.environ[run_log.CONFIG_FILE] = str(lab.file)
-    # Without the first variable, Pulumi does not have the option.
+    # Pulumi has its option for an event log only if PULUMI_DEBUG_COMMANDS is set.
     os.environ |= {"PULUMI_DEBUG_COMMANDS": "true", run_log.READS_EVENTS: "true"}
     return [*arguments, f"--event-log=/dev/fd/{_fork_reader(f'pulumi {about.command}')}"]
 

@@ -168,7 +168,7 @@ def _on_target(move: Move, names: Collection[str]) -> list[PhoneVolume]:
 
 
 def _fill(lab: DeployedLab, chosen: dict[PhoneVolume, Copy], echo: Callable[[str], None]) -> None:
-    """For volumes whose services are stopped."""
+    """Sets the present data aside, and restores the chosen copies. The services must be stopped."""
     for each, copy in chosen.items():
         host = lab.hosts[each.phone]
         if old := on_phones.retire(host, each.volume.name, each.volume.stack):

@@ -147,7 +147,8 @@ def _mounted_in_swarm(lab: DeployedLab, found: homes.Homes) -> set[str]:
 
 
 def _forget_home(lab: DeployedLab, found: homes.Homes, volume: str) -> None:
-    """So the next stack with this volume starts empty, without a question."""
+    """Forgets the volume's home, so that the next stack with this volume starts empty, without a
+    question."""
     generation = on_phones.next_generation(found.scan.generation(volume))
     lab.stack.replace_state(state_edits.without_volume(lab.stack.export(), volume, generation))
     if found.swarm_id:

@@ -108,7 +108,8 @@ def _find(
         each["id"]: each["outputs"]["host_key"]
         for each in state_edits.resources_of_type(state, "Contact")
     }
-    # A list of all copies changes nothing, and after `down` no Docker runs.
+    # Only a command that changes volumes needs Docker. The list of all copies must also work after
+    # `down`, when no Docker runs.
     acts = measured != inventory.ALL
     scan, hosts = inventory.scan_lab(doubts.phones_of(lab, keys), stored, needs_docker=acts)
     if blank in scan.silent:

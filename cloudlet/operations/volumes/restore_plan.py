@@ -69,7 +69,7 @@ def scan_phones(
         ],
     )
     volumes = dict.fromkeys(volume.name for volume in backup.volumes)
-    # Blank phones cannot read the scheduled copies, and that must not keep the backup away.
+    # Blank phones cannot read the scheduled copies. That must not stop the restore of a backup.
     return replace(doubts.complete(lab, scan, hosts, volumes), unreadable={})
 
 

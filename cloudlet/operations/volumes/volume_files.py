@@ -15,7 +15,7 @@ from .mounted import PhoneVolume
 # Deleting many small files, and counting them, takes an old phone minutes.
 SECONDS = 900.0
 RELEASE_SECONDS = 20.0
-# What stands in a tar after the name, mode, owner, size and time of its first file.
+# Every tar has this word at this offset, in the header of its first file.
 _TAR_MARK, _TAR_MARK_AT = b"ustar", 257
 
 

@@ -56,7 +56,8 @@ def _fill(
             echo(stores.kept_as(old, phone))
     for volume, phone in _unpack_each(hosts, file, secret, places):
         if not volume.everywhere:
-            # The files count only with their generation, so it comes first.
+            # Write the generation before the swap. Without it, the restored files would not count
+            # as the newest copy.
             claim = ("claim", volume.name, str(generation), "unpacked")
             on_phones.run(hosts[phone], on_phones.HOME, *claim)
         with connect(hosts[phone]) as session:

@@ -24,7 +24,8 @@ from .nodes import Keys, entries, mapping, node_like, put, text
 _IMAGE = "busybox:1"
 _USER_LABEL = "cloudlet-files."
 _RUN = 'trap exit TERM; sh -c "$0" fill "$@" || exit; : >/filled; sleep 3650d & wait'
-# It writes no file, because a database wants an empty folder. A service may choose a new owner.
+# A shell line that gives an empty volume its owner and mode, unless a service has already changed
+# the owner. It writes no file, because a database wants an empty folder.
 _OWN = (
     'cd /volume; [ -n "$(ls -A)" ] || [ "$(stat -c %u .)" != 0 ] || { chown "$1" .; chmod "$2" .; }'
 )

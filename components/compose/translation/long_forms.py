@@ -20,7 +20,7 @@ def long_service(node: YamlNode, folder: str) -> YamlNode:
     keys = {
         key: each
         for key, each in node.entries().items()
-        # In a later file, these two return to the image's own values if they have none.
+        # Keep these two even without a value: in a later file, that resets them to the image's own.
         if each.value is not None or key in ("command", "entrypoint")
     }
     _pairs(keys, "environment", "labels", "sysctls")

@@ -14,7 +14,8 @@ from .disk import Disk, Entry
 _MOST_FILES = 2000
 _MOST_BYTES = 20 * 1024**2
 _NEVER_SENT = {".git", ".gitkeep", ".gitignore", ".keep", ".DS_Store", ".cloudlet"}
-# Among the files of a running database, one such file from a different copy destroys it.
+# The names of files that show a database's folder. One such file from a different copy would
+# destroy a running database.
 _OF_DATABASE = re.compile(
     r"PG_VERSION|ibdata1|WiredTiger|.*\.(aof|rdb)|.*\.(db|sqlite3?)-(wal|journal)"
 )

@@ -17,7 +17,7 @@ from cloudlet.toolchain.stand_ins.command.connection import SshConnection
 _FIRST_WAIT_SECONDS: Final = 0.1
 _LONGEST_WAIT_SECONDS: Final = 5.0
 _WAIT_GROWTH: Final = 1.5
-# A host may accept a connection and then say nothing for ever; the official plugin waits along.
+# A host may accept a connection and then say nothing. The official plugin would wait for ever.
 _SILENCE_SECONDS: Final = 15.0
 # sshd waits some seconds itself before it refuses a password.
 _AUTHENTICATION_SECONDS: Final = 30.0

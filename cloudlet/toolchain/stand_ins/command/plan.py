@@ -7,8 +7,8 @@ from typing import Any, Final, Literal
 
 from cloudlet.toolchain.stand_ins.plugin.properties import UNKNOWN, has_unknown
 
-# Only triggers that appear or vanish as a whole demand a replacement here; for a change in one of
-# them the SDK asks the engine itself.
+# The plugin asks for a replacement only if the whole list of triggers appears or goes. For a change
+# of one trigger, Pulumi's SDK asks for it.
 _REPLACING: Final = frozenset({"triggers"})
 OUTPUTS: Final = ("stdout", "stderr")
 

@@ -62,7 +62,7 @@ def run(
         channel.exec_command(job.command)
     except (paramiko.SSHException, OSError, EOFError) as error:
         raise CommandError(f"the command could not be started: {error}") from None
-    # The feeder is not waited for: a command need not read what it is given.
+    # Nobody waits for this thread, because a command need not read all its input.
     threading.Thread(target=_feed, args=(channel, job.stdin), daemon=True).start()
     together: list[str] = []
     with ThreadPoolExecutor(2) as pool:
@@ -111,7 +111,8 @@ def _set_environment(channel: paramiko.Channel, name: str, value: str) -> bool:
     message.add_boolean(True)
     message.add_string(name)
     message.add_string(value)
-    # paramiko's own method waits for no answer, and a variable that is refused would be missing.
+    # paramiko's own method does not wait for sshd's answer, so nobody would notice a refused
+    # variable.
     inner: Any = channel
     inner._event_pending()  # noqa: SLF001
     inner.transport._send_user_message(message)  # noqa: SLF001

@@ -26,7 +26,7 @@ def service_state(service: Values) -> Values:
     spec = service["Spec"]
     endpoint: Values = spec.get("EndpointSpec") or {}
     if mode := ((service.get("Endpoint") or {}).get("Spec") or {}).get("Mode"):
-        # Only here are the ports that Swarm chose.
+        # Only the service's Endpoint has the ports that Swarm chose; its spec does not.
         endpoint = {**service["Endpoint"], "Mode": mode}
     spec = {"Mode": {}, **spec, "EndpointSpec": {"Mode": "", **endpoint}}
     return {"id": service["ID"], **found(SERVICE.attrs, _read(SERVICE.attrs, spec))}

@@ -13,7 +13,7 @@ from .schema_objects import CONFIG, NETWORK, SECRET
 
 Values = dict[str, Any]
 
-# Swarm lets go of a network only when the last task on it is gone, which takes it some seconds.
+# Swarm can delete a network only after its last task is gone, which takes some seconds.
 _RELEASE_LIMIT: Final = 60.0
 _RELEASE_PAUSE: Final = 0.5
 _ALLOCATION_LIMIT: Final = 30.0
@@ -98,7 +98,8 @@ class Secrets(_Contents):
         secret = client.inspect(f"/secrets/{resource_id}")
         if secret is None:
             return None
-        # The Engine never shows a secret's data; its labels upstream does not read either.
+        # Docker never shows a secret's data, and the official plugin does not read its labels. So
+        # both keep their recorded values.
         kept = {"data": values.get("data"), "labels": values.get("labels")}
         return {"id": secret["ID"], "name": secret["Spec"]["Name"], **kept}
 

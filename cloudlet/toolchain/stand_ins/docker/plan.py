@@ -41,7 +41,8 @@ def _object(attrs: Block, prior: Values, config: Values, *, create: bool) -> Val
 def _value(attr: Attr, prior: Any, config: Any, *, create: bool) -> Any:
     if config == UNKNOWN:
         return UNKNOWN
-    # An empty block is the same as none to upstream, an empty list of strings is not.
+    # The official plugin treats an empty block like a missing one, but not an empty list of
+    # strings.
     absent = config is None or (config == [] and attr.block is not None)
     if absent and attr.computed:
         return UNKNOWN if create else prior

@@ -23,7 +23,7 @@ _UNSUPPORTED: Final = {
     "certMaterial": "DOCKER_CERT_MATERIAL",
     "keyMaterial": "DOCKER_KEY_MATERIAL",
 }
-# The engine's own, which travel with a provider's inputs.
+# Keys that Pulumi's engine adds to a provider's inputs.
 _ENGINES: Final = ("version", "pluginDownloadURL", "__internal")
 
 

@@ -38,7 +38,8 @@ class Services:
         service = self._find(client, resource_id, values.get("name", ""))
         if service is None:
             return None
-        # What only this plugin knows is not on the Engine.
+        # Docker does not store these two settings of the plugin, so they keep their recorded
+        # values.
         own = {key: values.get(key) for key in ("auth", "convergeConfig")}
         return service_state(service) | own
 
@@ -93,7 +94,7 @@ def _drain(client: Client, service_id: str, limit: float) -> None:
     deadline = time.monotonic() + limit
     with contextlib.suppress(PluginError):
         while time.monotonic() < deadline:
-            # All tasks: the Engine refuses to filter by a service that is gone.
+            # List all tasks, because Docker refuses to filter by a service that is gone.
             tasks = [task for task in client.get("/tasks") if task.get("ServiceID") == service_id]
             if all(task["Status"].get("State") in _GONE for task in tasks):
                 return

@@ -87,8 +87,8 @@ class Connection(http.client.HTTPConnection):
         # Not a pipe: nobody reads it while the connection works, and ssh must not block on it.
         self._stderr = tempfile.TemporaryFile()  # noqa: SIM115  (`end` closes it)
         try:
-            # The process stays in the plugin's group: the engine ends that as a whole. And should
-            # nobody be left to end it, the closed socket does.
+            # ssh stays in the plugin's process group, which Pulumi kills as a whole. If Pulumi
+            # itself is killed, ssh ends when its socket closes.
             self._process = subprocess.Popen(
                 self._address.command,
                 stdin=theirs.fileno(),

@@ -67,7 +67,7 @@ def _run_to_end(path: Path, parallel: int) -> Outcome:
     try:
         loop.run_until_complete(run_in_stack(lambda: _execute(path)))
     except BaseException as error:  # noqa: BLE001  whatever a program raises is its outcome
-        # Judged before the rest is cancelled, which loses where the error came from.
+        # Look at the error before the other tasks are cancelled, because that loses its traceback.
         return _judge(error, directory)
     else:
         return Outcome()
@@ -109,7 +109,7 @@ def _judge(error: BaseException, directory: Path) -> Outcome:
         case SystemExit(code=None | 0):
             return Outcome()
         case SystemExit(code=32):
-            # So a program says, to the official host as well, that it has logged its error.
+            # With this exit code, a program says that it has already printed its error.
             return Outcome(shown=True)
         case SystemExit(code=int(code)):
             return Outcome(error=f"program exited with non-zero exit code: {code}")

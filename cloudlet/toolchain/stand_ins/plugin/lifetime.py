@@ -22,7 +22,7 @@ def end_with_engine(last: Callable[[], None] | None = None) -> None:
     begun = threading.Lock()
 
     def leave(_signal: int = 0, _frame: FrameType | None = None) -> None:
-        # Asked again during `last`, it must not start that a second time within the first.
+        # A second signal may come while `last` runs, and must not start `last` again.
         if not begun.acquire(blocking=False):
             return
         try:
@@ -31,8 +31,8 @@ def end_with_engine(last: Callable[[], None] | None = None) -> None:
             sys.stdout.flush()
             sys.stderr.flush()
         finally:
-            # Whatever failed: nobody may be left to read it. And threads that still wait for a
-            # phone must not hold the process back.
+            # Exit without an error, because the engine may be gone. os._exit does not wait for
+            # threads that still wait for a phone.
             os._exit(0)
 
     for number in (signal.SIGINT, signal.SIGTERM):
