@@ -21,6 +21,7 @@ from components.remote import scripts
 
 from . import lab_lock, plan_words
 from .memo import cached
+from .props import with_present_names
 
 # Longer than any run.
 RUN_SECONDS = 24 * 3600.0
@@ -63,6 +64,7 @@ class Provider(ResourceProvider):
             run_log.start_in_pulumi(lab, pulumi_compat.whole_configuration(req))
 
     def diff(self, _id: str, _olds: Any, _news: Any) -> DiffResult:
+        _olds = with_present_names(_olds)
         changed = changed_keys(_olds, _news, [*self.updates, *self.replaces])
         replaces = [key for key in changed if key in self.replaces]
         if changed:
@@ -77,7 +79,8 @@ class Provider(ResourceProvider):
 
 
 def _with_plain_errors(method: Callable[..., Any]) -> Callable[..., Any]:
-    """Makes Pulumi show the method's errors without a prefix, and logs the call.
+    """Makes Pulumi show the method's errors without a prefix, and logs the call. The method gets
+    the properties of an older state under their present names.
 
     gRPC puts "Exception calling application:" before an exception's text, unless the call already
     has a text for its error.
@@ -91,7 +94,7 @@ def _with_plain_errors(method: Callable[..., Any]) -> Callable[..., Any]:
             with run_log.span(name, f"{type(arguments[0]).__name__}.{method.__name__}"):
                 if method.__name__ in ("create", "update", "delete") and arguments[0].changes_lab:
                     lab_lock.stamp()
-                return method(*arguments, **named)
+                return method(*map(with_present_names, arguments), **named)
         except Exception as error:
             details = str(error)
             # Our own errors have a message for the user.

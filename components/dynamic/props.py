@@ -4,7 +4,7 @@ Each provider has a TypedDict for its inputs, and one for its outputs if these h
 that an older release did not store is ``NotRequired``. Pulumi returns every number as a float.
 """
 
-from typing import Final, TypedDict
+from typing import Any, Final, TypedDict, cast
 
 # A phone's name may come to mean a different machine, as after a replacement. No input shows that,
 # so cloudlet adds outputs to the resources that work on the phone: those with the input `phone` or
@@ -12,6 +12,17 @@ from typing import Final, TypedDict
 # installs something must update while it has these outputs.
 UNSETTLED: Final = "unsettled"
 REPLACED: Final = "replaced"
+# The output with what a refresh found wrong. A refresh that finds nothing removes it.
+DRIFT: Final = "drift"
+# The present name of each key that an older release stored under a different one.
+_RENAMED: Final = {"amiss": DRIFT}
+
+
+def with_present_names(stored: Any) -> Any:
+    """``stored`` with today's keys, if it is a map of properties. Other values stay as they are."""
+    if not isinstance(stored, dict) or _RENAMED.keys().isdisjoint(cast("dict[str, Any]", stored)):
+        return cast("Any", stored)
+    return {_RENAMED.get(key, key): it for key, it in cast("dict[str, Any]", stored).items()}
 
 
 class HostProps(TypedDict):

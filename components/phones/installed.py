@@ -6,15 +6,13 @@ from typing import Any, ClassVar, NotRequired, TypedDict
 from pulumi.dynamic import CreateResult, ReadResult, UpdateResult
 
 from components.dynamic import Provider, echo, echo_once, repair_hint
-from components.dynamic.props import UNSETTLED, HostProps
+from components.dynamic.props import DRIFT, UNSETTLED, HostProps
 from components.project.hints import hint
 from components.remote.scripts import run_script
 from components.remote.ssh import COMMAND_SECONDS, Host, PhoneError, UnreachableError, connect
 
 # All phones download their packages at the same time, over one wifi.
 INSTALL_SECONDS = 3600.0
-# The output with a sentence about a problem that a refresh found.
-DRIFT = "amiss"
 # While a resource has one of these outputs, its phone may lack something. So each provider must
 # list them in its `updates`.
 INCOMPLETE = (DRIFT, UNSETTLED)
@@ -25,7 +23,7 @@ class InstalledProps(TypedDict):
     """The properties that all these resources have."""
 
     phone: HostProps
-    amiss: NotRequired[str]
+    drift: NotRequired[str]
 
 
 class Installer(Provider):

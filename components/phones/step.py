@@ -13,13 +13,13 @@ import pulumi
 from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
 
 from components.dynamic import Provider, repair_hint
+from components.dynamic.props import DRIFT
 from components.remote import shell
 from components.remote.logins import connect
 from components.remote.scripts import checked
 from components.remote.ssh import Host
 
 from . import installed
-from .installed import DRIFT
 from .survey import cached_survey
 
 # A phone may have to download Docker over a slow wifi.

@@ -18,7 +18,7 @@ from components.compose import Service
 from components.compose.model import ENDLESS
 from components.compose.units import SECOND, whole_numbers
 from components.dynamic import Provider, echo_once, lab_lock, plan_words
-from components.dynamic.props import SwarmProps
+from components.dynamic.props import DRIFT, SwarmProps
 from components.images import arrivals, pull_errors
 from components.pulumi_compat import recorded_inputs
 from components.remote.engine_api import Engine, EngineError
@@ -42,10 +42,7 @@ from components.services.waiting import progress_of, resume, roll_back, wait_con
 
 from .drain import Drain
 
-# The output with a sentence about a problem that a refresh found; a refresh without a problem
-# removes it.
-DRIFT = "amiss"
-# If that problem is a changed spec, this output has the keys that differ.
+# If a refresh finds a changed spec, this output has the keys that differ.
 _DRIFTED_KEYS = "drifted_keys"
 
 
@@ -80,7 +77,7 @@ class _Outputs(_Common):
     parts: NotRequired[dict[str, str]]
     file_digest: NotRequired[str]
     docker_id: NotRequired[str]  # of a job
-    amiss: NotRequired[str]
+    drift: NotRequired[str]
     drifted_keys: NotRequired[list[str]]
 
 

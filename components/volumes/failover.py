@@ -54,7 +54,7 @@ class _Programs(SwarmProps):
     secret: str
     tick: str
     scripts: str
-    amiss: NotRequired[list[str]]  # only as an output
+    drift: NotRequired[list[str]]  # only as an output
 
 
 class _Standby(SwarmProps):

@@ -15,7 +15,7 @@ from components.volumes import copies
 from components.volumes.copies import CopiesProvider
 
 PHONE = Host(name="phone-2", host="h", port=22, user="cloudlet", key_file="k").to_inputs()
-HELD = "var/lib/cloudlet"
+FOLDER = "var/lib/cloudlet"
 COPIES = {
     "phone": PHONE,
     "phones": ["phone-1", "phone-2"],
@@ -81,13 +81,13 @@ def test_a_refresh_names_each_missing_part_of_copies_and_up_puts_it_back(reached
 
 def test_a_phone_that_lost_much_gets_one_short_line(reached):
     CopiesProvider().create(COPIES)
-    shutil.rmtree(reached.root / HELD)
+    shutil.rmtree(reached.root / FOLDER)
     assert drift(CopiesProvider(), COPIES).endswith("is missing, and 5 more faults")
 
 
 def test_the_key_that_ssh_adds_for_a_server_is_no_fault(reached):
     CopiesProvider().create(COPIES)
-    file = f"{HELD}/copies/known_hosts"
+    file = f"{FOLDER}/copies/known_hosts"
     reached.write(file, reached.read(file) + "nas ssh-ed25519 AAAA-nas\n")
     assert drift(CopiesProvider(), COPIES) == ""
 
@@ -97,7 +97,7 @@ def test_a_new_host_key_does_not_restart_the_copies_but_a_new_setting_does(reach
     reached.calls()
     renewed = COPIES | {"known_hosts": ["192.168.8.11 ssh-ed25519 AAAA-new"]}
     CopiesProvider().update("phone-2", COPIES, renewed)
-    assert "AAAA-new" in reached.read(f"{HELD}/copies/known_hosts")
+    assert "AAAA-new" in reached.read(f"{FOLDER}/copies/known_hosts")
     assert not restarts(reached)
     CopiesProvider().update("phone-2", renewed, renewed | {"keep": 4.0})
     assert restarts(reached)
@@ -106,7 +106,7 @@ def test_a_new_host_key_does_not_restart_the_copies_but_a_new_setting_does(reach
 @pytest.mark.parametrize(
     ("part", "words"),
     [
-        (f"root/{HELD}/keep-reserves", "keep-reserves is missing"),
+        (f"root/{FOLDER}/keep-reserves", "keep-reserves is missing"),
         ("root/etc/init.d/cloudlet-keep-reserves", "cloudlet-keep-reserves is missing"),
         ("root/etc/runlevels/default/cloudlet-keep-reserves", "does not start at boot"),
         ("state/cloudlet-keep-reserves.on", "cloudlet-keep-reserves does not run"),
@@ -122,7 +122,7 @@ def test_a_refresh_names_a_program_that_does_not_work(reached, monkeypatch, part
     assert words in drift(StepProvider(), props)
     StepProvider().update("phone-2", props, props)
     assert drift(StepProvider(), props) == ""
-    reached.write(f"{HELD}/keep-reserves", "sleep 2\n")
+    reached.write(f"{FOLDER}/keep-reserves", "sleep 2\n")
     assert "somebody changed" in drift(StepProvider(), props)
 
 
@@ -193,3 +193,12 @@ def test_a_refresh_names_what_the_next_boot_would_lack(phone, call):
         assert part.name in phone.succeeds(call[0], "state", *call[2:], **texts)
         phone.succeeds(*call, **texts)
         assert phone.succeeds(call[0], "state", *call[2:], **texts) == ""
+
+
+def test_a_fault_that_the_refresh_of_an_older_release_found_is_repaired(reached, capsys):
+    fault = f"phone-2: {reached.root}/keep-reserves is missing"
+    older = PROGRAMS | {"amiss": fault}
+    assert StepProvider().diff("phone-2", older, PROGRAMS).changes
+    assert fault in capsys.readouterr().out
+    reached.succeeds("programs.sh", *SCRIPT.arguments, KEEP_RESERVES="sleep 1")
+    assert "amiss" not in StepProvider().read("phone-2", older).outs

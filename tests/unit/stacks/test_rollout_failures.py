@@ -187,16 +187,16 @@ def read(manager: Manager, **state: Any) -> dict[str, Any]:
 def test_a_refresh_reports_drift_only_while_it_exists(talk: Any) -> None:
     manager = talk(Manager(services__s=service(""), services=[service("")], tasks=[]))
     seen = read(manager)
-    assert "s: 0 of 1 tasks run; `up` waits" in seen["amiss"]
+    assert "s: 0 of 1 tasks run; `up` waits" in seen["drift"]
     assert seen["spec_digest"] == "a"
     manager.answers["/tasks"] = [TASK]
-    assert "amiss" not in read(manager, **seen)
+    assert "drift" not in read(manager, **seen)
 
 
 def test_a_service_that_was_rolled_back_to_what_the_state_knows_has_no_drift(talk: Any) -> None:
     back = service("rollback_completed")
     manager = talk(Manager(services__s=back, services=[back], tasks=[TASK]))
-    assert "amiss" not in read(manager)
+    assert "drift" not in read(manager)
 
 
 def test_a_refresh_names_what_somebody_changed_and_up_sets_it_back(talk: Any) -> None:
@@ -208,11 +208,11 @@ def test_a_refresh_names_what_somebody_changed_and_up_sets_it_back(talk: Any) ->
     manager = talk(Manager(tasks=[TASK]))
     manager.answers |= {"/services/s": now, "/services": lambda it: [now(it)]}
     seen = read(manager)
-    assert seen["amiss"] == "s: somebody changed its image; `up` changes it back"
+    assert seen["drift"] == "s: somebody changed its image; `up` changes it back"
     olds = seen | {"start_seconds": 0, "takes_back": True, "parts": {}}
-    news = {key: value for key, value in olds.items() if key != "amiss"}
+    news = {key: value for key, value in olds.items() if key != "drift"}
     assert rollout.RolloutProvider().diff("s", olds, news).changes
-    assert "amiss" not in (rollout.RolloutProvider().update("s", olds, news).outs or {})
+    assert "drift" not in (rollout.RolloutProvider().update("s", olds, news).outs or {})
     assert manager.sent[0][1]["TaskTemplate"]["ContainerSpec"]["Image"] == "web:2"
 
 
