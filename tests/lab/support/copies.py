@@ -11,8 +11,8 @@ HOLDER = "phone-3"
 KEEPER = "phone-1"
 VOLUME = "notes_data"
 BESIDE = f"/var/lib/docker/volumes/{VOLUME}"
-HELD = "/var/lib/cloudlet/copies"
-COPIES = f"sh {HELD}/copies.sh"
+COPIES_DIR = "/var/lib/cloudlet/copies"
+COPIES = f"sh {COPIES_DIR}/copies.sh"
 KEPT = "/var/lib/cloudlet-copies/volumes"
 SERVICE = {
     "image": "busybox:1",

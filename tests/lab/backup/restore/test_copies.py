@@ -8,7 +8,7 @@ import pytest
 import yaml
 
 from tests.lab.backup.restore.test_backups import CUSTOMER, DATABASE, order, orders
-from tests.lab.support.copies import COPIES, HELD, KEPT
+from tests.lab.support.copies import COPIES, COPIES_DIR, KEPT
 from tests.lab.support.harness import LOOPBACK, PHONES, Lab, command_lines, wait_for
 
 pytestmark = pytest.mark.slow
@@ -81,7 +81,7 @@ def test_the_status_names_a_full_disk_a_phone_that_is_off_and_a_wrong_password(s
     shop.pulumi("config", "set", "--secret", "cloudlet:backupPassword", "another").ok()
     shop.up().ok()
     # With the old password, phone-4 would give the copies the new one.
-    shop.on("phone-4", f"rm {HELD}/password.old && {COPIES} now")
+    shop.on("phone-4", f"rm {COPIES_DIR}/password.old && {COPIES} now")
     assert named(shop, "phone-1: the password is wrong"), status(shop)
     shop.pulumi("config", "set", "--secret", "cloudlet:backupPassword", PASSWORD).ok()
     shop.up().ok()

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.lab.support import small_swarm
-from tests.lab.support.copies import COPIES, HELD, KEPT, SERVICE, VOLUME, write_stack
+from tests.lab.support.copies import COPIES, COPIES_DIR, KEPT, SERVICE, VOLUME, write_stack
 from tests.lab.support.harness import LOOPBACK, wait_for
 from tests.lab.support.https import ADDRESS, make_authority
 from tests.lab.support.phones import runs, switch
@@ -18,8 +18,8 @@ SERVICES = [
     for name in ("copies", "address", "name-page-dev", "watchdog", "exchange-names")
 ]
 FILES = [
-    f"{HELD}/copies.sh",
-    f"{HELD}/key",
+    f"{COPIES_DIR}/copies.sh",
+    f"{COPIES_DIR}/key",
     "/var/lib/cloudlet-copies/.ssh/authorized_keys",
     "/var/lib/cloudlet/floating-address/healthy",
     "/var/lib/cloudlet/keep-reserves",

@@ -11,7 +11,7 @@ import pytest
 import yaml
 
 from tests.lab.support import daily_stack
-from tests.lab.support.copies import HELD
+from tests.lab.support.copies import COPIES_DIR
 from tests.lab.support.daily_stack import becomes_well, named, problems
 from tests.lab.support.harness import ROOT, Lab, wait_for
 
@@ -139,7 +139,7 @@ def test_a_computer_outside_the_phones_network_lets_a_manager_ask_the_page(notes
 
 
 def test_a_late_copy_is_named(notes: Lab) -> None:
-    file = f"{HELD}/status/notes_data"
+    file = f"{COPIES_DIR}/status/notes_data"
     assert wait_for(lambda: notes.on("phone-3", f"grep -s 'places=.' {file} || true"), 120)
     notes.on("phone-3", f"cp {file} /tmp/status; sed -i 's/^made=.*/made=1000000000/' {file}")
     named(notes, "copy-late", "notes_data")

@@ -9,7 +9,7 @@ import pytest
 from components.remote import shell
 from tests.lab.support.copies import (
     BESIDE,
-    HELD,
+    COPIES_DIR,
     HOLDER,
     KEEPER,
     KEPT,
@@ -28,7 +28,7 @@ pytestmark = pytest.mark.slow
 
 READER = "/run/read_copies.sh"
 COPIES = f"sh {READER}"
-STATUS = f"{HELD}/status/{VOLUME}"
+STATUS = f"{COPIES_DIR}/status/{VOLUME}"
 TAKES = "/run/cloudlet-copies.takes"
 LARGE = f"{BESIDE}/_data/large"
 # Far more than restic's buffers hold.
@@ -132,7 +132,7 @@ def test_a_copy_comes_back_from_a_locked_repository(notes):
     copy(notes)
     write(notes, "later")
     locks = f"{KEPT}/{VOLUME}/locks"
-    restic = f"restic --no-cache --repo {KEPT}/{VOLUME} --password-file {HELD}/password"
+    restic = f"restic --no-cache --repo {KEPT}/{VOLUME} --password-file {COPIES_DIR}/password"
     notes.on(
         KEEPER,
         f"""{restic} prune >/dev/null 2>&1 &
@@ -169,7 +169,7 @@ def test_a_killed_schedule_goes_on_and_a_killed_restore_never_looks_complete(not
         assert failure(notes) == ""
         assert not is_paused(notes)
         checksum = notes.on(HOLDER, f"md5sum {LARGE}")
-    bring, volumes = f"{COPIES} bring {VOLUME} notes", f"sh {HELD}/volume.sh list"
+    bring, volumes = f"{COPIES} bring {VOLUME} notes", f"sh {COPIES_DIR}/volume.sh list"
     notes.on(
         KEEPER,
         f"""setsid {bring} >/dev/null 2>&1 &

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.lab.support.copies import (
-    HELD,
+    COPIES_DIR,
     HOLDER,
     KEEPER,
     KEPT,
@@ -31,8 +31,8 @@ def notes(lab):
 def test_a_phone_copies_its_volume_by_itself_and_the_copy_comes_back(notes):
     write(notes, "copied")
     # The phone would look for due copies only after five minutes.
-    notes.on(HOLDER, f"rm -f {HELD}/status/* && systemctl restart cloudlet-copies")
-    assert wait_for(lambda: notes.on(HOLDER, f"ls {HELD}/status").split() == [VOLUME], 120)
+    notes.on(HOLDER, f"rm -f {COPIES_DIR}/status/* && systemctl restart cloudlet-copies")
+    assert wait_for(lambda: notes.on(HOLDER, f"ls {COPIES_DIR}/status").split() == [VOLUME], 120)
     assert notes.on(KEEPER, f"ls {KEPT}").split() == [VOLUME]
     write(notes, "later")
     restore(notes, "--at", listed(notes)[0][0]).ok()
