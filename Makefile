@@ -38,7 +38,7 @@ help:
 	@sed -n -e 's/^##@ //p' -e 's/^\([a-z-]*\):.*## /  \1\t/p' Makefile | expand -t 16
 	@echo "cloudlet itself:" $$(sed -n 's/^\([a-z-]*\):.*#@ .*/\1/p' Makefile)
 
-##@ A lab: make TARGET STACK=<lab>. STACK names a lab, not an application; without it, dev, the simulated lab
+##@ A lab: make TARGET STACK=<lab>, not an application; default: dev, simulated
 
 up: ready ## start the lab, or change it, as Pulumi.<lab>.yaml says
 	$(FORWARD) $(call flag,YES,--yes)
