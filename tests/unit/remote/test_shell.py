@@ -107,8 +107,6 @@ def test_no_script_switches_a_check_off_for_its_whole_file_or_without_a_reason()
     """shellcheck applies a directive to the whole file if it stands before the first command."""
     faults = []
     for path in sorted(SCRIPTS.rglob("*.sh")):
-        if "failover" in path.name or path.stem in ("store", "stores"):
-            continue
         in_head = True
         for line in map(str.strip, path.read_text().splitlines()):
             in_head = in_head and (not line or line.startswith("#"))
