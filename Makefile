@@ -36,7 +36,8 @@ TARGETS := $(shell sed -n 's/^\([a-z-]*\):.*/\1/p' Makefile)
 # `##@` begins a part, `##` says what a target does, `#@` only names it.
 help:
 	@sed -n -e 's/^##@ //p' -e 's/^\([a-z-]*\):.*## /  \1\t/p' Makefile | expand -t 16
-	@echo "cloudlet itself:" $$(sed -n 's/^\([a-z-]*\):.*#@ .*/\1/p' Makefile)
+	@echo "cloudlet itself:" $$(sed -n '/^test/!s/^\([a-z-]*\):.*#@ .*/\1/p' Makefile)
+	@echo "Its tests:" $$(sed -n 's/^\(test[a-z-]*\):.*#@ .*/\1/p' Makefile)
 
 ##@ A lab: make TARGET STACK=<lab>, not an application; default: dev, simulated
 

@@ -130,7 +130,7 @@ class RolloutProvider(Provider):
         if not is_digest(olds["spec_digest"]):
             # What a refresh of the first release found.
             yield f"{olds['spec_digest']}; `up` waits until all tasks run"
-        elif olds.get("file_digest") == news["file_digest"]:
+        elif "file_digest" in olds and olds["file_digest"] == news["file_digest"]:
             yield f"{name}: the names of its stack lead to a different address"
         elif "parts" in olds:
             changed = plan_words.service_changes(olds["parts"], news["parts"])

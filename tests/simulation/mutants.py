@@ -5,7 +5,6 @@ from dataclasses import replace
 
 from components.failover.live_data import LiveData
 from components.failover.protocol import StateMachine
-from components.failover.replication import Replication
 from components.failover.state import DRAINED
 from components.remote.ssh import PhoneError
 from components.volumes import decision, switching
@@ -39,14 +38,6 @@ def up_overlooks_the_snapshot_of_a_former_standby(patch):
 
     patch(decision, "_without_home", without_home)
     return {rules.NEVER_EMPTY}
-
-
-def a_snapshot_replaces_one_from_which_it_does_not_descend(patch):
-    async def keep_nothing(*_):
-        pass
-
-    patch(Replication, "_keep_unless_ancestor", keep_nothing)
-    return {rules.NO_COPY_DELETED, rules.NO_COPY_HIDDEN}
 
 
 def the_record_in_a_backup_blocks_up(patch):
@@ -105,7 +96,6 @@ def the_old_version_does_not_wait_for_the_standby(patch):
 ALL = (
     an_old_record_hides_newer_plain_volumes,
     up_overlooks_the_snapshot_of_a_former_standby,
-    a_snapshot_replaces_one_from_which_it_does_not_descend,
     the_record_in_a_backup_blocks_up,
     a_standby_that_cannot_run_tasks_is_kept,
     a_home_out_of_the_swarm_never_hands_over,

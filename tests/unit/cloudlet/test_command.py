@@ -18,7 +18,7 @@ from tests.unit.command_reference import WORDS
 
 ROOT = Path(__file__).parents[3]
 # What make does for whoever works on cloudlet itself.
-OURS = {"help", "lint", "bench", "test", "test-unit", "test-lab", "test-long"}
+OURS = {"help", "lint", "bench", "test", "test-unit", "test-simulation", "test-lab", "test-long"}
 
 
 @pytest.fixture

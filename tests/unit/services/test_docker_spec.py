@@ -79,6 +79,7 @@ def other(name: str, value: Any) -> Any:
         "endpoint_mode": "dnsrr",
         "propagation": "rslave",
         "extra_hosts": (("router", "192.168.8.1"),),
+        "own_hosts": (("wiki.local", "192.168.8.2"),),
         "ulimits": (Ulimit(name="nofile", soft=1, hard=2),),
         "reserve_generic": ("gpu=1",),
     }.get(name)

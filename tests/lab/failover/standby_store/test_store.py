@@ -120,7 +120,7 @@ def bytes_for_a_commit(name, device, folder):
         on(f"sync -f {folder}; sync -f /flash/{name}")
         return int(on(f"cat /sys/block/{device}/stat").split()[6]) * 512
 
-    psql = f"docker exec -i {name} psql -q -h 127.0.0.1 -U postgres"
+    psql = f"docker exec -i -e PGPASSWORD=x {name} psql -q -h 127.0.0.1 -U postgres"
     on(f"""docker run -d --name {name} --network none -e POSTGRES_PASSWORD=x \
         -v {folder}/data:/var/lib/postgresql/data postgres:14-alpine
     for _ in $(seq 120); do {psql} -c 'select 1' && break; sleep 1; done

@@ -4,12 +4,14 @@ import pytest
 
 from tests.lab.support import power
 from tests.lab.support import versioned_app as app
+from tests.lab.support.daily_stack import problems
 from tests.lab.support.harness import wait_for
 from tests.lab.support.protected_stack import read
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(1)]
 
 PHONE = "phone-1"
+UNFINISHED = ("update-unfinished", "notes")
 # What `update` prints before each step.
 STEPS = (
     "stopping notes",
@@ -54,8 +56,9 @@ def test_each_run_is_killed_one_step_later_and_up_starts_nothing_on_half_restore
         with app.update_until(notes, step):
             pass
         if step.startswith("putting"):
-            assert "`make update APP=notes` ends it" in notes.operations("status").output
+            assert "`make update APP=notes` ends it" in problems(notes)[UNFINISHED]
             printed = notes.pulumi("up", "--refresh", "--yes", "--skip-preview").ok().output
             assert "its services stay stopped" in printed
             assert notes.tasks() == []
     assert_one_more_run_ends_it(notes)
+    assert UNFINISHED not in problems(notes)

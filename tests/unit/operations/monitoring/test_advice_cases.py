@@ -9,6 +9,7 @@ ELSEWHERE = {
     "disk-full": "phones/space/test_hogs.py",
     "standby-late": "failover/standby_costs/test_idle_and_full.py",
     "store-full": "failover/standby_costs/test_idle_and_full.py",
+    "update-unfinished": "stacks/update_faults/test_interrupted_updates.py",
 }
 # A module makes a Problem itself, or yields or returns its kind in front of the message.
 _MADE = re.compile(r'(?:kind=|(?:yield|return) \(?\s*)"([a-z]+(?:-[a-z]+)*)",')
