@@ -82,9 +82,11 @@ class StateMachine:
         self.spoke = self.soft.learned = now
         self._down_since = self._unfit_since = None
         self.seeded = ""
+        if new.home != old.home or self.role is not Role.HOME:
+            # The user has chosen under a record that counts no more.
+            self.soft.wanted = ""
         if new.home != old.home:
             self.soft.lease_start = NEVER
-            self.soft.wanted = ""
             self.soft.synced.clear()
             if old.home != NOBODY and new == Record(new.epoch, self.phone, NOBODY, old.home):
                 self.soft.took_over = now
@@ -151,9 +153,10 @@ class StateMachine:
     # The managers.
 
     def wants_takeover(self, now: float) -> bool:
-        """Whether a phone that is not the home should ask the managers."""
+        """Whether a phone that is not the home should ask the managers. One that has resigned may
+        have won just before it lost its power."""
         is_suspicious = self.role is Role.STANDBY and now - self.spoke >= self.timers.suspicion
-        return is_suspicious or self.soft.wanted == self.phone
+        return is_suspicious or self.has_resigned or self.soft.wanted == self.phone
 
     def needs_view(self, seen: Observation, now: float) -> bool:
         """Whether the home should. While all is well, it seldom does."""

@@ -103,6 +103,9 @@ class Replication:
                     is_shared = bool(parent) and await self._store.is_complete(parent)
                 if not (is_shared and await self._store.is_unchanged_since(parent)):
                     await self._send(phone, snapshot, parent if is_shared else "")
+                elif self._store.pins().get(SENT + phone) != parent:
+                    # The snapshot had arrived, but its answer had not.
+                    await self._store.pin(SENT + phone, parent)
         except FailoverError:
             await self.prune()
             raise
