@@ -96,7 +96,7 @@ def decide(volume: str, scan: VolumeScan, group: VolumeGroup | None = None) -> V
     if claim and claim.generation == newest:
         verdict = replace(verdict, record=claim.record)
         valid = [copy for copy in copies if _fulfils(copy, claim, scan)]
-        awaited = [phone for phone in claim.phones if phone in scan.silent and phone in scan.nodes]
+        awaited = [it for it in claim.phones if it in scan.silent and not scan.is_gone(it)]
     elif newest:
         valid = [copy for copy in writable if copy.generation == newest]
     elif not used and (silent := _unseen_holders(volume, scan, is_held=bool(writable))):
@@ -116,6 +116,9 @@ def decide(volume: str, scan: VolumeScan, group: VolumeGroup | None = None) -> V
         return replace(
             verdict, outcome=Outcome.DIVERGED, homes=(), best=newest_copy, silent=awaited
         )
+    if not valid and volume in scan.stored.in_doubt:
+        # Silence settles nothing: this phone may still lack the data.
+        return replace(verdict, outcome=Outcome.UNSURE, homes=(), silent=awaited)
     if not valid:
         return replace(verdict, outcome=Outcome.WAITS, silent=awaited)
     if _may_have_taken_over(verdict, stack, scan):

@@ -121,7 +121,7 @@ class FailoverProvider(Provider):
                 has_snapshot = any(it["data"] == "snapshot" for it in protected.reports.values())
                 if os.environ.get(COMMAND) == "up" and has_snapshot:
                     raise
-                switching.rescue(_hosts(_props), protected)
+                switching.rescue(_hosts(_props), protected, _props)
 
 
 class StandbyProvider(Provider):

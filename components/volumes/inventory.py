@@ -52,6 +52,7 @@ class StoredProps(TypedDict, total=False):
     homes: dict[str, list[str]]
     generations: dict[str, float]
     seen: dict[str, list[str]]
+    doubts: dict[str, str]
 
 
 def node_of(phone: PhoneProps) -> Node:
@@ -97,6 +98,7 @@ def stored_homes(stored: StoredProps, renamed: Mapping[str, str]) -> StoredHomes
         },
         generations={key: int(each) for key, each in stored.get("generations", {}).items()},
         seen=stored.get("seen", {}),
+        in_doubt=[*(stored.get("doubts") or ())],
     )
 
 

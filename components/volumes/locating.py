@@ -88,11 +88,13 @@ class Inventory:
 @dataclass(frozen=True, kw_only=True)
 class StoredHomes:
     """What the state remembers: ``homes`` and ``generations`` by volume, and the volumes that were
-    ``seen`` on each phone when it last answered. A volume that the user has deleted has no home."""
+    ``seen`` on each phone when it last answered. A volume that the user has deleted has no home.
+    The last `up` has stopped for the volumes ``in_doubt``."""
 
     homes: Mapping[str, Sequence[str]] = field(default_factory=dict[str, Sequence[str]])
     generations: Mapping[str, int] = field(default_factory=dict[str, int])
     seen: Mapping[str, Sequence[str]] = field(default_factory=dict[str, Sequence[str]])
+    in_doubt: Collection[str] = ()
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -169,7 +169,7 @@ def leave(gone: Mapping[str, Host], staying: Mapping[str, Host], stacks: Iterabl
                 _forget({phone: gone[phone]}, stack, verdicts)
 
 
-def rescue(hosts: Mapping[str, Host], protected: Protected) -> None:
+def rescue(hosts: Mapping[str, Host], protected: Protected, swarm: SwarmProps) -> None:
     """For a store that cannot be emptied. Without the program no standby can take over, so each
     snapshot is set aside. A store that may have the newest data stays, with its record."""
     stack = protected.stack
@@ -184,6 +184,10 @@ def rescue(hosts: Mapping[str, Host], protected: Protected) -> None:
         f"warning: {stack} stays in the store of {' and '.join(sorted(keeping)) or home}. The next "
         f"`{hint('up')}` uses the newest data; switch that phone on for it"
     )
+    if home in hosts:
+        # After a hand-over the label may be on the old home, where Swarm would start without data.
+        with suppress(PhoneError), manager_of(swarm) as manager:
+            in_swarm.label(manager, {verdict.volume: [home] for verdict in verdicts})
     for phone in protected.reports.keys() - keeping:
         with suppress(PhoneError):
             _forget({phone: hosts[phone]}, stack, verdicts)

@@ -24,6 +24,10 @@ from .choosing import Choice
 from .decision import Outcome, Verdict
 from .locating import MOVING, VolumeScan
 
+# The output with the stacks whose failover is being switched off. Until that has ended, the phones
+# may still change the home, so the next `up` looks again.
+UNPROTECTING = "unprotecting"
+
 
 class _Inputs(TypedDict):
     phones: list[inventory.PhoneProps]
@@ -34,18 +38,20 @@ class _Inputs(TypedDict):
 
 class _Outputs(inventory.StoredProps, total=False):
     moving: list[str]
+    unprotecting: list[str]
     unsettled: bool
-    doubts: dict[str, str]
 
 
 class VolumesProvider(Provider):
     """A state of an older release may have the outputs of ``LostVolumes`` instead."""
 
-    updates = ("phones", "groups", MOVING, UNSETTLED)
+    updates = ("phones", "groups", MOVING, UNPROTECTING, UNSETTLED)
 
     def reasons(self, olds: _Outputs, news: _Inputs) -> Iterable[str]:
         for volume in olds.get(MOVING) or ():
             yield f"the move of {volume} did not end; its services start where the data is complete"
+        for stack in olds.get(UNPROTECTING, ()):
+            yield f"{stack}: its failover was switched off, so the state records its last home"
         if os.environ.get(COMMAND) == "up":
             return
         for message in dict.fromkeys(olds.get("doubts", {}).values()):
@@ -169,16 +175,33 @@ def _assign_homes(
             echo_once(line)
     seen = {**scan.stored.seen, **{phone: _names_on(phone, scan) for phone in scan.inventories}}
     waits_for_a_phone = scan.silent and not all(map(homes.get, volumes))
-    outputs = {
+    outputs: dict[str, Any] = {
         **props,
         "homes": homes,
         "generations": generations,
         "seen": {phone: seen[phone] for phone in scan.nodes if phone in seen},
     }
+    if stacks := _unprotecting(stored, choices, scan):
+        outputs[UNPROTECTING] = stacks
     if doubts:
         phones = _with_former_phones(props, stored, scan, hosts)
         return {**outputs, "phones": phones, "doubts": doubts, UNSETTLED: True}
     return {**outputs, UNSETTLED: True} if waits_for_a_phone else outputs
+
+
+def _unprotecting(stored: _Outputs, choices: Sequence[Choice], scan: VolumeScan) -> list[str]:
+    """The stacks without failover whose data may still be in a store."""
+    before = {it["stack"] for it in stored.get("groups", ()) if it.get("failover")}
+    before.update(stored.get(UNPROTECTING, ()))
+    return sorted(
+        {
+            choice.group.stack
+            for choice in choices
+            if choice.group.stack in before and not choice.group.failover
+            for verdict in choice.verdicts.values()
+            if verdict.silent or scan.in_stores(choice.group.stack)
+        }
+    )
 
 
 def _settle(

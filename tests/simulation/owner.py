@@ -86,6 +86,7 @@ class Owner:
         """Returns the error that the command ends with; nothing if it ends well."""
         computer = self.computer
         computer.said = []
+        # The `up` inside a different command thus runs as `pulumi up` by hand does.
         os.environ[COMMAND] = command.__name__.removeprefix("refresh_")
         try:
             command(*arguments)

@@ -4,6 +4,7 @@ import pytest
 
 from components.failover.record import NOBODY
 from tests.simulation import faults, search
+from tests.simulation.disk import VOLUME
 from tests.simulation.lab import Lab
 from tests.simulation.loop import sleep
 from tests.simulation.owner import Owner
@@ -135,6 +136,10 @@ def test_a_snapshot_that_is_newer_than_the_new_homes_is_set_aside(protected):
         assert [files.writes for files in third.volumes.aside.values()] == [newest]
 
 
+async def hang():
+    await sleep(None)
+
+
 def test_a_standby_whose_disk_hangs_does_not_keep_the_snapshots_from_the_next_one(protected):
     for lab, home, standby in protected:
         standby.store.receive = lambda *_: hang()
@@ -145,5 +150,67 @@ def test_a_standby_whose_disk_hangs_does_not_keep_the_snapshots_from_the_next_on
         assert homes(lab) == {home.name}
 
 
-async def hang():
-    await sleep(None)
+def test_a_hand_over_whose_program_crashes_leaves_the_old_home_its_last_writes(protected):
+    """The old home has sent them, but has not heard that they arrived."""
+    for lab, home, standby in protected:
+        home.agent.node.machine.on_wanted(standby.name)
+        while home.container:
+            lab.loop.run(0.01)
+        earlier, last_writes = standby.store.latest, home.store.live.files.writes
+        while standby.store.latest is earlier and earlier.files.writes != last_writes:
+            lab.loop.run(0.001)
+        faults.program_crash(lab, home)
+        assert until(lab, lambda: lab.swarm.serving() is standby, 200)  # noqa: B023
+        assert until(lab, lambda: not home.store.live, 200)  # noqa: B023
+        assert not last_writes & ~home.store.latest.files.writes
+
+
+def test_a_chosen_phone_serves_although_its_power_fails_just_as_it_has_won(protected):
+    for lab, home, standby in protected:
+        third = next(it for it in lab.phones.values() if it not in (home, standby))
+        lab.loop.spawn(home.process, home.agent.replication._transfer(third.name))
+        assert until(lab, lambda: third.store.latest, 100)  # noqa: B023
+        home.stop_program()
+        standby.stop_program()
+        lab.rules.has_agreed = True
+        third.agent.node.machine.on_wanted(third.name)
+        while lab.swarm.record.home != third.name:
+            lab.loop.run(0.01)
+        strike(lab, faults.power_cut, third)()
+        assert until(lab, lambda: lab.swarm.serving() is third, 400)  # noqa: B023
+
+
+def test_the_state_learns_of_a_takeover_while_failover_was_being_switched_off(protected):
+    for lab, home, standby in protected:
+        owner = lab.owner
+        end = strike(lab, faults.power_cut, home)
+        owner.has_failover = False
+        assert "is still in the store" in owner.run(owner.up)
+        assert until(lab, lab.swarm.serving, 200)
+        end()
+        lab.loop.run(200)
+        assert owner.run(owner.up) == ""
+        assert owner.state.outputs("Volumes")["homes"] == {VOLUME: [standby.name]}
+
+
+def test_a_lost_volume_does_not_start_empty_after_its_home_was_silent(protected):
+    for lab, home, _ in protected:
+        owner = lab.owner
+        assert owner.run(owner.toggle_failover) == ""
+        assert owner.run(owner.replace, home.name) == ""
+        assert "is gone" in owner.run(owner.up)
+        end = strike(lab, faults.power_cut, lab.phones[home.name])
+        assert "does not answer" in owner.run(owner.up)
+        end()
+        lab.loop.run(100)
+        assert not lab.swarm.serving()
+
+
+def test_a_choice_that_was_never_taken_back_ends_when_the_home_shows_that_it_lives(protected):
+    """`make failover` was killed, and the chosen phone still does not reach the home."""
+    for lab, home, standby in protected:
+        lab.cuts[home.name, standby.name] = 1
+        lab.swarm.on_fault()
+        standby.agent.node.machine.on_wanted(standby.name)
+        lab.loop.run(400)
+        assert homes(lab) == {home.name}
