@@ -19,6 +19,7 @@ from tests.lab.support.harness import LOOPBACK, NAME, PHONES, ROOT, SECONDS, Lab
 
 DOCS = ROOT / "docs"
 README = ROOT / "README.md"
+TUTORIAL = DOCS / "start" / "tutorial.md"
 # The pages that each part of `make test-long` follows.
 PAGES = {
     "manual": ("daily", "troubleshooting", "lab"),
@@ -145,8 +146,8 @@ class Runner:
     file: Path
     environment: Mapping[str, str] = field(default_factory=dict[str, str])
 
-    def run(self, step: Step) -> None:
-        """Raises AssertionError with everything that was printed, if it fails."""
+    def run(self, step: Step) -> str:
+        """Returns what a script printed. If it fails, an AssertionError has that."""
         match step.kind:
             case "hands":
                 self.lab.lab(*shlex.split(step.text)).ok()
@@ -161,7 +162,8 @@ class Runner:
                     # `make up` does this only for the lab dev.
                     self.lab.lab("up", str(len(PHONES)), f"--images-for={self.file}").ok()
             case "sh":
-                self._shell(step.text)
+                return self._shell(step.text)
+        return ""
 
     def follow(self, title: str, steps: list[Step]) -> None:
         """Runs a recipe. Afterwards, the swarm must have just the phones of the lab's file."""
@@ -195,7 +197,7 @@ class Runner:
             if stack.get("file") == step.compose_file:
                 stack["file"] = str(copy.relative_to(ROOT))
 
-    def _shell(self, text: str) -> None:
+    def _shell(self, text: str) -> str:
         # Each simulated phone has its cable at a port of its own; this lab has its own loopback.
         script = text.replace("127.0.0.1", LOOPBACK).replace("school", self.stack)
         script = re.sub(r"(make adopt PHONE=phone-(\d))", rf"USB={LOOPBACK}:220\2 \1", script)
@@ -216,6 +218,7 @@ class Runner:
             check=False,
         )
         assert done.returncode == 0, f"{text}\n{done.stdout}"
+        return done.stdout
 
 
 def _simulated(config: dict[str, Any]) -> dict[str, Any]:
@@ -234,7 +237,7 @@ def _simulated(config: dict[str, Any]) -> dict[str, Any]:
 
 
 def opening() -> list[Step]:
-    """The README's first commands, each by itself: `make up` first, `make down` last."""
+    """The README's first commands, each by itself: `make up`, then `make test`."""
     before = recipes(README.read_text(encoding="utf-8"))[OPENING]
     (block,) = (step for step in before if not step.quick)
     return [Step(kind="sh", text=line, quick=False) for line in block.text.splitlines()]
@@ -243,6 +246,11 @@ def opening() -> list[Step]:
 def first_contact() -> list[Step]:
     """From blank phones to a lab, as the page about real phones has it."""
     return _of_guide("phones")[FIRST_CONTACT]
+
+
+def tutorial() -> dict[str, list[Step]]:
+    """From one blank phone to an application with HTTPS, and back."""
+    return recipes(TUTORIAL.read_text(encoding="utf-8"))
 
 
 @contextmanager

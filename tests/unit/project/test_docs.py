@@ -104,6 +104,7 @@ KINDS = {"sh", "diff", "text", "yaml", "python"}
 def run_by_a_test() -> set[str]:
     """The text of every block that a lab test runs."""
     pages = [recipes.of_page(name) for part in recipes.PAGES.values() for name in part]
+    pages.append(recipes.tutorial())
     steps = [step for page in pages for recipe in page.values() for step in recipe]
     steps += [step for each in recipes.quick() for step in each.values[1]]
     opening = "".join(f"{step.text}\n" for step in recipes.opening())
@@ -139,10 +140,20 @@ def test_the_pages_have_blocks_of_each_kind() -> None:
     assert recipes.quick()
 
 
-def test_what_the_readme_has_of_real_phones_is_what_their_page_has_step_by_step() -> None:
-    (block,) = (text for _, _, text in blocks(recipes.README) if "new-lab" in text)
-    commands = [line.partition(" #")[0].rstrip() for line in block.splitlines()]
-    assert commands == "".join(step.text for step in recipes.first_contact()).splitlines()
+@pytest.mark.parametrize(
+    ("words", "answer"),
+    [
+        ("photos", "make cp "),
+        ("undo an update", "UNDO=1"),
+        ("a phone is dead", "## A phone is dead"),
+        ("real certificate", "Let's Encrypt"),
+        ("NAS", "sftp://"),
+    ],
+)
+def test_the_readme_leads_to_a_common_task_with_one_click(words: str, answer: str) -> None:
+    readme = recipes.README.read_text(encoding="utf-8")
+    (link,) = re.findall(rf"\[[^\]]*{words}[^\]]*\]\(([^)#]+)", readme)
+    assert answer in (ROOT / link).read_text(encoding="utf-8")
 
 
 def test_a_change_of_the_file_touches_only_what_it_names() -> None:

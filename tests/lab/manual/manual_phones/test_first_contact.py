@@ -26,7 +26,7 @@ def test_the_manuals_steps_turn_blank_phones_into_a_lab(lab: Lab) -> None:
         school.run(new_lab)
         simulated(file)
         school.follow(recipes.FIRST_CONTACT, [cable, up])
-        school.run(recipes.opening()[-1])
+        school.run(recipes.Step(kind="sh", text="make down\n", quick=False))
     finally:
         file.unlink(missing_ok=True)
 
