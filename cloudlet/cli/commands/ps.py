@@ -14,13 +14,17 @@ from cloudlet.cli.root import Section, command
 def run(service: str | None, as_json: bool, stack: str) -> None:
     """List the services, or the tasks of one service or stack."""
     prepare.skip_slow_imports()
-    from cloudlet.operations.services import ps, running, service_lookup
+    from cloudlet.operations.services import memory, ps, running, service_lookup
 
     reach = prepare.reach(stack)
     _, found = running.ask_manager(reach.managers)
-    records = ps.records(found, reach.recorded)
+    tasks = found.tasks
+    chosen: set[str] = set()
     if service:
         chosen = {it.name for it in service_lookup.services(service, found, reach.recorded)}
+        tasks = [task for task in tasks if task.service in chosen]
+    records = ps.records(found, reach.recorded, memory.collect(reach.hosts, found, tasks))
+    if service:
         records = [it for it in records if it["name"] in chosen or it["stack"] == service]
     if as_json:
         print(json.dumps(records, indent=2))

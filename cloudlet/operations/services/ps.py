@@ -1,18 +1,27 @@
 """Lists the services, or the tasks of some of them. Pure."""
 
-from collections.abc import Sequence
+import math
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from cloudlet.operations.monitoring.service_problems import missing
 from cloudlet.operations.recorded import RecordedState
 from cloudlet.toolchain.tables import table
+from components.compose.image_references import untagged
 from components.project.spans import format_duration
 
 from .running import SwarmService, SwarmSnapshot
 
+# As in the lab's file, where 512m are 512 of these.
+_MB = 1024 * 1024
+# Docker shortens its ids to so many digits.
+_DIGITS = 12
 
-def records(running: SwarmSnapshot, recorded: RecordedState) -> list[dict[str, Any]]:
-    """Each service for JSON, also the missing ones."""
+
+def records(
+    running: SwarmSnapshot, recorded: RecordedState, memory: Mapping[str, int] | None = None
+) -> list[dict[str, Any]]:
+    """Each service for JSON, also the missing ones. ``memory`` has bytes by the task's id."""
     gone = [
         SwarmService(
             name=name,
@@ -24,12 +33,14 @@ def records(running: SwarmSnapshot, recorded: RecordedState) -> list[dict[str, A
         for name in missing(running, recorded)
     ]
     return [
-        {**record(service, running), **({"state": "missing"} if service in gone else {})}
+        record(service, running, memory or {}) | ({"state": "missing"} if service in gone else {})
         for service in sorted([*running.services, *gone], key=lambda service: service.name)
     ]
 
 
-def record(service: SwarmService, running: SwarmSnapshot) -> dict[str, Any]:
+def record(
+    service: SwarmService, running: SwarmSnapshot, memory: Mapping[str, int]
+) -> dict[str, Any]:
     """One service with its tasks. docs/guides/daily-commands.md lists the keys."""
     return {
         "name": service.name,
@@ -47,6 +58,9 @@ def record(service: SwarmService, running: SwarmSnapshot) -> dict[str, Any]:
                 "state": task.state,
                 "since": int(task.since),
                 "error": task.error,
+                "image": task.image,
+                "memory": memory.get(task.id),
+                "memoryLimit": task.memory_limit or None,
             }
             for task in running.of(service.name)
         ],
@@ -63,17 +77,22 @@ def services_table(services: Sequence[dict[str, Any]]) -> str:
             _phones(it["tasks"]),
             ", ".join(it["ports"]) or "-",
             it["image"] or "-",
+            _versions(it["tasks"]),
+            _memory(it["tasks"]),
         )
         for it in services
     ]
     if not rows:
         return "The swarm has no services."
-    return "\n".join(table([("service", "tasks", "state", "phones", "ports", "image"), *rows]))
+    columns = ("service", "tasks", "state", "phones", "ports", "image", "version", "memory")
+    return "\n".join(table([columns, *rows]))
 
 
 def tasks_table(services: Sequence[dict[str, Any]], now: float) -> str:
     """A line for each task of the :func:`records`, and for each service without a task."""
-    rows: list[tuple[str, ...]] = [("task", "id", "phone", "state", "for", "error")]
+    rows: list[tuple[str, ...]] = [
+        ("task", "id", "phone", "state", "for", "version", "memory", "error")
+    ]
     for service in services:
         rows += [
             (
@@ -82,10 +101,12 @@ def tasks_table(services: Sequence[dict[str, Any]], now: float) -> str:
                 task["phone"] or "-",
                 task["state"],
                 format_duration(int(now - task["since"])),
+                _version(task["image"]),
+                _memory([task]),
                 task["error"],
             )
             for task in service["tasks"]
-        ] or [(service["name"], "-", "-", service["state"], "-", "")]
+        ] or [(service["name"], "-", "-", service["state"], "-", "-", "-", "")]
     return "\n".join(table(rows))
 
 
@@ -109,3 +130,32 @@ def _phones(tasks: Sequence[dict[str, Any]]) -> str:
     names = list(dict.fromkeys(task["phone"] for task in tasks if task["phone"]))
     # A global service of a large lab would make the line too long.
     return f"{len(names)} phones" if len(names) > 4 else ", ".join(names) or "-"
+
+
+def _started(tasks: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
+    return [task for task in tasks if task["state"] in ("starting", "running")]
+
+
+def _versions(tasks: Sequence[dict[str, Any]]) -> str:
+    """Several during an update. After a paused one, they may differ from the service's image."""
+    return ", ".join(dict.fromkeys(_version(task["image"]) for task in _started(tasks))) or "-"
+
+
+def _version(image: str) -> str:
+    """The tag and the start of the digest, because a tag such as ``latest`` changes its meaning."""
+    name, _, digest = image.partition("@")
+    tag = name.removeprefix(untagged(name)).removeprefix(":")
+    return "@".join(filter(None, (tag, digest.rpartition(":")[2][:_DIGITS]))) or "latest"
+
+
+def _memory(tasks: Sequence[dict[str, Any]]) -> str:
+    """The sum. A part of it would look like the whole, so one unknown task makes it unknown."""
+    started = _started(tasks)
+    if not started:
+        return "-"
+    used = [task["memory"] for task in started]
+    limits = [task["memoryLimit"] for task in started]
+    text = "?" if None in used else str(math.ceil(sum(used) / _MB))
+    if None in limits:
+        return text if None in used else f"{text} MB"
+    return f"{text} of {math.ceil(sum(limits) / _MB)} MB"

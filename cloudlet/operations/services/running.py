@@ -22,7 +22,8 @@ class Task:
     why it waits; it has this state ``since`` so many seconds after 1970.
 
     ``node`` is the id of its node, or empty. ``container`` and ``pid`` are on that node.
-    ``addresses`` are by the id of their network.
+    ``addresses`` are by the id of their network. ``image`` has its digest, if Swarm knows one.
+    ``memory_limit`` is in bytes, and 0 without a limit.
     """
 
     service: str
@@ -35,6 +36,8 @@ class Task:
     container: str = ""
     pid: int = 0
     addresses: Mapping[str, str] = field(default_factory=dict[str, str])
+    image: str = ""
+    memory_limit: int = 0
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -148,6 +151,8 @@ def _task(service: str, task: Answer) -> Task:
     status = task["Status"]
     container: Answer = status.get("ContainerStatus") or {}
     networks: Sequence[Answer] = task.get("NetworksAttachments") or ()
+    resources: Answer = task["Spec"].get("Resources") or {}
+    limits: Answer = resources.get("Limits") or {}
     return Task(
         service=service,
         node=task.get("NodeID", ""),
@@ -164,6 +169,8 @@ def _task(service: str, task: Answer) -> Task:
             # The network of the routing mesh has no names.
             if it.get("Addresses") and not it["Network"]["Spec"].get("Ingress")
         },
+        image=task["Spec"]["ContainerSpec"]["Image"],
+        memory_limit=limits.get("MemoryBytes", 0),
     )
 
 

@@ -22,7 +22,7 @@ from cloudlet.operations.phones import ssh_command
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.operations.reach import LabHosts
 from cloudlet.operations.recorded import RecordedState
-from cloudlet.operations.services import forward, logs, running
+from cloudlet.operations.services import forward, logs, memory, running
 from components.config.keys import SECRET_KEYS
 from components.project import hints
 from tests.unit.operations_samples import lab
@@ -57,6 +57,7 @@ def sent(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> list[Any]:
     monkeypatch.setattr(prepare, "reach", lambda _name, **_: reach)
     monkeypatch.setattr(after_up, "open_hosts", lambda _: reach)
     monkeypatch.setattr(running, "read_from", lambda *_: SWARM)
+    monkeypatch.setattr(memory, "collect", lambda *_: {"2-shop_db-task": 30 << 20})
     monkeypatch.setattr(logs.os, "dup2", lambda *_: None)
     for name in ("exec_ssh", "stream_output"):
         monkeypatch.setattr(
@@ -68,11 +69,11 @@ def sent(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> list[Any]:
 def test_ps_lists_every_service_with_its_phones_and_the_missing_ones(capsys) -> None:
     assert cli.main(["ps"]) == 0
     assert capsys.readouterr().out.splitlines() == [
-        "service     tasks  state     phones            ports        image",
-        "shop_cache  0/1    missing   -                 -            -",
-        "shop_db     1/1    running   phone-2           15432->5432  shop/web:1",
-        "shop_web    1/2    starting  phone-1, phone-2  -            shop/web:1",
-        "wiki_web    0/1    waiting   phone-1           -            shop/web:1",
+        "service     tasks  state     phones            ports        image       version  memory",
+        "shop_cache  0/1    missing   -                 -            -           -        -",
+        "shop_db     1/1    running   phone-2           15432->5432  shop/web:1  1@00     30 MB",
+        "shop_web    1/2    starting  phone-1, phone-2  -            shop/web:1  1@00     ?",
+        "wiki_web    0/1    waiting   phone-1           -            shop/web:1  -        -",
     ]
 
 

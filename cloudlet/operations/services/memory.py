@@ -1,0 +1,37 @@
+"""Asks the phones how much memory their tasks use. The managers do not know that."""
+
+from collections.abc import Iterable, Mapping, Sequence
+from functools import partial
+
+from cloudlet.operations.parallel import gather
+from components.remote import logins
+from components.remote.scripts import run_script
+from components.remote.ssh import Host, PhoneError
+
+from .running import SwarmSnapshot, Task
+
+SCRIPT = "task_memory.sh"
+# The list of services is of use without the memory, so nobody should wait long for a phone.
+SECONDS = 2.0
+
+
+def collect(
+    hosts: Mapping[str, Host], running: SwarmSnapshot, tasks: Iterable[Task]
+) -> dict[str, int]:
+    """The bytes of each of these tasks, by its id, if its phone answers within :data:`SECONDS`."""
+    phones = {it.id: it.phone for it in running.nodes if it.phone in hosts and it.state == "ready"}
+    by_phone: dict[str, list[Task]] = {}
+    for task in tasks:
+        if task.container and task.node in phones:
+            by_phone.setdefault(phones[task.node], []).append(task)
+    jobs = {phone: partial(_ask, hosts[phone], own) for phone, own in by_phone.items()}
+    answers = [it for it in gather(jobs, SECONDS).values() if not isinstance(it, PhoneError)]
+    return {task: used for answer in answers for task, used in answer.items()}
+
+
+def _ask(host: Host, tasks: Sequence[Task]) -> dict[str, int]:
+    ids = {task.container: task.id for task in tasks}
+    with logins.connect(host) as session:
+        printed = run_script(session, SCRIPT, *ids, root=False)
+    lines = (line.partition(" ") for line in printed.splitlines())
+    return {ids[container]: int(used) for container, _, used in lines if container in ids}
