@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Generator, Iterable
+from contextlib import closing, contextmanager
 
 import paramiko
 
@@ -30,9 +31,8 @@ def receive(session: Session, command: str, stdin: str = "") -> Generator[bytes]
 
 
 def _received(session: Session, command: str, stdin: str) -> Generator[bytes]:
-    channel = session.open_channel(command)
     errors = bytearray()
-    try:
+    with closing(session.open_channel(command)) as channel, _explained(session):
         channel.settimeout(STALL_SECONDS)
         channel.sendall(stdin.encode())
         channel.shutdown_write()
@@ -40,10 +40,6 @@ def _received(session: Session, command: str, stdin: str) -> Generator[bytes]:
             yield piece
             _read_errors(channel, errors)
         _check_end(session, channel, errors)
-    except (OSError, EOFError) as error:
-        raise _broken(session, error) from None
-    finally:
-        channel.close()
 
 
 def send(session: Session, command: str, pieces: Iterable[bytes]) -> None:
@@ -53,30 +49,34 @@ def send(session: Session, command: str, pieces: Iterable[bytes]) -> None:
         PhoneError: the command failed, the connection broke, or the command took nothing for
             :data:`STALL_SECONDS`.
     """
-    with run_log.span(session.host.name, shell.describe(command)):
-        _send(session, command, pieces)
+    with sent(session, command, pieces):
+        pass
 
 
-def _send(session: Session, command: str, pieces: Iterable[bytes]) -> None:
-    channel = session.open_channel(command)
+@contextmanager
+def sent(session: Session, command: str, pieces: Iterable[bytes]) -> Generator[None]:
+    """As :func:`send`, but the ``with`` block runs while the command finishes its work."""
     errors = bytearray()
-    try:
-        channel.settimeout(STALL_SECONDS)
-        for piece in pieces:
-            try:
-                channel.sendall(piece)
-            except OSError:
-                # A command that ended before it read everything has said why.
-                if channel.exit_status_ready():
+    with (
+        run_log.span(session.host.name, shell.describe(command)),
+        closing(session.open_channel(command)) as channel,
+    ):
+        with _explained(session):
+            channel.settimeout(STALL_SECONDS)
+            for piece in pieces:
+                try:
+                    channel.sendall(piece)
+                except OSError:
+                    if not channel.exit_status_ready():
+                        raise
+                    # A command that ended before it read everything has said why.
+                    _check_end(session, channel, errors)
                     break
-                raise
-            _read_errors(channel, errors)
-        channel.shutdown_write()
-        _check_end(session, channel, errors)
-    except (OSError, EOFError) as error:
-        raise _broken(session, error) from None
-    finally:
-        channel.close()
+                _read_errors(channel, errors)
+            channel.shutdown_write()
+        yield
+        with _explained(session):
+            _check_end(session, channel, errors)
 
 
 def _read_errors(channel: paramiko.Channel, errors: bytearray) -> None:
@@ -98,5 +98,9 @@ def _check_end(session: Session, channel: paramiko.Channel, errors: bytearray) -
         raise PhoneError(f"{name}: {words or 'a command failed without a message'}")
 
 
-def _broken(session: Session, error: Exception) -> PhoneError:
-    return PhoneError(f"{session.host.name}: the connection broke: {reason(error)}")
+@contextmanager
+def _explained(session: Session) -> Generator[None]:
+    try:
+        yield
+    except (OSError, EOFError) as error:
+        raise PhoneError(f"{session.host.name}: the connection broke: {reason(error)}") from None

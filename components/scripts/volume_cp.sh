@@ -72,10 +72,23 @@ list() {
 		-exec sh -c 'for link; do printf "%s\000" "$link"; readlink "$link"; printf "\000"; done' sh {} +
 }
 
+# without_links COMMAND...: runs it with a mount of its own, in which the kernel follows no link below the present folder.
+# A container may put a link in the place of a folder at any moment. Linux before 5.10 ignores the option.
+without_links() {
+	# shellcheck disable=SC2016 # the inner shell expands it
+	local mounted='busybox mount -o bind "$PWD" "$PWD" && busybox mount -o remount,bind,nosymfollow "$PWD" && cd "$PWD" && exec "$@"'
+	if busybox unshare -m sh -c "$mounted" sh true 2>/dev/null; then
+		busybox unshare -m sh -c "$mounted" sh "$@"
+	else
+		"$@"
+	fi
+}
+
 get() {
 	enter_volume "$1"
 	# 255 stops xargs. After half a file, the reader would take the next tar for the rest of that file.
-	printf '%s' "$NAMES" | base64 -d | xargs -0 sh -c 'tar --no-recursion --numeric-owner -cf - "$@" || exit 255' sh ||
+	printf '%s' "$NAMES" | base64 -d |
+		without_links xargs -0 sh -c 'tar --no-recursion --numeric-owner -cf - "$@" || exit 255' sh ||
 		die "a file changed or cannot be read; run the command again"
 }
 

@@ -23,7 +23,7 @@ from .arguments import Request
 from .plan import CopyPlan, FileEntry, Tree, batches, compare, listed, owner_for, parents, shown
 
 _MB = 1024 * 1024
-# One command on the phone takes so much. A broken connection loses only the last batch.
+# One command on the phone takes so much. A broken connection loses at most two batches.
 BATCH_BYTES = 64 * _MB
 BATCH_FILES = 2000
 # A store has its own room, which Docker and the other stacks do not need.
@@ -91,15 +91,14 @@ class FileCopy:
         where = f"{self.request.volume} on {self.copy.phone}"
         _check_room(plan, plan.disk_needed(found.block) + spare, found.free, where, remedy)
         with self._sending(plan, where) as bar:
-            for batch in batches(plan.sent, BATCH_BYTES, BATCH_FILES):
-                members = self._members(batch, wanted, found.tree, bar)
-                on_phone.put(
-                    self.session, found.folder, members, owner_for(path, found.tree, self.user)
-                )
+            parts = batches(plan.sent, BATCH_BYTES, BATCH_FILES)
+            members = (self._members(batch, wanted, found.tree, bar) for batch in parts)
+            owner = owner_for(path, found.tree, self.user)
+            on_phone.put(self.session, found.folder, members, owner)
 
     def _members(
         self, batch: Tree, wanted: Tree, present: Tree, bar: _Bar
-    ) -> Iterator[tuple[str, FileEntry, Iterable[bytes]]]:
+    ) -> Iterator[on_phone.Member]:
         """The batch with the folders above it, as the volume shall have them."""
         named: set[str] = set()
         for last in batch:

@@ -6,7 +6,7 @@ import os
 import stat
 import tarfile
 from collections.abc import Callable, Generator, Iterable, Iterator
-from contextlib import closing
+from contextlib import ExitStack, closing
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import chain
@@ -26,6 +26,8 @@ SCRIPT = "volume_cp.sh"
 ALL_LEVELS = 4096
 # The folders of the tar that `put` reads.
 NEW, CHANGED = "new", "changed"
+# A name below one of these folders, and the file with its content.
+Member = tuple[str, FileEntry, Iterable[bytes]]
 _TYPES = {
     stat.S_IFREG: tarfile.REGTYPE,
     stat.S_IFDIR: tarfile.DIRTYPE,
@@ -74,18 +76,28 @@ def listing(session: Session, volume: str, path: str, levels: int = ALL_LEVELS) 
 def put(
     session: Session,
     folder: str,
-    members: Iterable[tuple[str, FileEntry, Iterable[bytes]]],
+    batches: Iterable[Iterable[Member]],
     link_owner: str,
 ) -> None:
-    """The volume gets no member until the phone has all. Their names begin with :data:`NEW` or
-    :data:`CHANGED`."""
+    """The volume gets no member of a batch until the phone has all of them.
+
+    The next batch travels while the phone writes one to its disk, so the wifi is never idle.
+    """
     script = shell.script(SCRIPT)
     line = shell.command_for_data(script, "put", folder, link_owner)
-    last = ("complete", FileEntry(mode=stat.S_IFREG), ())
-    streams.send(session, line, chain([script.encode()], _tar(chain(members, [last]))))
+    with ExitStack() as batch_before:
+
+        def complete() -> Iterator[Member]:
+            # Two batches may bring the same new folder, so one must enter the volume first.
+            batch_before.close()
+            yield "complete", FileEntry(mode=stat.S_IFREG), ()
+
+        for members in batches:
+            pieces = chain([script.encode()], _tar(chain(members, complete())))
+            batch_before.enter_context(streams.sent(session, line, pieces))
 
 
-def _tar(members: Iterable[tuple[str, FileEntry, Iterable[bytes]]]) -> Iterator[bytes]:
+def _tar(members: Iterable[Member]) -> Iterator[bytes]:
     """tarfile itself can only write into a file, and not yield pieces."""
     padding = b""
     for name, entry, pieces in members:

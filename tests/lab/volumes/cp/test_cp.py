@@ -1,5 +1,6 @@
 """Files go into a volume that a service only reads, and come out again."""
 
+import base64
 import os
 import re
 import shlex
@@ -10,6 +11,8 @@ from pathlib import Path
 import pytest
 from file_trees import NAMES, awkward, facts, write
 
+from cloudlet.operations.files import on_phone
+from components.remote import shell
 from tests.lab.support import volume_data
 from tests.lab.support.harness import ROOT, wait_for
 
@@ -80,6 +83,18 @@ def test_a_misspelt_volume_gets_the_right_name(player, tmp_path):
     refused = cp(player, tmp_path, "app_musik:/")
     assert refused.status == 1, refused.output
     assert "did you mean app_music?" in refused.output
+
+
+def test_a_link_that_takes_a_folders_place_during_a_copy_gives_no_file_of_the_phone(player):
+    """The phone gets the name that the folder's file had when cloudlet listed the volume."""
+    script = shell.script(on_phone.SCRIPT, {"NAMES": base64.b64encode(b"./album/song\0").decode()})
+    get = shlex.join(["sh", "-c", script, "sh", "get", MUSIC]) + " 2>&1 || true"
+    player.on(PHONE, f"mkdir {MUSIC}/album && echo la-la-la >{MUSIC}/album/song")
+    assert "la-la-la" in player.on(PHONE, get)
+    player.on(PHONE, f"mv {MUSIC}/album /tmp/album && ln -s /tmp/album {MUSIC}/album")
+    refused = player.on(PHONE, get)
+    assert "la-la-la" not in refused
+    assert "a file changed" in refused
 
 
 def by_hand(lab, line, remote):
