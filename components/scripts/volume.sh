@@ -236,7 +236,7 @@ count() {
 	local folder new
 	folder=$(folder_of "$1")
 	new=${folder%/*}/$NEW
-	printf '%s %s\n' "$(find "$new" -type f | wc -l)" "$(du -sk "$new" | cut -f 1)"
+	printf '%s %s\n' "$(find "$new" -type f -print0 | tr -dc '\000' | wc -c)" "$(du -sk "$new" | cut -f 1)"
 }
 
 clean() {

@@ -40,18 +40,45 @@ ask() {
 	TZ=UTC GOMAXPROCS=2 timeout -s KILL "$limit" "$@" </dev/null
 }
 
+# refusal MESSAGES: prints why the server refuses this phone; fails if it does not
+refusal() {
+	case $1 in
+	*'Host key verification failed'*)
+		echo "its host key has changed; if you replaced that machine, delete its line in $PLACE/known_hosts on $PHONE"
+		;;
+	*'Permission denied ('*) echo "it refuses the SSH key of $PHONE" ;;
+	*'bucket does not exist'*) echo "its bucket does not exist; make the bucket, or correct backup.to" ;;
+	*'signature we calculated'* | *[Kk]'ey '[Ii][Dd]' you provided'* | *'Access Denied'*)
+		echo "it refuses the login; check AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY under secrets"
+		;;
+	*) return 1 ;;
+	esac
+}
+
 # reason STATUS <MESSAGES: why restic failed, in one line
 reason() {
-	local words
-	words=$(grep -v '^ *$' | tail -n 2 | tr '\n\t' '  ')
+	local messages words
+	messages=$(cat)
+	if [ "$1" -ne "$LOCKED" ] && [ "$1" -ne "$WRONG_PASSWORD" ] && refusal "$messages"; then
+		return
+	fi
+	words=$(printf '%s\n' "$messages" | grep -v '^ *$' | tail -n 2 | tr '\n\t' '  ')
 	case $1:$words in
 	"$LOCKED":*) echo "its copies are locked; the lock of a phone that died ends after 30 minutes" ;;
+	# restic tries a bucket again and again, until its time is over.
+	"$KILLED":*'dial tcp'*) echo "it does not answer" ;;
 	"$KILLED":*) echo "restic took too long, or was killed" ;;
 	"$WRONG_PASSWORD":*) echo "the password is wrong, because its copies have another one" ;;
 	*SSH_FX_FAILURE* | *'sftp: no space left'*) echo "its disk is full" ;;
 	*'no space left'* | *'No space left'*) echo "the disk of $PHONE is full" ;;
-	*'Connection refused'* | *'No route to host'* | *'timed out'* | *'unable to start the sftp session'*)
-		echo "it does not answer"
+	*'Connection refused'* | *'No route to host'* | *'timed out'*) echo "it does not answer" ;;
+	*'unable to start the sftp session'*)
+		# restic often ends before it has passed on the words of ssh. Only a server outside of the lab may lack our key.
+		if [ "$HOST_KEYS" = yes ]; then
+			echo "it does not answer"
+		else
+			echo "it does not answer, or refuses the SSH key of $PHONE"
+		fi
 		;;
 	*'connection lost'* | *'ssh command exited'*) echo "the connection broke" ;;
 	*) printf '%s\n' "${words# }" ;;

@@ -54,7 +54,7 @@ copy() {
 	local tags
 	COMMAND=$(sed 1d "$PLACE/commands/$1" 2>/dev/null || true)
 	export COMMAND
-	tags=$(stat -c '%u:%g,%a' "$2"),files=$(find "$2" -type f -size +0 2>/dev/null | wc -l)
+	tags=$(stat -c '%u:%g,%a' "$2"),files=$(find "$2" -type f -size +0 -print0 2>/dev/null | tr -dc '\000' | wc -c)
 	# shellcheck disable=SC2046 # a list of containers
 	attempt "$3" backup --host "$PHONE" --tag "$tags" --stdin-filename files.tar \
 		--stdin-from-command -- sh "$PLACE/volume.sh" take "$1" $(users_of "$1") || status=$?

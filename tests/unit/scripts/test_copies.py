@@ -48,6 +48,7 @@ done
 for phone in $(cat "$STATE/off" 2>/dev/null); do
 	case $address in *$phone*) echo "ssh: connect to host: Connection refused" >&2; exit 1 ;; esac
 done
+[ ! -e "$STATE/says" ] || { cat "$STATE/says" >&2; exit "$(cat "$STATE/status")"; }
 case $words in
 " unlock") [ ! -e "$STATE/wrong" ] || exit 12; [ -d "$here" ] || exit 10 ;;
 " init") mkdir "$here" ;;
@@ -106,6 +107,12 @@ def test_each_volume_has_two_copies_on_other_phones(phone: FakePhone) -> None:
     assert (owner, mode) == (f"{about.st_uid}:{about.st_gid}", f"{about.st_mode & 0o777:o}")
 
 
+def test_a_name_with_line_breaks_counts_as_one_file(phone: FakePhone) -> None:
+    phone.write(f"{VOLUMES}/{DATABASE}/two\nlines\n", "data")
+    phone.succeeds(PROGRAM, "now")
+    assert phone.succeeds(SCRIPT, "list", DATABASE).split()[-1] == "1"
+
+
 def test_a_phone_that_is_off_is_named_and_replaced_by_the_next(phone: FakePhone) -> None:
     (phone.state / "off").write_text("10.0.0.2")
     phone.succeeds(PROGRAM, "now")
@@ -138,6 +145,35 @@ def test_what_failed_is_reported_and_the_last_copy_counts(
     there, failed = report(phone)[DATABASE]
     assert (there, failed.partition("; ")[0]) == ("", f"phone-2: {reason}")
     assert made in phone.read(f"{HELD}/status/{DATABASE}")
+
+
+RETRIES = "Stat(<config/>) returned error, retrying after 1.2s: Stat: "
+NO_SESSION = "\nFatal: unable to open repository: unable to start the sftp session, error: EOF"
+
+
+@pytest.mark.parametrize(
+    ("status", "printed", "reason"),
+    [
+        (137, f"{RETRIES}The specified bucket does not exist", "its bucket does not exist"),
+        (137, f"{RETRIES}The request signature we calculated does not match", "refuses the login"),
+        (137, f"{RETRIES}The access key ID you provided does not exist", "refuses the login"),
+        (137, f"{RETRIES}dial tcp 10.0.0.2:8333: connect: connection refused", "does not answer"),
+        (
+            1,
+            f"me@nas: Permission denied (publickey).{NO_SESSION}",
+            "refuses the SSH key of phone-1",
+        ),
+        (1, f"Host key verification failed.{NO_SESSION}", "its host key has changed"),
+    ],
+)
+def test_a_server_that_refuses_the_phone_is_reported_with_its_reason(
+    phone: FakePhone, status: int, printed: str, reason: str
+) -> None:
+    """The words are those of restic 0.18, with OpenSSH and SeaweedFS."""
+    (phone.state / "says").write_text(printed)
+    (phone.state / "status").write_text(str(status))
+    phone.succeeds(PROGRAM, "now")
+    assert reason in report(phone)[DATABASE][1]
 
 
 def test_copies_get_the_labs_new_password(phone: FakePhone) -> None:
