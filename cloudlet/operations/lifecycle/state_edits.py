@@ -132,6 +132,12 @@ def swarm_id(state: Mapping[str, Any]) -> str:
     return next((each.get("id", "") for each in resources_of_type(state, "SwarmInit")), "")
 
 
+def is_only_manager(state: Mapping[str, Any], phone: str) -> bool:
+    """Whether no other phone has the data of the state's swarm."""
+    swarms = resources_of_type(state, "SwarmInit")
+    return any(each.get("inputs", {}).get("leaders") == [phone] for each in swarms)
+
+
 def resources_of_type(state: Mapping[str, Any], noun: str) -> list[dict[str, Any]]:
     """Our dynamic resources of one type, such as ``Volumes``."""
     resources: list[dict[str, Any]] = state["deployment"].get("resources") or []

@@ -76,7 +76,14 @@ def adopt(
         with suppress(OperationError, PhoneError):
             for line in warnings(open_lab(stack), blank=phone):
                 echo(f"warning: {line}")
-    echo(f"{phone} is adopted. You can remove the cable. Now run `{hint('up', stack=stack.name)}`")
+    next_step = f"Now run `{hint('up', stack=stack.name)}`"
+    if is_replaced and state_edits.is_only_manager(state, phone):
+        next_step = (
+            f"The old {phone} was the only manager, so the swarm is lost. If you have a backup, "
+            f"run `{hint('restore', file='<file>', stack=stack.name)}`. Otherwise "
+            f"`{hint('take-over', stack=stack.name)}` makes a new swarm"
+        )
+    echo(f"{phone} is adopted. You can remove the cable. {next_step}")
 
 
 def _require_one_phone(phone: str, cable: str) -> None:

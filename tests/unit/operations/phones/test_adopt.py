@@ -176,6 +176,23 @@ def test_another_machine_takes_a_phones_place_only_after_a_yes(
     assert "removed the old phone of this name" in told
 
 
+@pytest.mark.parametrize(
+    ("managers", "advice"),
+    [
+        (["phone-3"], "`make take-over STACK=lab` makes"),
+        (["phone-1", "phone-3"], "Now run `make up"),
+    ],
+)
+def test_the_successor_of_the_only_manager_needs_a_new_swarm(
+    cable: Cable, monkeypatch: pytest.MonkeyPatch, managers: list[str], advice: str
+) -> None:
+    resources = state_of("phone-1", "phone-3")
+    swarm = next(each for each in resources if each["type"].endswith("SwarmInit"))
+    swarm["inputs"] = {"leaders": managers}
+    monkeypatch.setattr(PulumiStack, "export", lambda _: {"deployment": {"resources": resources}})
+    assert advice in cable.adopt(yes=True).splitlines()[-1]
+
+
 def test_a_phone_that_is_not_reached_on_the_wifi_is_reported(cable: Cable) -> None:
     cable.off_the_cable = True
     assert (
