@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Generator, Iterable
-from contextlib import closing, contextmanager
+from contextlib import contextmanager, suppress
 
 import paramiko
 
@@ -32,7 +32,7 @@ def receive(session: Session, command: str, stdin: str = "") -> Generator[bytes]
 
 def _received(session: Session, command: str, stdin: str) -> Generator[bytes]:
     errors = bytearray()
-    with closing(session.open_channel(command)) as channel, _explained(session):
+    with _opened(session, command) as channel, _explained(session):
         channel.settimeout(STALL_SECONDS)
         channel.sendall(stdin.encode())
         channel.shutdown_write()
@@ -59,7 +59,7 @@ def sent(session: Session, command: str, pieces: Iterable[bytes]) -> Generator[N
     errors = bytearray()
     with (
         run_log.span(session.host.name, shell.describe(command)),
-        closing(session.open_channel(command)) as channel,
+        _opened(session, command) as channel,
     ):
         with _explained(session):
             channel.settimeout(STALL_SECONDS)
@@ -96,6 +96,17 @@ def _check_end(session: Session, channel: paramiko.Channel, errors: bytearray) -
     if channel.recv_exit_status() != 0:
         words = errors.decode("utf-8", "replace").strip()
         raise PhoneError(f"{name}: {words or 'a command failed without a message'}")
+
+
+@contextmanager
+def _opened(session: Session, command: str) -> Generator[paramiko.Channel]:
+    channel = session.open_channel(command)
+    try:
+        yield channel
+    finally:
+        # On a broken connection this fails, too, and would hide the message for the user.
+        with suppress(OSError, EOFError):
+            channel.close()
 
 
 @contextmanager
