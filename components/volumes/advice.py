@@ -96,7 +96,10 @@ def _ways(
         if phone not in given_up or verdict.outcome is Outcome.UNSURE:
             yield scan.why_silent(phone)
     if volume in scan.unreadable and verdict.outcome is Outcome.UNSURE:
-        yield "repair the place of the copies: an SFTP server must accept the phones' keys"
+        if all(own.fault for own in scan.inventories.values()):
+            yield f"`{hint('up')}` starts Docker, and looks for the copies"
+        else:
+            yield "repair the place of the copies: an SFTP server must accept the phones' keys"
     may_take_over = protected and verdict.outcome is not Outcome.DIVERGED
     others = [copy for copy in verdict.copies if copy != best and not copy.is_empty]
     for copy in [best, *others] if best else others:

@@ -274,10 +274,16 @@ def _with_scheduled_copies(
     with ThreadPoolExecutor(on_phones.PARALLEL) as pool:
         kept = dict(zip(phones, pool.map(kept_on, phones), strict=True))
     archived, unreadable = [*scan.archived], dict(scan.unreadable)
-    for volume in volumes if phones else ():
+    for volume in volumes:
         keepers = [phone for phone in phones if volume in kept[phone]]
         is_lost = bool(scan.stored.homes.get(volume)) or any(map(scan.is_gone, hosts))
         if not (keepers or away or (is_lost and len(answering) < len(scan.nodes))):
+            continue
+        if not phones:
+            if is_lost:
+                unreadable[volume] = (
+                    f"Scheduled copies of {volume} may exist, but no phone can read them yet"
+                )
             continue
         # A replaced phone learns the places of the copies only during `up`.
         asked = min(keepers or phones, key=lambda phone: phone in scan.replaced)

@@ -13,7 +13,7 @@ from cloudlet.operations.lifecycle import state_edits
 from cloudlet.operations.volumes import move
 from components.placement.groups import VolumeGroup
 from components.remote.ssh import Host, PhoneError, UnreachableError
-from components.volumes import inventory, on_phones
+from components.volumes import choosing, inventory, on_phones
 from components.volumes.locating import Copy, HomeError, Inventory, Kind
 from components.volumes.volume_homes import VolumesProvider
 
@@ -243,6 +243,23 @@ def test_copies_that_cannot_be_read_start_no_empty_database(running, away):
     running.unreadable, running.off = away, set() if away else {"a"}
     assert "must not start empty" in running.doubt(away=away)
     assert not any(running.volumes.values())
+
+
+@pytest.mark.parametrize(("away", "off"), [(True, ""), (False, "a")])
+def test_nobody_hears_that_there_is_no_copy_while_no_phone_can_look(phones, away, off):
+    """As in `adopt`: the new phone has neither Docker nor the places of the copies yet."""
+    assert phones.up(names=f"b{off}", away=away) == ["b"]
+    phones.lose("b")
+    phones.off = {"b", off}
+    inputs = phones.inputs(names=f"b{off}")
+    groups = [VolumeGroup(**inputs["groups"][0])]
+    scan, hosts = inventory.scan_lab(inputs["phones"], phones.outputs)
+    scan = inventory.with_blank_phones(scan, ["b"])
+    scan = inventory.complete(scan, hosts, inventory.volumes_of(groups), copies=True, away=away)
+    said = "\n".join(choosing.explain(groups[0], scan))
+    assert said.startswith(f"Scheduled copies of {DATA} may exist")
+    assert "`make up` starts Docker, and looks for the copies" in said
+    assert "repair the place" not in said
 
 
 def test_a_blank_phone_without_a_copy_starts_empty_only_if_the_user_asks(running):
