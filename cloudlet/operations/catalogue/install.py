@@ -159,7 +159,6 @@ def _review(edit: LabEdit, spec: StackSpec, application: Application) -> list[st
     warnings += review.unused_hosts(spec, hosts, application.with_host)
     warnings += review.distrusted_proxy(spec, lab.swarm.address_pool) if hosts else []
     warnings += review.old_postgres_path(spec)
-    warnings += review.unfilled_volumes(spec)
     if fixed := fixed_passwords(spec, application.fixed, lab.secret_values):
         warnings.append(
             f"everybody who reads the template knows the password in {', '.join(fixed)}; change "

@@ -15,7 +15,7 @@ from components.compose import StackSpec
 from components.compose.received import received
 from components.images import architecture, lab_images
 from components.images.registry_login import login_for
-from components.project.hints import DEFAULT_STACK, copy_hint, hint
+from components.project.hints import DEFAULT_STACK
 
 from . import trusted_proxies
 
@@ -84,20 +84,6 @@ def old_postgres_path(spec: StackSpec) -> list[str]:
         and int(image[1] or _FIRST_WITH_NEW_PATH) >= _FIRST_WITH_NEW_PATH
         and "PGDATA" not in service.environment
         and any(mount.target.rstrip("/") == _OLD_PATH for mount in service.mounts)
-    ]
-
-
-def unfilled_volumes(spec: StackSpec) -> list[str]:
-    """Warnings about volumes that the services only read, such as a library of music."""
-    mounts = [it for each in spec.services.values() for it in each.mounts if it.type == "volume"]
-    filled = {it.source for it in mounts if not it.read_only or it.volume_driver_options}
-    commands = {it.source: copy_hint("<folder>", f"{it.source}:/") for it in mounts}
-    return [
-        f"no service writes into the volume {volume}, so it starts empty; after `{hint('up')}`, "
-        f"`{command}` copies your files into it"
-        for volume, command in sorted(commands.items())
-        # A folder that became a volume has its own warning.
-        if volume not in filled and not any(command in line for line in spec.warnings)
     ]
 
 

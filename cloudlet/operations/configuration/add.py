@@ -14,12 +14,13 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.program import sandbox, stack_files
 from components import compose, config
+from components.compose.report import one_line
 from components.config.fields import compose_files
 from components.config.paths import portable
 from components.images import lab_images
 from components.project.hints import hint, option_hint
 
-from . import stack_secrets
+from . import libraries, stack_secrets
 from .lab_edit import LabEdit
 
 # How the first line of a compose file from the catalogue begins.
@@ -127,6 +128,7 @@ def check(
     lab_images.contexts(lab, {name: specs[name]}, root)
     mine = (f"stacks.{name}:", f"stacks.{name}.")
     lines += [f"warning: {it}" for it in warnings if it in spec.warnings or it.startswith(mine)]
+    lines += map(one_line, libraries.how_to_fill(spec))
     for line in lines:
         show(line)
     return spec, privileges

@@ -193,8 +193,17 @@ def test_add_takes_a_name_with_spaces_as_search_does(lab):
 
 @pytest.mark.parametrize(
     ("mounts", "count"),
-    [("music:/music:ro", 1), ("/srv/music:/music:ro", 1), ("music:/a:ro, music:/b", 0)],
+    [
+        ("music:/a:ro", 1),
+        ("music:/music:ro", 1),
+        ("/srv/music:/music:ro", 1),
+        ("music:/media", 1),
+        ("music:/a:ro, music:/b", 0),
+        ("music:/app/media", 0),
+    ],
 )
-def test_add_says_how_files_get_into_a_volume_that_no_service_writes(lab, mounts, count):
+def test_add_says_how_files_get_into_a_library_or_a_volume_that_no_service_writes(
+    lab, mounts, count
+):
     said = added(lab, web(f"volumes: [{mounts}]") + "volumes: {music: {}}")
     assert said.count("`make cp FROM=<folder> TO=app_") == count

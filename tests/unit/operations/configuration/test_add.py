@@ -41,6 +41,14 @@ def test_a_folder_becomes_a_stack_and_its_translations_are_printed(lab):
     assert "./data is my-notes_dir-data" in printed
 
 
+@pytest.mark.parametrize(
+    ("mount", "volume"), [("/srv/films:/media", "root-srv-films"), ("tunes:/in:ro", "tunes")]
+)
+def test_a_folder_with_a_library_gets_the_command_that_fills_it(lab, mount, volume):
+    printed = run(lab, f"image: web, volumes: [{mount}]", more="volumes: {tunes: {}}")
+    assert printed.count(f"`make cp FROM=<folder> TO=my-notes_{volume}:/`") == 1
+
+
 def test_an_application_that_builds_gets_a_registry(lab):
     run(lab, "build: .")
     assert lab.written["registry"] == {"phone": "phone-1"}

@@ -1,0 +1,47 @@
+"""Finds the volumes that wait for the user's own files, such as music. Pure."""
+
+from components.compose import StackSpec
+from components.project.hints import copy_hint, hint
+
+# Where images expect a collection that the user brings. Deeper folders with such names, as
+# /app/media, mostly have the application's own uploads.
+_TARGETS = frozenset(
+    {
+        "/audiobooks",
+        "/books",
+        "/comics",
+        "/manga",
+        "/media",
+        "/movies",
+        "/music",
+        "/photoprism/originals",
+        "/photos",
+        "/pictures",
+        "/podcasts",
+        "/tv",
+        "/videos",
+    }
+)
+
+
+def how_to_fill(spec: StackSpec) -> list[str]:
+    """A line with the command `cp` for each volume that no service writes, or that is a library."""
+    mounts = [it for each in spec.services.values() for it in each.mounts if it.type == "volume"]
+    on_servers = {it.source for it in mounts if it.volume_driver_options}
+    written = {it.source for it in mounts if not it.read_only}
+    libraries = {it.source: it.target for it in mounts if it.target.rstrip("/") in _TARGETS}
+    lines: list[str] = []
+    for volume in sorted({it.source for it in mounts if it.source} - on_servers):
+        command = copy_hint("<folder>", f"{volume}:/")
+        # A folder that became a volume may have a warning of its own.
+        if any(command in line for line in spec.warnings):
+            continue
+        way = f"after `{hint('up')}`, `{command}` copies your files into it"
+        if volume not in written:
+            lines.append(
+                f"warning: stacks.{spec.name}: no service of the stack writes into the volume "
+                f"{volume}; {way}"
+            )
+        elif volume in libraries:
+            lines.append(f"stacks.{spec.name}: {libraries[volume]} is the volume {volume}; {way}")
+    return lines
