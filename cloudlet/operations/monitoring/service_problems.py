@@ -68,6 +68,15 @@ def _fault(
 ) -> tuple[str, str] | None:
     logs = f"`{hint('logs', service=service.name)}` shows what it prints"
     mend = f"{logs}. Remove the cause, and run `{hint('refresh up')}`"
+    if service.rollback_failed:
+        # A plain `up` would send the failed version again.
+        restore = hint("restore", file="<file>", volumes=service.stack)
+        mend = (
+            f"{logs}. Its last update failed, and the old version did not start either, perhaps "
+            "because the new one has changed the data. If you have a backup from before the "
+            f"update, `{restore}` brings the old data back. Or correct the new version, and run "
+            f"`{hint('up')}`"
+        )
     if not service.given_up and not service.ended and keeps_restarting(failures, service.wanted):
         return "service-restarts", (
             f"keeps restarting: {len(failures)} tasks failed, the last one on {failures[-1].phone} "

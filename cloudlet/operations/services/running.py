@@ -48,6 +48,7 @@ class SwarmService:
     tasks of a ``job`` should end. ``image`` has no digest. ``changed`` is when its spec or its
     update last changed. ``waiting`` is the reason why a task finds no phone, ``error`` that of a
     failed task which Swarm still lists. ``given_up``: Swarm does not start that task again.
+    ``rollback_failed``: after a failed update, the old version did not start either.
     ``addresses`` are its virtual ones. ``pages`` has the titles of its pages.
     """
 
@@ -63,6 +64,7 @@ class SwarmService:
     waiting: str = ""
     error: str = ""
     given_up: bool = False
+    rollback_failed: bool = False
     ports: Sequence[str] = ()
     addresses: Sequence[str] = ()
     pages: Sequence[str] = ()
@@ -178,6 +180,7 @@ def _service(service: Answer, tasks: Sequence[Answer], down: set[str]) -> SwarmS
     spec = service["Spec"]
     labels: Mapping[str, str] = spec.get("Labels") or {}
     endpoint: Answer = service.get("Endpoint") or {}
+    update: Answer = service.get("UpdateStatus") or {}
     progress = assess(service, tasks, down)
     # Tasks of an older version count, too: they serve while an update runs or is paused.
     serving = sum(
@@ -198,6 +201,7 @@ def _service(service: Answer, tasks: Sequence[Answer], down: set[str]) -> SwarmS
         waiting=progress.waiting,
         error=next(reversed([*progress.failed.values()]), ""),
         given_up=progress.given_up,
+        rollback_failed=update.get("State") == "rollback_paused",
         ports=[_port(it) for it in endpoint.get("Ports") or () if not _is_guard(it)],
         addresses=[it.get("Addr", "").partition("/")[0] for it in endpoint.get("VirtualIPs") or ()],
         pages=[title for label, title in labels.items() if label.startswith(PAGE_LABEL)],

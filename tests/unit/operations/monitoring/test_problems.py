@@ -65,6 +65,15 @@ def test_the_last_error_comes_from_the_phone_after_swarm_has_forgotten_the_task(
     assert f"its last task failed with: {EXIT}; `make logs SERVICE=shop_web`" in line
 
 
+@pytest.mark.parametrize("failed", [[2], [130, 70, 10]])
+def test_after_a_failed_rollback_the_advice_is_to_restore_the_data(failed) -> None:
+    web = {**WEB, "UpdateStatus": {"State": "rollback_paused"}}
+    (line,) = named(swarm([web], [task(web, 1, "ready", desired="ready")]), failed)
+    assert "the old version did not start either" in line
+    assert "`make restore FILE=<file> VOLUMES=shop`" in line
+    assert "refresh" not in line
+
+
 def test_a_service_that_swarm_has_given_up_names_restart() -> None:
     once = service("shop_web", restart="none")
     (line,) = named(swarm([once], [task(once, 1, "failed", desired="shutdown", error=EXIT)]))
