@@ -10,6 +10,7 @@ import pytest
 import yaml
 
 from tests.lab.support import advice, daily_stack, protected_stack
+from tests.lab.support.failover_costs import megabytes_of_memory, processor_seconds
 from tests.lab.support.harness import PHONES
 from tests.lab.support.protected_stack import (
     FAULTS,
@@ -28,9 +29,6 @@ pytestmark = pytest.mark.slow
 IDLE_SECONDS = int(os.environ.get("CLOUDLET_STANDBY_IDLE", "300"))
 STORE = "/run/cloudlet-failover/db/store"
 PLAIN_HOME = "phone-4"
-DAEMON = "$(cat /run/cloudlet-failover/.daemon.pid)"
-# The connections that stay: ssh on this phone, and the sshd processes that serve other phones.
-CONNECTIONS = "$(pgrep -f 'ssh: /run/cloudlet-failove[r]|sshd.*: roo[t]')"
 # Unwritten blocks take no time. cat takes those that fallocate leaves.
 FILL = f"""cd {STORE} || exit
 for n in $(seq 120); do fallocate -l 10M filler.$n || break; done
@@ -102,24 +100,6 @@ def a_day(count, seconds):
     before = count()
     time.sleep(seconds)
     return {key: (it - before[key]) / 1e6 * 86400 / seconds for key, it in count().items()}
-
-
-def megabytes_of_memory(lab, phone):
-    """All pages of the daemon, because only simulated phones share Python's code with each other.
-    The connections share theirs with the phone's sshd."""
-    lines = lab.on(
-        phone,
-        f"""grep ^Rss: /proc/{DAEMON}/smaps_rollup
-        for it in {CONNECTIONS}; do grep -s ^Pss_Anon: /proc/$it/smaps_rollup; done; :""",
-    )
-    return sum(int(line.split()[1]) for line in lines.splitlines()) * 1024 / 1e6
-
-
-def processor_seconds(lab, phone):
-    """With all programs that the daemon and its connections have started."""
-    lines = lab.on(phone, f"for it in {DAEMON} {CONNECTIONS}; do cat /proc/$it/stat; done; :")
-    times = (line.rpartition(")")[2].split()[11:15] for line in lines.splitlines())
-    return sum(int(ticks) for own in times for ticks in own) / 100
 
 
 def latest(lab, phone):
