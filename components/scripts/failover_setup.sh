@@ -9,9 +9,8 @@
 . include/services.sh
 . include/faults.sh
 . include/nft.sh
+. include/store.sh
 
-# Not with cloudlet's other files, so that a store stays in use if `make down` could not empty it.
-PLACE=/var/lib/cloudlet-failover
 ROOT_KEYS=/root/.ssh/authorized_keys
 START_SECONDS=60
 
@@ -187,6 +186,10 @@ forget() {
 	[ -s "$PLACE/stacks/$1/settings" ] || return 0
 	on "$1" remove_store
 	remove_service failover
+	locate_store "$1"
+	if [ ! -e "$IMAGE" ]; then
+		remove_image
+	fi
 	rm -rf "/run/cloudlet-failover/${1:?}" "${PLACE:?}/stacks/$1"
 	if [ -n "$(ls "$PLACE/stacks")" ]; then
 		start

@@ -94,8 +94,7 @@ delete_store() {
 	if [ -n "$(loop_device)" ]; then
 		umount -l "$STORE"
 	fi
-	rm -f "$IMAGE"
-	rmdir "${IMAGE%/*}" 2>/dev/null || true
+	remove_image
 }
 
 # The volumes in the hidden settings of the stack.

@@ -168,10 +168,12 @@ class BtrfsStore:
 
     @in_thread
     def remove(self) -> None:
-        if self._mount_entry():
-            self.commands.run("umount", "-l", self.path)
-        self.image.unlink(missing_ok=True)
-        self._is_grown = False
+        # A store that is just being made would appear afterwards.
+        with self._making:
+            if self._mount_entry():
+                self.commands.run("umount", "-l", self.path)
+            self.image.unlink(missing_ok=True)
+            self._is_grown = False
         # The stores of other stacks may still be there.
         with suppress(OSError):
             self.image.parent.rmdir()

@@ -3,6 +3,7 @@
 # shellcheck shell=sh
 . include/volumes.sh
 
+# Not with cloudlet's other files, so that a store stays in use if `make down` could not empty it.
 # shellcheck disable=SC2034 # for the scripts that include this file
 PLACE=/var/lib/cloudlet-failover
 # What a volume had before it was sealed, until the store has it.
@@ -22,6 +23,12 @@ locate_store() {
 	if [ ! -d "$RUN" ]; then
 		(umask 077 && mkdir -p "$RUN")
 	fi
+}
+
+# The failover program leaves a half-made store if it is stopped while it fills the file.
+remove_image() {
+	rm -f "$IMAGE" "$IMAGE.new"
+	rmdir "${IMAGE%/*}" 2>/dev/null || true
 }
 
 # The name of the last snapshot that came from the home. Fails if there is none.
