@@ -6,7 +6,7 @@
 #   volume_home.sh retire VOLUME STACK
 #                                    sets a volume that no running container uses aside, and prints its new name
 #   volume_home.sh revive NAME VOLUME STACK
-#                                    makes the set-aside copy NAME the volume, which has no files
+#                                    makes the set-aside copy NAME the volume. It retires the volume's files first
 #   volume_home.sh seal VOLUME STACK keeps Docker from starting a task with a volume that the phone does not have
 #   volume_home.sh delete VOLUME     deletes a volume that no running container uses
 # shellcheck shell=sh
@@ -100,10 +100,14 @@ revive() {
 	local kept folder
 	kept=$(folder_of "$1") || die "the volume $1 is not here"
 	remove_tasks "$1"
+	# A seal stays until the files are there, because Swarm may start a task at any moment.
+	if ! is_sealed "$(folder_of "$2")"; then
+		retire "$2" "$3"
+	fi
 	folder=$(create "$2" "$3")
 	trap '' HUP PIPE
 	if is_sealed "$folder"; then
-		rm "$folder"
+		rm -f "${folder%/*}/$GENERATION" "${folder%/*}/$WAITS" "$folder"
 	else
 		rmdir "$folder"
 	fi

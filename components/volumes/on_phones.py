@@ -51,9 +51,7 @@ def retire(host: Host, volume: str, stack: str) -> str:
 def revive(host: Host, name: str, volume: str, stack: str) -> str:
     """Makes the set-aside copy ``name`` the volume. Returns as :func:`retire`, for the files that
     the volume had."""
-    old = retire(host, volume, stack)
-    run(host, HOME, "revive", name, volume, stack)
-    return old
+    return run(host, HOME, "revive", name, volume, stack, seconds=FILES_SECONDS).strip()
 
 
 def checksum(host: Host, volume: str, *, unpacked: bool = False) -> str:

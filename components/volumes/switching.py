@@ -147,14 +147,20 @@ def _serving(stack: str, verdicts: Sequence[Verdict], scan: VolumeScan) -> list[
     return serving
 
 
-def _forget(hosts: Mapping[str, Host], stack: str, serving: Iterable[Verdict] = ()) -> None:
-    """Removes the stack's stores and settings. A snapshot becomes a set-aside copy, unless a volume
-    that serves descends from it."""
+def _dissolve(hosts: Mapping[str, Host], stack: str, serving: Iterable[Verdict]) -> list[str]:
+    """Removes the stack's stores, and returns the phones that answer. A snapshot becomes a
+    set-aside copy, unless a volume that serves descends from it."""
     scan = inventory.scan_hosts(hosts)
     for phone in scan.inventories:
         if any(copy.phone == phone for copy in scan.in_stores(stack)):
             for name in stores.dissolve(scan, hosts[phone], stack, serving).values():
                 echo(stores.kept_as(name, phone))
+    return [*scan.inventories]
+
+
+def _forget(hosts: Mapping[str, Host], stack: str, serving: Iterable[Verdict]) -> None:
+    """Also removes the stack's settings, and the seals of its volumes."""
+    for phone in _dissolve(hosts, stack, serving):
         on_phones.run(hosts[phone], SETUP, "forget", stack)
 
 
@@ -184,10 +190,14 @@ def rescue(hosts: Mapping[str, Host], protected: Protected, swarm: SwarmProps) -
         f"warning: {stack} stays in the store of {' and '.join(sorted(keeping)) or home}. The next "
         f"`{hint('up')}` uses the newest data; switch that phone on for it"
     )
+    dissolved: list[str] = []
+    for phone in sorted(protected.reports.keys() - keeping):
+        with suppress(PhoneError):
+            dissolved += _dissolve({phone: hosts[phone]}, stack, verdicts)
     if home in hosts:
-        # After a hand-over the label may be on the old home, where Swarm would start without data.
+        # One of them may have the label. Without its seal, Swarm would start an empty volume there.
         with suppress(PhoneError), manager_of(swarm) as manager:
             in_swarm.label(manager, {verdict.volume: [home] for verdict in verdicts})
-    for phone in protected.reports.keys() - keeping:
+    for phone in dissolved:
         with suppress(PhoneError):
-            _forget({phone: hosts[phone]}, stack, verdicts)
+            on_phones.run(hosts[phone], SETUP, "forget", stack)

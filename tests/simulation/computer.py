@@ -216,9 +216,9 @@ class Computer:
 
     def _volume_home_revive(self, phone, name, *_):
         phone.need_docker()
-        if phone.volumes.visible and phone.volumes.visible.writes:
-            raise FailoverError("the folder is not empty")
+        old = "" if phone.volumes.is_sealed else self._volume_home_retire(phone)
         phone.volumes.plain, phone.volumes.is_sealed = phone.volumes.aside.pop(name), False
+        return old
 
     def _volume_home_checksum(self, phone, _, unpacked=""):
         return f"complete {(phone.unpacked if unpacked else _files_of(phone)).writes}"
