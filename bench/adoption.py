@@ -30,7 +30,7 @@ def compare(cluster: Cluster, phones: int, runs: int, echo: Callable[[str], None
 
 def _adopt(cluster: Cluster, count: int) -> float:
     with locked(cluster.names) as lifecycle:
-        lifecycle.up(count, blank=True, images=())
+        lifecycle.up(count, blank=True, closed=True, images=())
         hub = Hub(lifecycle=lifecycle)
         for phone in cluster.names.phones(count):
             hub.plug(phone.name)

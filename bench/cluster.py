@@ -77,7 +77,7 @@ class Cluster:
     def bare(self, phones: int) -> None:
         """Starts so many blank phones. Writes their configuration, and an empty state."""
         self.gone()
-        self._lab("up", str(phones))
+        self._lab("up", str(phones), "--closed")
         own = yaml.safe_load(self._lab("config", str(phones)))["config"]
         if self.registry:
             own["cloudlet:registry"] = {"phone": "phone-1"}

@@ -34,6 +34,9 @@ _MACHINE = (
     "--security-opt=systempaths=unconfined",
     "--device-cgroup-rule=a *:* rwm",
 )
+# Docker may pass a container's DNS questions on from this computer's own network, where no rule of
+# a closed lab sees them. It asks this address inside the container, where nothing listens.
+_NO_NAME_SERVER = "--dns=127.0.0.254"
 _INIT = "/usr/local/sbin/phone-init"
 # The kernel's modules. Docker loads br_netfilter and ip_vs only when it needs them. A phone uses
 # this computer's kernel, so it loads them from this computer's folder.
@@ -74,11 +77,13 @@ def phone(
     *,
     modules: bool = False,
     newer_docker: Path | None = None,
+    closed: bool = False,
 ) -> list[str]:
     """``capabilities`` is the first of CAPABILITIES for which `probe` succeeds.
 
     `modules` says whether this computer has the folder MODULES: Docker would create an empty one.
     `newer_docker` is the folder with another Docker, for phones that have one.
+    A phone of a `closed` lab finds no name outside the lab.
     """
     published = [f"--publish={lab.loopback}:{out}:{inside}" for out, inside in phone.ports.items()]
     return [
@@ -91,6 +96,7 @@ def phone(
         f"--label={KIND_LABEL}={'+'.join(kind.words)}",
         f"--network={lab.network}",
         f"--ip={phone.address}",
+        *([_NO_NAME_SERVER] if closed else []),
         *published,
         f"--memory={MEMORY}",
         f"--memory-swap={MEMORY}",

@@ -35,11 +35,13 @@ def up(
     count: int = PHONES,
     kind: Sequence[str] = (),
     blank: bool = False,
+    *,
+    closed: bool = False,
 ) -> None:
     """Starts the lab. With a lab's `file`, the registry gets only the images that it needs."""
     with locked(lab) as lifecycle:
         images = needed_by(file, FOLDER) if file else IMAGES
-        lifecycle.up(count, kinds.parse_all(kind), blank=blank, images=images)
+        lifecycle.up(count, kinds.parse_all(kind), blank=blank, closed=closed, images=images)
 
 
 def down(lab: SimulatedLab, *, only_own: bool, keep_images: bool = False) -> None:

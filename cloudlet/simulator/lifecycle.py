@@ -17,6 +17,7 @@ from cloudlet.simulator import arguments, kinds, machine_images, newer_docker, p
 from cloudlet.simulator.docker import Container, DockerCli
 from cloudlet.simulator.engine import LocalDaemon
 from cloudlet.simulator.errors import LabError
+from cloudlet.simulator.firewall import Firewall
 from cloudlet.simulator.images.catalogue import IMAGES, Image
 from cloudlet.simulator.kinds import Kind
 from cloudlet.simulator.system import FOLDER, STATE, Log
@@ -44,12 +45,14 @@ class Lifecycle:
         wanted_kinds: Mapping[str, Kind] | None = None,
         *,
         blank: bool = False,
+        closed: bool = False,
         images: Sequence[Image] = IMAGES,
     ) -> None:
         """Starts `count` phones, and puts `images` into their registry. More phones may exist.
 
         `wanted_kinds` is by phone. Other phones keep their kind, and new ones get the default.
         `blank`: first removes all existing phones, even those of a lab whose files are missing.
+        `closed`: the lab has no way out, until it is removed or blank again.
         """
         kind_of = dict(wanted_kinds or {})
         wanted = self.lab.phones(count)
@@ -81,6 +84,8 @@ class Lifecycle:
             if new:
                 machine_images.ensure_phone(docker, self.log)
             built.result()
+        if closed or self._closed_mark.exists():
+            self._close(docker)
         if self.lab.registry not in there:
             machine_images.ensure_registry(docker, self.log)
         if registry_off:
@@ -175,6 +180,15 @@ class Lifecycle:
         """Where this lab's own files are."""
         return STATE / "labs" / self.lab.name
 
+    @property
+    def _closed_mark(self) -> Path:
+        return self.folder / "closed"
+
+    def _close(self, docker: DockerCli) -> None:
+        machine_images.ensure_phone(docker, self.log)
+        self._closed_mark.touch()
+        Firewall(lab=self.lab, docker=docker).close()
+
     def existing(self, name: str, *, running: bool = False) -> tuple[DockerCli, SimulatedPhone]:
         """The engine and a phone of this lab. Raises LabError if the phone does not exist, or is
         off."""
@@ -268,6 +282,7 @@ class Lifecycle:
                 capabilities,
                 modules=modules,
                 newer_docker=engine if kind.has_newer_docker else None,
+                closed=self._closed_mark.exists(),
             )
             self._run(docker, phone, run)
 
@@ -305,6 +320,9 @@ class Lifecycle:
         networks = docker.run("network", "ls", "--quiet", f"--filter={mine}").split()
         if networks:
             docker.run("network", "rm", *networks)
+        if self._closed_mark.exists():
+            Firewall(lab=self.lab, docker=docker).remove()
+            self._closed_mark.unlink()
         if not keep_images and not docker.containers(f"label={LABEL}"):
             for tag in (machine_images.phone_tag(), machine_images.registry_tag()):
                 machine_images.save(docker, self.log, tag)

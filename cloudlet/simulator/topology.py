@@ -72,6 +72,11 @@ class SimulatedLab:
         return f"10.213.{self.index}.0/24"
 
     @property
+    def gateway(self) -> str:
+        """This computer's address in the lab's network."""
+        return f"10.213.{self.index}.1"
+
+    @property
     def loopback(self) -> str:
         return "127.0.0.1" if self.index == 1 else f"127.0.0.{self.index}"
 

@@ -83,7 +83,7 @@ class Phones:
         self._lifecycle = Lifecycle(lab=self.lab, engine=LocalDaemon(log=log), log=log)
 
     def start_blank(self, lab_file: Path) -> None:
-        simulator.up(self.lab, lab_file, len(self.machines), _KINDS, blank=True)
+        simulator.up(self.lab, lab_file, len(self.machines), _KINDS, blank=True, closed=True)
 
     def look(self) -> list[Copy]:
         """All copies. A phone that is off has those that it had at the last look."""

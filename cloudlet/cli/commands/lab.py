@@ -35,10 +35,18 @@ def _lab() -> SimulatedLab:
 @_count
 @click.option("--kind", multiple=True, help=f"As phone-2=doas,firewall; {', '.join(kinds.WORDS)}.")
 @click.option("--blank", is_flag=True, help="Replace the phones that exist.")
+@click.option(
+    "--closed",
+    is_flag=True,
+    envvar="CLOUDLET_CLOSED_LAB",
+    help="The phones reach nothing outside the lab, until they are removed.",
+)
 @click.option("--images-for", type=options.FILE, help="Only the images that this lab's file needs.")
-def up(count: int, kind: tuple[str, ...], blank: bool, images_for: Path | None) -> None:
+def up(
+    count: int, kind: tuple[str, ...], blank: bool, closed: bool, images_for: Path | None
+) -> None:
     """Start COUNT phones and a registry with their images."""
-    commands.up(_lab(), images_for, count, kind, blank)
+    commands.up(_lab(), images_for, count, kind, blank, closed=closed)
 
 
 @run.command()

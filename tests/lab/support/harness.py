@@ -20,6 +20,8 @@ from typing import Any
 import yaml
 
 from cloudlet.simulator import configuration, kinds
+from cloudlet.simulator.engine import LocalDaemon
+from cloudlet.simulator.firewall import Firewall
 from cloudlet.simulator.topology import SimulatedLab as LabNames
 
 ROOT = Path(__file__).parents[3]
@@ -33,6 +35,8 @@ NAME = "-".join(
     ]
 )
 LOOPBACK = LabNames(name=NAME).loopback
+# As `lab up --closed`, but an older release ignores it.
+CLOSED = "CLOUDLET_CLOSED_LAB"
 SECONDS = 600
 # The first lab on a computer builds the phones' images, and another one waits for them.
 BUILD_SECONDS = 3600
@@ -77,6 +81,7 @@ class Lab:
             "PULUMI_BACKEND_URL": (folder / "state").as_uri(),
             "PULUMI_CONFIG_PASSPHRASE_FILE": str(ROOT / "lab" / "passphrase"),
             "CLOUDLET_BACKUP_PASSPHRASE": BACKUP_PASSPHRASE,
+            CLOSED: "1",
         }
         (folder / "state").mkdir()
 
@@ -245,6 +250,11 @@ def cloudlet(*words: str) -> list[str]:
         return [sys.executable, "-m", "cloudlet", *words]
     old = {"lab": ["lab"], "pulumi": ["toolchain", "pulumi", "--"]}
     return [sys.executable, "-m", *old.get(words[0], ["operations", words[0]]), *words[1:]]
+
+
+def firewall() -> Firewall:
+    """The lab is closed, so a test allows here each server outside that its phones need."""
+    return Firewall(lab=LabNames(name=NAME), docker=LocalDaemon(log=print).ensure())
 
 
 def python_on(phone: str, program: str, *arguments: str) -> list[str]:

@@ -91,9 +91,6 @@ def reaches(lab: Lab, source: str, target: str, port: int) -> list[str]:
     here, there = phones_of(lab, source)[0], phones_of(lab, target)[0]
     addresses = lab.on(there, f"docker inspect -f '{every}' {container(target)}").split()
     assert {each[:6] for each in addresses} == {"10.20."}
-    # Otherwise a packet for a foreign overlay leaves the lab by the default route, and a
-    # transparent proxy in this computer's network may accept it.
-    lab.on(here, "ip route replace unreachable 10.20.0.0/16")
     process = lab.on(here, f"docker inspect -f '{{{{.State.Pid}}}}' {container(source)}").strip()
     connect = f"import socket, sys; socket.create_connection((sys.argv[1], {port}), 2); print(1)"
     inside = f"nsenter -t {process} -n python3 -c '{connect}'"

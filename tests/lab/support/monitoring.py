@@ -10,7 +10,7 @@ from threading import Event, Thread
 
 import pytest
 
-from tests.lab.support.harness import NAME, PHONES, Lab, LabNames
+from tests.lab.support.harness import NAME, PHONES, Lab, LabNames, firewall
 from tests.lab.support.small_swarm import STACKS
 
 # A rule waits for up to five minutes before it believes what it sees.
@@ -18,7 +18,7 @@ MESSAGE_SECONDS = 720
 FLASH = "/sys/block/mmcblk0/device/life_time"
 BATTERY = "/sys/class/power_supply/battery"
 # This computer's own address in the lab's network.
-COMPUTER = LabNames(name=NAME).registry_address.rpartition(".")[0] + ".1"
+COMPUTER = LabNames(name=NAME).gateway
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -58,6 +58,7 @@ def owner(lab: Lab) -> Iterator[Owner]:
             """A line for each request would hide what the messages say."""
 
     with ThreadingHTTPServer((COMPUTER, 0), Webhook) as server:
+        firewall().allow(COMPUTER, server.server_port)
         owner = Owner(address=f"http://{COMPUTER}:{server.server_port}/")
         Thread(target=server.serve_forever, daemon=True).start()
         yield owner

@@ -355,3 +355,34 @@ def test_a_phone_that_does_not_boot_shows_the_end_of_its_log(tmp_path, monkeypat
     host = Host({LAB.phone(1).container: (True, "image")}, {})
     with pytest.raises(LabError, match="its log ends with:\ninit: no space left"):
         lab(host, tmp_path).start("phone-1")
+
+
+def firewall_commands(host: Host) -> list[list[str]]:
+    return [each[each.index("nft") + 1 :] for each in host.changes if "nft" in each]
+
+
+def test_a_closed_lab_has_its_rules_before_its_first_machine_starts(tmp_path: Path) -> None:
+    host = Host({}, {})
+    lab(host, tmp_path).up(1, closed=True)
+    rules, *_ = (each for each in host.changes if each[0] == "run")
+    assert rules[-2:] == ["nft", "--file=-"]
+    (phone,) = (each for each in host.changes if "--hostname=phone-1" in each)
+    assert "--dns=127.0.0.254" in phone
+
+
+def test_a_lab_stays_closed_until_its_phones_are_removed(tmp_path: Path) -> None:
+    host = Host(running(1), {LAB.network: LAB.subnet})
+    lab(host, tmp_path).up(1, closed=True)
+    lab(host, tmp_path).up(2)
+    assert firewall_commands(host) == [["--file=-"]] * 2
+    host.commands.clear()
+    lab(host, tmp_path).up(1, blank=True)
+    assert firewall_commands(host) == [["delete", "table", "inet", LAB.network]]
+    assert not [word for each in host.changes for word in each if word.startswith("--dns")]
+
+
+def test_a_users_lab_never_touches_the_computers_firewall(tmp_path: Path) -> None:
+    host = Host({}, {})
+    lab(host, tmp_path).up(1)
+    lab(host, tmp_path).down(keep_images=True)
+    assert firewall_commands(host) == []

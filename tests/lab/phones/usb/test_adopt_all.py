@@ -34,7 +34,7 @@ def hub(tmp_path_factory: pytest.TempPathFactory, removed_at_the_end: None) -> L
     lab = Lab(tmp_path_factory.mktemp("hub"))
     with locked(LabNames(name=NAME)) as lifecycle:
         wanted = {phone: kinds.parse(words) for phone, words in KINDS.items()}
-        lifecycle.up(len(MACHINES), wanted, blank=True, images=())
+        lifecycle.up(len(MACHINES), wanted, blank=True, closed=True, images=())
     phones = {
         "teacher": {"address": f"{NETWORK}.101", "role": "manager"},
         "window": {"address": f"{NETWORK}.102"},

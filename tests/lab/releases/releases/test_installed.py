@@ -99,7 +99,7 @@ def installed(
     (made.folder / f"Pulumi.{NAME}.yaml").write_text(yaml.safe_dump(config))
     made.cloudlet("lab", "--name", NAME, "down", "--keep-images").ok()
     try:
-        made.cloudlet("lab", "--name", NAME, "up", str(len(PHONES))).ok()
+        made.cloudlet("lab", "--name", NAME, "up", str(len(PHONES)), "--closed").ok()
         yield made
     finally:
         made.cloudlet("lab", "--name", NAME, "down", "--keep-images").ok()

@@ -1,0 +1,86 @@
+"""Closes a lab: its machines then open connections only to each other, and to what a test allows.
+
+The rules are in this computer's firewall, because root on a phone can change the phone's own. They
+match only the lab's bridge. Docker's `--internal` would not do: such a network publishes no port.
+"""
+
+import json
+from dataclasses import dataclass
+
+from cloudlet.simulator import machine_images
+from cloudlet.simulator.docker import DockerCli
+from cloudlet.simulator.topology import SimulatedLab
+
+# The first two lines let the same text replace existing rules. The gateway answers a ping, as a
+# router does. A refusal, unlike a drop, makes no program wait. Broadcasts are meant for the other
+# phones, so they are not counted.
+_RULES = """
+table inet {table}
+flush table inet {table}
+table inet {table} {{
+    counter refused {{}}
+    set allowed {{ type ipv4_addr . inet_service; }}
+    chain leave {{
+        ip daddr . tcp dport @allowed accept
+        counter name refused
+        reject with tcp reset
+        reject
+    }}
+    chain forward {{
+        type filter hook forward priority filter - 1
+        iifname != "{bridge}" accept
+        oifname "{bridge}" accept
+        ct direction reply accept
+        jump leave
+    }}
+    chain input {{
+        type filter hook input priority filter - 1
+        iifname != "{bridge}" accept
+        ip daddr {gateway} icmp type echo-request accept
+        meta pkttype != host drop
+        ct state new jump leave
+    }}
+}}
+"""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Firewall:
+    """The rules of one lab. Its methods raise LabError, and need the phones' image."""
+
+    lab: SimulatedLab
+    docker: DockerCli
+
+    def close(self) -> None:
+        """A second call keeps what :meth:`allow` has allowed."""
+        network = self.docker.run("network", "inspect", "--format={{.Id}}", self.lab.network)
+        names = {"table": self._table, "bridge": f"br-{network[:12]}", "gateway": self.lab.gateway}
+        self.docker.run(*self._nft("--file=-"), stdin=_RULES.format(**names).encode())
+
+    def remove(self) -> None:
+        """It never fails: a reboot of this computer removes the rules, too."""
+        self.docker.try_run(*self._nft("delete", "table", "inet", self._table))
+
+    def allow(self, address: str, port: int) -> None:
+        """Lets the lab reach this TCP port, such as a test's server at the lab's gateway."""
+        element = f"{{ {address} . {port} }}"
+        self.docker.run(*self._nft("add", "element", "inet", self._table, "allowed", element))
+
+    def refused(self) -> int:
+        """How many packets have tried to leave the lab."""
+        listed = self.docker.run(
+            *self._nft("--json", "list", "counters", "table", "inet", self._table)
+        )
+        found = json.loads(listed)["nftables"]
+        return sum(it["counter"]["packets"] for it in found if "counter" in it)
+
+    @property
+    def _table(self) -> str:
+        return self.lab.network
+
+    def _nft(self, *words: str) -> list[str]:
+        """In a container, so that this computer needs neither nft nor sudo."""
+        return [
+            *("run", "--rm", "--interactive", "--pull=never", "--network=host"),
+            *("--cap-add=NET_ADMIN", machine_images.phone_tag(), "nft", *words),
+        ]
