@@ -6,19 +6,16 @@ Every command runs on the simulated computer, which has no route to a real 172.1
 from __future__ import annotations
 
 import os
-import pty
-import select
 import subprocess
-import time
-from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager
 
 import pytest
 
 from cloudlet.simulator import kinds
 from cloudlet.simulator.commands import locked
 from cloudlet.simulator.topology import SimulatedLab as LabNames
-from tests.lab.support.harness import KINDS, NAME, ROOT, SECONDS, Lab, Run, cloudlet, command_lines
+from tests.lab.support.harness import KINDS, NAME, Lab, Run, cloudlet, command_lines
+from tests.lab.support.terminal import Terminal, running
 
 pytestmark = pytest.mark.slow
 
@@ -53,49 +50,8 @@ def run(lab: Lab, *words: str) -> Run:
     return lab._run(on_computer(lab, *words))
 
 
-class Terminal:
-    """What a person sees of a command, and types."""
-
-    def __init__(self, side: int) -> None:
-        self._side = side
-        self._unread = ""
-
-    def until(self, text: str) -> str:
-        """The output up to this text."""
-        deadline = time.monotonic() + SECONDS
-        while text not in self._unread:
-            ready = select.select([self._side], [], [], max(deadline - time.monotonic(), 0))[0]
-            assert ready, self._unread
-            try:
-                self._unread += os.read(self._side, 65536).decode()
-            except OSError:
-                raise AssertionError(f"it ended without {text!r}:\n{self._unread}") from None
-        seen, _, self._unread = self._unread.partition(text)
-        return seen
-
-    def type(self, line: str) -> None:
-        os.write(self._side, f"{line}\n".encode())
-
-
-@contextmanager
-def adopting(lab: Lab, *, status: int) -> Iterator[Terminal]:
-    ours, theirs = pty.openpty()
-    process = subprocess.Popen(
-        on_computer(lab, "adopt", "--all"),
-        cwd=ROOT,
-        env=lab.environment | {"COLUMNS": "100", "LINES": "40"},
-        stdin=theirs,
-        stdout=theirs,
-        stderr=theirs,
-    )
-    os.close(theirs)
-    try:
-        yield Terminal(ours)
-        assert process.wait(SECONDS) == status
-    finally:
-        process.kill()
-        process.wait()
-        os.close(ours)
+def adopting(lab: Lab, *, status: int) -> AbstractContextManager[Terminal]:
+    return running(on_computer(lab, "adopt", "--all"), lab.environment, status=status)
 
 
 def names(lab: Lab) -> dict[str, str]:
