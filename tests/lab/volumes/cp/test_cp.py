@@ -11,10 +11,12 @@ from pathlib import Path
 import pytest
 from file_trees import NAMES, awkward, facts, write
 
+from bench import network
 from cloudlet.operations.files import on_phone
+from cloudlet.simulator.docker import DockerCli
 from components.remote import shell
 from tests.lab.support import volume_data
-from tests.lab.support.harness import ROOT, wait_for
+from tests.lab.support.harness import NAME, ROOT, LabNames, wait_for
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(1)]
 
@@ -22,6 +24,7 @@ PHONE = "phone-1"
 USER = "1234:5678"
 MUSIC = f"{volume_data.VOLUMES}/app_music/_data"
 MEGABYTES = os.environ.get("CLOUDLET_CP_MEGABYTES", "")
+MBIT = float(os.environ.get("CLOUDLET_CP_MBIT", "0"))
 FILES = 5000
 PLAYER = {
     "image": "busybox:1",
@@ -133,6 +136,7 @@ def test_many_files_go_in_and_come_out_with_equal_checksums(player, tmp_path):
     for number in range(FILES):
         write(here, {f"Künstler {number // 20}/Stück {number}": os.urandom(size)})
     wanted, plain = facts(here), f"{MUSIC}/plain"
+    network.limit(DockerCli(), LabNames(name=NAME), 1, network.Speeds(wifi=MBIT))
     try:
         player.on(PHONE, f"mkdir {plain}")
         back.mkdir()
