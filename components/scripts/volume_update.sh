@@ -18,6 +18,7 @@ MARK=cloudlet.put-back
 
 # idle_folder VOLUME: prints its folder
 idle_folder() {
+	local found containers
 	found=$(folder_of "$1") || die "the volume $1 is not here"
 	finish_swap "$found"
 	if [ ! -d "$found" ]; then
@@ -32,12 +33,14 @@ idle_folder() {
 
 # BusyBox's df finds no file system for a folder in a subvolume.
 free_kb() {
+	local blocks
 	blocks=$(stat -f -c '%a * %S' "$1")
 	# shellcheck disable=SC2004  # without the $, sh reads only a number
 	echo $(($blocks / 1024))
 }
 
 room() {
+	local folder size
 	folder=$(folder_of "$1") || die "the volume $1 is not here"
 	# A running service may delete a file that du has just listed.
 	size=$(du -sk "$folder" 2>/dev/null | cut -f 1)
@@ -46,9 +49,10 @@ room() {
 
 # duplicate FOLDER BESIDE HOW: BESIDE/$NEW is complete, or it does not exist
 duplicate() {
-	unfinished=$2/$PART.update
+	local unfinished="$2/$PART.update"
+	local options=-a
+	local errors
 	rm -rf "$unfinished" "${2:?}/$NEW"
-	options=-a
 	if [ "$3" = link ] && [ "$(stat -c %d "$1")" = "$(stat -c %d "$2")" ]; then
 		options=-al
 	fi
@@ -61,6 +65,7 @@ duplicate() {
 }
 
 keep() {
+	local folder own
 	folder=$(idle_folder "$1")
 	own=$(docker_root '')/volumes/$2
 	mkdir -p "$own"
@@ -74,12 +79,14 @@ keep() {
 }
 
 stage() {
+	local kept folder
 	kept=$(idle_folder "$1")
 	folder=$(idle_folder "$2")
 	duplicate "$kept" "${folder%/*}" link
 }
 
 mark() {
+	local folder
 	folder=$(idle_folder "$1")
 	# Without a state, the copy with the newest write counts, and that must not be the one that was just set aside.
 	touch "$folder"
@@ -90,7 +97,8 @@ mark() {
 }
 
 marks() {
-	store=/run/cloudlet-failover/$1/store
+	local store="/run/cloudlet-failover/$1/store"
+	local snapshot volume
 	shift
 	snapshot=$(cat "$store/pins/latest" 2>/dev/null) || return 0
 	for volume; do
@@ -104,7 +112,7 @@ drop() {
 	fi
 }
 
-# The cp of a command that was killed goes on.
+# If the command on the computer is killed, its cp goes on here. The lock makes the next command wait for that cp.
 main() {
 	flock 9
 	make_room
