@@ -154,7 +154,8 @@ def _ansible(arguments: argparse.Namespace) -> None:
 
 
 def _compare(arguments: argparse.Namespace) -> None:
-    """In turns, because a virtual machine becomes slower and faster within minutes."""
+    """Measures cloudlet and Ansible in turns, because a virtual machine becomes slower and faster
+    within minutes."""
     file = arguments.folder / "results.jsonl"
     older = len(results.read(file))
     once = argparse.Namespace(**vars(arguments) | {"runs": 1})

@@ -27,7 +27,8 @@ _UP = "pulumi up --yes --skip-preview --non-interactive"
 
 
 class CampaignLab:
-    """It changes only a copy of the lab's file, in ``folder``. It refuses real phones."""
+    """The lab of a campaign. It changes only a copy of the lab's file, in ``folder``, and refuses
+    real phones."""
 
     def __init__(self, own: PulumiStack, faults: Faults, folder: Path) -> None:
         simulated = {(it.name, faults.lab.loopback, it.ssh_port) for it in faults.lab.phones(99)}

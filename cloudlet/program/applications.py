@@ -25,9 +25,9 @@ _USERS = ("USERNAME", "USER", "USER_NAME", "LOGIN", "EMAIL", "NAME")
 
 
 def describe(lab: config.LabConfig, stacks: LabStacks) -> dict[str, dict[str, Any]]:
-    """By stack: ``ports`` if the output ``pages`` has nothing of it, and ``user`` and ``secret``
-    (a name for the command `secret`) if it seems to have a login. Both are empty for a template
-    without one."""
+    """What `up` prints about each stack at its end. A stack has ``ports`` if the output ``pages``
+    has nothing of it. It has ``user`` and ``secret`` (a name for the command `secret`) if it seems
+    to have a login; both are empty for a template without one."""
     found: dict[str, dict[str, Any]] = {}
     for name, stack in lab.stacks.items():
         spec, entry = stacks.specs[name], dict[str, Any]()

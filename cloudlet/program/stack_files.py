@@ -188,7 +188,8 @@ def used_secrets(
 
 
 def _folder(lab: config.LabConfig, stack: config.StackConfig, root: Path) -> AppFolder:
-    """As for Docker, the paths in every file start at the folder of the first one."""
+    """The folder where the paths in all files of the stack start: that of the first file, as in
+    Docker."""
     if not stack.sandbox:
         return AppFolder(stack.files[0].parent, root)
     variables = stack_variables.values(lab, stack)

@@ -265,7 +265,7 @@ def _short_size(value: str) -> str:
 
 
 def megabytes(size: str) -> int:
-    """Of a size as ``_short_size`` writes it."""
+    """The megabytes in a size such as ``512m`` or ``4g``, as ``_short_size`` writes it."""
     return int(size[:-1]) * (1024 if size[-1] == "g" else 1)
 
 

@@ -45,8 +45,9 @@ def secret_names(acme: WrittenAcme) -> dict[str, str]:
 
 
 def _waiting(acme: WrittenAcme) -> dict[str, str]:
-    """By default, lego waits until the phone's own name server has the record. That server caches
-    "no such record" for longer than lego waits: https://github.com/go-acme/lego/pull/3052"""
+    """The variables that tell lego how to wait for its DNS record. By default, it waits until the
+    phone's own name server has the record. That server caches "no such record" for longer than lego
+    waits: https://github.com/go-acme/lego/pull/3052"""
     # The user has chosen how to wait, and lego does not allow a fixed wait beside such a setting.
     if any(name.startswith("LEGO_DNS_PROPAGATION_") for name in acme.environment):
         return {}

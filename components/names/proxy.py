@@ -68,7 +68,7 @@ class Route:
 
     @property
     def target(self) -> str:
-        """As the lab's file has it."""
+        """The service and its port, as the lab's file writes them."""
         return f"{'https://' if self.https else ''}{self.service}:{self.port}"
 
 

@@ -13,8 +13,10 @@ from .verdict import WORK_SECONDS
 # A stopped service has its number of replicas in this label. A move has a label of its own, because
 # `up` starts all services with that one.
 STOPPED_LABEL = "cloudlet.stopped-for-update"
-# The values of a rollout's input `updating`.
-HELD, TRYING, STARTING = "held", "trying", "starting"
+# The values of a rollout's input `updating`:
+HELD = "held"  # the service must stay stopped
+TRYING = "trying"  # the new version starts, and may need long for a migration
+STARTING = "starting"  # the service starts as usual
 
 
 def held(service: Service) -> Service:

@@ -34,7 +34,8 @@ _UNASKED = ("up", "refresh", "down")
 
 
 class Desk:
-    """Its lab is not called dev, because `up` and `down` of that lab start and remove phones."""
+    """Runs the owner's commands. Its lab is not called dev, because `up` and `down` of that lab
+    start and remove phones."""
 
     def __init__(self, own: PulumiStack, lab: SimulatedLab, folder: Path) -> None:
         self.name, self.folder = f"campaign-{lab.name}", folder

@@ -25,7 +25,8 @@ _WRITE = (
 
 
 class Writers:
-    """It keeps its connections, as an application does, and so also reaches an old home."""
+    """The clients that write to one database. They keep their connections, as an application does,
+    and so also reach an old home."""
 
     def __init__(self, addresses: Sequence[str], port: int, writes: list[Write]) -> None:
         self._addresses, self._port, self._writes = addresses, port, writes

@@ -173,7 +173,9 @@ class _Marks:
         return filled
 
     def name_secrets(self, environment: Mapping[str, str], compose: str) -> dict[str, str]:
-        """By mark. A secret replaces the variable with its name, so this must mean the same."""
+        """A name for each generated secret, by its mark. A secret replaces the variable with the
+        same name. So it gets a variable's name only if that variable's whole value is this
+        secret."""
         names: dict[str, str] = {}
         taken = {*environment, *re.findall(r"\w+", compose), "PWD", "HOME"}
         for mark, (_, purpose) in self._secrets.items():

@@ -40,7 +40,8 @@ _VARIABLES = re.compile(r"^(CLOUDLET|DOCKER|PULUMI)_|_proxy$", re.IGNORECASE)
 
 
 class Report:
-    """It changes nothing, except for the time of the self-test."""
+    """The file for a bug report. Making it changes nothing on the phones, except while the
+    self-test runs."""
 
     def __init__(self, stack: PulumiStack) -> None:
         self._stack = stack

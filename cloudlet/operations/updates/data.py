@@ -61,7 +61,8 @@ def look(lab: DeployedLab, volumes: Collection[str]) -> Places:
 
 
 def _places(found: homes.Homes, volumes: Collection[str]) -> tuple[Places, str]:
-    """Also a sentence about a store that is not open."""
+    """Where the volumes and their copies are, and a sentence about a store that is not open, if
+    there is one."""
     scan, groups = found.scan, inventory.volumes_of(found.groups)
     serving: dict[str, str] = {}
     in_stores: list[str] = []
@@ -127,10 +128,10 @@ def put_back(name: str, source: Host, volume: MountedVolume, home: Host, mark: s
     if source.name == home.name:
         _run(home, "stage", name, volume.name)
     else:
-        held = PhoneVolume(volume=replace(volume, name=name), phone=source.name)
-        parcel = replace(volume_files.describe(source, held), name=volume.name)
+        kept = PhoneVolume(volume=replace(volume, name=name), phone=source.name)
+        contents = replace(volume_files.describe(source, kept), name=volume.name)
         with connect(home) as session:
-            volume_files.unpack(session, parcel, volume_files.download(source, held))
+            volume_files.unpack(session, contents, volume_files.download(source, kept))
         if on_phones.checksum(home, volume.name, unpacked=True) != on_phones.checksum(source, name):
             raise OperationError(f"{name}: the checksums on the two phones differ")
     with connect(home) as session:

@@ -102,7 +102,7 @@ class Lab(Protocol):
 
 
 def copy_name(volume: str, moment: int) -> str:
-    """As the phones name a set-aside copy."""
+    """The name of a volume's set-aside copy, in the form that the phones use, too."""
     return f"{volume}{MOVED}{time.strftime('%Y%m%d-%H%M%S', time.gmtime(moment))}"
 
 

@@ -224,7 +224,8 @@ def _serving(running: Mapping[str, RunningService]) -> list[str]:
 
 
 def _running_version(reference: str, known: Sequence[Locked]) -> Locked:
-    """It asks no registry, which may have lost this version."""
+    """The lock file's entry for the image that runs. It asks no registry, which may have lost this
+    version."""
     image, _, digest = reference.partition("@")
     platforms = next((it.platforms for it in known if it.digest == digest), ())
     return Locked(image=image, digest=digest, platforms=platforms)

@@ -74,7 +74,8 @@ def complete(
 
 
 def collect(lab: DeployedLab, outputs: Mapping[str, Any]) -> list[Doubt]:
-    """For the stacks of the last `up`, whose ``outputs`` of ``Volumes`` these are."""
+    """The doubts about the volumes of the last `up`. ``outputs`` are those of its resource
+    ``Volumes``."""
     stored = readable(outputs)
     groups = [group for group in groups_of(stored) if group.stack in lab.configured.stacks]
     if not groups:

@@ -40,13 +40,14 @@ class Homes:
         return {phone: self.hosts[phone] for phone in self.scan.inventories}
 
     def manager(self) -> AbstractContextManager[Engine]:
-        """It asks all phones, because the roles in the lab's file may not be applied yet."""
+        """A connection to any manager. It asks all phones, because the roles in the lab's file may
+        not be applied yet."""
         return any_manager([*self.answering.values()] or [*self.hosts.values()], self.swarm_id)
 
 
 def find_homes(lab: DeployedLab, measured: Collection[str] = ()) -> Homes:
-    """For today's compose files, with size and age of the volumes ``measured``. Raises
-    OperationError if a compose file has a mistake."""
+    """The homes of the volumes in today's compose files, with size and age of the volumes
+    ``measured``. Raises OperationError if a compose file has a mistake."""
     try:
         specs = stacks(lab.configured, ROOT)[0].values()
     except ComposeError as error:
@@ -57,8 +58,8 @@ def find_homes(lab: DeployedLab, measured: Collection[str] = ()) -> Homes:
 
 
 def find_deployed_homes(lab: DeployedLab, blank: str = "") -> Homes:
-    """For the stacks of the last `up`. It reads no compose file, which may be in work just now.
-    The phone ``blank`` is new, and has no Docker yet."""
+    """The homes of the volumes of the last `up`. It reads no compose file, because the user may be
+    editing one. The phone ``blank`` is new, and has no Docker yet."""
     return _find(lab, None, (), (), blank)
 
 

@@ -69,8 +69,9 @@ def _fill(
 def homeless(
     lab: DeployedLab, names: Collection[str], echo: Callable[[str], None]
 ) -> tuple[list[Move], set[str]]:
-    """For a restore into a running lab: a move to a new home for each group of these volumes that
-    has none, and the other volumes. Raises OperationError if a home cannot take the files now."""
+    """Plans a restore into a running lab. Returns a move to a new home for each group of these
+    volumes that has no home, and the other volumes. Raises OperationError if a home cannot take the
+    files now."""
     found = homes.find_deployed_homes(lab)
     moves: list[Move] = []
     for group in (group for group in found.groups if group.volumes.keys() & {*names}):
