@@ -28,6 +28,7 @@ from tests.lab.support.small_swarm import STILL
 # The first release. What it made must open in every later one.
 FIRST = "a20adcd77eeb90f4b312cba74ff100f3801e6a09"
 SECOND = "8c16d455ff4c453fb25875dd1077a2dd5a0e8da9"
+THIRD = "be03b2a58d0dd0358262142a05bacd964a3f59f2"
 FOURTH = "773a54a28e34db8055f099ce6942f90c135b6e80"
 # Both are seen from a checkout, the release's or this one.
 GARDEN = Path("tests/upgrade/garden")

@@ -18,7 +18,21 @@ MARKER = "/var/lib/docker/volumes/still_data/_data/marker"
 USUAL = {"phone-1": "manager", "phone-2": "manager", "phone-3": "manager", "phone-4": "worker"}
 # Three heartbeats that did not come; where it was the managers' leader, an election and six.
 MISSED_SECONDS = 90
-# Of each lab, the configuration that it was last seen to be as.
+# A stack with one page, at port 8000.
+PAGE_IN_VOLUME = """
+services:
+  page:
+    image: busybox:1
+    command: sh -c 'echo hello >/www/index.html && exec httpd -f -p 8000 -h /www'
+    init: true
+    ports: ["8000:8000"]
+    volumes: ["www:/www"]
+volumes: {www: {}}
+"""
+# Keeps a phone from reporting to the managers.
+MUTE = """nft 'add table ip mute; add chain ip mute out { type filter hook output priority 0; };
+add rule ip mute out tcp dport 2377 reject with tcp reset'"""
+# For each lab, the configuration with which it was last seen whole.
 _whole: dict[str, str] = {}
 
 

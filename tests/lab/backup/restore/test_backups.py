@@ -8,15 +8,13 @@ from pathlib import Path
 import pytest
 
 from tests.lab.support import small_swarm
-from tests.lab.support.harness import PHONES, ROOT, Lab, coffee, http, wait_for
+from tests.lab.support.harness import PHONES, ROOT, Lab, wait_for
+from tests.lab.support.orders import DATABASE, order, orders
 
 pytestmark = pytest.mark.slow
 
-CUSTOMER = "3fa85f64-5717-4562-b3fc-2c963f66afa6"
-DATABASE = "go_coffee_postgres"
 PORTAINER = "portainer_data"
 STILL = "still_data"
-ORDERS = "SELECT count(*), md5(string_agg(id::text, ',' ORDER BY id)) FROM \"order\".orders"
 
 
 @pytest.fixture(scope="module")
@@ -28,17 +26,6 @@ def shop(lab: Lab) -> Lab:
     lab.configure(stacks=stacks)
     lab.up().ok()
     return lab
-
-
-def order(count: int) -> None:
-    for _ in range(count):
-        assert http(5000, "/v1/api/orders", coffee(CUSTOMER))[0] == 200
-
-
-def orders(lab: Lab, phone: str = "phone-4") -> str:
-    """How many orders the database has, and a checksum of them; empty while it does not answer."""
-    ask = f"docker exec -i $(docker ps -q -f name={DATABASE}) psql -U postgres -At"
-    return lab.on(phone, f"{ask} <<'END' 2>/dev/null || true\n{ORDERS}\nEND\n").strip()
 
 
 def folder(volume: str) -> str:

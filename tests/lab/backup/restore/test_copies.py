@@ -7,9 +7,9 @@ import time
 import pytest
 import yaml
 
-from tests.lab.backup.restore.test_backups import CUSTOMER, DATABASE, order, orders
 from tests.lab.support.copies import COPIES, COPIES_DIR, KEPT
 from tests.lab.support.harness import LOOPBACK, PHONES, Lab, command_lines, wait_for
+from tests.lab.support.orders import CUSTOMER, DATABASE, order, orders
 
 pytestmark = pytest.mark.slow
 

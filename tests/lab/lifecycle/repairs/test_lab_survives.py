@@ -3,8 +3,8 @@
 import pytest
 
 from tests.lab.support import newer_packages, small_swarm
+from tests.lab.support.floating_address import ADDRESS, MANAGERS, PAGE, answers, holders
 from tests.lab.support.harness import LOOPBACK, wait_for
-from tests.lab.swarm.network.test_floating_address import ADDRESS, MANAGERS, PAGE, answers, holders
 
 
 @pytest.fixture(scope="module")

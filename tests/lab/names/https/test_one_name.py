@@ -2,10 +2,10 @@
 
 import pytest
 
-from tests.lab.releases.releases.test_wheel import PAGE
 from tests.lab.support import small_swarm
 from tests.lab.support.harness import wait_for
 from tests.lab.support.https import CATALOGUE, make_authority, reaches
+from tests.lab.support.small_swarm import PAGE_IN_VOLUME
 
 pytestmark = pytest.mark.phones(1)
 
@@ -14,7 +14,7 @@ curl -fsS --cacert /tmp/root.crt --resolve page-dev.local:443:127.0.0.1 https://
 
 
 def test_a_visitor_who_trusts_the_labs_root_opens_an_application_by_name(lab):
-    (lab.folder / "page.yml").write_text(PAGE)
+    (lab.folder / "page.yml").write_text(PAGE_IN_VOLUME)
     stacks = {"site": {"file": str(lab.folder / "page.yml")}}
     settings = {
         "names": {"page": "site_page"},

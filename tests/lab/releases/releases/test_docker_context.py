@@ -2,7 +2,6 @@
 
 import pytest
 
-from tests.lab.releases.releases.test_third_release import THIRD
 from tests.lab.support import released, small_swarm
 from tests.lab.support.deployments import tasks_of
 
@@ -16,7 +15,7 @@ def test_refresh_and_up_reach_the_phones_and_restart_nothing(lab, tmp_path):
     file.write_text("services: {one: {image: 'busybox:1', command: sleep 1d, init: true}}")
     stack = {"file": str(file)}
     small_swarm.configure(lab, {"phone-1": "manager"}, stacks={"stays": stack, "goes": stack})
-    with released.at_work(released.unpack(tmp_path / "code", THIRD)):
+    with released.at_work(released.unpack(tmp_path / "code", released.THIRD)):
         lab.up().ok()
     before = tasks_of(lab, "stays_one")
 

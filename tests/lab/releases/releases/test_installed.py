@@ -3,14 +3,11 @@
 from __future__ import annotations
 
 import json
-import os
 import re
 import shutil
 import subprocess
 import sys
-import time
 from collections.abc import Iterator
-from dataclasses import dataclass
 from pathlib import Path
 
 import pytest
@@ -18,54 +15,12 @@ import yaml
 
 from tests.lab.support import harness, released
 from tests.lab.support.deployments import tasks_of
-from tests.lab.support.harness import NAME, PHONES, ROOT, SECONDS, Lab, Run, coffee, http, wait_for
+from tests.lab.support.harness import NAME, PHONES, ROOT, Lab, Run, coffee, http, wait_for
+from tests.lab.support.installing import Installed, wheel
 
 pytestmark = pytest.mark.slow
 
 CUSTOMER = "11111111-1111-4111-8111-111111111111"
-
-
-@dataclass(frozen=True, kw_only=True)
-class Installed:
-    """A virtual environment with cloudlet in it, and a folder for labs; HOME is empty."""
-
-    environment: Path
-    folder: Path
-    home: Path
-
-    def run(self, *words: str) -> Run:
-        """A command in the lab's folder, as a person types it with the environment active."""
-        kept = {
-            name: value
-            for name, value in os.environ.items()
-            if not name.startswith(("PULUMI_", "PYTHON", "VIRTUAL_ENV"))
-        }
-        own = {
-            "PATH": f"{self.environment / 'bin'}{os.pathsep}{os.environ['PATH']}",
-            "HOME": str(self.home),
-            "PULUMI_CONFIG_PASSPHRASE_FILE": str(ROOT / "lab" / "passphrase"),
-        }
-        started = time.monotonic()
-        done = subprocess.run(
-            words,
-            cwd=self.folder,
-            env={**kept, **own},
-            stdin=subprocess.DEVNULL,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT,
-            text=True,
-            timeout=SECONDS,
-            check=False,
-        )
-        return Run(status=done.returncode, output=done.stdout, seconds=time.monotonic() - started)
-
-    def cloudlet(self, *words: str) -> Run:
-        return self.run("cloudlet", *words)
-
-    def packages(self) -> dict[str, int]:
-        """Every file that pip installed, with its time."""
-        files = (self.environment / "lib").rglob("*")
-        return {str(file): file.stat().st_mtime_ns for file in files if file.is_file()}
 
 
 def install(folder: Path, source: str) -> Installed:
@@ -77,13 +32,6 @@ def install(folder: Path, source: str) -> Installed:
     subprocess.run([*pip, "--disable-pip-version-check", source], check=True)
     released.lend_pulumi(made.folder)
     return made
-
-
-def wheel(folder: Path) -> str:
-    pip = [sys.executable, "-m", "pip", "wheel", "--quiet", "--disable-pip-version-check"]
-    subprocess.run([*pip, "--no-deps", "--wheel-dir", folder, ROOT], check=True)
-    (made,) = folder.glob("*.whl")
-    return str(made)
 
 
 @pytest.fixture(scope="module", params=["wheel", "git"])

@@ -7,10 +7,9 @@ import shlex
 import pytest
 import yaml
 
-from tests.lab.releases.releases.test_installed import wheel
-from tests.lab.releases.releases.test_wheel import with_our_packages
 from tests.lab.support.access import PASSWORD
 from tests.lab.support.harness import ROOT, Run, cloudlet, http
+from tests.lab.support.installing import wheel, with_our_packages
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(1)]
 

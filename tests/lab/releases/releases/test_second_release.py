@@ -5,27 +5,12 @@ import sys
 
 import pytest
 
-from tests.lab.releases.releases.test_installed import wheel
-from tests.lab.releases.releases.test_wheel import with_our_packages
-from tests.lab.support import released, small_swarm
-from tests.lab.support.harness import NAME, ROOT, http
+from tests.lab.support import released
+from tests.lab.support.harness import NAME, http
+from tests.lab.support.installing import wheel, with_our_packages
+from tests.lab.support.upgraded_page import configure, containers
 
 pytestmark = pytest.mark.slow
-
-# Without a volume, whose guard would restart the service once.
-PAGE = """
-services:
-  page:
-    image: busybox:1
-    command: httpd -f -p 8000 -h /www
-    init: true
-    ports: ["8000:8000"]
-    configs: [{source: page, target: /www/index.html}]
-    secrets: [password]
-  idle: {image: "busybox:1", command: sleep 86400, init: true, deploy: {mode: global}}
-configs: {page: {content: hello}}
-secrets: {password: {environment: POSTGRES_PASSWORD}}
-"""
 
 
 @pytest.fixture(scope="module")
@@ -33,19 +18,6 @@ def code(tmp_path_factory):
     if reason := released.missing():
         pytest.skip(reason)
     return released.unpack(tmp_path_factory.mktemp("second") / "code", released.SECOND)
-
-
-def configure(lab, phone):
-    (lab.folder / "page.yml").write_text(PAGE)
-    ssh = {"user": "cloudlet", "privateKeyFile": str(ROOT / lab.value("ssh")["privateKeyFile"])}
-    stacks = {"page": {"file": str(lab.folder / "page.yml")}}
-    small_swarm.configure(lab, {phone: "manager"}, stacks=stacks, ssh=ssh)
-
-
-def containers(lab, phone):
-    found = lab.on(phone, "docker inspect -f '{{.Id}} {{.State.StartedAt}}' $(docker ps -q)")
-    assert len(found.splitlines()) == 2
-    return sorted(found.splitlines())
 
 
 def test_a_checkout_is_upgraded_and_no_task_restarts(lab, code):

@@ -2,19 +2,17 @@
 
 import pytest
 
-from tests.lab.releases.releases.test_second_release import configure, containers
 from tests.lab.support import released
 from tests.lab.support.asking import changed
+from tests.lab.support.upgraded_page import configure, containers
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(1)]
-
-THIRD = "be03b2a58d0dd0358262142a05bacd964a3f59f2"
 
 
 def test_steps_become_commands_and_their_deletion_undoes_nothing(lab, tmp_path):
     if reason := released.missing():
         pytest.skip(reason)
-    code = released.unpack(tmp_path / "code", THIRD)
+    code = released.unpack(tmp_path / "code", released.THIRD)
     configure(lab, "phone-1")
     with released.at_work(code):
         lab.up().ok()

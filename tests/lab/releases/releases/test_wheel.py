@@ -3,40 +3,15 @@
 import select
 import shutil
 import socket
-import subprocess
-import sys
-import sysconfig
 from functools import partial
 
 import pytest
 
-from tests.lab.releases.releases.test_installed import Installed, wheel
-from tests.lab.support import released, small_swarm
+from tests.lab.support import small_swarm
 from tests.lab.support.harness import NAME, ROOT, http
+from tests.lab.support.installing import wheel, with_our_packages
 
 pytestmark = pytest.mark.phones(1)
-
-ODD_NAME = """Jürgen M's "50%41" #1? [$HOME]"""
-PAGE = """
-services:
-  page:
-    image: busybox:1
-    command: sh -c 'echo hello >/www/index.html && exec httpd -f -p 8000 -h /www'
-    init: true
-    ports: ["8000:8000"]
-    volumes: ["www:/www"]
-volumes: {www: {}}
-"""
-
-
-def with_our_packages(tmp_path, name=ODD_NAME):
-    """A new environment that has the packages of this one, but no cloudlet."""
-    made = Installed(environment=tmp_path / "env", folder=tmp_path / name, home=tmp_path)
-    subprocess.run([sys.executable, "-m", "venv", "--without-pip", made.environment], check=True)
-    (packages,) = made.environment.glob("lib/*/site-packages")
-    (packages / "dependencies.pth").write_text(sysconfig.get_path("purelib"))
-    released.lend_pulumi(made.folder)
-    return made
 
 
 @pytest.fixture
@@ -55,7 +30,7 @@ def test_a_lab_runs_from_the_wheel_whatever_the_folder_and_the_variables(lab, tm
     made = with_our_packages(tmp_path)
     made.run("python", "-m", "pip", "install", "--no-deps", "--no-index", wheel(tmp_path)).ok()
     made.cloudlet("init").ok()
-    (made.folder / "page.yml").write_text(PAGE)
+    (made.folder / "page.yml").write_text(small_swarm.PAGE_IN_VOLUME)
     ssh = lab.value("ssh")
     key = shutil.copy(ROOT / ssh["privateKeyFile"], made.folder / "Jürgen's 100% key")
     ssh["privateKeyFile"] = str(key)

@@ -4,9 +4,9 @@ import pytest
 
 from components.remote import shell
 from tests.lab.support import released, small_swarm
+from tests.lab.support.floating_address import ADDRESS, PAGE, holders
 from tests.lab.support.harness import wait_for
 from tests.lab.support.phones import runs
-from tests.lab.swarm.network.test_floating_address import ADDRESS, PAGE, holders
 
 pytestmark = pytest.mark.slow
 

@@ -4,8 +4,7 @@ import pytest
 
 from tests.lab.support import small_swarm
 from tests.lab.support.harness import wait_for
-from tests.lab.support.small_swarm import KEEPER, MISSED_SECONDS
-from tests.lab.swarm.swarm.test_new_leader import MUTE
+from tests.lab.support.small_swarm import KEEPER, MISSED_SECONDS, MUTE
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(2)]
 

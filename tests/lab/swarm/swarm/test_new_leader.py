@@ -5,13 +5,11 @@ import pytest
 from tests.lab.support import small_swarm
 from tests.lab.support.harness import wait_for
 from tests.lab.support.phones import switch
-from tests.lab.support.small_swarm import KEEPER
+from tests.lab.support.small_swarm import KEEPER, MUTE
 
 pytestmark = pytest.mark.slow
 
 TASK = "docker ps -q -f name=still_keeper"
-MUTE = """nft 'add table ip mute; add chain ip mute out { type filter hook output priority 0; };
-add rule ip mute out tcp dport 2377 reject with tcp reset'"""
 
 
 @pytest.fixture
