@@ -15,6 +15,15 @@ import pytest
 from tests import long_run
 
 ROOT = Path(__file__).parents[3]
+# The values of PART in released checkouts.
+RELEASED_PARTS = """
+unit acme advice apps as_compose both_shops campaign cp data database_drops databases dead_phones
+docker_29 drift drops failover guard https images killed_up lifecycle manual manual_apps
+manual_phones mesh monitoring network newest_copy no_symptoms outages owner phones power
+public_files releases repairs report restore services shop simulator space stack_deploy standby
+standby_commands standby_costs standby_drops standby_health standby_kills standby_splits
+standby_wiki status swarm swarm_faults symptoms taking_over tunnel usb virtual
+"""
 # The file on-PART says what the part does.
 PYTEST = """#!/bin/sh
 for last; do :; done
@@ -92,6 +101,11 @@ def test_a_named_part_always_runs_and_a_repeat_hides_no_failure(run):
 )
 def test_a_subject_runs_its_parts_unless_a_part_has_its_name(run, name, parts):
     assert run(name)[:2] == (0, parts)
+
+
+def test_each_released_value_of_part_still_runs_just_that_part(monkeypatch):
+    monkeypatch.chdir(ROOT)
+    assert set(RELEASED_PARTS.split()) - set(long_run.parts()) == set()
 
 
 def test_no_two_parts_of_this_checkout_have_one_name_and_each_lab_test_is_in_a_part(monkeypatch):
