@@ -8,7 +8,7 @@ import pytest
 from tests.lab.support import marker_stack, released
 from tests.lab.support.harness import ROOT
 from tests.lab.support.marker_stack import PROGRAM, await_standby, containers, markers, record
-from tests.lab.support.protected_stack import FAULTS
+from tests.lab.support.protected_stack import FAULTS, read
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(3)]
 
@@ -39,11 +39,12 @@ def saved(lab, tmp_path_factory):
 
 
 def test_an_upgrade_keeps_data_standby_and_tasks_while_a_phone_is_off(lab, saved):
+    """Each phone gets newer scripts, so the upgrade ends only when that phone is back."""
     old, tasks = await_standby(lab), containers(lab)
     off = next(it for it in reversed(lab.phones) if it not in (old.home, old.standby))
     with marker_stack.switched_off(lab, off):
         marker_stack.await_manager(lab)
-        lab.up().ok()
+        assert f"{off} does not answer" in marker_stack.refused(lab.up())
         assert (record(lab)[1:3], containers(lab)) == (old[1:3], tasks)
         since = marker_stack.write_to_both(lab, "since")
     lab.up().ok()
@@ -73,17 +74,23 @@ def with_the_released_program(lab, phone):
 def test_two_phones_never_serve_while_old_and_new_programs_meet(lab, saved):
     """The old program is first on the standby, and after the takeover on the home."""
 
-    def has_taken_over(phone):
-        serving = marker_stack.serving(lab)
-        assert len(serving) <= 1, marker_stack.logs(lab)
-        return serving == [phone]
+    def answers(phone):
+        """The old program stops a task late if SSH hangs, but its fence drops all packets."""
+        task = "$(docker ps -q -f name=app_db | head -n 1)"
+        return bool(read(lab, phone, f"docker exec {task} ping -c 1 -W 1 127.0.0.1"))
+
+    def has_taken_over(old):
+        is_serving = answers(old.standby)
+        assert not (is_serving and answers(old.home)), marker_stack.logs(lab)
+        return is_serving
 
     def cut_off_the_home():
         old, marker = await_standby(lab), marker_stack.write_to_both(lab, "mixed")
+        assert answers(old.home)
         with ExitStack() as faults:
             for other in {*lab.phones} - {old.home}:
                 faults.enter_context(FAULTS.split(old.home, other))
-            marker_stack.until(lab, lambda: has_taken_over(old.standby))
+            marker_stack.until(lab, lambda: has_taken_over(old))
         marker_stack.until(lab, lambda: record(lab)[1:3] == (old.standby, old.home))
         marker_stack.until(lab, lambda: marker_stack.is_whole(lab))
         assert {saved, marker} <= markers(lab)
