@@ -5,6 +5,7 @@
 #   record STACK RECORD    the phone's own record of a protected stack
 #   agreed STACK RECORD    the swarm's, on a manager
 #   unmounted STACK FILE   a store that cannot be read
+#   seeded STACK PHONE     that phone has sent the store's snapshot before this one was its standby
 #   copy KIND STACK NAME GENERATION CONTENT KILOBYTES WRITTEN
 # KIND is plain, open, live or snapshot; open is a live store that Docker can use. Size and time take long, so only
 # the VOLUMEs get them. WRITTEN is the newest file's time. A time after NOW comes from a wrong clock, and does not count.
@@ -75,7 +76,7 @@ list_subvolume() {
 }
 
 list_stores() {
-	local image snapshot
+	local image snapshot pin
 	for image in "$root"/cloudlet-failover/*.btrfs; do
 		[ -e "$image" ] || continue
 		locate_store "$(basename "$image" .btrfs)"
@@ -84,6 +85,11 @@ list_stores() {
 			continue
 		fi
 		list_subvolume live live
+		for pin in "$STORE"/pins/seeded.*; do
+			if [ -e "$pin" ]; then
+				echo "seeded $STACK ${pin##*/seeded.}"
+			fi
+		done
 		if snapshot=$(latest_snapshot); then
 			list_subvolume snapshot "snapshots/$snapshot"
 		fi

@@ -68,6 +68,9 @@ class Verdict:
             return False
         if not self.best.is_writable:
             return False
+        # It may be newer than the snapshot with which a different phone has taken over.
+        if other.seeded_by not in ("", self.best.phone):
+            return False
         # A volume that comes out of its store gets the next generation.
         step = 1 if self.best.kind is Kind.PLAIN else 0
         is_same_line = other.generation + step == self.best.generation

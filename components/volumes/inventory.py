@@ -177,12 +177,15 @@ def parse(phone: str, text: str, users: Mapping[str, Collection[str]]) -> Invent
     found = Inventory()
     copies: list[Copy] = []
     records: dict[str, dict[str, Record]] = {"record": {}, "agreed": {}}
+    seeded_by: dict[str, str] = {}
     for words in map(str.split, text.splitlines()):
         match words:
             case ["room", disk, memory]:
                 found = replace(found, free_disk_mb=int(disk), free_memory_mb=int(memory))
             case ["unmounted", stack, *file]:
                 found = replace(found, unmounted={**found.unmounted, stack: " ".join(file)})
+            case ["seeded", stack, sender]:
+                seeded_by[stack] = sender
             case ["name", name]:
                 found = replace(found, known_as=name)
             case [("record" | "agreed") as whose, stack, epoch, *roles] if epoch.isdecimal():
@@ -201,6 +204,7 @@ def parse(phone: str, text: str, users: Mapping[str, Collection[str]]) -> Invent
                     size=int(kilobytes) * 1024 if kilobytes.isdecimal() else None,
                     is_empty=content == "empty",
                     is_open=kind == "open",
+                    seeded_by=seeded_by.get(stack, "") if kind == "snapshot" else "",
                     users=frozenset(users.get(name, ()) if kind in ("plain", "open") else ()),
                 )
                 copies.append(copy)

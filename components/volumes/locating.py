@@ -43,7 +43,8 @@ class Copy:
     name of a set-aside copy, and ``stack`` that of the store. ``generation`` is 0 if the phone
     never was the home. ``written`` is the time of the newest write, and ``size`` is in bytes; both
     are known only after a measurement. ``is_open``: Docker can use this store. ``users`` are the
-    services whose tasks run on the copy.
+    services whose tasks run on the copy. A snapshot is ``seeded_by`` a home whose standby its phone
+    never became.
     """
 
     volume: str
@@ -57,6 +58,7 @@ class Copy:
     is_empty: bool = False
     is_open: bool = False
     users: frozenset[str] = frozenset()
+    seeded_by: str = ""
 
     @property
     def is_writable(self) -> bool:

@@ -16,6 +16,7 @@ from components.failover import requests
 from components.failover.agent import Agent
 from components.failover.interfaces import FailoverError, World
 from components.failover.record import Record
+from components.failover.replication import SEEDED
 from components.failover.state import HardState, Settings, Timers
 from components.project import hints
 from components.remote import swarm_api
@@ -313,6 +314,8 @@ def _inventory(phone, *, measures):
             lines.append(f"record {STACK} {phone.memory.hard.record.text}")
         if phone in swarm.quorum() and swarm.record.epoch:
             lines.append(f"agreed {STACK} {swarm.record.text}")
+    senders = (pin.removeprefix(SEEDED) for pin in store.pins() if pin.startswith(SEEDED))
+    lines += [f"seeded {STACK} {sender}" for sender in senders]
     own = volumes.plain or volumes.waiting or volumes.new
     for kind, stack, name, files in (
         ("open" if volumes.is_mounted else "live", STACK, VOLUME, store.live and store.live.files),

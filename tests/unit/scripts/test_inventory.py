@@ -52,6 +52,15 @@ def test_a_phone_lists_all_forms_of_a_volume_without_docker_or_its_program(phone
     }
 
 
+def test_a_snapshot_that_only_seeded_the_phone_names_its_sender(phone):
+    phone.write("var/lib/docker/cloudlet-failover/s.btrfs", "")
+    phone.write(f"{STORE}/snapshots/id/s_one/_data/file", "")
+    phone.write(f"{STORE}/pins/latest", "id")
+    assert [it.seeded_by for it in listed(phone).copies] == [""]
+    phone.write(f"{STORE}/pins/seeded.phone-2", "id")
+    assert [it.seeded_by for it in listed(phone).copies] == ["phone-2"]
+
+
 def test_files_on_their_way_into_a_store_are_still_the_volume(phone):
     phone.write(f"{VOLUMES}/s_one/cloudlet.plain/file", "")
     seal(phone, "s_one")
