@@ -16,12 +16,12 @@ from types import FrameType
 import pulumi
 
 from components.project import run_log
+from components.run import current_run
 
 # With this exit code, Pulumi's language host knows that the message is already printed.
 ALREADY_REPORTED = 32
 # The language host kills the program five seconds after the interrupt.
 _HOOK_SECONDS = 4.5
-_HOOKS = "components.dynamic.hooks"
 _expects_hooks = threading.Event()
 
 
@@ -41,8 +41,7 @@ def expect_hooks() -> None:
 
 
 def _end(_signal: int, _frame: FrameType | None) -> None:
-    # Not imported, because that is slow, and the interrupt may come during an import.
-    in_flight: Collection[object] = getattr(sys.modules.get(_HOOKS), "in_flight", ())
+    in_flight = current_run().hooks_in_flight
     if not in_flight and not _expects_hooks.is_set():
         _exit()
     # The engine would report each unanswered hook as an error. Hooks need this thread to answer.

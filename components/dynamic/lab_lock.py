@@ -13,10 +13,10 @@ import socket
 import time
 from collections.abc import Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from pathlib import Path
 from queue import Empty, SimpleQueue
-from threading import Lock, Thread
+from threading import Thread
 
 import paramiko
 
@@ -26,6 +26,7 @@ from components.project.hints import hint
 from components.pulumi_compat import engine_address
 from components.remote import logins, shell
 from components.remote.ssh import Host, PhoneError
+from components.run import current_run
 
 from .revisions import Revision, Stamp, newest
 
@@ -43,18 +44,6 @@ class _Answer:
 
     stamp: Stamp | None = None
     holder: str = ""
-
-
-@dataclass(kw_only=True)
-class _Run:
-    """``stamp`` goes to the phones at the first change; ``channels`` have not got it yet."""
-
-    stamp: Stamp | None = None
-    channels: list[paramiko.Channel] = field(default_factory=list[paramiko.Channel])
-    mutex: Lock = field(default_factory=Lock)
-
-
-_run = _Run()
 
 
 def new_id() -> str:
@@ -110,25 +99,27 @@ def begin(revision: Revision, stamps: Sequence[Stamp]) -> None:
     last = newest(stamps)
     # The clocks of two computers may differ.
     later = max(int(time.time()), revision.time + 1, last.time + 1 if last else 0)
-    _run.stamp = Stamp(
+    current_run().stamp = Stamp(
         time=later, id=revision.runs[-1], lineage=revision.lineage, who=_user_at_host()
     )
 
 
 def lineage() -> str:
     """The lineage of this run's state; empty in a preview."""
-    return _run.stamp.lineage if _run.stamp else ""
+    own = current_run().stamp
+    return own.lineage if own else ""
 
 
 def stamp() -> None:
     """Call this before each change of the lab. Each phone gets the stamp once."""
-    with _run.mutex:
-        if _run.stamp is None:
+    run = current_run()
+    with run.stamp_mutex:
+        if run.stamp is None:
             return
-        channels, _run.channels = _run.channels, []
+        channels, run.unstamped = run.unstamped, []
         for channel in channels:
             with suppress(OSError, EOFError):
-                channel.sendall(f"{_run.stamp.line()}\n".encode())
+                channel.sendall(f"{run.stamp.line()}\n".encode())
         for channel in channels:
             with suppress(OSError, EOFError):
                 _read_line(channel)
@@ -148,8 +139,9 @@ def _hold_lock(host: Host, place: str, answers: SimpleQueue[_Answer | None]) -> 
             answers.put(_Answer(holder=_printable(rest)))
         elif word == "held":
             channel.settimeout(logins.PING_SECONDS)
-            with _run.mutex:
-                _run.channels.append(channel)
+            run = current_run()
+            with run.stamp_mutex:
+                run.unstamped.append(channel)
             last = Stamp.parse(rest)
             answers.put(_Answer(stamp=last and replace(last, who=_printable(last.who))))
             _renew(channel)

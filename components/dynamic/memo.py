@@ -1,7 +1,4 @@
-"""Keeps an answer for a moment, so that several resources of a run ask a phone only once.
-
-Pulumi's provider process serves all resources of a run, each in a thread, and ends with the run.
-"""
+"""Keeps an answer for a moment, so that several resources of a run ask a phone only once."""
 
 import time
 from collections.abc import Callable, Hashable
@@ -9,21 +6,19 @@ from dataclasses import dataclass, field
 from threading import Lock
 from typing import Any, TypeVar, cast
 
+from components.run import current_run
+
 T = TypeVar("T")
 
 
 @dataclass(kw_only=True)
-class _Entry:
+class Memo:
     """The last answer, which may be an error. Other threads wait at the lock meanwhile."""
 
     lock: Lock = field(default_factory=Lock)
     value: Any = None
     error: Exception | None = None
     expires: float = 0.0
-
-
-_answers: dict[Hashable, _Entry] = {}
-_mutex = Lock()
 
 
 def cached(key: Hashable, make: Callable[[], T], seconds: float) -> T:
@@ -33,8 +28,9 @@ def cached(key: Hashable, make: Callable[[], T], seconds: float) -> T:
     Threads that ask at the same time wait for one call. ``key`` must contain everything that
     changes the answer.
     """
-    with _mutex:
-        answer = _answers.setdefault(key, _Entry())
+    run = current_run()
+    with run.memos_mutex:
+        answer = run.memos.setdefault(key, Memo())
     with answer.lock:
         if time.monotonic() >= answer.expires:
             answer.value, answer.error = None, None
@@ -50,5 +46,6 @@ def cached(key: Hashable, make: Callable[[], T], seconds: float) -> T:
 
 def invalidate(key: Hashable) -> None:
     """Forgets the answer for ``key``. Call this after you changed what it depends on."""
-    with _mutex:
-        _answers.pop(key, None)
+    run = current_run()
+    with run.memos_mutex:
+        run.memos.pop(key, None)

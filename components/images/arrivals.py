@@ -1,32 +1,30 @@
-"""Lets others wait until an image that this run sends to the phones has arrived there.
-
-All resources of a run are in one process of Pulumi, each in its own thread.
-"""
+"""Lets others wait until an image that this run sends to the phones has arrived there."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from threading import Event
 
+from components.run import current_run
+
 
 @dataclass(kw_only=True)
-class _Arrival:
+class Arrival:
+    """``is_there`` holds as soon as ``decided`` is set."""
+
     decided: Event = field(default_factory=Event)
     is_there: bool = False
-
-
-_arrivals: dict[str, _Arrival] = {}
 
 
 def expect(images: Iterable[str]) -> None:
     """From now on, :func:`wait_for` waits for these images."""
     for image in images:
-        _arrivals[_key(image)] = _Arrival()
+        current_run().arrivals[_key(image)] = Arrival()
 
 
 def resolve(image: str, *, is_there: bool) -> None:
     """Says whether the phones have the image now, or must get it in another way. Only the first
     call for an image counts."""
-    arrival = _arrivals[_key(image)]
+    arrival = current_run().arrivals[_key(image)]
     if not arrival.decided.is_set():
         arrival.is_there = is_there
         arrival.decided.set()
@@ -34,7 +32,7 @@ def resolve(image: str, *, is_there: bool) -> None:
 
 def wait_for(image: str) -> bool:
     """Whether this run has sent the image to all phones that may run it."""
-    arrival = _arrivals.get(_key(image))
+    arrival = current_run().arrivals.get(_key(image))
     return arrival is not None and arrival.decided.wait() and arrival.is_there
 
 

@@ -29,12 +29,13 @@ from components.dynamic.props import HostProps
 from components.project.hints import hint
 from components.remote.ssh import Host, PhoneError, Session, UnreachableError, connect
 from components.remote.tunnel import tunnel
+from components.run import current_run
 from components.services.activity import busy
 
 from . import builder
 from .build_context import Context
 from .builder import BuildError, BuildRequest, TunnelPorts
-from .registry import PUSH_LOCK, Registry, collect_garbage, place_of
+from .registry import Registry, collect_garbage, place_of
 from .registry_api import RegistryApi
 from .registry_container import CONTAINER
 from .registry_place import PlaceProps, unreachable_hint
@@ -116,7 +117,7 @@ class BuiltImageProvider(Provider):
 
     def delete(self, _id: str, _props: _Outputs) -> None:
         try:
-            with PUSH_LOCK, _registry(_props) as (session, api):
+            with current_run().push_lock, _registry(_props) as (session, api):
                 _sweep(session, api, _props["repository"], [])
         except PhoneError as error:
             echo_once(str(error))
@@ -219,7 +220,7 @@ def _build_and_push(props: _Inputs, earlier: list[str]) -> dict[str, Any]:
     def step(line: str) -> None:
         show(f"{what}: {line}")
 
-    with busy(), PUSH_LOCK, _registry(props) as (session, api):
+    with busy(), current_run().push_lock, _registry(props) as (session, api):
         started = time.monotonic()
         order = BuildRequest(
             folder=Path(props["folder"]).expanduser(),

@@ -6,7 +6,6 @@ swarm runs anything, and stay with its volume.
 
 from collections.abc import Iterable
 from dataclasses import dataclass
-from threading import Lock
 from typing import Any
 
 import pulumi
@@ -31,9 +30,6 @@ from .upstream import HUB
 # The time to pull the registry's image over a phone's wifi.
 PULL_SECONDS = 900.0
 START_SECONDS = 30.0
-# Cleaning the registry could delete what somebody pushes at that moment. Also, one build is enough
-# for this computer's processors.
-PUSH_LOCK = Lock()
 _GC_SECONDS = 300.0
 # After an interrupted push, a registry keeps the received part for a week. That can fill a phone.
 _GC_SCRIPT = (
@@ -162,7 +158,7 @@ class Registry(Resource, module="cloudlet", name="Registry"):
 
 
 def collect_garbage(session: Session) -> None:
-    """Deletes data that belongs to no image, while nobody pushes (:data:`PUSH_LOCK`)."""
+    """Deletes data that belongs to no image, while nobody pushes (``Run.push_lock``)."""
     done = session.run(f"docker exec -i {CONTAINER} sh -s", stdin=_GC_SCRIPT, seconds=_GC_SECONDS)
     if done.status != 0:
         raise PhoneError(

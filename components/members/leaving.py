@@ -4,7 +4,6 @@ This process changes one manager at a time. It checks the majority before each c
 after it until the managers agree on the result.
 """
 
-import threading
 from collections.abc import Callable, Collection
 from typing import Any
 
@@ -21,6 +20,7 @@ from components.remote.swarm_api import (
     update_node,
     wait_until,
 )
+from components.run import current_run
 
 from . import quorum
 
@@ -32,9 +32,6 @@ VOTES_SECONDS = 90.0
 DROP_OUT_SECONDS = 20.0
 # A task in one of these states has a running container, or will soon have one.
 ACTIVE_STATES = ("starting", "running")
-
-# Locked while a manager is added or removed.
-role_change_lock = threading.Lock()
 
 
 class MajorityError(PhoneError):
@@ -48,7 +45,7 @@ def promote(manager: Engine, node_id: str, name: str) -> None:
     Raises:
         PhoneError: it is down, or did not become one in time.
     """
-    with role_change_lock:
+    with current_run().role_change_lock:
         node = nodes_by_id(manager)[node_id]
         if is_reachable(node):
             return
@@ -77,7 +74,7 @@ def demote(
     Raises:
         MajorityError: those that stay could not go on.
     """
-    with role_change_lock:
+    with current_run().role_change_lock:
         node = nodes_by_id(manager)[node_id]
         if node["Spec"]["Role"] == "worker" and not node.get("ManagerStatus"):
             return
@@ -117,7 +114,7 @@ def remove(manager: Engine, node_id: str, host: Host, swarm_id: str, *, gone: bo
         # The phone is a member under its new name in the lab's file.
         return
     if node.get("ManagerStatus"):
-        with role_change_lock:
+        with current_run().role_change_lock:
             _ensure_majority(manager, node_id, host.name, ())
     update_node(manager, node_id, lambda spec: spec.update(Availability="drain"))
     if not gone and settled_state(manager, node_id) == "ready":

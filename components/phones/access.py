@@ -8,7 +8,6 @@ import re
 import shlex
 from dataclasses import dataclass
 from typing import Literal
-from weakref import WeakKeyDictionary
 
 from components.project.hints import set_secret
 from components.remote import shell
@@ -33,22 +32,12 @@ class Root:
     needs_password: bool
 
 
-# The check of all phones looks at each one a moment before its first contact, over the same login.
-_detected: WeakKeyDictionary[Session, Root] = WeakKeyDictionary()
-
-
 def detect(session: Session) -> Root:
     """Finds out how the user becomes root on this phone.
 
     Raises:
         PhoneError: it has neither sudo nor doas.
     """
-    if session not in _detected:
-        _detected[session] = _detect(session)
-    return _detected[session]
-
-
-def _detect(session: Session) -> Root:
     words = session.run(_DETECT).stdout.split()
     if "sudo" not in words and "doas" not in words:
         raise PhoneError(
@@ -81,7 +70,6 @@ def install_root_rule(session: Session, password: str) -> None:
     host = session.host
     line = shlex.join(["sh", "-c", shell.text("root_rule.sh"), "sh", root.tool, host.user])
     file = _as_root(session, root, password, line).stdout
-    del _detected[session]
     if "free" not in session.run(_PROBE_PASSWORD).stdout.split():
         raise PhoneError(
             f"{host.name}: {root.tool} still asks {host.user} for a password, although the rule "

@@ -1,7 +1,6 @@
 """A phone's ``daemon.json`` as a resource: cloudlet merges its keys into the owner's file, and
 removes them at the end."""
 
-from threading import Lock
 from typing import Any, NotRequired, TypedDict
 
 import pulumi
@@ -16,14 +15,12 @@ from components.remote.engine_api import Engine
 from components.remote.logins import connect
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, Session, UnreachableError
+from components.run import current_run
 from components.services.stopping import TASK_LABEL
 
 from . import daemon_json
 
 SCRIPT = "daemon_json.sh"
-# A change restarts Docker. If all managers restarted at once, the swarm would lose its majority.
-# One provider process serves all phones, so a lock is enough.
-RESTARTS = Lock()
 
 
 class _Props(TypedDict):
@@ -65,7 +62,10 @@ class DockerConfigProvider(Provider):
 
     def update(self, _id: str, _olds: _Props, _news: _Props) -> UpdateResult:
         try:
-            with RESTARTS, connect(Host.from_inputs(_news["phone"])) as session:
+            with (
+                current_run().docker_restart_lock,
+                connect(Host.from_inputs(_news["phone"])) as session,
+            ):
                 current = _read(session)
                 found = _original_config(_news)
                 if _olds.get("late"):
@@ -154,7 +154,7 @@ def _remove_registry(session: Session) -> None:
 
 def put_keys(host: Host, keys: dict[str, Any]) -> None:
     """Merges ``keys`` into the phone's file, and restarts a running Docker if the file changed."""
-    with RESTARTS, connect(host) as session:
+    with current_run().docker_restart_lock, connect(host) as session:
         current = _read(session)
         _write(session, current, daemon_json.merge(parse_file(session, current), keys))
 

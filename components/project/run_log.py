@@ -17,6 +17,8 @@ from typing import Any, Final
 
 import yaml
 
+from components.run import current_run
+
 from .folder import lab_folder
 from .hints import hint, option_hint
 from .redaction import SECRET_NAME, Redactor
@@ -95,13 +97,9 @@ class Span:
     result: str = "ok"
 
 
-_log: Log | None = None
-
-
 def start(log: Log) -> None:
     """Until this call, a process logs nothing."""
-    global _log  # noqa: PLW0603  one process works for one lab
-    _log = log
+    current_run().log = log
 
 
 def start_in_pulumi(lab: str, configuration: Mapping[str, Any]) -> None:
@@ -118,18 +116,20 @@ def is_debug() -> bool:
 
 def write(subject: str, text: str, *, always: bool = False) -> None:
     """For our own words. Text from a phone or a plugin must pass :func:`guarded` first."""
-    if _log:
-        _log.write(subject, text, always=always)
+    if log := current_run().log:
+        log.write(subject, text, always=always)
 
 
 def guarded(text: str) -> str:
     """``text``, if :func:`write` can take the secrets out of it."""
-    return text if _log and _log.knows_secrets() else WITHHELD
+    log = current_run().log
+    return text if log and log.knows_secrets() else WITHHELD
 
 
 def hide_encoded(text: str) -> str:
     """``text`` for Pulumi to print. A service's log may have a secret in Base64."""
-    return _log.redactor().hide_encoded(text) if _log and _log.knows_secrets() else text
+    log = current_run().log
+    return log.redactor().hide_encoded(text) if log and log.knows_secrets() else text
 
 
 @contextmanager
@@ -139,9 +139,10 @@ def span(subject: str, action: str, *, is_poll: bool = False) -> Generator[Span]
     Polls would fill the log. So a poll has only its end logged, and only if it is slow or has a
     different result than before.
     """
+    log = current_run().log
     made, began = Span(), time.monotonic()
-    if _log:
-        _log.has_spans = True
+    if log:
+        log.has_spans = True
     if not is_poll:
         write(subject, f"{action}  started")
     try:
@@ -151,14 +152,15 @@ def span(subject: str, action: str, *, is_poll: bool = False) -> Generator[Span]
         raise
     finally:
         seconds = time.monotonic() - began
-        is_repeated = is_poll and _log is not None and _log.repeats(subject, action, made.result)
+        is_repeated = is_poll and log is not None and log.repeats(subject, action, made.result)
         if not is_repeated or seconds >= SLOW_POLL_SECONDS:
             write(subject, f"{action}  {seconds:.3f} s  {made.result}")
 
 
 def failure(subject: str, error: BaseException) -> None:
     """Logs an error whose text is a message for the user."""
-    text = guarded(str(error)) if _log and _log.has_spans else str(error)
+    log = current_run().log
+    text = guarded(str(error)) if log and log.has_spans else str(error)
     write(subject, f"error: {text}", always=True)
 
 

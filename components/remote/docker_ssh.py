@@ -4,11 +4,11 @@ import shlex
 import subprocess
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from threading import Lock
 from typing import Any
 
 from components import dial
 from components.project.dial_file import DIAL, PYTHON
+from components.run import current_run
 
 from .ssh import Host
 
@@ -16,9 +16,6 @@ from .ssh import Host
 PATIENCE_SECONDS = 60
 # ssh gives its command to the user's own shell, which may be fish or csh.
 _START_PYTHON = ("sh", "-c", f'exec "${{{PYTHON}:-python3}}" -IS "$@"', "dial")
-
-_masters: dict[str, subprocess.Popen[bytes]] = {}
-_mutex = Lock()
 
 
 def address(phone: Mapping[str, Any]) -> str:
@@ -58,9 +55,10 @@ def start_control_master(swarm_id: str, phones: Sequence[Mapping[str, Any]]) -> 
     """
     # ssh takes the first value of an option.
     command = ["ssh", "-o", "ControlMaster=auto", *ssh_options(swarm_id, phones), "-T"]
-    with _mutex, suppress(OSError):
-        if swarm_id not in _masters:
-            _masters[swarm_id] = master = subprocess.Popen(
+    run = current_run()
+    with run.control_masters_mutex, suppress(OSError):
+        if swarm_id not in run.control_masters:
+            run.control_masters[swarm_id] = master = subprocess.Popen(
                 [*command, "--", address(phones[0]), "echo; exec cat"],
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,

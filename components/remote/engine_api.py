@@ -12,13 +12,13 @@ import time
 from collections.abc import Generator, Iterable, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass
-from threading import Lock
 from typing import Any, cast
 from urllib.parse import quote, urlencode
 
 from components.dial import WAYS_OUT
 from components.project import run_log
 from components.project.hints import hint
+from components.run import current_run
 
 from . import logins
 from .reasons import reason
@@ -224,7 +224,7 @@ def _message(payload: bytes) -> str:
 
 
 @dataclass(kw_only=True)
-class _IdleConnection:
+class IdleConnection:
     """An open connection that nobody uses, and since when."""
 
     client: Engine
@@ -243,10 +243,6 @@ class _IdleConnection:
         logins.release(self.login)
 
 
-_idle: dict[Host, list[_IdleConnection]] = {}
-_pool_lock = Lock()
-
-
 @contextmanager
 def engine(host: Host, seconds: float = REQUEST_SECONDS) -> Generator[Engine]:
     """The engine of ``host`` during a ``with`` block; raises the errors of :func:`ssh.connect`.
@@ -254,34 +250,36 @@ def engine(host: Host, seconds: float = REQUEST_SECONDS) -> Generator[Engine]:
     The next block for the same host within :data:`logins.IDLE_SECONDS` uses the same connection, if
     Docker still answers on it. Blocks at the same time share a login.
     """
+    run = current_run()
     kept = _take_idle(host) or _open_connection(host)
     kept.client.allow(seconds)
     try:
         yield kept.client
     finally:
         kept.since = time.monotonic()
-        with _pool_lock:
-            _idle.setdefault(host, []).append(kept)
+        with run.idle_engines_mutex:
+            run.idle_engines.setdefault(host, []).append(kept)
 
 
-def _take_idle(host: Host) -> _IdleConnection | None:
+def _take_idle(host: Host) -> IdleConnection | None:
     """A recent connection that still works; closes old and dead ones."""
+    run = current_run()
     while True:
         oldest = time.monotonic() - logins.IDLE_SECONDS
-        with _pool_lock:
-            found = _idle.get(host, [])
+        with run.idle_engines_mutex:
+            found = run.idle_engines.get(host, [])
             kept = found.pop() if found else None
         if kept is None or (kept.since >= oldest and kept.is_good()):
             return kept
         kept.close()
 
 
-def _open_connection(host: Host) -> _IdleConnection:
+def _open_connection(host: Host) -> IdleConnection:
     """A new connection to Docker, over a login that may use it."""
     while True:
         asked = time.monotonic()
         login = logins.acquire(host, for_docker=True)
-        opened = _IdleConnection(client=Engine(login.session), login=login)
+        opened = IdleConnection(client=Engine(login.session), login=login)
         if login.made >= asked or opened.is_good():
             return opened
         login.may_use_docker = False

@@ -1,7 +1,6 @@
 """Remembers how this run reaches each phone, for questions that only its own Docker can answer.
 
-All resources of a run are in one process, and memberships come before services. So a service finds
-here how to reach its phones.
+Memberships come before services, so a service finds here how to reach its phones.
 """
 
 from __future__ import annotations
@@ -12,8 +11,7 @@ from typing import Any
 from pulumi.output import Unknown
 
 from components.remote.ssh import Host
-
-_hosts: dict[str, Host] = {}
+from components.run import current_run
 
 
 def remember(phone: Mapping[str, Any] | Unknown) -> None:
@@ -21,9 +19,9 @@ def remember(phone: Mapping[str, Any] | Unknown) -> None:
     if isinstance(phone, Unknown) or any(isinstance(value, Unknown) for value in phone.values()):
         return
     host = Host.from_inputs(phone)
-    _hosts[host.name] = host
+    current_run().hosts[host.name] = host
 
 
 def host_of(name: str) -> Host | None:
     """The phone with this name, or ``None`` if no resource of this run has used it yet."""
-    return _hosts.get(name)
+    return current_run().hosts.get(name)

@@ -20,6 +20,8 @@ from collections.abc import Mapping
 from importlib.resources import files
 from itertools import takewhile
 
+from components.run import current_run
+
 _SCRIPTS = files("components") / "scripts"
 _HERE_DOCUMENT = re.compile(r"<<-?'?(?P<end>[A-Z]+)'?$")
 _INCLUDE = re.compile(r"^\. (include/\w+\.sh)\n", re.MULTILINE)
@@ -28,8 +30,6 @@ _WORD = re.compile(r"\w+")
 _DEFINITION = re.compile(
     r"^((?:([A-Z_]+)=.*|([a-z_]+)\(\) \{(?:.* \}$|\n(?:.*\n)*?\}$)|.*)\n)", re.MULTILINE
 )
-# The texts that `script` has made, for `describe`.
-_NAMES: dict[str, str] = {}
 # Both doas and sudo have the option -n (never ask). On some phones, sudo is a wrapper around doas.
 AS_ROOT = '"$(command -v sudo || command -v doas)" -n '
 
@@ -56,7 +56,7 @@ def script(name: str, secrets: Mapping[str, str] | None = None) -> str:
     script needs.
     """
     own = text(name)
-    _NAMES[own] = name
+    current_run().script_names[own] = name
     return assignments(secrets or {}) + needed_parts(text("lib.sh"), own) + own
 
 
@@ -64,7 +64,7 @@ def describe(line: str, stdin: str = "") -> str:
     """Names a command for the log: by its script and task, or by its first words. The result has no
     value of a variable."""
     words = line.removeprefix(AS_ROOT).split()
-    for own, name in _NAMES.copy().items():
+    for own, name in current_run().script_names.copy().items():
         if f"count={len(script(name).encode())} " in line:
             return name
         if stdin.endswith(own):

@@ -12,6 +12,7 @@ from components.compose.identifiers import PHONE_LABEL
 from components.dial import ELECTION_SECONDS, LEADERLESS, no_answer
 from components.remote.engine_api import Engine, EngineError, NoLeaderError, engine
 from components.remote.ssh import Host, PhoneError, UnreachableError
+from components.run import current_run
 
 if TYPE_CHECKING:
     import pulumi
@@ -22,15 +23,6 @@ LISTEN = "0.0.0.0:2377"
 ELECTION_POLL_SECONDS = 0.1
 # Do not try a silent phone again during this time, because each try takes long.
 AVOID_SECONDS = 30.0
-
-# What this process found out; the resources of one run share it. Until when a phone is taken to be
-# silent and why, by host and port; by swarm, the name of the manager that answered last, and until
-# when its managers, which had no leader for long, are not waited for again.
-_unreachable: dict[tuple[str, int], tuple[float, str]] = {}
-_last_manager: dict[str, str] = {}
-_leaderless_until: dict[str, float] = {}
-# The newest list of managers to ask: see :func:`set_known_managers`.
-_known_managers: list[Mapping[str, Any]] = []
 
 
 class NoManagerError(PhoneError):
@@ -63,13 +55,13 @@ def hosts_of(props: Mapping[str, Any]) -> list[Host]:
     """
     given: list[Mapping[str, Any]] = props["managers"]
     names = {manager["name"] for manager in given}
-    newer = [manager for manager in _known_managers if manager["name"] not in names]
+    newer = [manager for manager in current_run().known_managers if manager["name"] not in names]
     return [Host.from_inputs(manager) for manager in (*given, *newer)]
 
 
 def set_known_managers(recorded: Sequence[Mapping[str, Any]]) -> None:
     """Tells all resources of this run the managers from the lab's record."""
-    _known_managers[:] = recorded
+    current_run().known_managers = tuple(recorded)
 
 
 @contextmanager
@@ -83,13 +75,13 @@ def any_manager(hosts: Sequence[Host], swarm_id: str, *, ask_last: str = "") -> 
     Raises:
         NoManagerError: none does; the message has each one's reason, and what to do about it.
     """
-    started = time.monotonic()
+    run, started = current_run(), time.monotonic()
     deadline = started + (
-        ELECTION_SECONDS if started >= _leaderless_until.get(swarm_id, 0.0) else 0.0
+        ELECTION_SECONDS if started >= run.leaderless_until.get(swarm_id, 0.0) else 0.0
     )
     while True:
         reasons = {host.name: _recent_failure(host) for host in hosts}
-        last = _last_manager.get(swarm_id)
+        last = run.last_manager.get(swarm_id)
         asked = [host for host in hosts if not reasons[host.name]] or list(hosts)
         for host in sorted(asked, key=lambda host: (host.name == ask_last, host.name != last)):
             opened = engine(host)
@@ -98,7 +90,7 @@ def any_manager(hosts: Sequence[Host], swarm_id: str, *, ask_last: str = "") -> 
             except PhoneError as error:
                 reasons[host.name] = str(error)
                 if isinstance(error, UnreachableError):
-                    _unreachable[host.host, host.port] = (
+                    run.unreachable[host.host, host.port] = (
                         time.monotonic() + AVOID_SECONDS,
                         str(error),
                     )
@@ -106,7 +98,7 @@ def any_manager(hosts: Sequence[Host], swarm_id: str, *, ask_last: str = "") -> 
             try:
                 reason = _not_manager(client, swarm_id)
                 if reason is None:
-                    _last_manager[swarm_id] = host.name
+                    run.last_manager[swarm_id] = host.name
                     yield client
                     return
                 reasons[host.name] = f"{host.name}: {reason}"
@@ -115,14 +107,14 @@ def any_manager(hosts: Sequence[Host], swarm_id: str, *, ask_last: str = "") -> 
         leaderless = any(reason.endswith(LEADERLESS) for reason in reasons.values())
         if time.monotonic() >= deadline or not leaderless:
             if leaderless:
-                _leaderless_until[swarm_id] = time.monotonic() + AVOID_SECONDS
+                run.leaderless_until[swarm_id] = time.monotonic() + AVOID_SECONDS
             raise NoManagerError(no_answer(filter(None, reasons.values()), leaderless=leaderless))
         time.sleep(ELECTION_POLL_SECONDS)
 
 
 def _recent_failure(host: Host) -> str:
     """Why the phone did not answer a moment ago; empty if it did."""
-    until, reason = _unreachable.get((host.host, host.port), (0.0, ""))
+    until, reason = current_run().unreachable.get((host.host, host.port), (0.0, ""))
     return reason if time.monotonic() < until else ""
 
 

@@ -11,22 +11,21 @@ from components.dynamic import echo
 from components.remote.engine_api import Engine, NoLeaderError
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import name_of, wait_until
+from components.run import current_run
 from components.services.convergence import assess
 
 SETTLE_SECONDS = 60.0
 POLLS = 2
 
-# Services and phones that this process waited for in vain. It does not wait for them again.
-_given_up: set[str] = set()
-
 
 def await_tasks(manager: Engine) -> None:
     """Returns when every service has its tasks, or after a time limit, with a line about those that
-    do not.
+    do not. The run does not wait for these again.
 
     It does not wait for a service that finds no phone or whose update is paused. Nor does it fail
     if no manager answers, because the membership itself is done.
     """
+    given_up = current_run().given_up
     missing: set[str] = set()
     calm = 0
 
@@ -38,7 +37,7 @@ def await_tasks(manager: Engine) -> None:
                 return True
             missing = (
                 _unknown_nodes(manager) | services_lacking_tasks(services, manager.get("/tasks"))
-            ) - _given_up
+            ) - given_up
         except NoLeaderError:
             calm = 0
             return False
@@ -48,7 +47,7 @@ def await_tasks(manager: Engine) -> None:
 
     try:
         if not wait_until(settled, SETTLE_SECONDS, every=0.5) and missing:
-            _given_up.update(missing)
+            given_up.update(missing)
             echo(
                 f"{', '.join(sorted(missing))}: still not ready {SETTLE_SECONDS:.0f} s "
                 "after phones joined or left; continuing"

@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 from fake_phone import SHELLS, FakePhone
 
-from components.images import arrivals
 from components.project import run_log
 from components.project.hints import LAB
+from components.run import Run, begin_run
 
 
 @pytest.fixture(autouse=True)
@@ -20,13 +20,12 @@ def no_lab(monkeypatch: pytest.MonkeyPatch) -> None:
     for name in (LAB, run_log.DEBUG, run_log.READS_EVENTS):
         monkeypatch.setenv(name, "")
         monkeypatch.delenv(name)
-    monkeypatch.setattr(run_log, "_log", None)
 
 
 @pytest.fixture(autouse=True)
-def no_images_on_their_way(monkeypatch: pytest.MonkeyPatch) -> None:
-    """In Pulumi, this record ends with the run's process."""
-    monkeypatch.setattr(arrivals, "_arrivals", {})
+def own_run() -> Run:
+    """No test sees the logins, answers or log of an earlier one."""
+    return begin_run()
 
 
 @pytest.fixture(autouse=True)

@@ -9,7 +9,6 @@ from typing import Any
 
 import pytest
 
-from components.dynamic import memo
 from components.images import image
 from components.remote.engine_api import EngineError
 from components.stacks import external, rollout
@@ -57,7 +56,6 @@ class Manager:
 
 def talking(monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[[Manager], Manager]]:
     """For a fixture: the resources speak to the manager that is given to what this yields."""
-    memo._answers.clear()
 
     def use(manager: Manager) -> Manager:
         @contextmanager
@@ -69,4 +67,3 @@ def talking(monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[[Manager], Man
         return manager
 
     yield use
-    memo._answers.clear()

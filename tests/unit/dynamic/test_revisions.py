@@ -12,6 +12,7 @@ from components.dynamic import lab_lock
 from components.dynamic.revisions import Stamp
 from components.phones.roll_call import RollCallProvider
 from components.remote.ssh import Host, PhoneError
+from components.run import current_run
 
 NAMES = ("m1", "m2", "m3")
 NEWS = {
@@ -44,7 +45,7 @@ class Managers:
         if not state:
             provider.create(inputs | {"password": ""})
         if changes:
-            self.stamps |= dict.fromkeys(self.on, lab_lock._run.stamp)
+            self.stamps |= dict.fromkeys(self.on, current_run().stamp)
         return inputs
 
 
@@ -52,7 +53,6 @@ class Managers:
 def lab(monkeypatch: pytest.MonkeyPatch) -> Managers:
     made = Managers()
     monkeypatch.setattr(lab_lock, "acquire", made.hold)
-    monkeypatch.setattr(lab_lock, "_run", lab_lock._Run())
     monkeypatch.setattr("components.phones.roll_call._check_phone", lambda *_: None)
     return made
 

@@ -10,7 +10,6 @@ from fake_swarm import Node, Swarm
 from membership_samples import PROVIDER, props, three_managers
 from pulumi.output import Unknown
 
-from components.dynamic import memo
 from components.members import joining, leaving, membership
 from components.remote.engine_api import EngineError, NoLeaderError
 from components.remote.ssh import PhoneError
@@ -271,7 +270,6 @@ def test_a_phone_that_the_phones_drained_stays_so_and_nobody_is_to_repair_it(swa
 def test_a_plan_says_what_changes_of_a_member_and_from_what_to_what(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    memo._answers.clear()
     was = props("w1", labels={"shelf": "top", "cloudlet.phone": "w1", "storage": "true"})
     is_ = props("w1", "manager", availability="drain", labels={"shelf": "low", "rack": "2"})
     assert PROVIDER.diff("d", was, is_).changes

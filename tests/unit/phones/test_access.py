@@ -199,17 +199,3 @@ def looked(folder: Path, **programs: str) -> Root:
 
 def test_the_rules_text_is_short_enough_for_a_command_line() -> None:
     assert len(shell.text("root_rule.sh")) < 2000
-
-
-def test_a_phone_is_looked_at_once_for_each_login() -> None:
-    asked: list[str] = []
-
-    class Counting(Phone):
-        def run(self, command: str) -> Result:
-            asked.append(command)
-            return super().run(command)
-
-    session: Any = Counting("sudo free")
-    for _ in range(2):
-        assert access.detect(session) == Root(tool="sudo", needs_password=False)
-    assert len(asked) == 1

@@ -9,6 +9,7 @@ import pytest
 
 from components.remote import docker_ssh
 from components.remote.ssh import Host
+from components.run import current_run
 
 PHONES = [
     Host(name="a", host="a", port=2, user="u", key_file="k", host_key="ssh-ed25519 A").to_inputs()
@@ -27,9 +28,8 @@ def ssh(tmp_path, monkeypatch):
         return tmp_path / "settings"
 
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.defpath}")
-    monkeypatch.setattr(docker_ssh, "_masters", {})
     yield make
-    for master in docker_ssh._masters.values():
+    for master in current_run().control_masters.values():
         # As when the program ends.
         master.communicate(timeout=60)
 
@@ -41,7 +41,7 @@ def test_many_new_resources_share_one_login_that_ends_with_the_program(ssh, tmp_
     master = settings.read_text().splitlines()
     assert master.count("controlmaster auto") == 1
     assert {"user u", "port 2", "controlpath .cloudlet/ours.ssh"} <= set(master)
-    assert docker_ssh._masters["ours"].poll() is None
+    assert current_run().control_masters["ours"].poll() is None
 
 
 def test_the_provider_uses_that_login_whatever_the_users_own_settings_are(tmp_path):

@@ -13,7 +13,7 @@ from typing import Any, cast
 
 import pytest
 
-from components.remote import engine_api, logins, ssh
+from components.remote import logins, ssh
 from components.remote.engine_api import engine
 from components.remote.ssh import Host, PhoneError, Session
 
@@ -84,8 +84,6 @@ def phone(monkeypatch: pytest.MonkeyPatch) -> Iterator[Phone]:
     made = Phone()
     threading.Thread(target=made.docker.serve_forever, args=(0.01,), daemon=True).start()
     monkeypatch.setattr(ssh, "connect", made.connect)
-    monkeypatch.setattr(logins, "_open", {})
-    monkeypatch.setattr(engine_api, "_idle", {})
     yield made
     made.docker.shutdown()
     made.docker.server_close()

@@ -23,7 +23,6 @@ from tests.unit.ssh_server import PASSWORD
 
 @pytest.fixture
 def phone(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[ssh_server.Phone]:
-    monkeypatch.setattr(logins, "_open", {})
     key = paramiko.PKey.from_path(private_key(tmp_path / "host"))
     with ssh_server.phone(key=key) as served:
         yield served

@@ -31,9 +31,6 @@ class Phones:
         self.dialled: list[str] = []
         self.now = 0.0
         monkeypatch.setattr(managers, "engine", self.engine)
-        monkeypatch.setattr(managers, "_unreachable", {})
-        monkeypatch.setattr(managers, "_last_manager", {})
-        monkeypatch.setattr(managers, "_leaderless_until", {})
         monkeypatch.setattr(managers.time, "monotonic", lambda: self.now)
         monkeypatch.setattr(managers.time, "sleep", self.sleep)
 

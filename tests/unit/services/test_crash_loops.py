@@ -35,7 +35,6 @@ def clock(monkeypatch: pytest.MonkeyPatch) -> Clock:
     made = Clock()
     for module in (converging, activity):
         monkeypatch.setattr(module, "time", made)
-    monkeypatch.setattr(activity, "_run", activity._Run())
     return made
 
 

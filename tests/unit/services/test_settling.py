@@ -63,7 +63,6 @@ def _no_waiting(monkeypatch: pytest.MonkeyPatch) -> None:
     clock = iter(range(10_000))
     monkeypatch.setattr(managers.time, "sleep", lambda _seconds: None)
     monkeypatch.setattr(managers.time, "monotonic", lambda: float(next(clock)))
-    monkeypatch.setattr(settling, "_given_up", set[str]())
 
 
 def test_a_task_that_swarm_will_start_after_a_delay_is_waited_for() -> None:

@@ -10,7 +10,6 @@ from fake_manager import ACCESS, Manager
 
 from components.compose import Network
 from components.compose.identifiers import NAMESPACE_LABEL
-from components.dynamic import memo
 from components.images import image
 from components.remote.swarm_api import NoManagerError
 from components.services.adoption import can_adopt, keep_equivalent_parts, network_spec
@@ -81,7 +80,6 @@ def test_a_service_keeps_its_version_of_the_same_tag(
     manager = Manager(services=[{"Spec": spec}])
     manager.answers["/distribution/web:latest/json"] = {"Descriptor": {"digest": "sha256:new"}}
     monkeypatch.setattr(image, "manager_of", lambda _: nullcontext(manager))
-    monkeypatch.setattr(memo, "_answers", {})
     props = {"image": "docker.io/library/web", "key": "k", "running": "shop_web", **ACCESS}
     outs = image.ImageProvider().create(props).outs or {}
     assert (outs["image"], outs["reference"]) == (props["image"], reference)
