@@ -4,14 +4,18 @@ The engine interrupts the program when a resource has failed. The program itself
 lab's file has a mistake.
 """
 
+import asyncio
+import atexit
 import os
 import signal
 import sys
 import threading
 import time
-from collections.abc import Collection, Generator
+from collections.abc import Generator
 from contextlib import contextmanager
+from functools import partial
 from types import FrameType
+from typing import Any
 
 import pulumi
 
@@ -22,37 +26,48 @@ from components.run import current_run
 ALREADY_REPORTED = 32
 # The language host kills the program five seconds after the interrupt.
 _HOOK_SECONDS = 4.5
-_expects_hooks = threading.Event()
 
 
 def end_quietly() -> None:
     """From now on, an interrupt ends this process without a message.
 
-    Otherwise, Python prints a traceback of some forty lines below the real error. If the program
-    runs inside a host with its own handler, that handler stays.
+    Otherwise, Python prints a traceback of some forty lines below the real error. The program's
+    ``finally`` and ``atexit`` still run. If the program runs inside a host with its own handler,
+    that handler stays.
     """
     if signal.getsignal(signal.SIGINT) is signal.default_int_handler:
-        signal.signal(signal.SIGINT, _end)
+        loop = _running_loop()
+        signal.signal(signal.SIGINT, partial(_end, loop and asyncio.current_task(loop)))
 
 
-def expect_hooks() -> None:
-    """From now on, an interrupt leaves a hook that the engine has just called time to arrive."""
-    _expects_hooks.set()
-
-
-def _end(_signal: int, _frame: FrameType | None) -> None:
-    in_flight = current_run().hooks_in_flight
-    if not in_flight and not _expects_hooks.is_set():
+def _end(program: asyncio.Task[Any] | None, _signal: int, _frame: FrameType | None) -> None:
+    """``program`` is the task in which Pulumi runs ``__main__.py``."""
+    loop = _running_loop()
+    if loop is None:
         _exit()
-    # The engine would report each unanswered hook as an error. Hooks need this thread to answer.
-    threading.Thread(target=_exit_after, args=(in_flight,), daemon=True).start()
+    elif program is not None and asyncio.current_task(loop) is program:
+        # The loop gets its turn after the program's `finally`, and before the traceback.
+        loop.call_soon_threadsafe(_exit)
+        raise KeyboardInterrupt
+    else:
+        # The engine would report each unanswered hook as an error. Hooks need this thread.
+        threading.Thread(target=_exit_after_hooks, daemon=True).start()
 
 
-def _exit_after(in_flight: Collection[object]) -> None:
+def _running_loop() -> asyncio.AbstractEventLoop | None:
+    try:
+        return asyncio.get_running_loop()
+    except RuntimeError:
+        return None
+
+
+def _exit_after_hooks() -> None:
+    in_flight = current_run().hooks_in_flight
     deadline = time.monotonic() + _HOOK_SECONDS
     while time.monotonic() < deadline:
         busy = bool(in_flight)
-        # This pause also lets gRPC send the last hook's answer before the process ends.
+        # In this pause, a hook that the engine has just called arrives, and gRPC sends the last
+        # hook's answer.
         time.sleep(0.2)
         if not busy and not in_flight:
             break
@@ -60,10 +75,13 @@ def _exit_after(in_flight: Collection[object]) -> None:
 
 
 def _exit() -> None:
-    sys.stdout.flush()
-    sys.stderr.flush()
-    # sys.exit would wait for threads that wait for the engine.
-    os._exit(ALREADY_REPORTED)
+    """Ends as ``sys.exit`` does, but does not wait for threads that wait for the engine."""
+    try:
+        atexit._run_exitfuncs()  # noqa: SLF001  # pyright: ignore[reportPrivateUsage]
+        sys.stdout.flush()
+        sys.stderr.flush()
+    finally:
+        os._exit(ALREADY_REPORTED)
 
 
 @contextmanager

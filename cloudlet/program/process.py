@@ -30,7 +30,6 @@ def prepared() -> Generator[None]:
     except Exception as error:
         error.add_note(run_log.crash("program", error))
         raise
-    interruption.expect_hooks()
 
 
 def _start_log() -> None:

@@ -59,7 +59,6 @@ def work():
 
 async def hook():
     if {is_on_its_way}:
-        interruption.expect_hooks()
         os.kill(os.getpid(), signal.SIGINT)
     await in_thread(work)
     print("answered")
@@ -73,3 +72,48 @@ asyncio.run(hook())
         [sys.executable, "-c", program], cwd=ROOT, capture_output=True, text=True, check=False
     )
     assert (done.returncode, done.stdout, done.stderr) == (32, "answered\n", "")
+
+
+# As Pulumi's official language host runs a program: in its own process, and in the SDK's stack.
+HOST = """
+import asyncio, atexit, os, signal, time, pulumi
+from pulumi.runtime import mocks, settings
+from cloudlet.program import interruption
+
+class Engine(mocks.Mocks):
+    def call(self, args): ...
+    def new_resource(self, args):
+        os.kill(os.getpid(), signal.SIGINT)
+        # Python misses a signal that comes just before the loop sleeps.
+        loop.call_soon_threadsafe(int)
+        time.sleep(600)
+
+def program():
+    atexit.register(print, "atexit")
+    try:
+        interruption.end_quietly()
+        {}
+    finally:
+        print("finally")
+
+signal.signal(signal.SIGINT, signal.default_int_handler)
+loop = asyncio.new_event_loop()
+asyncio.set_event_loop(loop)
+settings.configure(mocks.MockSettings(
+    monitor=mocks.MockMonitor(Engine()), engine=mocks.MockEngine(None), project="p", stack="s"
+))
+loop.run_until_complete(pulumi.runtime.run_in_stack(program))
+"""
+
+
+@pytest.mark.parametrize(
+    "line",
+    ["os.kill(os.getpid(), signal.SIGINT); time.sleep(600)", "pulumi.CustomResource('a:b:C', 'c')"],
+    ids=["in the program", "while the engine works"],
+)
+def test_an_interrupted_program_runs_its_finally_and_atexit(line) -> None:
+    command = [sys.executable, "-c", HOST.format(line)]
+    done = subprocess.run(
+        command, cwd=ROOT, capture_output=True, text=True, timeout=300, check=False
+    )
+    assert (done.returncode, done.stdout, done.stderr) == (32, "finally\natexit\n", "")

@@ -142,3 +142,32 @@ def test_a_plugin_whose_engine_was_killed_ends_by_itself() -> None:
         started = time.monotonic()
         assert engine.stdout.read() == "last\n"
         assert time.monotonic() - started < 10
+
+
+UNWINDS = """
+import signal
+from cloudlet.toolchain.stand_ins.plugin import lifetime
+lifetime.end_with_engine(lambda: print("last"))
+with lifetime.unwinding_first():
+    try:
+        {}
+    finally:
+        print("finally")
+signal.raise_signal(signal.SIGINT)
+"""
+
+
+@pytest.mark.parametrize(
+    ("line", "printed"),
+    [
+        ("signal.raise_signal(signal.SIGINT); print('goes on')", "finally\nlast\n"),
+        ("pass", "finally\nlast\n"),
+        ("signal.signal(signal.SIGINT, lambda *_: print('own'))", "finally\nown\n"),
+    ],
+    ids=["in the program", "after the program", "with the user's own handler"],
+)
+def test_an_interrupt_runs_a_programs_finally_before_the_plugin_ends(line, printed) -> None:
+    command = [sys.executable, "-c", UNWINDS.format(line)]
+    root = Path(__file__).parents[3]
+    done = subprocess.run(command, cwd=root, capture_output=True, text=True, check=False)
+    assert (done.returncode, done.stdout, done.stderr) == (0, printed, "")

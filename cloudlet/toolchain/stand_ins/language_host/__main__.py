@@ -12,7 +12,7 @@ from cloudlet.toolchain.stand_ins.plugin.engine_log import EngineLog
 
 def main(arguments: Sequence[str]) -> None:
     """Serve until the engine ends this process."""
-    lifetime.end_with_engine()
+    lifetime.end_with_engine(last=lifetime.run_atexit)
     address = serving.engine_address(arguments)
     host = LanguageHost(engine=address, log=EngineLog(address))
     server = serving.start(language_pb2_grpc.add_LanguageRuntimeServicer_to_server, host, workers=4)

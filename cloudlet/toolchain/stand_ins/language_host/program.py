@@ -16,6 +16,8 @@ import grpc
 import pulumi
 from pulumi.runtime import Settings, configure, run_in_stack, set_all_config
 
+from cloudlet.toolchain.stand_ins.plugin.lifetime import run_atexit, unwinding_first
+
 # As many calls in flight for each unit of --parallel as the official host allows.
 _CALLS_PER_RESOURCE: Final = 4
 
@@ -54,6 +56,8 @@ def run(request: Any, engine: str | None) -> Outcome:
     try:
         return _run_to_end(path, parallel)
     finally:
+        # Under the official host, the program's own process ends here.
+        run_atexit()
         sys.stdout.flush()
         sys.stderr.flush()
 
@@ -83,7 +87,8 @@ def _execute(path: Path) -> None:
     main = path / "__main__.py" if path.is_dir() else path
     if not main.is_file():
         raise pulumi.RunError(f"no program at {main}")
-    runpy.run_path(str(path), run_name="__main__")
+    with unwinding_first():
+        runpy.run_path(str(path), run_name="__main__")
 
 
 def _leave_only_packages_on_path() -> None:

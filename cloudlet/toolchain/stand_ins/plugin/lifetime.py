@@ -1,11 +1,13 @@
 """Ends a plugin when the engine asks for it, or is gone."""
 
+import atexit
 import os
 import signal
 import sys
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Generator
+from contextlib import contextmanager
 from types import FrameType
 from typing import Final
 
@@ -38,6 +40,33 @@ def end_with_engine(last: Callable[[], None] | None = None) -> None:
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, leave)
     threading.Thread(target=_watch, args=(os.getppid(), leave), daemon=True).start()
+
+
+@contextmanager
+def unwinding_first() -> Generator[None]:
+    """SIGINT first leaves this block, so that a user's ``finally`` runs, and then ends the process
+    as :func:`end_with_engine` says. A handler that the block sets stays."""
+
+    def interrupt(_signal: int, _frame: FrameType | None) -> None:
+        signal.signal(signal.SIGINT, leave)
+        raise KeyboardInterrupt
+
+    leave = signal.signal(signal.SIGINT, interrupt)
+    try:
+        yield
+    except KeyboardInterrupt:
+        if signal.getsignal(signal.SIGINT) is leave:
+            signal.raise_signal(signal.SIGINT)
+        raise
+    finally:
+        if signal.getsignal(signal.SIGINT) is interrupt:
+            signal.signal(signal.SIGINT, leave)
+
+
+def run_atexit() -> None:
+    """Runs what a user's code has registered with ``atexit``. Python itself would first wait for
+    all threads."""
+    atexit._run_exitfuncs()  # noqa: SLF001
 
 
 def _watch(parent: int, leave: Callable[[], None]) -> None:
