@@ -55,7 +55,7 @@ class Progress:
     - ``failed`` maps the ids of failed tasks to their errors. ``given_up``: the file's restart
       policy does not start one of them again.
     - ``waiting`` is the scheduler's reason if a task finds no phone.
-    - ``verdict`` is Swarm's message about an update that failed.
+    - ``stop_message`` is set if Swarm has paused the update, or rolls it back.
     - ``watched_seconds`` is set if an update waits only for a phone that is down: so long it would
       watch the other tasks.
     """
@@ -75,7 +75,7 @@ class Progress:
     failed: Mapping[str, str] = field(default_factory=dict[str, str])
     given_up: bool = False
     waiting: str = ""
-    verdict: str = ""
+    stop_message: str = ""
 
     @property
     def starting(self) -> int:
@@ -83,14 +83,14 @@ class Progress:
 
     @property
     def converged(self) -> bool:
-        if self.updating or self.verdict:
+        if self.updating or self.stop_message:
             return False
         return self.done if self.job else self.running == self.desired
 
     @property
     def done(self) -> bool:
         """Whether all tasks have ended well."""
-        return self.ended == self.desired and not self.updating and not self.verdict
+        return self.ended == self.desired and not self.updating and not self.stop_message
 
 
 def assess(
@@ -163,7 +163,7 @@ def assess(
             ),
             "",
         ),
-        verdict=_verdict(state, update.get("Message", "")),
+        stop_message=_stop_message(state, update.get("Message", "")),
     )
 
 
@@ -287,7 +287,7 @@ def _ends(tasks: Sequence[Mapping[str, Any]], template: Mapping[str, Any]) -> di
     }
 
 
-def _verdict(state: str, message: str) -> str:
+def _stop_message(state: str, message: str) -> str:
     if state in _ROLLED_BACK:
         return f"the update failed and was rolled back ({message}); {retry_hint()}"
     if state == "paused":

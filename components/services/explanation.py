@@ -16,8 +16,8 @@ def explain(name: str, progress: Progress, log: Sequence[str], check: Sequence[s
     ``check`` has the last lines that its health check printed.
     """
     parts = [f"{name}: {_count(progress)}"]
-    if progress.verdict:
-        parts.append(progress.verdict)
+    if progress.stop_message:
+        parts.append(progress.stop_message)
     if progress.preparing:
         parts.append(f"{progress.preparing} are still pulling their image")
     if progress.starting:

@@ -79,7 +79,7 @@ def services_lacking_tasks(
             continue
         own = [task for task in tasks if task["ServiceID"] == service["ID"]]
         progress = assess(service, own)
-        stands = progress.updating or progress.verdict or progress.waiting
+        stands = progress.updating or progress.stop_message or progress.waiting
         if not stands and progress.running < progress.desired:
             found.add(service["Spec"]["Name"])
     return found

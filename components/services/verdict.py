@@ -164,7 +164,7 @@ def judge(goal: Goal, before: Verdict, seen: Observation) -> Verdict:
         excused_until=seen.at if state in _EXCUSED else before.excused_until,
         reached_since=_since(before.reached_since, seen.at, holds=_is_reached(goal, seen)),
         no_phone_since=_since(before.no_phone_since, seen.at, holds=bool(seen.progress.waiting)),
-        stopped_since=_since(before.stopped_since, seen.at, holds=bool(seen.progress.verdict)),
+        stopped_since=_since(before.stopped_since, seen.at, holds=bool(seen.progress.stop_message)),
     )
     return replace(verdict, state=_final_state(goal, verdict, seen) or state)
 
@@ -177,7 +177,7 @@ def _final_state(goal: Goal, verdict: Verdict, seen: Observation) -> State | Non
 
     if lasted(verdict.reached_since) >= _seconds_to_watch(goal, seen):
         return State.SUCCEEDED
-    if seen.progress.verdict and has_reason(seen.failures):
+    if seen.progress.stop_message and has_reason(seen.failures):
         return State.STOPPED_BY_SWARM
     if lasted(verdict.stopped_since) > REASON_SECONDS:
         return State.STOPPED_BY_SWARM

@@ -34,20 +34,10 @@ from .one_time import has_ended_well, keep_ended
 from .task_records import is_given_up, last_of_each
 from .verdict import (
     CONVERGE_SECONDS,
-    END_SECONDS,
     ENDED_EARLY,
     FAILED,
-    FAILURES,
-    HOPELESS_FAILURES,
     LOOK_SECONDS,
-    PULL_SECONDS,
-    QUIET_SECONDS,
-    REASON_SECONDS,
     STEADY_AFTER_FAILURE_SECONDS,
-    STEADY_SECONDS,
-    UNHEALTHY_FAILURES,
-    WAITING_SECONDS,
-    WORK_SECONDS,
     Failures,
     Goal,
     Observation,
@@ -61,32 +51,6 @@ from .verdict import (
     never_ran,
 )
 from .volume_data import restore_advice
-
-# The limits belong to verdict.py. Programs may read them here, too.
-__all__ = [
-    "CHECK_SECONDS",
-    "CONVERGE_SECONDS",
-    "END_SECONDS",
-    "FAILURES",
-    "FRESH_SECONDS",
-    "HOPELESS_FAILURES",
-    "LOG_POLLS",
-    "LOOK_SECONDS",
-    "PULL_SECONDS",
-    "QUIET_SECONDS",
-    "REASON_SECONDS",
-    "ROLLBACK_SECONDS",
-    "STEADY_AFTER_FAILURE_SECONDS",
-    "STEADY_SECONDS",
-    "UNHEALTHY_FAILURES",
-    "WAITING_SECONDS",
-    "WORK_SECONDS",
-    "FailureRecord",
-    "progress_of",
-    "resume",
-    "roll_back",
-    "wait_converged",
-]
 
 # A task that Swarm ends takes along what its health check printed.
 CHECK_SECONDS = 3.0
@@ -288,7 +252,7 @@ class FailureRecord:
         # Swarm stops an update after its first failure; otherwise we have read several logs.
         # Between two of our requests, Swarm may have listed the failed task and deleted it.
         ran = not self.errors or not all(map(never_ran, self.errors.values()))
-        for _ in range(LOG_POLLS if progress.verdict and ran else 1):
+        for _ in range(LOG_POLLS if progress.stop_message and ran else 1):
             if self._read_log():
                 break
             time.sleep(0.1)
@@ -297,7 +261,7 @@ class FailureRecord:
             found = self._prober.failure(self.manager) or last_failed_check(self.manager, self.name)
             check = found or check
         with_errors = replace(progress, failed=self.errors)
-        if (self.errors or progress.verdict) and not check:
+        if (self.errors or progress.stop_message) and not check:
             # A task without a health check is "starting" for a moment, too.
             with_errors = replace(with_errors, starting_tasks=frozenset())
         log = (check and check.log) or self._log
@@ -402,10 +366,10 @@ def _explain_old_version(manager: Engine, name: str, state: str) -> str:
     if progress.converged:
         return ""
     if state == "rollback_started":
-        verdict = "Swarm is still rolling back to the old version"
+        message = "Swarm is still rolling back to the old version"
     else:
-        verdict = "the old version does not start either"
-    return failures.explain(replace(progress, verdict=verdict))
+        message = "the old version does not start either"
+    return failures.explain(replace(progress, stop_message=message))
 
 
 def _progress_of_present_spec(manager: Engine, name: str) -> Progress:

@@ -182,7 +182,7 @@ class RolloutProvider(Provider):
         if changed := _drifted_keys(props, service["Spec"]):
             known[DRIFT] = _changed_by_hand(id_, changed)
             known[_DRIFTED_KEYS] = changed
-        elif replicas == props["replicas"] and not replace(progress, verdict="").converged:
+        elif replicas == props["replicas"] and not replace(progress, stop_message="").converged:
             known[DRIFT] = f"{explain(id_, progress, [])}; `up` waits until all tasks run"
         return ReadResult(id_, {**known, "replicas": replicas})
 

@@ -98,7 +98,7 @@ def _awaited(seen: Sight) -> str:
 
 
 def _fault(progress: Progress, ends: int, *, must_run: bool) -> str:
-    if progress.given_up or progress.verdict:
+    if progress.given_up or progress.stop_message:
         return "has failed"
     if ends >= ENDS * max(progress.desired, 1):
         return f"keeps failing: {ends} of its tasks have ended"

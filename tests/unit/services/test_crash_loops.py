@@ -12,6 +12,7 @@ from components.remote.ssh import PhoneError
 from components.services import activity
 from components.services import waiting as converging
 from components.services.activity import busy, idle_seconds
+from components.services.verdict import REASON_SECONDS, STEADY_SECONDS
 
 TEMPLATE: dict[str, Any] = {"ContainerSpec": {"Image": "app"}}
 DELAY = 5
@@ -284,7 +285,7 @@ def test_only_a_task_without_a_health_check_is_watched_after_its_start(
     manager.answers["/images/app/json"] = {"Config": {"Healthcheck": {"Test": in_image}}}
     begun = clock.now
     converging.wait_converged(manager, "app")
-    assert (clock.now - begun >= converging.STEADY_SECONDS) is watched
+    assert (clock.now - begun >= STEADY_SECONDS) is watched
 
 
 @pytest.mark.parametrize(
@@ -346,7 +347,7 @@ def test_a_paused_update_shows_the_log_even_if_swarm_never_listed_the_failed_tas
     manager.answers["/services/app"]["UpdateStatus"] = {"State": "paused", "Message": "t0 failed"}
     task = {"ID": "t1", "DesiredState": "running", "Spec": TEMPLATE}
     manager.answers["/tasks"] = [{**task, "Status": {"State": "starting"}}]
-    ends = clock.now + converging.REASON_SECONDS + 3
+    ends = clock.now + REASON_SECONDS + 3
     frame = b"\2\0\0\0\0\0\0\11wrong key"
     manager.request = lambda *_: frame if clock.now > ends else b""
     with pytest.raises(PhoneError, match="the last lines of the log:\n  wrong key") as raised:

@@ -23,7 +23,7 @@ ENDED = replace(RUNS, ended=1)
 PULLS = replace(NONE_RUNS, preparing=1)
 NOT_HEALTHY = replace(NONE_RUNS, starting_tasks=frozenset({"task"}))
 UNPLACED = replace(NONE_RUNS, waiting="no suitable node")
-PAUSED = replace(NONE_RUNS, verdict="the update was paused")
+PAUSED = replace(NONE_RUNS, stop_message="the update was paused")
 JOB_RUNS = replace(RUNS, job=True)
 SERVER = Goal()
 
