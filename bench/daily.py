@@ -15,7 +15,7 @@ from bench.results import Result
 from cloudlet.operations import plain_file
 from cloudlet.operations.parallel import in_background
 from cloudlet.operations.phones import ssh_command
-from cloudlet.operations.reach import usual_hosts
+from components.remote.ssh import Host
 
 FILE = "bench/daily.yml"
 PHONES = 4
@@ -88,7 +88,13 @@ def _with_docker(cluster: Cluster, word: str) -> Callable[[], Measured]:
         return _run(cluster, ssh_command.ssh_command(host, ["sh", "-c", script], terminal=False))
 
     written = plain_file.settings(cluster.config) or {}
-    host = usual_hosts(written, cluster.outputs()["phones"])["phone-1"]
+    host = Host(
+        name="phone-1",
+        user=written["ssh"]["user"],
+        key_file=str(ROOT / written["ssh"]["privateKeyFile"]),
+        host_key=cluster.outputs()["phones"]["phone-1"]["hostKey"],
+        **written["phones"]["phone-1"]["ssh"],
+    )
     return deploy
 
 

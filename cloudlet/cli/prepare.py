@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import atexit
-import gc
 import os
 import sys
 from collections.abc import Generator, Mapping
@@ -11,7 +9,7 @@ from contextlib import contextmanager
 from importlib import import_module
 from pathlib import Path
 from types import ModuleType
-from typing import TYPE_CHECKING, cast
+from typing import TYPE_CHECKING
 
 from cloudlet import project
 from cloudlet.operations.errors import OperationError, SimulatorStoppedError
@@ -80,7 +78,7 @@ def lab(name: str, *, phone: str = "", app: str = "") -> DeployedLab:
 
 
 def reach(name: str, *, phone: str = "") -> LabHosts:
-    """As :func:`lab`, but quicker, and with only what a daily command needs."""
+    """As :func:`lab`, but it needs no passphrase, and has only what a daily command needs."""
     from cloudlet.operations.reach import open_hosts
     from cloudlet.operations.recorded import not_up
 
@@ -110,16 +108,6 @@ def _also_naming_unknown(chosen: PulumiStack, names: Mapping[str, str]) -> Gener
             if name and (known := written.get(f"{kind}s")) and name not in known
         ]
         raise OperationError("\n".join([*mistakes, str(stopped)])) from None
-
-
-def skip_slow_imports() -> None:
-    """Shortens the imports of a quick command; call it before the command loads SSH."""
-    # Nearly all objects are modules, which never become garbage.
-    gc.set_threshold(100_000)
-    atexit.register(gc.freeze)
-    # paramiko imports it for `Match exec` in SSH's settings, which cloudlet never reads. It takes
-    # as long as paramiko itself, and paramiko works without it.
-    cast("dict[str, object]", sys.modules).setdefault("invoke", None)
 
 
 def load_test(module: str = "commands") -> ModuleType:

@@ -41,7 +41,6 @@ def run(
     service: str, cmd: tuple[str, ...], phone: str, user: str, no_tty: bool, stack: str
 ) -> None:
     """Run a command in a task of a service; without one, `sh`."""
-    prepare.skip_slow_imports()
     from cloudlet.operations.services import task_exec
 
     # A terminal would change the line ends of a dump that goes into a file.

@@ -16,7 +16,6 @@ def run(service: str, port: str, phone: str, stack: str) -> None:
 
     The service need not publish PORT. Your computer uses the same number if it is free, or LOCAL.
     """
-    prepare.skip_slow_imports()
     from cloudlet.operations.services import forward
 
     local, _, inside = port.rpartition(":")

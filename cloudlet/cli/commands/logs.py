@@ -27,7 +27,6 @@ from cloudlet.cli.root import Section, command
 @options.stack
 def run(service: str, since: str, tail: str, no_follow: bool, timestamps: bool, stack: str) -> int:
     """Print and follow the log of a service, or of a whole stack."""
-    prepare.skip_slow_imports()
     from cloudlet.operations.services import logs
 
     wanted = logs.LogOptions(since=since, tail=tail, follow=not no_follow, timestamps=timestamps)

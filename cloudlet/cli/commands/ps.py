@@ -13,7 +13,6 @@ from cloudlet.cli.root import Section, command
 @options.stack
 def run(service: str | None, as_json: bool, stack: str) -> None:
     """List the services, or the tasks of one service or stack."""
-    prepare.skip_slow_imports()
     from cloudlet.operations.services import memory, ps, running, service_lookup
 
     reach = prepare.reach(stack)

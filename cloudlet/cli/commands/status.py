@@ -14,7 +14,6 @@ from cloudlet.cli.root import Section, command
 @options.stack
 def run(check: bool, as_json: bool, html: Path | None, stack: str) -> int:
     """Say whether the lab is well, and print a table of all phones."""
-    prepare.skip_slow_imports()
     from cloudlet.operations.labs import open_without_secrets
     from cloudlet.operations.monitoring import health, health_report
 

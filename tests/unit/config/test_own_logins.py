@@ -3,7 +3,7 @@
 import pytest
 from config_samples import GONE, changed, handed, problems
 
-from cloudlet.operations import labs, reach
+from cloudlet.operations import labs
 from cloudlet.operations.configuration import lab_secrets
 from components.config import ConfigError, load
 
@@ -76,11 +76,11 @@ def test_an_unused_password_and_managers_without_a_common_user_are_warnings(root
 
 def test_commands_log_in_as_the_phones_own_user(root):
     changes = {"phones/pi": PI, "phones/phone-2/role": "worker"}
-    for hosts in (labs.hosts(lab_with(changes, root), {}), reach.usual_hosts(changed(changes), {})):
-        assert [(it.user, it.host, it.port) for it in (hosts["phone-1"], hosts["pi"])] == [
-            ("cloudlet", "192.168.8.11", 22),
-            ("pi", "192.168.8.20", 22),
-        ]
+    hosts = labs.hosts(lab_with(changes, root), {})
+    assert [(it.user, it.host, it.port) for it in (hosts["phone-1"], hosts["pi"])] == [
+        ("cloudlet", "192.168.8.11", 22),
+        ("pi", "192.168.8.20", 22),
+    ]
 
 
 def test_the_command_secret_knows_a_phones_password():

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from cloudlet.operations import labs, plain_file, reach, recorded
+from cloudlet.operations import reach, recorded
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 
 HOST_KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI" + 43 * "A"
@@ -52,14 +52,13 @@ def stack(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> PulumiStack:
     return PulumiStack(name="school", config_file=tmp_path / "lab.yaml")
 
 
-def test_the_quick_way_finds_the_same_phones_as_the_checked_one(stack: PulumiStack) -> None:
-    quick, (lab, _) = reach.open_hosts(stack), labs.open_without_secrets(stack)
-    assert (quick.hosts, quick.managers) == (lab.hosts, lab.managers)
-    assert quick.hosts["phone-2"].host_key == "a b"
-
-
-def test_the_shipped_dev_lab_takes_the_quick_way() -> None:
-    assert len(reach.usual_hosts(plain_file.settings(ROOT / "Pulumi.dev.yaml") or {}, {})) == 4
+def test_the_phones_are_found_without_pulumi(stack: PulumiStack) -> None:
+    found = reach.open_hosts(stack)
+    assert [host.name for host in found.managers] == ["phone-1"]
+    assert [(host.host, host.port, host.host_key) for host in found.hosts.values()] == [
+        ("192.168.8.11", 22, HOST_KEY),
+        ("lab.example", 2202, "a b"),
+    ]
 
 
 def test_a_service_is_expected_even_after_a_refresh_has_forgotten_it(stack: PulumiStack) -> None:
@@ -100,7 +99,7 @@ def test_pulumi_reads_a_file_that_is_unusual_or_wrong(stack: PulumiStack, change
         (
             "reach services.ps services.service_lookup services.task_exec services.logs "
             "lifecycle.after_up",
-            {"pulumi", "pydantic", "jinja2"},
+            {"pulumi", "jsonschema", "jinja2"},
         ),
         ("monitoring.health_report", {"pulumi", "jsonschema", "jinja2"}),
     ],

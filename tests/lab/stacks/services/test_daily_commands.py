@@ -16,9 +16,8 @@ from contextlib import suppress
 
 import pytest
 
-from cloudlet.operations import plain_file
-from cloudlet.operations.reach import usual_hosts
 from components import dial
+from components.remote.ssh import Host
 from tests.lab.support import daily_stack
 from tests.lab.support.daily_stack import until_ctrl_c
 from tests.lab.support.deployments import tasks_of
@@ -154,7 +153,13 @@ def test_the_manuals_line_points_docker_at_the_lab(notes: Lab, tmp_path) -> None
     (line,) = re.findall(
         r"^docker -H .*", (ROOT / "docs/guides/daily-commands.md").read_text(), re.MULTILINE
     )
-    host = usual_hosts(plain_file.settings(notes.config), notes.outputs()["phones"])["phone-1"]
+    host = Host(
+        name="phone-1",
+        user=notes.value("ssh")["user"],
+        key_file=str(ROOT / notes.value("ssh")["privateKeyFile"]),
+        host_key=notes.outputs()["phones"]["phone-1"]["hostKey"],
+        **notes.value("phones")["phone-1"]["ssh"],
+    )
     options = dial.ssh_options(host.key_file, [host.host_key.split()[1]])
     own = shlex.join([shutil.which("ssh"), *(f"-o{option}" for option in options)])
     (tmp_path / "ssh").write_text(f'#!/bin/sh\nexec {own} "$@"\n')

@@ -142,7 +142,6 @@ def test_a_script_is_named_without_its_values():
 
 @pytest.mark.parametrize("words", [["--debug", "ps"], ["ps", "--debug"], ["ps"]])
 def test_an_unexpected_error_is_logged_and_names_the_switch(log, monkeypatch, words):
-    monkeypatch.setattr(prepare, "skip_slow_imports", lambda: None)
     monkeypatch.setattr(prepare, "reach", lambda _name, **_: int("hunter" + "-22"))
     with pytest.raises(ValueError, match="invalid literal") as caught:
         cli.main(words)
