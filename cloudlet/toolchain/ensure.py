@@ -78,8 +78,8 @@ def _check_folder(root: Path) -> None:
 def _refuse_logs(home: Path) -> None:
     """Puts a file in the place of the folder where Pulumi writes a log of each command.
 
-    Pulumi has no setting for that. The logs take a third of its processor time for an `up` without
-    changes, and up to 500 MB.
+    Pulumi has no setting for that. The logs grow to 500 MB.
+    Gain: 0.6 s in a preview of 100 phones.
     """
     logs = home / "logs"
     if not logs.is_file():
@@ -134,7 +134,7 @@ def _use_installed(layout: Layout, program: Path) -> Path:
 def _use_bundled(layout: Layout, given: Mapping[str, str]) -> Path:
     program = layout.bin / "pulumi"
     lacks_clouds = layout.without_clouds.exists() and without_clouds.needed(layout, given)
-    if program.is_file() and not lacks_clouds and _is_wanted(program, layout.generated / "checked"):
+    if program.is_file() and not lacks_clouds and _is_wanted(program):
         return program
     layout.without_clouds.unlink(missing_ok=True)
     if download.reachable(layout):
@@ -147,16 +147,8 @@ def _use_bundled(layout: Layout, given: Mapping[str, str]) -> Path:
     return build(layout)
 
 
-def _is_wanted(program: Path, record: Path) -> bool:
-    """Asks each file only once, because Pulumi starts slowly. That is safe only for our own copy:
-    the user's may be a shim, which stays the same for a different version."""
-    file = program.stat()
-    identity = f"{versions.WANTED} {file.st_dev} {file.st_ino} {file.st_size} {file.st_ctime_ns}"
-    if not record.is_file() or record.read_bytes() != identity.encode():
-        if version_of(program) != versions.parse(versions.WANTED):
-            return False
-        record.write_bytes(identity.encode())
-    return True
+def _is_wanted(program: Path) -> bool:
+    return version_of(program) == versions.parse(versions.WANTED)
 
 
 def version_of(program: Path) -> tuple[int, int, int] | None:

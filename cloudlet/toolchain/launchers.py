@@ -12,7 +12,6 @@ _HEAD: Final = 400
 # so that a program elsewhere finds its own modules first.
 _START: Final = (
     "import runpy, sys; root, module = sys.argv[1:3]; del sys.argv[1:3]; sys.path.append(root); "
-    "from cloudlet.toolchain.stand_ins import protocol; protocol.without_sdk(); "
     "runpy.run_module(module, run_name='__main__', alter_sys=True)"
 )
 

@@ -5,14 +5,12 @@ No stand-in: the official program of this name is a script that runs the same mo
 
 import runpy
 
-from cloudlet.toolchain.stand_ins import protocol
 from cloudlet.toolchain.stand_ins.plugin import lifetime
 
 
 def main() -> None:
     """Serve dynamic providers until the engine ends this process."""
     lifetime.end_with_engine(last=lifetime.run_atexit)
-    protocol.with_sdk()
     runpy.run_module("pulumi.dynamic", run_name="__main__", alter_sys=True)
 
 

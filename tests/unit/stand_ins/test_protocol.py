@@ -1,6 +1,4 @@
-"""A plugin needs Pulumi's protocol, and only the language host needs the SDK."""
-
-from __future__ import annotations
+"""After a `git pull`, plain `pulumi` still uses the launchers that an older release wrote."""
 
 import subprocess
 import sys
@@ -8,26 +6,17 @@ from pathlib import Path
 
 import cloudlet
 
-PROGRAM = """
-from cloudlet.toolchain.stand_ins import protocol
-protocol.without_sdk()
-from pulumi.runtime.proto import language_pb2
-import pulumi, sys
-assert not hasattr(pulumi, "Output") and "pulumi.resource" not in sys.modules
-protocol.with_sdk()
-import pulumi
-from pulumi.runtime.proto import language_pb2 as again
-assert again is language_pb2 is pulumi.runtime.proto.language_pb2
-print(pulumi.Output.__name__)
-"""
+RELEASED_LAUNCHER = (
+    "import runpy, sys; root, module = sys.argv[1:3]; del sys.argv[1:3]; sys.path.append(root); "
+    "from cloudlet.toolchain.stand_ins import protocol; protocol.without_sdk(); "
+    "runpy.run_module(module, run_name='__main__', alter_sys=True)"
+)
 
 
-def test_the_sdk_comes_when_it_is_asked_for_and_with_the_same_protocol() -> None:
+def test_a_released_launcher_starts_a_module_that_has_the_whole_sdk(tmp_path: Path) -> None:
+    (tmp_path / "plugin.py").write_text("import pulumi; print(pulumi.Output.__name__)")
+    command = [sys.executable, "-c", RELEASED_LAUNCHER, Path(cloudlet.__file__).parents[1]]
     done = subprocess.run(
-        [sys.executable, "-c", PROGRAM],
-        cwd=Path(cloudlet.__file__).parents[1],
-        capture_output=True,
-        text=True,
-        check=False,
+        [*command, "plugin"], cwd=tmp_path, capture_output=True, text=True, check=False
     )
     assert (done.stdout, done.stderr) == ("Output\n", "")

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import shutil
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -313,17 +312,12 @@ esac
     assert [file.name for file in (layout.cache / "go-build").iterdir()] == ["library"]
 
 
-def test_our_pulumi_is_asked_for_its_version_again_only_after_it_has_changed(
-    machine: Machine,
-) -> None:
-    program, asked = machine.build(machine.layout), machine.path / "asked"
-    program.write_text(f"#!/bin/sh\necho >>{asked}; echo v3.259.0\n")
+def test_our_pulumi_is_replaced_if_it_has_a_different_version(machine: Machine) -> None:
+    program = machine.build(machine.layout)
+    program.write_text("#!/bin/sh\necho v3.259.0\n")
     machine.ensure()
-    machine.ensure()
-    assert (asked.read_text(), machine.built) == ("\n", 1)
-    before = program.stat()
-    program.write_text(program.read_text().replace("259", "200"))
-    os.utime(program, ns=(before.st_atime_ns, before.st_mtime_ns))
+    assert machine.built == 1
+    program.write_text("#!/bin/sh\necho v3.200.0\n")
     machine.ensure()
     assert machine.built == 2
 

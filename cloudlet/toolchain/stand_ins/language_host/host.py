@@ -1,33 +1,28 @@
 """Answers what the engine asks before, during and after a program's run."""
 
-from __future__ import annotations
-
 import platform
 import queue
 import sys
 import threading
 from concurrent.futures import Future
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import grpc
 from google.protobuf import empty_pb2
 from pulumi.runtime.proto import language_pb2, language_pb2_grpc, plugin_pb2
 
 from cloudlet.toolchain import config_size
-from cloudlet.toolchain.stand_ins import protocol
 from cloudlet.toolchain.stand_ins.language_host import packages
+from cloudlet.toolchain.stand_ins.language_host.program import Outcome, run
 from cloudlet.toolchain.stand_ins.plugin.engine_log import EngineLog
 from components.project.hints import hint
-
-if TYPE_CHECKING:
-    from cloudlet.toolchain.stand_ins.language_host.program import Outcome
 
 _LOOK_SECONDS: Final = 0.1
 
 
 class LanguageHost(language_pb2_grpc.LanguageRuntimeServicer):
-    """Runs the program inside this process, which saves starting a second Python.
+    """Runs the program inside this process; the official host starts a second Python for it.
 
     Requests arrive on threads; the program runs on the main thread, as programs expect
     (signal handlers, asyncio). A cancelled program is left behind: the engine ends the process.
@@ -40,14 +35,7 @@ class LanguageHost(language_pb2_grpc.LanguageRuntimeServicer):
         self._requests: queue.Queue[tuple[Any, Future[Outcome]]] = queue.Queue()
 
     def run_programs(self) -> None:
-        """Run on the main thread whatever the engine sends, for ever.
-
-        The engine starts one more host before each run, which only has to say its Python's version.
-        So the SDK is imported here, while the server answers.
-        """
-        protocol.with_sdk()
-        from cloudlet.toolchain.stand_ins.language_host.program import run  # noqa: PLC0415
-
+        """Run on the main thread whatever the engine sends, for ever."""
         while True:
             request, outcome = self._requests.get()
             outcome.set_result(run(request, self._engine))
