@@ -64,12 +64,6 @@ def forget(swarm: str) -> None:
         (_folder() / f"{swarm}.epoch").write_text(str(time.time_ns()), encoding="ascii")
 
 
-def recommend(swarm: str, managers: Sequence[str], manager: str) -> None:
-    """Lets the next connections use ``manager``, which has just answered for the swarm."""
-    with _one_at_a_time(swarm):
-        _remember(swarm, managers, "manager", _epoch(swarm), manager)
-
-
 def main(swarm: str, user: str, key_file: str, managers: Sequence[str]) -> None:
     """Connects a manager to standard input and output, until one side ends."""
     epoch = _epoch(swarm)

@@ -12,13 +12,12 @@ from typing import Any
 
 import pulumi
 
-from components import dial
 from components.compose.identifiers import NAMESPACE_LABEL
 from components.dynamic.hooks import in_thread
 from components.project.hints import hint
 from components.remote.docker_ssh import start_control_master
 from components.remote.engine_api import Engine, EngineError
-from components.remote.ssh import Host, PhoneError
+from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of, wait_until
 
 from . import stopping
@@ -48,7 +47,6 @@ def remove_leftover(
 
 def _remove(kind: str, name: str, stack: str, access: dict[str, Any]) -> None:
     with manager_of(access) as manager:
-        _recommend(manager, access)
         clear(manager, kind, name, stack)
 
 
@@ -60,14 +58,6 @@ def clear(manager: Engine, kind: str, name: str, stack: str) -> None:
         free = kind == "networks" and _stop_network_users(item["Id"], manager)
         if not wait_until(partial(try_delete, manager, kind, item), FREE_SECONDS if free else 0):
             raise PhoneError(_in_use(kind, name, item, stack, manager))
-
-
-def _recommend(manager: Engine, access: dict[str, Any]) -> None:
-    """Spares the docker provider, which connects next, its own search for a manager."""
-    hosts = [Host.from_inputs(each) for each in access["managers"]]
-    places = {host.name: dial.entry(host.host, host.port, host.host_key) for host in hosts}
-    if manager.phone in places:
-        dial.recommend(access["swarm_id"], [*places.values()], places[manager.phone])
 
 
 def _stop_network_users(network: str, manager: Engine) -> bool:

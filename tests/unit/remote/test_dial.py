@@ -133,13 +133,6 @@ def test_a_manager_with_too_many_logins_at_once_is_asked_again(lab: Lab) -> None
     assert lab.dial() == ("one\nhello", "")
 
 
-def test_a_recommended_manager_is_used_without_a_question(lab: Lab) -> None:
-    places = [phone.place() for phone in lab.phones]
-    dial.recommend(SWARM, places, places[1])
-    assert lab.dial() == ("two\nhello", "")
-    assert not lab.asked()
-
-
 def test_data_is_relayed_in_both_directions_to_the_first_manager(lab: Lab) -> None:
     assert lab.dial() == ("one\nhello", "")
 
