@@ -1,16 +1,16 @@
-"""All patches of Pulumi's SDK. None may change what a user's own resources do.
+"""All patches of Pulumi's SDK, which has no public interface for any of these.
 
-tests/unit/dynamic runs each patch against the real SDK, so a test fails when the SDK changes.
+A patch for speed saves at least half a second, and does nothing if the SDK or Python has changed.
+docs/internals/performance.md says how the gains were measured, and docs/start/install.md what a
+user's own program notices. tests/unit/dynamic runs each patch against the real SDK.
 """
 
 import asyncio
-import atexit
-import gc
 import inspect
 import re
 import sys
 from collections.abc import Generator, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from importlib import metadata
 from typing import Any
 
@@ -30,15 +30,17 @@ _settings: Any = settings
 
 
 def speed_up_program() -> None:
-    """Halves the time of a program for 100 phones. Call this before its first resource."""
+    """Call this before the program's first resource."""
     pulumi.log.debug = _debug_unless_from_sdk
-    _settings._get_rpc_manager().rpcs.append(asyncio.ensure_future(_await_outputs()))
+    with suppress(AttributeError):
+        _settings._get_rpc_manager().rpcs.append(asyncio.ensure_future(_await_outputs()))
 
 
 def _debug_unless_from_sdk(*line: Any, **more: Any) -> None:
     """The SDK waits for the engine after each of its five debug lines for every resource.
 
     https://github.com/pulumi/pulumi/issues/7292 removed only some of them.
+    Gain: 1.0 s in a preview of 30 phones.
     """
     caller: Any = inspect.currentframe()
     if not caller.f_back.f_globals.get("__name__", "").startswith("pulumi."):
@@ -49,6 +51,7 @@ async def _await_outputs() -> None:
     """Waits for all outputs together, until one fails. The SDK then raises the error.
 
     The SDK alone starts a new wait for all outputs after each one that is ready.
+    Gain: 0.8 s of processor time in a preview of 50 services.
     """
     while not any(it.done() and (it.cancelled() or it.exception()) for it in _outputs()):
         pending = [output for output in _outputs() if not output.done()]
@@ -59,7 +62,7 @@ async def _await_outputs() -> None:
 
 def _outputs() -> set[asyncio.Future[Any]]:
     """An output that is ready without an error leaves this set."""
-    return _settings.SETTINGS.outputs
+    return getattr(_settings.SETTINGS, "outputs", set[asyncio.Future[Any]]())
 
 
 def log_registrations() -> None:
@@ -78,8 +81,12 @@ def log_registrations() -> None:
 
 @contextmanager
 def without_source_positions() -> Generator[None]:
-    """Keeps the SDK from reading and storing a stack trace for each of cloudlet's resources."""
-    original, _resource._get_stack_trace = _resource._get_stack_trace, source_pb2.StackTrace
+    """Keeps the SDK from reading and storing a stack trace for each of cloudlet's resources.
+
+    Gain: 0.7 s in a preview of 100 phones.
+    """
+    original = getattr(resource, "_get_stack_trace", None)
+    _resource._get_stack_trace = source_pb2.StackTrace
     try:
         yield
     finally:
@@ -91,6 +98,7 @@ def starting_providers() -> Generator[None]:
     """During the block, the engine starts the process of dynamic providers, and pulumi-command.
 
     The engine starts a provider at the first request, so this calls functions that do not exist.
+    Gain: 0.5 s in a preview of two phones.
     """
     # Pulumi's mocks have no such method, and no process.
     send = getattr(getattr(settings.get_monitor(), "Invoke", None), "future", None)
@@ -117,31 +125,17 @@ def serve_more_calls_at_once() -> None:
     """A call mostly waits for a phone, so the SDK's four threads are too few for thirty phones.
 
     Call this in one of these threads. In a refresh, many calls wait in their queue by then.
+    Gain: 9 s in an update of eight services.
     """
     if not _provider_process():
         return
     for variables in _callers():
         if "executor_reference" in variables:
             pool = variables["executor_reference"]()
-            with pool._shutdown_lock:
+            with suppress(AttributeError), pool._shutdown_lock:
                 pool._max_workers = THREADS
                 for _ in range(pool._work_queue.qsize()):
                     pool._adjust_thread_count()
-
-
-def speed_up_provider_exit() -> None:
-    """The engine waits for Python's last garbage collections, which only free modules here.
-
-    They still run if the process has loaded a user's provider, whose objects may have finalizers.
-    """
-
-    def freeze() -> None:
-        providers: list[object] = [*main._PROVIDER_CACHE.values()]
-        if all(type(each).__module__.startswith("components.") for each in providers):
-            gc.freeze()
-
-    if main := _provider_process():
-        atexit.register(freeze)
 
 
 def current_call() -> tuple[grpc.ServicerContext | None, Any]:

@@ -29,7 +29,6 @@ RUN_SECONDS = 24 * 3600.0
 COMMAND = "CLOUDLET_COMMAND"
 
 pulumi_compat.serve_more_calls_at_once()
-pulumi_compat.speed_up_provider_exit()
 
 
 class Provider(ResourceProvider):

@@ -4,24 +4,17 @@ from __future__ import annotations
 
 import asyncio
 import inspect
-import signal
-import subprocess
-import sys
 from collections.abc import Coroutine
 from contextlib import closing
 from types import SimpleNamespace
 from typing import Any
 
-import grpc
 import pulumi
 import pytest
-from pulumi.dynamic.dynamic import serialize_provider
 from pulumi.runtime import resource, settings, stack
-from pulumi.runtime.proto import provider_pb2, provider_pb2_grpc
 from pulumi_command import _utilities
 
 from components import pulumi_compat
-from components.dynamic import Provider
 
 
 def test_this_sdk_keeps_its_open_work_where_the_patch_waits_for_it():
@@ -64,6 +57,24 @@ def test_a_users_resource_keeps_its_source_position():
     assert "_get_stack_trace()" in inspect.getsource(resource.register_resource)
 
 
+def test_a_program_runs_without_the_private_names_that_the_patches_for_speed_use(monkeypatch):
+    monkeypatch.setattr(pulumi.log, "debug", pulumi.log.debug)
+    monkeypatch.delattr(resource, "_get_stack_trace")
+    monkeypatch.delattr(settings, "_get_rpc_manager")
+    monkeypatch.setattr(settings, "SETTINGS", SimpleNamespace())
+    monkeypatch.setattr(settings, "get_monitor", SimpleNamespace)
+    ran = []
+
+    async def program():
+        pulumi_compat.speed_up_program()
+        with pulumi_compat.starting_providers(), pulumi_compat.without_source_positions():
+            await pulumi_compat._await_outputs()
+            ran.append("block")
+
+    run(program())
+    assert ran == ["block"]
+
+
 def test_a_provider_fails_if_the_sdk_hides_the_recorded_inputs(monkeypatch):
     monkeypatch.setattr(pulumi_compat, "_provider_process", object)
     with pytest.raises(RuntimeError, match="this version of the package pulumi"):
@@ -81,31 +92,6 @@ def test_the_providers_are_asked_for_before_the_block_and_awaited_after_it(monke
     command = ("command:index:nothing", _utilities.get_version())
     assert seen == [("pulumi-python:index:nothing", ""), command, "block", "awaited", "awaited"]
     assert '"pulumi-python:' in inspect.getsource(pulumi.dynamic.Resource)
-
-
-SERVES = """
-import atexit, gc, runpy
-atexit.register(lambda: print("skipped" if gc.get_freeze_count() else "collected"))
-runpy.run_module("pulumi.dynamic", run_name="__main__", alter_sys=True)
-"""
-
-
-@pytest.mark.parametrize(
-    ("providers", "garbage"),
-    [([Provider()], "skipped"), ([Provider(), pulumi.dynamic.ResourceProvider()], "collected")],
-)
-def test_the_providers_process_ends_as_usual_if_it_has_served_a_users_provider(providers, garbage):
-    command = [sys.executable, "-u", "-c", SERVES]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
-        try:
-            with grpc.insecure_channel(f"127.0.0.1:{int(process.stdout.readline())}") as channel:
-                for provider in providers:
-                    request = provider_pb2.CheckRequest()
-                    request.news["__provider"] = serialize_provider(provider)
-                    provider_pb2_grpc.ResourceProviderStub(channel).Check(request, timeout=60)
-        finally:
-            process.send_signal(signal.SIGINT)
-        assert process.stdout.read().split() == [garbage]
 
 
 def run(program: Coroutine[Any, Any, None]) -> None:
