@@ -56,6 +56,8 @@ class StateMachine:
         self.contact: float | None = None
         self._contact_since = now
         self.nodes: Mapping[str, str] = {}
+        # A swarm that is newer than this phone's record cannot tell whether that still counts.
+        self._swarm_has_record = False
         # Since when the managers call this phone down, and start no task on its standby.
         self._down_since: float | None = None
         self._unfit_since: float | None = None
@@ -146,7 +148,8 @@ class StateMachine:
         if self.soft.wanted == self.phone:
             return True
         is_armed = self.role is Role.STANDBY and self.hard.armed == self.record.epoch
-        if not (is_armed and has_snapshot and self._has_contact(self.timers.settle)):
+        is_heard = self._swarm_has_record and self._has_contact(self.timers.settle)
+        if not (is_armed and has_snapshot and is_heard):
             return False
         return self.soft.heard_home or silence >= self.timers.takeover_after_boot
 
@@ -176,6 +179,7 @@ class StateMachine:
         self.contact = now - self._contact_since
         self.soft.saw_manager = True
         self.nodes = view.nodes
+        self._swarm_has_record = bool(view.record.epoch)
         if view.nodes.get(self.phone, "").startswith("ready/"):
             self._down_since = None
         elif self._down_since is None:

@@ -35,6 +35,8 @@ WEIGHTS = {**{name: faults.WEIGHTS[it] for name, it in FAULTS.items()}, **COMMAN
 CALM_SECONDS = 1500
 # An owner who follows the advice needs at most so many commands.
 PATIENCE = 4
+# Before the owner follows an advice. The phones tick meanwhile.
+READING_SECONDS = 10
 
 
 class Event(NamedTuple):
@@ -219,6 +221,7 @@ class Life:
             if not error and self.owner.computer.wait_until(self.lab.swarm.serving, 200):
                 return
             if error:
+                self.lab.loop.run(READING_SECONDS)
                 self._command("follow_advice", error)
         raise RuleError(SERVES_AGAIN, f"not after the owner has followed the advice: {error}")
 

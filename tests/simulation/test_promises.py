@@ -2,7 +2,7 @@
 
 import pytest
 
-from components.failover.record import NOBODY
+from components.failover.record import NOBODY, Record
 from tests.simulation import faults, search
 from tests.simulation.disk import VOLUME
 from tests.simulation.lab import Lab
@@ -214,3 +214,12 @@ def test_a_choice_that_was_never_taken_back_ends_when_the_home_shows_that_it_liv
         standby.agent.node.machine.on_wanted(standby.name)
         lab.loop.run(400)
         assert homes(lab) == {home.name}
+
+
+def test_a_standby_takes_nothing_over_in_a_swarm_that_never_had_its_record(protected):
+    """As after a `down` that it has missed. The home may have switched failover off."""
+    for lab, home, _ in protected:
+        strike(lab, faults.power_cut, home)
+        lab.swarm.records = [Record()]
+        lab.loop.run(400)
+        assert lab.swarm.record == Record()
