@@ -86,10 +86,13 @@ class _Claim:
     record: Record = Record()  # noqa: RUF009  a tuple
 
 
-def decide(volume: str, scan: VolumeScan, group: VolumeGroup | None = None) -> Verdict:
-    """``group`` has the volume's services; without it, any container counts as one."""
+def decide(
+    volume: str, scan: VolumeScan, group: VolumeGroup | None = None, *, stack: str = ""
+) -> Verdict:
+    """``group`` has the volume's services and its stack. Without it, any container counts as one,
+    and the record of ``stack`` counts although no phone that answers has a store."""
     copies = sorted(scan.copies(volume), key=lambda copy: (-copy.written, copy.phone, copy.kind))
-    stack = next((copy.stack for copy in copies if copy.stack), group.stack if group else "")
+    stack = next((copy.stack for copy in copies if copy.stack), group.stack if group else stack)
     claim = _claim(volume, copies, scan.record(stack), scan)
     writable = [copy for copy in copies if copy.is_writable]
     used = [it for it in writable if it.users and (not group or it.users & group.services.keys())]

@@ -31,12 +31,11 @@ def with_latest_record(work: Callable[[], T]) -> T:
     return work()
 
 
-def _judge(
+def _scan(
     hosts: Mapping[str, Host], volumes: Iterable[str], stored: StoredHomes | None = None
-) -> tuple[VolumeScan, list[Verdict]]:
+) -> VolumeScan:
     """The phones may have changed the home since the start of this run."""
-    scan = inventory.complete(inventory.scan_hosts(hosts, stored), hosts, dict.fromkeys(volumes))
-    return scan, [decide(volume, scan) for volume in volumes]
+    return inventory.complete(inventory.scan_hosts(hosts, stored), hosts, dict.fromkeys(volumes))
 
 
 def switch_on(
@@ -47,7 +46,8 @@ def switch_on(
     swarm: SwarmProps,
 ) -> bool:
     """Returns False if the home does not answer."""
-    scan, verdicts = _judge(hosts, volumes, stored)
+    scan = _scan(hosts, volumes, stored)
+    verdicts = [decide(volume, scan, stack=stack) for volume in volumes]
     if any(verdict.outcome is not Outcome.SERVES for verdict in verdicts):
         echo(f"{stack}: its home does not answer, so the next `{hint('up')}` goes on")
         return False
@@ -92,7 +92,7 @@ def _judge_stores(
     """A phone that was off may have old settings, so the home's list of volumes counts. Set-aside
     copies do not: they stay as they are, and the next `up` weighs them."""
     volumes = protected.fact(protected.record.home, "volumes").split() or protected.volumes
-    scan = _judge(hosts, volumes)[0].without(Kind.SET_ASIDE)
+    scan = _scan(hosts, volumes).without(Kind.SET_ASIDE)
     return scan, [decide(volume, scan) for volume in volumes]
 
 

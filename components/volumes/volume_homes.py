@@ -256,7 +256,9 @@ def _is_stranded(verdict: Verdict, scan: VolumeScan) -> bool:
     if verdict.outcome is not Outcome.SERVES or not best or not best.stack:
         return False
     has_peers = any(own.known_as for phone, own in scan.inventories.items() if phone != best.phone)
-    return not best.is_open and not (has_peers and scan.agreed_record(best.stack).epoch)
+    # The managers of a running lab may just lack their majority.
+    is_running = scan.agreed_record(best.stack).epoch or verdict.volume in scan.stored.homes
+    return not best.is_open and not (has_peers and is_running)
 
 
 def _spread_record(stack: str, scan: VolumeScan, hosts: Mapping[str, Host]) -> None:

@@ -43,7 +43,9 @@ class Rules:
                 self._was_taken_over = True
                 self.takeovers += 1
             elif proposer == old.home:
-                self.replicated |= self._lab.phones[old.home].store.live.files.writes
+                # The owner may have replaced the old home while its proposal was under way.
+                if live := self._lab.phones[old.home].store.live:
+                    self.replicated |= live.files.writes
                 self.hand_overs += 1
         if new.has_standby:
             self.on_snapshot(self._lab.phones[new.standby])
