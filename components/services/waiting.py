@@ -72,6 +72,10 @@ _UNDER_WAY = ("updating", "paused")
 _UNDONE = ("rollback_completed", "rollback_paused")
 
 
+class ServiceFailedError(PhoneError):
+    """The verdict is against the service. Other errors say only that the lab did not answer."""
+
+
 def progress_of(manager: Engine, name: str) -> Progress:
     """The present state of the service."""
     service = _with_task_counts(manager, name)
@@ -106,8 +110,9 @@ def wait_converged(
     ``may_end``: if a task ends well meanwhile, do not let Swarm start it again.
 
     Raises:
-        PhoneError: the service fails; with Swarm's reason, the last task's error and the last lines
-            of the log.
+        ServiceFailedError: the service fails; with Swarm's reason, the last task's error and the
+            last lines of the log.
+        PhoneError: the manager does not answer.
     """
     with busy() as work:
         observer = _Observer(manager, name, work)
@@ -137,7 +142,8 @@ def _wait(observer: _Observer, goal: Goal, echo: Callable[[str], None]) -> None:
             return
         if verdict.state in FAILED:
             reason = observer.failures.explain(seen.progress)
-            raise PhoneError(reason + _about_phones_that_are_down(observer.manager, seen.progress))
+            reason += _about_phones_that_are_down(observer.manager, seen.progress)
+            raise ServiceFailedError(reason)
         time.sleep(0.1 if seen.at < 1 else LOOK_SECONDS)
 
 

@@ -38,7 +38,13 @@ from components.services.fingerprints import digest_at, is_digest
 from components.services.sending import create_service, replicas_of, update_service
 from components.services.updating import HELD, TRYING
 from components.services.verdict import WORK_SECONDS
-from components.services.waiting import progress_of, resume, roll_back, wait_converged
+from components.services.waiting import (
+    ServiceFailedError,
+    progress_of,
+    resume,
+    roll_back,
+    wait_converged,
+)
 
 from .drain import Drain
 
@@ -390,7 +396,7 @@ def _wait(manager: Engine, props: _Inputs, *, rolls_back: bool, served: bool) ->
             may_end=bool(props.get("may_end")) and not served,
             echo=echo_once,
         )
-    except PhoneError as error:
+    except ServiceFailedError as error:
         lines = [str(error)]
         if pull_errors.NO_SUCH_IMAGE in lines[0]:
             lines.append(pull_errors.explain_missing(manager, name, props.get("login", "")))

@@ -76,6 +76,17 @@ def test_an_update_that_fails_is_rolled_back_and_says_so(talk: Any) -> None:
     assert [query["rollback"] for _, _, query in rollbacks(manager)] == ["previous"]
 
 
+def test_an_update_is_not_rolled_back_because_the_manager_answers_too_late(talk: Any) -> None:
+    def too_late(_manager: Manager) -> None:
+        raise PhoneError("phone-1: Docker did not answer (timed out)")
+
+    manager = talk(failing(Manager()))
+    manager.answers["/tasks"] = too_late
+    with pytest.raises(PhoneError, match="did not answer"):
+        update("b", rolls_back=True)
+    assert rollbacks(manager) == []
+
+
 def test_an_update_that_has_failed_before_it_is_looked_at_is_still_rolled_back_to_what_ran(
     talk: Any,
 ) -> None:
