@@ -1,6 +1,7 @@
-# Pebble, its DNS server, and a DNS provider's API. support/acme.py compiles the first two.
+# Pebble, its DNS server, a DNS provider's API, and a resolver. support/acme.py compiles the first two.
 ARG BASE=debian:trixie-slim
 FROM ${BASE}
-RUN apt-get update -qq && apt-get install -y -qq --no-install-recommends python3 && rm -rf /var/lib/apt/lists/*
+RUN apt-get update -qq && apt-get install -y -qq --no-install-recommends python3 unbound busybox \
+    && rm -rf /var/lib/apt/lists/*
 COPY . /
 ENTRYPOINT ["python3", "/internet.py"]

@@ -3,6 +3,9 @@
 Port 53 is a name server, in which all names lead to ADDRESS. Port 8080 is its API for lego's
 provider httpreq; the file /token has the password. From port 14000 on, there is one Pebble for each
 lifetime of certificates. While the file /down exists, these ports close each connection.
+
+If the file /delay exists, a new record appears only after that many seconds. Port 5353 is a
+school's resolver in front of the name server: Unbound, which caches "no such record" for 300 s.
 """
 
 import base64
@@ -19,6 +22,12 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 
+def publish(action, record):
+    data = json.dumps({"host": record["fqdn"], "value": record["value"]}).encode()
+    direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    direct.open(f"http://127.0.0.1:8055/{action}", data).close()
+
+
 class Provider(BaseHTTPRequestHandler):
     def do_POST(self):
         record = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
@@ -28,9 +37,10 @@ class Provider(BaseHTTPRequestHandler):
             # DuckDNS's errors have the token, too.
             return self.answer(401, f"the token {token} is not valid")
         action = {"/present": "set-txt", "/cleanup": "clear-txt"}[self.path]
-        data = json.dumps({"host": record["fqdn"], "value": record["value"]}).encode()
-        direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        direct.open(f"http://127.0.0.1:8055/{action}", data).close()
+        if action == "set-txt" and Path("/delay").exists():
+            threading.Timer(float(Path("/delay").read_text()), publish, (action, record)).start()
+        else:
+            publish(action, record)
         return self.answer(200, "")
 
     def answer(self, status, text):
@@ -76,6 +86,7 @@ def start_pebble(number, seconds):
 Path("/server.pem").write_text(os.environ["SERVER_PEM"])
 unused = [f"-{name}=" for name in ("http01", "https01", "doh", "tlsalpn01", "defaultIPv6")]
 subprocess.Popen(["/pebble-challtestsrv", "-dnsserver=:53", f"-defaultIPv4={sys.argv[1]}", *unused])
+subprocess.Popen(["unbound", "-d", "-c", "/unbound.conf"])
 for each in enumerate(map(int, sys.argv[2:])):
     start_pebble(*each)
 ThreadingHTTPServer(("", 8080), Provider).serve_forever()
