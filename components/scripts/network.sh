@@ -67,13 +67,17 @@ main() {
 	place=$(interface_and_network "$2")
 	[ -n "$place" ] || die "phones.$1.address is $2, but the phone has $(addresses);" \
 		"write the address that the other phones reach, or set it with cloudlet:wifi.static"
+	text=$(rules "${place% *}" "${place#* }" "$2" "$3")
 	if ! firewall_drops; then
+		# Any package that needs nftables switches postmarketOS's firewall on for the next boot.
+		if have apk; then
+			put_file "$FIREWALL_FILE" 644 "$text" || true
+		fi
 		echo "no firewall blocks the swarm"
 		return
 	fi
 	is_loaded_at_boot || die "the phone's firewall blocks the swarm, and does not read" \
 		"${FIREWALL_FILE%/*} at boot. Open 2377/tcp, 7946/tcp, 7946/udp and $3/udp there, or include that folder"
-	text=$(rules "${place% *}" "${place#* }" "$2" "$3")
 	if put_file "$FIREWALL_FILE" 644 "$text" || ! is_loaded "$2" "$3"; then
 		{ firewall_removals && cat "$FIREWALL_FILE"; } | nft -f -
 		echo "the firewall now lets in the swarm from ${place#* } on ${place% *}, and lets containers out"

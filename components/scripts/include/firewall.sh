@@ -15,8 +15,12 @@ open_firewall() {
 		iifname \"$3\" $4 accept comment \"$2\"
 	}
 }"
-	firewall_drops || return 0
-	if put_file "$1" 644 "$rule" || firewall_lacks "$2"; then
+	if ! firewall_drops; then
+		# Any package that needs nftables switches postmarketOS's firewall on for the next boot.
+		if have apk; then
+			put_file "$1" 644 "$rule" || true
+		fi
+	elif put_file "$1" 644 "$rule" || firewall_lacks "$2"; then
 		{ firewall_rules "$2" && cat "$1"; } | nft -f -
 	fi
 }

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import pytest
-from fake_phone import FORWARDED, NETWORK, PORT, FakePhone
+from fake_phone import FORWARDED, NETWORK, PORT, FakePhone, calling
+
+from components.remote import shell
 
 
 def test_the_swarm_is_let_in_from_the_labs_network_and_lies_in_a_file(phone: FakePhone) -> None:
@@ -70,6 +72,23 @@ def test_rules_that_are_loaded_are_loaded_again_after_somebody_took_one(phone: F
     chain.write_text("".join(chain.read_text().splitlines(keepends=True)[:-1]))
     phone.is_right_for_good(*NETWORK)
     assert chain.read_text().count("cloudlet-swarm") == 3
+
+
+def test_a_firewall_that_a_package_switches_on_later_lets_the_swarm_in(phone: FakePhone) -> None:
+    phone.program("apk", "")
+    assert "no firewall" in phone.is_right_for_good(*NETWORK)
+    at_boot = phone.read("etc/nftables.d/60_cloudlet.nft")
+    phone.with_firewall()
+    phone.succeeds(*NETWORK)
+    assert phone.read("etc/nftables.d/60_cloudlet.nft") == at_boot
+
+
+def test_a_firewall_that_comes_later_lets_the_protocols_of_names_in(phone: FakePhone) -> None:
+    phone.program("apk", "")
+    call = "open_firewall /etc/nftables.d/62.nft mDNS wlan0 'udp dport 5353'"
+    done = phone.sh(phone.text(calling(shell.script("names.sh"), call)))
+    assert done.returncode == 0, done.stderr
+    assert 'iifname "wlan0" udp dport 5353 accept' in phone.read("etc/nftables.d/62.nft")
 
 
 def test_nothing_is_done_where_no_firewall_runs(phone: FakePhone) -> None:
