@@ -28,7 +28,10 @@ from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
 from pathlib import Path
 
 CONNECT_SECONDS = 5.0
-CHECK_SECONDS = 20.0
+# A slow phone needs this time. It delays no other manager, who is asked meanwhile.
+CHECK_SECONDS = 45.0
+LOGIN_SECONDS = 15.0
+GREETING_SECONDS = 20.0
 BUSY_SECONDS = 10.0
 _REFUSALS = (b"Exceeded MaxStartups", b"Not allowed at this time")
 # Ask the next manager if this one has been silent for so long.
@@ -97,7 +100,7 @@ def _connect(manager: str) -> socket.socket:
     deadline = time.monotonic() + BUSY_SECONDS
     while time.monotonic() < deadline:
         connection = socket.create_connection(place_of(manager), CONNECT_SECONDS)
-        connection.settimeout(CHECK_SECONDS)
+        connection.settimeout(GREETING_SECONDS)
         with contextlib.suppress(ConnectionResetError):
             greeting = connection.recv(255, socket.MSG_PEEK)
             if greeting and not greeting.startswith(_REFUSALS):
@@ -187,7 +190,7 @@ def _problem(swarm: str, user: str, key_file: str, manager: str) -> str:
     command = ["ssh", "-l", user, "-p", port]
     for option in ssh_options(key_file, [key]):
         command += ["-o", option]
-    command += ["-o", f"ConnectTimeout={CONNECT_SECONDS:.0f}", "-T", "--", host]
+    command += ["-o", f"ConnectTimeout={LOGIN_SECONDS:.0f}", "-T", "--", host]
     command.append(shlex.join(["docker", "info", "--format", QUESTION]))
     try:
         done = subprocess.run(

@@ -41,6 +41,8 @@ class Run:
 
         # remote/host_cache.py: how to reach each phone, by name.
         self.hosts: dict[str, Host] = {}
+        # remote/pace.py: how much longer each answer of a phone may take, by its name.
+        self.extra_seconds: dict[str, float] = {}
         # remote/logins.py: the open logins, and those under way by host and password.
         self.logins: dict[Host, list[PooledSession]] = {}
         self.logins_under_way: dict[tuple[Host, str | None], Future[None]] = {}

@@ -8,6 +8,7 @@ from concurrent.futures import Future
 from functools import partial
 from typing import TypeVar, cast
 
+from components.remote import pace
 from components.remote.ssh import Host, PhoneError
 
 from .errors import OperationError
@@ -29,7 +30,7 @@ def gather(
     ``seconds`` may be a function that gives each job its own limit. It returns earlier if all jobs
     are done, or if ``enough`` accepts the answers so far. Jobs that are not done are left out. They
     continue in a thread that does not keep the process alive, so that nobody waits for a phone that
-    hangs.
+    hangs. The limits grow if a phone turns out to be slow.
     """
     done: queue.SimpleQueue[tuple[K, T | BaseException]] = queue.SimpleQueue()
 
@@ -46,9 +47,12 @@ def gather(
     answers: Answers[K, T] = {}
     while len(answers) < len(jobs) and not enough(answers):
         last = started + max(limits[key] for key in jobs if key not in answers)
+        extra = pace.for_any_job()
         try:
-            key, result = done.get(timeout=max(last - time.monotonic(), 0.001))
+            key, result = done.get(timeout=max(last + extra - time.monotonic(), 0.001))
         except queue.Empty:
+            if pace.for_any_job() > extra:
+                continue
             break
         if isinstance(result, BaseException) and not isinstance(result, PhoneError):
             raise result

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Literal
 
-from components.remote import shell
+from components.remote import pace, shell
 from components.remote.logins import connect
 from components.remote.scripts import checked
 from components.remote.ssh import Host, PhoneError
@@ -134,7 +134,7 @@ class Survey:
 
 def survey(host: Host, *, patience: float = 8.0) -> Survey:
     """Reads the phone now; ``patience`` is how many seconds Docker and NetworkManager each may
-    take.
+    take on a quick phone.
 
     Raises:
         PhoneError: it does not answer, or does not let us in.
@@ -162,10 +162,12 @@ def _run_survey(host: Host, patience: float, *parts: str, anew: bool = False) ->
     command = _COMMAND.format(
         as_root=shell.command(*arguments, root=True), as_user=shell.command(*arguments)
     )
-    text = shell.script("survey.sh", {"SECONDS_FOR_ONE": f"{patience:.0f}"})
     with connect(host, anew=anew) as session:
+        for_one = patience + pace.for_answer(host.name)
+        text = shell.script("survey.sh", {"SECONDS_FOR_ONE": f"{for_one:.0f}"})
+        seconds = SURVEY_SECONDS + pace.for_job(host.name)
         asked_at = time.time()
-        printed = checked(session, session.run(command, text, SURVEY_SECONDS))
+        printed = checked(session, session.run(command, text, seconds))
     if "clock=" not in printed:
         raise PhoneError(f"{host.name}: the script that reads its state was ended; try again")
     return printed, asked_at

@@ -20,7 +20,7 @@ from components.project import run_log
 from components.project.hints import hint
 from components.run import current_run
 
-from . import logins
+from . import logins, pace
 from .reasons import reason
 from .ssh import Host, PhoneError, Session
 
@@ -77,7 +77,7 @@ class _Connection(http.client.HTTPConnection):
 
     def connect(self) -> None:
         channel = self._session.open_channel("docker system dial-stdio")
-        channel.settimeout(cast(float, self.timeout))
+        channel.settimeout(self._at_its_pace(cast(float, self.timeout)))
         self.sock = cast(Any, channel)
 
     @contextmanager
@@ -94,7 +94,10 @@ class _Connection(http.client.HTTPConnection):
         """From now on, each answer must come within ``seconds``."""
         self.timeout = seconds
         if self.sock is not None:
-            self.sock.settimeout(seconds)
+            self.sock.settimeout(self._at_its_pace(seconds))
+
+    def _at_its_pace(self, seconds: float) -> float:
+        return seconds + pace.for_answer(self._session.host.name)
 
 
 class Engine:
@@ -180,9 +183,10 @@ class Engine:
                 span.result = f"HTTP {response.status}"
         except (OSError, http.client.HTTPException) as error:
             self._http.close()
+            slow = ". The phone may also just be slow" if isinstance(error, TimeoutError) else ""
             raise PhoneError(
                 f"{self.phone}: Docker did not answer ({reason(error)}); check that Docker runs "
-                "on the phone, and that the phone's user is in the group docker"
+                f"on the phone, and that the phone's user is in the group docker{slow}"
             ) from None
         if response.status >= 400:
             words = _message(payload)

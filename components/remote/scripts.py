@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from . import shell
+from . import pace, shell
 from .ssh import COMMAND_SECONDS, LOST, PhoneError, Result, Session
 
 
@@ -17,12 +17,13 @@ def run_script(
     seconds: float = COMMAND_SECONDS,
 ) -> str:
     """Runs ``scripts/<name>`` on a phone. ``settings`` may contain secrets: they travel on standard
-    input.
+    input. A slow phone gets more than ``seconds``.
 
     Raises:
         PhoneError: the script failed; the text is its own message.
     """
     line = shell.command(*arguments, root=root)
+    seconds += pace.for_job(session.host.name)
     return checked(session, session.run(line, shell.script(name, settings), seconds))
 
 

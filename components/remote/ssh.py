@@ -22,7 +22,7 @@ import paramiko
 from components.project import run_log
 from components.project.hints import hint, set_secret
 
-from . import agent, shell
+from . import agent, pace, shell
 from .channels import open_session
 from .only_keys import only_keys, takes_only_keys
 from .reasons import reason
@@ -46,6 +46,7 @@ ENDS_LAST = "; exec >/dev/null 2>&1; exec cat"
 # For about 15 s after several failed logins, sshd sends this instead of its greeting. A login with
 # an unknown key counts as failed, too.
 _REFUSAL = b"Not allowed at this time"
+_MAY_BE_SLOW = " It accepts connections, so it may only be slow."
 
 
 class PhoneError(Exception):
@@ -205,13 +206,15 @@ class Session:
     def open_channel(self, command: str, *, terminal: bool = False) -> paramiko.Channel:
         """A channel on which ``command`` runs, on a terminal if asked for; you can use it like a
         socket."""
+        name, began = self.host.name, time.monotonic()
         try:
-            channel = open_session(self._transport, BANNER_SECONDS)
+            channel = open_session(self._transport, BANNER_SECONDS + pace.for_answer(name))
             if terminal:
                 channel.get_pty(term="dumb")
             channel.exec_command(command)
         except (paramiko.SSHException, OSError, EOFError) as error:
             raise _broken(self.host, error) from None
+        pace.record(name, time.monotonic() - began)
         return channel
 
     def open_port(self, port: int) -> paramiko.Channel:
@@ -270,6 +273,9 @@ def _logged_in(host: Host, password: str | None) -> Session:
                 transport.close()
                 transport, session = _handshake(host)
             _log_in(transport, host, password)
+        else:
+            # Only with the key, because a phone checks a password slowly on purpose.
+            pace.record(host.name, time.monotonic() - session.made)
     except BaseException:
         transport.close()
         raise
@@ -309,22 +315,27 @@ def _handshake(host: Host) -> tuple[paramiko.Transport, Session]:
     # command takes 95 ms instead of 5.
     raw.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     try:
-        raw.settimeout(BANNER_SECONDS)
+        raw.settimeout(BANNER_SECONDS + pace.for_answer(host.name))
         greeting = raw.recv(255, socket.MSG_PEEK)
         _check_refusal(host, greeting)
     except OSError as error:
         raw.close()
-        raise _unreachable(host, f"SSH to it failed ({reason(error)})") from None
+        advice = _MAY_BE_SLOW if isinstance(error, TimeoutError) else ""
+        raise _unreachable(host, f"SSH to it failed ({reason(error)})", advice) from None
     except PhoneError:
         raw.close()
         raise
+    if greeting:
+        pace.record(host.name, time.monotonic() - made)
+    seconds = BANNER_SECONDS + pace.for_answer(host.name)
     transport = paramiko.Transport(raw)
-    transport.banner_timeout = BANNER_SECONDS
+    transport.banner_timeout = seconds
+    transport.handshake_timeout = max(seconds, transport.handshake_timeout)
     transport.auth_timeout = LOGIN_SECONDS
     # One key type only, so that every later tool sees the key that first contact recorded.
     transport.get_security_options().key_types = [HOST_KEY_TYPE]
     try:
-        transport.start_client(timeout=BANNER_SECONDS)
+        transport.start_client(timeout=seconds)
         key = transport.get_remote_server_key()
     except (paramiko.SSHException, OSError, EOFError) as error:
         transport.close()

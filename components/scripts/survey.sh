@@ -6,8 +6,6 @@
 SECONDS_FOR_ONE=${SECONDS_FOR_ONE:-8}
 # A manager that was removed while it ran asks the others for 20 s before it answers.
 REMOVED_MANAGER_SECONDS=25
-# A Docker that does not print its version in this time hangs.
-VERSION_SECONDS=3
 
 # first_line FILE
 first_line() {
@@ -96,8 +94,9 @@ engine() {
 		return
 	fi
 	info=$(docker_info "$SECONDS_FOR_ONE") || true
-	if ! has_version && bounded "$VERSION_SECONDS" docker version >/dev/null 2>&1; then
-		info=$(docker_info "$REMOVED_MANAGER_SECONDS") || true
+	# A Docker that does not even print its version hangs.
+	if ! has_version && bounded "$SECONDS_FOR_ONE" docker version >/dev/null 2>&1; then
+		info=$(docker_info $((REMOVED_MANAGER_SECONDS + SECONDS_FOR_ONE))) || true
 	fi
 	if has_version; then
 		printf 'docker=running\n%s\n' "$info"

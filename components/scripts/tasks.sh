@@ -3,12 +3,14 @@
 #   report [PID,CONTAINER,NAME]...   prints `now SECONDS`, Docker's log lines about failed tasks, `unhealthy SERVICE`, and
 #                                    `name NAME ADDRESS...` with what each name means to the task with that process
 #   connect PID CONTAINER PORT       connects standard input and output to this port of the task
+# EXTRA_SECONDS, in a line before this text, lengthens the time limits on a slow phone.
 # shellcheck shell=sh
 
 # Under `compose:`, a health check has endless retries, so Docker still calls such a task healthy.
 UNHEALTHY='{{if ge .State.Health.FailingStreak 3}}unhealthy {{index .Config.Labels "com.docker.swarm.service.name"}}{{end}}'
 
-DOCKER_ANSWER_SECONDS=10
+DOCKER_ANSWER_SECONDS=$((10 + ${EXTRA_SECONDS:-0}))
+LOOK_UP_SECONDS=$((3 + ${EXTRA_SECONDS:-0}))
 # Docker's name server, as a task sees it.
 NAME_SERVER=127.0.0.11
 
@@ -28,7 +30,7 @@ look_up() {
 	local addresses=''
 	local answer word
 	is_there "$1" "$2" || return 0
-	answer=$(busybox nsenter -t "$1" -n busybox nslookup -type=a -timeout=3 "$3." "$NAME_SERVER" 2>&1) || true
+	answer=$(busybox nsenter -t "$1" -n busybox nslookup -type=a "-timeout=$LOOK_UP_SECONDS" "$3." "$NAME_SERVER" 2>&1) || true
 	is_there "$1" "$2" || return 0
 	case $answer in
 	*'nsenter:'* | *'applet not found'* | *'Usage:'*) die "$answer" ;;

@@ -11,6 +11,7 @@ from fake_phone import SHELLS, FakePhone
 
 from components.project import run_log
 from components.project.hints import LAB
+from components.remote import pace
 from components.run import Run, begin_run
 
 
@@ -26,6 +27,12 @@ def no_lab(monkeypatch: pytest.MonkeyPatch) -> None:
 def own_run() -> Run:
     """No test sees the logins, answers or log of an earlier one."""
     return begin_run()
+
+
+@pytest.fixture(autouse=True)
+def quick_phones(monkeypatch: pytest.MonkeyPatch) -> None:
+    """On a busy computer, a test's own SSH server would count as a slow phone."""
+    monkeypatch.setattr(pace, "LONGEST_SECONDS", 0.0)
 
 
 @pytest.fixture(autouse=True)

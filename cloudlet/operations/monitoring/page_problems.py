@@ -15,7 +15,7 @@ from cloudlet.operations.parallel import first_answer, gather
 from cloudlet.operations.problems import Problem
 from cloudlet.operations.services.running import SwarmSnapshot
 from components.project.hints import hint
-from components.remote import logins
+from components.remote import logins, pace
 from components.remote.reasons import reason
 from components.remote.ssh import ENDS_LAST, Host
 from components.remote.tunnel import copy
@@ -31,7 +31,14 @@ _NO_MANAGER = "no manager answers"
 
 def probe_pages(lab: DeployedLab) -> dict[str, str]:
     """By title, the reason why a page does not answer, or an empty text."""
-    jobs = {title: partial(_fault, lab, address) for title, address in lab.pages.items()}
+
+    def ask(address: str) -> str:
+        known = pace.for_any_job()
+        fault = _fault(lab, address)
+        # The first question went out before any phone had shown how slow it is.
+        return _fault(lab, address) if fault == _TOO_LATE and pace.for_any_job() > known else fault
+
+    jobs = {title: partial(ask, address) for title, address in lab.pages.items()}
     answers = gather(jobs, 2 * SECONDS + ANSWER_SECONDS)
     return {title: str(answers.get(title, _TOO_LATE)) for title in jobs}
 
@@ -68,7 +75,7 @@ def _fault(lab: DeployedLab, address: str) -> str:
 
 def _directly(address: str, port: int) -> socket.socket:
     connection = socket.create_connection((address, port), SECONDS)
-    connection.settimeout(ANSWER_SECONDS)
+    connection.settimeout(ANSWER_SECONDS + pace.for_any_job())
     return connection
 
 
@@ -114,5 +121,5 @@ def _through(managers: Sequence[Host], address: str, port: int) -> Generator[soc
     with here, there, logins.connect(manager) as session, session.open_channel(line) as far:
         for source, target in ((there, far), (far, there)):
             threading.Thread(target=copy, args=(source, target), daemon=True).start()
-        here.settimeout(ANSWER_SECONDS)
+        here.settimeout(ANSWER_SECONDS + pace.for_answer(manager.name))
         yield here

@@ -133,7 +133,7 @@ def _without_docker(phone: str, state: str) -> str:
             return f"Docker is missing; `{hint('refresh up')}` installs it"
         case "silent":
             return (
-                "Docker does not answer; if this does not change, reboot the phone with "
+                "Docker is slow or does not answer; if this does not change, reboot the phone with "
                 f"`{hint('drill-reboot', phone=phone)}`"
             )
         case _:

@@ -13,7 +13,7 @@ from cloudlet.operations.parallel import gather
 from cloudlet.operations.problems import Problem
 from cloudlet.operations.services.running import SwarmSnapshot, Task, seconds_of
 from components.project.hints import hint
-from components.remote import logins
+from components.remote import logins, pace
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError
 
@@ -51,7 +51,7 @@ def collect(
         if node.phone in hosts and node.state == "ready"
     }
     answers = gather(jobs, SECONDS)
-    late = f"did not answer within {SECONDS:.0f} s"
+    late = f"is slow, and did not answer within {SECONDS:.0f} s"
     return {name: answers.get(name) or PhoneError(f"{name} {late}") for name in jobs}
 
 
@@ -79,7 +79,9 @@ def dns_queries(running: SwarmSnapshot, node: str) -> list[str]:
 
 def _ask(host: Host, asked: Sequence[str]) -> TaskReport:
     with logins.connect(host) as session:
-        return parse(host.name, run_script(session, SCRIPT, "report", *asked, seconds=SECONDS))
+        extra = {"EXTRA_SECONDS": f"{pace.for_answer(host.name):.0f}"}
+        printed = run_script(session, SCRIPT, "report", *asked, settings=extra, seconds=SECONDS)
+    return parse(host.name, printed)
 
 
 def parse(phone: str, text: str) -> TaskReport:

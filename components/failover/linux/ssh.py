@@ -11,8 +11,9 @@ from .btrfs import BtrfsStore
 
 # It keeps each connection for later requests, because sshd logs each login to the flash.
 _SSH = ("ssh", "-F", f"{PLACE}/ssh_config")
-# A snapshot gets a connection of its own, so that no lease waits behind it.
-_FOR_DATA = ("-C", "-S", "none", "-o", "ServerAliveInterval=15")
+# A snapshot gets a connection of its own, so that no lease waits behind it. So its login may
+# also take as long as a slow phone needs.
+_FOR_DATA = ("-C", "-S", "none", "-o", "ServerAliveInterval=15", "-o", "ConnectTimeout=30")
 _CONNECTION_FAILED = 255
 
 

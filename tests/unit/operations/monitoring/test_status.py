@@ -124,7 +124,8 @@ def test_a_phone_that_left_is_no_member_whatever_the_list_still_says() -> None:
         ("missing", "Docker is missing; `make refresh up` installs it"),
         (
             "silent",
-            "Docker does not answer; if this does not change, reboot the phone with `make "
+            "Docker is slow or does not answer; if this does not change, reboot the phone with "
+            "`make "
             "drill-reboot PHONE=phone-2`",
         ),
     ],
