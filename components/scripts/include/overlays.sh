@@ -18,6 +18,8 @@ FACTS_FORMAT='{{$id := printf "%.10s" .ID}}{{if .Containers}}{{$id}} network {{.
 # The caller sets these two: what `describe` printed, and the phone's address in the swarm.
 facts=''
 own_address=''
+# On a slow phone, the caller gives each answer so many seconds more.
+extra_seconds=0
 
 overlays() {
 	local file
@@ -54,14 +56,16 @@ each_overlay() (
 # answers NAMESPACE ADDRESS. A task's kernel answers a ping, whatever its program does.
 answers() {
 	local pings=0
-	until busybox nsenter "-n$1" busybox ping -c 1 -W 1 "$2" >/dev/null; do
+	until busybox nsenter "-n$1" busybox ping -c 1 -W $((1 + extra_seconds)) "$2" >/dev/null; do
 		pings=$((pings + 1))
 		[ "$pings" -lt "$PINGS" ] || return 1
 	done
 }
 
 # resolves NAMESPACE NAME
-resolves() { busybox nsenter "-n$1" busybox nslookup -type=a -timeout=3 "$2." 127.0.0.11 | grep -q ^Name:; }
+resolves() {
+	busybox nsenter "-n$1" busybox nslookup -type=a "-timeout=$((3 + extra_seconds))" "$2." 127.0.0.11 | grep -q ^Name:
+}
 
 # Prints the phones in $facts that do not answer on the wifi.
 unreachable_peers() (

@@ -37,6 +37,9 @@ PAUSE_STEP_SECONDS=60
 PAUSE_LIMIT_SECONDS=10800
 
 HUNG_SECONDS=15
+# A slow phone gets this many seconds more for each second that Docker's command needs to start, up to the limit.
+SLOW_FACTOR=30
+LONGEST_EXTRA_SECONDS=120
 LIST_NODES_SECONDS=10
 REJOIN_SECONDS=60
 # After a restart, the phone keeps the lock this long, so that its tasks can start.
@@ -61,6 +64,25 @@ last_restart=0
 restart_pause=0
 
 seconds_up() { cut -d . -f 1 /proc/uptime; }
+
+# Prints how many seconds more an answer may take on this phone now. `docker --version` asks no daemon, so only a slow
+# or busy phone delays it. The first second does not count, because the clock may just have ticked.
+slowness() {
+	local began extra
+	began=$(seconds_up)
+	docker --version >/dev/null 2>&1
+	extra=$((($(seconds_up) - began - 1) * SLOW_FACTOR))
+	echo $((extra < 0 ? 0 : extra > LONGEST_EXTRA_SECONDS ? LONGEST_EXTRA_SECONDS : extra))
+}
+
+docker_hangs() {
+	local extra
+	if timeout "$HUNG_SECONDS" docker version >/dev/null 2>&1; then
+		return 1
+	fi
+	extra=$(slowness)
+	[ "$extra" -eq 0 ] || ! timeout $((HUNG_SECONDS + extra)) docker version >/dev/null 2>&1
+}
 
 unlock() { ip address del "$MUTEX/32" dev lo 2>/dev/null; }
 
@@ -139,7 +161,10 @@ find_misses() {
 	networks=$(printf '%s\n' "$1" "$network_misses" | cut -d ' ' -f 1 | sort -u)
 	# shellcheck disable=SC2086 # a list of networks
 	facts=$(describe --verbose $networks)
-	network_misses=$(each_overlay overlay_misses)
+	network_misses=$(
+		extra_seconds=$(slowness)
+		each_overlay overlay_misses
+	)
 	misses=$(
 		echo "$network_misses" | sed -n 's/^[^ ]* //p'
 		if is_cut_off "$addresses"; then
@@ -196,7 +221,7 @@ check() {
 	# This question comes first, because systemd's socket starts a stopped Docker at any request.
 	if ! service_do status docker; then
 		forget_checks
-	elif ! timeout "$HUNG_SECONDS" docker version >/dev/null 2>&1; then
+	elif docker_hangs; then
 		miss_only "$HUNG"
 	elif docker_rules_are_gone; then
 		miss_only "$CLOSED"

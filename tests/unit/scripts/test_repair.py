@@ -12,6 +12,7 @@ from components.remote import shell
 WATCHDOG = shell.program("watchdog.sh")
 # Each fault is a file in $STATE. This phone is 10.0.0.11, and its network has four phones.
 _DOCKER = """
+[ "$1" != --version ] || exec touch $STATE/started
 [ ! -e $STATE/hung ] || exit 124
 case $* in
 *NodeAddr*) printf '%s\\n' 10.0.0.11 10.0.0.11:2377 10.0.0.12:2377 ;;
@@ -35,6 +36,7 @@ case $* in
 *ping*10.20.1.3) [ ! -e $STATE/no_link ] && [ ! -e $STATE/no_route ] ;;
 *ping*10.20.1.9) [ ! -e $STATE/leftover ] && [ ! -e $STATE/no_route ] ;;
 *ping*10.0.0.12) [ ! -e $STATE/split ] ;;
+*nslookup*-timeout=3\\ *) [ -e $STATE/slow ] || [ -e $STATE/no_name ] || echo 'Name: web_db' ;;
 *nslookup*) [ -e $STATE/no_name ] || echo 'Name: web_db' ;;
 arping*) [ ! -e $STATE/locked ] || echo 'Unicast reply from 198.51.100.1' ;;
 esac
@@ -59,7 +61,11 @@ sleep() {{
 	*) next_check "$1" ;;
 	esac
 }}
-seconds_up() {{ echo $clock; }}
+seconds_up() {{
+	late=0
+	if [ -e $STATE/slow ] && rm $STATE/started 2>/dev/null; then late=3; fi
+	echo $((clock + late))
+}}
 date() {{ echo $clock; }}
 kill() {{ :; }}
 service_do() {{ [ -e $STATE/docker.on ]; }}
@@ -117,6 +123,21 @@ def test_a_miss_that_lasts_restarts_docker(phone: FakePhone, fault: str, target:
 
 def test_a_phone_whose_checks_are_slow_restarts_after_three_of_them(phone: FakePhone) -> None:
     assert list(restarts(phone, "no_name", seconds=150, faults="clock=$((clock + 35))")) == [145]
+
+
+# On the slow phone, Docker's command starts after 3 s, and Docker answers after 20 s.
+_SLOW_TIMEOUT = '[ "$1" -gt 20 ] || [ "$3" != version ] || exit 124\nshift\nexec "$@"\n'
+
+
+@pytest.mark.parametrize(
+    ("faults", "targets"), [((), []), (("hung",), ["its Docker"]), (("no_name",), ["web_db"])]
+)
+def test_a_slow_phone_restarts_docker_only_for_a_real_fault(
+    phone: FakePhone, faults: tuple[str, ...], targets: list[str]
+) -> None:
+    phone.program("timeout", _SLOW_TIMEOUT)
+    found = restarts(phone, "slow", *faults, seconds=100)
+    assert [*found.values()] == [f"it could not reach {it}" for it in targets]
 
 
 def test_docker_stays_if_the_exchange_of_names_helps(phone: FakePhone) -> None:
