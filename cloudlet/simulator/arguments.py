@@ -79,7 +79,8 @@ def phone(
     newer_docker: Path | None = None,
     closed: bool = False,
 ) -> list[str]:
-    """``capabilities`` is the first of CAPABILITIES for which `probe` succeeds.
+    """``capabilities`` is the first of CAPABILITIES for which `probe` succeeds, and the limits
+    of a slow phone.
 
     `modules` says whether this computer has the folder MODULES: Docker would create an empty one.
     `newer_docker` is the folder with another Docker, for phones that have one.

@@ -9,7 +9,8 @@ DEFAULT = "sudo"
 # How a user becomes root; a phone has one of these.
 _ROOT = (DEFAULT, "sudo-rs", "doas")
 _NEWER_DOCKER = "docker-29"
-_ADDITIONS = ("systemd", "firewall", "apk", "wrong-clock", _NEWER_DOCKER, "wired")
+_SLOW = "slow"
+_ADDITIONS = ("systemd", "firewall", "apk", "wrong-clock", _NEWER_DOCKER, "wired", _SLOW)
 # One word for everything that a release of postmarketOS has.
 _RELEASES = {"nura": ("sudo-rs", "systemd", "firewall", "apk")}
 WORDS = (*_ROOT, *_ADDITIONS, *_RELEASES)
@@ -32,6 +33,10 @@ class Kind:
     @property
     def has_newer_docker(self) -> bool:
         return _NEWER_DOCKER in self.words
+
+    @property
+    def is_slow(self) -> bool:
+        return _SLOW in self.words
 
 
 def parse(text: str) -> Kind:

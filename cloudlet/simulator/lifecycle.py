@@ -13,7 +13,16 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TypeVar
 
-from cloudlet.simulator import arguments, kinds, machine_images, newer_docker, ports, registry, ssh
+from cloudlet.simulator import (
+    arguments,
+    kinds,
+    machine_images,
+    newer_docker,
+    ports,
+    registry,
+    slowness,
+    ssh,
+)
 from cloudlet.simulator.docker import Container, DockerCli
 from cloudlet.simulator.engine import LocalDaemon
 from cloudlet.simulator.errors import LabError
@@ -271,6 +280,8 @@ class Lifecycle:
         modules = docker.system.exists(arguments.MODULES)
         newer = any(kind_of.get(phone.name, Kind()).has_newer_docker for phone in phones)
         engine = newer_docker.ensure(docker, self.log) if newer else None
+        slow = any(kind_of.get(phone.name, Kind()).is_slow for phone in phones)
+        limits = slowness.limits(docker, image, capabilities, self.log) if slow else []
 
         def create(phone: SimulatedPhone) -> None:
             kind = kind_of.get(phone.name, Kind())
@@ -279,7 +290,7 @@ class Lifecycle:
                 phone,
                 kind,
                 image,
-                capabilities,
+                [*capabilities, *(limits if kind.is_slow else ())],
                 modules=modules,
                 newer_docker=engine if kind.has_newer_docker else None,
                 closed=self._closed_mark.exists(),

@@ -27,6 +27,8 @@ _PORT_ROW = re.compile(r"^\| (\w+/(?:tcp|udp).*?) \| (.*?) \| (.*?) \|", re.MULT
 _FIRST_RANDOM = 32768
 # The name server that this computer's Docker gives to each container.
 _SIMULATION = ipaddress.ip_address("127.0.0.11")
+# postmarketOS has it without cloudlet.
+_OWN_NAME_SERVER = ("127.0.0.1", 53)
 
 
 @contextmanager
@@ -120,8 +122,8 @@ def listening(lab: Lab, phone: str) -> dict[str, bool]:
                 int(word, 16).to_bytes(4, sys.byteorder) for word in re.findall("." * 8, written)
             ]
             address = ipaddress.ip_address(b"".join(words))
-            if address != _SIMULATION:
-                number = int(port, 16)
+            number = int(port, 16)
+            if address != _SIMULATION and (str(address), number) != _OWN_NAME_SERVER:
                 name = f"{number if number < _FIRST_RANDOM else 'random'}/{kind}"
                 found[name] = found.get(name, False) or not address.is_loopback
     return found

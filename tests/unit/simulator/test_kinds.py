@@ -18,6 +18,7 @@ from cloudlet.simulator.kinds import Kind
         ("firewall,sudo-rs", ("sudo-rs", "firewall")),
         ("wrong-clock,nura", ("sudo-rs", "systemd", "firewall", "apk", "wrong-clock")),
         ("docker-29", ("sudo", "docker-29")),
+        ("slow,doas", ("doas", "slow")),
         ("wired", ("sudo", "systemd", "wired")),
     ],
 )

@@ -60,6 +60,8 @@ def old_tasks(lab, tmp_path_factory):
     if reason := released.missing():
         pytest.skip(reason)
     lab.lab("replace", "phone-1", "--kind=nura").ok()
+    # The old release cannot publish port 53 beside the phone's own server. `updated` starts one.
+    lab.on("phone-1", "kill $(pidof dnsmasq)")
     real_programs.provide(["dnsmasq"], tmp_path_factory.mktemp("images"))
     (lab.folder / "hole.yml").write_text(STACK)
     ssh = lab.value("ssh")
