@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from ipaddress import IPv4Address
 from typing import Any
 
 import pulumi
@@ -71,6 +72,9 @@ class PhoneArgs:
     """The battery's temperature in °C above which the phone is drained; 100 means never."""
     dns_port: int = 0
     """The published port that gets the network's questions for port 53; 0 means none."""
+    closed_to_tunnels: tuple[str, ...] = ()
+    """The IPv4 addresses that no container in the network ``cloudlet-public`` may reach. If there
+    are any, the phone's own addresses are closed, too."""
     key_in_agent: bool = False
     """Whether ssh-agent has the key, as it must if the key has a passphrase."""
     admission: Admission = field(default_factory=Admission)
@@ -87,6 +91,8 @@ class PhoneArgs:
             check_choice("PhoneArgs.cleanup", each, Cleanup)
         check_range("PhoneArgs.data_path_port", self.data_path_port, 1024, 49151)
         check_range("PhoneArgs.dns_port", self.dns_port, 0, 65535)
+        for address in self.closed_to_tunnels:
+            IPv4Address(address)
         check_range("PhoneArgs.ceiling", self.ceiling, 1, battery.FULL)
         check_range("PhoneArgs.drain_below", self.drain_below, 0, battery.FULL)
         check_range("PhoneArgs.drain_above", self.drain_above, 1, battery.HOTTEST)
@@ -203,6 +209,7 @@ class Phone(pulumi.ComponentResource):
                     # Older states lack this key, and their plan must not name it as a change.
                     **({"battery.untriedSwitches": True} if args.untried_switches else {}),
                     **({"a name server on port 53": True} if args.dns_port else {}),
+                    **({"a tunnel": True} if args.closed_to_tunnels else {}),
                 },
             ),
             pulumi.ResourceOptions(parent=self, depends_on=steps),
@@ -238,6 +245,7 @@ class Phone(pulumi.ComponentResource):
             variables={
                 "UNTRIED_SWITCHES": "yes" if args.untried_switches else "",
                 "DNS_PORT": str(args.dns_port),
+                "CLOSED_TO_TUNNELS": " ".join(sorted(args.closed_to_tunnels)),
             },
         )
         self._steps["programs"] = script.digest()
@@ -253,6 +261,7 @@ def _enabled_programs(args: PhoneArgs) -> list[str]:
         "keep_reserves": watchdog,
         "limit_charging": args.ceiling < battery.FULL,
         "share_dns_port": bool(args.dns_port),
+        "confine_tunnels": bool(args.closed_to_tunnels),
         "drain_phones": battery.drains(args.drain_below, args.drain_above),
     }
     return [name for name, on in switches.items() if on]

@@ -25,6 +25,7 @@ from components.images.lab_images import registry_place
 from components.images.lock_file import LockFile
 from components.images.registry_place import RegistryPlace
 from components.members.swarm_init import SwarmSettings
+from components.names import public
 from components.phone import PhoneArgs, Wifi
 from components.phones import battery, copy_places, daemon_json
 from components.phones.copy_places import ssh_place
@@ -106,7 +107,7 @@ def read(
     except (config.ConfigError, compose.ComposeError, image_lock.LockError) as error:
         raise pulumi.RunError(str(error)) from None
     return LabArgs(
-        phones=_phones(lab, root, has_name_server=dns_port.is_wanted(specs.values())),
+        phones=_phones(lab, root, specs),
         password=_password(lab.password),
         roles={name: phone.role for name, phone in lab.phones.items()},
         labels={name: dict(phone.labels) for name, phone in lab.phones.items()},
@@ -161,7 +162,11 @@ def _lab(
     return lab
 
 
-def _phones(lab: config.LabConfig, root: Path, *, has_name_server: bool) -> dict[str, PhoneArgs]:
+def _phones(
+    lab: config.LabConfig, root: Path, specs: Mapping[str, StackSpec]
+) -> dict[str, PhoneArgs]:
+    has_name_server = dns_port.is_wanted(specs.values())
+    closed_to_tunnels = public.closed_to_tunnels(lab, specs)
     key_file = lab.ssh.private_key_file
     login = ssh_login.read(lab.ssh)
     drains = battery.drains(lab.battery.drain_below, lab.battery.drain_above)
@@ -196,6 +201,7 @@ def _phones(lab: config.LabConfig, root: Path, *, has_name_server: bool) -> dict
             drain_below=lab.battery.drain_below,
             drain_above=lab.battery.drain_above,
             dns_port=dns_port.SPARE_PORT if has_name_server else 0,
+            closed_to_tunnels=closed_to_tunnels,
             wifi=_wifi(phone.wifi, phone.address),
             cleanup=tuple(sorted(lab.cleanup)),
         )

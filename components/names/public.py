@@ -66,6 +66,12 @@ def own_stacks(
     return {PUBLIC_STACK: spec}
 
 
+def closed_to_tunnels(lab: LabConfig, stacks: Mapping[str, StackSpec]) -> tuple[str, ...]:
+    """The addresses at which the lab publishes ports; none in a lab without a tunnel."""
+    addresses = (*(phone.address for phone in lab.phones.values()), lab.floating_address)
+    return tuple(filter(None, addresses)) if _tunnels(stacks) else ()
+
+
 def problems(
     names: Names, routes: Sequence[Route], stacks: Mapping[str, StackSpec], secrets: Collection[str]
 ) -> Iterator[str]:

@@ -52,6 +52,10 @@ main() {
 	if [ -z "${SHARE_DNS_PORT-}" ]; then
 		remove_dns_rules
 	fi
+	if [ -n "${CONFINE_TUNNELS-}" ]; then
+		need_nft
+	fi
+	keep confine-tunnels "${CONFINE_TUNNELS-}" "Keeps tunnels from the lab's published ports" "${CLOSED_TO_TUNNELS-}"
 	# After all files are written, because each init system then reads all services anew.
 	for program in $programs; do
 		start_service "${program%:*}" "${program#*:}"

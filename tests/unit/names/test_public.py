@@ -217,3 +217,13 @@ def test_the_plan_warns_of_a_public_name_in_a_private_domain(tmp_path):
     (line,) = published(tmp_path, domain="school.internal").warnings
     assert line.startswith("domain: the internet cannot look up school.internal")
     assert read(tmp_path, domain="school.internal").warnings == ()
+
+
+@pytest.mark.parametrize("kind", TUNNELS)
+def test_each_phone_closes_all_addresses_of_the_lab_to_a_tunnel(tmp_path, kind):
+    lab = with_tunnel(tmp_path, kind)
+    addresses = {*(it.address for it in lab.phones.values()), lab.floating_address} - {None}
+    assert [set(it.closed_to_tunnels) for it in lab.phones.values()] == [addresses] * len(
+        lab.phones
+    )
+    assert not any(it.closed_to_tunnels for it in published(tmp_path).phones.values())

@@ -54,6 +54,13 @@ API = """
     configs: [{source: tls, target: /tls.pem}]
 configs: {tls: {file: tls.pem}}
 """
+PUBLISHED = 8088
+FILES = f"""
+  files:
+    <<: *web
+    ports: ["{PUBLISHED}:80"]
+    deploy: {{}}
+"""
 ON_MANAGERS = "services: {ssh: {deploy: {placement: {constraints: [node.role == manager]}}}}"
 
 
@@ -109,7 +116,7 @@ class Server:
 def configure(lab, *, public, host_key=""):
     before = yaml.safe_load(lab.config.read_text())["config"]
     stacks = {}
-    for name, text in (("wiki", APP + API), ("notes", APP)):
+    for name, text in (("wiki", APP + API), ("notes", APP + FILES)):
         (lab.folder / f"{name}.yml").write_text(text)
         stacks[name] = {"file": str(lab.folder / f"{name}.yml"), "variables": {"TITLE": name}}
     if host_key:
@@ -279,10 +286,42 @@ def test_in_the_swarms_networks_the_tunnel_reaches_only_the_proxy_for_public_nam
         assert lab.on("phone-1", forwards) == "0\n"
 
 
-def test_the_tunnel_still_reaches_published_ports_as_docs_security_says(lab):
-    connect = f"busybox nc -w 3 {NAMES.phone(1).address} 443 </dev/null && echo open"
-    inside = f"docker exec {container('tunnel_ssh')} sh -c '{connect}'"
-    assert lab.on(phones_of(lab, "tunnel_ssh")[0], inside) == "open\n"
+def answering(lab, phone, service):
+    """The published ports that accept a connection from the phone's container of this service. It
+    tries each phone's address, and each other address of its own phone."""
+    own = lab.on(phone, "ip -o -4 address show scope global")
+    addresses = {it["address"] for it in lab.value("phones").values()}
+    addresses |= {*re.findall(r"inet ([\d.]+)", own)}
+    tries = " ".join(
+        f"busybox nc -w 3 {address} {port} </dev/null >/dev/null 2>&1 && echo {address}:{port} &"
+        for address in addresses
+        for port in (80, 443, PUBLISHED)
+    )
+    script = f"for task in $(docker ps -q -f name={service}); do "
+    process = "$(docker inspect -f {{.State.Pid}} $task)"
+    script += f"nsenter -t {process} -n -S 65534 sh -c '{tries} wait'; echo tried; done"
+    return set(lab.on(phone, script).split())
+
+
+def test_no_private_name_and_no_published_port_answers_in_the_tunnels_container(lab, server):
+    managers = [NAMES.phone_named(phone).address for phone in MANAGERS]
+    published = {f"{managers[0]}:{PUBLISHED}", *(f"{it}:443" for it in managers)}
+    assert answering(lab, "phone-4", "wiki_web") >= published
+    tunnels = phones_of(lab, "tunnel_ssh")
+    assert [answering(lab, phone, "tunnel_ssh") for phone in tunnels] == [{"tried"}] * 2
+
+    # A new task, which no `up` has seen.
+    phone, task = tunnels[0], "docker ps -q -f name=tunnel_ssh"
+    old = {lab.on(it, task) for it in tunnels}
+    lab.on(phone, f"docker kill $({task})")
+
+    def with_new_task():
+        return [it for it in MANAGERS if lab.on(it, task) not in {"", *old}]
+
+    assert wait_for(with_new_task, 60)
+    assert wait_for(server.has_both_tunnels, 60)
+    # The rules follow the start by a moment.
+    assert wait_for(lambda: answering(lab, with_new_task()[0], "tunnel_ssh") == {"tried"}, 10)
 
 
 def test_the_tunnels_key_gets_no_shell_and_no_other_port_on_the_server(lab):
