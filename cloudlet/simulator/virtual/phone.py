@@ -10,7 +10,7 @@ from cloudlet.simulator import ports, ssh
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.system import Log, System
 from cloudlet.simulator.topology import SimulatedLab
-from cloudlet.simulator.virtual import disk_image, place, qemu, saved_state
+from cloudlet.simulator.virtual import disk_image, place, qemu, saved_state, zram
 
 # Long enough for a busy computer.
 ANSWER_SECONDS = 300.0
@@ -53,6 +53,7 @@ class VirtualPhone:
         machine.start(self.system, booted / "disk.qcow2", booted / "state")
         # Its clock continues from the moment when its state was saved.
         self.run(f"date -s @{time.time():.0f}")
+        self.run(zram.SCRIPT, ANSWER_SECONDS)
         if not ssh.answers(self.lab.loopback, place.CABLE_PORT, ANSWER_SECONDS, ANSWER_SECONDS):
             raise LabError(
                 f"the virtual phone does not answer on its cable within {ANSWER_SECONDS:.0f} s; "

@@ -36,20 +36,54 @@ bytes_for_containers() {
 	}' /proc/meminfo
 }
 
-# Fails while the containers use more than their limit, because the limit would kill one of them.
-protect_memory() {
-	local unit bytes
-	# With systemd and cgroups of version 2, the containers have no common parent. So the daemons get a minimum instead.
-	if [ "$limit" = memory.max ] && booted_with_systemd; then
-		for unit in system.slice:208M docker:128M containerd:48M sshd:16M ssh:16M NetworkManager:16M; do
-			systemctl set-property --runtime "${unit%:*}" "MemoryMin=${unit#*:}"
-		done
-		return 0
+# Whether the containers are in systemd's system.slice, together with the daemons, instead of $group.
+shares_slice() {
+	[ "$limit" = memory.max ] && booted_with_systemd && ! grep -qs cgroupdriver=cgroupfs /etc/docker/daemon.json
+}
+
+# uses_at_most BYTES CGROUP
+uses_at_most() { awk -v most="$1" '/^(anon|total_rss) / && $2 > most + 0 { exit 1 }' "$2/memory.stat"; }
+
+# write_swap_limit VERSION_2 VERSION_1. Version 1 limits the sum of memory and swap. Some kernels cannot limit swap.
+write_swap_limit() {
+	if [ -e "$group/memory.swap.max" ]; then
+		echo "$1" >"$group/memory.swap.max"
+	elif [ -e "$group/memory.memsw.limit_in_bytes" ]; then
+		echo "$2" >"$group/memory.memsw.limit_in_bytes"
 	fi
+}
+
+protect_daemons() {
+	local unit
+	[ "$limit" = memory.max ] && booted_with_systemd || return 0
+	for unit in system.slice:208M docker:128M containerd:48M sshd:16M ssh:16M NetworkManager:16M; do
+		systemctl set-property --runtime "${unit%:*}" "MemoryMin=${unit#*:}"
+	done
+}
+
+# The containers get no swap: postmarketOS swaps into memory (zram), which counts against no limit, and so would fill
+# the reserve. Fails while the containers use more than their limit, because the limit would kill one of them.
+limit_containers() {
+	local bytes
 	bytes=$(bytes_for_containers)
+	if shares_slice; then
+		uses_at_most "$bytes" /sys/fs/cgroup/system.slice || return
+		systemctl set-property --runtime system.slice "MemoryMax=$bytes" MemorySwapMax=0
+		return
+	fi
 	mkdir -p "$group" || return
-	awk -v most="$bytes" '/^(anon|total_rss) / && $2 > most + 0 { exit 1 }' "$group/memory.stat" || return
-	echo "$bytes" >"$group/$limit"
+	uses_at_most "$bytes" "$group" || return
+	echo "$bytes" >"$group/$limit" || return
+	write_swap_limit 0 "$bytes"
+}
+
+lift_limits() {
+	if shares_slice; then
+		systemctl set-property --runtime system.slice MemoryMax=infinity MemorySwapMax=infinity
+		return
+	fi
+	write_swap_limit max -1
+	echo "$none" >"$group/$limit"
 }
 
 # The kernel kills the largest process, which is dockerd if a service has many small ones. sshd protects itself.
@@ -84,7 +118,7 @@ release() {
 } 2>/dev/null
 
 main() {
-	local protected=''
+	local limited=''
 	# The process of the last Docker that got room for its tasks.
 	local served=''
 	local dockerd
@@ -93,10 +127,11 @@ main() {
 		release
 		return
 	fi
-	trap 'echo "$none" >"$group/$limit"; exit 0' TERM
+	trap 'trap "" TERM; lift_limits; exit 0' TERM
+	protect_daemons 2>/dev/null
 	while :; do
-		if [ -z "$protected" ] && protect_memory; then
-			protected=yes
+		if [ -z "$limited" ] && limit_containers; then
+			limited=yes
 		fi
 		lower_oom_scores
 		# OpenRC starts a crashed Docker again after 10 s, and does not run `keep-reserves release` before that start.

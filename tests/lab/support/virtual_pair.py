@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import shutil
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import replace
@@ -53,16 +53,16 @@ def saved() -> Path:
     return saved_state.ensure(system, print, first, "mesh", FIRST_BOOT)
 
 
-def start() -> None:
-    """Two blank phones that answer over SSH."""
+def start(phones: Sequence[str] = PHONES) -> None:
+    """Blank phones that answer over SSH."""
     end()
     ssh.ensure_key(FOLDER, NAME)
     state = saved()
-    for phone in PHONES:
+    for phone in phones:
         own = replace(machine(phone), image=state.parent)
         own.start(System(), state / "disk.qcow2", state / "state")
     with ThreadPoolExecutor() as pool:
-        list(pool.map(individualize, PHONES))
+        list(pool.map(individualize, phones))
 
 
 def individualize(phone: str) -> None:

@@ -1,7 +1,7 @@
 """The memory and the disk that a phone keeps from its services."""
 
 import pytest
-from fake_phone import ONE_ROUND
+from fake_phone import ONE_ROUND, calling
 
 from components.remote import shell
 
@@ -51,6 +51,37 @@ def test_with_systemd_and_cgroups_2_the_daemons_get_a_minimum(phone):
     assert "set-property --runtime system.slice MemoryMin=208M\n" in orders
     assert "set-property --runtime docker MemoryMin=128M\n" in orders
     assert not (phone.root / GROUP).exists()
+
+
+@pytest.mark.parametrize(
+    ("group", "file", "limit", "lifted"),
+    [
+        (GROUP, "memory.swap.max", 0, "max"),
+        ("sys/fs/cgroup/memory/docker", "memory.memsw.limit_in_bytes", 500 << 20, "-1"),
+    ],
+)
+def test_containers_get_no_swap_while_the_program_runs(phone, group, file, limit, lifted):
+    if group != GROUP:
+        (phone.root / "sys/fs/cgroup/cgroup.controllers").unlink()
+    phone.write("proc/meminfo", f"MemTotal: {600 * 1024} kB\n")
+    phone.write(f"{group}/memory.stat", "anon 0\n")
+    phone.write(f"{group}/{file}", "")
+    (phone.state / "free_disk").write_text("0")
+    one_round(phone)
+    assert phone.read(f"{group}/{file}") == f"{limit}\n"
+    phone.sh(phone.text(calling(PROGRAM, "find_cgroup; lift_limits")))
+    assert phone.read(f"{group}/{file}") == f"{lifted}\n"
+
+
+@pytest.mark.parametrize(("used_mb", "is_limited"), [(100, True), (520, False)])
+def test_with_systemd_the_containers_slice_gets_a_limit_and_no_swap(phone, used_mb, is_limited):
+    phone.with_systemd()
+    phone.write("proc/meminfo", f"MemTotal: {600 * 1024} kB\n")
+    phone.write("sys/fs/cgroup/system.slice/memory.stat", f"anon {used_mb << 20}\n")
+    (phone.state / "free_disk").write_text("0")
+    one_round(phone)
+    order = f"systemctl set-property --runtime system.slice MemoryMax={500 << 20} MemorySwapMax=0"
+    assert (order in phone.asked()) == is_limited
 
 
 def test_the_reserve_stays_while_root_can_still_write(filled):

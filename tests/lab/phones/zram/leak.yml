@@ -1,0 +1,16 @@
+services:
+  calm:
+    image: busybox:1
+    command: sleep 99999
+    stop_signal: SIGKILL
+  # When the test says so, it leaks 8 MB at a time, of which zram can save about two thirds.
+  leak:
+    image: busybox:1
+    stop_signal: SIGKILL
+    volumes: ["/run/leak:/leak:ro"]
+    command:
+      - sh
+      - -c
+      - |
+        until [ -e /leak/on ]; do sleep 1; done
+        while :; do cat /leak/pages || sleep 1; done | tail -c 2000m
