@@ -188,7 +188,8 @@ def join(host: Host, settings: WifiSettings, password: str) -> None:
                 result = _ask(session, question, timeout)
                 if _is_newer_than_network(session, result):
                     result = _ask(session, "confirm", timeout)
-                elif _stdout(result) == NONE and orders < MAX_ORDERS:
+                # Also after a confirmation, which may have ended an older switch.
+                if _stdout(result) == NONE and orders < MAX_ORDERS:
                     result = _order(session, settings, password)
                     orders += 1
                     deadline = time.monotonic() + SWITCH_SECONDS

@@ -119,6 +119,13 @@ def test_a_phone_that_was_rebooted_meanwhile_is_switched_anew_at_once(
     assert phone.now < 5
 
 
+def test_a_switch_that_a_pulled_cable_left_unconfirmed_is_followed_by_the_new_one(monkeypatch):
+    """The phone ends the old switch first, and its result does not count."""
+    phone = Phone(monkeypatch, SWITCHING, "joined 15", NONE, ALREADY)
+    wifi.switch(HOST, SETTINGS, "wifi-pass")
+    assert phone.connections == [[ORDER], ["watch", "confirm", ORDER]]
+
+
 def test_a_phone_that_is_rebooted_each_time_is_an_error(monkeypatch: pytest.MonkeyPatch) -> None:
     Phone(monkeypatch, *[NONE, SWITCHING] * 3, NONE)
     with pytest.raises(
