@@ -10,7 +10,8 @@ DEFAULT = "sudo"
 _ROOT = (DEFAULT, "sudo-rs", "doas")
 _NEWER_DOCKER = "docker-29"
 _SLOW = "slow"
-_ADDITIONS = ("systemd", "firewall", "apk", "wrong-clock", _NEWER_DOCKER, "wired", _SLOW)
+_STOCK = "stock"
+_ADDITIONS = ("systemd", "firewall", "apk", _STOCK, "wrong-clock", _NEWER_DOCKER, "wired", _SLOW)
 # One word for everything that a release of postmarketOS has.
 _RELEASES = {"nura": ("sudo-rs", "systemd", "firewall", "apk")}
 WORDS = (*_ROOT, *_ADDITIONS, *_RELEASES)
@@ -31,6 +32,10 @@ class Kind:
         return "systemd" in self.words
 
     @property
+    def is_stock(self) -> bool:
+        return _STOCK in self.words
+
+    @property
     def has_newer_docker(self) -> bool:
         return _NEWER_DOCKER in self.words
 
@@ -45,6 +50,8 @@ def parse(text: str) -> Kind:
     for word in words:
         if word not in WORDS:
             raise LabError(f"there is no kind {word!r}; write one of {', '.join(WORDS)}")
+    if _STOCK in words:
+        words.append("nura")
     words = [each for word in words for each in _RELEASES.get(word, (word,))]
     if "wired" in words:
         if "apk" in words:

@@ -310,12 +310,19 @@ class Lifecycle:
 
     def _wait(self, docker: DockerCli, phone: SimulatedPhone) -> None:
         began = time.monotonic()
-        if not ssh.answers(self.lab.loopback, phone.ssh_port, _BOOT_SECONDS):
+        found = docker.of_lab(self.lab.name).get(phone.container)
+        if found is not None and found.kind.is_stock:
+            # Its SSH is off until somebody types on the phone.
+            is_up, missed = _has_booted(docker, phone), "did not boot"
+        else:
+            is_up = ssh.answers(self.lab.loopback, phone.ssh_port, _BOOT_SECONDS)
+            missed = f"did not answer on SSH ({self.lab.loopback}:{phone.ssh_port})"
+        if not is_up:
             # A test removes the phone, with its log, before anybody can look.
             log = docker.try_run("logs", "--timestamps", "--tail=15", phone.container)
             raise LabError(
-                f"{phone.name} did not answer on SSH ({self.lab.loopback}:{phone.ssh_port}) within "
-                f"{_BOOT_SECONDS} s; its log ends with:\n{log.out}{log.error}"
+                f"{phone.name} {missed} within {_BOOT_SECONDS} s; its log ends with:\n"
+                f"{log.out}{log.error}"
             )
         self.log(f"{phone.name} answers after {time.monotonic() - began:.1f} s")
 
@@ -348,6 +355,16 @@ def _capabilities(docker: DockerCli, image: str) -> Sequence[str]:
             return capabilities
         trouble = probed.last_line
     raise LabError(f"Docker on this computer cannot run a simulated phone: {trouble}")
+
+
+def _has_booted(docker: DockerCli, phone: SimulatedPhone) -> bool:
+    deadline = time.monotonic() + _BOOT_SECONDS
+    ask = ("exec", phone.container, "systemctl", "is-active", "graphical.target")
+    while not docker.try_run(*ask).ok:
+        if time.monotonic() > deadline:
+            return False
+        time.sleep(0.5)
+    return True
 
 
 def _started(docker: DockerCli, phone: SimulatedPhone) -> str:

@@ -17,6 +17,7 @@ from cloudlet.simulator.kinds import Kind
         ("firewall, doas", ("doas", "firewall")),
         ("firewall,sudo-rs", ("sudo-rs", "firewall")),
         ("wrong-clock,nura", ("sudo-rs", "systemd", "firewall", "apk", "wrong-clock")),
+        ("stock", ("sudo-rs", "systemd", "firewall", "apk", "stock")),
         ("docker-29", ("sudo", "docker-29")),
         ("slow,doas", ("doas", "slow")),
         ("wired", ("sudo", "systemd", "wired")),
