@@ -16,6 +16,7 @@ from .phones.condition import Condition, ConditionArgs
 from .phones.contact import Contact
 from .phones.docker_config import DockerConfig
 from .phones.facts import Facts
+from .phones.graphical_interface import GraphicalInterface
 from .phones.step import Script, Step
 from .phones.wifi import Wifi, WifiJoined
 from .project.arguments import check_choice, check_range, check_type
@@ -81,6 +82,8 @@ class PhoneArgs:
     """Who else may log in, and where passwords are allowed."""
     after: tuple[pulumi.Resource, ...] = ()
     """Nothing changes on the phone before these resources exist."""
+    graphical_interface: bool = True
+    """``False`` switches the phone's graphical interface off. ``True`` leaves it as it was."""
 
     def __post_init__(self) -> None:
         check_type("PhoneArgs.host", self.host, Host)
@@ -159,6 +162,14 @@ class Phone(pulumi.ComponentResource):
             phone=self.host,
             opts=pulumi.ResourceOptions(parent=self, depends_on=[engine]),
         )
+        if not args.graphical_interface:
+            # After the engine, because a phone that cannot get Docker may need its screen.
+            GraphicalInterface(
+                f"{name}-graphical-interface",
+                phone=self.host,
+                address=args.address,
+                opts=pulumi.ResourceOptions(parent=self, depends_on=[engine]),
+            )
         self._condition([network, programs, facts])
         self.facts = facts.facts
         programs.stdout.apply(self._warn_of_battery)

@@ -36,6 +36,17 @@ def confirm(question: str, *, yes: bool) -> None:
         raise OperationError("nothing was done")
 
 
+def agrees(offer: str) -> bool:
+    """Whether the user accepts an offer, which Enter does. Without a terminal, nobody does."""
+    return sys.stdin.isatty() and ask_until_valid(lambda: ask(offer, "yes"), _yes_or_no)
+
+
+def _yes_or_no(said: str) -> bool:
+    if said.lower() not in ("yes", "y", "no", "n"):
+        raise OperationError("Type yes or no.")
+    return said.lower().startswith("y")
+
+
 def passphrase(purpose: str, *, twice: bool = False) -> str:
     """The backup's passphrase, as :func:`secret` gets one."""
     return secret(PASSPHRASE, f"a passphrase {purpose}", twice=twice)

@@ -204,6 +204,7 @@ def _phones(
             closed_to_tunnels=closed_to_tunnels,
             wifi=_wifi(phone.wifi, phone.address),
             cleanup=tuple(sorted(lab.cleanup)),
+            graphical_interface=phone.graphical_interface,
         )
         for name, phone in lab.phones.items()
     }

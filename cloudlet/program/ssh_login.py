@@ -1,8 +1,5 @@
 """Checks that the user's key can log in and stays admitted, before anything changes."""
 
-import os
-import shlex
-import stat
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -10,7 +7,7 @@ import pulumi
 
 from components import config
 from components.phones.admission import Admission, public_key
-from components.remote import agent
+from components.remote import agent, key_mode
 from components.remote.ssh import PhoneError
 
 # Pulumi's command plugin offers every key of the agent, and sshd hangs up after so many wrong ones.
@@ -42,9 +39,7 @@ def read(ssh: config.SshConfig) -> SshCredentials:
     if not preview or (file.exists() and not in_agent):
         try:
             _check_listed(ssh, public_key(str(file)), preview=preview)
-            # With a file .pub, ssh asks the agent and does not open the private key.
-            if not (in_agent and Path(f"{file}.pub").exists()):
-                _check_mode(file, preview=preview)
+            _check_mode(file, preview=preview)
             if in_agent:
                 _check_place_in_agent(str(file))
             else:
@@ -71,16 +66,8 @@ def _check_listed(ssh: config.SshConfig, own: str, *, preview: bool) -> None:
 
 
 def _check_mode(file: Path, *, preview: bool) -> None:
-    """OpenSSH's own rule. The docker provider starts ssh only after the phones have changed."""
-    found = file.stat()
-    if found.st_uid != os.getuid() or not found.st_mode & 0o077:
+    if not (problem := key_mode.problem(file)):
         return
-    problem = (
-        f"ssh.privateKeyFile: {file} has the mode {stat.S_IMODE(found.st_mode):o}, but ssh refuses "
-        f"a key that is open to other users; run `chmod 600 {shlex.quote(str(file))}`. In WSL, "
-        "chmod has no effect on Windows' drives such as /mnt/c, so keep the key and the lab's "
-        "folder below ~"
-    )
     if not preview:
         raise pulumi.RunError(problem)
     pulumi.warn(problem)

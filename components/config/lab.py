@@ -36,6 +36,7 @@ class PhoneConfig:
     user: str
     password: SecretStr | None = None
     wifi: WifiConfig | None = None
+    graphical_interface: bool = True
 
 
 @dataclass(frozen=True, kw_only=True)

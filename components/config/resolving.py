@@ -200,6 +200,7 @@ def _phone(name: str, lab: Configuration, wifi: WifiConfig | None) -> PhoneConfi
         host_key=written.host_key,
         labels=MappingProxyType(dict(sorted(written.labels.items()))),
         availability=written.availability,
+        graphical_interface=written.graphical_interface,
     )
 
 

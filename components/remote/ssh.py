@@ -57,6 +57,10 @@ class UnreachableError(PhoneError):
     """The phone did not answer over SSH in time: it is off, elsewhere, or runs no sshd."""
 
 
+class PortClosedError(UnreachableError):
+    """The phone is on, but refuses the connection."""
+
+
 class AuthenticationError(PhoneError):
     """The phone refused the key, and the password if there was one."""
 
@@ -309,7 +313,9 @@ def _handshake(host: Host) -> tuple[paramiko.Transport, Session]:
     try:
         raw = dial(host.host, host.port, CONNECT_SECONDS)
     except (OSError, UnicodeError) as error:
-        raise _unreachable(host, _reason(error, CONNECT_SECONDS), _mac_advice(error)) from None
+        problem = _unreachable(host, _reason(error, CONNECT_SECONDS), _mac_advice(error))
+        is_closed = isinstance(error, ConnectionRefusedError)
+        raise (PortClosedError(str(problem)) if is_closed else problem) from None
     made = time.monotonic()
     # Send small messages at once. By default, TCP waits for an answer before the next one, and a
     # command takes 95 ms instead of 5.

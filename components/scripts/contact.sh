@@ -1,9 +1,10 @@
 # contact.sh PHONE USER EPOCH, as root; PUBLIC_KEY comes in a line before this text.
-# First contact: installs our key for USER and sets the clock.
+# First contact: installs our key for USER, keeps the phone reachable, and sets the clock.
 # Prints the phone's settings before cloudlet changed them, as name=value lines, for restore.sh. The phone
 # keeps them, and its name in the lab. So a lab that lost its state, or that renamed the phone, does not
 # take cloudlet's settings for the owner's, and does not undo them.
 # shellcheck shell=sh
+. include/sshd.sh
 
 docker_socket_listens() { booted_with_systemd && service_do status docker.socket; }
 
@@ -41,6 +42,22 @@ install_key() {
 	chown "$1:$group" "$keys"
 }
 
+# On a downloaded image, somebody may have started sshd only for now. It stays enabled, as our key stays.
+enable_sshd() {
+	local name
+	for name in $SSHD_SERVICES; do
+		if service_is_enabled "$name" || service_is_enabled "$name.socket"; then
+			return 0
+		fi
+	done
+	for name in $SSHD_SERVICES; do
+		if service_do status "$name"; then
+			service_enable "$name"
+			return
+		fi
+	done
+}
+
 keep_record() {
 	mkdir -p "$CLOUDLET_DIR"
 	if [ ! -s "$CLOUDLET_DIR/found" ]; then
@@ -54,6 +71,9 @@ main() {
 	keep_record "$1" "$2"
 	cat "$CLOUDLET_DIR/found"
 	install_key "$2"
+	enable_sshd
+	# A graphical interface suspends the phone soon after this login, and `up` may come much later.
+	disable_sleep >/dev/null
 	set_clock "$3"
 }
 

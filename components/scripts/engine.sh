@@ -154,28 +154,6 @@ ExecStart=$(command -v containerd)"; then
 	fi
 }
 
-# A magnet, an idle desktop or a short press of a key sends a phone to sleep, even on the charger. systemd and
-# elogind read this file before each sleep. Masking systemd's sleep targets would work, too, but then systemd-logind
-# tries again and again and keeps a processor busy.
-disable_sleep() {
-	local file
-	if booted_with_systemd; then
-		file=$AWAKE_SYSTEMD
-	elif [ -d /etc/elogind ]; then
-		file=$AWAKE_ELOGIND
-	else
-		return 0
-	fi
-	if put_file "$file" 644 '# Made by cloudlet: a phone that sleeps is off the network.
-[Sleep]
-AllowSuspend=no
-AllowHibernation=no
-AllowSuspendThenHibernate=no
-AllowHybridSleep=no'; then
-		echo "the phone stays awake"
-	fi
-}
-
 # Whether the kernel accepts the kind of rule that Docker makes; tried in our own chain.
 kernel_accepts_nat_rules() {
 	local accepted

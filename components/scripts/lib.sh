@@ -27,9 +27,7 @@ SETTINGS_END='# End of what cloudlet set.'
 MODULES_FILE=/etc/modules-load.d/cloudlet.conf
 
 # Files that keep a phone awake, one for each program that sends phones to sleep.
-# shellcheck disable=SC2034 # engine.sh writes it
 AWAKE_SYSTEMD=/etc/systemd/sleep.conf.d/90-cloudlet.conf
-# shellcheck disable=SC2034 # engine.sh writes it
 AWAKE_ELOGIND=/etc/elogind/sleep.conf.d/90-cloudlet.conf
 
 # Our firewall rules: the file that is loaded at boot, and the comments by which we find the rules.
@@ -172,8 +170,44 @@ run_package_manager() {
 	fi
 }
 
+# apk_leaps <PLAN: prints each change in a plan of apk that no stable release of Alpine makes: a package is
+# removed, or gets a different major or minor version. For musl, each new version counts.
+# A line of the plan is `(2/14) Upgrading musl (1.2.4-r2 -> 1.2.5-r10)`.
+apk_leaps() {
+	sed -n 's/^( *[0-9]*\/[0-9]*) \(.*\))$/\1/p' | tr -d '(' | awk '
+		function series(name, version, parts) {
+			sub(/-r[0-9]+$/, "", version)
+			split(version, parts, /[._]/)
+			return name == "musl" ? version : parts[1] "." parts[2]
+		}
+		$1 == "Purging" { print $2, $3, "is removed" }
+		$4 == "->" && series($2, $3) != series($2, $5) { print $2, $3, $4, $5 }'
+}
+
+# apk_misfits NAME...: prints how the system differs from the one for which these packages were built. apk would
+# replace only a part of the system. It would also keep a library that is too old for the new programs:
+# https://github.com/alpinelinux/docker-alpine/issues/383
+apk_misfits() {
+	# A simulation does not fetch the lists. If apk fails here, the installation prints why.
+	apk update --wait "$PACKAGE_LOCK_SECONDS" >/dev/null 2>&1 || true
+	apk upgrade --simulate 2>/dev/null | apk_leaps | grep -E '^(alpine-release|musl|libcrypto3) ' || true
+	apk add --simulate "$@" 2>/dev/null | apk_leaps
+}
+
+# refuse_old_system NAME...
+refuse_old_system() {
+	local misfits
+	have apk || return 0
+	misfits=$(apk_misfits "$@" </dev/null | awk '!seen[$0]++ && ++count <= 3 { printf "%s%s", (count > 1 ? ", " : ""), $0 }')
+	if [ -n "$misfits" ]; then
+		die "the system is too old for today's package $1 ($misfits), so cloudlet installed nothing. Flash a" \
+			"current image; or run \`sudo apk upgrade --available\` on the phone, and reboot it"
+	fi
+}
+
 # install_package NAME...
 install_package() {
+	refuse_old_system "$@"
 	echo "installing $*"
 	if ! run_package_manager "$@" </dev/null >/dev/null; then
 		echo "cannot install $*; check that the phone reaches the internet, or install it by hand" >&2
@@ -440,6 +474,28 @@ put_file() {
 	fi
 	chmod "$2" "$1.new"
 	mv "$1.new" "$1"
+}
+
+# A magnet, an idle desktop or a short press of a key sends a phone to sleep, even on the charger. systemd and
+# elogind read this file before each sleep. Masking systemd's sleep targets would work, too, but then systemd-logind
+# tries again and again and keeps a processor busy.
+disable_sleep() {
+	local file
+	if booted_with_systemd; then
+		file=$AWAKE_SYSTEMD
+	elif [ -d /etc/elogind ]; then
+		file=$AWAKE_ELOGIND
+	else
+		return 0
+	fi
+	if put_file "$file" 644 '# Made by cloudlet: a phone that sleeps is off the network.
+[Sleep]
+AllowSuspend=no
+AllowHibernation=no
+AllowSuspendThenHibernate=no
+AllowHybridSleep=no'; then
+		echo "the phone stays awake"
+	fi
 }
 
 # clock_is_off EPOCH: whether the clock is too wrong. Sets $clock_error to the seconds by which it is ahead.

@@ -2,6 +2,7 @@
 # three are yes or no, as contact.sh found them. Undoes what cloudlet and the swarm changed on the phone.
 # Removes images and volumes only if the owner asked for it.
 # shellcheck shell=sh
+. include/graphical_interface.sh
 . include/services.sh
 . include/nft.sh
 . include/sshd.sh
@@ -148,6 +149,7 @@ main() {
 		fi
 	fi
 	allow_passwords
+	restore_graphical_interface
 	rm -rf "$CLOUDLET_DIR" /run/cloudlet-steps
 	root_rule "$user"
 }

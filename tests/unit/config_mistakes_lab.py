@@ -222,8 +222,9 @@ LAB: dict[str, tuple[dict[str, Any], str]] = {
     ),
     "label that is not under labels": (
         {"phones/phone-1/storage": "true"},
-        "phones.phone-1.storage: unknown key; the keys here are address, availability, hostKey, "
-        "labels, role, ssh, wifi; for a name of your own, write labels: {storage: …}",
+        "phones.phone-1.storage: unknown key; the keys here are address, availability, "
+        "graphicalInterface, hostKey, labels, role, ssh, wifi; for a name of your own, write "
+        "labels: {storage: …}",
     ),
     "variable that is not under variables": (
         {"stacks/web/REPLICAS": 2},

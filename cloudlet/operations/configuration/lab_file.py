@@ -22,6 +22,7 @@ _MANAGERS = 3
 _FOR_COPIES = 3
 SHOPS = {"original": "stacks/go_coffee.yml", "cloudlet": "stacks/shop/stack.yml"}
 NO_SHOP = "none"
+_PORTAINER = "portainer: {file: stacks/portainer.yml}"
 _EXAMPLE = """\
 # An example to copy: a lab of four phones on their own wifi. `make new-lab NAME=<lab>` asks a few
 # questions and writes such a file with your answers and secrets."""
@@ -51,6 +52,9 @@ class Answers:
     user: str = "cloudlet"
     key_file: str = "~/.ssh/id_ed25519"
     shop: str = "original"
+    # Nobody is asked for these two.
+    has_portainer: bool = True
+    routing: str = "mesh"
 
     @property
     def has_copies(self) -> bool:
@@ -121,9 +125,14 @@ def text(answers: Answers, name: str = "") -> str:
         f"  cloudlet:ssh: {{{login}, allowPasswords: cable}}",
         *lines_of_wifi,
         f"  cloudlet:wifi: {{{wifi}}}",
-        "  cloudlet:stacks:",
-        "    portainer: {file: stacks/portainer.yml}",
     ]
+    if answers.has_portainer:
+        lines += ["  cloudlet:stacks:", f"    {_PORTAINER}"]
+    else:
+        lines += [
+            "  # For Portainer, a web page for Docker, write this line under cloudlet:stacks:",
+            f"  #   {_PORTAINER}",
+        ]
     if answers.shop != NO_SHOP:
         lines += [
             f"    # The original shop is {SHOPS['original']}. cloudlet's shop is "
@@ -150,7 +159,7 @@ def text(answers: Answers, name: str = "") -> str:
         f"  {'' if answers.shop == 'cloudlet' else '# '}cloudlet:registry: {{phone: phone-1}}",
         "  # mesh: published ports are open on every phone. Kernels without ip_vs need host: then",
         "  # they are open on the first manager only.",
-        "  cloudlet:routing: mesh",
+        f"  cloudlet:routing: {answers.routing}",
         "  # A service with a name cannot connect to those of other stacks.",
         "  cloudlet:proxyNetwork: perStack",
     ]

@@ -8,6 +8,7 @@ import os
 import re
 import secrets
 import string
+import sys
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from functools import partial
@@ -19,6 +20,7 @@ import yaml
 from cloudlet.operations import prompts
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import NAMESPACE
+from cloudlet.operations.phones import stock_image
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from components import config
 from components.project.hints import hint
@@ -34,14 +36,23 @@ FOR_PORTAINER = ("PORTAINER_ADMIN_PASSWORD", "PORTAINER_AGENT_SECRET")
 GENERATED_SECRETS = (*FOR_PORTAINER, "POSTGRES_PASSWORD", "RABBITMQ_PASSWORD")
 _LETTERS = string.ascii_letters + string.digits
 _LENGTH = 24
+# What the tutorial's test runs. With one phone, the routing mesh has nothing to route.
+BEST_TRIED = Answers(
+    phones=1, user=stock_image.USER, shop=NO_SHOP, has_portainer=False, routing="host"
+)
+_OFFER = (
+    "Begin with the best-tried lab: one phone with a downloaded image, and no application yet? "
+    "You can add more later."
+)
 
 
 def new_lab(stack: PulumiStack, given: Mapping[str, str], echo: Callable[[str], None]) -> None:
     """Writes the lab's file and makes its stack. Reaches no phone.
 
     ``given`` has answers, by the fields of :class:`Answers`. For missing ones, this asks on a
-    terminal, and elsewhere uses the default. The two passwords and the passphrase come from the
-    environment or from a terminal, never from a command line. After an error, nothing is left.
+    terminal, where it proposes :data:`BEST_TRIED`, and elsewhere uses the default. The two
+    passwords and the passphrase come from the environment or from a terminal, never from a command
+    line. After an error, nothing is left.
 
     Raises:
         OperationError: the name is taken or is none, or an answer is wrong: one line for each.
@@ -57,6 +68,11 @@ def new_lab(stack: PulumiStack, given: Mapping[str, str], echo: Callable[[str], 
         )
     answers = _answers(given)
     text = lab_file.text(answers, stack.name)
+    if answers.user == stock_image.USER and not os.environ.get(PHONE_PASSWORD):
+        echo(
+            f"A downloaded image has the public password {stock_image.PUBLIC_PASSWORD}. For such a "
+            "phone, invent a better one now; `adopt` offers to set it."
+        )
     known = _secrets(answers)
     _check(text, known)
     if not any(os.environ.get(name) for name in PASSPHRASES):
@@ -81,7 +97,8 @@ def new_lab(stack: PulumiStack, given: Mapping[str, str], echo: Callable[[str], 
     phones = "1 phone" if one else f"{answers.phones} phones, the first"
     echo(f"wrote {stack.file.name}: {phones} at {answers.address}")
     shop = "" if answers.shop == NO_SHOP else ", the database and the message broker"
-    echo(f"It also has new random passwords for Portainer{shop}.")
+    if answers.has_portainer:
+        echo(f"It also has new random passwords for Portainer{shop}.")
     if answers.has_copies:
         echo(
             f"The phones will copy each volume to two other phones. Keep {stack.file.name} in a "
@@ -106,7 +123,10 @@ def new_lab(stack: PulumiStack, given: Mapping[str, str], echo: Callable[[str], 
 
 
 def _answers(given: Mapping[str, str]) -> Answers:
-    answers = Answers()
+    answers = Answers(shop=NO_SHOP) if sys.stdin.isatty() else Answers()
+    settled = ()
+    if not given.keys() & {"phones", "shop"} and prompts.agrees(_OFFER):
+        answers, settled = BEST_TRIED, ("phones", "forget", "shop")
     for field, (question, _) in QUESTIONS.items():
         alone = field == "address" and answers.phones == 1
         asked = "Address of the phone?" if alone else question
@@ -114,7 +134,7 @@ def _answers(given: Mapping[str, str]) -> Answers:
         shown = ", ".join(default) if field == "forget" else str(default)
         if field in given:
             answers = _with(answers, field, given[field])
-        else:
+        elif field not in settled:
             answers = prompts.ask_until_valid(
                 partial(prompts.ask, asked, shown),
                 partial(_with, answers, field),

@@ -18,13 +18,16 @@ from components.config.fields import from_root
 from components.phones import wifi
 from components.phones.contact import first_contact
 from components.project.hints import hint, option_hint
+from components.remote import key_mode
 from components.remote.scripts import run_script
-from components.remote.ssh import Host, PhoneError, connect
+from components.remote.ssh import Host, PhoneError, PortClosedError, connect
 
-from . import cables, contact_settings
+from . import cables, contact_settings, stock_image
 from .contact_settings import ContactSettings, KnownPhone
+from .stock_image import Traits
 
 CABLE = cables.PHONE
+GRAPHICAL = "graphicalInterface"
 _NAME = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
 
 
@@ -47,19 +50,24 @@ def adopt(
             "hyphens, with no hyphen at the start or end"
         )
     _require_one_phone(phone, cable)
-    lines = contact_settings.read(own_values(stack)).for_phone(phone)
+    of_lab = contact_settings.read(own_values(stack))
+    lines = of_lab.for_phone(phone)
+    require_usable_key(lines)
     fixed = _fixed_address(lines, phone)
     host = host_on_cable(lines, phone, cable)
-    password = lines.phone_password
     echo(f"reading the phone at {cable}")
-    with connect(host, password or None) as session:
-        shown = session.host_key
+    host, password = _find_login(host, lines.phone_password)
+    shown = host.host_key
     state = stack.export()
     _accept(lines, phone, shown, state_edits.host_keys(state), yes=yes)
 
-    host = host.with_host_key(shown)
     echo(f"{phone}: installing your SSH key")
     first_contact(host, password)
+    traits = stock_image.look(host)
+    if traits.has_public_password:
+        # All phones with this image have the same hostname.
+        with connect(host) as session:
+            run_script(session, "hostname.sh", phone)
     if lines.wifi is not None:
         echo(f"{phone}: joining wifi {lines.wifi.ssid!r}")
         join_wifi(lines, host, fixed)
@@ -68,7 +76,9 @@ def adopt(
     if is_replaced:
         stack.replace_state(state_edits.replace_phone(state, phone, shown))
         echo(f"{phone}: removed the old phone of this name from Pulumi's state")
-    _write(stack, lines, phone, address=address, host_key=shown, echo=echo)
+    _write(stack, lines, phone, changes(lines, host, address, traits), echo)
+    if traits.has_public_password:
+        stock_image.offer_new_password(stack, of_lab, [host], echo, yes=yes)
     there = host_on_wifi(lines, host, address)
     echo(wifi_problem(there) or f"{phone} answers over wifi, at {there.host}:{there.port}")
     if is_replaced and stored_outputs(state):
@@ -84,6 +94,22 @@ def adopt(
             f"`{hint('take-over', stack=stack.name)}` makes a new swarm"
         )
     echo(f"{phone} is adopted. You can remove the cable. {next_step}")
+
+
+def require_usable_key(lines: ContactSettings) -> None:
+    """Raises OperationError if `up` would refuse the key that the phone is about to get."""
+    if problem := key_mode.problem(from_root(ROOT, lines.ssh.private_key_file)):
+        raise OperationError(problem)
+
+
+def _find_login(host: Host, password: str) -> tuple[Host, str]:
+    on_cable = host.host.partition("%")[0] == CABLE
+    try:
+        return stock_image.find_login(host, password, on_cable=on_cable)
+    except PortClosedError:
+        if host.port != 22:
+            raise
+        raise stock_image.ssh_is_off(host.name) from None
 
 
 def _require_one_phone(phone: str, cable: str) -> None:
@@ -175,26 +201,44 @@ def _write(
     stack: PulumiStack,
     lines: ContactSettings,
     phone: str,
-    *,
-    address: str,
-    host_key: str,
+    values: Mapping[str, str],
     echo: Callable[[str], None],
 ) -> None:
+    if values:
+        stack.set_all({path(phone, key): value for key, value in values.items()})
     written = _written(lines, phone)
-    for key, now in changes(lines, phone, address, host_key).items():
-        stack.set(path(phone, key), now)
-        was = f" (before: {written[key]})" if written[key] else ""
+    for key, now in values.items():
+        was = f" (before: {written[key]})" if written.get(key) else ""
         echo(f"{stack.file.name}: phones.{phone}.{key} is {now}{was}")
+    if GRAPHICAL in values:
+        echo(graphical_note([phone], stack))
 
 
-def changes(lines: ContactSettings, phone: str, address: str, host_key: str) -> dict[str, str]:
+def graphical_note(phones: list[str], stack: PulumiStack) -> str:
+    """Explains the key that :func:`changes` has added for these phones."""
+    return (
+        f"`{hint('up', stack=stack.name)}` will switch the graphical interface of "
+        f"{', '.join(phones)} off, to free its memory. To keep it, write {GRAPHICAL}: true"
+    )
+
+
+def changes(lines: ContactSettings, host: Host, address: str, traits: Traits) -> dict[str, str]:
     """The keys of the phone's entry that the lab's file does not yet have with these values."""
-    wanted = {"address": address, "hostKey": host_key}
-    return {key: value for key, value in wanted.items() if _written(lines, phone)[key] != value}
+    wanted = {"address": address, "hostKey": host.host_key, "ssh.user": host.user}
+    written = _written(lines, host.name)
+    found = {key: value for key, value in wanted.items() if written[key] != value}
+    is_chosen = lines.phones.get(host.name, KnownPhone()).graphical_interface is not None
+    if traits.is_graphical and not is_chosen:
+        found[GRAPHICAL] = "false"
+    return found
 
 
 def _written(lines: ContactSettings, phone: str) -> dict[str, str | None]:
-    return {"address": lines.address_of(phone), "hostKey": lines.host_keys.get(phone)}
+    return {
+        "address": lines.address_of(phone),
+        "hostKey": lines.host_keys.get(phone),
+        "ssh.user": lines.for_phone(phone).ssh.user,
+    }
 
 
 def path(phone: str, key: str) -> str:

@@ -1,5 +1,6 @@
 """First contact with all phones on USB, one batch after the other."""
 
+import platform
 import select
 import sys
 import threading
@@ -20,8 +21,8 @@ from cloudlet.toolchain.tables import table
 from components.project.hints import hint
 from components.remote.ssh import PhoneError, UnreachableError, load_key
 
-from . import adopt, cabled_phone, cables, contact_settings, free_places
-from .cabled_phone import CabledPhone
+from . import adopt, cabled_phone, cables, contact_settings, free_places, stock_image
+from .cabled_phone import Adopted, CabledPhone
 from .cables import Cable
 from .progress_lines import ProgressLines
 
@@ -55,6 +56,12 @@ def adopt_all(stack: PulumiStack, echo: Callable[[str], None], *, yes: bool) -> 
     run = _Run(stack, echo, yes=yes)
     run.read_lab()
     batch = cables.find()
+    # WSL has a phone's cable only if somebody passes it on, with usbipd.
+    if not batch and "microsoft" in platform.release().lower():
+        raise OperationError(
+            "WSL sees no phone on USB, because Windows keeps USB devices to itself; connect one "
+            f"phone at a time, and run `{hint('adopt', phone='phone-1')}`"
+        )
     if not batch and not sys.stdin.isatty():
         raise OperationError(
             "no phone with postmarketOS is on USB; switch the phones on, and use cables that carry "
@@ -87,7 +94,7 @@ class _Job:
     fixed: str | None
     step: str = "starting"
     entry: _Entry | None = None
-    address: str = ""
+    adopted: Adopted | None = None
     problem: str = ""
     ended: bool = False
     pulled: bool = False
@@ -95,6 +102,11 @@ class _Job:
     @property
     def name(self) -> str:
         return self.found.host.name
+
+    @property
+    def address(self) -> str:
+        """Empty until the phone is adopted."""
+        return self.adopted.address if self.adopted else ""
 
     @property
     def words(self) -> str:
@@ -127,6 +139,7 @@ class _Run:
                 "cloudlet:wifi: {ssid: …} into the lab's file"
             )
         load_key(adopt.host_on_cable(lines, "", cables.PHONE).key_file)
+        adopt.require_usable_key(lines)
         state = self._stack.export()
         # After a first `up` that failed, only the phones' own resources have their keys.
         contacted = {
@@ -152,6 +165,7 @@ class _Run:
             )
             self._allowed |= keys
         self._run(jobs)
+        self._finish_stock_images(jobs)
 
     def next_batch(self) -> list[Cable]:
         """Waits for new phones; empty at the end. Prints the name of each phone that leaves."""
@@ -311,21 +325,34 @@ class _Run:
                 entry.written.set_result(None)
 
     def _work(self, job: _Job) -> None:
-        lines, host = self._lines, job.found.host
+        lines = self._lines
 
-        def record(address: str) -> None:
-            changes = adopt.changes(lines, job.name, address, host.host_key)
+        def record(changes: Mapping[str, str]) -> None:
             job.entry = _Entry(values={adopt.path(job.name, key): changes[key] for key in changes})
             job.entry.written.result()
 
         try:
             step = partial(setattr, job, "step")
-            job.address = cabled_phone.adopt_phone(job.found, lines, job.fixed, step, record)
-            job.problem = adopt.wifi_problem(adopt.host_on_wifi(lines, host, job.address)) or ""
+            job.adopted = cabled_phone.adopt_phone(job.found, lines, job.fixed, step, record)
+            there = adopt.host_on_wifi(lines, job.adopted.host, job.address)
+            job.problem = adopt.wifi_problem(there) or ""
         except (PhoneError, OperationError) as error:
             job.problem = str(error)
         finally:
             job.ended = True
+
+    def _finish_stock_images(self, jobs: Sequence[_Job]) -> None:
+        """After the batch, because only the main thread may ask."""
+        graphical = [
+            job.name
+            for job in jobs
+            if job.entry and adopt.path(job.name, adopt.GRAPHICAL) in job.entry.values
+        ]
+        if graphical:
+            self._echo(adopt.graphical_note(graphical, self._stack))
+        done = (job.adopted for job in jobs if job.adopted and not job.pulled)
+        public = [it.host for it in done if it.traits.has_public_password]
+        stock_image.offer_new_password(self._stack, self._lines, public, self._echo, yes=self._yes)
 
     def _note(self, job: _Job) -> None:
         key = job.found.host.host_key

@@ -7,11 +7,12 @@ from components.phones.contact import first_contact
 from components.remote import logins
 from components.remote.scripts import run_script
 from components.remote.shell import parse_facts
-from components.remote.ssh import AuthenticationError, Host, PhoneError, connect
+from components.remote.ssh import AuthenticationError, Host, PhoneError, PortClosedError, connect
 
-from . import adopt, cables, identify
+from . import adopt, cables, identify, stock_image
 from .cables import Cable
 from .contact_settings import ContactSettings
+from .stock_image import Traits
 
 COPIED = (
     "Phones share a host key if you copy a system that has already booted; flash this phone with "
@@ -32,6 +33,15 @@ class CabledPhone:
     finished: bool = False
 
 
+@dataclass(frozen=True, kw_only=True)
+class Adopted:
+    """A phone after its adoption. ``host`` leads over the cable, with the user that logs in."""
+
+    host: Host
+    address: str
+    traits: Traits
+
+
 def probe(cable: Cable, lines: ContactSettings, keys: Mapping[str, str]) -> CabledPhone:
     """Changes nothing and sends no password. ``keys`` has the lab's host keys by phone.
 
@@ -39,7 +49,10 @@ def probe(cable: Cable, lines: ContactSettings, keys: Mapping[str, str]) -> Cabl
         PhoneError: the phone does not answer, or is a copy of one of the lab's phones.
     """
     login = adopt.host_on_cable(lines, f"the phone at USB port {cable.port}", cables.PHONE)
-    host = cables.locate_host(cable, login)
+    try:
+        host = cables.locate_host(cable, login)
+    except PortClosedError:
+        raise stock_image.ssh_is_off(login.name) from None
     name = next((name for name, key in keys.items() if key == host.host_key), None)
     if name is None:
         return CabledPhone(host=host)
@@ -69,27 +82,30 @@ def adopt_phone(
     lines: ContactSettings,
     fixed: str | None,
     step: Callable[[str], None],
-    record: Callable[[str], None],
-) -> str:
-    """Adopts the phone, and returns its address: ``fixed``, or the one that the router gives it.
+    record: Callable[[Mapping[str, str]], None],
+) -> Adopted:
+    """Adopts the phone. Its address is ``fixed``, or the one that the router gives it.
 
-    ``step`` gets the words for each step. ``record`` gets the address, for the lab's file.
+    ``step`` gets the words for each step. ``record`` gets the keys for the phone's entry in the
+    lab's file.
     """
     lines = lines.for_phone(found.host.name)
-    host = replace(found.host, user=lines.ssh.user)
     step("installing your SSH key")
-    first_contact(host, lines.phone_password)
+    login = replace(found.host, user=lines.ssh.user)
+    host, password = stock_image.find_login(login, lines.phone_password, on_cable=True)
+    first_contact(host, password)
+    traits = stock_image.look(host)
     if not found.known:
         with logins.connect(host) as session:
             run_script(session, "hostname.sh", host.name)
     if fixed:
         # Before the phone uses the address: after an interruption, no second phone may get it.
-        record(fixed)
+        record(adopt.changes(lines, host, fixed, traits))
     step("joining the wifi")
     adopt.join_wifi(lines, host, fixed)
     with logins.connect(host) as session:
         address = fixed or run_script(session, "wifi_address.sh", root=False).strip()
         if not fixed:
-            record(address)
+            record(adopt.changes(lines, host, address, traits))
         run_script(session, identify.SCRIPT, host.name, "0")
-    return address
+    return Adopted(host=host, address=address, traits=traits)

@@ -31,6 +31,7 @@ class KnownPhone(_Part):
     host_key: fields.HostKey | None = None
     ssh: PhoneSsh = Field(default_factory=PhoneSsh)
     wifi: PhoneWifi | None = None
+    graphical_interface: bool | None = None
 
 
 class ContactSettings(_Part):

@@ -102,6 +102,11 @@ class WrittenPhone(Written):
         description="false for a machine on a cable, or {ssid: NAME} for a different network with "
         "the same password. If this setting is missing, the phone joins the lab's wifi",
     )
+    graphical_interface: bool = Field(
+        default=True,
+        description="false switches the phone's graphical interface off, which leaves its memory "
+        "to the services; `down` switches it on again. `adopt` writes this if the phone has one",
+    )
 
 
 class WrittenSsh(Written):

@@ -41,6 +41,7 @@ PROVIDERS = {
     ("lost_volumes", "LostVolumesProvider"): "LostVolumes",
     ("membership", "MembershipProvider"): "Membership",
     ("proxy_site", "ProxySiteProvider"): "ProxySite",
+    ("phones.graphical_interface", "GraphicalInterfaceProvider"): "GraphicalInterface",
     ("registry", "RegistryProvider"): "Registry",
     ("roll_call", "RollCallProvider"): "RollCall",
     ("rollout", "RolloutProvider"): "Rollout",

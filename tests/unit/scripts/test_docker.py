@@ -59,7 +59,15 @@ def test_docker_waits_for_the_wifi_at_boot_with_systemd(phone: FakePhone) -> Non
 @pytest.mark.parametrize(
     ("manager", "calls"),
     [
-        (["apk"], [["apk", "add", "--wait", "1800", "--no-interactive", "docker", "docker-cli"]]),
+        (
+            ["apk"],
+            [
+                ["apk", "update", "--wait", "1800"],
+                ["apk", "upgrade", "--simulate"],
+                ["apk", "add", "--simulate", "docker", "docker-cli"],
+                ["apk", "add", "--wait", "1800", "--no-interactive", "docker", "docker-cli"],
+            ],
+        ),
         (
             ["apt-get", "apt-cache"],
             [
@@ -397,5 +405,5 @@ def test_busybox_is_installed_where_it_is_missing_and_a_failure_stops_nothing(tm
     phone.with_few_programs()
     phone.program("apk", "false")
     assert "without BusyBox" in phone.succeeds(*ENGINE)
-    assert [call[-1] for call in phone.calls() if call[0] == "apk"] == ["busybox"]
+    assert [call[-1] for call in phone.calls() if "--no-interactive" in call] == ["busybox"]
     assert (phone.state / "docker.on").exists()

@@ -1,23 +1,38 @@
-"""The tutorial's commands lead from a blank phone to an application with HTTPS, and back.
+"""The tutorial's commands lead from a downloaded image to an application with HTTPS, and back.
 
-The phone is a simulated one, and the catalogue has Debian's Miniflux.
+The phone is a simulated one of the kind `stock`, and the catalogue has Debian's Miniflux. The tests
+build on each other.
 """
 
 import re
 import shutil
-from dataclasses import replace
 
+import paramiko
 import pytest
 import yaml
 
 from tests.lab.support import real_programs, recipes
-from tests.lab.support.harness import NAME, ROOT, own_configuration, wait_for
+from tests.lab.support.harness import NAME, ROOT, cloudlet, own_configuration, wait_for
 from tests.lab.support.https import CATALOGUE, NAMES, Visitor
+from tests.lab.support.terminal import running
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(1)]
 
 STACK = f"{NAME}-school"
-LAST = "6. Take it down"
+PHONE = "phone-1"
+ADDRESS = NAMES.phone(1).address
+KEY = own_configuration(1)["cloudlet:ssh"]["privateKeyFile"]
+PAGE = f"https://miniflux-{STACK}.local"
+PUBLIC, INVENTED, PASSPHRASE = "147147", "old: phone's $new job", "…"
+(NEW_LAB,), (ADOPT,), (ADD,), (UP,), LOOK, (DOWN,) = recipes.tutorial().values()
+# make's own, for a command that failed.
+FAILED = 2
+
+
+@pytest.fixture(scope="module")
+def printed():
+    """What each command has printed."""
+    return []
 
 
 @pytest.fixture(scope="module")
@@ -30,76 +45,166 @@ def visitor(lab, tmp_path_factory):
 
 
 @pytest.fixture(scope="module")
-def reader(lab):
-    """Has done the first step, and runs the others."""
-    address = NAMES.phone(1).address
-    answers = {
-        "ADDRESS": address,
-        "GATEWAY": f"{address.rpartition('.')[0]}.1",
-        "KEY_FILE": own_configuration(1)["cloudlet:ssh"]["privateKeyFile"],
-        "CLOUDLET_PHONE_PASSWORD": "1234",
-        "CLOUDLET_WIFI_PASSWORD": "my-secure-password",
-        "PULUMI_CONFIG_PASSPHRASE": "…",
-    }
+def reader(lab, printed):
+    """Has flashed the phone and described the lab, and runs the other steps."""
+    lab.lab("replace", PHONE, "--kind=stock").ok()
     file = ROOT / f"Pulumi.{STACK}.yaml"
-    runner = recipes.Runner(lab=lab, stack=STACK, file=file, environment=answers)
-    (new_lab,), *_ = recipes.tutorial().values()
+    environment = {**lab.environment}
+    del environment["PULUMI_CONFIG_PASSPHRASE_FILE"]
     try:
-        print(runner.run(new_lab))
+        with running(typed(NEW_LAB), environment) as terminal:
+            for question, answer in {
+                "Begin with the best-tried lab": "",
+                "Address of the phone?": ADDRESS,
+                "The router's address?": NAMES.gateway,
+                "Name of the wifi?": "cloudlet",
+                "User on the phones? [user]": "",
+                "Your SSH key?": KEY,
+                "on the phones: ": INVENTED,
+                "wifi cloudlet: ": "my-secure-password",
+                "secrets: ": PASSPHRASE,
+                "again: ": PASSPHRASE,
+            }.items():
+                terminal.answer(question, answer)
         # `add` writes the folder apps beside the lab's file, and the checkout may have its own.
         shutil.move(file, lab.folder)
     finally:
         file.unlink(missing_ok=True)
-    runner = replace(runner, file=lab.folder / file.name)
-    lead_to_the_simulator(runner.file)
-    return runner
+    keep(printed, terminal.screen)
+    lead_to_the_simulator(lab.folder / file.name)
+    variables = {"PULUMI_CONFIG_PASSPHRASE": PASSPHRASE}
+    return recipes.Runner(lab=lab, stack=STACK, file=lab.folder / file.name, environment=variables)
+
+
+def typed(step):
+    return ["bash", "-ec", step.text.replace("school", STACK)]
+
+
+def keep(printed, text):
+    print(text)
+    printed.append(text.replace("\r", ""))
+    return text
 
 
 def lead_to_the_simulator(file):
-    """Adds what only a simulated lab needs: its ports, its images, and a catalogue of its own."""
-    written, own = yaml.safe_load(file.read_text()), own_configuration(1)
-    config = written["config"]
-    config["cloudlet:phones"]["phone-1"]["ssh"] = own["cloudlet:phones"]["phone-1"]["ssh"]
-    config["cloudlet:engine"] = own["cloudlet:engine"]
-    config["cloudlet:routing"] = "host"
-    config["cloudlet:catalogue"] = str(CATALOGUE)
+    """Adds what only a simulated lab needs: its images, and a catalogue of its own."""
+    written = yaml.safe_load(file.read_text())
+    written["config"]["cloudlet:engine"] = own_configuration(1)["cloudlet:engine"]
+    written["config"]["cloudlet:catalogue"] = str(CATALOGUE)
     file.write_text(yaml.safe_dump(written, sort_keys=False))
 
 
-@pytest.fixture(scope="module")
-def printed(visitor, reader):
-    """What each block prints, from the second step to the running application."""
-    _, *running = (steps for title, steps in recipes.tutorial().items() if title != LAST)
-    found = {}
-    for step in (step for steps in running for step in steps):
-        found[step.text.strip()] = reader.run(step)
-        print(step.text, found[step.text.strip()], sep="")
-    return found
+def adopting(reader, *, status):
+    """On the simulated computer, whose only way to 172.16.42.1 is the phone's cable."""
+    command = cloudlet("lab", "--name", NAME, "usb", "run", *typed(ADOPT))
+    environment = reader.lab.environment | {"PULUMI_OPTION_CONFIG_FILE": str(reader.file)}
+    return running(command, environment, status=status)
 
 
-def test_a_visitor_trusts_the_lab_and_logs_in(visitor, printed):
-    front, page = f"http://{STACK}.local", f"https://miniflux-{STACK}.local"
+def interface(lab):
+    """Whether it runs, and whether it starts at boot."""
+    return lab.on(PHONE, "systemctl is-active greetd; systemctl is-enabled greetd; true").split()
+
+
+def may_suspend(lab):
+    manager = "org.freedesktop.login1 /org/freedesktop/login1 org.freedesktop.login1.Manager"
+    return lab.on(PHONE, f"busctl call {manager} CanSuspend").split() != ["s", '"no"']
+
+
+def logs_in(password):
+    with paramiko.Transport((ADDRESS, 22)) as transport:
+        try:
+            transport.connect(username="user", password=password)
+        except paramiko.AuthenticationException:
+            return False
+    return True
+
+
+def test_adopt_says_which_line_starts_ssh_on_the_phone(lab, reader, printed):
+    assert wait_for(lambda: lab.on(PHONE, "cat /sys/power/state").startswith("mem"), 60)
+    lab.lab("usb", "plug", PHONE).ok()
+    with adopting(reader, status=FAILED) as terminal:
+        terminal.until("type this line:\r\n")
+        line = terminal.until("\r\n")
+    keep(printed, terminal.screen)
+    assert f"\n{line.strip()}\n" in recipes.TUTORIAL.read_text(encoding="utf-8")
+    console = ["docker", "exec", "-it", "--user=user", NAMES.phone(1).container, "sh", "-c", line]
+    with running(console, lab.environment) as on_phone:
+        on_phone.answer("assword", PUBLIC)
+
+
+def test_a_key_with_the_mode_777_changes_nothing_on_the_phone(lab, reader):
+    key = ROOT / KEY
+    key.chmod(0o777)
+    try:
+        with adopting(reader, status=FAILED) as terminal:
+            terminal.until("has the mode 777")
+        with pytest.raises(AssertionError, match="has the mode 777"):
+            reader.run(UP)
+    finally:
+        key.chmod(0o600)
+    lab.on(PHONE, "test ! -e /var/lib/cloudlet && test ! -e /home/user/.ssh")
+
+
+def test_adopt_replaces_the_public_password_and_leaves_the_screen_on(lab, reader, printed):
+    with adopting(reader, status=0) as terminal:
+        terminal.answer("Replace it", "")
+    assert INVENTED not in keep(printed, terminal.screen)
+    lab.lab("usb", "pull", PHONE).ok()
+    assert logs_in(INVENTED)
+    assert not logs_in(PUBLIC)
+    assert interface(lab) == ["active", "enabled"]
+    assert not may_suspend(lab)
+
+
+def test_on_a_system_that_is_too_old_up_installs_nothing(lab, reader, visitor, printed):
+    keep(printed, reader.run(ADD))
+    newer = "/var/lib/phone/newer-packages"
+    lab.on(PHONE, f"mkdir {newer} && touch {newer}/musl")
+    with pytest.raises(AssertionError, match="the system is too old for today's package docker"):
+        reader.run(UP)
+    lab.on(PHONE, f"rm -r {newer}")
+    assert lab.on(PHONE, "command -v dockerd; true") == ""
+    assert interface(lab) == ["active", "enabled"]
+
+
+def test_up_frees_the_memory_of_the_interface(lab, reader, visitor, printed):
+    lab.on(PHONE, "test -s /run/greetd/memory")
+    assert "warning" not in keep(printed, reader.run(UP))
+    assert interface(lab) == ["inactive", "disabled"]
+    lab.on(PHONE, "test ! -e /run/greetd")
+
+
+def test_a_visitor_trusts_the_lab_and_logs_in(reader, visitor, printed):
+    front = f"http://{STACK}.local"
     download = "curl -s --noproxy '*' --max-time 5"
-    assert wait_for(lambda: page in visitor.run(f"{download} {front}"), 60)
+    assert wait_for(lambda: PAGE in visitor.run(f"{download} {front}"), 60)
     visitor.trust(visitor.run(f"{download} {front}/root.crt"))
-    assert wait_for(lambda: visitor.get(f"{page}/healthcheck") == "OK", 90)
-    user = re.search(r"miniflux +user (\w+);", printed["make up"])[1]
-    password = printed["make secret GET=miniflux.ADMIN_PASSWORD"].split()[-1]
-    assert visitor.browse("--log-in", page, user, password)[0]["url"] == f"{page}/unread"
+    assert wait_for(lambda: visitor.get(f"{PAGE}/healthcheck") == "OK", 90)
+    user = re.search(r"miniflux +user (\w+);", printed[-1])[1]
+    secret, _status = (keep(printed, reader.run(step)) for step in LOOK)
+    assert visitor.browse("--log-in", PAGE, user, secret.split()[-1])[0]["url"] == f"{PAGE}/unread"
+
+
+def test_after_a_reboot_the_phone_serves_without_the_interface(lab, reader, visitor):
+    lab.lab("reboot", PHONE).ok()
+    assert wait_for(lambda: visitor.get(f"{PAGE}/healthcheck") == "OK", 180)
+    assert interface(lab) == ["inactive", "disabled"]
+
+
+def test_down_keeps_the_data_and_gives_the_phone_its_interface_back(lab, reader, visitor, printed):
+    keep(printed, reader.run(DOWN))
+    assert visitor.get(f"http://{ADDRESS}", "-w %{http_code}") == "000"
+    assert lab.on(PHONE, "find /var/lib/docker/volumes/miniflux_* -name PG_VERSION")
+    assert interface(lab) == ["active", "enabled"]
+    assert may_suspend(lab)
 
 
 def test_the_commands_print_what_the_tutorial_shows(printed):
     page = recipes.TUTORIAL.read_text(encoding="utf-8").replace("school", STACK)
     shown = "".join(re.findall(r"^```text\n(.*?)^```$", page, re.MULTILINE | re.DOTALL))
     # The width of a column depends on the lab's name.
-    everything = re.sub(" +", " ", "".join(printed.values()))
+    everything = re.sub(" +", " ", "".join(printed))
     assert shown
     for line in re.sub(" +", " ", shown).splitlines():
         assert re.search(".*".join(map(re.escape, line.split("…"))), everything), line
-
-
-def test_down_stops_the_application_and_keeps_its_data(lab, reader, visitor, printed):
-    for step in recipes.tutorial()[LAST]:
-        print(reader.run(step))
-    assert visitor.get(f"http://{NAMES.phone(1).address}", "-w %{http_code}") == "000"
-    assert lab.on("phone-1", "find /var/lib/docker/volumes/miniflux_* -name PG_VERSION")

@@ -149,23 +149,48 @@ def test_a_person_is_asked_for_everything_and_for_a_passphrase_twice(
 
     def typed(prompt: str) -> str:
         asked.append(prompt)
+        if prompt.startswith("Begin with"):
+            return "no"
         return "" if prompt.endswith("] ") else "long-enough"
 
     monkeypatch.setattr(prompts.sys.stdin, "isatty", lambda: True, raising=False)
     monkeypatch.setattr("builtins.input", typed)
     monkeypatch.setattr(prompts.getpass, "getpass", typed)
     make(stack)
+    assert stack.file.read_text() == lab_file.text(Answers(shop="none"), "school")
+    assert asked[1] == "How many phones? [4] "
+    assert asked[-2:] == ["A passphrase for the lab's secrets: ", "Type it again: "]
+    assert len(asked) == len(new_lab.QUESTIONS) + 5
+
+
+def press_enter(monkeypatch: pytest.MonkeyPatch) -> list[str]:
+    asked: list[str] = []
+    monkeypatch.setattr(prompts.sys.stdin, "isatty", lambda: True, raising=False)
+    monkeypatch.setattr("builtins.input", lambda prompt: asked.append(prompt) or "")
+    return asked
+
+
+def test_a_person_who_presses_enter_gets_one_phone_and_no_application(stack, monkeypatch):
+    asked = press_enter(monkeypatch)
+    assert "Portainer" not in make(stack)
+    lab = config.load(values(stack.file.read_text()) | SECRETS, root=ROOT)
+    assert (list(lab.phones), dict(lab.stacks), lab.warnings) == (["phone-1"], {}, ())
+    assert (lab.ssh.user, lab.routing) == ("user", "host")
+    assert not [each for each in asked if "shop" in each or "How many" in each]
+
+
+def test_flags_give_the_same_lab_on_a_terminal_as_in_a_script(stack, monkeypatch):
+    asked = press_enter(monkeypatch)
+    make(stack, {"shop": "original"})
     assert stack.file.read_text() == lab_file.text(Answers(), "school")
     assert asked[0] == "How many phones? [4] "
-    assert asked[-2:] == ["A passphrase for the lab's secrets: ", "Type it again: "]
-    assert len(asked) == len(new_lab.QUESTIONS) + 4
 
 
 def test_a_person_who_answers_wrongly_is_asked_just_that_again(
     stack: Stack, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     asked: list[str] = []
-    said = iter(["two", "0", "2", "192.168.8", "192.168.8.21"])
+    said = iter(["no", "two", "0", "2", "192.168.8", "192.168.8.21"])
 
     def typed(prompt: str) -> str:
         asked.append(prompt.partition("?")[0])
@@ -174,8 +199,8 @@ def test_a_person_who_answers_wrongly_is_asked_just_that_again(
     monkeypatch.setattr(prompts.sys.stdin, "isatty", lambda: True, raising=False)
     monkeypatch.setattr("builtins.input", typed)
     told = make(stack, {"key_file": "/no/such/key"})
-    assert asked[:3] == ["How many phones"] * 3
-    assert asked[3] == asked[4] != asked[5]
+    assert asked[1:4] == ["How many phones"] * 3
+    assert asked[4] == asked[5] != asked[6]
     assert capsys.readouterr().out.splitlines() == [
         "'two' is not a number of phones; write one like 4",
         "a lab needs at least one phone, not 0",

@@ -13,9 +13,10 @@ import pytest
 
 from cloudlet.operations import prompts
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.phones import adopt, cables, contact_settings
+from cloudlet.operations.phones import adopt, cables, contact_settings, stock_image
 from cloudlet.operations.pulumi_cli import PulumiStack
-from components.remote.ssh import Host, UnreachableError
+from components.remote.ssh import AuthenticationError, Host, PortClosedError, UnreachableError
+from tests.unit.keys import private_key
 from tests.unit.operations_samples import host_key, state_of
 
 KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI" + "A" * 43
@@ -44,30 +45,48 @@ class Cable:
         self.dialled: list[tuple[str, int]] = []
         self.joined: dict[str, Any] = {}
         self.stack = PulumiStack(name="lab", config_file=folder / "Pulumi.lab.yaml")
+        self.login: tuple[str, str] | None = None
+        self.has_key, self.runs_ssh, self.is_graphical = False, True, False
+        self.secrets: dict[str, str] = {}
         self.on_usb: list[cables.Cable] = []
         monkeypatch.setattr(cables, "find", lambda: self.on_usb)
         monkeypatch.setattr(adopt, "connect", self.connect)
+        monkeypatch.setattr(stock_image, "connect", self.connect)
+        monkeypatch.setattr(stock_image, "run_script", self.stock_script)
         monkeypatch.setattr(adopt, "first_contact", self.first_contact)
         monkeypatch.setattr(adopt, "run_script", lambda *_, **__: "192.168.8.13\n")
         monkeypatch.setattr(adopt.wifi, "switch", self.join)
         monkeypatch.setattr(PulumiStack, "configuration", self.configuration)
         monkeypatch.setattr(PulumiStack, "export", self.export)
         monkeypatch.setattr(PulumiStack, "replace_state", lambda _, state: self.state.update(state))
+        monkeypatch.setattr(PulumiStack, "set_all", lambda _, values: self.written.update(values))
         monkeypatch.setattr(
-            PulumiStack, "set", lambda _, key, value: self.written.update({key: value})
+            PulumiStack, "set_secret", lambda _, key, value: self.secrets.update({key: value})
         )
 
     @contextmanager
-    def connect(self, host: Host, _password: str | None = None) -> Generator[Any]:
+    def connect(self, host: Host, password: str | None = None) -> Generator[Any]:
         self.users.add(host.user)
         self.dialled.append((host.host, host.port))
         if self.off_the_cable and host.host != "172.16.42.1":
             raise UnreachableError(f"{host.name} does not answer at {host.host}: no answer.")
+        if not self.runs_ssh:
+            raise PortClosedError(f"{host.name} does not answer: connection refused")
+        if self.login and not self.has_key and (host.user, password) != self.login:
+            raise AuthenticationError(f"{host.user} accepts neither the key nor the password")
         yield SimpleNamespace(host_key=self.key)
 
     def first_contact(self, host: Host, password: str) -> None:
-        assert (host.host_key, password) == (self.key, "1234")
+        assert (host.host_key, password) == (self.key, self.login[1] if self.login else "1234")
         self.did.append("contact")
+        self.has_key = True
+
+    def stock_script(self, _session, _name, task, user, settings):
+        login = (user, settings["PASSWORD"])
+        if task == "set_password":
+            self.login = login
+        words = {True: "yes", False: "no"}
+        return f"has_password={words[self.login == login]}\nis_graphical={words[self.is_graphical]}"
 
     def join(self, _host: Host, settings: dict[str, Any], password: str) -> None:
         self.did.append("wifi")
@@ -241,6 +260,13 @@ def test_with_several_phones_on_usb_none_is_contacted_until_the_user_chooses(
     assert cable.dialled[0] == ("172.16.42.1%usb2", 22)
 
 
+def test_a_key_that_ssh_refuses_reaches_no_phone(cable: Cable, tmp_path: Path) -> None:
+    private_key(tmp_path / "id").chmod(0o777)
+    with pytest.raises(OperationError, match=r"has the mode 777.*chmod 600"):
+        cable.adopt()
+    assert cable.dialled == []
+
+
 def test_only_what_adoption_needs_must_be_right_in_the_file() -> None:
     values = {
         "ssh": {"objectValue": {"user": "cloudlet", "privateKeyFile": "~/.ssh/id"}, "value": ""},
@@ -259,3 +285,75 @@ def test_a_setting_that_adopt_needs_is_named_by_its_key() -> None:
     ssh = {"objectValue": {"user": "cloudlet", "privateKeyFile": "id"}, "value": ""}
     with pytest.raises(OperationError, match="wifiPassword: is missing, but wifi needs it"):
         contact_settings.read({"ssh": ssh, "wifi": {"objectValue": {"ssid": "home"}, "value": ""}})
+
+
+PUBLIC = ("user", "147147")
+OWN_PASSWORD = 'cloudlet:phonePasswords["phone-3"]'
+
+
+@pytest.fixture
+def stock(cable, monkeypatch):
+    """A phone with a downloaded image. ``typed`` has a person's answers; None means no terminal."""
+    cable.login, cable.is_graphical, cable.typed = PUBLIC, True, None
+    monkeypatch.setattr(prompts.sys.stdin, "isatty", lambda: cable.typed is not None, raising=False)
+    monkeypatch.setattr("builtins.input", lambda _: cable.typed.pop(0))
+    monkeypatch.setattr(prompts.getpass, "getpass", lambda _: cable.typed.pop(0))
+    return cable
+
+
+def test_a_phone_without_ssh_gets_the_line_to_type(stock):
+    stock.runs_ssh = False
+    with pytest.raises(UnreachableError, match="line:\n  sudo systemctl enable --now sshd\n"):
+        stock.adopt()
+    with pytest.raises(UnreachableError, match="connection refused"):
+        stock.adopt(cable="127.0.0.1:2203")
+
+
+def test_a_downloaded_image_joins_a_lab_with_a_different_user(stock):
+    stock.typed = [""]
+    told = stock.adopt()
+    assert stock.written['cloudlet:phones["phone-3"].ssh.user'] == "user"
+    assert stock.written['cloudlet:phones["phone-3"].graphicalInterface'] == "false"
+    assert "To keep it, write graphicalInterface: true" in told
+    assert (stock.login, stock.secrets) == (("user", "1234"), {})
+
+
+def test_a_graphical_interface_that_the_user_wants_stays(stock):
+    stock.phones = {"phone-3": {"graphicalInterface": True}}
+    assert "graphical" not in stock.adopt()
+    assert not [key for key in stock.written if "graphical" in key]
+
+
+@pytest.mark.parametrize("typed", [None, ["maybe", "no"]])
+def test_the_public_password_stays_without_a_yes_and_the_file_knows_it(stock, typed):
+    stock.typed = typed
+    assert "warning: phone-3 keeps its public password" in stock.adopt()
+    assert (stock.login, stock.secrets) == (PUBLIC, {OWN_PASSWORD: "147147"})
+
+
+def test_a_script_replaces_the_public_password_by_the_labs(stock):
+    stock.values["phonePasswords"] = {"phone-3": "147147"}
+    stock.adopt(yes=True)
+    assert (stock.login, stock.secrets) == (("user", "1234"), {OWN_PASSWORD: "1234"})
+
+
+def test_a_lab_with_the_public_password_asks_for_a_new_one(stock):
+    stock.values["password"] = "147147"
+    assert "keeps its public password" in stock.adopt(yes=True)
+    stock.typed = ["yes", "drawer", "drawer"]
+    stock.phones = {"phone-3": {"ssh": {"user": "user"}}}
+    assert "drawer" not in stock.adopt()
+    assert (stock.login, stock.secrets) == (("user", "drawer"), {OWN_PASSWORD: "drawer"})
+
+
+def test_the_public_password_is_tried_only_on_the_cable(stock):
+    with pytest.raises(AuthenticationError):
+        stock.adopt(cable="192.168.8.13")
+    assert stock.users == {"cloudlet"}
+
+
+def test_a_phone_that_refuses_both_logins_gets_the_images_user_named(stock):
+    stock.login = ("user", "changed")
+    with pytest.raises(AuthenticationError, match=r"^cloudlet accepts neither.*the user `user`$"):
+        stock.adopt()
+    assert (stock.did, stock.written) == ([], {})

@@ -16,12 +16,13 @@ from fake_phone import wait_for
 from cloudlet import cli
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.phones import adopt, adopt_all, cabled_phone, cables, free_places
-from cloudlet.operations.phones.cabled_phone import CabledPhone
+from cloudlet.operations.phones.cabled_phone import Adopted, CabledPhone
 from cloudlet.operations.phones.cables import Cable
 from cloudlet.operations.phones.contact_settings import ContactSettings
 from cloudlet.operations.phones.progress_lines import ProgressLines
+from cloudlet.operations.phones.stock_image import Traits
 from cloudlet.operations.pulumi_cli import PulumiStack
-from components.remote.ssh import Host, PhoneError
+from components.remote.ssh import Host, PhoneError, PortClosedError
 from tests.unit.keys import private_key
 
 SSH = {"user": "cloudlet", "privateKeyFile": "id"}
@@ -42,10 +43,12 @@ class Desk:
         self.resources: list[dict[str, Any]] = []
         self.plugged: dict[Cable, str] = {}
         self.meanwhile: dict[str, Callable[[], None]] = {}
+        self.traits: dict[str, Traits] = {}
         self.taken: list[str] = []
         self.printed: list[str] = []
         self.test_ended = threading.Event()
         self._indexes = count(1)
+        monkeypatch.setattr("platform.release", lambda: "6.12.0-amd64")
         monkeypatch.setattr(adopt_all, "QUIET_SECONDS", 0.2)
         monkeypatch.setattr(adopt, "wifi_problem", lambda _: None)
         monkeypatch.setattr(cables, "find", lambda: list(self.plugged))
@@ -66,16 +69,17 @@ class Desk:
 
     def look(self, cable: Cable, _lines: ContactSettings, keys: dict[str, str]) -> CabledPhone:
         shown = key(self.plugged[cable])
-        host = Host(name="", host="", port=22, user="", key_file="", host_key=shown)
+        host = Host(name="", host="", port=22, user="cloudlet", key_file="", host_key=shown)
         name = next((name for name in keys if keys[name] == shown), "")
         return CabledPhone(host=replace(host, name=name), known=bool(name))
 
-    def take(self, found: CabledPhone, _lines: Any, fixed: str, _step: Any, record: Any) -> str:
+    def take(self, found: CabledPhone, lines: Any, fixed: str, _step: Any, record: Any) -> Adopted:
         letter = found.host.host_key[-1]
         self.taken.append(letter)
         self.meanwhile.get(letter, lambda: None)()
-        record(fixed)
-        return fixed
+        traits = self.traits.get(letter, Traits())
+        record(adopt.changes(lines, found.host, fixed, traits))
+        return Adopted(host=found.host, address=fixed, traits=traits)
 
     def configuration(self) -> dict[str, Any]:
         values = json.loads(json.dumps(self.values)) | {"wifiPassword": "coffee-for-all"}
@@ -216,6 +220,47 @@ def test_a_phone_counts_as_adopted_only_if_the_file_has_it(
     with pytest.raises(OperationError, match="could not adopt 3 phones"):
         desk.run()
     assert "".join(desk.printed).count("the disk is full") == 3
+
+
+def test_one_offer_covers_all_downloaded_images_of_a_batch(desk, monkeypatch):
+    offered = []
+
+    def offer(_stack, _lines, hosts, _echo, *, yes):
+        offered.append([host.name for host in hosts])
+
+    monkeypatch.setattr(adopt_all.stock_image, "offer_new_password", offer)
+    desk.plug(*"ABC")
+    desk.traits = dict.fromkeys("AC", Traits(has_public_password=True, is_graphical=True))
+    desk.run()
+    assert offered == [["phone-1", "phone-3"]]
+    assert "graphical interface of phone-1, phone-3 off" in "".join(desk.printed)
+    assert "graphicalInterface" not in desk.phones["phone-2"]
+
+
+def test_a_phone_on_the_hub_without_ssh_gets_the_line_to_type(monkeypatch):
+    def refuse(*_):
+        raise PortClosedError("connection refused")
+
+    monkeypatch.setattr(cables, "locate_host", refuse)
+    with pytest.raises(PhoneError, match=r"(?s)USB port 1-2 answers.*enable --now sshd"):
+        cabled_phone.probe(Cable(port="1-2", index=1, interface="", model=""), lines({}), {})
+
+
+def test_a_key_that_ssh_refuses_reaches_no_phone(desk, tmp_path):
+    (tmp_path / "id").chmod(0o777)
+    desk.plug("A")
+    with pytest.raises(OperationError, match="has the mode 777"):
+        desk.run()
+    assert desk.taken == []
+
+
+def test_in_wsl_the_cables_are_not_blamed(desk, monkeypatch):
+    monkeypatch.setattr("platform.release", lambda: "6.6.87.2-microsoft-standard-WSL2")
+    with pytest.raises(OperationError, match=r"WSL sees no phone.*make adopt PHONE=phone-1"):
+        desk.run()
+    desk.plug("A")
+    desk.run()
+    assert desk.letters() == {"phone-1": "A"}
 
 
 def test_a_script_fails_without_phones_or_without_a_wifi(desk: Desk) -> None:

@@ -1,0 +1,138 @@
+"""What ``adopt`` knows of the images that postmarketOS offers for download.
+
+They have SSH switched off, one user with a public password, and a graphical interface.
+"""
+
+import sys
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+
+from cloudlet.operations import prompts
+from cloudlet.operations.pulumi_cli import PulumiStack
+from components.project.hints import hint
+from components.remote.logins import connect
+from components.remote.scripts import run_script
+from components.remote.shell import parse_facts
+from components.remote.ssh import AuthenticationError, Host, PhoneError, UnreachableError
+
+from .contact_settings import ContactSettings
+
+USER = "user"
+PUBLIC_PASSWORD = "147147"
+START_SSH = "sudo systemctl enable --now sshd"
+_START_SSH_WITH_OPENRC = "sudo service sshd start"
+_SCRIPT = "stock_image.sh"
+
+
+@dataclass(frozen=True, kw_only=True)
+class Traits:
+    """What a phone still has of such an image."""
+
+    has_public_password: bool = False
+    is_graphical: bool = False
+
+
+def ssh_is_off(phone: str) -> UnreachableError:
+    """The error for a phone that refuses the connection."""
+    return UnreachableError(
+        f"{phone} answers, but SSH is switched off, as on a downloaded image. Unlock the phone, "
+        f"open its terminal (Console), and type this line:\n  {START_SSH}\n"
+        f"The image's PIN and password are {PUBLIC_PASSWORD}. If the phone has no systemctl, type "
+        f"`{_START_SSH_WITH_OPENRC}`. Then adopt the phone again"
+    )
+
+
+def find_login(host: Host, password: str, *, on_cable: bool) -> tuple[Host, str]:
+    """The host with its key and a user that logs in, and that user's password. Changes nothing.
+
+    The image's own login is tried only ``on_cable``: any other address may be a stranger's.
+
+    Raises:
+        PhoneError: the phone does not answer, or accepts no login.
+    """
+    try:
+        return _logged_in(host, password), password
+    except AuthenticationError as refusal:
+        if not on_cable or (host.user, password) == (USER, PUBLIC_PASSWORD):
+            raise
+        try:
+            return _logged_in(replace(host, user=USER), PUBLIC_PASSWORD), PUBLIC_PASSWORD
+        except AuthenticationError:
+            advice = "" if host.user == USER else f". A downloaded image has the user `{USER}`"
+            raise AuthenticationError(f"{refusal}{advice}") from None
+
+
+def _logged_in(host: Host, password: str) -> Host:
+    with connect(host, password or None) as session:
+        return host.with_host_key(session.host_key)
+
+
+def look(host: Host) -> Traits:
+    """Needs first contact. Raises PhoneError."""
+    with connect(host) as session:
+        settings = {"PASSWORD": PUBLIC_PASSWORD}
+        found = parse_facts(run_script(session, _SCRIPT, "look", host.user, settings=settings))
+    return Traits(
+        has_public_password=found["has_password"] == "yes",
+        is_graphical=found["is_graphical"] == "yes",
+    )
+
+
+def offer_new_password(
+    stack: PulumiStack,
+    lines: ContactSettings,
+    hosts: Sequence[Host],
+    echo: Callable[[str], None],
+    *,
+    yes: bool,
+) -> None:
+    """Asks once for all ``hosts``, which have the public password. Afterwards, the lab's file has
+    the password that each phone really has."""
+    if not hosts:
+        return
+    wanted = _new_passwords(lines, [host.name for host in hosts], yes=yes)
+    for host in hosts:
+        password = _replace(host, wanted[host.name], echo)
+        if password != lines.for_phone(host.name).phone_password:
+            stack.set_secret(f'cloudlet:phonePasswords["{host.name}"]', password)
+            echo(f"{stack.file.name}: phonePasswords.{host.name} has the phone's password")
+        if password == PUBLIC_PASSWORD:
+            echo(
+                f"warning: {host.name} keeps its public password. To replace it, run "
+                f"`{hint('adopt', phone=host.name, stack=stack.name)}` on a terminal"
+            )
+
+
+def _new_passwords(lines: ContactSettings, phones: Sequence[str], *, yes: bool) -> dict[str, str]:
+    """By phone; empty for one that keeps the public password."""
+    own = {phone: _private_password(lines, phone) for phone in phones}
+    new = "the password in the lab's file" if all(own.values()) else "a new one"
+    question = (
+        f"{', '.join(phones)} {'has' if len(phones) == 1 else 'have'} the image's password "
+        f"{PUBLIC_PASSWORD}, which everybody knows. Replace it by {new}?"
+    )
+    if not (yes or prompts.agrees(question)):
+        return dict.fromkeys(phones, "")
+    if all(own.values()) or not sys.stdin.isatty():
+        return own
+    typed = prompts.typed_secret("the new password", twice=True)
+    return {phone: password or typed for phone, password in own.items()}
+
+
+def _private_password(lines: ContactSettings, phone: str) -> str:
+    written = (lines.for_phone(phone).phone_password, lines.phone_password)
+    return next((each for each in written if each not in ("", PUBLIC_PASSWORD)), "")
+
+
+def _replace(host: Host, password: str, echo: Callable[[str], None]) -> str:
+    """The password that the phone has afterwards."""
+    if password in ("", PUBLIC_PASSWORD):
+        return PUBLIC_PASSWORD
+    try:
+        with connect(host) as session:
+            run_script(session, _SCRIPT, "set_password", host.user, settings={"PASSWORD": password})
+    except PhoneError as error:
+        echo(str(error))
+        return PUBLIC_PASSWORD
+    echo(f"{host.name}: replaced the public password; the new one also unlocks the screen")
+    return password

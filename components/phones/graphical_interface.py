@@ -1,0 +1,87 @@
+"""Switches a phone's graphical interface off, which leaves its memory to the services."""
+
+from collections.abc import Iterable
+from typing import Any
+
+import pulumi
+from pulumi.dynamic import Resource
+
+from components.dynamic import echo, echo_once
+from components.remote import shell
+from components.remote.scripts import run_script
+from components.remote.ssh import (
+    COMMAND_SECONDS,
+    Host,
+    PhoneError,
+    Session,
+    UnreachableError,
+    connect,
+)
+
+from . import installed
+
+SCRIPT = "graphical_interface.sh"
+
+
+class _Props(installed.InstalledProps):
+    address: str
+    script: str  # its digest; empty while the interface is still on
+
+
+class GraphicalInterfaceProvider(installed.Installer):
+    """The screen is the last way into a phone. So each call logs in anew, and only by key."""
+
+    script, installs = SCRIPT, "its graphical interface switched off"
+    updates = ("phone", "address", "script", *installed.INCOMPLETE)
+
+    def reasons(self, olds: _Props, news: _Props) -> Iterable[str]:
+        yield from super().reasons(olds, news)
+        if not olds["script"]:
+            yield f"{olds['phone']['name']}: the graphical interface is still on"
+
+    def call(self, action: str, props: _Props, seconds: float = COMMAND_SECONDS) -> str:
+        host = Host.from_inputs(props["phone"])
+        with connect(host) as session:
+            if action == "serve":
+                _require_wifi(session, props["address"])
+            printed = run_script(session, SCRIPT, action, host.name, seconds=seconds)
+        if action != "state":
+            for line in printed.splitlines():
+                echo(f"{host.name}: {line}")
+        return printed
+
+    def delete(self, _id: str, _props: _Props) -> None:
+        try:
+            self.call("remove", _props)
+        except PhoneError as error:
+            # A phone that is off must not block its removal.
+            echo_once(str(error))
+            echo(f"{_id} keeps its graphical interface switched off")
+
+
+class GraphicalInterface(Resource, module="cloudlet", name="GraphicalInterface"):
+    """While it exists, the phone starts no graphical interface. ``address`` is the phone's address
+    in the lab's network."""
+
+    def __init__(
+        self,
+        name: str,
+        *,
+        phone: pulumi.Input[dict[str, Any]],
+        address: str,
+        opts: pulumi.ResourceOptions | None = None,
+    ) -> None:
+        props = {"phone": phone, "address": address, "script": shell.digest(shell.script(SCRIPT))}
+        super().__init__(GraphicalInterfaceProvider(), name, props, opts)
+
+
+def _require_wifi(session: Session, address: str) -> None:
+    """A login over the cable does not prove that the phone is reachable without it."""
+    # The client's address and port, then the server's.
+    words = session.run('echo "$SSH_CONNECTION"').stdout.split()
+    if words[-2:-1] != [address]:
+        raise UnreachableError(
+            f"{session.host.name} keeps its graphical interface, because your key has not logged "
+            f"in at its address {address}; remove phones.{session.host.name}.ssh.host, or let it "
+            "lead to that address."
+        )
