@@ -4,6 +4,7 @@ services:
     command: sleep 99999
     stop_signal: SIGKILL
   # When the test says so, it leaks 8 MB at a time, of which zram can save about two thirds.
+  # After each kill, Swarm starts it again.
   leak:
     image: busybox:1
     stop_signal: SIGKILL
@@ -13,4 +14,4 @@ services:
       - -c
       - |
         until [ -e /leak/on ]; do sleep 1; done
-        while :; do cat /leak/pages || sleep 1; done | tail -c 2000m
+        while cat /leak/pages; do :; done | tail -c 2000m >/dev/null
