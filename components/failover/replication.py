@@ -1,7 +1,8 @@
 """The home sends snapshots of its store, and a standby receives them."""
 
+from collections import defaultdict
 from collections.abc import Generator
-from contextlib import contextmanager, suppress
+from contextlib import AbstractAsyncContextManager, contextmanager, suppress
 
 from .interfaces import FailoverError, UnreachableError
 from .node import Node
@@ -33,7 +34,9 @@ class Replication:
         # The snapshots of transfers under way, which have no pin yet.
         self._in_flight: list[str] = []
         self.is_making_store = False
-        self._sending = node.world.scheduler.mutex()
+        self._sending = defaultdict[str, AbstractAsyncContextManager[None]](
+            node.world.scheduler.mutex
+        )
         self._receiving = node.world.scheduler.mutex()
         self._pruning = node.world.scheduler.mutex()
 
@@ -58,6 +61,10 @@ class Replication:
         """Gives the standby the present data."""
         standby = self._machine.record.standby
         await self.send_to(standby)
+        if seeded := self._machine.seeded:
+            # Raft may still accept it as the standby, so it must not fall behind.
+            with suppress(FailoverError):
+                await self.send_to(seeded)
         for pin in list(self._store.pins()):
             is_former = pin.startswith(SENT) and pin != SENT + standby
             if is_former and self._store.pin_age(pin) > SENT_PIN_SECONDS:
@@ -74,8 +81,8 @@ class Replication:
                 continue
             try:
                 # The first transfer may be long, so a short one follows.
-                await self._transfer(phone)
-                await self._transfer(phone)
+                await self.send_to(phone)
+                await self.send_to(phone)
             except FailoverError as error:
                 failure = error
             else:
@@ -88,10 +95,10 @@ class Replication:
         if failure and (record.standby == NOBODY or machine.soft.wanted):
             raise failure
 
-    async def send_to(self, standby: str) -> None:
-        """One at a time, so that a hand-over's last snapshot also arrives last."""
-        async with self._sending:
-            await self._transfer(standby)
+    async def send_to(self, phone: str) -> None:
+        """One at a time to each phone, so that a hand-over's last snapshot also arrives last."""
+        async with self._sending[phone]:
+            await self._transfer(phone)
 
     async def _transfer(self, phone: str) -> None:
         began = self._node.now()
@@ -168,7 +175,7 @@ class Replication:
             try:
                 with self._under_way(snapshot):
                     await self._store.receive(snapshot, stream)
-                    await self._keep_unless_ancestor(caller, snapshot)
+                    await self._keep_unless_ancestor(snapshot)
                     await self._accept(caller, snapshot)
             except FailoverError:
                 await self.prune()
@@ -191,14 +198,15 @@ class Replication:
         if machine.record.home != caller or machine.has_resigned or self._store.has_live():
             raise FailoverError
 
-    async def _keep_unless_ancestor(self, caller: str, snapshot: str) -> None:
+    async def _keep_unless_ancestor(self, snapshot: str) -> None:
         """A snapshot replaces the one before it only if it descends from that one."""
         earlier = self.latest()
         # With a parent, the home had the earlier snapshot, and has sent only the changes.
         if not earlier or await self._store.has_parent(snapshot):
             return
         seeds = [pin for pin, it in self._store.pins().items() if it == earlier]
-        may_be_ahead = any(pin.startswith(SEEDED) and pin != SEEDED + caller for pin in seeds)
+        # Also if it came from a phone with the caller's name, which may have been replaced since.
+        may_be_ahead = any(pin.startswith(SEEDED) for pin in seeds)
         generations = self._store.generations(snapshot)
         for volume, generation in self._store.generations(earlier).items():
             if may_be_ahead or generations.get(volume, 0) != generation:
