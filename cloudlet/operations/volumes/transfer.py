@@ -96,7 +96,11 @@ class Move:
         if self.found.swarm_id and (record := scan.record(stack)).is_on:
             # A newer record keeps a home or standby that is off now from serving when it returns.
             with self.found.manager() as manager:
-                in_swarm.write_record(manager, stack, Record(record.epoch + 1, self.target, OFF))
+                # A phone that has missed a switch-off brings back the record before it.
+                agreed = in_swarm.read_record(manager, stack)
+                if agreed.is_on or agreed.epoch <= record.epoch:
+                    ended = Record(record.epoch + 1, self.target, OFF)
+                    in_swarm.write_record(manager, stack, ended)
         verdicts = choosing.verdicts_of(self.group, scan).values()
         serving = [verdict for verdict in verdicts if verdict.best == chosen.get(verdict.volume)]
         kept: dict[tuple[str, str], str] = {}
