@@ -76,6 +76,8 @@ def _reason(verdict: Verdict, scan: VolumeScan) -> str:
             f"{volume} {verb} on {silent}, which is not in the lab's file, so its services would "
             "lose the data"
         )
+    if verdict.lost_on and not verdict.best and volume not in scan.stored.homes:
+        return f"{volume} may have been on {' or '.join(verdict.lost_on)}, and there is no copy"
     if verdict.lost_on:
         rest = "" if verdict.best else ", and there is no copy"
         return f"{volume} is gone from {', '.join(verdict.lost_on)}{rest}"

@@ -1,9 +1,11 @@
 """Decides which copy of a volume serves. Every command asks :func:`decide`. Pure.
 
-docs/concepts/volumes.md has the rules. In short: somebody *claims* that a phone has the newest
-data, either the stack's record or the state. A copy of a higher generation beats that claim. If the
-claimed data is gone, the copy with the newest write is next, but only the user may choose an older
-one, or none.
+docs/concepts/volumes.md has the rules, and ``locating`` explains generations. In short:
+
+1. The stack's record or the state *claims* that a phone has the newest data. That copy serves.
+2. A copy of a higher generation beats the claim, because a command has chosen it later.
+3. If the claimed data is gone, the copy with the newest write is the best. cloudlet restores it
+   only if it is a scheduled copy or a backup. Otherwise it stops, and the user chooses.
 """
 
 from collections.abc import Sequence
@@ -127,6 +129,8 @@ def decide(
         return replace(verdict, outcome=Outcome.UNSURE, homes=(), silent=awaited)
     if not valid:
         return replace(verdict, outcome=Outcome.WAITS, silent=awaited)
+    if silent := _silent_rivals(verdict, scan):
+        return replace(verdict, outcome=Outcome.UNSURE, homes=(), silent=silent)
     if _may_have_taken_over(verdict, stack, scan):
         return replace(verdict, outcome=Outcome.UNSURE, homes=(), silent=[verdict.record.standby])
     return verdict
@@ -190,7 +194,8 @@ def _fulfils(copy: Copy, claim: _Claim, scan: VolumeScan) -> bool:
 
 
 def _unseen_holders(volume: str, scan: VolumeScan, *, is_held: bool) -> list[str]:
-    """The silent phones that may have a volume without a home."""
+    """The silent phones that may have a volume without a home. Those that have left the lab's file
+    count only if the volume ``is_held`` elsewhere: the lab then has had the volume."""
     silent = [phone for phone in scan.silent if volume in scan.stored.seen.get(phone, [volume])]
     return silent if is_held else [phone for phone in silent if phone in scan.nodes]
 
@@ -222,6 +227,19 @@ def _has_rival(verdict: Verdict, used: Sequence[Copy], stack: str, scan: VolumeS
     return any(copy.written > known_until and not copy.is_empty for copy in rivals)
 
 
+def _is_undecided(volume: str, scan: VolumeScan) -> bool:
+    """Whether each `up` of this state has stopped for the volume, so that it never got a home."""
+    return volume in scan.stored.in_doubt and volume not in scan.stored.homes
+
+
+def _silent_rivals(verdict: Verdict, scan: VolumeScan) -> list[str]:
+    """The silent phones for whose copy the last `up` may have stopped."""
+    if not _is_undecided(verdict.volume, scan) or (verdict.best and verdict.best.users):
+        return []
+    holders = [it for it in scan.silent if verdict.volume in scan.stored.seen.get(it, ())]
+    return [phone for phone in holders if not scan.is_gone(phone)]
+
+
 def _may_have_taken_over(verdict: Verdict, stack: str, scan: VolumeScan) -> bool:
     """Whether the standby may be the home now. A lease, or the swarm's record, rules it out."""
     record = verdict.record
@@ -240,6 +258,7 @@ def _without_home(verdict: Verdict, claim: _Claim | None, stack: str, scan: Volu
     standby = record.standby if scan.agreed_record(stack).epoch >= record.epoch else NOBODY
     best = successor(verdict.copies, standby)
     is_standby = bool(best and best.kind is Kind.SNAPSHOT and best.phone == standby)
+    # The phones that would have newer data than the best copy, if they answered.
     if claim is None:
         is_on_phones = not best or best.is_on_phone
         suspects = _unseen_holders(volume, scan, is_held=True) if is_on_phones else []
@@ -262,4 +281,9 @@ def _without_home(verdict: Verdict, claim: _Claim | None, stack: str, scan: Volu
         # If its phone is still there, somebody may have deleted the volume to start afresh.
         is_gone = any(map(scan.is_gone, verdict.lost_on or [best.phone]))
         return replace(verdict, outcome=Outcome.RESTORE if is_gone else Outcome.LOST)
-    return replace(verdict, outcome=Outcome.LOST if claim or best or silent else Outcome.NEW)
+    if claim or best or silent:
+        return replace(verdict, outcome=Outcome.LOST)
+    if scan.replaced and _is_undecided(volume, scan):
+        # The last `up` may have waited for a phone that the user has given up since.
+        return replace(verdict, outcome=Outcome.LOST, lost_on=sorted(scan.replaced))
+    return replace(verdict, outcome=Outcome.NEW)

@@ -2,7 +2,9 @@
 
 A copy's lineage has two numbers. The *generation* stands in a file beside the data, travels with
 each snapshot, and grows when a command gives the volume a new home. Within a generation, the
-phones change the home by themselves, and the *epoch* of their record grows.
+phones change the home by themselves, and the *epoch* of their record grows. A command sets both to
+the time in seconds, so that they also grow across a `down`, and can be compared with each other
+and with the time of a write.
 """
 
 from collections.abc import Collection, Mapping, Sequence

@@ -152,6 +152,23 @@ def test_the_newest_copy_serves_or_the_user_decides(found, expected):
     assert (verdict.outcome, verdict.best and verdict.best.phone) == expected
 
 
+def in_doubt(found, **stored):
+    """After an `up` that has stopped for the volume, in a state that never gave it a home."""
+    return replace(found, stored=replace(found.stored, in_doubt=[VOLUME], **stored))
+
+
+def test_a_doubt_stays_while_the_phone_with_the_other_copy_is_off():
+    found = in_doubt(scan(plain("b", generation=2), silent="a"), seen={"a": [VOLUME]})
+    verdict = decide(VOLUME, found, GROUP)
+    assert (verdict.outcome, verdict.silent) == (Outcome.UNSURE, ["a"])
+
+
+def test_a_volume_does_not_start_empty_because_the_awaited_phone_was_replaced():
+    reason, *ways = choosing.explain(GROUP, in_doubt(scan(replaced="a")))
+    assert reason == f"{VOLUME} may have been on a, and there is no copy."
+    assert "starts with an empty volume" in ways[-1]
+
+
 def case(beginning):
     (found,) = [found for name, (found, _) in CASES.items() if name.startswith(beginning)]
     return found
