@@ -88,7 +88,8 @@ class Agent:
         if await self._renew() and not machine.needs_view(seen, self._now()):
             machine.on_no_view()
         else:
-            # The managers may be slow, and the fence must not end the lease meanwhile.
+            # The managers may be slow. So the fence gets the renewed lease first, or the kernel
+            # would cut the containers off at the end of the one before.
             await self._fence()
             await self._consult_managers()
             await self._renew()
@@ -126,6 +127,8 @@ class Agent:
         return True
 
     async def _fence(self) -> None:
+        """Has the kernel drop the containers' packets from the end of the lease on. That works
+        although this program hangs or is killed."""
         if not self._containers:
             return
         try:

@@ -1,11 +1,15 @@
 """The lease protocol of one phone for one stack: a state machine without I/O.
 
-The standby grants the home a lease in each tick. When the two lose each other, each proposes a
-record without the other, and Raft lets one proposal win:
+The standby grants the home a lease in each tick, which is 10 s by default. When the two lose each
+other, each proposes a record without the other, and Raft lets one proposal win:
 
     after  3 ticks   the home proposes to go on alone. If that wins, it needs no lease
     after  8 ticks   the lease ends, and the home stops serving
-    after 11 ticks   the standby grants no more leases, and proposes itself as the home
+    after 11 ticks   the standby resigns, and proposes itself as the home. A standby that has not
+                     heard the home since its own boot waits 33 ticks
+
+To *resign* is to give up one's role under the present record, for good: a home serves no more, and
+a standby grants no more leases. A standby is *armed* once it has granted a lease under that record.
 """
 
 from collections.abc import Mapping
@@ -56,10 +60,12 @@ class StateMachine:
         self.contact: float | None = None
         self._contact_since = now
         self.nodes: Mapping[str, str] = {}
-        # A swarm that is newer than this phone's record cannot tell whether that still counts.
+        # False in a swarm that was made after a `down`. It cannot say whether this phone's record
+        # still counts.
         self._swarm_has_record = False
-        # Since when the managers call this phone down, and start no task on its standby.
+        # Since when the managers call this phone down.
         self._down_since: float | None = None
+        # Since when Swarm could not start the services on the standby.
         self._unfit_since: float | None = None
         # The phone that has got a snapshot under this record, and so may become the standby.
         self.seeded = ""
@@ -142,6 +148,10 @@ class StateMachine:
         return self.hard._replace(armed=self.record.epoch)
 
     def may_take_over(self, now: float, *, has_snapshot: bool) -> bool:
+        """The home must have been silent for longer than a lease, and Swarm must be able to start
+        the services here. That is enough for a phone that the user has chosen. Otherwise this phone
+        must be the armed standby, have a snapshot, and have reached the managers for a while: so
+        the silence is the home's, and not that of its own wifi."""
         silence = now - self.spoke
         if silence < self.timers.takeover or not self.is_active(self.phone):
             return False

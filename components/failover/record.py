@@ -2,13 +2,15 @@
 
 from typing import NamedTuple, Self
 
-# In the place of a phone in a record: there is none; and the volumes are to be plain again.
-NOBODY, OFF = "-", "_off"
+# In the place of a phone: there is none.
+NOBODY = "-"
+# In the place of the standby: failover is switched off, and the home makes the volumes plain again.
+OFF = "_off"
 
 
 class Record(NamedTuple):
     """The roles in a protected stack. The record with the highest ``epoch`` counts. The ``spare``
-    has left the pair last."""
+    is the former home or standby. It has a snapshot, so it is the first choice for a standby."""
 
     epoch: int = 0
     home: str = NOBODY

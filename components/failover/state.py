@@ -57,9 +57,9 @@ class Settings:
 class HardState(NamedTuple):
     """What must be on the disk before the phone acts on it.
 
-    In the epoch ``resigned``, the phone has proposed a different home, so it neither serves nor
-    grants leases. In the epoch ``armed``, it may take over by itself, because it knows that the
-    home holds no lease of an earlier standby.
+    In the epoch ``resigned``, the phone has proposed a new home: the home its standby, or the
+    standby itself. So it neither serves nor grants leases. In the epoch ``armed``, it may take over
+    by itself, because it knows that the home holds no lease of an earlier standby.
     """
 
     record: Record = Record()

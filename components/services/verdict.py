@@ -24,7 +24,7 @@ PULL_SECONDS = 1800.0
 # A migration of data may take this long.
 WORK_SECONDS = 3600.0
 # A task that finds no phone now seldom finds one later.
-WAITING_SECONDS = 45.0
+NO_PHONE_SECONDS = 45.0
 # When Swarm stops an update, the failed task may not be in its list yet, or not any more. The next
 # task fails within this time.
 REASON_SECONDS = 10.0
@@ -187,7 +187,7 @@ def _final_state(goal: Goal, verdict: Verdict, seen: Observation) -> State | Non
         return State.CANNOT_START
     if _keeps_failing(seen):
         return State.KEEPS_FAILING
-    if lasted(verdict.no_phone_since) > WAITING_SECONDS:
+    if lasted(verdict.no_phone_since) > NO_PHONE_SECONDS:
         return State.NO_PHONE
     if seen.at > _deadline(goal, verdict, seen):
         return State.TIMED_OUT
