@@ -36,7 +36,7 @@ _MACHINE = (
 )
 # Docker may pass a container's DNS questions on from this computer's own network, where no rule of
 # a closed lab sees them. It asks this address inside the container, where nothing listens.
-_NO_NAME_SERVER = "--dns=127.0.0.254"
+NO_NAME_SERVER = "--dns=127.0.0.254"
 _INIT = "/usr/local/sbin/phone-init"
 # The kernel's modules. Docker loads br_netfilter and ip_vs only when it needs them. A phone uses
 # this computer's kernel, so it loads them from this computer's folder.
@@ -97,7 +97,7 @@ def phone(
         f"--label={KIND_LABEL}={'+'.join(kind.words)}",
         f"--network={lab.network}",
         f"--ip={phone.address}",
-        *([_NO_NAME_SERVER] if closed else []),
+        *([NO_NAME_SERVER] if closed else []),
         *published,
         f"--memory={MEMORY}",
         f"--memory-swap={MEMORY}",
