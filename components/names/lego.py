@@ -19,7 +19,9 @@ _CODES = "https://go-acme.github.io/lego/dns/"
 _DURATION = re.compile(r"0|([0-9.]+(ns|us|µs|ms|s|m|h))+")
 # A TSIG key's variable has only the key's name.
 _SECRET_NAME = re.compile(
-    r"(TOKENS?|SECRET|PASSWORD|PASSPHRASE|_PASS|HMAC|CREDENTIALS|(?<!TSIG_)(?<!PUBLIC_)KEY)$"
+    r"(TOKENS?|SECRET|PASSWORD|PASSPHRASE|_PASS|HMAC|CREDENTIALS|(?<!TSIG_)(?<!PUBLIC_)KEY"
+    r"|_OTP|_SIGNATURE|_KEYS_MAPPING|^GCE_SERVICE_ACCOUNT)$",
+    re.IGNORECASE,
 )
 _LOGIN_IN_ADDRESS = re.compile(r"://[^/:@\s]*:[^/@\s]+@")
 _REFERENCE = re.compile(r"\$\{(\w+)\}")

@@ -50,5 +50,7 @@ class WrittenAcme(Written):
         description="the ACME directory of the authority",
     )
     environment: dict[fields.Variable, fields.Line] = Field(
-        default_factory=dict[str, str], description="more variables for lego; none is secret"
+        default_factory=dict[str, str],
+        description="more variables for lego; for a secret, write ${NAME}, which stands for the "
+        "lab's secret NAME",
     )

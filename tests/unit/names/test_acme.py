@@ -172,6 +172,11 @@ def test_cloudflare_needs_no_token_variable() -> None:
         ("NETCUP_API_PASSWORD", "hush"),
         ("CF_ZONE_API_TOKEN", "hush"),
         ("LEGO_EAB_HMAC", "hush"),
+        ("NICMANAGER_API_OTP", "hush"),
+        ("EPIK_SIGNATURE", "hush"),
+        ("MYADDR_PRIVATE_KEYS_MAPPING", "lab:hush"),
+        ("GCE_SERVICE_ACCOUNT", '{"private_key": "hush"}'),
+        ("TF_VAR_private_key_password", "hush"),
         ("HTTPREQ_ENDPOINT", "https://ada:hush@dns.example.org"),
     ],
 )
@@ -189,6 +194,7 @@ def test_a_second_secret_is_refused_as_text_and_taken_from_the_labs_secrets(name
 
 def test_a_name_or_an_id_may_be_plain() -> None:
     plain = {"DNSUPDATE_TSIG_KEY": "lab", "AWS_ACCESS_KEY_ID": "id", "HTTPREQ_USERNAME": "ada"}
+    plain["GCE_IMPERSONATE_SERVICE_ACCOUNT"] = "lego@example.org"
     assert "TSIG_KEY=lab" in settings(acme=environment(**plain))["ENVIRONMENT"]
 
 
