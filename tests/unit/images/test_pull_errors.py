@@ -12,6 +12,7 @@ from fake_registry import HOST
 from components.images import image, pull_errors
 from components.remote.engine_api import EngineError
 from components.remote.ssh import PhoneError
+from components.services.waiting import ServiceFailedError
 from components.stacks import rollout
 
 LIMIT = "toomanyrequests: You have reached your unauthenticated pull rate limit"
@@ -72,7 +73,7 @@ def test_after_no_such_image_the_phone_pulls_once_for_the_reason(talk, monkeypat
     phone = Phone(reason)
 
     def fail(*_, **__):
-        raise PhoneError("s: its last task failed: No such image: web:1@sha256:1")
+        raise ServiceFailedError("s: its last task failed: No such image: web:1@sha256:1")
 
     monkeypatch.setattr(rollout, "wait_converged", fail)
     monkeypatch.setattr(rollout, "resume", lambda *_, **__: None)
