@@ -34,9 +34,6 @@ _MACHINE = (
     "--security-opt=systempaths=unconfined",
     "--device-cgroup-rule=a *:* rwm",
 )
-# Docker may pass a container's DNS questions on from this computer's own network, where no rule of
-# a closed lab sees them. It asks this address inside the container, where nothing listens.
-NO_NAME_SERVER = "--dns=127.0.0.254"
 _INIT = "/usr/local/sbin/phone-init"
 # The kernel's modules. Docker loads br_netfilter and ip_vs only when it needs them. A phone uses
 # this computer's kernel, so it loads them from this computer's folder.
@@ -97,7 +94,7 @@ def phone(
         f"--label={KIND_LABEL}={'+'.join(kind.words)}",
         f"--network={lab.network}",
         f"--ip={phone.address}",
-        *([NO_NAME_SERVER] if closed else []),
+        *([closed_dns(lab)] if closed else []),
         *published,
         f"--memory={MEMORY}",
         f"--memory-swap={MEMORY}",
@@ -138,6 +135,30 @@ def registry(lab: SimulatedLab, image: str, storage: str, user: str) -> list[str
         f"--volume={storage}:/var/lib/registry",
         image,
     ]
+
+
+def name_server(lab: SimulatedLab, image: str) -> list[str]:
+    """The name server of a closed lab, which knows no name. `image` is the phones'.
+
+    Without any answer, each question for an outside name would take 20 s.
+    """
+    return [
+        "run",
+        "--detach",
+        f"--name={lab.name_server}",
+        f"--label={LABEL}={lab.name}",
+        f"--network={lab.network}",
+        f"--ip={lab.name_server_address}",
+        image,
+        *("dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--no-resolv", "--no-hosts"),
+        "--address=/#/",
+    ]
+
+
+def closed_dns(lab: SimulatedLab) -> str:
+    """The option for each machine in a closed lab. Without it, Docker may pass DNS questions on
+    from this computer's own network, where no rule of the lab sees them."""
+    return f"--dns={lab.name_server_address}"
 
 
 def overlapping_networks(subnet: str, networks: Mapping[str, Iterable[str]]) -> list[str]:

@@ -94,7 +94,7 @@ class Lifecycle:
                 machine_images.ensure_phone(docker, self.log)
             built.result()
         if closed or self._closed_mark.exists():
-            self._close(docker)
+            self._close(docker, there)
         if self.lab.registry not in there:
             machine_images.ensure_registry(docker, self.log)
         if registry_off:
@@ -193,10 +193,14 @@ class Lifecycle:
     def _closed_mark(self) -> Path:
         return self.folder / "closed"
 
-    def _close(self, docker: DockerCli) -> None:
-        machine_images.ensure_phone(docker, self.log)
+    def _close(self, docker: DockerCli, there: dict[str, Container]) -> None:
+        image = machine_images.ensure_phone(docker, self.log)
         self._closed_mark.touch()
         Firewall(lab=self.lab, docker=docker).close()
+        if self.lab.name_server not in there:
+            docker.run(*arguments.name_server(self.lab, image))
+        elif not there[self.lab.name_server].running:
+            docker.run("start", self.lab.name_server)
 
     def existing(self, name: str, *, running: bool = False) -> tuple[DockerCli, SimulatedPhone]:
         """The engine and a phone of this lab. Raises LabError if the phone does not exist, or is

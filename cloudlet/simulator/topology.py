@@ -89,6 +89,15 @@ class SimulatedLab:
         return f"10.213.{self.index}.2"
 
     @property
+    def name_server(self) -> str:
+        """Only a closed lab has this container."""
+        return f"{self.network}-name-server"
+
+    @property
+    def name_server_address(self) -> str:
+        return f"10.213.{self.index}.3"
+
+    @property
     def computer_address(self) -> str:
         """The wifi address of the simulated computer that has the USB cables."""
         return f"10.213.{self.index}.9"

@@ -16,6 +16,7 @@ from typing import Any
 import yaml
 
 from cloudlet.simulator import registry
+from cloudlet.simulator.arguments import closed_dns
 from cloudlet.simulator.engine import LocalDaemon
 from cloudlet.simulator.images import build
 from cloudlet.simulator.images.catalogue import DebianImage
@@ -110,10 +111,8 @@ class Visitor:
         self.leave()
         place = [f"--network={NAMES.network}", f"--ip={ADDRESS.removesuffix('200')}201"]
         options = ["--detach", "--init", "--shm-size=512m", f"--name={self.container}", *place]
-        docker.run("run", *options, tags[LAPTOP.reference])
-        # The resolver asks the name server before each .local name. In a closed lab, Docker's own
-        # gives no answer for 10 s. Nothing listens at this address, so the question ends at once.
-        self.run("echo nameserver 127.0.0.254 >/etc/resolv.conf")
+        # The resolver asks the name server before each .local name.
+        docker.run("run", *options, closed_dns(NAMES), tags[LAPTOP.reference])
 
     def leave(self) -> None:
         subprocess.run(["docker", "rm", "-f", self.container], capture_output=True, check=False)

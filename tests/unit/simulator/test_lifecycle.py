@@ -367,7 +367,7 @@ def test_a_closed_lab_has_its_rules_before_its_first_machine_starts(tmp_path: Pa
     rules, *_ = (each for each in host.changes if each[0] == "run")
     assert rules[-2:] == ["nft", "--file=-"]
     (phone,) = (each for each in host.changes if "--hostname=phone-1" in each)
-    assert "--dns=127.0.0.254" in phone
+    assert f"--dns={LAB.name_server_address}" in phone
 
 
 def test_a_lab_stays_closed_until_its_phones_are_removed(tmp_path: Path) -> None:

@@ -98,6 +98,10 @@ def test_a_phone_and_its_containers_reach_only_the_lab_and_what_the_test_allows(
     assert is_refused(lab, FAR, PORT + 1)
 
 
+def test_a_phone_learns_that_an_outside_name_does_not_exist(lab):
+    assert "NXDOMAIN" in lab.on(PHONE, "busybox nslookup -type=a outside.invalid. 2>&1; true")
+
+
 def test_a_users_lab_keeps_its_way_out(lab, outside, monkeypatch):
     monkeypatch.delitem(lab.environment, CLOSED)
     lab.lab_up("--blank")
