@@ -150,7 +150,7 @@ class Verdict:
 
     state: State = State.STARTING
     excused_until: float = 0.0
-    reached_since: float | None = None
+    ready_since: float | None = None
     no_phone_since: float | None = None
     stopped_since: float | None = None
 
@@ -162,7 +162,7 @@ def judge(goal: Goal, before: Verdict, seen: Observation) -> Verdict:
     verdict = Verdict(
         state=state,
         excused_until=seen.at if state in _EXCUSED else before.excused_until,
-        reached_since=_since(before.reached_since, seen.at, holds=_is_reached(goal, seen)),
+        ready_since=_since(before.ready_since, seen.at, holds=_tasks_are_ready(goal, seen)),
         no_phone_since=_since(before.no_phone_since, seen.at, holds=bool(seen.progress.waiting)),
         stopped_since=_since(before.stopped_since, seen.at, holds=bool(seen.progress.stop_message)),
     )
@@ -175,7 +175,7 @@ def _final_state(goal: Goal, verdict: Verdict, seen: Observation) -> State | Non
     def lasted(since: float | None) -> float:
         return float("-inf") if since is None else seen.at - since
 
-    if lasted(verdict.reached_since) >= _seconds_to_watch(goal, seen):
+    if _is_reached(goal, seen) and lasted(verdict.ready_since) >= _seconds_to_watch(goal, seen):
         return State.SUCCEEDED
     if seen.progress.stop_message and has_reason(seen.failures):
         return State.STOPPED_BY_SWARM
@@ -213,6 +213,12 @@ def _since(before: float | None, now: float, *, holds: bool) -> float | None:
 
 def _is_reached(goal: Goal, seen: Observation) -> bool:
     return seen.progress.done if goal.until_done else seen.progress.converged
+
+
+def _tasks_are_ready(goal: Goal, seen: Observation) -> bool:
+    """As :func:`_is_reached`, but also while Swarm still watches the tasks of an update. That time
+    counts towards our own watch."""
+    return _is_reached(goal, replace(seen, progress=replace(seen.progress, updating=False)))
 
 
 def _must_end(goal: Goal, seen: Observation) -> bool:

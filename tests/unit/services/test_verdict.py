@@ -103,6 +103,18 @@ CASES = [
         (60, look(replace(RUNS, updating=True)), State.STARTING),
     ),
     case(
+        "the time in which Swarm watches an update counts",
+        (0, look(replace(RUNS, updating=True)), State.STARTING),
+        (5, look(RUNS), State.SUCCEEDED),
+    ),
+    case(
+        "an update that Swarm hardly watches is watched for a second",
+        (0, look(replace(NONE_RUNS, updating=True)), State.STARTING),
+        (5, look(replace(RUNS, updating=True)), State.STARTING),
+        (5.25, look(RUNS), State.WATCHING),
+        (6, look(RUNS), State.SUCCEEDED),
+    ),
+    case(
         "a task that others wait for must end",
         (0, look(RUNS), State.WORKING),
         (900, look(RUNS), State.WORKING),
