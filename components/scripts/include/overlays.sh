@@ -67,10 +67,13 @@ resolves() {
 	busybox nsenter "-n$1" busybox nslookup -type=a "-timeout=$((3 + extra_seconds))" "$2." 127.0.0.11 | grep -q ^Name:
 }
 
-# Prints the phones in $facts that do not answer on the wifi.
-unreachable_peers() (
+# The addresses of the phones in $facts.
+peers() { fact '[^ ]*' peer | sort -u; }
+
+# unreachable LINES, each with a phone's address: prints those that do not answer on the wifi
+unreachable() (
 	local peer
-	for peer in $(fact '[^ ]*' peer | sort -u); do
+	for peer in $1; do
 		if ! answers /proc/self/ns/net "$peer" 2>/dev/null; then
 			echo "$peer"
 		fi &

@@ -30,6 +30,8 @@ MISS_CHECK_SECONDS=10
 HOPELESS_CHECK_SECONDS=120
 # The cheap probe does not show every miss, so the full one also runs this often.
 FULL_PROBE_SECONDS=900
+# While nothing changes, a check pings only so many phones. So it costs no more in a large lab.
+QUIET_PEERS=4
 
 # After each restart, the pause before the next one doubles and grows by one step, until it has passed the limit.
 # Each check without a miss halves it.
@@ -178,15 +180,21 @@ find_misses() {
 	scores=$(next_scores "$others")
 }
 
+# with_suffix LINES NOW SPLIT. When the suffix changes, all lines count as changed.
+with_suffix() { echo "$1" | sed "s/\$/ $(($2 / FULL_PROBE_SECONDS))${3:+ split}/" | sort -u; }
+
 # check_networks NOW: runs the cheap probe, and the full one where something has changed or was missed
 check_networks() {
-	local split suffix state changed
+	local probed split state changed
 	# shellcheck disable=SC2046 # a list of networks
 	facts=$(describe $(overlays))
-	split=$(unreachable_peers)
-	# When this suffix changes, all lines count as changed.
-	suffix="$(($1 / FULL_PROBE_SECONDS))${split:+ split}"
-	state=$({ echo "$facts" && each_overlay overlay_state; } | sed "s/\$/ $suffix/" | sort -u)
+	split=$(unreachable "$(peers | head -n "$QUIET_PEERS")")
+	probed=$(echo "$facts" && each_overlay overlay_state)
+	state=$(with_suffix "$probed" "$1" "$split")
+	if [ -z "$split" ] && { [ -n "$scores" ] || [ "$state" != "$known_state" ]; }; then
+		split=$(unreachable "$(peers | tail -n "+$((QUIET_PEERS + 1))")")
+		state=$(with_suffix "$probed" "$1" "$split")
+	fi
 	changed=$(printf '%s\n' "$known_state" "$state" | sort | uniq -u)
 	if [ -n "$scores$changed" ]; then
 		if find_misses "$changed"; then

@@ -23,6 +23,7 @@ case $* in
 		case "$* " in *" $id "*) ;; *) continue ;; esac
 		printf "$id %s\\n" "network ${id}kl web" 'peer 10.0.0.12' 'peer unknown' 'address 10.20.1.2'
 		[ -e $STATE/two_phones ] || printf "$id peer %s\\n" 10.0.0.13 10.0.0.14
+		[ ! -e $STATE/many_phones ] || printf "$id peer 10.0.0.%s\\n" $(seq 15 40)
 		[ -e $STATE/dropped_itself ] || echo $id peer 10.0.0.11
 		[ $id = quietquiet ] || [ ! -e $STATE/new_task ] || echo $id address 10.20.1.4
 		case $* in *--verbose*) echo $id name web_db ;; esac
@@ -36,6 +37,7 @@ case $* in
 *ping*10.20.1.3) [ ! -e $STATE/no_link ] && [ ! -e $STATE/no_route ] ;;
 *ping*10.20.1.9) [ ! -e $STATE/leftover ] && [ ! -e $STATE/no_route ] ;;
 *ping*10.0.0.12) [ ! -e $STATE/split ] ;;
+*ping*10.0.0.40) [ ! -e $STATE/last_is_split ] ;;
 *nslookup*-timeout=3\\ *) [ -e $STATE/slow ] || [ -e $STATE/no_name ] || echo 'Name: web_db' ;;
 *nslookup*) [ -e $STATE/no_name ] || echo 'Name: web_db' ;;
 arping*) [ ! -e $STATE/locked ] || echo 'Unicast reply from 198.51.100.1' ;;
@@ -259,3 +261,18 @@ def test_a_miss_that_outlasts_a_split_restarts_docker(phone: FakePhone) -> None:
     ends = "[ $clock -lt 1060 ] || rm -f $STATE/split"
     found = restarts(phone, "no_name", "split", seconds=100, faults=ends)
     assert found == {100: "it could not reach web_db"}
+
+
+def test_a_quiet_check_sends_no_more_pings_in_a_large_lab(phone: FakePhone) -> None:
+    def pings(seconds: int, *files: str) -> int:
+        restarts(phone, *files, seconds=seconds)
+        return sum("ping" in call for call in phone.calls())
+
+    def pings_of_the_second_check(*files: str) -> int:
+        return pings(40, *files) - pings(20, *files)
+
+    assert 0 < pings_of_the_second_check() == pings_of_the_second_check("many_phones")
+
+
+def test_docker_stays_while_any_phone_of_a_large_lab_is_off_the_wifi(phone: FakePhone) -> None:
+    assert not restarts(phone, "no_route", "many_phones", "last_is_split", seconds=80)
