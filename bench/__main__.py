@@ -12,6 +12,7 @@ from pathlib import Path
 from bench import ansible, daily, idle, plain, results, services, timeline
 from bench.cluster import (
     AGAIN,
+    CHECK,
     EMPTY,
     PREVIEW,
     REFRESH,
@@ -56,6 +57,9 @@ def parser() -> argparse.ArgumentParser:
     _size_options(one, [4, 8, 16])
     _speed_options(one)
     one.add_argument("--registry", action="store_true", help="with cloudlet:registry on phone-1")
+    one.add_argument(
+        "--idle", type=float, default=0, metavar="MINUTES", help="also measure the idle phones"
+    )
     one = add(_compare, "measure cloudlet and Ansible in turns, and print the ratio of their times")
     _size_options(one, [4])
     _speed_options(one)
@@ -77,7 +81,7 @@ def parser() -> argparse.ArgumentParser:
     one.add_argument("--time", type=float, default=180.0)
     one.add_argument("--tags", default="menu orders")
     add(_services, "measure each stand-in service of the shop")
-    one = add(_idle, "measure the memory and the writes to flash of each phone of a running lab")
+    one = add(_idle, "measure what each phone of a running lab uses while nobody works with it")
     one.add_argument("--stack", default="dev", help="which lab (default: dev)")
     one.add_argument("--config-file", type=Path, help="the lab's file, if not the usual one")
     one.add_argument("--minutes", type=float, default=10.0)
@@ -106,7 +110,7 @@ def _run(arguments: argparse.Namespace) -> None:
         for _ in range(arguments.runs):
             load = os.getloadavg()[0]
             try:
-                done = lifecycle(cluster, phones, echo)
+                done = lifecycle(cluster, phones, echo, vars(arguments).get("idle", 0))
             finally:
                 cluster.gone()
             for step, measured in done.items():
@@ -127,7 +131,7 @@ def _preview(arguments: argparse.Namespace) -> None:
         cluster.nowhere(phones)
         for _ in range(arguments.runs):
             load = os.getloadavg()[0]
-            done = cluster.pulumi(PREVIEW)
+            done = cluster.run(PREVIEW)
             echo(f"{phones} phones out of reach: {done.seconds:.1f} s, {done.peak_mb:.0f} MB")
             _keep(arguments, "cloudlet", "preview, none in reach", phones, done, load)
 
@@ -141,13 +145,12 @@ def _ansible(arguments: argparse.Namespace) -> None:
             cluster.bare(phones)
             ansible.forget_host_keys(cluster)
             try:
-                steps = ("bare phones", "nothing to change")
-                for step in steps[:1] if cluster.speeds else steps:
+                for step in (UP,) if cluster.speeds else (UP, CHECK):
                     done = ansible.play(cluster, program, phones)
-                    if step == "nothing to change" and ansible.changed(done):
+                    if step is CHECK and ansible.changed(done):
                         raise RuntimeError(f"the playbook changes something twice:\n{done.output}")
-                    echo(f"{phones} phones, Ansible, {step}: {done.seconds:.1f} s")
-                    name = f"up, {step}{_speeds(cluster)}"
+                    echo(f"{phones} phones, Ansible, {step.name}: {done.seconds:.1f} s")
+                    name = f"{step.name}{_speeds(cluster)}"
                     _keep(arguments, "Ansible", name, phones, done, load)
             finally:
                 cluster.gone()

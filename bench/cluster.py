@@ -2,10 +2,11 @@
 
 import json
 import os
+import shlex
 import shutil
 import subprocess
 import sys
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -23,24 +24,32 @@ from cloudlet.toolchain.layout import current_layout
 ROOT = Path(__file__).resolve().parent.parent
 STACK_FILE = "bench/stack.yml"
 LARGE_STACK_FILE = "bench/large.yml"
+# Not dev, because `make up` would then start the phones of that lab.
+STACK = "bench"
 # No program listens at this port or above.
 NOWHERE = ("127.0.0.9", 2999)
 
 
 @dataclass(frozen=True, kw_only=True)
 class Step:
-    """A step to measure: its name in the tables, and the arguments of pulumi."""
+    """A step to measure: its name in the tables, and the arguments of pulumi. ``goals`` are those
+    of the `make` that people type for it."""
 
     name: str
     arguments: tuple[str, ...]
+    goals: tuple[str, ...] = ()
 
 
-UP = Step(name="up, bare phones", arguments=("up", "--yes", "--skip-preview"))
-AGAIN = Step(name="up, nothing to change", arguments=("up", "--yes", "--skip-preview"))
-PREVIEW = Step(name="preview", arguments=("preview",))
-REFRESH = Step(name="refresh", arguments=("refresh", "--yes"))
-DESTROY = Step(name="destroy", arguments=("destroy", "--yes", "--skip-preview"))
-STEPS = (UP, AGAIN, PREVIEW, REFRESH, DESTROY)
+_AT_ONCE = ("--yes", "--skip-preview")
+UP = Step(name="up, bare phones", arguments=("up", *_AT_ONCE), goals=("up",))
+AGAIN = Step(name="up, nothing to change", arguments=UP.arguments, goals=("up",))
+PLAIN = Step(name="pulumi up --yes, nothing to change", arguments=("up", "--yes"))
+# The same work as a second run of Ansible's playbook.
+CHECK = Step(name="check and repair, nothing to change", arguments=(), goals=("refresh", "up"))
+PREVIEW = Step(name="preview", arguments=("preview",), goals=("preview",))
+REFRESH = Step(name="refresh", arguments=("refresh", *_AT_ONCE), goals=("refresh",))
+DESTROY = Step(name="destroy", arguments=("destroy", *_AT_ONCE), goals=("down",))
+STEPS = (UP, AGAIN, PLAIN, CHECK, PREVIEW, REFRESH, DESTROY)
 # The tool's name in the results of `Cluster.empty`.
 EMPTY = "an empty program"
 # One stack with many services, on phones that are already a swarm.
@@ -72,7 +81,7 @@ class Cluster:
 
     @property
     def config(self) -> Path:
-        return self.folder / "Pulumi.dev.yaml"
+        return self.folder / f"Pulumi.{STACK}.yaml"
 
     def bare(self, phones: int) -> None:
         """Starts so many blank phones. Writes their configuration, and an empty state."""
@@ -114,11 +123,21 @@ class Cluster:
         """Removes all phones. Their images stay."""
         self._lab("down", "--keep-images")
 
-    def pulumi(self, step: Step) -> Measured:
-        """Runs one step with plain `pulumi`. If it fails, raises RuntimeError with the output."""
-        command = ["pulumi", *step.arguments]
-        options = ["--stack", "dev", "--non-interactive", "--config-file", str(self.config)]
-        return measure([*command, *options], ROOT, self.environment()).checked(step.name)
+    def run(self, step: Step) -> Measured:
+        """Runs one step as people type it. If it fails, raises RuntimeError with the output."""
+        if step.goals:
+            return self.command(["make", *step.goals])
+        options = ["--stack", STACK, "--non-interactive", "--config-file", str(self.config)]
+        return measure(["pulumi", *step.arguments, *options], ROOT, self.environment()).checked(
+            step.name
+        )
+
+    def command(self, words: Sequence[str]) -> Measured:
+        """Runs a command of cloudlet for this lab. If it fails, raises RuntimeError."""
+        own = {"STACK": STACK, "PULUMI_OPTION_CONFIG_FILE": str(self.config)}
+        # Under `make bench`, this would pass that command's variables on.
+        own["MAKEFLAGS"] = ""
+        return measure(words, ROOT, {**self.environment(), **own}).checked(shlex.join(words))
 
     def empty(self, step: Step) -> Measured:
         """Runs the step with a program that has no resources: the time that Pulumi itself needs."""
@@ -145,11 +164,12 @@ class Cluster:
         return pulumi_environment(current_layout(), os.environ | own)
 
     def state_kb(self) -> float:
-        return next(self.folder.glob("state/.pulumi/stacks/*/dev.json")).stat().st_size / 1000
+        return next(self.folder.glob(f"state/.pulumi/stacks/*/{STACK}.json")).stat().st_size / 1000
 
     def outputs(self) -> dict[str, Any]:
         """The outputs of the last `up`."""
         command = [sys.executable, "-m", "cloudlet", "pulumi", "stack", "output", "--json"]
+        command += ["--stack", STACK]
         return json.loads(subprocess.check_output(command, cwd=ROOT, env=self.environment()))
 
     def set_stacks(self, stacks: Mapping[str, Any]) -> None:
@@ -162,12 +182,14 @@ class Cluster:
         state = self.folder / "state"
         shutil.rmtree(state, ignore_errors=True)
         state.mkdir(parents=True)
-        made = ["pulumi", "stack", "init", "dev", "--no-select"]
-        subprocess.run(made, cwd=ROOT, env=self.environment(), check=True, capture_output=True)
         values = yaml.safe_load((ROOT / "Pulumi.dev.yaml").read_text())
         values["config"] |= own
         values["config"]["cloudlet:stacks"] = {"bench": {"file": self.stack_file}}
         self.config.write_text(yaml.safe_dump(values, sort_keys=False))
+        # Pulumi looks for the stack's file beside the project's, and would write a new one there.
+        shutil.copy(ROOT / "Pulumi.yaml", self.folder)
+        init = ["pulumi", "stack", "init", STACK, "--no-select", "--cwd", str(self.folder)]
+        subprocess.run(init, env=self.environment(), check=True, capture_output=True)
 
     def _lab(self, *arguments: str) -> str:
         done = subprocess.run(
@@ -190,13 +212,19 @@ def programs() -> str:
     return next((line for line in lines if line.startswith("Stand-ins")), "Official plugins")
 
 
-def lifecycle(cluster: Cluster, phones: int, echo: Callable[[str], None]) -> dict[str, Measured]:
+def lifecycle(
+    cluster: Cluster, phones: int, echo: Callable[[str], None], idle_minutes: float = 0
+) -> dict[str, Measured]:
     """Measures each step from blank phones to none, by name; with limited speeds only the first
-    ``up``, because the others send little."""
+    ``up``, because the others send little. Prints what the phones use in ``idle_minutes``."""
     cluster.bare(phones)
     found: dict[str, Measured] = {}
     for step in (UP,) if cluster.speeds else STEPS:
-        found[step.name] = done = cluster.pulumi(step)
+        if step is DESTROY and idle_minutes:
+            options = [f"--stack={STACK}", f"--config-file={cluster.config}"]
+            idle = [sys.executable, "-m", "bench", "idle", *options, f"--minutes={idle_minutes}"]
+            echo(cluster.command(idle).output)
+        found[step.name] = done = cluster.run(step)
         echo(f"{phones} phones, {step.name}: {done.seconds:.1f} s, {done.peak_mb:.0f} MB")
         if step is UP:
             cpu, state = done.cpu_seconds / phones, cluster.state_kb() / phones
@@ -210,14 +238,14 @@ def many(
     """Measures the plan and the start of a stack with many services, on four phones."""
     cluster.bare(4)
     cluster.set_stacks({})
-    cluster.pulumi(UP)
+    cluster.run(UP)
     found: list[tuple[str, Measured]] = []
     for _ in range(runs):
         cluster.deploy(services)
         for step in (PREVIEW_STACK, UP_STACK, PREVIEW_KEPT):
-            done = cluster.pulumi(step)
+            done = cluster.run(step)
             found.append((f"{step.name}, {services} services", done))
             echo(f"{found[-1][0]}: {done.seconds:.1f} s, {done.peak_mb:.0f} MB")
         cluster.set_stacks({})
-        cluster.pulumi(UP)
+        cluster.run(UP)
     return found

@@ -4,13 +4,13 @@ import http.client
 import shlex
 import sys
 import time
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import closing, suppress
 from dataclasses import replace
 from statistics import median
 
 from bench.cluster import AGAIN, EMPTY, ROOT, UP, Cluster
-from bench.measure import Measured, measure
+from bench.measure import Measured
 from bench.results import Result
 from cloudlet.operations import plain_file
 from cloudlet.operations.parallel import in_background
@@ -43,10 +43,10 @@ def loop(cluster: Cluster, runs: int) -> Iterator[tuple[str, str, Measured]]:
             done = command()
             yield tool, ANSWERS, replace(done, seconds=answered())
             yield tool, RETURNS, done
-        yield "cloudlet", UNCHANGED, cluster.pulumi(AGAIN)
+        yield "cloudlet", UNCHANGED, cluster.run(AGAIN)
         yield EMPTY, UNCHANGED, cluster.empty(AGAIN)
         for step, words in LOOKS.items():
-            yield "cloudlet", step, _run(cluster, [sys.executable, "-m", "cloudlet", *words])
+            yield "cloudlet", step, cluster.command([sys.executable, "-m", "cloudlet", *words])
 
 
 def ratios(results: Iterable[Result]) -> list[str]:
@@ -73,7 +73,7 @@ def ratios(results: Iterable[Result]) -> list[str]:
 def _with_cloudlet(cluster: Cluster, word: str) -> Callable[[], Measured]:
     variables = {"WORD": word, "PORT": str(PORTS["cloudlet"])}
     cluster.set_stacks({"daily": {"file": FILE, "variables": variables}})
-    return lambda: cluster.pulumi(UP)
+    return lambda: cluster.run(UP)
 
 
 def _with_docker(cluster: Cluster, word: str) -> Callable[[], Measured]:
@@ -85,7 +85,7 @@ def _with_docker(cluster: Cluster, word: str) -> Callable[[], Measured]:
     )
 
     def deploy() -> Measured:
-        return _run(cluster, ssh_command.ssh_command(host, ["sh", "-c", script], terminal=False))
+        return cluster.command(ssh_command.ssh_command(host, ["sh", "-c", script], terminal=False))
 
     written = plain_file.settings(cluster.config) or {}
     host = Host(
@@ -96,11 +96,6 @@ def _with_docker(cluster: Cluster, word: str) -> Callable[[], Measured]:
         **written["phones"]["phone-1"]["ssh"],
     )
     return deploy
-
-
-def _run(cluster: Cluster, command: Sequence[str]) -> Measured:
-    own = {"STACK": "dev", "PULUMI_OPTION_CONFIG_FILE": str(cluster.config)}
-    return measure(command, ROOT, {**cluster.environment(), **own}).checked(shlex.join(command))
 
 
 def _waiter(address: str, port: int, word: str) -> Callable[[], float]:

@@ -119,7 +119,7 @@ def test_a_command_is_measured_with_what_it_starts(tmp_path: Path) -> None:
 
 
 def test_a_benchmark_cycle_ends_as_it_began() -> None:
-    assert [step.arguments[0] for step in STEPS] == ["up", "up", "preview", "refresh", "destroy"]
+    assert (STEPS[0].goals, STEPS[-1].goals) == (("up",), ("down",))
 
 
 def test_a_plain_container_has_the_settings_of_its_service() -> None:
