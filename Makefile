@@ -240,10 +240,21 @@ lint: ready-tests #@ formatting, lint, types and the shell scripts
 # One lab for each core, and at most four. With more, RabbitMQ does not start within its time.
 SIDE_BY_SIDE = --numprocesses logical --maxprocesses 4 --dist loadfile --no-loadscope-reorder
 
-# The lab tests first wait minutes for Docker and for images, so lint runs meanwhile.
-# The unit tests take longer, and would starve the phones.
-test: test-unit test-simulation #@ everything that CI runs; under 25 minutes on a fresh machine
-	@$(MAKE) --no-print-directory --jobs=2 test-lab lint
+# Pulumi, the images and the tools each wait for downloads, so they are installed side by side.
+# No other test runs beside the lab tests, because it would starve the phones.
+test: #@ everything that CI runs; under 20 minutes on a fresh machine
+	@PYTHON="$(PYTHON_FOR_VENV)" sh cloudlet/toolchain/bootstrap.sh test
+	@$(MAKE) --no-print-directory --jobs=3 ready ready-images ready-lint
+	@$(MAKE) --no-print-directory --old-file=ready test-unit test-simulation test-lab
+
+TEST_LAB = $(CLOUDLET) lab --name "$${CLOUDLET_TEST_LAB:-test}"
+
+ready-images:
+	@$(TEST_LAB) up 1 --blank --closed; status=$$?; $(TEST_LAB) down --keep-images; exit $$status
+
+# `lint` itself would wait for Pulumi.
+ready-lint:
+	@$(MAKE) --no-print-directory --old-file=ready lint
 
 test-unit: ready-tests #@ all tests that need no phone and no Docker; some minutes
 	@$(UNIT_TESTS) -m "not slow"

@@ -166,7 +166,7 @@ if command -v flock >/dev/null; then
 	fi
 fi
 
-# $1 has make's goals. `up` and `preview` install Pulumi themselves, but they cannot install ssh.
+# $1 has make's goals. These three install Pulumi later, but `up` and `preview` cannot install ssh.
 later=
 if command -v ssh >/dev/null; then
 	later=${1-}
@@ -204,7 +204,7 @@ if [ -e /etc/debian_version ] && ! [ -e /etc/ssl/certs/ca-certificates.crt ]; th
 	install_packages 'to trust download servers' ca-certificates
 fi
 
-if [ "$later" = up ] || [ "$later" = preview ]; then
+if [ "$later" = up ] || [ "$later" = preview ] || [ "$later" = test ]; then
 	exit 0
 fi
 status=0
