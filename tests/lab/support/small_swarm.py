@@ -132,6 +132,14 @@ def running(lab: Lab) -> dict[str, list[str]]:
     return found
 
 
+def has_leader(lab: Lab) -> bool:
+    """Managers that elect a leader answer no question about the swarm."""
+    try:
+        return "Leader" in ask(lab, "docker node ls --format {{.ManagerStatus}}")
+    except AssertionError:
+        return False
+
+
 def all_run(lab: Lab) -> bool:
     """Whether each service has all of its tasks, the keeper where its data is."""
     found = running(lab)

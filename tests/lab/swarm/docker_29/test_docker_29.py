@@ -8,7 +8,7 @@ import pytest
 
 from tests.lab.support import small_swarm
 from tests.lab.support.harness import KINDS, PHONES, Lab, wait_for
-from tests.lab.support.small_swarm import KEEPER, all_run, running, settle
+from tests.lab.support.small_swarm import KEEPER, all_run, has_leader, running, settle
 
 pytestmark = pytest.mark.slow
 
@@ -46,7 +46,8 @@ def test_tasks_run_on_every_phone_whose_docker_somebody_restarts(cluster: Lab) -
     for _ in range(3):
         for phone in PHONES:
             cluster.on(phone, RESTART)
-            assert wait_for(lambda: all_run(cluster), 120), running(cluster)
+            is_back = wait_for(lambda: has_leader(cluster) and all_run(cluster), 120)
+            assert is_back, running(cluster)
     for phone in PHONES:
         assert "vx-" not in cluster.on(phone, "ls /sys/class/net")
     settle(cluster)
