@@ -3,15 +3,23 @@
 import json
 import subprocess
 import sys
+from pathlib import Path
 from typing import Any
 
+from cloudlet.operations import plain_file
 from cloudlet.operations.prompts import confirm
-from cloudlet.operations.pulumi_cli import PulumiStack
+from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from components.project.hints import DEFAULT_STACK
 
 
 def before_up(stack: PulumiStack, *, yes: bool) -> None:
-    """Asks if `up` would remove a phone or a stack. Raises OperationError if the answer is no."""
+    """Asks if `up` would remove a phone or a stack. Raises OperationError if the answer is no, or
+    if a lost lock file would take a version back."""
+    lock = (plain_file.settings(stack.file) or {}).get("lock")
+    if isinstance(lock, str) and not (ROOT / Path(lock).expanduser()).exists():
+        from cloudlet.operations.updates import lost_lock
+
+        lost_lock.check(stack, lock)
     if not _may_ask(stack, yes=yes):
         return
     from cloudlet.operations import labs

@@ -44,6 +44,8 @@ def show(lab: DeployedLab, echo: Callable[[str], None]) -> int:
     }
     for line in listing(found):
         echo(line)
+    if mirror := lab.configured.engine.registry_mirror:
+        echo(f"For Docker Hub, cloudlet asked the mirror {mirror} first. It may lack newer tags.")
     for name in found:
         if update := locks.own(name).update:
             echo(f"warning: {lock_file.unfinished(name, update)}")

@@ -66,6 +66,13 @@ def test_a_slow_migration_outlasts_the_health_check_and_can_be_undone(notes, ima
     notes.pulumi("preview", "--expect-no-changes").ok()
     assert "nothing to update" in update(notes, "notes").ok().output
 
+    lock = app.lock_file(notes)
+    away = lock.rename(lock.with_suffix(".away"))
+    lost = update(notes, "notes", "--yes")
+    assert f"notes_web runs {image}:1.2, but its compose file names {image}:1.0" in lost.output
+    assert (lost.status, app.version()) == (1, "1.2")
+    away.rename(lock)
+
     refused = update(notes, "notes", "--undo")
     assert refused.status == 1
     assert "notes_data: the volume on phone-1, last written" in refused.output
