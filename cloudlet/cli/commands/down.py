@@ -2,6 +2,7 @@ from cloudlet import lifecycle
 from cloudlet.cli import options, prepare, questions
 from cloudlet.cli.root import Section, command
 from cloudlet.toolchain.layout import current_layout
+from components.project.hints import DEFAULT_STACK
 
 
 @command(Section.LAB)
@@ -11,6 +12,15 @@ def run(yes: bool, stack: str) -> int:
     """Remove what `up` made, simulated phones too."""
     has_state = lifecycle.has_state(current_layout())
     prepared = prepare.stack(stack, install=has_state)
+    warnings: list[str] = []
     if has_state:
         questions.before_down(prepared, yes=yes)
-    return lifecycle.down(current_layout(), stack)
+    # The phones of the dev lab are deleted anyway.
+    if has_state and stack != DEFAULT_STACK:
+        from cloudlet.operations.lifecycle import silent_phones
+
+        warnings = silent_phones.warnings(prepared)
+    status = lifecycle.down(current_layout(), stack)
+    for line in () if status else warnings:
+        print(line)
+    return status

@@ -1,0 +1,30 @@
+"""Finds the phones that `down` will not reach. It goes on without them, since they may be dead."""
+
+from functools import partial
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.parallel import gather
+from cloudlet.operations.pulumi_cli import PulumiStack
+from cloudlet.operations.reach import open_hosts
+from components.project.hints import hint
+from components.remote.ssh import read_host_key
+
+SECONDS = 5.0
+
+
+def warnings(stack: PulumiStack) -> list[str]:
+    """The lines for the end of `down`. Call it before, while the phones are in the lab's wifi."""
+    try:
+        lab = open_hosts(stack)
+    except OperationError:
+        # `down` needs only the state.
+        return []
+    deployed = lab.recorded.outputs.get("phones", {})
+    jobs = {name: partial(read_host_key, it) for name, it in lab.hosts.items() if name in deployed}
+    answers = gather(jobs, SECONDS)
+    return [
+        f"warning: {name} did not answer, so it keeps its applications and cloudlet's settings. "
+        f"To remove them, switch it on, and run `{hint('up')}` and `{hint('down')}`"
+        for name in jobs
+        if not isinstance(answers.get(name), str)
+    ]
