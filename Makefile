@@ -10,7 +10,7 @@ PYTHON := .venv/bin/python
 CLOUDLET = $(PYTHON) -m cloudlet
 UNIT_TESTS = $(PYTHON) -m pytest -q --numprocesses logical --maxprocesses 4 --dist worksteal tests/unit
 # A target only forwards to the command with its name. A value travels in the environment, so the shell does not read it.
-FORWARD = @exec $(CLOUDLET) $@ --stack $(STACK)
+FORWARD = $(CHECK_STACK)@exec $(CLOUDLET) $@ --stack $(STACK)
 option = $(if $($(1)),$(2) "$$$(1)")
 MEANS_YES := 1 y Y yes Yes YES t T true True TRUE on On ON ok Ok OK
 MEANS_NO := 0 n N no No NO f F false False FALSE off Off OFF
@@ -23,6 +23,14 @@ typos = $(foreach wrong,$(2),$(if $(filter command,$(origin $(wrong))),$(error `
 # $(call no_bare_word,ADVICE): make would run the command without the word, and complain only afterwards.
 no_bare_word = $(if $(BARE_WORD),$(error `make $@` takes no bare word; write $(1)))
 BARE_WORD = $(firstword $(filter-out $(TARGETS),$(MAKECMDGOALS)))
+# $(call only,VARIABLE...): refuses every other variable, for a target at which a typo would do the opposite.
+only = $(foreach name,$(filter-out $(1) $(FOR_ALL_TARGETS),$(TYPED)),$(error `make $@` has no $(name); it has $(1)))
+# A make that another make has started also gets that one's variables.
+TYPED = $(if $(filter 0,$(MAKELEVEL)),$(foreach name,$(.VARIABLES),$(if $(filter command,$(origin $(name))),$(name))))
+FOR_ALL_TARGETS = STACK DEBUG PYTHON MADE CLOUDLET% PULUMI_% DOCKER_% SSH_% AWS_% %_proxy %_PROXY
+CHECK_STACK = $(call typos,STACK,stack)
+CHECK_DOWN = $(CHECK_STACK)$(foreach name,$(filter APP PHONE SERVICE VOLUME,$(TYPED)),$(error $(WHOLE_LAB)))$(if $(BARE_WORD),$(error $(WHOLE_LAB)))
+WHOLE_LAB = `make $@` removes the whole lab; for one application, run `make remove APP=...` and `make up`
 CHECK_VOLUMES = $(call typos,VOLUMES,VOLUME volume volumes APP)$(call no_bare_word,$(BARE_WORD) after FILE= or inside VOLUMES="...")
 # Only from the command line, because other programs use DEBUG in the environment.
 ifeq ($(origin DEBUG),command line)
@@ -59,9 +67,11 @@ MADE := $(PULUMI_BACKEND_URL)$(wildcard .cloudlet/state)
 STARTED := $(MADE)$(wildcard .cloudlet/labs/dev)
 
 down: $(if $(MADE),ready) ## remove what `make up` made, simulated phones too
+	$(CHECK_DOWN)
 	@$(if $(STARTED),$(CLOUDLET) down --stack $(STACK) $(call flag,YES,--yes),echo 'There is no lab to remove')
 
 clean: $(if $(MADE),ready) ## remove the dev lab and all that cloudlet installed here
+	$(CHECK_DOWN)
 	@$(if $(STARTED),$(CLOUDLET) clean)
 	@rm -rf .venv .cloudlet .pytest_cache .ruff_cache
 
@@ -78,13 +88,15 @@ search: ready ## find applications in the catalogue by WORD=...
 	$(FORWARD) $(if $(WORD),"$$WORD")
 
 add: ready ## add APP=..., a name from the catalogue or a compose folder
+	$(call typos,NAME,name)
 	$(FORWARD) "$$APP" $(if $(filter command line,$(origin NAME)),--name "$$NAME") $(call flag,YES,--yes)
 
 remove: ready ## take APP=... out of the lab's file; its data stays
 	$(FORWARD) "$$APP"
 
 update: ready ## list newer images, or update APP=...; UNDO=1 goes back, data too
-	$(call typos,APP,app SERVICE NAME)$(call typos,UNDO,undo)$(call no_bare_word,APP=$(BARE_WORD))
+	$(call typos,APP,app SERVICE NAME)$(call typos,UNDO,undo)$(CHECK_STACK)$(call only,APP UNDO TIME YES)
+	$(call no_bare_word,$(if $(filter undo,$(BARE_WORD)),UNDO=1,APP=$(BARE_WORD)))
 	$(FORWARD) "$$APP" $(call flag,UNDO,--undo) $(call option,TIME,--seconds) $(call flag,YES,--yes)
 
 status: ready ## say whether the lab is well; HTML=FILE also writes a web page
@@ -115,6 +127,7 @@ GET :=
 
 secret: ready ## print the secret GET=NAME, or ask for a value for SET=NAME
 	$(if $(filter-out 1,$(words $(if $(GET),get) $(if $(SET),set))),$(error write `make secret GET=NAME` or `make secret SET=NAME`))
+	$(CHECK_STACK)$(call no_bare_word,the value when cloudlet asks for it; the command line stays in your shell's history)
 	@exec $(CLOUDLET) $@ $(call option,GET,get) $(call option,SET,set) --stack $(STACK)
 
 shell: ready ## open a shell on PHONE=..., or run the command CMD=... there
@@ -148,6 +161,7 @@ volumes: ready ## list each copy of each volume, with its phone, size and age
 	$(FORWARD)
 
 cp: ready ## copy files FROM=... TO=...; one of the two is VOLUME:PATH
+	$(CHECK_STACK)$(call only,FROM TO PHONE YES)$(call no_bare_word,one file or folder after FROM=; a path with spaces needs quotes)
 	$(FORWARD) $(call option,PHONE,--phone) $(call flag,YES,--yes) -- "$$FROM" "$$TO"
 
 delete-volume: ready ## delete VOLUME=..., or only its copy on PHONE=...; asks first
@@ -158,6 +172,7 @@ move: ready ## move VOLUME=... with its services to PHONE=...
 	$(FORWARD) "$$VOLUME" "$$PHONE" $(call flag,NO_COPY,--no-copy) $(call flag,YES,--yes)
 
 failover: ready ## let the standby of APP=... take over
+	$(if $(filter PHONE,$(TYPED)),$(error `make failover` has no PHONE; to choose the phone, write `make move VOLUME=... PHONE=$(PHONE)`))
 	$(FORWARD) "$$APP" $(call flag,YES,--yes)
 
 backup: ready ## save the lab and its volumes in one encrypted FILE=...
@@ -272,7 +287,8 @@ SUBJECTS = $(sort $(patsubst tests/lab/%,%,$(dir $(PART_FOLDERS))))
 
 # Here and not in the recipe, so that a mistake fails before the installation, and before hours of tests.
 ifneq ($(filter test-long,$(MAKECMDGOALS)),)
-$(if $(filter command,$(origin part)),$(error `make test-long` has no variable `part`; write PART))
+$(foreach name,$(filter part PARTS parts,$(TYPED)),$(error `make test-long` has no variable `$(name)`; write PART))
+$(if $(BARE_WORD),$(error `make test-long` takes no bare word; write PART=$(BARE_WORD)))
 $(foreach name,$(filter-out $(PARTS) $(SUBJECTS) $(SUBJECTS:/=),$(PART)),$(error PART: there is no part $(name); write one, or several with spaces in quotes: $(PARTS). Or write a subject: $(SUBJECTS)))
 else ifneq ($(filter test test-unit test-simulation test-lab,$(MAKECMDGOALS)),)
 $(if $(filter command,$(origin PART)),$(error PART is only for test-long; write `make test-long PART=$(PART)`))

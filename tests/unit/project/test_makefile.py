@@ -168,11 +168,31 @@ def test_a_restore_of_one_volume_never_becomes_that_of_the_whole_lab(tmp_path: P
         ("restore VOLUMES=v at=3d YES=1", "write AT=3d"),
         ("restore FILE=f APP=notes", "write VOLUMES=notes"),
         ("backup VOLUMES=shop notes", 'write notes after FILE= or inside VOLUMES="..."'),
+        ("update APP=notes UNOD=1", "has no UNOD; it has APP UNDO TIME YES"),
+        ("update APP=notes undo", "write UNDO=1"),
+        ("cp FROM=a b TO=music:/", "write one file or folder after FROM="),
+        ("secret SET=TOKEN hunter2", "stays in your shell's history"),
+        ("failover APP=notes PHONE=p", "write `make move VOLUME=... PHONE=p`"),
+        ("add APP=miniflux name=rss", "write NAME=rss"),
+        ("up stack=school", "write STACK=school"),
     ],
 )
 def test_a_typo_does_not_widen_a_command(checkout: Checkout, words: str, advice: str) -> None:
     assert advice in checkout.make(*words.split()).stderr
     assert checkout.asked == ["ready"]
+
+
+@pytest.mark.parametrize("words", ["down APP=notes", "down notes", "down PHONE=p", "clean APP=a"])
+def test_down_does_not_remove_the_whole_lab_for_one_name(checkout: Checkout, words: str) -> None:
+    (checkout.folder / ".cloudlet/state").mkdir(parents=True)
+    assert "removes the whole lab" in checkout.make(*words.split(), "YES=1").stderr
+    assert checkout.asked == ["ready"]
+
+
+def test_update_takes_the_variables_of_a_users_own_makefile(checkout: Checkout) -> None:
+    (checkout.folder / "own.mk").write_text("all:\n\t$(MAKE) update APP=notes\n")
+    assert checkout.make("-f", "own.mk", "OWN=1").returncode == 0
+    assert checkout.asked[-1] == "update --stack dev notes"
 
 
 def test_a_typo_does_not_turn_the_owners_campaign_on_your_own_lab(checkout: Checkout) -> None:
@@ -184,6 +204,8 @@ def test_a_typo_does_not_turn_the_owners_campaign_on_your_own_lab(checkout: Chec
     [
         (["test-long", "PART=unit swram"], "PART: there is no part swram; write one, or several"),
         (["test-long", "part=unit"], "has no variable `part`; write PART"),
+        (["test-long", "PARTS=unit"], "has no variable `PARTS`; write PART"),
+        (["test-long", "unit"], "takes no bare word; write PART=unit"),
         (["test-lab", "PART=unit"], "write `make test-long PART=unit`"),
     ],
 )
