@@ -329,7 +329,8 @@ def _ssid(value: str) -> str:
     return value
 
 
-def _wifi_password(secret: SecretStr) -> SecretStr:
+def check_wifi_password(secret: SecretStr) -> SecretStr:
+    """Raises ValueError if a phone could join no wifi with it."""
     value = secret.get_secret_value()
     if value != value.strip():
         raise ValueError(
@@ -433,4 +434,4 @@ RegistryName = Annotated[str, AfterValidator(_registry), text_like(_REGISTRY)]
 LoginName = Annotated[str, _login_name, text_like(_LOGIN_NAME)]
 Ssid = Annotated[str, AfterValidator(_ssid)]
 Secret = Annotated[SecretStr, AfterValidator(_not_empty), _SECRET]
-WifiPassword = Annotated[SecretStr, AfterValidator(_wifi_password), _SECRET]
+WifiPassword = Annotated[SecretStr, AfterValidator(check_wifi_password), _SECRET]

@@ -166,6 +166,8 @@ def _instead(path: Path, value: object, model: type[BaseModel]) -> str:
         return "write environment: {LEGO_EMAIL: …}"
     if path[0] == "names" and path[2:] == ("port",):
         return "write the port after the service, as in wiki_web:80"
+    if value is None and ":" in str(path[-1]):
+        return "in YAML, a space must follow the colon after a key"
     if meant := _suggest_key(path, model):
         return f"did you mean {meant}?"
     if place := _suggest_path(path, model):

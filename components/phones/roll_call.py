@@ -12,8 +12,9 @@ from pulumi.dynamic import CheckResult, CreateResult, DiffResult, Resource, Upda
 from components.dynamic import Provider, echo, lab_lock
 from components.dynamic.props import HostProps
 from components.dynamic.revisions import RESTORED, REVISION, Revision, newest
+from components.project.hints import hint
 from components.remote.logins import connect
-from components.remote.ssh import Host, PhoneError, UnreachableError
+from components.remote.ssh import AuthenticationError, Host, PhoneError, UnreachableError
 
 from . import access
 from .docker_config import parse_file
@@ -137,9 +138,16 @@ def _check_phones(
     hosts = [Host.from_inputs(phone) for phone in phones.values()]
     passwords = [props.get("passwords", {}).get(name, props["password"]) for name in phones]
     with ThreadPoolExecutor(PARALLEL) as pool:
-        answers = pool.map(_check_phone, hosts, passwords)
-        problems = [problem for problem in answers if problem]
+        answers = list(pool.map(_check_phone, hosts, passwords))
+    problems = [problem for problem in answers if problem]
     lines = [str(problem) for problem in problems]
+    # `adopt` writes the host key into the lab's file.
+    if new := [
+        host.name
+        for host, problem in zip(hosts, answers, strict=True)
+        if not host.host_key and isinstance(problem, UnreachableError | AuthenticationError)
+    ]:
+        lines.append(f"If {new[0]} is new, first run `{hint('adopt', phone=new[0])}`")
     unreachable = any(isinstance(problem, UnreachableError) for problem in problems)
     if is_first and unreachable and len(problems) < len(hosts):
         lines.append(IF_A_PHONE_IS_OFF)

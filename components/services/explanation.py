@@ -1,5 +1,6 @@
 """Says in words why a service does not run. Pure."""
 
+import re
 from collections.abc import Sequence
 
 from components.project.hints import hint
@@ -8,6 +9,8 @@ from .convergence import Progress
 
 # The error of a task that cannot get its network, because a restart of Docker left a link behind.
 _LEFT_OVER = "vxlan interface: file exists"
+_NO_PROCESS = re.compile("fork.*Resource temporarily unavailable", re.IGNORECASE)
+_LIMITS = "under the stack's limits in the lab's file, or under deploy.resources.limits"
 
 
 def explain(name: str, progress: Progress, log: Sequence[str], check: Sequence[str] = ()) -> str:
@@ -32,11 +35,15 @@ def explain(name: str, progress: Progress, log: Sequence[str], check: Sequence[s
                 f"`{hint('refresh up')}` "
                 "removes it"
             )
+        elif "Range of CPUs" in parts[-1]:
+            parts.append(f"write fewer cpus {_LIMITS}")
         elif "but it is not a shared" in parts[-1]:
             parts.append(
                 "phones with OpenRC do not share their mounts, so remove the propagation, such as "
                 "`rslave`, from the service's volumes"
             )
+    if any(_NO_PROCESS.search(line) for line in (*progress.failed.values(), *log)):
+        parts.append(f"it may start no more processes; write more pids {_LIMITS}")
     if progress.given_up:
         parts.append(
             "Swarm does not start the task again, because deploy.restart_policy forbids it"

@@ -74,8 +74,7 @@ QUESTIONS = {
     "phones": ("How many phones?", "4"),
     "address": ("Address of the first phone? The others get the next addresses.", "192.168.8.11"),
     "gateway": (
-        "The router's address? If you leave it out, the router's DHCP gives the phones "
-        "their addresses.",
+        "The router's address? With `none`, the router's DHCP gives the phones their addresses.",
         "192.168.8.1",
     ),
     "ssid": ("Name of the wifi?", "cloudlet"),
@@ -178,9 +177,9 @@ def addresses(answers: Answers) -> list[IPv4Address]:
         first = IPv4Address(answers.address)
         return [first + number for number in range(answers.phones)]
     except ValueError:
+        which = "phone" if answers.phones == 1 else f"first of {answers.phones} phones"
         raise OperationError(
-            f"{answers.address!r} cannot be the address of the first of {answers.phones} phones; "
-            "write one like 192.168.8.11"
+            f"{answers.address!r} cannot be the address of the {which}; write one like 192.168.8.11"
         ) from None
 
 

@@ -73,6 +73,8 @@ def get(stack: PulumiStack, name: str) -> str:
     if written and not _is_among(name, known):
         near = nearest(name, known)
         advice = f"did you mean {near}?" if near else f"`{hint('secret', set=name)}` adds it"
+        if _PREVIOUS.fullmatch(name) and not near:
+            advice = "`secret` prints this name only when it keeps a value that it replaces"
         raise OperationError(f"{stack.file.name} has no secret {name}; {advice}")
     return stack.get(path)
 
@@ -104,7 +106,10 @@ def store(stack: PulumiStack, name: str) -> str:
     remark = _remark(name, written)
     # Not at the top, because the loader is slow to import, and TAB needs this module.
     from .stack_secrets import keep_previous, set_own  # noqa: PLC0415
+    from .wifi_password import checked  # noqa: PLC0415
 
+    if name == "wifiPassword":
+        checked(value.removesuffix("\n").removesuffix("\r"))
     owner, variable = _owner_and_variable(name)
     # Without `written`, only Pulumi knows whether the secret exists.
     may_replace = variable and (_is_among(name, known) or not written)
@@ -123,9 +128,7 @@ def store(stack: PulumiStack, name: str) -> str:
     if _is_among(name, known):
         return f"changed {name} in {stack.file.name}{remark}"
     near = None if name in SETTINGS else misspelt(name, {*known, *SETTINGS})
-    return f"added {name} to {stack.file.name}" + (
-        remark or (f" (did you mean {near}?)" if near else "")
-    )
+    return f"added {name} to {stack.file.name}" + (f" (did you mean {near}?)" if near else remark)
 
 
 def _owner_and_variable(name: str) -> tuple[str, str]:
@@ -142,6 +145,8 @@ def _is_among(name: str, known: Collection[str]) -> bool:
 
 def _remark(name: str, written: Mapping[str, Any]) -> str:
     """Names the stacks that do not see this secret of the lab."""
+    if name == "password" or _OF_PHONE.fullmatch(name):
+        return " (cloudlet logs in with it, and does not change the password on a phone)"
     variable = name.removeprefix("secrets.")
     blind = [
         stack
@@ -152,7 +157,7 @@ def _remark(name: str, written: Mapping[str, Any]) -> str:
         )
         and variable not in (written["stacks"][stack].get("labSecrets") or ())
     ]
-    if not blind or name in SETTINGS or _LOGIN.fullmatch(name) or _OF_PHONE.fullmatch(name):
+    if not blind or name in SETTINGS or _LOGIN.fullmatch(name):
         return ""
     return f" (not for {', '.join(blind)}; for such a stack, set {blind[0]}.{variable})"
 

@@ -12,6 +12,7 @@ import sys
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from functools import partial
+from ipaddress import IPv4Address
 from pathlib import Path
 from typing import Any
 
@@ -25,7 +26,7 @@ from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from components import config
 from components.project.hints import hint
 
-from . import lab_file
+from . import lab_file, wifi_password
 from .lab_file import NO_SHOP, QUESTIONS, Answers
 
 PHONE_PASSWORD = "CLOUDLET_PHONE_PASSWORD"
@@ -155,6 +156,13 @@ def _value(field: str, said: str) -> Any:
             if not re.fullmatch(r"[0-9]{1,3}", said):
                 raise OperationError(f"{said!r} is not a number of phones; write one like 4")
             return int(said)
+        case "gateway" if said:
+            try:
+                return str(IPv4Address(said))
+            except ValueError:
+                raise OperationError(
+                    f"{said!r} is not the router's address; write one like 192.168.8.1, or none"
+                ) from None
         case "forget":
             return tuple(name.strip() for name in said.split(",") if name.strip())
         case "shop" if said not in (*lab_file.SHOPS, NO_SHOP):
@@ -176,9 +184,17 @@ def _secrets(answers: Answers) -> dict[str, str]:
         "password": prompts.secret(
             PHONE_PASSWORD, f"the password of the user {answers.user} on the phones"
         ),
-        "wifiPassword": prompts.secret(WIFI_PASSWORD, f"the password of the wifi {answers.ssid}"),
+        "wifiPassword": _wifi_password(answers.ssid),
         **made_up,
     }
+
+
+def _wifi_password(ssid: str) -> str:
+    ask = partial(prompts.secret, WIFI_PASSWORD, f"the password of the wifi {ssid}")
+    # The variable would give the same answer again.
+    if os.environ.get(WIFI_PASSWORD):
+        return ask()
+    return prompts.ask_until_valid(ask, wifi_password.checked)
 
 
 def _check(text: str, known: Mapping[str, str]) -> None:

@@ -20,7 +20,10 @@ def explained(path: Path | str) -> Generator[None]:
     try:
         yield
     except OSError as error:
-        raise OperationError(f"{shown(str(error.filename or path))}: {error.strerror}") from None
+        name = str(error.filename or path)
+        is_pattern = isinstance(error, FileNotFoundError) and "*" in name
+        advice = "; `cp` takes no wildcards, so name the folder" if is_pattern else ""
+        raise OperationError(f"{shown(name)}: {error.strerror}{advice}") from None
 
 
 def look(path: Path) -> FileEntry:

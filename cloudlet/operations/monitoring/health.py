@@ -96,7 +96,12 @@ def _services(seen: HealthReport) -> Iterator[Problem]:
         yield from service_problems.of_stacks(
             seen.lab.configured.stacks, seen.running, seen.recorded
         )
-        yield from service_problems.of_services(seen.running, seen.recorded, failures)
+        # `update` has stopped their services, and only `update` starts them again.
+        updating = {problem.subject for problem in unfinished(seen.lab.configured)}
+        for problem in service_problems.of_services(seen.running, seen.recorded, failures):
+            stack = seen.recorded.stacks.get(problem.subject)
+            if problem.kind != "service-scaled-down" or stack not in updating:
+                yield problem
         yield from task_reports.unhealthy_services(seen.answered)
 
 

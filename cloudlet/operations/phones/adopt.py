@@ -14,6 +14,7 @@ from cloudlet.operations.lifecycle import state_edits
 from cloudlet.operations.prompts import confirm
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from cloudlet.operations.volumes.homes import stored_outputs, warnings
+from components.compose.spelling import misspelt
 from components.config.fields import from_root
 from components.phones import wifi
 from components.phones.contact import first_contact
@@ -148,9 +149,10 @@ def _fixed_address(lines: ContactSettings, phone: str) -> str | None:
     if lines.wifi is None or lines.wifi.static is None:
         return None
     if (address := lines.address_of(phone)) is None:
+        near = misspelt(phone, lines.phones)
         raise OperationError(
             f"phones.{phone}.address: is missing, but wifi.static needs it; write the phone's "
-            "address into the lab's file"
+            f"address into the lab's file{f', or did you mean {near}?' if near else ''}"
         )
     return address
 

@@ -32,7 +32,7 @@ def fail_over(lab: DeployedLab, stack: str, echo: Print, *, yes: bool) -> None:
     lab, scan = _reaching(lab, found), found.scan
     protected = standby.ask(lab.hosts).get(stack)
     if protected is None:
-        raise OperationError(_why_unprotected(stack, lab.configured.stores))
+        raise OperationError(_why_unprotected(stack, lab.configured.stores, lab.configured.stacks))
     stored = {copy.volume for copy in scan.in_stores(stack)}
     volumes = [it for it in protected.volumes if it in stored] or protected.volumes
     verdicts = [decide(volume, scan) for volume in volumes]
@@ -60,13 +60,13 @@ def _reaching(lab: DeployedLab, found: homes.Homes) -> DeployedLab:
     return replace(lab, hosts=found.answering, swarm_id=found.swarm_id)
 
 
-def _why_unprotected(stack: str, configured: Collection[str]) -> str:
+def _why_unprotected(stack: str, configured: Collection[str], stacks: Collection[str]) -> str:
     if stack in configured:
         return (
             f"no phone that answers protects {stack}; `{hint('status')}` shows which phones "
             f"answer, and `{hint('up')}` switches failover on"
         )
-    near = misspelt(stack, configured)
+    near = misspelt(stack, configured if stack in stacks else stacks)
     remedy = f"write failover: true for the stack, and run `{hint('up')}`"
     return f"the lab's file protects no stack {stack}; " + (
         f"did you mean {near}?" if near else remedy

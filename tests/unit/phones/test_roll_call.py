@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import pytest
+
+from components.phones import roll_call
 from components.phones.roll_call import RollCallProvider
-from components.remote.ssh import Host
+from components.remote.ssh import AuthenticationError, Host, PhoneError
 
 HOST = Host(name="phone-7", host="h", port=22, user="cloudlet", key_file="k")
 
@@ -28,3 +31,15 @@ def test_a_phone_whose_host_key_is_written_down_is_not_called_again() -> None:
         .diff("", {"phones": {"one": one}}, {"phones": {"one": pinned}})
         .changes
     )
+
+
+@pytest.mark.parametrize(("host_key", "is_new"), [("", True), ("ssh-ed25519 AAAA", False)])
+def test_a_phone_that_was_never_adopted_is_told_so(monkeypatch, host_key, is_new) -> None:
+    def refuse(*_):
+        raise AuthenticationError("phone-7 refuses")
+
+    monkeypatch.setattr(roll_call, "connect", refuse)
+    phones = {"phone-7": HOST.with_host_key(host_key).to_inputs()}
+    with pytest.raises(PhoneError, match="phone-7 refuses") as caught:
+        RollCallProvider().create({"phones": phones, "password": "secret"})
+    assert ("make adopt PHONE=phone-7" in str(caught.value)) == is_new

@@ -63,6 +63,13 @@ def test_a_new_secret_and_an_unchanged_one_replace_nothing(lab, set_secret):
     assert "previousSecrets" not in lab.written
 
 
+def test_a_wifi_password_that_cannot_work_is_not_stored(lab, set_secret):
+    with pytest.raises(OperationError, match="wifiPassword: has 3 characters, but WPA needs"):
+        set_secret("wifiPassword", "abc\n")
+    assert "wifiPassword" not in lab.written
+    assert "did you mean wifiPassword?" in set_secret("WIFI_PASSWORD", "long enough")
+
+
 def test_a_replaced_value_cannot_be_overwritten(lab, set_secret):
     set_secret("SHARED", "second-value")
     with pytest.raises(OperationError, match="only be read"):

@@ -147,7 +147,8 @@ def test_remove_leaves_the_names_of_a_stack_that_begins_alike(lab):
 
 
 def test_a_known_setting_gets_no_hint_at_a_similar_one(lab, set_secret):
-    assert set_secret("password", "1234") == f"added password to {lab.file.name}"
+    remark = "(cloudlet logs in with it, and does not change the password on a phone)"
+    assert set_secret("password", "1234") == f"added password to {lab.file.name} {remark}"
 
 
 @pytest.mark.parametrize(

@@ -220,6 +220,7 @@ def test_a_person_who_answers_wrongly_is_asked_just_that_again(
         ({"phones": "0"}, "a lab needs at least one phone, not 0"),
         ({"address": "phone"}, "'phone' cannot be the address of the first of 4 phones"),
         ({"address": "255.255.255.254"}, "cannot be the address of the first of 4 phones"),
+        ({"gateway": "192.168.8,1"}, "'192.168.8,1' is not the router's address"),
         ({"user": "Root!"}, "ssh.user: "),
         ({"gateway": "192.168.9.1"}, "192.168.8.11"),
     ],

@@ -1,0 +1,15 @@
+"""Checks a wifi's password as soon as the user has typed it."""
+
+from pydantic import SecretStr
+
+from cloudlet.operations.errors import OperationError
+from components.config.fields import check_wifi_password
+
+
+def checked(password: str) -> str:
+    """Raises OperationError if the lab's file could not have this password."""
+    try:
+        check_wifi_password(SecretStr(password))
+    except ValueError as error:
+        raise OperationError(f"wifiPassword: {error}") from None
+    return password

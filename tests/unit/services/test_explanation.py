@@ -1,0 +1,16 @@
+import pytest
+
+from components.services.convergence import Progress
+from components.services.explanation import explain
+
+
+@pytest.mark.parametrize(
+    ("error", "log", "advice"),
+    [
+        ("Range of CPUs is from 0.01 to 2.00", [], "write fewer cpus under the stack's limits"),
+        ("non-zero exit (1)", ["fork failed: Resource temporarily unavailable"], "write more pids"),
+    ],
+)
+def test_a_limit_that_cannot_work_is_named(error, log, advice):
+    progress = Progress(running=0, desired=1, updating=False, failed={"task": error})
+    assert advice in explain("notes_web", progress, log)
