@@ -278,7 +278,7 @@ def follow_page(page: str, folder: Path) -> None:
 
 
 def _remove_written_files() -> None:
-    for pattern in (f"Pulumi.{NAME}.yaml", f"stacks/{NAME}[.-]*.yml", f".cloudlet/{NAME}.age"):
+    for pattern in (f"Pulumi.{NAME}.yaml", f"stacks/{NAME}[.-]*.yml", f"backups/{NAME}.age"):
         for file in ROOT.glob(pattern):
             file.unlink()
 
