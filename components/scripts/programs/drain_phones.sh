@@ -137,13 +137,14 @@ may_go() {
 bring_back() { docker node update --availability active --label-rm "$LABEL" "$1"; } >/dev/null
 
 look_after_others() {
-	local node needs drained
+	local listed node needs drained
 	leads || return 0
 	open_port || return 0
 	ask "joinnetwork?nid=$NETWORK" >/dev/null
+	listed=$(phones)
 	# A line is: 0) k:`NODE` -> v:`hot` owner:`1f0c…`
 	ask "gettable?nid=$NETWORK&tname=needs&unsafe" | tr '`' ' ' | while read -r _ _ node _ _ needs _; do
-		drained=$(phones | awk -v node="$node" '$1 == node { print $4 }')
+		drained=$(echo "$listed" | awk -v node="$node" '$1 == node { print $4 }')
 		case $needs:$drained in
 		none:?*) bring_back "$node" ;;
 		hot: | empty:)
