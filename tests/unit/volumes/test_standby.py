@@ -108,13 +108,14 @@ def test_the_preview_warns_of_a_size_without_failover(read):
         ("notes", "no phone that answers protects notes"),
         ("ntoes", "the lab's file protects no stack ntoes; did you mean notes"),
         ("shop", "the lab's file protects no stack shop; write failover: true"),
+        ("shpo", "the lab's file protects no stack shpo; did you mean shop"),
     ],
 )
 def test_failover_by_hand_says_why_it_finds_no_stack(monkeypatch, stack, reason):
     monkeypatch.setattr(standby.on_phones, "run", Mock(side_effect=PhoneError("a is off")))
     found = homes.Homes(groups=[], scan=scan(), hosts=dict.fromkeys("abc"), swarm_id="")
     monkeypatch.setattr(homes, "find_deployed_homes", lambda _lab: found)
-    configured = Mock(stores={"notes": 2048})
+    configured = Mock(stores={"notes": 2048}, stacks=["notes", "shop"])
     lab = DeployedLab(stack=Mock(), configured=configured, hosts={}, swarm_id="")
     with pytest.raises(OperationError, match=reason):
         failover.fail_over(lab, stack, print, yes=True)
