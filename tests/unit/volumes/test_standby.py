@@ -108,7 +108,7 @@ def test_the_preview_warns_of_a_size_without_failover(read):
         ("notes", "no phone that answers protects notes"),
         ("ntoes", "the lab's file protects no stack ntoes; did you mean notes"),
         ("shop", "the lab's file protects no stack shop; write failover: true"),
-        ("shpo", "the lab's file protects no stack shpo; did you mean shop"),
+        ("shopp", "the lab's file protects no stack shopp; did you mean shop"),
     ],
 )
 def test_failover_by_hand_says_why_it_finds_no_stack(monkeypatch, stack, reason):
