@@ -121,7 +121,9 @@ class Owner:
             for name in self.hosts
         }
         stores = {STACK: 100} if self.has_failover else {}
-        file = SimpleNamespace(phones=phones, stores=stores, backup=None, group=self._group())
+        file = SimpleNamespace(
+            phones=phones, stacks=[STACK], stores=stores, backup=None, group=self._group()
+        )
         swarm_id = state_edits.swarm_id(self.state.export())
         return DeployedLab(stack=self.state, configured=file, hosts=self.hosts, swarm_id=swarm_id)
 
