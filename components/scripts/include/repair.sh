@@ -77,6 +77,14 @@ slowness() {
 	echo $((extra < 0 ? 0 : extra > LONGEST_EXTRA_SECONDS ? LONGEST_EXTRA_SECONDS : extra))
 }
 
+# Asking OpenRC takes as much processor time as asking Docker, so this first looks at OpenRC's own mark.
+docker_is_started() {
+	if [ -e /run/openrc/started/docker ] && pidof dockerd >/dev/null; then
+		return 0
+	fi
+	service_do status docker
+}
+
 docker_hangs() {
 	local extra
 	if timeout "$HUNG_SECONDS" docker version >/dev/null 2>&1; then
@@ -183,6 +191,9 @@ find_misses() {
 # with_suffix LINES NOW SPLIT. When the suffix changes, all lines count as changed.
 with_suffix() { echo "$1" | sed "s/\$/ $(($2 / FULL_PROBE_SECONDS))${3:+ split}/" | sort -u; }
 
+# needs_full_probe STATE: whether the last check missed a target, or the cheap probe now prints something else
+needs_full_probe() { [ -n "$scores" ] || [ "$1" != "$known_state" ]; }
+
 # check_networks NOW: runs the cheap probe, and the full one where something has changed or was missed
 check_networks() {
 	local probed split state changed
@@ -191,7 +202,7 @@ check_networks() {
 	split=$(unreachable "$(peers | head -n "$QUIET_PEERS")")
 	probed=$(echo "$facts" && each_overlay overlay_state)
 	state=$(with_suffix "$probed" "$1" "$split")
-	if [ -z "$split" ] && { [ -n "$scores" ] || [ "$state" != "$known_state" ]; }; then
+	if [ -z "$split" ] && needs_full_probe "$state"; then
 		split=$(unreachable "$(peers | tail -n "+$((QUIET_PEERS + 1))")")
 		state=$(with_suffix "$probed" "$1" "$split")
 	fi
@@ -227,7 +238,7 @@ miss_only() {
 # check NOW: sets $scores
 check() {
 	# This question comes first, because systemd's socket starts a stopped Docker at any request.
-	if ! service_do status docker; then
+	if ! docker_is_started; then
 		forget_checks
 	elif docker_hangs; then
 		miss_only "$HUNG"

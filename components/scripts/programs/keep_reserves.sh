@@ -14,6 +14,9 @@ RESERVE_FILE_MB=8
 # The reserve grows only while the disk has more room. So it leaves more than the 200 MB below which `status` reports
 # a full disk.
 SPARE_DISK_MB=300
+ROUND_SECONDS=5
+# A round starts several processes, which costs battery. So while all is well, the program skips up to so many rounds.
+SKIPPED_ROUNDS=11
 
 # Sets $group to the containers' cgroup, $limit to the name of its file with the limit, and $none to the value for no limit.
 find_cgroup() {
@@ -117,6 +120,24 @@ release() {
 	make_room "$RESERVE_FILES"
 } 2>/dev/null
 
+# all_is_well PID RESERVE: whether this Docker still runs, and the reserve is whole. File 1 goes first and comes last.
+all_is_well() { [ -n "$1" ] && [ -d "/proc/$1" ] && [ -s "$2/1" ]; }
+
+# await_round PID. Unlike sleep, wait lets a trap run at once.
+await_round() {
+	local skipped=0
+	local reserve
+	reserve=$(reserve_folder)
+	while :; do
+		sleep "$ROUND_SECONDS" &
+		wait $!
+		if [ "$skipped" -ge "$SKIPPED_ROUNDS" ] || ! all_is_well "$1" "$reserve"; then
+			return
+		fi
+		skipped=$((skipped + 1))
+	done
+}
+
 main() {
 	local limited=''
 	# The process of the last Docker that got room for its tasks.
@@ -146,8 +167,7 @@ main() {
 				served=$dockerd
 			fi
 		fi
-		sleep 5 &
-		wait $!
+		await_round "${limited:+$served}"
 	done 2>/dev/null
 }
 

@@ -142,6 +142,18 @@ def test_a_slow_phone_restarts_docker_only_for_a_real_fault(
     assert [*found.values()] == [f"it could not reach {it}" for it in targets]
 
 
+@pytest.mark.parametrize(
+    ("mark", "runs", "asks"),
+    [("started", True, False), ("stopping", True, True), ("started", False, True)],
+)
+def test_the_watchdog_asks_openrc_only_if_docker_does_not_plainly_run(phone, mark, runs, asks):
+    phone.write(f"run/openrc/{mark}/docker", "")
+    phone.program("pidof", "echo 7\n" if runs else "exit 1\n")
+    driver = "service_do() { echo asked; return 3; }; docker_is_started"
+    done = phone.sh(phone.text(calling(WATCHDOG, driver)))
+    assert (done.stdout, done.returncode) == (("asked\n", 3) if asks else ("", 0))
+
+
 def test_docker_stays_if_the_exchange_of_names_helps(phone: FakePhone) -> None:
     assert not restarts(phone, "no_name", "exchange_helps")
     assert not (phone.state / "no_name").exists()

@@ -110,3 +110,23 @@ def test_a_full_disk_does_not_replace_a_file_by_half_of_one(phone):
 def test_without_the_program_the_reserve_goes(filled):
     filled.succeeds("programs.sh", "100", "0", "100")
     assert not (filled.root / RESERVE).exists()
+
+
+@pytest.mark.parametrize(
+    ("pid", "event", "pauses"),
+    [
+        ("$$", ":", 12),
+        ("$$", f"rm -f /{RESERVE}/1", 3),
+        ("$task", "kill $task; command wait $task", 3),
+        ("''", ":", 1),
+    ],
+    ids=["all is well", "the reserve is used", "Docker ends", "no Docker has served yet"],
+)
+def test_an_idle_phone_skips_rounds_only_while_all_is_well(filled, pid, event, pauses):
+    driver = f"""
+        command sleep 9 >/dev/null 2>&1 & task=$!
+        sleep() {{ :; }}
+        wait() {{ pauses=$((pauses + 1)); [ $pauses != 3 ] || {{ {event}; }}; }}
+        await_round {pid}; echo $pauses; kill $task
+    """
+    assert filled.sh(filled.text(calling(PROGRAM, driver))).stdout == f"{pauses}\n"
