@@ -128,7 +128,8 @@ def store(stack: PulumiStack, name: str) -> str:
     if _is_among(name, known):
         return f"changed {name} in {stack.file.name}{remark}"
     near = None if name in SETTINGS else misspelt(name, {*known, *SETTINGS})
-    return f"added {name} to {stack.file.name}" + (f" (did you mean {near}?)" if near else remark)
+    doubt = f" (did you mean {near}?)" if near else ""
+    return f"added {name} to {stack.file.name}{doubt}{remark}"
 
 
 def _owner_and_variable(name: str) -> tuple[str, str]:

@@ -88,6 +88,7 @@ def test_a_missing_secret_can_be_set_before_the_stack_is_added(lab, set_secret):
     assert lab_secrets.get(lab, "my-notes.KEY") == "a-key-of-its-own"
     assert "a-key-of-its-own" in lab.lab().secret_values
     assert "not for my-notes" in set_secret("LATER", "for-the-others")
+    assert "(did you mean LATER?) (not for my-notes" in set_secret("LATERR", "for-the-others")
 
 
 def test_an_own_secret_replaces_the_line_of_an_env_file(lab, set_secret):
