@@ -259,10 +259,13 @@ SIDE_BY_SIDE = --numprocesses logical --maxprocesses 4 --dist loadfile --no-load
 # No other test runs beside the lab tests, because it would starve the phones.
 test: #@ everything that CI runs; under 20 minutes on a fresh machine
 	@PYTHON="$(PYTHON_FOR_VENV)" sh cloudlet/toolchain/bootstrap.sh test
-	@$(MAKE) --no-print-directory --jobs=3 ready ready-images ready-lint
-	@$(MAKE) --no-print-directory --old-file=ready test-unit test-simulation test-lab
+	@$(MAKE) --no-print-directory --jobs=3 ready ready-images ready-lint || $(FAIL_WITHOUT_IMAGES)
+	@$(MAKE) --no-print-directory --old-file=ready test-unit test-simulation || $(FAIL_WITHOUT_IMAGES)
+	@$(MAKE) --no-print-directory --old-file=ready test-lab
 
 TEST_LAB = $(CLOUDLET) lab --name "$${CLOUDLET_TEST_LAB:-test}"
+# Otherwise the lab tests remove the images, at their end.
+FAIL_WITHOUT_IMAGES = { $(TEST_LAB) down; exit 1; }
 
 ready-images:
 	@$(TEST_LAB) up 1 --blank --closed; status=$$?; $(TEST_LAB) down --keep-images; exit $$status
