@@ -41,6 +41,8 @@ def test_a_docker_that_hangs(web, phone):
 def test_a_name_that_a_phone_has_lost(web):
     self_repair.lose_own_identity(web, "phone-2", frozen="phone-4")
     follow(web, "name-lost", "web_on4", "does not resolve on phone-2")
+    # After its reboot, the phone misses no name even before its tasks have started.
+    becomes_well(web)
     assert not self_repair.unreached(web)
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -66,7 +67,7 @@ def test_a_removed_service_is_named_in_the_text_on_the_page_and_by_up(notes: Lab
     page = notes.folder / "lab.html"
     lines = notes.operations("status", "--html", str(page)).ok().output.splitlines()
     assert lines[:2] == ["The lab dev has 1 problem:", f"- {message}"]
-    assert message in unescape(page.read_text())
+    assert message in unescape(re.sub("</?code>", "`", page.read_text()))
     assert f"warning: {message}" in end_of_up(notes)
     notes.pulumi("refresh", "--yes", "--skip-preview").ok()
     assert ("service-missing", "notes_pad") in problems(notes)
