@@ -9,7 +9,8 @@ from typing import Any, Final, TypedDict, cast
 # A phone's name may come to mean a different machine, as after a replacement. No input shows that,
 # so cloudlet adds outputs to the resources that work on the phone: those with the input `phone` or
 # `phones`. UNSETTLED is then true, and REPLACED has the names of these phones. A provider that
-# installs something must update while it has these outputs.
+# installs something must update while it has these outputs. After a restore of the swarm,
+# rollouts are UNSETTLED, too.
 UNSETTLED: Final = "unsettled"
 REPLACED: Final = "replaced"
 # The output with what a refresh found wrong. A refresh that finds nothing removes it.

@@ -20,7 +20,9 @@ def has_ended_well(manager: Engine, task: str, node: str) -> bool:
     """Whether the task's program has ended by itself, with 0. Swarm deletes such a task within a
     quarter of a second, so this reads the recent events of its phone."""
     filters = {"event": ["die", "kill"], "label": [f"com.docker.swarm.task.id={task}"]}
-    host = host_of(name_of(nodes_by_id(manager)[node]))
+    # Swarm still lists the tasks of a phone that was replaced.
+    member = nodes_by_id(manager).get(node)
+    host = host_of(name_of(member)) if member else None
     if host is None:
         return False
     try:

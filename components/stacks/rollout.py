@@ -18,7 +18,7 @@ from components.compose import Service
 from components.compose.model import ENDLESS
 from components.compose.units import SECOND, whole_numbers
 from components.dynamic import Provider, echo_once, lab_lock, plan_words
-from components.dynamic.props import DRIFT, SwarmProps
+from components.dynamic.props import DRIFT, UNSETTLED, SwarmProps
 from components.images import arrivals, pull_errors
 from components.pulumi_compat import recorded_inputs
 from components.remote.engine_api import Engine, EngineError
@@ -85,12 +85,13 @@ class _Outputs(_Common):
     docker_id: NotRequired[str]  # of a job
     drift: NotRequired[str]
     drifted_keys: NotRequired[list[str]]
+    unsettled: NotRequired[bool]  # the swarm was restored, so its tasks may not run yet
 
 
 class RolloutProvider(Provider):
     """Updates the service if its file changed, or if a refresh found a difference."""
 
-    updates = ("replicas", "spec_digest", "managers", "login", DRIFT)
+    updates = ("replicas", "spec_digest", "managers", "login", DRIFT, UNSETTLED)
     replaces = ("service_id", "job")
 
     def check(self, _olds: dict[str, Any], news: _Inputs) -> CheckResult:
@@ -130,6 +131,8 @@ class RolloutProvider(Provider):
         name, old, new = news["service"], olds["replicas"], news["replicas"]
         if old != new and min(old, new) >= 0:
             yield f"{name}: {old:.0f} → {new:.0f} replicas"
+        if UNSETTLED in olds:
+            yield "the swarm was restored, so `up` waits until its services run"
         yield from _drift_lines(olds, news)
         if olds["spec_digest"] == news["spec_digest"]:
             return

@@ -115,7 +115,7 @@ def restore(
     for name, key in found.shown.items():
         state = state_edits.replace_phone(state, name, key)
     if not found.alive:
-        state = state_edits.as_workers(state, found.silent)
+        state = state_edits.with_services_to_await(state_edits.as_workers(state, found.silent))
     for name, key in found.new_keys.items():
         if lab.configured.phones[name].host_key not in (None, key):
             stack.set(f'cloudlet:phones["{name}"].hostKey', key)

@@ -77,6 +77,17 @@ def with_images_to_check(state: Mapping[str, Any]) -> dict[str, Any]:
     return {**state, "deployment": {**deployment, "resources": changed}}
 
 
+def with_services_to_await(state: Mapping[str, Any]) -> dict[str, Any]:
+    """The exported state after which the next `up` waits until each service runs, although none
+    has changed. It does not wait for tasks that end, because those need not run again."""
+    changed = copy.deepcopy(dict(state))
+    for resource in resources_of_type(changed, "Rollout"):
+        outputs = resource.get("outputs")
+        if outputs and not outputs.get("job") and not outputs.get("until_done"):
+            outputs[UNSETTLED] = True
+    return changed
+
+
 def as_restored(state: Mapping[str, Any]) -> dict[str, Any]:
     """The exported state with which the next `up` or `down` accepts the lab's later changes."""
     changed = copy.deepcopy(dict(state))

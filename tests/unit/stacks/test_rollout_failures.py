@@ -8,8 +8,9 @@ from typing import Any
 import pytest
 from fake_manager import ACCESS, Manager, talking
 
+from cloudlet.operations.lifecycle import state_edits
 from components.remote.ssh import PhoneError
-from components.services import verdict
+from components.services import one_time, verdict
 from components.services import waiting as converging
 from components.stacks import rollout
 
@@ -308,3 +309,32 @@ def test_a_rollback_that_does_not_end_is_reported(
     printed = rolling_back(talk, "rollback_started", [OLD_RUNS | {"Status": {"State": "starting"}}])
     assert printed.startswith("s: 0 of 1 tasks run; Swarm is still rolling back to the old version")
     assert "data does not roll back" in printed
+
+
+def test_up_after_a_restore_fails_if_an_unchanged_service_does_not_run(talk: Any) -> None:
+    known = {"service": "s", "replicas": 1, "spec_digest": "a" * 16, "start_seconds": 0, **ACCESS}
+    known |= {"spec": spec("web:2"), "parts": {}, "takes_back": True}
+    job = known | {"job": "replicated-job"}
+    kind = "pulumi-python:dynamic/cloudlet:Rollout"
+    state = {"deployment": {"resources": [{"type": kind, "outputs": it} for it in (known, job)]}}
+    server, same_job = (
+        it["outputs"] for it in state_edits.with_services_to_await(state)["deployment"]["resources"]
+    )
+    provider = rollout.RolloutProvider()
+    assert not provider.diff("s", same_job, job).changes
+    assert provider.diff("s", server, known).changes
+
+    manager = talk(failing(Manager()))
+    with pytest.raises(PhoneError, match="the update was paused"):
+        provider.update("s", server, known)
+    assert rollbacks(manager) == []
+    manager.answers |= {"/services/s": service(""), "/services": [service("")], "/tasks": [TASK]}
+    manager.sent.clear()
+    assert not provider.diff("s", provider.update("s", server, known).outs, known).changes
+    assert manager.sent == []
+
+
+def test_a_task_of_a_replaced_phone_has_not_ended_well() -> None:
+    manager = Manager()
+    manager.answers["/nodes"] = []
+    assert not one_time.has_ended_well(manager, "task", "removed-node")
