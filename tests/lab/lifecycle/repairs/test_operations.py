@@ -66,9 +66,9 @@ def settled(lab: Lab) -> None:
 def all_services_run(lab: Lab) -> bool:
     listed = lab.on("phone-1", "docker service ls --format '{{.Name}} {{.Replicas}}'")
     running = dict(line.split(" ", 1) for line in listed.splitlines())
-    return len(running) == 2 and all(
-        replicas.split("/")[0] == replicas.split("/")[1] for replicas in running.values()
-    )
+    # Swarm prints 3/3 while the fourth phone's task still waits for its start.
+    phones = len(lab.value("phones"))
+    return running == {"portainer_agent": f"{phones}/{phones}", "portainer_portainer": "1/1"}
 
 
 @pytest.mark.slow
