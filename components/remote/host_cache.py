@@ -10,7 +10,9 @@ from typing import Any
 
 from pulumi.output import Unknown
 
+from components.remote.engine_api import Engine
 from components.remote.ssh import Host
+from components.remote.swarm_api import name_of, nodes_by_id
 from components.run import current_run
 
 
@@ -25,3 +27,9 @@ def remember(phone: Mapping[str, Any] | Unknown) -> None:
 def host_of(name: str) -> Host | None:
     """The phone with this name, or ``None`` if no resource of this run has used it yet."""
     return current_run().hosts.get(name)
+
+
+def host_of_node(manager: Engine, node_id: str) -> Host | None:
+    """As :func:`host_of`, and ``None`` for a removed node, whose tasks Swarm still lists."""
+    node = nodes_by_id(manager).get(node_id)
+    return host_of(name_of(node)) if node else None

@@ -14,7 +14,7 @@ from components.compose.model import ENDLESS
 from components.compose.units import SECOND
 from components.remote.engine_api import Engine, engine
 from components.remote.exec_output import start_attached
-from components.remote.host_cache import host_of
+from components.remote.host_cache import host_of, host_of_node
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import name_of, nodes_by_id, wait_until
 
@@ -164,9 +164,9 @@ class Prober:
 
 
 def _probe(manager: Engine, task: Mapping[str, Any], *, with_output: bool) -> FailedCheck | None:
-    host = host_of(name_of(nodes_by_id(manager)[task["NodeID"]]))
+    host = host_of_node(manager, task["NodeID"])
     if host is None:
-        # Only `up` knows the phones.
+        # Only `up` knows the phones, and none that was replaced.
         return None
     seconds = (
         task["Spec"]["ContainerSpec"]["Healthcheck"].get("Timeout") or CHECK_TIMEOUT

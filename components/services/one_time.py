@@ -6,9 +6,9 @@ from datetime import datetime
 from typing import Any
 
 from components.remote.engine_api import Engine, engine
-from components.remote.host_cache import host_of
+from components.remote.host_cache import host_of_node
 from components.remote.ssh import PhoneError
-from components.remote.swarm_api import name_of, nodes_by_id, update_spec
+from components.remote.swarm_api import update_spec
 
 from .task_records import is_completed, is_given_up, last_of_each
 
@@ -20,9 +20,7 @@ def has_ended_well(manager: Engine, task: str, node: str) -> bool:
     """Whether the task's program has ended by itself, with 0. Swarm deletes such a task within a
     quarter of a second, so this reads the recent events of its phone."""
     filters = {"event": ["die", "kill"], "label": [f"com.docker.swarm.task.id={task}"]}
-    # Swarm still lists the tasks of a phone that was replaced.
-    member = nodes_by_id(manager).get(node)
-    host = host_of(name_of(member)) if member else None
+    host = host_of_node(manager, node)
     if host is None:
         return False
     try:

@@ -9,8 +9,9 @@ import pytest
 from fake_manager import ACCESS, Manager, talking
 
 from cloudlet.operations.lifecycle import state_edits
+from components.compose.model import ENDLESS
 from components.remote.ssh import PhoneError
-from components.services import one_time, verdict
+from components.services import health_checks, one_time, verdict
 from components.services import waiting as converging
 from components.stacks import rollout
 
@@ -338,3 +339,12 @@ def test_a_task_of_a_replaced_phone_has_not_ended_well() -> None:
     manager = Manager()
     manager.answers["/nodes"] = []
     assert not one_time.has_ended_well(manager, "task", "removed-node")
+
+
+def test_up_runs_no_health_check_in_a_task_of_a_replaced_phone() -> None:
+    check = {"Test": ["NONE", "CMD", "true"], "Retries": ENDLESS}
+    task = {**TASK, "NodeID": "removed-node", "Spec": {"ContainerSpec": {"Healthcheck": check}}}
+    manager = Manager()
+    manager.answers |= {"/nodes": [], "/tasks": [task]}
+    assert not health_checks.Prober().not_healthy(manager, "s")
+    assert manager.sent == []
