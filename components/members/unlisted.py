@@ -27,6 +27,9 @@ from .leaving import is_reachable
 
 # An engine reports a removed manager for some seconds after the list has lost it.
 PROPAGATION_SECONDS = 10.0
+# Swarm picks the next leader by chance among the managers that seem to run. A removed manager seems
+# so once its phone has joined again. Swarm gives up on it after 25 s, and picks anew.
+TRANSFER_SECONDS = 120.0
 # Usually two seconds. At worst, Swarm waits twice for 16 s before the node votes again.
 VOTES_AGAIN_SECONDS = 90.0
 
@@ -62,7 +65,7 @@ def _transfer_leadership(other: Engine, leader_id: str, name: str) -> bool:
         return False
     # Some seconds after its vote has ended, the node becomes a worker. If it becomes a manager
     # again before that, the tasks that must run on a manager stay there.
-    wait_until(lambda: leader_of(other)[0] not in ("", leader_id), dial.ELECTION_SECONDS, every=0.1)
+    wait_until(lambda: leader_of(other)[0] not in ("", leader_id), TRANSFER_SECONDS, every=0.1)
     update_node(other, leader_id, lambda spec: spec.update(Role="manager"))
 
     def over() -> bool:

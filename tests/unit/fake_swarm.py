@@ -51,6 +51,7 @@ class Node:
         return self.phone or self.hostname
 
     def entry(self, key: str) -> dict[str, Any]:
+        has_vote = (self.role == "manager" or self.leads) and self.votes
         reachability = "reachable" if self.on else "unreachable"
         manages = {
             "Reachability": reachability,
@@ -66,7 +67,7 @@ class Node:
                 "Addr": self.heard_at or "0.0.0.0",
             },
             "Spec": {"Role": self.role, "Availability": self.availability, "Labels": self.labels},
-            "ManagerStatus": manages if self.role == "manager" and self.votes else None,
+            "ManagerStatus": manages if has_vote else None,
         }
 
 
@@ -84,6 +85,7 @@ class Swarm:
         self.tasks: list[str] = []
         self.spec: dict[str, Any] = {}
         self.unlisted: list[str] = []
+        self.elects_at_once = True
         # Services, networks, secrets and configs, by kind.
         self.objects: dict[str, list[Any]] = {}
         # By phone, the containers of its tasks, with the seconds that each may take to stop.
@@ -123,6 +125,27 @@ class Swarm:
         monkeypatch.setattr(membership, "cached", lambda _key, make, _seconds: make())
         monkeypatch.setattr(unlisted, "PROPAGATION_SECONDS", 0.0)
         monkeypatch.setattr(managers.time, "sleep", lambda _seconds: None)
+
+    def elect_after(self, seconds: float, monkeypatch: pytest.MonkeyPatch) -> None:
+        """A leader hands over only if it stays demoted for so long. Each sleep moves the clock."""
+        self.elects_at_once = False
+        now = 0.0
+
+        def sleep(pause: float) -> None:
+            nonlocal now
+            now += pause
+            for node in self.nodes.values():
+                if node.leads and node.role == "worker" and now >= seconds:
+                    self.elect(node)
+
+        monkeypatch.setattr(managers, "time", SimpleNamespace(monotonic=lambda: now, sleep=sleep))
+
+    def elect(self, last: Node) -> None:
+        """Another manager leads, and looks at once who votes without being listed."""
+        last.leads = False
+        others = [node for node in self.nodes.values() if node.role == "manager"]
+        next(node for node in others if node is not last and node.listed).leads = True
+        self.unlisted.clear()
 
     def recent(self, host: Host) -> Any:
         """What a survey says of the phone's own belief."""
@@ -198,8 +221,8 @@ class Engine:
                 swarm.nodes[key].swarm = ""
             case ["nodes", other, "update"]:
                 node = swarm.nodes[other]
-                if node.leads and body["Role"] == "worker":
-                    self._elect(node)
+                if node.leads and body["Role"] == "worker" and swarm.elects_at_once:
+                    swarm.elect(node)
                 node.role, node.availability = body["Role"], body["Availability"]
                 node.labels = body["Labels"]
             case _:
@@ -211,13 +234,6 @@ class Engine:
         if self._swarm.nodes[key].role == "manager":
             raise EngineError(self.phone, 400, "is a cluster manager")
         del self._swarm.nodes[key]
-
-    def _elect(self, last: Node) -> None:
-        """Another manager leads, and looks at once who votes without being listed."""
-        last.leads = False
-        managers = [node for node in self._swarm.nodes.values() if node.role == "manager"]
-        next(node for node in managers if node is not last and node.listed).leads = True
-        self._swarm.unlisted.clear()
 
     def _state(self) -> dict[str, Any]:
         key = self._swarm.id_of(self.phone)

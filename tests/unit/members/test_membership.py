@@ -207,6 +207,18 @@ def test_a_manager_that_was_removed_and_leaves_the_lab_has_no_vote_either(swarm:
     assert swarm.unlisted == []
 
 
+def test_the_leader_stays_demoted_until_swarm_has_chosen_a_manager_that_runs(
+    swarm: Swarm, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Swarm may first choose the removed manager, and then chooses again after 25 s."""
+    swarm.nodes["a"].leads = True
+    swarm.unlisted = ["x"]
+    swarm.elect_after(30, monkeypatch)
+    PROVIDER.create(props("w2"))
+    assert swarm.unlisted == []
+    assert (swarm.nodes["a"].leads, swarm.nodes["a"].role) == (False, "manager")
+
+
 def test_a_vote_that_nobody_can_end_now_is_reported(
     swarm: Swarm, capsys: pytest.CaptureFixture[str]
 ) -> None:
