@@ -9,6 +9,9 @@
 # Two targets that are in no network.
 HUNG='its Docker'
 CLOSED='its published ports'
+# Among a phone's shared misses: in a network with a miss, it reaches no task of a different phone. No service has
+# such a name.
+SILENT=:silent
 
 # A miss adds 1 to the score. These add more, because waiting does not mend them.
 CLOSED_WEIGHT=3
@@ -17,6 +20,9 @@ LOST_NETWORK_WEIGHT=2
 EXCHANGE_SCORE=2
 # From this score on, it restarts Docker. Five checks take about a minute, in which Docker repairs most misses itself.
 RESTART_SCORE=5
+# The phones that have seen no change share no misses, so a healthy phone may blame itself for a broken phone's tasks.
+# While a different phone is silent, and this one is not, it restarts only from this score on.
+LATE_RESTART_SCORE=15
 # A busy phone makes only three checks in that minute, so it gets the rest as a bonus.
 BUSY_SCORE=3
 BUSY_SECONDS=60
@@ -55,12 +61,13 @@ ENTRY_BYTES=1000
 # address conflict detection (RFC 5227). The address is reserved for examples, so no device has it.
 MUTEX=198.51.100.1
 
-# What the checks remember: the last output of the cheap probe and of the full one, the misses, and a line
-# `SCORE TARGET` for each miss that counts, the highest first.
+# What the checks remember: the last output of the cheap probe and of the full one, the misses, a line
+# `SCORE TARGET` for each miss that counts, the highest first, and the score at which Docker restarts.
 known_state=''
 network_misses=''
 misses=''
 scores=''
+restart_score=$RESTART_SCORE
 # In seconds since boot.
 last_restart=0
 restart_pause=0
@@ -121,13 +128,13 @@ majority_stays() {
 		END { exit !((up - 1) * 2 > all || (closed == 1 && all && all < 3)) }'
 }
 
-# Puts the targets of $misses into Docker's gossip. Prints those of the other phones: a line for each phone, with a
-# comma on both sides of each target.
+# share_misses MARK: puts the mark, if any, and the targets of $misses into Docker's gossip. Prints those of the other
+# phones: a line for each phone, with a comma on both sides of each target.
 share_misses() {
 	local table='nid=cloudlet-stuck&tname=misses&unsafe'
 	local targets entry
 	targets=$(echo "$misses" | cut -d ' ' -f 2 | tr '\n' , | cut -c "1-$ENTRY_BYTES")
-	entry="$table&key=$own_address&value=,$targets"
+	entry="$table&key=$own_address&value=,${1:+$1,}$targets"
 	ask "joinnetwork?$table" >/dev/null
 	if ! ask "updateentry?$entry" | grep -q '^OK'; then
 		ask "createentry?$entry" >/dev/null
@@ -159,11 +166,23 @@ next_scores() {
 # is_cut_off ADDRESSES: whether these have a manager other than this phone, while the gossip has only this phone
 is_cut_off() { echo "$1" | grep -qvE "^$own_address(:|\$)" && [ "$(members | wc -l)" -le 1 ]; }
 
-# find_misses LINES: runs the full probe in the networks that begin these lines, and in those that had a miss. Sets
-# $misses and $scores. Fails if Docker cannot be asked.
+# is_silent PROBED: whether the cheap probe got no answer in a network that has a miss
+is_silent() {
+	local network
+	for network in $(echo "$1" | sed -n 's/ silent$//p'); do
+		if echo "$network_misses" | grep -q "^$network "; then
+			return 0
+		fi
+	done
+	return 1
+}
+
+# find_misses LINES PROBED: runs the full probe in the networks that begin these lines, and in those that had a miss.
+# Sets $misses, $scores and $restart_score. Fails if Docker cannot be asked.
 find_misses() {
 	local earlier="$misses"
 	local others=''
+	local mark=''
 	local addresses networks
 	addresses=$(about_docker '{{println .Swarm.NodeAddr}}{{range .Swarm.RemoteManagers}}{{println .Addr}}{{end}}')
 	own_address=$(echo "$addresses" | head -n 1 | grep .) || return
@@ -181,11 +200,17 @@ find_misses() {
 			echo '2 the other phones'
 		fi
 	)
+	if is_silent "$2"; then
+		mark=$SILENT
+	fi
 	# The other phones must also learn that earlier misses have ended.
 	if [ -n "$misses$earlier" ]; then
-		others=$(share_misses)
+		others=$(share_misses "$mark")
 	fi
 	scores=$(next_scores "$others")
+	if [ -z "$mark" ] && echo "$others" | grep -qF ",$SILENT,"; then
+		restart_score=$LATE_RESTART_SCORE
+	fi
 }
 
 # with_suffix LINES NOW SPLIT. When the suffix changes, all lines count as changed.
@@ -208,7 +233,7 @@ check_networks() {
 	fi
 	changed=$(printf '%s\n' "$known_state" "$state" | sort | uniq -u)
 	if [ -n "$scores$changed" ]; then
-		if find_misses "$changed"; then
+		if find_misses "$changed" "$probed"; then
 			known_state=$state
 		else
 			scores=''
@@ -235,8 +260,9 @@ miss_only() {
 	scores=$(next_scores '')
 }
 
-# check NOW: sets $scores
+# check NOW: sets $scores and $restart_score
 check() {
+	restart_score=$RESTART_SCORE
 	# This question comes first, because systemd's socket starts a stopped Docker at any request.
 	if ! docker_is_started; then
 		forget_checks
@@ -323,7 +349,7 @@ keep_repairing() {
 		if [ "$score" -ge "$RESTART_SCORE" ]; then
 			echo "unreached=$target"
 		fi >"$MARKS.unreached"
-		if [ "$score" -ge "$RESTART_SCORE" ] && [ "$now" -ge $((last_restart + restart_pause)) ]; then
+		if [ "$score" -ge "$restart_score" ] && [ "$now" -ge $((last_restart + restart_pause)) ]; then
 			repair "$target"
 		elif [ "$score" -ge "$EXCHANGE_SCORE" ] && [ "$target" != "$HUNG" ] && open_port; then
 			exchange

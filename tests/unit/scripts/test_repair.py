@@ -34,7 +34,7 @@ _BUSYBOX = """
 case $* in
 *' neigh') [ -e $STATE/no_link ] || printf '10.20.1.%s dev vxlan0 PERMANENT\\n' 3 9 ;;
 *ping*unknown) exit 1 ;;
-*ping*10.20.1.3) [ ! -e $STATE/no_link ] && [ ! -e $STATE/no_route ] ;;
+*ping*10.20.1.3) ! ls $STATE | grep -qxE 'no_link|no_route|one_task_lost' ;;
 *ping*10.20.1.9) [ ! -e $STATE/leftover ] && [ ! -e $STATE/no_route ] ;;
 *ping*10.0.0.12) [ ! -e $STATE/split ] ;;
 *ping*10.0.0.40) [ ! -e $STATE/last_is_split ] ;;
@@ -174,6 +174,30 @@ def test_a_target_that_most_phones_miss_restarts_no_docker(
     phone: FakePhone, files: tuple[str, ...], others: str, restarted: bool
 ) -> None:
     assert bool(restarts(phone, "no_route", *files, seconds=60, others=others)) == restarted
+
+
+_SILENT_PHONE = "0) k:`10.0.0.12` -> v:`,:silent,10.20.1.2,` owner:`1f`\n"
+
+
+@pytest.mark.parametrize(
+    ("fault", "due"), [("one_task_lost", 140), ("no_route", 60), ("no_link", 60), ("hung", 60)]
+)
+def test_a_phone_that_reaches_some_tasks_lets_one_that_reaches_none_restart_first(
+    phone: FakePhone, fault: str, due: int
+) -> None:
+    assert list(restarts(phone, fault, seconds=due, others=_SILENT_PHONE)) == [due]
+
+
+@pytest.mark.parametrize(
+    ("fault", "shared"),
+    [("no_link", ",:silent,10.20.1.3,"), ("one_task_lost", ",10.20.1.3,")],
+)
+def test_a_phone_tells_the_others_whether_it_reaches_no_task(
+    phone: FakePhone, fault: str, shared: str
+) -> None:
+    restarts(phone, fault, seconds=20)
+    orders = [call[-1] for call in phone.calls() if "updateentry" in call[-1]]
+    assert [order.partition("&value=")[2] for order in orders] == [shared]
 
 
 @pytest.mark.parametrize(

@@ -103,6 +103,25 @@ def test_only_the_phone_with_the_fault_restarts(web, fault, phone):
     assert restarted(web, before) == [phone]
 
 
+def test_a_phone_that_misses_a_broken_one_first_does_not_restart(web):
+    """phone-1 and phone-3 share no miss, as when their cheap probe shows no change."""
+    before = daemons(web)
+    for phone in PHONES:
+        switch(web, phone, "stop", "cloudlet-watchdog")
+    try:
+        delete_link(web, "phone-4")
+        since = time.monotonic()
+        # A watchdog's first check has the full probe.
+        switch(web, "phone-2", "start", "cloudlet-watchdog")
+        time.sleep(20)
+        switch(web, "phone-4", "start", "cloudlet-watchdog")
+        heals(web, since)
+    finally:
+        for phone in PHONES:
+            switch(web, phone, "start", "cloudlet-watchdog")
+    assert restarted(web, before) == ["phone-4"]
+
+
 def test_two_broken_managers_restart_one_after_the_other(web):
     broken, before, since = ["phone-2", "phone-3"], daemons(web), time.monotonic()
     for phone in broken:
