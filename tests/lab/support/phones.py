@@ -15,9 +15,9 @@ def has_systemd(lab: Lab, phone: str) -> bool:
 def switch(lab: Lab, phone: str, action: str, service: str) -> None:
     """``start`` or ``stop`` a service, whatever the phone's init."""
     if has_systemd(lab, phone):
-        # A service that its socket may start again has not been stopped.
-        units = [service, f"{service}.socket"] if action == "stop" else [service]
-        lab.on(phone, f"systemctl --quiet {action} {' '.join(units)} 2>&1")
+        # Docker has not been stopped while its socket may start it again.
+        socket = "docker.socket" if (action, service) == ("stop", "docker") else ""
+        lab.on(phone, f"systemctl --quiet {action} {service} {socket}")
     else:
         lab.on(
             phone,

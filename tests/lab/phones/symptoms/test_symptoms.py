@@ -106,9 +106,9 @@ def test_only_the_phone_with_the_fault_restarts(web, fault, phone):
 def test_a_phone_that_misses_a_broken_one_first_does_not_restart(web):
     """phone-1 and phone-3 share no miss, as when their cheap probe shows no change."""
     before = daemons(web)
-    for phone in PHONES:
-        switch(web, phone, "stop", "cloudlet-watchdog")
     try:
+        for phone in PHONES:
+            switch(web, phone, "stop", "cloudlet-watchdog")
         delete_link(web, "phone-4")
         since = time.monotonic()
         # A watchdog's first check has the full probe.
