@@ -13,6 +13,7 @@ from typing import Any
 
 from components.compose import storage
 from components.compose.identifiers import GUARD_PORTS
+from components.placement.dns_port import DNS_PORT, SPARE_PORT
 
 # Where Swarm cuts subnets from that no file asks for, one after the other.
 _FROM_THE_POOL = "10.20."
@@ -59,6 +60,12 @@ REASONS = (
         docker=ABSENT,
         ours=2_000_000_000,
         why="of two tasks, Swarm stops the second before it notices that the new first one failed",
+    ),
+    Reason(
+        path=r"service\.Spec\.EndpointSpec\.Ports\[\d+\]\.PublishedPort",
+        docker=DNS_PORT,
+        ours=SPARE_PORT,
+        why="the phones have their own server at port 53; see the part name_server",
     ),
     *(
         Reason(
@@ -174,9 +181,14 @@ def _service(spec: dict[str, Any], networks: Mapping[str, str]) -> dict[str, Any
     endpoint = dict(spec.get("EndpointSpec") or {})
     endpoint["Ports"] = sorted(
         filter(lambda port: not _is_guard(port), endpoint.get("Ports") or []),
-        key=lambda port: (port.get("PublishedPort", 0), port["Protocol"], port["TargetPort"]),
+        key=_port_order,
     )
     return spec | {"TaskTemplate": task, "EndpointSpec": endpoint}
+
+
+def _port_order(port: dict[str, Any]) -> tuple[int, str, int]:
+    published = port.get("PublishedPort", 0)
+    return DNS_PORT if published == SPARE_PORT else published, port["Protocol"], port["TargetPort"]
 
 
 def _is_guard(port: dict[str, Any]) -> bool:
