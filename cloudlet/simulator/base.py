@@ -58,7 +58,7 @@ def bootstrap(docker: DockerCli, log: Log, *, architecture: str = "", tag: str =
                 "then try again"
             )
         log("base image: installing mmdebstrap, which builds it, and Debian's keys")
-        system.apt_install("mmdebstrap", "debian-archive-keyring")
+        system.apt_install("mmdebstrap", "debian-archive-keyring", log=log)
     # This computer may reach only its own mirror.
     targets = system.run(
         [

@@ -145,10 +145,10 @@ class LocalDaemon:
         self.log(
             "simulated phones need (it stays installed; `apt-get remove docker.io` removes it)"
         )
-        self.system.apt_install("docker.io", "iptables", log=self._apt_line)
+        self.system.apt_install("docker.io", "iptables", log=self.log, each_line=self._apt_line)
         if self.system.which("docker") is None:
             # From Debian 13 on, the command has its own package.
-            self.system.apt_install("docker-cli", log=self._apt_line)
+            self.system.apt_install("docker-cli", log=self.log, each_line=self._apt_line)
 
     def _apt_line(self, line: str) -> None:
         if line.startswith(("Fetched", "Setting up docker", "Setting up containerd")):

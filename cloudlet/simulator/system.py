@@ -25,6 +25,9 @@ _HINTS = ("See 'docker", "Run 'docker")
 # The exit code of the command `timeout`, too.
 TIMED_OUT = 124
 
+_APT_LOCK_SECONDS = 1800
+_APT_PAUSE_SECONDS = 2
+
 Log = Callable[[str], None]
 # Once it is set, no command starts. Running ones finish, because apt must not be interrupted.
 cancelled = Event()
@@ -138,12 +141,20 @@ class System:
                 start_new_session=True,
             )
 
-    def apt_install(self, *packages: str, log: Log = lambda _: None) -> None:
+    def apt_install(self, *packages: str, log: Log, each_line: Log = lambda _: None) -> None:
+        """Waits while a different program uses apt, as a new system's own updates do. apt's
+        DPkg::Lock::Timeout would not wait for the lock on its lists."""
         root = [] if self.is_root() else ["sudo"]
-        apt = [*root, "env", "DEBIAN_FRONTEND=noninteractive", "apt-get", "-q", "-y"]
+        apt = [*root, "env", "LC_ALL=C", "DEBIAN_FRONTEND=noninteractive", "apt-get", "-q", "-y"]
         for step in (["update"], ["install", "--no-install-recommends", *packages]):
-            if not (done := self.stream([*apt, *step], log)).ok:
-                raise LabError(f"apt-get {step[0]} failed: {done.last_line}")
+            waited = 0
+            while not (done := self.stream([*apt, *step], each_line)).ok:
+                if "Could not get lock" not in done.out or waited >= _APT_LOCK_SECONDS:
+                    raise LabError(f"apt-get {step[0]} failed: {done.last_line}")
+                if not waited:
+                    log("a different program uses apt: waiting until it has finished")
+                self.sleep(_APT_PAUSE_SECONDS)
+                waited += _APT_PAUSE_SECONDS
 
     def is_root(self) -> bool:
         return os.geteuid() == 0

@@ -10,6 +10,8 @@ log=$cache/bootstrap.log
 ticker=
 announced=
 PROGRESS_SECONDS=5
+APT_LOCK_SECONDS=1800
+APT_PAUSE_SECONDS=2
 # `toolchain ensure` ends with this code if ssh is missing; see cloudlet/cli/entries.py.
 SSH_IS_MISSING=3
 mkdir -p "$cache"
@@ -66,6 +68,24 @@ as_root() {
 	fi
 }
 
+# apt_get WHAT ARGUMENT...: waits while a different program uses apt, as a new system's own updates
+# do. apt's DPkg::Lock::Timeout would not wait for the lock on its lists.
+apt_get() {
+	local what="$1"
+	local waited=0
+	shift
+	until waiting "$what" as_root env LC_ALL=C DEBIAN_FRONTEND=noninteractive apt-get "$@" 2>/dev/null; do
+		if ! grep -q 'Could not get lock' "$log" || [ "$waited" -ge "$APT_LOCK_SECONDS" ]; then
+			tail -n 15 "$log" >&2
+			fail "apt-get $* failed; see above"
+		elif [ "$waited" -eq 0 ]; then
+			say "  a different program uses apt: waiting until it has finished"
+		fi
+		sleep "$APT_PAUSE_SECONDS"
+		waited=$((waited + APT_PAUSE_SECONDS))
+	done
+}
+
 updated=
 # install_packages WHY PACKAGE...
 install_packages() {
@@ -82,13 +102,10 @@ install_packages() {
 		sudo -v || fail "sudo is refused; have an administrator install: $*"
 	fi
 	if [ -z "$updated" ]; then
-		waiting 'reading the lists of packages' as_root apt-get update -q ||
-			fail "apt-get update failed; see above"
+		apt_get 'reading the lists of packages' update -q
 		updated=yes
 	fi
-	waiting "installing $*" as_root env DEBIAN_FRONTEND=noninteractive \
-		apt-get install -q -y --no-install-recommends "$@" ||
-		fail "apt-get install $* failed; see above"
+	apt_get "installing $*" install -q -y --no-install-recommends "$@"
 }
 
 new_enough() {

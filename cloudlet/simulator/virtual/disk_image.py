@@ -31,7 +31,7 @@ def ensure_tools(system: System, log: Log) -> None:
             f"the virtual phone needs {', '.join(missing)}; install this on your computer"
         )
     log(f"installing {', '.join(missing)}, which the virtual phone needs")
-    system.apt_install(*missing)
+    system.apt_install(*missing, log=log)
 
 
 def ensure(system: System, log: Log) -> Path:

@@ -15,6 +15,7 @@ from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.images import IMAGES, build
 from cloudlet.simulator.images.building import pack
 from cloudlet.simulator.images.catalogue import PackedImage
+from cloudlet.simulator.system import System
 from components.images.registry import CONTAINER
 from tests.lab.support.harness import NAME, ROOT, Lab, LabNames, Run
 
@@ -45,14 +46,7 @@ def ensure_builder() -> None:
 
 
 def install(*packages: str) -> None:
-    for command in (["update"], ["install", "-y", "--no-install-recommends", *packages]):
-        done = subprocess.run(
-            [*AS_ROOT, "DEBIAN_FRONTEND=noninteractive", "apt-get", "-qq", *command],
-            capture_output=True,
-            text=True,
-            check=False,
-        )
-        assert done.returncode == 0, done.stderr
+    System().apt_install(*packages, log=print)
 
 
 class Page:

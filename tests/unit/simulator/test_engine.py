@@ -150,6 +150,40 @@ def test_where_the_package_has_no_docker_command_that_is_installed_too(tmp_path:
     assert engine(machine, tmp_path).ensure().command == ("docker",)
 
 
+LOCKED = Completed(
+    code=100,
+    out="E: Could not get lock /var/lib/apt/lists/lock. It is held by process 7 (apt-get)\n"
+    "E: Unable to lock directory /var/lib/apt/lists/\n",
+)
+
+
+@pytest.mark.parametrize("step", ["update", "install"])
+def test_docker_is_installed_when_a_different_program_has_finished_with_apt(tmp_path, step):
+    refusals, said = [LOCKED] * 3, []
+
+    def answer(command):
+        if step in command and refusals:
+            return refusals.pop()
+        if "docker.io" in command:
+            machine.programs |= {"docker", "dockerd"}
+        return answers(command)
+
+    answers = answers_after("dockerd")
+    machine = Machine(programs={"apt-get"}, answer=answer, files=dict(UBUNTU))
+    assert engine(machine, tmp_path, said).ensure().command == ("docker",)
+    assert sum("a different program uses apt" in line for line in said) == 1
+
+
+@pytest.mark.parametrize(
+    ("refusal", "waits"), [(LOCKED, True), (Completed(code=100, out="E: No space left"), False)]
+)
+def test_apt_fails_with_its_own_words_and_waits_only_for_a_lock(tmp_path, refusal, waits):
+    machine = Machine(programs={"apt-get"}, answer=lambda _: refusal, files=dict(UBUNTU))
+    with pytest.raises(LabError, match=f"apt-get update failed: {refusal.last_line}"):
+        engine(machine, tmp_path).ensure()
+    assert machine.ran("sleep") == waits
+
+
 def test_an_engine_that_its_package_started_is_stopped_again(tmp_path: Path) -> None:
     def answer(command: Sequence[str]) -> Completed | None:
         if "docker.io" in command:

@@ -19,16 +19,21 @@ case "$*" in
 esac
 """
 APT = '#!/bin/sh\necho "$*" >>asked\ncase "$*" in *openssh-client*) touch installed ;; esac\n'
+# Refuses each step once, as while the system looks for updates.
+BUSY_APT = APT.replace(
+    "\n", '\n[ -e "$1" ] || { touch "$1"; echo "E: Could not get lock" >&2; exit 100; }\n', 1
+)
 
 
-def test_ssh_is_installed_where_pulumis_own_docker_plugin_needs_it(tmp_path: Path) -> None:
+@pytest.mark.parametrize("apt", [APT, BUSY_APT], ids=["apt is free", "apt is in use"])
+def test_ssh_is_installed_where_pulumis_own_docker_plugin_needs_it(tmp_path: Path, apt) -> None:
     (tmp_path / "cloudlet/toolchain").mkdir(parents=True)
     shutil.copy(ROOT / "cloudlet/toolchain" / "bootstrap.sh", tmp_path / "cloudlet/toolchain")
     (tmp_path / "requirements.txt").touch()
     programs = tmp_path / "programs"
     for path, text in {
         tmp_path / ".venv" / "bin" / "python": PYTHON,
-        programs / "apt-get": APT,
+        programs / "apt-get": apt,
         programs / "sudo": '#!/bin/sh\n[ "$1" = -v ] || exec "$@"\n',
     }.items():
         path.parent.mkdir(parents=True, exist_ok=True)
@@ -46,6 +51,8 @@ def test_ssh_is_installed_where_pulumis_own_docker_plugin_needs_it(tmp_path: Pat
     assert done.returncode == 0, done.stderr
     assert "openssh-client (for Pulumi's Docker plugin)" in done.stdout
     assert (tmp_path / "asked").read_text().splitlines()[0] == "update -q"
+    assert ("a different program uses apt" in done.stdout) == (apt == BUSY_APT)
+    assert not done.stderr
 
 
 # Makes .venv from a copy of itself, and notes what pip and the toolchain are asked for.
