@@ -26,6 +26,13 @@ CHECKED = "busybox:checked"
 _COMPOSE = ROOT / ".cloudlet" / "cache" / "docker-compose"
 _UNPACK = """cd /tmp; { apt-get update -qq && apt-get download -qq docker-compose &&
 dpkg -x docker-compose_*.deb .; } >&2 && cat $(find usr -type f -name docker-compose -size +1M)"""
+# Without create_host_path, a folder below /run that two services share would become a volume.
+_SEEN = {
+    "type": "bind",
+    "source": "/run/seen/${SIDE:-lab}",
+    "target": "/seen",
+    "bind": {"create_host_path": False},
+}
 _HELPERS = """see() { echo "$*" >>/seen/$APP.$(id -u); }
 try() { what=$1; shift; if "$@" >/dev/null 2>&1; then see $what yes; else see $what no; fi; }
 serve() { mkdir -p /tmp/www; echo hello >/tmp/www/index.html; httpd -p ${1:-80} -h /tmp/www; }
@@ -70,7 +77,7 @@ def write(app: App, folder: Path) -> None:
     services = {
         name: {"image": "busybox:1", "init": True, **keys}
         | {
-            "volumes": [*keys.get("volumes", ()), "/run/seen/${SIDE:-lab}:/seen"],
+            "volumes": [*keys.get("volumes", ()), _SEEN],
             "environment": {"APP": folder.name, **keys.get("environment", {})},
         }
         for name, keys in app.services.items()
