@@ -62,7 +62,7 @@ def notes(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
         (folder / name).write_text(text)
     lab.configure(stacks=None)
     lab.operations("add", str(folder)).ok()
-    assert lab.value("stacks") == {"notes": {"compose": str(folder)}}
+    assert lab.value("stacks") == {"notes": {"compose": str(folder), "labSecrets": False}}
     assert "./data is notes_dir-data" in lab.up().ok().output
     yield folder
     lab.destroy().ok()
