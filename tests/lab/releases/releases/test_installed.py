@@ -167,8 +167,11 @@ def test_a_lab_of_the_first_release_moves_in_unchanged(
         # A newer release's scripts run once more on each phone, there as here.
         assert moved == planned(old.pulumi("preview", "--json"))
         added = {urn.rpartition("::")[2] for urn, step in moved.items() if step == "create"}
-        steps = {f"phone-{n}-{step}" for n in (1, 2) for step in ("engine", "network", "programs")}
-        assert added == {*steps, "images", "swarm-end", "volumes", "volume-labels"}
+        assert added == {
+            *("phone-1-programs", "phone-2-programs"),
+            *("portainer-agent-drain", "portainer-portainer-drain", "portainer-image-cleanup"),
+            *("images", "swarm-end", "volumes", "volume-labels"),
+        }
         assert set(moved.values()) <= {"create", "update", "delete"}
         assert [urn for urn in moved if "docker:index" in urn] == []
         new.cloudlet("pulumi", "up", "--yes", "--skip-preview", "--stack", "dev").ok()
