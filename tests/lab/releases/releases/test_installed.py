@@ -162,8 +162,8 @@ def test_a_lab_of_the_first_release_moves_in_unchanged(
         new.cloudlet("preview").ok()
         moved = planned(new.cloudlet("pulumi", "preview", "--json", "--stack", "dev"))
         # This checkout has a newer file for Portainer, and the lab has moved in with its own.
-        own_file = {"file": str(code / "stacks" / "portainer.yml")}
-        old.configure(**changes, stacks={"portainer": released.PORTAINER | own_file})
+        file = released.PORTAINER["file"]
+        old.config.write_text(old.config.read_text().replace(file, str(code / file)))
         # A newer release's scripts run once more on each phone, there as here.
         assert moved == planned(old.pulumi("preview", "--json"))
         added = {urn.rpartition("::")[2] for urn, step in moved.items() if step == "create"}
