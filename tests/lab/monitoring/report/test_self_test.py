@@ -7,7 +7,7 @@ import pytest
 
 from cloudlet.toolchain.environment import pulumi_environment
 from cloudlet.toolchain.layout import current_layout
-from tests.lab.support.harness import ROOT
+from tests.lab.support.harness import ROOT, wait_for
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(2)]
 
@@ -26,6 +26,9 @@ def running(lab):
         env=pulumi_environment(current_layout(), lab.environment | variables),
         check=True,
     )
+    # A phone makes Swarm's own networks a moment after it has joined.
+    networks = "docker network ls -q -f name=ingress -f name=docker_gwbridge"
+    assert wait_for(lambda: all(len(lab.on(it, networks).split()) == 2 for it in lab.phones), 30)
     return lab
 
 
