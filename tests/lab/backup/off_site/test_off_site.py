@@ -130,7 +130,9 @@ def restore_as_advised(lab):
 def assert_restored(lab, photos, back):
     assert "in use by app_album" in lab.operations("cp", "app_photos:/", str(back)).ok().output
     assert facts(back) == facts(photos)
-    inside = "docker exec $(docker ps -q --filter name=app_album) stat -c %u:%g /photos/first"
+    # A scheduled copy may pause the container, and `docker exec` then fails.
+    process = "$(docker inspect -f '{{.State.Pid}}' $(docker ps -q --filter name=app_album))"
+    inside = f"stat -c %u:%g /proc/{process}/root/photos/first"
     assert lab.on(PHONE, inside).strip() == ALBUM["user"]
 
 
