@@ -39,7 +39,8 @@ def test_a_volume_without_any_copy_starts_empty_only_after_the_command_that_up_n
 
 class TestOnlyAFormerStandbyHasTheData:
     @pytest.fixture(scope="class")
-    def lost(self, lab):
+    @classmethod
+    def lost(cls, lab):
         """The last record with a standby, and a marker that this standby has."""
         old = protect(lab)
         marker = marker_stack.write_to_both(lab, "last")
