@@ -84,12 +84,15 @@ slowness() {
 	echo $((extra < 0 ? 0 : extra > LONGEST_EXTRA_SECONDS ? LONGEST_EXTRA_SECONDS : extra))
 }
 
-# Asking OpenRC takes as much processor time as asking Docker, so this first looks at OpenRC's own mark.
+# Asking OpenRC takes as much processor time as asking Docker, so this first looks at OpenRC's own mark. The mark
+# stays while OpenRC's supervisor starts a failing Docker again and again. Such a Docker does not hang, and a restart
+# would disturb an `up` that brings the old daemon.json back.
 docker_is_started() {
-	if [ -e /run/openrc/started/docker ] && pidof dockerd >/dev/null; then
-		return 0
+	if [ -e /run/openrc/started/docker ]; then
+		pidof dockerd >/dev/null
+	else
+		service_do status docker
 	fi
-	service_do status docker
 }
 
 docker_hangs() {

@@ -143,15 +143,15 @@ def test_a_slow_phone_restarts_docker_only_for_a_real_fault(
 
 
 @pytest.mark.parametrize(
-    ("mark", "runs", "asks"),
-    [("started", True, False), ("stopping", True, True), ("started", False, True)],
+    ("mark", "runs", "expected"),
+    [("started", True, ("", 0)), ("stopping", True, ("asked\n", 3)), ("started", False, ("", 1))],
 )
-def test_the_watchdog_asks_openrc_only_if_docker_does_not_plainly_run(phone, mark, runs, asks):
+def test_the_watchdog_asks_openrc_only_without_its_mark(phone, mark, runs, expected):
     phone.write(f"run/openrc/{mark}/docker", "")
     phone.program("pidof", "echo 7\n" if runs else "exit 1\n")
     driver = "service_do() { echo asked; return 3; }; docker_is_started"
     done = phone.sh(phone.text(calling(WATCHDOG, driver)))
-    assert (done.stdout, done.returncode) == (("asked\n", 3) if asks else ("", 0))
+    assert (done.stdout, done.returncode) == expected
 
 
 def test_docker_stays_if_the_exchange_of_names_helps(phone: FakePhone) -> None:
@@ -284,6 +284,16 @@ def test_a_change_of_one_network_probes_no_other_one_in_full(phone: FakePhone) -
 def test_a_stopped_docker_gets_no_request_that_would_start_it(phone: FakePhone) -> None:
     assert not restarts(phone, seconds=40, faults="rm -f $STATE/docker.on")
     assert [call for call in phone.calls() if call[0] == "docker"] == []
+
+
+@pytest.mark.parametrize(("pidof", "restarted"), [("echo 42", True), ("exit 1", False)])
+def test_under_openrc_only_a_docker_that_has_a_process_can_hang(
+    phone: FakePhone, pidof: str, restarted: bool
+) -> None:
+    """OpenRC calls the service started while its supervisor starts a failing Docker again."""
+    phone.write("run/openrc/started/docker", "")
+    phone.program("pidof", pidof)
+    assert bool(restarts(phone, "hung", seconds=60)) == restarted
 
 
 def test_a_phone_that_is_split_from_one_still_tells_the_others_its_misses(phone: FakePhone) -> None:
