@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import json
 import re
 import shlex
 
 import pytest
 
 from tests.lab.support import small_swarm
-from tests.lab.support.harness import ROOT, http
+from tests.lab.support.harness import ROOT
 from tests.lab.support.https import make_authority
 
 pytestmark = [pytest.mark.phones(2), pytest.mark.slow]
@@ -47,9 +48,16 @@ def test_the_simulated_apk_fails_beside_another_one_unless_it_may_wait(first_day
 
 
 def test_portainer_finds_its_agent_at_its_only_try(first_day):
+    def ask(path, *options):
+        """By its name, because a named service does not publish its port."""
+        host = "portainer-dev.local"
+        curl = ["curl", "-fksS", "--max-time", "10", "--resolve", f"{host}:443:127.0.0.1"]
+        command = shlex.join([*curl, *options, f"https://{host}{path}"])
+        return json.loads(first_day.on(PHONE, command))
+
     login = {"Username": "admin", "Password": "coffee-for-everyone"}
-    token = http(9000, "/api/auth", login)[1]["jwt"]
-    endpoints = http(9000, "/api/endpoints", headers={"Authorization": f"Bearer {token}"})[1]
+    token = ask("/api/auth", "--json", json.dumps(login))["jwt"]
+    endpoints = ask("/api/endpoints", "--oauth2-bearer", token)
     assert [endpoint["Status"] for endpoint in endpoints] == [1]
 
 
