@@ -24,6 +24,9 @@ SERVICES = {
 }
 PAGE_PORT = 9091
 NAMES = "/var/lib/cloudlet/names"
+ACME = "/var/lib/cloudlet/acme"
+REPORT = "/run/cloudlet-failover/notes/report"
+HEALTHY_HOME = "stack=notes 'record=5 a b -' role=home lag=30 late=300 took_over=86400 used=12"
 CALM_SECONDS = int(os.environ.get("CLOUDLET_CALM_SECONDS", "240"))
 # A phone looks for new volumes to copy only every five minutes.
 DATA_SECONDS = 480
@@ -81,9 +84,19 @@ def test_every_query_of_the_alerts_and_graphs_has_data(watched: Lab, tmp_path: P
     asked |= {target["expr"] for panel in dashboard["panels"] for target in panel["targets"]}
     # This lab has no names, so no phone has a certificate.
     watched.on("phone-2", f"mkdir -p {NAMES} && date -d 2099-01-01 +%s >{NAMES}/expires")
+    validity = f"$(cat {NAMES}/expires) {90 * 86400}"
+    watched.on("phone-2", f"mkdir -p {ACME} && echo {validity} >{ACME}/validity")
+    # No stack of this lab has failover, either.
+    watched.on(
+        "phone-2", f"mkdir -p $(dirname {REPORT}) && printf '%s\\n' {HEALTHY_HOME} >{REPORT}"
+    )
     of_some = {
         "alertmanager_notifications_failed_total": {""},
         "cloudlet_certificate_days_left": {"phone-2"},
+        "cloudlet_certificate_percent_left": {"phone-2"},
+        "cloudlet_failover_age_seconds": {"phone-2"},
+        "cloudlet_standby_lateness": {"phone-2"},
+        "cloudlet_store_used_percent": {"phone-2"},
         "cloudlet_flash_worn_percent": {"phone-1"},
         "cloudlet_copy_age_periods": {"phone-4", holder(watched, "prometheus")},
         "cloudlet_page_answers": set(PHONES) - {"phone-1"},
