@@ -77,7 +77,10 @@ class Lab:
         self.config = folder / "Pulumi.dev.yaml"
         self.output = ""
         self.seconds: float = SECONDS
-        self.environment = os.environ | {
+        # A user's shell lacks these. With them, `make` prints its folder and skips its guards.
+        of_make = ("MAKELEVEL", "MAKEFLAGS", "MFLAGS")
+        shell = {name: value for name, value in os.environ.items() if name not in of_make}
+        self.environment = shell | {
             "PULUMI_BACKEND_URL": (folder / "state").as_uri(),
             "PULUMI_CONFIG_PASSPHRASE_FILE": str(ROOT / "lab" / "passphrase"),
             "CLOUDLET_BACKUP_PASSPHRASE": BACKUP_PASSPHRASE,
