@@ -5,6 +5,8 @@ import shutil
 import signal
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
+from importlib import import_module
 from pathlib import Path
 from types import FrameType
 
@@ -30,12 +32,15 @@ def up(stack: str, *, phones_run: bool = False) -> int:
     code."""
     if stack == DEFAULT_STACK and not phones_run:
         simulator.up(SimulatedLab(name=stack), _lab_file(stack))
-    status = deploy(stack)
+    with ThreadPoolExecutor(1) as meanwhile:
+        # SSH and the lab's model load slowly, and this process only waits for Pulumi.
+        meanwhile.submit(import_module, "cloudlet.operations.lifecycle.after_up")
+        status = deploy(stack)
     if status:
         if status < _SIGNALLED:
             print(f"Is the cause unclear? {run_log.advice()}", file=sys.stderr)
         return status
-    from cloudlet.operations.lifecycle import after_up  # noqa: PLC0415  SSH loads slowly
+    from cloudlet.operations.lifecycle import after_up  # noqa: PLC0415  loaded above
 
     after_up.show(PulumiStack(name=stack, config_file=_lab_file(stack)))
     return 0
