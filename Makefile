@@ -223,8 +223,8 @@ campaign: ready-load # cause mixed faults on simulated phones (SEED=1 ROUNDS=10,
 
 # cloudlet itself
 
-# These two check Pulumi in their own process, which saves a start of Python.
-up preview: export CLOUDLET_INSTALL := 1
+# These three check Pulumi in their own process, which saves a start of Python.
+up preview refresh: export CLOUDLET_INSTALL := 1
 
 ready: #@ install what is missing: Python packages and Pulumi, inside this checkout
 	@PYTHON="$(PYTHON_FOR_VENV)" sh cloudlet/toolchain/bootstrap.sh "$(MAKECMDGOALS)"

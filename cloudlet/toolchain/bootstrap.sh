@@ -183,7 +183,7 @@ if command -v flock >/dev/null; then
 	fi
 fi
 
-# $1 has make's goals. These three install Pulumi later, but `up` and `preview` cannot install ssh.
+# $1 has make's goals. Some of them install Pulumi later, but only this script can install ssh.
 later=
 if command -v ssh >/dev/null; then
 	later=${1-}
@@ -221,9 +221,9 @@ if [ -e /etc/debian_version ] && ! [ -e /etc/ssl/certs/ca-certificates.crt ]; th
 	install_packages 'to trust download servers' ca-certificates
 fi
 
-if [ "$later" = up ] || [ "$later" = preview ] || [ "$later" = test ]; then
-	exit 0
-fi
+case $later in
+up | preview | refresh | 'refresh up' | test) exit 0 ;;
+esac
 status=0
 .venv/bin/python -m cloudlet.toolchain ensure || status=$?
 if [ "$status" -eq "$SSH_IS_MISSING" ]; then

@@ -77,7 +77,9 @@ def test_simulated_phones_are_removed_without_installing_pulumi(checkout, goal) 
     assert [line.split()[0] for line in checkout.asked] == [goal]
 
 
-@pytest.mark.parametrize(("goal", "value"), [("up", "1"), ("preview", "1"), ("ps", "")])
+@pytest.mark.parametrize(
+    ("goal", "value"), [("up", "1"), ("preview", "1"), ("refresh", "1"), ("ps", "")]
+)
 def test_a_target_checks_pulumi_itself_where_bootstrap_does_not(checkout, goal, value) -> None:
     (checkout.folder / ".venv/bin/python").write_text('#!/bin/sh\necho "$CLOUDLET_INSTALL"\n')
     assert checkout.make("-s", goal).stdout == f"{value}\n"

@@ -86,7 +86,8 @@ def test_only_the_first_up_prints_a_step_and_installs_pulumi_later(bootstrap) ->
     assert first.startswith("step 1 of 3: Python packages\n")
     assert "ensured" not in first
     assert bootstrap("preview") == ""
-    assert bootstrap("refresh up") == "ensured\n"
+    assert bootstrap("status up") == "ensured\n"
+    assert bootstrap("refresh") == bootstrap("refresh up") == ""
     assert bootstrap("up") == ""
 
 
