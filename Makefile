@@ -259,8 +259,7 @@ SIDE_BY_SIDE = --numprocesses logical --maxprocesses 4 --dist loadfile --no-load
 # No other test runs beside the lab tests, because it would starve the phones.
 test: #@ everything that CI runs; under 20 minutes on a fresh machine
 	@PYTHON="$(PYTHON_FOR_VENV)" sh cloudlet/toolchain/bootstrap.sh test
-	@$(MAKE) --no-print-directory --jobs=3 ready ready-images ready-lint || $(FAIL_WITHOUT_IMAGES)
-	@$(MAKE) --no-print-directory --old-file=ready test-unit test-simulation || $(FAIL_WITHOUT_IMAGES)
+	@$(MAKE) --no-print-directory --jobs=3 foreground-tests background-tests || $(FAIL_WITHOUT_IMAGES)
 	@$(MAKE) --no-print-directory --old-file=ready test-lab
 
 TEST_LAB = $(CLOUDLET) lab --name "$${CLOUDLET_TEST_LAB:-test}"
@@ -270,9 +269,18 @@ FAIL_WITHOUT_IMAGES = { $(TEST_LAB) down; exit 1; }
 ready-images:
 	@$(TEST_LAB) up 1 --blank --closed; status=$$?; $(TEST_LAB) down --keep-images; exit $$status
 
-# `lint` itself would wait for Pulumi.
-ready-lint:
-	@$(MAKE) --no-print-directory --old-file=ready lint
+# `ready-tests` itself would wait for Pulumi.
+ready-tools:
+	@$(MAKE) --no-print-directory --old-file=ready ready-tests
+
+# Unit tests have time limits, so they wait until the builds have ended.
+foreground-tests: ready ready-images ready-tools
+	@$(MAKE) --no-print-directory --old-file=ready-tests test-unit
+
+# These have no time limits, so they take the processor time that the builds and the unit tests leave.
+background-tests: ready-tools
+	@nice -n 19 $(MAKE) --no-print-directory --old-file=ready-tests lint
+	@nice -n 19 $(MAKE) --no-print-directory --old-file=ready-tests test-simulation
 
 test-unit: ready-tests #@ all tests that need no phone and no Docker; some minutes
 	@$(UNIT_TESTS) -m "not slow"

@@ -230,3 +230,33 @@ def test_the_installation_gets_the_python_that_the_environment_names(checkout: C
     environment = {"PATH": os.environ["PATH"], "PYTHON": "/my pythons/python3.13"}
     printed = subprocess.check_output(["make", "-s", "ready"], cwd=checkout.folder, env=environment)
     assert printed == b"/my pythons/python3.13\n"
+
+
+def with_test_tools(checkout, failing="nothing"):
+    """Each tool notes its command line, and fails if that line has the word ``failing``."""
+    for name in ("python", "ruff", "lint-imports", "pyright", "shellcheck"):
+        tool = checkout.folder / ".venv/bin" / name
+        tool.write_text(f'#!/bin/sh\n! echo "{name} $*" | tee -a asked | grep -qw {failing}\n')
+        tool.chmod(0o755)
+    (checkout.folder / "cloudlet/toolchain/test-programs.sh").touch()
+    for name in ("load_test", "tests"):
+        (checkout.folder / name).mkdir()
+        (checkout.folder / name / "requirements.txt").touch()
+    return checkout
+
+
+CHECKS = ("pyright", "shellcheck", "tests/unit", "tests/simulation")
+
+
+def test_make_test_runs_each_check_once_and_the_lab_tests_last(checkout):
+    assert with_test_tools(checkout).make("test").returncode == 0
+    words = " ".join(checkout.asked).split()
+    assert [words.count(check) for check in CHECKS] == [1] * len(CHECKS)
+    assert words.index("--keep-images") < words.index("tests/unit")
+    assert words[-1] == "tests/lab"
+
+
+@pytest.mark.parametrize("check", CHECKS)
+def test_make_test_fails_with_any_check_and_removes_the_labs_images(checkout, check):
+    assert with_test_tools(checkout, failing=check).make("test").returncode != 0
+    assert checkout.asked[-1] == "python -m cloudlet lab --name test down"
