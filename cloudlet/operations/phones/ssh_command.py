@@ -66,7 +66,8 @@ def ssh_command(host: Host, command: Sequence[str] = (), *, terminal: bool) -> l
     return [
         "ssh",
         *(part for option in options for part in ("-o", option)),
-        *("-o", f"ConnectTimeout={dial.CONNECT_SECONDS:.0f}"),
+        # ssh counts the wait for the greeting, too. A phone that is short of memory greets late.
+        *("-o", f"ConnectTimeout={dial.CONNECT_SECONDS + dial.GREETING_SECONDS:.0f}"),
         *("-p", str(host.port), "-l", host.user),
         "-t" if terminal else "-T",
         "--",

@@ -4,14 +4,17 @@ from __future__ import annotations
 
 import os
 import signal
+import socket
 import subprocess
 import sys
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.phones import ssh_command
+from components import dial
 from components.remote.ssh import Host
 
 PHONE = Host(
@@ -43,6 +46,15 @@ def test_a_phone_that_was_never_contacted_is_not_trusted_blindly() -> None:
         OperationError, match="never contacted phone-2, so it does not know its host key"
     ):
         ssh_command.ssh_command(PHONE.with_host_key(""), terminal=True)
+
+
+def test_a_shell_waits_for_the_greeting_of_a_busy_phone(monkeypatch) -> None:
+    monkeypatch.setattr(dial, "CONNECT_SECONDS", 1)
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        busy = replace(PHONE, host="127.0.0.1", port=silent.getsockname()[1])
+        line = ssh_command.ssh_command(busy, ["true"], terminal=False)
+        with pytest.raises(subprocess.TimeoutExpired):
+            subprocess.run(line, stdin=subprocess.DEVNULL, timeout=2, check=False)
 
 
 def test_a_log_that_is_left_by_ctrl_c_ends_without_a_word_of_failure(tmp_path: Path) -> None:
