@@ -17,6 +17,9 @@ from tests.lab.support.harness import NAME
 
 PHONES = ("phone-1", "phone-2", "phone-3")
 WIRE = "dgram,id=wire,local.type=unix,local.path=card,remote.type=unix,remote.path=switch"
+# Three emulated phones share two cores. With an equal share, Docker waits for the processor two
+# thirds of the time, and Swarm loses its leader. A real phone has several cores of its own.
+PREFER_DOCKER = "systemctl set-property --runtime docker CPUWeight=2000"
 
 
 def machine(phone):
@@ -74,6 +77,7 @@ def running():
             own.start(System(), state / "disk.qcow2", state / "state")
         with ThreadPoolExecutor() as pool:
             list(pool.map(virtual_pair.individualize, PHONES))
+            list(pool.map(lambda phone: virtual_pair.on(phone, PREFER_DOCKER), PHONES))
         yield switch
 
 
