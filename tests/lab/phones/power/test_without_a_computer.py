@@ -18,7 +18,9 @@ services:
   everywhere: {<<: *web, deploy: {mode: global}}
   anywhere: *web
 """
-# The hot phone and the leader each look once a minute.
+# The hot phone and the leader each look once a minute. The part `outages` keeps that timer.
+LOOK_MORE_OFTEN = """cd /var/lib/cloudlet && grep -q 'sleep 60 &' drain-phones &&
+sed -i 's/sleep 60 &/sleep 5 \\&/' drain-phones && rc-service cloudlet-drain-phones restart"""
 DRAIN_SECONDS = 150
 
 
@@ -55,6 +57,10 @@ def test_a_service_moves_off_a_hot_phone(web):
     def holders():
         return [phone for phone in ROLES if web.on(phone, "docker ps -q -f name=power_anywhere")]
 
+    for phone in ROLES:
+        # The program must have started by itself after the power cut.
+        web.on(phone, "rc-service cloudlet-drain-phones status")
+        web.on(phone, LOOK_MORE_OFTEN)
     (hot,) = holders()
     web.on(hot, f"echo 600 >{BATTERY}/temp")
     cool = [phone for phone in ROLES if phone != hot]
