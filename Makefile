@@ -257,7 +257,7 @@ SIDE_BY_SIDE = --numprocesses logical --maxprocesses 4 --dist loadfile --no-load
 
 # Pulumi, the images and the tools each wait for downloads, so they are installed side by side.
 # No other test runs beside the lab tests, because it would starve the phones.
-test: #@ everything that CI runs; under 20 minutes on a fresh machine
+test: #@ everything that CI runs; 17 to 35 minutes on two cores
 	@PYTHON="$(PYTHON_FOR_VENV)" sh cloudlet/toolchain/bootstrap.sh test
 	@$(MAKE) --no-print-directory --jobs=3 foreground-tests background-tests || $(FAIL_WITHOUT_IMAGES)
 	@$(MAKE) --no-print-directory --old-file=ready test-lab
