@@ -26,7 +26,11 @@ has_ended() {
 	[ ! -d "/proc/$process" ] || [ "$from" = "$place" ] || [ "$age" -gt "$1" ] || [ "$age" -lt 0 ]
 }
 
-# take SECONDS. If two runs make the hard link at the same time, only one succeeds.
+# with_mutex COMMAND...: no other run changes the lock between this one's look at it and its change.
+# The mutex is on the folder, so that no file stays.
+with_mutex() { (flock 9 && "$@") 9<"${LOCK%/*}"; }
+
+# take SECONDS. Older releases know no mutex: if two runs make the hard link at the same time, only one succeeds.
 take() {
 	write_lock
 	if [ -e "$LOCK" ] && has_ended "$1"; then
@@ -35,6 +39,8 @@ take() {
 	ln "$LOCK.$$" "$LOCK" 2>/dev/null || return
 	rm "$LOCK.$$"
 }
+
+renew() { is_mine && write_lock && mv "$LOCK.$$" "$LOCK"; }
 
 release() {
 	rm -f "$LOCK.$$"
@@ -58,18 +64,16 @@ main() {
 	place=$1
 	who=$2
 	holder=somebody
-	trap release EXIT
+	trap 'with_mutex release' EXIT
 	# A short run may end before this phone has answered.
 	trap 'exit 1' HUP PIPE TERM
-	if ! take "$3"; then
+	if ! with_mutex take "$3"; then
 		read_lock || true
 		echo "busy $holder"
 		return
 	fi
 	echo "held $(head -n 1 "$STAMP" 2>/dev/null)"
-	while read -r line && is_mine; do
-		write_lock
-		mv "$LOCK.$$" "$LOCK"
+	while read -r line && with_mutex renew; do
 		if [ -n "$line" ]; then
 			stamp "$line"
 		fi

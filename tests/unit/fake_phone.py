@@ -225,6 +225,9 @@ class FakePhone:
         applets = folder / "applets"
         applets.mkdir()
         subprocess.run([busybox, "--install", "-s", applets], check=True)
+        # Alpine's BusyBox has it, and Debian's does not.
+        if not (applets / "flock").exists():
+            (applets / "flock").symlink_to(needed("flock"))
         self._path = str(applets)
         return busybox
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -52,3 +54,15 @@ def test_the_lock_of_a_different_run_stays_and_its_holder_is_named(phone: FakePh
 def test_the_lock_of_a_dead_run_blocks_nobody(phone: FakePhone, age: int, run: str) -> None:
     phone.write(LOCK, f"{uptime() - age} {run} ben@b\n")
     assert lock(phone) == ["held "]
+
+
+def test_a_run_gets_the_lock_while_its_own_command_renews_it(phone: FakePhone) -> None:
+    """`make down` holds the lock, and then starts Pulumi, which takes it."""
+    phone.program("mv", 'echo >"$STATE/renewing"; sleep 0.3; exec /bin/mv "$@"\n')
+    phone.program("ln", 'sleep 0.5; exec /bin/ln "$@"\n')
+    with ThreadPoolExecutor() as pool:
+        command = pool.submit(lock, phone, b"\n\n")
+        while not ((phone.state / "renewing").exists() or command.done()):
+            time.sleep(0.01)
+        assert lock(phone, b"5 a b anna@a\n") == ["held ", "stamped"]
+        assert command.result() == ["held "]
