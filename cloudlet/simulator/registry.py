@@ -34,7 +34,7 @@ def prepare(docker: DockerCli, log: Log, images: Sequence[Image]) -> None:
 
 def fill(docker: DockerCli, lab: SimulatedLab, log: Log, images: Sequence[Image]) -> None:
     """Fills the registry with the images. It is quick if all are there."""
-    _await(lab)
+    wait_until_ready(lab)
     there = _recorded()
     there -= set(missing(lab, there))
     if new := [each for each in images if each.reference not in there]:
@@ -105,7 +105,8 @@ def _holds(lab: SimulatedLab, name: str) -> bool:
     return _head(lab, f"/v2/{repository}/manifests/{tag}") == http.client.OK
 
 
-def _await(lab: SimulatedLab) -> None:
+def wait_until_ready(lab: SimulatedLab) -> None:
+    """Docker accepts connections to the port before the registry listens. Raises LabError."""
     deadline = time.monotonic() + _ANSWER_SECONDS
     while _head(lab, "/v2/") != http.client.OK:
         if time.monotonic() > deadline:

@@ -5,9 +5,10 @@ import subprocess
 import pytest
 import yaml
 
+from cloudlet.simulator import registry
 from tests.lab.support import built_images
 from tests.lab.support.deployments import tiny_images
-from tests.lab.support.harness import KINDS, NAME, PHONES, wait_for
+from tests.lab.support.harness import KINDS, NAME, PHONES, LabNames, wait_for
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(3)]
 
@@ -78,6 +79,7 @@ def test_ten_updates_leave_two_versions_and_the_owners_and_a_rollback_needs_no_r
         )
     finally:
         subprocess.run(["docker", "start", f"cloudlet-{NAME}-registry"], check=True)
+        registry.wait_until_ready(LabNames(name=NAME))
 
 
 def test_a_failed_version_goes_with_the_next_update(lab, images):
