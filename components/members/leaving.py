@@ -5,6 +5,7 @@ after it until the managers agree on the result.
 """
 
 from collections.abc import Callable, Collection
+from contextlib import suppress
 from typing import Any
 
 from components import dial
@@ -84,7 +85,7 @@ def demote(
         dial.forget(swarm_id)
 
 
-def goes_down_after_demotion(manager: Engine, node_id: str) -> bool:
+def goes_down_after_demotion(manager: Engine, node_id: str, host: Host) -> bool:
     """Whether Swarm calls a phone down soon after its demotion. Returns at once if it is dead.
 
     The phone talks to the leader through its own manager, which now stops. It may need more than
@@ -94,7 +95,12 @@ def goes_down_after_demotion(manager: Engine, node_id: str) -> bool:
     def is_down() -> bool:
         return state_of(manager, node_id) == "down"
 
-    return not is_down() and wait_until(is_down, DROP_OUT_SECONDS, every=0.5)
+    if is_down():
+        return False
+    # The phone's manager may stop some seconds after Swarm lists the phone as a worker.
+    with suppress(PhoneError), engine(host) as phone:
+        wait_until(lambda: is_down() or not swarm_state(phone)["ControlAvailable"], ROLE_SECONDS)
+    return wait_until(is_down, DROP_OUT_SECONDS, every=0.5)
 
 
 def remove(manager: Engine, node_id: str, host: Host, swarm_id: str, *, gone: bool = False) -> None:

@@ -143,9 +143,8 @@ class MembershipProvider(Provider):
         def change(manager: Engine) -> None:
             _set_spec(manager, _id, host.name, _news)
             demoted = (_olds["role"], _news["role"]) == ("manager", "worker")
-            if (demoted and leaving.goes_down_after_demotion(manager, _id)) or _olds.get(
-                "state"
-            ) == DOWN:
+            goes_down = demoted and leaving.goes_down_after_demotion(manager, _id, host)
+            if goes_down or _olds.get("state") == DOWN:
                 joining.wait_until_ready(manager, _id, host)
             await_tasks(manager)
 

@@ -89,8 +89,9 @@ def test_demotion_that_would_lose_the_majority_is_refused_with_the_count_of_mana
     assert swarm.nodes["a"].role == "manager"
 
 
+@pytest.mark.parametrize("stops_at", [0, 8])
 def test_a_demoted_phone_that_swarm_calls_down_a_little_later_is_waited_for(
-    swarm: Swarm, monkeypatch: pytest.MonkeyPatch
+    swarm: Swarm, monkeypatch: pytest.MonkeyPatch, stops_at: int
 ) -> None:
     """As measured: ready at first, down after three heartbeats, and back some seconds later."""
     now = 0.0
@@ -98,12 +99,13 @@ def test_a_demoted_phone_that_swarm_calls_down_a_little_later_is_waited_for(
     def sleep(seconds: float) -> None:
         nonlocal now
         now += seconds
-        swarm.nodes["c"].listed_state = "down" if 15 < now < 25 else "ready"
+        swarm.nodes["c"].listed_state = "down" if 15 < now - stops_at < 25 else "ready"
 
+    monkeypatch.setattr(leaving, "swarm_state", lambda _: {"ControlAvailable": now < stops_at})
     monkeypatch.setattr(leaving, "DROP_OUT_SECONDS", DROP_OUT_SECONDS)
     monkeypatch.setattr(managers, "time", SimpleNamespace(sleep=sleep, monotonic=lambda: now))
     PROVIDER.update("c", props("m3", "manager"), props("m3", leaders=["m1", "m2"]))
-    assert 25 <= now < 30
+    assert 25 <= now - stops_at < 30
 
 
 def test_a_dead_manager_is_demoted_without_a_wait_for_it(
