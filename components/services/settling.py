@@ -13,6 +13,7 @@ from components.remote.ssh import PhoneError
 from components.remote.swarm_api import name_of, wait_until
 from components.run import current_run
 from components.services.convergence import assess
+from components.services.task_records import restarts_within
 
 SETTLE_SECONDS = 60.0
 POLLS = 2
@@ -80,6 +81,8 @@ def services_lacking_tasks(
         own = [task for task in tasks if task["ServiceID"] == service["ID"]]
         progress = assess(service, own)
         stands = progress.updating or progress.stop_message or progress.waiting
-        if not stands and progress.running < progress.desired:
+        # During its restart delay, Swarm does not count a global service's task as desired.
+        restarts = any(restarts_within(task, SETTLE_SECONDS) for task in own)
+        if not stands and (restarts or progress.running < progress.desired):
             found.add(service["Spec"]["Name"])
     return found

@@ -3,6 +3,8 @@
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from components.compose.units import SECOND
+
 # Swarm's states for a task that failed, and for one that ended well.
 FAILED = ("failed", "rejected")
 COMPLETED = "complete"
@@ -35,6 +37,11 @@ def is_completed(task: Mapping[str, Any], *, job: bool) -> bool:
 def starts_again(task: Mapping[str, Any]) -> bool:
     """Whether the task ended well, but Swarm starts it again."""
     return task["Status"]["State"] == COMPLETED and _restarts(task) == "any"
+
+
+def restarts_within(task: Mapping[str, Any], seconds: float) -> bool:
+    """Whether the task waits for a restart delay that is shorter than ``seconds``."""
+    return task["DesiredState"] == "ready" and _policy(task).get("Delay", 0) < seconds * SECOND
 
 
 def is_given_up(task: Mapping[str, Any]) -> bool:

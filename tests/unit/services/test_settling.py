@@ -143,3 +143,13 @@ def test_a_manager_that_ceases_to_answer_fails_no_membership(
 
     monkeypatch.setattr(manager, "get", silent)
     settling.await_tasks(manager)
+
+
+@pytest.mark.parametrize(
+    ("policy", "lacking"), [({}, {"agent"}), ({"Delay": 86_400 * 10**9}, set())]
+)
+def test_a_global_task_is_waited_for_if_it_starts_again_soon(policy, lacking) -> None:
+    agent = service("agent", 0) | {"ServiceStatus": {"DesiredTasks": 0}}
+    agent["Spec"] |= {"Mode": {"Global": {}}, "TaskTemplate": {"RestartPolicy": policy}}
+    delayed = task("agent", "ready", desired="ready") | {"Spec": {"RestartPolicy": policy}}
+    assert settling.services_lacking_tasks([agent], [delayed]) == lacking
