@@ -3,6 +3,9 @@ STACK ?= dev
 ifeq ($(strip $(STACK)),)
 $(error STACK is empty; write the name of a lab, as in Pulumi.<lab>.yaml, or leave STACK out for dev)
 endif
+ifneq ($(filter Pulumi.%.yaml,$(STACK)),)
+$(error STACK is a lab's name, not its file; write STACK=$(STACK:Pulumi.%.yaml=%))
+endif
 SHELL := /bin/sh
 # The user's PYTHON makes .venv. The next line hides it from every recipe.
 PYTHON_FOR_VENV := $(PYTHON)
@@ -29,7 +32,11 @@ only = $(foreach name,$(filter-out $(1) $(FOR_ALL_TARGETS),$(TYPED)),$(error `ma
 TYPED = $(if $(filter 0,$(MAKELEVEL)),$(foreach name,$(.VARIABLES),$(if $(filter command,$(origin $(name))),$(name))))
 FOR_ALL_TARGETS = STACK DEBUG PYTHON MADE CLOUDLET% PULUMI_% DOCKER_% SSH_% AWS_% %_proxy %_PROXY
 CHECK_STACK = $(call typos,STACK,stack)
-CHECK_DOWN = $(CHECK_STACK)$(foreach name,$(filter APP PHONE SERVICE VOLUME,$(TYPED)),$(error $(WHOLE_LAB)))$(if $(BARE_WORD),$(error $(WHOLE_LAB)))
+# `make down LAB=school` and `make up school` would change the lab dev.
+if_lab = $(if $(filter $(1),$(patsubst Pulumi.%.yaml,%,$(wildcard Pulumi.*.yaml))),$(error to choose the lab, write `make $@ STACK=$(1)`))
+CHECK_BARE_LAB = $(call if_lab,$(BARE_WORD))
+CHECK_NAMED_LAB = $(if $(filter STACK,$(TYPED)),,$(foreach name,$(TYPED),$(call if_lab,$(filter-out $(STACK),$(value $(name))))))
+CHECK_DOWN = $(CHECK_STACK)$(CHECK_BARE_LAB)$(foreach name,$(filter APP PHONE SERVICE VOLUME,$(TYPED)),$(error $(WHOLE_LAB)))$(if $(BARE_WORD),$(error $(WHOLE_LAB)))$(CHECK_NAMED_LAB)
 WHOLE_LAB = `make $@` removes the whole lab; for one application, run `make remove APP=...` and `make up`
 CHECK_VOLUMES = $(call typos,VOLUMES,VOLUME volume volumes APP)$(call no_bare_word,$(BARE_WORD) after FILE= or inside VOLUMES="...")
 # Only from the command line, because other programs use DEBUG in the environment.
@@ -50,6 +57,7 @@ help:
 ##@ A lab: make TARGET STACK=<lab>, not an application; default: dev, simulated
 
 up: ready ## start the lab, or change it, as Pulumi.<lab>.yaml says
+	$(CHECK_BARE_LAB)
 	$(FORWARD) $(call flag,YES,--yes)
 
 preview: ready ## show what `make up` would change; reaches no phone
@@ -235,6 +243,7 @@ lab: ready #@ start the simulated phones (dev only; real labs have real ones)
 BENCH_RUNS = $(if $(RUNS),--runs "$(RUNS)")
 
 bench: ready-load #@ measure a lab's life beside Ansible, with more phones, and over a slow network
+	$(call typos,PHONES,PHONE phone phones)$(call typos,RUNS,RUN runs)$(call no_bare_word,PHONES=$(BARE_WORD))
 	@$(PYTHON) -m bench compare $(if $(PHONES),--phones "$(PHONES)") $(BENCH_RUNS)
 	@$(if $(PHONES),,$(PYTHON) -m bench run --phones "16 30" $(BENCH_RUNS))
 	@$(if $(PHONES),,$(PYTHON) -m bench.adoption $(BENCH_RUNS))
@@ -298,7 +307,7 @@ SUBJECTS = $(sort $(patsubst tests/lab/%,%,$(dir $(PART_FOLDERS))))
 
 # Here and not in the recipe, so that a mistake fails before the installation, and before hours of tests.
 ifneq ($(filter test-long,$(MAKECMDGOALS)),)
-$(foreach name,$(filter part PARTS parts,$(TYPED)),$(error `make test-long` has no variable `$(name)`; write PART))
+$(foreach name,$(filter-out PART STACK CLOUDLET%,$(TYPED)),$(if $(filter part PARTS parts,$(name))$(filter $(PARTS) $(SUBJECTS),$(firstword $(value $(name)))),$(error `make test-long` has no variable `$(name)`; write PART)))
 $(if $(BARE_WORD),$(error `make test-long` takes no bare word; write PART=$(BARE_WORD)))
 $(foreach name,$(filter-out $(PARTS) $(SUBJECTS) $(SUBJECTS:/=),$(PART)),$(error PART: there is no part $(name); write one, or several with spaces in quotes: $(PARTS). Or write a subject: $(SUBJECTS)))
 else ifneq ($(filter test test-unit test-simulation test-lab,$(MAKECMDGOALS)),)

@@ -66,7 +66,7 @@ def parser() -> argparse.ArgumentParser:
     one = add(
         _daily, "measure one changed variable beside `docker stack deploy`, `ps` and `status`"
     )
-    one.add_argument("--runs", type=int, default=5)
+    one.add_argument("--runs", type=_count, default=5)
     one = add(_preview, "measure a preview that can reach no phone")
     _size_options(one, [4, 16, 100])
     one = add(_ansible, "measure Ansible, from bare phones to the same cluster")
@@ -74,7 +74,7 @@ def parser() -> argparse.ArgumentParser:
     _speed_options(one)
     one = add(_stack, "measure one stack of many services on four phones")
     one.add_argument("--services", type=int, default=50)
-    one.add_argument("--runs", type=int, default=3)
+    one.add_argument("--runs", type=_count, default=3)
     one = add(_plain, "measure the shop under load as plain containers, without a swarm")
     one.add_argument("--users", type=int, default=300)
     one.add_argument("--climb", type=float, default=60.0)
@@ -91,7 +91,7 @@ def parser() -> argparse.ArgumentParser:
 
 def _size_options(command: argparse.ArgumentParser, phones: list[int]) -> None:
     command.add_argument("--phones", type=_numbers, default=phones, help="such as 4,8,16")
-    command.add_argument("--runs", type=int, default=3)
+    command.add_argument("--runs", type=_count, default=3)
 
 
 def _speed_options(command: argparse.ArgumentParser) -> None:
@@ -275,7 +275,13 @@ def _speeds(cluster: Cluster) -> str:
 
 
 def _numbers(text: str) -> list[int]:
-    return [int(word) for word in text.replace(",", " ").split()]
+    return [_count(word) for word in text.replace(",", " ").split()]
+
+
+def _count(text: str) -> int:
+    if not text.isdecimal():
+        raise argparse.ArgumentTypeError(f"{text!r} is no count; write a number, such as 4")
+    return int(text)
 
 
 def main(argv: Sequence[str] | None = None) -> int:

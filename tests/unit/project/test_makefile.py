@@ -191,6 +191,22 @@ def test_down_does_not_remove_the_whole_lab_for_one_name(checkout: Checkout, wor
     assert checkout.asked == ["ready"]
 
 
+@pytest.mark.parametrize(
+    "words", ["down STAK=school", "down school", "up school", "up STACK=Pulumi.school.yaml"]
+)
+def test_a_lab_that_is_named_wrongly_does_not_mean_dev(checkout: Checkout, words: str) -> None:
+    (checkout.folder / ".cloudlet/state").mkdir(parents=True)
+    (checkout.folder / "Pulumi.school.yaml").touch()
+    assert "STACK=school" in checkout.make(*words.split()).stderr
+    assert checkout.make("down", "STACK=school", "OWN=school").returncode == 0
+    assert [it for it in checkout.asked if it != "ready"] == ["down --stack school"]
+
+
+@pytest.mark.parametrize("word", ["PHONE=4", "4"])
+def test_a_typo_does_not_start_the_whole_bench(checkout: Checkout, word: str) -> None:
+    assert "write PHONES=4" in checkout.make("--dry-run", "bench", word).stderr
+
+
 def test_update_takes_the_variables_of_a_users_own_makefile(checkout: Checkout) -> None:
     (checkout.folder / "own.mk").write_text("all:\n\t$(MAKE) update APP=notes\n")
     assert checkout.make("-f", "own.mk", "OWN=1").returncode == 0
@@ -207,6 +223,7 @@ def test_a_typo_does_not_turn_the_owners_campaign_on_your_own_lab(checkout: Chec
         (["test-long", "PART=unit swram"], "PART: there is no part swram; write one, or several"),
         (["test-long", "part=unit"], "has no variable `part`; write PART"),
         (["test-long", "PARTS=unit"], "has no variable `PARTS`; write PART"),
+        (["test-long", "PATR=unit"], "has no variable `PATR`; write PART"),
         (["test-long", "unit"], "takes no bare word; write PART=unit"),
         (["test-lab", "PART=unit"], "write `make test-long PART=unit`"),
     ],
