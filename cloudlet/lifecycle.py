@@ -15,7 +15,7 @@ from cloudlet.simulator import commands as simulator
 from cloudlet.simulator import configuration
 from cloudlet.simulator.topology import SimulatedLab
 from cloudlet.toolchain.errors import ToolchainError
-from cloudlet.toolchain.layout import Layout
+from cloudlet.toolchain.layout import Layout, current_layout
 from cloudlet.toolchain.project import state_files
 from components.project import run_log
 from components.project.folder import lab_folder
@@ -32,6 +32,10 @@ def up(stack: str, *, phones_run: bool = False) -> int:
     code."""
     if stack == DEFAULT_STACK and not phones_run:
         simulator.up(SimulatedLab(name=stack), _lab_file(stack))
+    if current_layout().down_marker(stack).exists():
+        from cloudlet.operations.lifecycle import unfinished_down  # noqa: PLC0415  loads slowly
+
+        unfinished_down.check(PulumiStack(name=stack, config_file=_lab_file(stack)))
     with ThreadPoolExecutor(1) as meanwhile:
         # SSH and the lab's model load slowly, and this process only waits for Pulumi.
         meanwhile.submit(import_module, "cloudlet.operations.lifecycle.after_up")
@@ -78,15 +82,24 @@ def down(layout: Layout, stack: str) -> int:
             print("There is no lab to remove")
         return 0
     status = pulumi("destroy", "--stack", stack, *_AT_ONCE, "--suppress-progress")
-    if not status and stack == DEFAULT_STACK:
+    if status >= _SIGNALLED:
+        # After Ctrl-C, Pulumi may say that it has deleted everything.
+        print(
+            f"`down` has not finished; run `{hint('down', stack=stack)}` again to remove the rest. "
+            f"Do not run `pulumi stack rm`: it deletes Pulumi.{stack}.yaml",
+            file=sys.stderr,
+        )
+    if status:
+        return status
+    layout.down_marker(stack).unlink(missing_ok=True)
+    if stack == DEFAULT_STACK:
         simulator.down(SimulatedLab(name=stack), only_own=True)
         _forget_host_keys(stack)
-    if not status:
-        print(
-            f"Done. Pulumi.{stack}.yaml stays, and `{hint('up', stack=stack)}` makes the lab "
-            "again. Do not run `pulumi stack rm`, which Pulumi names above: it deletes this file"
-        )
-    return status
+    print(
+        f"Done. Pulumi.{stack}.yaml stays, and `{hint('up', stack=stack)}` makes the lab "
+        "again. Do not run `pulumi stack rm`, which Pulumi names above: it deletes this file"
+    )
+    return 0
 
 
 def clean(layout: Layout) -> int:

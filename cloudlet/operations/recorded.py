@@ -55,8 +55,13 @@ def check_simulator_runs(stack: PulumiStack, key: Path) -> None:
 
 def read(stack: PulumiStack) -> RecordedState:
     """Starts Pulumi only if the state is not a plain file on this computer."""
+    return parse(resources_of(stack))
+
+
+def resources_of(stack: PulumiStack) -> Sequence[Mapping[str, Any]]:
+    """The state's resources, as Pulumi stores them."""
     state = _from_file(stack.name) or stack.export().get("deployment") or {}
-    return parse(state.get("resources") or ())
+    return state.get("resources") or ()
 
 
 def _from_file(lab: str) -> dict[str, Any] | None:

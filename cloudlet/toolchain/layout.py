@@ -67,6 +67,10 @@ class Layout:
         """The folder with go.mod and go.sum, which fix the versions of Pulumi's sources."""
         return self.source / "cloudlet/toolchain/cli"
 
+    def down_marker(self, lab: str) -> Path:
+        """Describes the state at the start of `down`, until `down` has finished."""
+        return self.generated / f"{lab}-unfinished-down"
+
 
 def current_layout() -> Layout:
     """The folder of the lab for which this process runs."""

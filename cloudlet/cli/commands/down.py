@@ -14,7 +14,10 @@ def run(yes: bool, stack: str) -> int:
     prepared = prepare.stack(stack, install=has_state)
     warnings: list[str] = []
     if has_state:
+        from cloudlet.operations.lifecycle import unfinished_down
+
         questions.before_down(prepared, yes=yes)
+        unfinished_down.begin(prepared)
     # The phones of the dev lab are deleted anyway.
     if has_state and stack != DEFAULT_STACK:
         from cloudlet.operations.lifecycle import silent_phones

@@ -1,0 +1,69 @@
+"""Stops an `up` after a `down` that ended halfway.
+
+Pulumi drops a resource with ``deleted_with`` from the state before it deletes the swarm. If `down`
+ends in between, services run that the state does not know, and `up` would remove some and fail.
+"""
+
+import hashlib
+import json
+from pathlib import Path
+
+from cloudlet.operations import recorded
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.pulumi_cli import PulumiStack
+from cloudlet.toolchain.layout import current_layout
+from components.dynamic.revisions import REVISION
+from components.project.hints import hint
+
+
+def marker(stack: PulumiStack) -> Path:
+    """The file that :func:`begin` writes. A `down` that finishes removes it."""
+    return current_layout().down_marker(stack.name)
+
+
+def begin(stack: PulumiStack) -> None:
+    """Writes the marker. A repeated `down` keeps that of the first."""
+    try:
+        revision, dependents = _swarm_in_state(stack)
+    except OperationError:
+        # Pulumi's destroy then repairs the state, or says what is wrong.
+        return
+    if revision and revision != _marked(stack)[0]:
+        marker(stack).parent.mkdir(exist_ok=True)
+        marker(stack).write_text(f"{revision} {dependents}", "ascii")
+
+
+def check(stack: PulumiStack) -> None:
+    """Raises OperationError if `down` has dropped a part of a swarm that the state still has."""
+    marked, before = _marked(stack)
+    if not marked:
+        return
+    revision, dependents = _swarm_in_state(stack)
+    if revision == marked and dependents < before:
+        raise OperationError(
+            "`down` has not finished, so services may run that Pulumi's state no longer has. To "
+            f"remove the rest, run `{hint('down', stack=stack.name)}` again. To keep the lab, run "
+            f"`{hint('take-over', stack=stack.name)}`"
+        )
+    marker(stack).unlink(missing_ok=True)
+
+
+def _marked(stack: PulumiStack) -> tuple[str, int]:
+    try:
+        revision, dependents = marker(stack).read_text("ascii").split()
+        return revision, int(dependents)
+    except (FileNotFoundError, ValueError):
+        return "", 0
+
+
+def _swarm_in_state(stack: PulumiStack) -> tuple[str, int]:
+    """A hash of the state's revision, which each `up` and `restore` changes, and the number of
+    resources with ``deleted_with``. The hash is empty if the state has no swarm."""
+    resources = recorded.resources_of(stack)
+    if not any(it["type"].endswith("cloudlet:SwarmInit") for it in resources):
+        return "", 0
+    revisions = [
+        it["inputs"].get(REVISION) for it in resources if it["type"].endswith("cloudlet:RollCall")
+    ]
+    digest = hashlib.sha256(json.dumps(revisions, sort_keys=True).encode()).hexdigest()
+    return digest, sum("deletedWith" in it for it in resources)
