@@ -1,5 +1,6 @@
 """How a phone joins the swarm, even if it believes that it belongs to another one."""
 
+from collections.abc import Collection
 from contextlib import suppress
 from typing import Any
 
@@ -23,17 +24,32 @@ JOIN_SECONDS = 60.0
 READY_SECONDS = 60.0
 
 
-def join(host: Host, props: SwarmProps, manager: Engine, *, address: str, role: str) -> str:
+def join(
+    host: Host,
+    props: SwarmProps,
+    manager: Engine,
+    *,
+    address: str,
+    role: str,
+    staying: Collection[str] = (),
+) -> str:
     """Joins the phone, if it is not a member yet. Returns its node id.
+
+    ``staying`` names the managers that this run does not demote.
 
     Raises:
         PhoneError: it manages a swarm that is not ours, or did not become ready in time.
     """
     with engine(host) as phone:
         state = swarm_state(phone)
-        if state["NodeID"] and state["NodeID"] in nodes_by_id(manager):
-            return state["NodeID"]
-        if state["LocalNodeState"] != "inactive":
+        if state["NodeID"] and (listed := nodes_by_id(manager).get(state["NodeID"])):
+            # A manager that votes already must not leave, because that could cost the majority.
+            if listed.get("ManagerStatus") or not _is_still_joining(state):
+                return state["NodeID"]
+            echo(f"{host.name}: its last join did not finish, so it joins again")
+            phone.post("/swarm/leave", force=True)
+            delete_node(manager, state["NodeID"])
+        elif state["LocalNodeState"] != "inactive":
             _leave_old_swarm(host, phone, state, props)
         tokens = manager.get("/swarm")["JoinTokens"]
         _request_join(
@@ -41,7 +57,7 @@ def join(host: Host, props: SwarmProps, manager: Engine, *, address: str, role: 
             {
                 "ListenAddr": LISTEN,
                 "AdvertiseAddr": address,
-                "RemoteAddrs": _remote_addresses(manager),
+                "RemoteAddrs": _remote_addresses(manager, staying),
                 "JoinToken": tokens["Manager" if role == "manager" else "Worker"],
             },
         )
@@ -61,6 +77,12 @@ def join(host: Host, props: SwarmProps, manager: Engine, *, address: str, role: 
                 "reaches ports 2377 and 7946 of the managers, and that the phone's clock is right"
             )
         return node_id
+
+
+def _is_still_joining(state: dict[str, Any]) -> bool:
+    """A member is ``pending`` after a reboot, too, but then it knows the managers' node ids."""
+    known: list[dict[str, str]] = state.get("RemoteManagers") or []
+    return state["LocalNodeState"] == "pending" and [other["NodeID"] for other in known] == [""]
 
 
 def _request_join(phone: Engine, request: dict[str, Any]) -> None:
@@ -114,7 +136,8 @@ def remove_stale_nodes(manager: Engine, node_id: str, name: str) -> None:
             and twin["Description"].get("Hostname") == hostname
         )
         if twin_id != node_id and (name_of(twin) == name or cut_off):
-            if twin["Spec"]["Role"] == "manager":
+            # Swarm refuses to demote a manager that does not vote.
+            if twin.get("ManagerStatus"):
                 update_node(manager, twin_id, lambda spec: spec.update(Role="worker"))
             delete_node(manager, twin_id)
             echo(f"{name}: removed its old entry {twin_id} from the managers' list")
@@ -144,7 +167,8 @@ def is_in_swarm(state: dict[str, Any], props: SwarmProps) -> bool:
     return any(other["Addr"].rpartition(":")[0] in ours for other in others)
 
 
-def _remote_addresses(manager: Engine) -> list[str]:
-    nodes = nodes_by_id(manager).values()
+def _remote_addresses(manager: Engine, staying: Collection[str]) -> list[str]:
+    """Docker joins through the first address only, and hangs if that manager stops meanwhile."""
+    nodes = sorted(nodes_by_id(manager).values(), key=lambda node: name_of(node) not in staying)
     statuses = [node["ManagerStatus"] for node in nodes if node.get("ManagerStatus")]
     return [status["Addr"] for status in statuses if status.get("Reachability") == "reachable"]

@@ -71,7 +71,12 @@ class MembershipProvider(Provider):
 
         def join(manager: Engine) -> str:
             node_id = joining.join(
-                host, props, manager, address=props["address"], role=props["role"]
+                host,
+                props,
+                manager,
+                address=props["address"],
+                role=props["role"],
+                staying=props["leaders"],
             )
             joining.remove_stale_nodes(manager, node_id, host.name)
             _set_spec(manager, node_id, host.name, props)

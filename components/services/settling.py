@@ -61,9 +61,10 @@ def _unknown_nodes(manager: Engine) -> set[str]:
     """The phones that a new leader has not heard from yet.
 
     Swarm gives them no task, so a service seems to find no phone. It also lists their tasks as
-    running, even those that a reboot has ended.
+    running, even those that a reboot has ended. A node without a hostname has never registered, so
+    it has no tasks. After a failed join it stays unknown.
     """
-    nodes = manager.get("/nodes")
+    nodes = [node for node in manager.get("/nodes") if node["Description"].get("Hostname")]
     return {name_of(node) for node in nodes if node["Status"]["State"] == "unknown"}
 
 

@@ -27,7 +27,7 @@ class Node:
 
     ``phone`` is its name in the configuration, the hostname where that is left out; ``address``
     what it told the others, ``heard_at`` where it connects from. A manager ``votes`` a while
-    after its promotion.
+    after its promotion. Until a join is complete, the phone knows only its ``join_address``.
     """
 
     hostname: str
@@ -45,6 +45,7 @@ class Node:
     votes: bool = True
     listed_state: str = "ready"
     own_state: str = "active"
+    join_address: str = ""
 
     @property
     def name(self) -> str:
@@ -221,6 +222,8 @@ class Engine:
                 swarm.nodes[key].swarm = ""
             case ["nodes", other, "update"]:
                 node = swarm.nodes[other]
+                if (node.role, body["Role"]) == ("manager", "worker") and not node.votes:
+                    raise EngineError(self.phone, 404, "can't find manager in raft memberlist")
                 if node.leads and body["Role"] == "worker" and swarm.elects_at_once:
                     swarm.elect(node)
                 node.role, node.availability = body["Role"], body["Availability"]
@@ -231,7 +234,7 @@ class Engine:
     def delete(self, path: str, **_query: Any) -> None:
         self._swarm.log.append(f"{self.phone}: DELETE {path}")
         key = path.rpartition("/")[2]
-        if self._swarm.nodes[key].role == "manager":
+        if self._swarm.nodes[key].role == "manager" and self._swarm.nodes[key].votes:
             raise EngineError(self.phone, 400, "is a cluster manager")
         del self._swarm.nodes[key]
 
@@ -241,7 +244,10 @@ class Engine:
         if node is None:
             return {"NodeID": "", "LocalNodeState": "inactive", "ControlAvailable": False}
         control = node.role == "manager"
-        state = {"NodeID": key, "LocalNodeState": "active", "ControlAvailable": control}
+        state = {"NodeID": key, "LocalNodeState": node.own_state, "ControlAvailable": control}
+        if node.join_address:
+            known = [{"NodeID": "", "Addr": node.join_address}]
+            return state | {"ControlAvailable": False, "RemoteManagers": known}
         state["RemoteManagers"] = [{"NodeID": "x", "Addr": addr} for addr in node.remote_managers]
         if node.swarm == SWARM:
             state["RemoteManagers"] += [{"NodeID": key, "Addr": ""} for key in self._swarm.unlisted]

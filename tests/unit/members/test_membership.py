@@ -46,6 +46,37 @@ def test_a_join_that_takes_longer_than_docker_waits_for_it_is_waited_for(
     assert swarm.nodes[PROVIDER.create(props("w2")).id].hostname == "w2"
 
 
+def test_a_phone_joins_through_a_manager_that_this_run_does_not_demote(swarm: Swarm) -> None:
+    PROVIDER.create(props("w2", leaders=["m3"]))
+    assert swarm.bodies[0]["RemoteAddrs"][0] == "m3:2377"
+
+
+@pytest.mark.parametrize("role", ["worker", "manager"])
+def test_a_join_that_hangs_starts_again_and_leaves_no_node_behind(swarm: Swarm, role: str) -> None:
+    swarm.nodes["hangs"] = Node(
+        hostname="",
+        phone="w2",
+        role=role,
+        votes=False,
+        listed_state="unknown",
+        own_state="pending",
+        join_address="demoted:2377",
+    )
+    made = PROVIDER.create(props("w2", role))
+    assert swarm.nodes[made.id].listed_state == "ready"
+    assert "hangs" not in swarm.nodes
+
+
+def test_a_member_that_has_just_rebooted_does_not_join_again(swarm: Swarm) -> None:
+    swarm.nodes["d"].own_state, swarm.nodes["d"].remote_managers = "pending", ("m1:2377",)
+    assert PROVIDER.create(props("w1")).id == "d"
+
+
+def test_a_manager_that_votes_already_does_not_leave_during_its_join(swarm: Swarm) -> None:
+    swarm.nodes["c"].own_state, swarm.nodes["c"].join_address = "pending", "m1:2377"
+    assert PROVIDER.create(props("m3", "manager")).id == "c"
+
+
 def test_a_phone_that_is_a_member_already_does_not_join_again(swarm: Swarm) -> None:
     assert PROVIDER.create(props("w1")).id == "d"
     assert "w1: POST /swarm/join" not in swarm.log
@@ -74,8 +105,9 @@ def test_a_dead_entry_of_the_same_phone_is_taken_off_the_list(swarm: Swarm, role
     assert made.id in swarm.nodes
 
 
-def test_what_a_join_that_was_cut_off_left_is_taken_off_the_list(swarm: Swarm) -> None:
-    swarm.nodes["old"] = Node(hostname="w2", swarm="")
+@pytest.mark.parametrize("role", ["worker", "manager"])
+def test_what_a_join_that_was_cut_off_left_is_taken_off_the_list(swarm: Swarm, role: str) -> None:
+    swarm.nodes["old"] = Node(hostname="w2", role=role, votes=False, swarm="")
     PROVIDER.create(props("w2"))
     assert "old" not in swarm.nodes
 

@@ -43,6 +43,7 @@ class Manager(Engine):
         self.asked = 0
         self.unheard_for = 0
         self.leaderless_for = 0
+        self.described = {"Hostname": "phone"}
 
     def get(self, path: str, **_query: Any) -> Any:
         if self.leaderless_for:
@@ -51,7 +52,9 @@ class Manager(Engine):
         if path == "/nodes":
             state = "unknown" if self.asked < self.unheard_for else "ready"
             spec = {"Labels": {"cloudlet.phone": "phone-2"}}
-            return [{"ID": "n", "Spec": spec, "Status": {"State": state}}]
+            return [
+                {"ID": "n", "Spec": spec, "Description": self.described, "Status": {"State": state}}
+            ]
         if path == "/services":
             return self.services
         self.asked += 1
@@ -63,6 +66,13 @@ def _no_waiting(monkeypatch: pytest.MonkeyPatch) -> None:
     clock = iter(range(10_000))
     monkeypatch.setattr(managers.time, "sleep", lambda _seconds: None)
     monkeypatch.setattr(managers.time, "monotonic", lambda: float(next(clock)))
+
+
+def test_a_node_whose_join_never_ended_is_not_waited_for() -> None:
+    manager = Manager([service("web", 1)], [task("web", "running")])
+    manager.unheard_for, manager.described = 1000, {}
+    settling.await_tasks(manager)
+    assert manager.asked == settling.POLLS
 
 
 def test_a_task_that_swarm_will_start_after_a_delay_is_waited_for() -> None:

@@ -31,6 +31,11 @@ pytestmark = pytest.mark.slow
 BACK_SECONDS = 90
 MANAGERS = "docker node ls -q --filter role=manager"
 THREE = {name: role for name, role in USUAL.items() if name != "phone-4"}
+# A phone that joins gets its certificates in two connections, and registers in the third.
+REFUSE_REGISTRATION = """nft 'add table ip cut;
+add chain ip cut out {{ type filter hook output priority 0; }};
+add rule ip cut out ip daddr {manager} tcp dport 2377 tcp flags == syn \
+limit rate over 1/hour burst 2 packets reject with tcp reset'"""
 
 
 @pytest.fixture(scope="module")
@@ -125,6 +130,22 @@ def test_the_only_manager_is_replaced_by_a_phone_that_was_never_known_as_one(clu
     configure(cluster, {**workers, "phone-6": "manager"})
     settle(cluster)
     assert docker_inventory(cluster, "phone-1")["swarm"] == "inactive\n"
+
+
+def test_a_join_whose_manager_was_demoted_halfway_starts_again(cluster: Lab) -> None:
+    cluster.on("phone-4", "docker swarm leave")
+    ask(cluster, "docker node rm --force phone-4")
+    manager = advertised(cluster, "phone-3")
+    token = ask(cluster, "docker swarm join-token --quiet worker").strip()
+    cluster.on("phone-4", REFUSE_REGISTRATION.format(manager=manager))
+    try:
+        answer = cluster.on("phone-4", f"! docker swarm join --token {token} {manager} 2>&1")
+        assert "continue in the background" in answer
+        assert members(cluster)[""] == f"worker active unknown {node_id(cluster, 'phone-4')}"
+        configure(cluster, {**USUAL, "phone-3": "worker"})
+        assert "still not ready" not in settle(cluster)
+    finally:
+        cluster.on("phone-4", "nft delete table ip cut")
 
 
 def test_tokens_are_rotated_between_two_joins(cluster: Lab) -> None:
