@@ -60,6 +60,15 @@ look_at_battery() {
 	fi
 }
 
+# Before version 29, each join makes Docker exchange all its lists with every phone. If a task stops just then, the other
+# phones keep sending requests to it: https://github.com/moby/moby/issues/41896
+ensure_joined() {
+	# Docker counts -1 entries in a network that it has not joined.
+	if ! ask "networkstats?nid=$NETWORK" | grep -q '^entries: [0-9]'; then
+		ask "joinnetwork?nid=$NETWORK" >/dev/null
+	fi
+}
+
 # Writes the entry anew each time, because phones forget the entries of a phone that is off the wifi, and Docker may
 # have restarted.
 report_need() {
@@ -68,7 +77,7 @@ report_need() {
 	[ -n "$node" ] || return
 	open_port || return
 	entry="nid=$NETWORK&tname=needs&key=$node&value=$need&unsafe"
-	ask "joinnetwork?nid=$NETWORK"
+	ensure_joined
 	if ! ask "updateentry?$entry" | grep -q '^OK'; then
 		ask "createentry?$entry"
 	fi
@@ -140,7 +149,7 @@ look_after_others() {
 	local listed node needs drained
 	leads || return 0
 	open_port || return 0
-	ask "joinnetwork?nid=$NETWORK" >/dev/null
+	ensure_joined
 	listed=$(phones)
 	# A line is: 0) k:`NODE` -> v:`hot` owner:`1f0c…`
 	ask "gettable?nid=$NETWORK&tname=needs&unsafe" | tr '`' ' ' | while read -r _ _ node _ _ needs _; do

@@ -21,7 +21,13 @@ info*) echo me ;;
 "service inspect"*) cat "$STATE/needs" ;;
 esac
 """
-_WGET = 'case $* in *gettable*) cat "$STATE/entries" ;; esac\n'
+_WGET = """
+case $* in
+*gettable*) cat "$STATE/entries" ;;
+*joinnetwork*) echo 'entries: 0, qlen: 0' >"$STATE/joined" ;;
+*networkstats*) echo OK; cat "$STATE/joined" || echo 'entries: -1, qlen: -1' ;;
+esac
+"""
 # In each pause of the program, the battery gets the next charge. After the last, the program ends.
 _PAUSES = f"""
 sleep() {{ :; }}
@@ -90,6 +96,15 @@ def test_a_hot_phone_reports_it_until_it_has_cooled_down(phone: FakePhone) -> No
 
 def test_a_phone_that_is_well_reports_it_for_a_while_only(phone: FakePhone) -> None:
     assert len(told(looks(phone, *[50] * 30))) == 20
+
+
+def test_a_phone_joins_the_network_once_for_each_start_of_docker(phone):
+    def joins():
+        return sum("joinnetwork" in line for line in looks(phone, 50, 50, 50))
+
+    assert (joins(), joins()) == (1, 0)
+    (phone.state / "joined").unlink()
+    assert joins() == 1
 
 
 def entry(needs: str) -> str:
