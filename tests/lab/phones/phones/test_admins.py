@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import os
-import signal
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
@@ -100,7 +98,8 @@ def kill_up_in_the_change(lab: Lab) -> None:
         lab.on(phone, SLOW_CHECK)
     with lab.running_up("-condition updating") as process:
         assert wait_for(lambda: unconfirmed(lab) == list(KINDS), 60)
-        os.killpg(process.pid, signal.SIGKILL)
+        # The whole session, because an official plugin outlives Pulumi, and would confirm.
+        subprocess.run(["pkill", "-KILL", "--session", str(process.pid)], check=True)
     script = "pgrep -f 'sh -s -- chang[e]' || true"
     assert wait_for(lambda: not any(lab.on(phone, script) for phone in KINDS), 60)
     for phone in KINDS:
