@@ -216,6 +216,7 @@ def test_backup_pauses_nothing_and_restore_reaches_the_standby(lab, began):
     lab.operations("restore", file, "--volumes", "db_postgres db_sqlite", "--yes").ok()
     await_standby(lab)
     lab.operations("failover", "db").ok()
+    await_writes(lab, time.time())
     assert not read(lab, running_on(lab), f"ls {marker}")
     assert [it for it in missing(lab, began) if it.acknowledged < start] == []
     protected_stack.assert_consistent(lab)
