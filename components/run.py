@@ -84,6 +84,9 @@ class Run:
         # services/settling.py: services and phones for which the run has waited in vain.
         self.given_up: set[str] = set()
 
+        # members/joining.py: whether a join of this run has begun.
+        self.joins_begun = False
+        self.joins_mutex = Lock()
         # members/leaving.py: one manager comes or goes at a time, so the majority stays.
         self.role_change_lock = Lock()
         # phones/docker_config.py: one Docker restarts at a time, for the same reason.

@@ -7,7 +7,7 @@ from typing import Any
 from components.compose.identifiers import DRAINED_LABEL, PHONE_LABEL
 from components.remote.engine_api import engine
 from components.remote.ssh import Host, PhoneError
-from components.remote.swarm_api import nodes_by_id
+from components.remote.swarm_api import has_joined, nodes_by_id
 
 from .parallel import first_answer
 
@@ -36,6 +36,12 @@ class SwarmNode:
     reachable: bool
     index: int
     drained: str = ""
+    joined: bool = True
+
+    @property
+    def is_manager(self) -> bool:
+        """Whether it counts for the majority. The node of a failed join has only the role."""
+        return self.role == "manager" and self.joined
 
 
 def parse(nodes: Iterable[dict[str, Any]]) -> list[SwarmNode]:
@@ -56,6 +62,7 @@ def parse(nodes: Iterable[dict[str, Any]]) -> list[SwarmNode]:
                 reachable=manages.get("Reachability") == "reachable",
                 index=node["Version"]["Index"],
                 drained=labels.get(DRAINED_LABEL, ""),
+                joined=has_joined(node),
             )
         )
     return parsed

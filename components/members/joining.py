@@ -13,12 +13,14 @@ from components.remote.swarm_api import (
     LISTEN,
     cluster_id,
     delete_node,
+    has_joined,
     name_of,
     nodes_by_id,
     swarm_state,
     update_node,
     wait_until,
 )
+from components.run import current_run
 
 JOIN_SECONDS = 60.0
 READY_SECONDS = 60.0
@@ -51,6 +53,7 @@ def join(
             delete_node(manager, state["NodeID"])
         elif state["LocalNodeState"] != "inactive":
             _leave_old_swarm(host, phone, state, props)
+        _remove_failed_joins(manager)
         tokens = manager.get("/swarm")["JoinTokens"]
         _request_join(
             phone,
@@ -83,6 +86,20 @@ def _is_still_joining(state: dict[str, Any]) -> bool:
     """A member is ``pending`` after a reboot, too, but then it knows the managers' node ids."""
     known: list[dict[str, str]] = state.get("RemoteManagers") or []
     return state["LocalNodeState"] == "pending" and [other["NodeID"] for other in known] == [""]
+
+
+def _remove_failed_joins(manager: Engine) -> None:
+    """A manager whose join fails forgets its node. A join in progress has just such a node, so this
+    acts only before the run's first join."""
+    run = current_run()
+    with run.joins_mutex:
+        if run.joins_begun:
+            return
+        for node_id, node in nodes_by_id(manager).items():
+            if not has_joined(node):
+                delete_node(manager, node_id)
+                echo(f"removed the entry {node_id} of a failed join from the managers' list")
+        run.joins_begun = True
 
 
 def _request_join(phone: Engine, request: dict[str, Any]) -> None:

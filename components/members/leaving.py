@@ -15,6 +15,7 @@ from components.remote.engine_api import Engine, NoLeaderError, engine
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import (
     delete_node,
+    has_joined,
     name_of,
     nodes_by_id,
     swarm_state,
@@ -169,8 +170,8 @@ def is_reachable(node: dict[str, Any]) -> bool:
 
 def is_last_manager(manager: Engine, node_id: str) -> bool:
     """Whether no other node is a manager, or is about to become one."""
-    nodes = nodes_by_id(manager)
-    return {key for key, node in nodes.items() if node["Spec"]["Role"] == "manager"} == {node_id}
+    nodes = filter(has_joined, nodes_by_id(manager).values())
+    return {node["ID"] for node in nodes if node["Spec"]["Role"] == "manager"} == {node_id}
 
 
 def _removal(manager: Engine, node_id: str, name: str) -> quorum.Verdict:

@@ -148,6 +148,11 @@ def cluster_id(state: dict[str, Any]) -> str:
     return cluster.get("ID", "")
 
 
+def has_joined(node: dict[str, Any]) -> bool:
+    """Swarm lists a node as soon as it has a certificate, and keeps it if the join then fails."""
+    return bool(node["Description"].get("Hostname") or node.get("ManagerStatus"))
+
+
 def nodes_by_id(client: Engine) -> dict[str, dict[str, Any]]:
     """Every node that the managers list, as Docker's ``GET /nodes`` has it."""
     return {node["ID"]: node for node in client.get("/nodes")}

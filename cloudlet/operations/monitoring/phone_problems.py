@@ -142,7 +142,7 @@ def _without_docker(phone: str, state: str) -> str:
 
 def _too_few(cluster: ClusterStatus) -> str:
     """A sentence if too few managers answer. A leader still gives its list for a moment."""
-    managers = [node for node in cluster.nodes or () if node.role == "manager"]
+    managers = [node for node in cluster.nodes or () if node.is_manager]
     silent = {name for name, seen in cluster.phones.items() if isinstance(seen, PhoneError)}
     slow = {name for name, seen in cluster.phones.items() if isinstance(seen, SlowError)}
     off = silent - slow - cluster.listing

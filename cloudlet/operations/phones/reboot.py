@@ -97,7 +97,7 @@ def _entry(managers: list[Host], node_id: str) -> SwarmNode | None:
 
 
 def _warn(nodes: list[SwarmNode], going: SwarmNode, echo: Callable[[str], None]) -> None:
-    managers = {node.id for node in nodes if node.role == "manager"}
+    managers = {node.id for node in nodes if node.is_manager}
     answering = {node.id for node in nodes if node.reachable} - {going.id}
     if len(nodes) == 1:
         echo("Meanwhile no service runs, because the lab has only this phone")

@@ -67,7 +67,7 @@ def _refuse_with_majority(host: Host, others: Sequence[Host]) -> None:
     for nodes in gather(asked, LIST_SECONDS).values():
         if isinstance(nodes, PhoneError):
             continue
-        managers = [node for node in nodes if node.role == "manager"]
+        managers = [node for node in nodes if node.is_manager]
         answering, needed = sum(it.reachable for it in managers), quorum.majority(len(managers))
         # For a moment, a leader still gives its list, until it notices that the others are gone.
         if answering >= needed:

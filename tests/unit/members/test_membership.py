@@ -67,6 +67,17 @@ def test_a_join_that_hangs_starts_again_and_leaves_no_node_behind(swarm: Swarm, 
     assert "hangs" not in swarm.nodes
 
 
+def test_the_node_of_a_failed_join_goes_but_not_that_of_a_join_in_this_run(swarm: Swarm) -> None:
+    nameless = Node(hostname="", role="manager", votes=False, swarm="")
+    swarm.nodes["failed"] = nameless
+    made = PROVIDER.create(props("w2"))
+    assert "failed" not in swarm.nodes
+    del swarm.nodes[made.id]
+    swarm.nodes["joining"] = nameless
+    PROVIDER.create(props("w2"))
+    assert "joining" in swarm.nodes
+
+
 def test_a_member_that_has_just_rebooted_does_not_join_again(swarm: Swarm) -> None:
     swarm.nodes["d"].own_state, swarm.nodes["d"].remote_managers = "pending", ("m1:2377",)
     assert PROVIDER.create(props("w1")).id == "d"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from fake_swarm import Swarm
+from fake_swarm import Node, Swarm
 from membership_samples import PROVIDER, host, props, three_managers
 
 from components.members import leaving, membership
@@ -82,6 +82,14 @@ def test_the_last_of_managers_that_were_all_replaced_goes_through_the_new_ones(
 def test_the_last_manager_stays_for_the_swarm_itself_to_leave(swarm: Swarm) -> None:
     for key in ("b", "c", "d"):
         del swarm.nodes[key]
+    PROVIDER.delete("a", props("m1", "manager"))
+    assert swarm.log == []
+
+
+def test_the_node_of_a_failed_join_does_not_stop_down(swarm: Swarm) -> None:
+    for key in ("b", "c", "d"):
+        del swarm.nodes[key]
+    swarm.nodes["failed"] = Node(hostname="", role="manager", votes=False, swarm="")
     PROVIDER.delete("a", props("m1", "manager"))
     assert swarm.log == []
 

@@ -6,6 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from components.dial import MAJORITY_LOST
 from tests.lab.support import small_swarm
 from tests.lab.support.harness import LOOPBACK, Lab, wait_for
 from tests.lab.support.phones import docker_inventory, switch
@@ -146,6 +147,29 @@ def test_a_join_whose_manager_was_demoted_halfway_starts_again(cluster: Lab) -> 
         assert "still not ready" not in settle(cluster)
     finally:
         cluster.on("phone-4", "nft delete table ip cut")
+
+
+def test_a_managers_failed_join_costs_no_majority_and_leaves_no_node(cluster: Lab) -> None:
+    """Unlike a worker, the phone gives up at once, and forgets its node."""
+    cluster.on("phone-4", "docker swarm leave")
+    ask(cluster, "docker node rm --force phone-4")
+    manager = advertised(cluster, "phone-3")
+    token = ask(cluster, "docker swarm join-token --quiet manager").strip()
+    cluster.on("phone-4", REFUSE_REGISTRATION.format(manager=manager))
+    try:
+        cluster.on("phone-4", f"! docker swarm join --token {token} {manager}")
+    finally:
+        cluster.on("phone-4", "nft delete table ip cut")
+    assert members(cluster)[""].startswith("manager active unknown")
+    switch_off(cluster, "phone-3")
+    try:
+        status = cluster.operations("status").output
+        assert "The swarm also lists" in status
+        assert MAJORITY_LOST not in status
+        assert "2 of 3 managers answer" in cluster.operations("recover", "phone-1").output
+    finally:
+        cluster.lab("start", "phone-3").ok()
+    settle(cluster)
 
 
 def test_tokens_are_rotated_between_two_joins(cluster: Lab) -> None:
