@@ -342,6 +342,9 @@ def _handshake(host: Host) -> tuple[paramiko.Transport, Session]:
     transport.get_security_options().key_types = [HOST_KEY_TYPE]
     try:
         transport.start_client(timeout=seconds)
+        # paramiko raises nothing at this timeout: https://github.com/paramiko/paramiko/pull/2327
+        if not transport.initial_kex_done:
+            raise TimeoutError("timed out")
         key = transport.get_remote_server_key()
     except (paramiko.SSHException, OSError, EOFError) as error:
         transport.close()
@@ -349,7 +352,8 @@ def _handshake(host: Host) -> tuple[paramiko.Transport, Session]:
             raise _unreachable(
                 host, "the program that answers there is not an SSH server"
             ) from None
-        raise _unreachable(host, f"SSH to it failed ({_ending(error)})") from None
+        advice = _MAY_BE_SLOW if isinstance(error, TimeoutError) else ""
+        raise _unreachable(host, f"SSH to it failed ({_ending(error)})", advice) from None
     shown = f"{key.get_name()} {key.get_base64()}"
     if host.host_key and shown != host.host_key:
         transport.close()

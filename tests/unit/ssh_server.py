@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 import paramiko
-from paramiko.common import AUTH_FAILED, AUTH_SUCCESSFUL, OPEN_SUCCEEDED
+from paramiko.common import AUTH_FAILED, AUTH_SUCCESSFUL, OPEN_SUCCEEDED, cMSG_KEXINIT
 
 PASSWORD = "let-me-in"
 
@@ -150,3 +150,35 @@ def phone(
     finally:
         listener.close()
         served.hang_up()
+
+
+@contextmanager
+def stalled_handshake() -> Iterator[int]:
+    """The port of a server that greets its first client, offers its algorithms, and stays silent.
+
+    paramiko's `handshake_timeout` ends with that offer.
+    """
+    offer = paramiko.Message()
+    offer.add_byte(cMSG_KEXINIT)
+    offer.add_bytes(bytes(16))
+    offer.add_string("ecdh-sha2-nistp256")
+    offer.add_string("ssh-ed25519,ecdsa-sha2-nistp256")
+    for in_both_directions in ("aes128-ctr", "hmac-sha2-256", "none", ""):
+        offer.add_string(in_both_directions)
+        offer.add_string(in_both_directions)
+    offer.add_boolean(False)
+    offer.add_int(0)
+    ended = threading.Event()
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+
+        def serve() -> None:
+            with listener.accept()[0] as connection:
+                connection.sendall(b"SSH-2.0-OpenSSH_9.9\r\n")
+                paramiko.Packetizer(connection).send_message(offer)
+                ended.wait()
+
+        threading.Thread(target=serve, daemon=True).start()
+        try:
+            yield listener.getsockname()[1]
+        finally:
+            ended.set()

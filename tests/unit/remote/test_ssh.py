@@ -18,7 +18,7 @@ import pytest
 from components.remote import ssh
 from components.remote.ssh import AuthenticationError, Host, PhoneError, UnreachableError
 from tests.unit.keys import private_key
-from tests.unit.ssh_server import PASSWORD, Answer, phone
+from tests.unit.ssh_server import PASSWORD, Answer, phone, stalled_handshake
 
 
 @pytest.fixture
@@ -149,6 +149,14 @@ def test_a_phone_that_accepts_and_stays_silent_is_given_up(
     with silent() as server, pytest.raises(UnreachableError, match="phone-7 does not answer at"):
         contact(replace(host, port=server.getsockname()[1]))
     assert time.monotonic() - started < 5
+
+
+def test_a_phone_that_stalls_in_the_handshake_is_called_slow(
+    host: Host, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(ssh, "BANNER_SECONDS", 0.2)
+    with stalled_handshake() as port, pytest.raises(UnreachableError, match="may only be slow"):
+        ssh.read_host_key(replace(host, port=port))
 
 
 def test_a_port_where_nothing_listens_is_named(host: Host) -> None:

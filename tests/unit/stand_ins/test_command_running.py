@@ -11,7 +11,7 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from ssh_server import PASSWORD, Answer, Phone, phone
+from ssh_server import PASSWORD, Answer, Phone, phone, stalled_handshake
 
 from cloudlet.toolchain.stand_ins.command.connection import SshConnection
 from cloudlet.toolchain.stand_ins.command.dialling import (
@@ -189,6 +189,15 @@ def test_a_phone_that_accepts_and_stays_silent_is_given_up() -> None:
     with socket.create_server(("127.0.0.1", 0)) as silent:
         port = silent.getsockname()[1]
         hurried = replace(_connection(port), per_dial_seconds=0.1)
+        with pytest.raises(DialError, match=r"does not answer as SSH within 0\.1 s"):
+            dial(hurried, _patience(), _ignore)
+
+
+@pytest.mark.parametrize("knows_key", [False, True])
+def test_a_phone_that_stalls_in_the_handshake_is_given_up(knows_key: bool) -> None:
+    with phone() as other, stalled_handshake() as port:
+        given = {"hostKey": other.host_key} if knows_key else {}
+        hurried = replace(_connection(port, **given), per_dial_seconds=0.1)
         with pytest.raises(DialError, match=r"does not answer as SSH within 0\.1 s"):
             dial(hurried, _patience(), _ignore)
 

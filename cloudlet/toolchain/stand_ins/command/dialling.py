@@ -156,6 +156,10 @@ def _handshake(
         transport.get_security_options().key_types = keys.signatures(expected)
     try:
         transport.start_client(timeout=2 * bound)
+        # paramiko raises nothing at this timeout: https://github.com/paramiko/paramiko/pull/2327
+        if not transport.initial_kex_done:
+            raise TimeoutError("timed out")
+        shown = transport.get_remote_server_key()
     except (paramiko.SSHException, OSError, EOFError) as error:
         if isinstance(error, IncompatiblePeer) and expected is not None:
             raise _changed(connection) from None
@@ -164,7 +168,7 @@ def _handshake(
             f"ssh: handshake failed: {connection.endpoint} does not answer as SSH "
             f"within {bound:g} s: {reason}"
         ) from None
-    if expected is not None and transport.get_remote_server_key() != expected:
+    if expected is not None and shown != expected:
         raise _changed(connection)
     transport.set_keepalive(_KEEPALIVE_SECONDS)
 
