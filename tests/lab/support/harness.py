@@ -185,8 +185,9 @@ class Lab:
         process.communicate(timeout=self.seconds)
 
     def kill_up_when(self, text: str, *, later: float = 0, command: str = "up") -> None:
-        """Runs ``up`` and kills it with -9, and all it started, once it has printed ``text``.
+        """Runs ``up`` and kills its process group with -9, once it has printed ``text``.
 
+        Official plugins have their own groups, so they stay, as they do for a user.
         ``later``: so many seconds after that. ``command``: another one than ``up``.
         """
         with self.running_up(text, command) as process:
