@@ -133,7 +133,7 @@ def _members(lab: DeployedLab) -> dict[str, SwarmNode]:
 
     def is_known() -> bool:
         with suppress(OperationError):
-            found.update({node.phone: node for node in list_nodes(lab.managers)})
+            found.update({node.phone: node for node in list_nodes(lab.managers) if node.joined})
         return bool(found) and all(node.state != "unknown" for node in found.values())
 
     # A new leader calls each node unknown until it has heard from it.

@@ -86,10 +86,11 @@ report_need() {
 leads() { docker node ls --format '{{.Self}} {{.ManagerStatus}}' 2>/dev/null | grep -qx 'true Leader'; }
 
 # Prints a line for each phone: its node, state and availability, and why it is drained if the leader did that.
+# The node of a failed join has no hostname, and is no phone.
 phones() {
+	local line="{{.ID}} {{.Status.State}} {{.Spec.Availability}} {{index .Spec.Labels \"$LABEL\"}}"
 	# shellcheck disable=SC2046 # a list of nodes
-	docker node inspect --format "{{.ID}} {{.Status.State}} {{.Spec.Availability}} {{index .Spec.Labels \"$LABEL\"}}" \
-		$(docker node ls -q)
+	docker node inspect --format "{{if .Description.Hostname}}$line{{end}}" $(docker node ls -q) | grep .
 }
 
 # others_for CONSTRAINT NODE: whether another phone meets the constraint of a service

@@ -7,6 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from components.dial import MAJORITY_LOST
+from components.remote import shell
 from tests.lab.support import small_swarm
 from tests.lab.support.harness import LOOPBACK, Lab, wait_for
 from tests.lab.support.phones import docker_inventory, switch
@@ -149,6 +150,14 @@ def test_a_join_whose_manager_was_demoted_halfway_starts_again(cluster: Lab) -> 
         cluster.on("phone-4", "nft delete table ip cut")
 
 
+def may_be_drained(lab: Lab, phone: str) -> bool:
+    """Whether drain-phones finds enough other phones ready, if this manager gets hot."""
+    functions = shell.program("drain_phones.sh").rstrip().removesuffix('main "$@"')
+    question = """can_move() { :; }
+    if may_go "$(docker info --format '{{.Swarm.NodeID}}')"; then echo yes; fi"""
+    return lab.on(phone, functions + question) == "yes\n"
+
+
 def test_a_managers_failed_join_costs_no_majority_and_leaves_no_node(cluster: Lab) -> None:
     """Unlike a worker, the phone gives up at once, and forgets its node."""
     cluster.on("phone-4", "docker swarm leave")
@@ -161,6 +170,7 @@ def test_a_managers_failed_join_costs_no_majority_and_leaves_no_node(cluster: La
     finally:
         cluster.on("phone-4", "nft delete table ip cut")
     assert members(cluster)[""].startswith("manager active unknown")
+    assert may_be_drained(cluster, "phone-2")
     switch_off(cluster, "phone-3")
     try:
         status = cluster.operations("status").output

@@ -115,6 +115,16 @@ def test_workers_go_first_and_the_leader_last(phones: Phones) -> None:
     ]
 
 
+def test_an_upgrade_does_not_wait_for_the_node_of_a_failed_join(phones, monkeypatch):
+    def without_waiting(condition, *_, **__):
+        assert condition()
+        return True
+
+    monkeypatch.setattr(upgrade, "wait_until", without_waiting)
+    phones.nodes[""] = replace(node(""), state="unknown", joined=False)
+    assert phones.upgrade("phone-4") == ["phone-4"]
+
+
 def test_a_phone_with_the_newest_packages_is_left_alone(phones: Phones) -> None:
     phones.new = {name: [] for name in ROLES} | {"phone-3": ["musl", "linux"]}
     assert phones.upgrade() == ["phone-3"]
