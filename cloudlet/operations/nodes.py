@@ -12,6 +12,8 @@ from components.remote.swarm_api import has_joined, nodes_by_id
 from .parallel import first_answer
 
 LIST_SECONDS = 8.0
+# A new leader has heard from each node by then, or calls it down.
+HEARD_SECONDS = 40.0
 # For the message that no manager answers.
 WHAT = "who is in the swarm"
 
@@ -66,6 +68,12 @@ def parse(nodes: Iterable[dict[str, Any]]) -> list[SwarmNode]:
             )
         )
     return parsed
+
+
+def are_known(nodes: Iterable[SwarmNode]) -> bool:
+    """A new leader calls each node unknown until it has heard from it. The node of a failed join
+    stays unknown, so it does not count."""
+    return all(node.state != "unknown" for node in nodes if node.joined)
 
 
 def list_nodes_from(host: Host, seconds: float = LIST_SECONDS) -> list[SwarmNode]:

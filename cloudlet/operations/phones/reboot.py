@@ -5,13 +5,13 @@ from collections.abc import Callable
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
-from cloudlet.operations.nodes import SwarmNode, list_nodes
+from cloudlet.operations.nodes import HEARD_SECONDS, SwarmNode, are_known, list_nodes
 from components.members import quorum
 from components.project.hints import hint
 from components.remote.engine_api import Engine
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, UnreachableError, connect
-from components.remote.swarm_api import swarm_state
+from components.remote.swarm_api import swarm_state, wait_until
 
 # A real phone must stop its containers, show its bootloader's warning and wait for the wifi.
 SECONDS = 180.0
@@ -51,6 +51,8 @@ def drill(
         now = _why_not_ready(host, managers, booted=booted, before=before)
         took = time.monotonic() - started
         if not now:
+            # The reboot may have caused an election. `status` would call unknown phones a problem.
+            wait_until(lambda: _knows_all_nodes(managers), HEARD_SECONDS, every=0.5)
             return took
         # While Docker starts, only the detailed reason in brackets changes.
         if now.partition(" (")[0] != missing.partition(" (")[0]:
@@ -90,6 +92,13 @@ def _why_not_ready(host: Host, managers: list[Host], *, booted: str, before: Swa
     if now.role == "manager" and not now.reachable:
         return "the other managers do not reach it yet"
     return ""
+
+
+def _knows_all_nodes(managers: list[Host]) -> bool:
+    try:
+        return are_known(list_nodes(managers))
+    except OperationError:
+        return False
 
 
 def _entry(managers: list[Host], node_id: str) -> SwarmNode | None:

@@ -6,7 +6,7 @@ from typing import Any
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
-from cloudlet.operations.nodes import LIST_SECONDS, SwarmNode, list_nodes
+from cloudlet.operations.nodes import HEARD_SECONDS, LIST_SECONDS, SwarmNode, are_known, list_nodes
 from cloudlet.operations.parallel import first_answer
 from cloudlet.operations.prompts import confirm
 from cloudlet.operations.services.running import read_from
@@ -26,7 +26,6 @@ from . import packages, reboot
 
 # A database may have to repair its files first.
 SERVICES_SECONDS = 300.0
-HEARD_SECONDS = 40.0
 _NAMES_SHOWN = 4
 
 Echo = Callable[[str], None]
@@ -133,10 +132,9 @@ def _members(lab: DeployedLab) -> dict[str, SwarmNode]:
 
     def is_known() -> bool:
         with suppress(OperationError):
-            found.update({node.phone: node for node in list_nodes(lab.managers) if node.joined})
-        return bool(found) and all(node.state != "unknown" for node in found.values())
+            found.update({node.phone: node for node in list_nodes(lab.managers)})
+        return bool(found) and are_known(found.values())
 
-    # A new leader calls each node unknown until it has heard from it.
     wait_until(is_known, HEARD_SECONDS, every=1.0)
     if not found:
         list_nodes(lab.managers)

@@ -112,6 +112,22 @@ def test_a_phone_is_back_when_the_managers_hear_it_again_after_its_boot(story: E
     ]
 
 
+@pytest.mark.parametrize("state", ["ready", "down"])
+def test_a_reboot_ends_when_a_new_leader_knows_the_other_phones(story: Echo, monkeypatch, state):
+    made = story(Moment(), BACK)
+    states = ["unknown", "unknown", state]
+    failed_join = node("", state="unknown", joined=False)
+
+    def listed(managers):
+        if "reboot.sh" not in made.scripts:
+            return made.listed(managers)
+        return [*BACK.nodes, failed_join, node("phone-3", state=states.pop(0))]
+
+    monkeypatch.setattr(reboot, "list_nodes", listed)
+    made.drill()
+    assert not states
+
+
 def test_an_entry_that_still_says_ready_proves_nothing(story: Echo) -> None:
     with pytest.raises(OperationError) as caught:
         story(Moment(), Moment(boot="second")).drill()
