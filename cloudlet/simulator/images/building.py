@@ -64,6 +64,9 @@ def _pull_what_can_be(
 ) -> dict[str, str]:
     tags: dict[str, str] = {}
     for image in images:
+        # Only `ensure_base` may pull it, because the phone's image needs it at the same time.
+        if isinstance(image, BaseImage):
+            continue
         if isinstance(image, GoImage) and image.only_on not in ("", architecture):
             continue
         tag = pull(docker, image.reference, log)
