@@ -74,7 +74,8 @@ main() {
 	trap 'rm -rf "$work"' EXIT
 	mkdir "$work/files"
 	cd "$work/files"
-	tar -xzf "$archive"
+	# Without root, tar applies the umask to the modes in the archive.
+	(umask 0 && tar -xzf "$archive")
 	[ -n "$(ls -A "$volume")" ] || chown "$owner" "$volume"
 	[ -e "$list" ] || : >"$list"
 	remove_old_files
