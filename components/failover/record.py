@@ -2,6 +2,8 @@
 
 from typing import NamedTuple, Self
 
+from .lineage import NO_EPOCH, Epoch
+
 # In the place of a phone: there is none.
 NOBODY = "-"
 # In the place of the standby: failover is switched off, and the home makes the volumes plain again.
@@ -12,7 +14,7 @@ class Record(NamedTuple):
     """The roles in a protected stack. The record with the highest ``epoch`` counts. The ``spare``
     is the former home or standby. It has a snapshot, so it is the first choice for a standby."""
 
-    epoch: int = 0
+    epoch: Epoch = NO_EPOCH
     home: str = NOBODY
     standby: str = NOBODY
     spare: str = NOBODY
@@ -20,7 +22,7 @@ class Record(NamedTuple):
     @classmethod
     def parse(cls, text: str) -> Self:
         epoch, *phones = text.split()
-        return cls(int(epoch), *phones)
+        return cls(Epoch(epoch), *phones)
 
     @property
     def text(self) -> str:

@@ -8,6 +8,7 @@ from collections.abc import Sequence
 
 from .agent import DATA, FENCE, SEARCH, TRANSFER, Agent
 from .interfaces import FailoverError
+from .lineage import Epoch
 from .record import Record
 from .state import ACTIVE
 
@@ -85,7 +86,7 @@ async def answer_user(agent: Agent, words: Sequence[str]) -> str:
 def _record(fields: Sequence[str]) -> Record:
     if len(fields) != len(Record._fields) or not fields[0].isdecimal():
         raise FailoverError("this is no request")
-    return Record(int(fields[0]), *fields[1:])
+    return Record(Epoch(fields[0]), *fields[1:])
 
 
 async def _learn(agent: Agent, record: Record) -> None:

@@ -1,17 +1,19 @@
 """Decides which copy of a volume serves. Every command asks :func:`decide`. Pure.
 
-docs/concepts/volumes.md has the rules, and ``locating`` explains generations. In short:
+docs/concepts/volumes.md has the rules, and ``failover/lineage.py`` the numbers. The steps:
 
-1. The stack's record or the state *claims* that a phone has the newest data. That copy serves.
-2. A copy of a higher generation beats the claim, because a command has chosen it later.
-3. If the claimed data is gone, the copy with the newest write is the best. cloudlet restores it
-   only if it is a scheduled copy or a backup. Otherwise it stops, and the user chooses.
+1. The stack's record or the state *claims* that a phone has the newest data.
+2. The claimed copy is *current*, unless one has a higher generation: a command chose that later.
+3. The current copy serves, unless a different copy or a silent phone may have newer writes.
+4. Without a current copy, the one with the newest write is the best. cloudlet restores it only if
+   it is a scheduled copy or a backup. Otherwise it stops, and the user chooses.
 """
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from enum import Enum, auto
 
+from components.failover.lineage import NO_GENERATION, Generation, begun_at
 from components.failover.record import NOBODY, Record
 from components.placement.groups import VolumeGroup
 
@@ -56,7 +58,6 @@ class Verdict:
     def needs_user(self) -> bool:
         return self.outcome in (Outcome.LOST, Outcome.UNSURE, Outcome.DIVERGED)
 
-    @property
     def needs_ages(self) -> bool:
         """Whether the times of the copies could change this verdict. Measuring them takes long."""
         if self.outcome is Outcome.SERVES and self.best:
@@ -84,8 +85,24 @@ class _Claim:
     """These ``phones`` have the volume in this ``generation``, says the ``record`` or the state."""
 
     phones: Sequence[str]
-    generation: int
+    generation: Generation
     record: Record = Record()  # noqa: RUF009  a tuple
+
+
+@dataclass(frozen=True, kw_only=True)
+class _Evidence:
+    """What a scan shows of one volume. ``copies`` are sorted, the newest first. Services could use
+    the ``writable`` ones, and the volume's own services run on those ``in_use``. ``agreed`` is the
+    swarm's record of the ``stack``."""
+
+    volume: str
+    stack: str
+    scan: VolumeScan
+    copies: Sequence[Copy]
+    writable: Sequence[Copy]
+    in_use: Sequence[Copy]
+    agreed: Record
+    has_replicas: bool
 
 
 def decide(
@@ -93,47 +110,224 @@ def decide(
 ) -> Verdict:
     """``group`` has the volume's services and its stack. Without it, any container counts as one,
     and the record of ``stack`` counts although no phone that answers has a store."""
+    seen = _gather(volume, scan, group, stack)
+    claim = _claim_of_record(seen) or _claim_of_state(seen)
+    newest = _newest_generation(seen, claim)
+    verdict = _find_current(seen, claim, newest)
+    if verdict.outcome is Outcome.LOST:
+        return _find_successor(seen, claim, verdict)
+    if verdict.outcome is Outcome.UNSURE:
+        return verdict
+    return _divergence(seen, verdict, newest) or _doubt(seen, verdict) or _confirmed(verdict)
+
+
+def _gather(volume: str, scan: VolumeScan, group: VolumeGroup | None, stack: str) -> _Evidence:
     copies = sorted(scan.copies(volume), key=lambda copy: (-copy.written, copy.phone, copy.kind))
     stack = next((copy.stack for copy in copies if copy.stack), group.stack if group else stack)
-    claim = _claim(volume, copies, scan.record(stack), scan)
     writable = [copy for copy in copies if copy.is_writable]
-    used = [it for it in writable if it.users and (not group or it.users & group.services.keys())]
-    newest = max([claim.generation if claim else 0, *(copy.generation for copy in copies)])
-    verdict = Verdict(volume=volume, outcome=Outcome.SERVES, copies=copies)
-    awaited: list[str] = []
-    if claim and claim.generation == newest:
-        verdict = replace(verdict, record=claim.record)
-        valid = [copy for copy in copies if _fulfils(copy, claim, scan)]
-        awaited = [it for it in claim.phones if it in scan.silent and not scan.is_gone(it)]
-    elif newest:
-        valid = [copy for copy in writable if copy.generation == newest]
-    elif not used and (silent := _unseen_holders(volume, scan, is_held=bool(writable))):
-        return replace(verdict, outcome=Outcome.UNSURE, silent=silent)
-    else:
-        # Nothing has a generation in a lab of the first two releases.
-        valid = used or writable
-    if not valid and not awaited:
-        return _without_home(verdict, claim, stack, scan)
+    return _Evidence(
+        volume=volume,
+        stack=stack,
+        scan=scan,
+        copies=copies,
+        writable=writable,
+        in_use=[it for it in writable if (it.users & group.services.keys() if group else it.users)],
+        agreed=scan.agreed_record(stack),
+        has_replicas=bool(group and group.has_replicas),
+    )
 
-    homes = sorted({*(copy.phone for copy in valid), *awaited})
-    best = max(valid, key=lambda copy: (copy.kind is Kind.LIVE, copy.is_writable), default=None)
-    verdict = replace(verdict, homes=homes, best=best)
-    is_spread = bool(group and group.has_replicas and (newest or used))
-    if (len(homes) > 1 and not is_spread) or _has_rival(verdict, used, stack, scan):
-        newest_copy = next((copy for copy in copies if copy.is_on_phone), None)
-        return replace(
-            verdict, outcome=Outcome.DIVERGED, homes=(), best=newest_copy, silent=awaited
-        )
-    if not valid and volume in scan.stored.in_doubt:
-        # Silence settles nothing: this phone may still lack the data.
-        return replace(verdict, outcome=Outcome.UNSURE, homes=(), silent=awaited)
-    if not valid:
-        return replace(verdict, outcome=Outcome.WAITS, silent=awaited)
-    if silent := _silent_rivals(verdict, scan):
-        return replace(verdict, outcome=Outcome.UNSURE, homes=(), silent=silent)
-    if _may_have_taken_over(verdict, stack, scan):
-        return replace(verdict, outcome=Outcome.UNSURE, homes=(), silent=[verdict.record.standby])
-    return verdict
+
+# Step 1: who should have the data?
+
+
+def _claim_of_state(seen: _Evidence) -> _Claim | None:
+    stored = seen.scan.stored
+    if seen.volume not in stored.homes:
+        return None
+    return _Claim(phones=stored.homes[seen.volume], generation=stored.generations[seen.volume])
+
+
+def _claim_of_record(seen: _Evidence) -> _Claim | None:
+    """The record counts before the state, because the phones change it while no computer is on.
+    But a phone that was off may bring back the record of a store that was emptied long ago."""
+    record = seen.scan.record(seen.stack)
+    if not _covers_volume(seen, record) or _is_behind_backup(seen, record.home):
+        return None
+    in_stores = [copy.generation for copy in seen.copies if copy.stack]
+    plain = [copy.generation for copy in seen.copies if copy.kind is Kind.PLAIN]
+    by_state = _claim_of_state(seen)
+    outside = max([by_state.generation if by_state else NO_GENERATION, *plain])
+    if begun_at(outside) > begun_at(max(in_stores) if in_stores else record.epoch):
+        return None
+    return _Claim(phones=[record.home], generation=max([outside, *in_stores]), record=record)
+
+
+def _covers_volume(seen: _Evidence, record: Record) -> bool:
+    """A record is for a whole stack, and says nothing of a volume that is new in it."""
+    if any(copy.stack for copy in seen.copies):
+        # After a switch-off, the record still says whose store had the newest data.
+        return bool(record.epoch)
+    return record.is_on and bool(seen.copies or seen.scan.stored.homes.get(seen.volume))
+
+
+def _is_behind_backup(seen: _Evidence, home: str) -> bool:
+    """Whether a backup shows that a different phone was the home after this one's last write."""
+    written = [it.written for it in seen.copies if it.stack and it.phone == home]
+    made = [it.written for it in seen.copies if it.kind is Kind.BACKUP and it.phone != home]
+    return bool(written and made) and max(written) < max(made)
+
+
+# Step 2: which copy is current?
+
+
+def _newest_generation(seen: _Evidence, claim: _Claim | None) -> Generation:
+    claimed = claim.generation if claim else NO_GENERATION
+    return max([claimed, *(copy.generation for copy in seen.copies)])
+
+
+def _find_current(seen: _Evidence, claim: _Claim | None, newest: Generation) -> Verdict:
+    """A provisional verdict, which the later steps check."""
+    scan = seen.scan
+    if claim and claim.generation == newest:
+        current = [copy for copy in seen.copies if _fulfils(copy, claim, scan)]
+        awaited = [it for it in claim.phones if it in scan.silent and not scan.is_gone(it)]
+        return replace(_provisional(seen, current, awaited), record=claim.record)
+    if newest:
+        return _provisional(seen, [copy for copy in seen.writable if copy.generation == newest])
+    # The volume is new, or from one of the first two releases, which wrote no generation.
+    if seen.in_use:
+        return _provisional(seen, seen.in_use)
+    # A phone that has left the lab's file counts only if the lab is known to have had the volume.
+    if silent := [it for it in _possible_holders(seen) if seen.writable or it in scan.nodes]:
+        return _unsure(_provisional(seen, ()), silent)
+    return _provisional(seen, seen.writable)
+
+
+def _provisional(seen: _Evidence, current: Sequence[Copy], awaited: Sequence[str] = ()) -> Verdict:
+    """``awaited`` are the homes that do not answer."""
+    if not current and not awaited:
+        return Verdict(volume=seen.volume, outcome=Outcome.LOST, copies=seen.copies)
+    return Verdict(
+        volume=seen.volume,
+        outcome=Outcome.SERVES if current else Outcome.WAITS,
+        homes=sorted({*(copy.phone for copy in current), *awaited}),
+        best=max(current, key=lambda it: (it.kind is Kind.LIVE, it.is_writable), default=None),
+        copies=seen.copies,
+        silent=awaited,
+    )
+
+
+def _fulfils(copy: Copy, claim: _Claim, scan: VolumeScan) -> bool:
+    """Whether the copy is the data that the claim means."""
+    if copy.phone not in claim.phones:
+        return False
+    if copy.kind is Kind.SNAPSHOT:
+        # A new home makes its live store from its snapshot.
+        return claim.record.is_on and copy.generation == claim.generation
+    if not copy.is_writable:
+        return False
+    # Somebody has made the volume anew, and has filled it or has let the services start with it.
+    is_remade = not copy.generation and bool(copy.users or not copy.is_empty)
+    return copy.generation == claim.generation or (is_remade and copy.phone not in scan.replaced)
+
+
+def _possible_holders(seen: _Evidence) -> list[str]:
+    """The silent phones that had the volume when they last answered, or that never answered."""
+    listed = seen.scan.stored.seen
+    return [it for it in seen.scan.silent if it not in listed or seen.volume in listed[it]]
+
+
+# Step 3: may there be newer writes elsewhere?
+
+
+def _divergence(seen: _Evidence, verdict: Verdict, newest: Generation) -> Verdict | None:
+    """``DIVERGED`` if a phone that answers may have writes that the current copy lacks."""
+    may_be_spread = seen.has_replicas and (newest or seen.in_use)
+    has_two_homes = len(verdict.homes) > 1 and not may_be_spread
+    if has_two_homes or _is_split_brain(seen, verdict) or _has_newer_rival(seen, verdict):
+        last_written = next((copy for copy in seen.copies if copy.is_on_phone), None)
+        return replace(verdict, outcome=Outcome.DIVERGED, homes=(), best=last_written)
+    return None
+
+
+def _is_split_brain(seen: _Evidence, verdict: Verdict) -> bool:
+    """Whether two swarms have each chosen a home in the same epoch, as after `recover`."""
+    for copy in _former_homes(seen, verdict):
+        own = seen.scan.own_record(copy.phone, seen.stack)
+        if (own.epoch, own.home) == (verdict.record.epoch, copy.phone):
+            return True
+    return False
+
+
+def _former_homes(seen: _Evidence, verdict: Verdict) -> list[Copy]:
+    """The live stores whose phones set their writes aside when they learn the record."""
+    if not verdict.record.is_on:
+        return []
+    return [it for it in seen.copies if it.kind is Kind.LIVE and it.phone not in verdict.homes]
+
+
+def _has_newer_rival(seen: _Evidence, verdict: Verdict) -> bool:
+    """Whether a different copy is in use, or has newer writes than its lineage allows."""
+    best, former = verdict.best, _former_homes(seen, verdict)
+    if best and best.users:
+        return False
+    rivals = [it for it in seen.writable if it.phone not in verdict.homes and it not in former]
+    if any(copy in seen.in_use for copy in rivals):
+        return True
+    if best is None:
+        return False
+    # Without a state, nothing says that the user has set these aside.
+    if seen.volume not in seen.scan.stored.homes:
+        rivals += [copy for copy in seen.copies if copy.kind is Kind.SET_ASIDE]
+    # The command that began the generation has chosen this copy over all earlier writes.
+    known_until = max(best.written, begun_at(best.generation)) + CLOCK_SKEW
+    return any(copy.written > known_until and not copy.is_empty for copy in rivals)
+
+
+def _doubt(seen: _Evidence, verdict: Verdict) -> Verdict | None:
+    """``UNSURE`` if the verdict depends on what a silent phone has."""
+    if verdict.best is None:
+        # Silence settles nothing: the home may still lack the data.
+        was_in_doubt = seen.volume in seen.scan.stored.in_doubt
+        return _unsure(verdict, verdict.silent) if was_in_doubt else None
+    if silent := _silent_rivals(seen, verdict.best):
+        return _unsure(verdict, silent)
+    if _may_have_taken_over(seen, verdict.record, verdict.best):
+        return _unsure(verdict, [verdict.record.standby])
+    return None
+
+
+def _silent_rivals(seen: _Evidence, best: Copy) -> list[str]:
+    """The silent phones for whose copy the last `up` may have stopped."""
+    if not _is_undecided(seen) or best.users:
+        return []
+    holders = [it for it in seen.scan.silent if seen.volume in seen.scan.stored.seen.get(it, ())]
+    return [phone for phone in holders if not seen.scan.is_gone(phone)]
+
+
+def _is_undecided(seen: _Evidence) -> bool:
+    """Whether each `up` of this state has stopped for the volume, so that it never got a home."""
+    return seen.volume in seen.scan.stored.in_doubt and seen.volume not in seen.scan.stored.homes
+
+
+def _may_have_taken_over(seen: _Evidence, record: Record, best: Copy) -> bool:
+    """Whether the standby may be the home now. The swarm's record rules it out, and so does an open
+    store, which needs the standby's lease."""
+    if not record.has_standby or record.standby in seen.scan.inventories:
+        return False
+    return not best.is_open and seen.agreed.epoch < record.epoch
+
+
+def _unsure(verdict: Verdict, silent: Sequence[str]) -> Verdict:
+    return replace(verdict, outcome=Outcome.UNSURE, homes=(), silent=silent)
+
+
+def _confirmed(verdict: Verdict) -> Verdict:
+    """Spread replicas serve without those of their homes that are silent."""
+    return replace(verdict, silent=()) if verdict.best else verdict
+
+
+# Step 4: what is left if no copy is current?
 
 
 def successor(copies: Sequence[Copy], standby: str = NOBODY) -> Copy | None:
@@ -151,139 +345,54 @@ def successor(copies: Sequence[Copy], standby: str = NOBODY) -> Copy | None:
     return max(with_data, key=rank, default=None)
 
 
-def _claim(volume: str, copies: Sequence[Copy], record: Record, scan: VolumeScan) -> _Claim | None:
-    """The record counts before the state, because the phones change it while no computer is on.
-    But a phone that was off may bring back the record of a store that was emptied long ago."""
-    stored = scan.stored
-    by_state = None
-    if volume in stored.homes:
-        by_state = _Claim(phones=stored.homes[volume], generation=stored.generations[volume])
-    in_stores = [copy.generation for copy in copies if copy.stack]
-    # After a switch-off, the record still says whose store had the newest data.
-    is_relevant = bool(in_stores or (record.is_on and (copies or (by_state and by_state.phones))))
-    if not record.epoch or not is_relevant or _is_behind_backup(copies, record.home):
-        return by_state
-    outside = [copy.generation for copy in copies if copy.kind is Kind.PLAIN]
-    outside += [by_state.generation] if by_state else []
-    # An epoch and a generation can be compared, because both begin as the time at which cloudlet
-    # made them.
-    if max(outside, default=0) > max(in_stores, default=record.epoch):
-        return by_state
-    return _Claim(phones=[record.home], generation=max([0, *in_stores, *outside]), record=record)
-
-
-def _is_behind_backup(copies: Sequence[Copy], home: str) -> bool:
-    """Whether a backup shows that a different phone was the home after this one's last write."""
-    written = [copy.written for copy in copies if copy.stack and copy.phone == home]
-    made = [copy.written for copy in copies if copy.kind is Kind.BACKUP and copy.phone != home]
-    return bool(written and made) and max(written) < max(made)
-
-
-def _fulfils(copy: Copy, claim: _Claim, scan: VolumeScan) -> bool:
-    """Whether the copy is the data that the claim means."""
-    if copy.phone not in claim.phones:
-        return False
-    if copy.kind is Kind.SNAPSHOT:
-        # A new home makes its live store from its snapshot.
-        return claim.record.is_on and copy.generation == claim.generation
-    if not copy.is_writable:
-        return False
-    # Somebody has made the volume anew, and has filled it or has let the services start with it.
-    is_remade = not copy.generation and bool(copy.users or not copy.is_empty)
-    return copy.generation == claim.generation or (is_remade and copy.phone not in scan.replaced)
-
-
-def _unseen_holders(volume: str, scan: VolumeScan, *, is_held: bool) -> list[str]:
-    """The silent phones that may have a volume without a home. Those that have left the lab's file
-    count only if the volume ``is_held`` elsewhere: the lab then has had the volume."""
-    silent = [phone for phone in scan.silent if volume in scan.stored.seen.get(phone, [volume])]
-    return silent if is_held else [phone for phone in silent if phone in scan.nodes]
-
-
-def _has_rival(verdict: Verdict, used: Sequence[Copy], stack: str, scan: VolumeScan) -> bool:
-    """Whether a different copy is in use, or has newer writes than its lineage allows."""
-    record, best = verdict.record, verdict.best
-    rivals = [it for it in verdict.copies if it.is_writable and it.phone not in verdict.homes]
-    if record.is_on:
-        old_homes = [copy for copy in rivals if copy.kind is Kind.LIVE]
-        # Two swarms have each chosen a home, as after `recover`.
-        for copy in old_homes:
-            own = scan.own_record(copy.phone, stack)
-            if (own.epoch, own.home) == (record.epoch, copy.phone):
-                return True
-        # The others set their writes aside when they learn the record.
-        rivals = [copy for copy in rivals if copy not in old_homes]
-    if best and best.users:
-        return False
-    if any(copy in used for copy in rivals):
-        return True
-    if best is None:
-        return False
-    # Without a state, nothing says that the user has set these aside.
-    if verdict.volume not in scan.stored.homes:
-        rivals += [copy for copy in verdict.copies if copy.kind is Kind.SET_ASIDE]
-    # The user chose, or cloudlet moved, the best copy at the time of its generation.
-    known_until = max(best.written, best.generation) + CLOCK_SKEW
-    return any(copy.written > known_until and not copy.is_empty for copy in rivals)
-
-
-def _is_undecided(volume: str, scan: VolumeScan) -> bool:
-    """Whether each `up` of this state has stopped for the volume, so that it never got a home."""
-    return volume in scan.stored.in_doubt and volume not in scan.stored.homes
-
-
-def _silent_rivals(verdict: Verdict, scan: VolumeScan) -> list[str]:
-    """The silent phones for whose copy the last `up` may have stopped."""
-    if not _is_undecided(verdict.volume, scan) or (verdict.best and verdict.best.users):
-        return []
-    holders = [it for it in scan.silent if verdict.volume in scan.stored.seen.get(it, ())]
-    return [phone for phone in holders if not scan.is_gone(phone)]
-
-
-def _may_have_taken_over(verdict: Verdict, stack: str, scan: VolumeScan) -> bool:
-    """Whether the standby may be the home now. A lease, or the swarm's record, rules it out."""
-    record = verdict.record
-    if not record.has_standby or record.standby in scan.inventories:
-        return False
-    has_lease = bool(verdict.best and verdict.best.is_open)
-    return not has_lease and scan.agreed_record(stack).epoch < record.epoch
-
-
-def _without_home(verdict: Verdict, claim: _Claim | None, stack: str, scan: VolumeScan) -> Verdict:
-    """No phone that answers has the data that should serve, and no home is awaited."""
-    volume, record = verdict.volume, verdict.record
+def _find_successor(seen: _Evidence, claim: _Claim | None, verdict: Verdict) -> Verdict:
+    scan, record = seen.scan, verdict.record
     if claim and not claim.phones:
+        # The user has deleted the volume.
         return replace(verdict, outcome=Outcome.NEW)
     # A standby that was off may not know that it has lost its role. The swarm does.
-    standby = record.standby if scan.agreed_record(stack).epoch >= record.epoch else NOBODY
-    best = successor(verdict.copies, standby)
-    is_standby = bool(best and best.kind is Kind.SNAPSHOT and best.phone == standby)
-    # The phones that would have newer data than the best copy, if they answered.
-    if claim is None:
-        is_on_phones = not best or best.is_on_phone
-        suspects = _unseen_holders(volume, scan, is_held=True) if is_on_phones else []
-    elif is_standby:
-        suspects = [*claim.phones]
+    standby = record.standby if seen.agreed.epoch >= record.epoch else NOBODY
+    best = successor(seen.copies, standby)
+    verdict = replace(verdict, best=best, lost_on=claim.phones if claim else ())
+    if best and best.kind is Kind.SNAPSHOT and best.phone == standby:
+        # Only the home can have newer data.
+        silent, is_unreadable = [it for it in verdict.lost_on if it in scan.silent], False
     else:
-        suspects = [*claim.phones, record.standby, record.spare]
-    if claim and not is_standby and (agreed := scan.agreed_record(stack)).is_on:
-        suspects += [agreed.home, agreed.standby, agreed.spare]
-    silent = [phone for phone in dict.fromkeys(suspects) if phone in scan.silent]
-    if not is_standby:
-        silent += [phone for phone, own in scan.inventories.items() if stack in own.unmounted]
-    verdict = replace(verdict, best=best, lost_on=claim.phones if claim else (), silent=silent)
-    is_unreadable = volume in scan.unreadable and not is_standby
+        silent, is_unreadable = _may_have_newer_copy(seen, verdict), seen.volume in scan.unreadable
     if is_unreadable or any(phone in scan.nodes for phone in silent):
-        return replace(verdict, outcome=Outcome.UNSURE)
-    if best and best.kind is Kind.BACKUP:
-        return replace(verdict, outcome=Outcome.RESTORE)
-    if best and best.kind is Kind.SCHEDULED:
-        # If its phone is still there, somebody may have deleted the volume to start afresh.
-        is_gone = any(map(scan.is_gone, verdict.lost_on or [best.phone]))
-        return replace(verdict, outcome=Outcome.RESTORE if is_gone else Outcome.LOST)
-    if claim or best or silent:
-        return replace(verdict, outcome=Outcome.LOST)
-    if scan.replaced and _is_undecided(volume, scan):
+        return _unsure(verdict, silent)
+    return _after_loss(seen, replace(verdict, silent=silent))
+
+
+def _may_have_newer_copy(seen: _Evidence, verdict: Verdict) -> list[str]:
+    """The phones that are silent, or cannot read their store, and may beat the best copy."""
+    suspects: list[str] = []
+    if verdict.lost_on:
+        suspects = [*verdict.lost_on, verdict.record.standby, verdict.record.spare]
+        if seen.agreed.is_on:
+            suspects += [seen.agreed.home, seen.agreed.standby, seen.agreed.spare]
+    elif not verdict.best or verdict.best.is_on_phone:
+        suspects = _possible_holders(seen)
+    silent = [phone for phone in dict.fromkeys(suspects) if phone in seen.scan.silent]
+    return silent + [it for it, own in seen.scan.inventories.items() if seen.stack in own.unmounted]
+
+
+def _after_loss(seen: _Evidence, lost: Verdict) -> Verdict:
+    """Nothing newer than the best copy can turn up. ``LOST`` stands unless cloudlet may restore
+    that copy, or nothing suggests that the volume ever had data."""
+    scan, best = seen.scan, lost.best
+    if best and _may_restore(best, lost.lost_on, scan):
+        return replace(lost, outcome=Outcome.RESTORE)
+    if lost.lost_on or best or lost.silent:
+        return lost
+    if scan.replaced and _is_undecided(seen):
         # The last `up` may have waited for a phone that the user has given up since.
-        return replace(verdict, outcome=Outcome.LOST, lost_on=sorted(scan.replaced))
-    return replace(verdict, outcome=Outcome.NEW)
+        return replace(lost, lost_on=sorted(scan.replaced))
+    return replace(lost, outcome=Outcome.NEW)
+
+
+def _may_restore(copy: Copy, lost_on: Sequence[str], scan: VolumeScan) -> bool:
+    if copy.kind is Kind.SCHEDULED:
+        # If its phone is still there, somebody may have deleted the volume to start afresh.
+        return any(map(scan.is_gone, lost_on or [copy.phone]))
+    return copy.kind is Kind.BACKUP

@@ -12,6 +12,7 @@ from pulumi.output import Unknown
 from components.compose import Placement
 from components.dynamic import COMMAND, Provider, echo, echo_once, repair_hint
 from components.dynamic.props import UNSETTLED, HostProps, SwarmProps
+from components.failover.lineage import Generation
 from components.images.architecture import mixed_word_sizes
 from components.phones.installed import DRIFT, INSTALL_SECONDS
 from components.placement.constraints import Node
@@ -221,7 +222,7 @@ def _settings(stack: StackProps, nodes: Sequence[Node]) -> str:
 
 
 def _stored(props: _Standby) -> StoredHomes:
-    generations = {key: int(it) for key, it in props.get("generations", {}).items()}
+    generations = {key: Generation(it) for key, it in props.get("generations", {}).items()}
     return StoredHomes(homes=dict.fromkeys(generations, props["homes"]), generations=generations)
 
 

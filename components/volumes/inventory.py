@@ -8,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, TypedDict
 
+from components.failover.lineage import Epoch, Generation, Timestamp
 from components.failover.record import Record
 from components.phones.copy_places import READ_SCRIPT, copied_volumes, parse_time
 from components.placement.constraints import Node
@@ -96,7 +97,7 @@ def stored_homes(stored: StoredProps, renamed: Mapping[str, str]) -> StoredHomes
             volume: [renamed.get(phone, phone) for phone in home]
             for volume, home in stored.get("homes", {}).items()
         },
-        generations={key: int(each) for key, each in stored.get("generations", {}).items()},
+        generations={key: Generation(each) for key, each in stored.get("generations", {}).items()},
         seen=stored.get("seen", {}),
         in_doubt=[*(stored.get("doubts") or ())],
     )
@@ -189,7 +190,7 @@ def parse(phone: str, text: str, users: Mapping[str, Collection[str]]) -> Invent
             case ["name", name]:
                 found = replace(found, known_as=name)
             case [("record" | "agreed") as whose, stack, epoch, *roles] if epoch.isdecimal():
-                record = Record(int(epoch), *roles[:3])
+                record = Record(Epoch(epoch), *roles[:3])
                 records[whose][stack] = max(record, records[whose].get(stack, record))
             case ["copy", kind, stack, name, generation, content, kilobytes, written]:
                 is_set_aside = kind == "plain" and MOVED in name
@@ -199,8 +200,8 @@ def parse(phone: str, text: str, users: Mapping[str, Collection[str]]) -> Invent
                     kind=Kind.SET_ASIDE if is_set_aside else _KINDS[kind],
                     name=name if is_set_aside else "",
                     stack="" if kind == "plain" else stack,
-                    generation=int(generation) if generation.isdecimal() else 0,
-                    written=int(written),
+                    generation=Generation(generation if generation.isdecimal() else 0),
+                    written=Timestamp(written),
                     size=int(kilobytes) * 1024 if kilobytes.isdecimal() else None,
                     is_empty=content == "empty",
                     is_open=kind == "open",
@@ -250,7 +251,7 @@ def complete(
     and ``away`` are as in :class:`StoredProps`.
     """
     verdicts = [decide(volume, scan, group) for volume, group in volumes.items()]
-    if contested := [each.volume for each in verdicts if each.needs_ages]:
+    if contested := [each.volume for each in verdicts if each.needs_ages()]:
         scan = with_ages(scan, hosts, contested)
     homeless = [it.volume for it in verdicts if not it.homes and it.outcome is not Outcome.DIVERGED]
     return _with_scheduled_copies(scan, hosts, homeless, away=away) if copies and homeless else scan
@@ -305,5 +306,5 @@ def newest_scheduled(host: Host, volume: str, maker: str = "") -> Copy | None:
     found = on_phones.run(host, READ_SCRIPT, "newest", volume, maker, seconds=seconds).split()
     if not found:
         return None
-    written = int(parse_time(found[0]).timestamp())
+    written = Timestamp(parse_time(found[0]).timestamp())
     return Copy(volume=volume, phone=found[1], kind=Kind.SCHEDULED, written=written)

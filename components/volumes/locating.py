@@ -1,10 +1,6 @@
 """What cloudlet knows about the copies of volumes: from the phones, the swarm and the state. Pure.
 
-A copy's lineage has two numbers. The *generation* stands in a file beside the data, travels with
-each snapshot, and grows when a command gives the volume a new home. Within a generation, the
-phones change the home by themselves, and the *epoch* of their record grows. A command sets both to
-the time in seconds, so that they also grow across a `down`, and can be compared with each other
-and with the time of a write.
+``failover/lineage.py`` explains generations and epochs.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -13,6 +9,7 @@ from enum import StrEnum
 from functools import cached_property
 from typing import Self
 
+from components.failover.lineage import NO_GENERATION, NOT_MEASURED, Generation, Timestamp
 from components.failover.record import Record
 from components.placement.constraints import Node
 
@@ -54,8 +51,8 @@ class Copy:
     kind: Kind = Kind.PLAIN
     name: str = ""
     stack: str = ""
-    generation: int = 0
-    written: int = 0
+    generation: Generation = NO_GENERATION
+    written: Timestamp = NOT_MEASURED
     size: int | None = None
     is_empty: bool = False
     is_open: bool = False
@@ -96,7 +93,7 @@ class StoredHomes:
     The last `up` has stopped for the volumes ``in_doubt``."""
 
     homes: Mapping[str, Sequence[str]] = field(default_factory=dict[str, Sequence[str]])
-    generations: Mapping[str, int] = field(default_factory=dict[str, int])
+    generations: Mapping[str, Generation] = field(default_factory=dict[str, Generation])
     seen: Mapping[str, Sequence[str]] = field(default_factory=dict[str, Sequence[str]])
     in_doubt: Collection[str] = ()
 
@@ -192,7 +189,7 @@ class VolumeScan:
         epoch, *phones = record
         return Record(epoch, *(self.renamed.get(phone, phone) for phone in phones))
 
-    def generation(self, volume: str) -> int:
+    def generation(self, volume: str) -> Generation:
         """The highest one that anybody knows."""
         held = (copy.generation for copy in self.copies(volume))
-        return max([self.stored.generations.get(volume, 0), *held])
+        return max([self.stored.generations.get(volume, NO_GENERATION), *held])

@@ -3,6 +3,7 @@
 import time
 from collections.abc import Mapping
 
+from components.failover.lineage import Generation
 from components.remote.engine_api import REQUEST_SECONDS, engine
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, connect
@@ -27,10 +28,10 @@ def users(host: Host, seconds: float = REQUEST_SECONDS) -> dict[str, set[str]]:
     return found
 
 
-def next_generation(last: int = 0) -> int:
+def next_generation(last: int = 0) -> Generation:
     """The time, so that a phone that was away for long has a lower one. ``last + 1`` belongs to a
     volume that comes out of its store."""
-    return max(int(time.time()), last + 2)
+    return Generation(max(int(time.time()), last + 2))
 
 
 def claim(

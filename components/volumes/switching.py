@@ -8,6 +8,7 @@ from typing import TypeVar
 
 from components.dynamic import echo, show
 from components.dynamic.props import SwarmProps
+from components.failover.lineage import Epoch, begun_at
 from components.failover.record import OFF, Record
 from components.project.hints import hint
 from components.remote.ssh import Host, PhoneError
@@ -77,13 +78,13 @@ def switch_on(
     return True
 
 
-def _next_epoch(verdict: Verdict, scan: VolumeScan, stack: str, agreed: Record) -> int:
+def _next_epoch(verdict: Verdict, scan: VolumeScan, stack: str, agreed: Record) -> Epoch:
     """While a record counts, only its next epoch is safe, because a standby may just take over.
     Otherwise it is the time, so that the record of an earlier swarm has a lower epoch."""
     if verdict.record.is_on:
         return verdict.record.epoch + 1
-    generations = (copy.generation for copy in verdict.copies)
-    return max(scan.record(stack).epoch + 1, agreed.epoch + 1, int(time.time()), *generations)
+    chosen = (Epoch(begun_at(copy.generation)) for copy in verdict.copies)
+    return max(scan.record(stack).epoch + 1, agreed.epoch + 1, Epoch(time.time()), *chosen)
 
 
 def _judge_stores(

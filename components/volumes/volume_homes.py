@@ -13,6 +13,7 @@ from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
 
 from components.dynamic import COMMAND, Provider, echo_once
 from components.dynamic.props import UNSETTLED
+from components.failover.lineage import NO_GENERATION, Generation, begun_at
 from components.placement.groups import VolumeGroup
 from components.project.hints import hint
 from components.remote.engine_api import engine
@@ -206,7 +207,7 @@ def _unprotecting(stored: _Outputs, choices: Sequence[Choice], scan: VolumeScan)
 
 def _settle(
     volume: str, choice: Choice, scan: VolumeScan, hosts: Mapping[str, Host], *, has_copies: bool
-) -> int:
+) -> Generation:
     """Makes the chosen phones the volume's home. Returns its generation; 0 if it has no home."""
     verdict = choice.verdicts[volume]
     lines: Iterable[str] = ()
@@ -220,8 +221,8 @@ def _settle(
     if verdict.homes == choice.home and (generation or verdict.outcome is Outcome.WAITS):
         return generation
     if not choice.home or any(phone in scan.silent for phone in choice.home):
-        return 0
-    last = max(generation, scan.record(choice.group.stack).epoch)
+        return NO_GENERATION
+    last = max(begun_at(generation), begun_at(scan.record(choice.group.stack).epoch))
     generation = on_phones.next_generation(last)
     for phone in choice.home:
         # The phone was off when the user deleted the volume.

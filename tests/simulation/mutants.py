@@ -27,16 +27,16 @@ def an_old_record_hides_newer_plain_volumes(patch):
 
 
 def up_overlooks_the_snapshot_of_a_former_standby(patch):
-    real = decision._without_home
+    real = decision._find_successor
 
-    def without_home(*arguments):
+    def find_successor(*arguments):
         verdict = real(*arguments)
         best = verdict.best
         if best and best.kind is Kind.SNAPSHOT and best.phone != verdict.record.standby:
             return replace(verdict, outcome=decision.Outcome.NEW, best=None)
         return verdict
 
-    patch(decision, "_without_home", without_home)
+    patch(decision, "_find_successor", find_successor)
     return {rules.NEVER_EMPTY}
 
 

@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from cloudlet.operations.backup.archive import Backup, BackupVolume
 from cloudlet.operations.labs import DeployedLab
 from components.compose import Placement, storage
+from components.failover.lineage import Timestamp
 from components.placement.constraints import Node, candidates
 from components.project.hints import hint
 from components.volumes import advice, inventory
@@ -64,7 +65,7 @@ def scan_phones(
         silent=[*scan.silent, *(name for name in lab.hosts if name not in shown)],
         replaced=[name for name, key in shown.items() if lab.hosts[name].host_key not in ("", key)],
         archived=[
-            Copy(volume=volume.name, phone=volume.phone, kind=Kind.BACKUP, written=made)
+            Copy(volume=volume.name, phone=volume.phone, kind=Kind.BACKUP, written=Timestamp(made))
             for volume in backup.volumes
         ],
     )
