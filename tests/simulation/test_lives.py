@@ -4,7 +4,7 @@ import pytest
 
 from tests.simulation import life, mutants, search
 
-LIVES, MANY_LIVES = 2000, 100_000
+FEW_LIVES, LIVES, MANY_LIVES = 60, 2000, 100_000
 
 
 def assert_all_pass(seeds, capsys):
@@ -16,6 +16,11 @@ def assert_all_pass(seeds, capsys):
     return result.counts
 
 
+def test_a_few_lives_keep_the_five_rules_and_serve_again(capsys):
+    assert assert_all_pass(range(FEW_LIVES), capsys)["lives"] == FEW_LIVES
+
+
+@pytest.mark.integration
 def test_lives_keep_the_five_rules_and_serve_again(capsys):
     counts = assert_all_pass(range(LIVES), capsys)
     assert counts["lives"] == LIVES
@@ -29,6 +34,7 @@ def test_many_more_lives_do(capsys):
     assert assert_all_pass(range(LIVES, LIVES + MANY_LIVES), capsys)["lives"] == MANY_LIVES
 
 
+@pytest.mark.integration
 def test_a_seed_repeats_its_life():
     def story(seed):
         with search.wired() as wiring:
@@ -41,6 +47,7 @@ def test_a_seed_repeats_its_life():
     assert len({*first}) == len(first)
 
 
+@pytest.mark.integration
 def test_a_failure_is_shortened_to_the_events_that_cause_it(monkeypatch):
     (rule,) = mutants.the_home_does_not_stop_itself(monkeypatch.setattr)
     found = search.search(range(LIVES)).failures[0]
@@ -52,7 +59,7 @@ def test_a_failure_is_shortened_to_the_events_that_cause_it(monkeypatch):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("mutant", mutants.ALL, ids=lambda mutant: mutant.__name__)
-def test_the_lives_of_make_test_notice_that(mutant, monkeypatch, capsys):
+def test_the_lives_notice_that(mutant, monkeypatch, capsys):
     rules = mutant(monkeypatch.setattr)
     result = search.search(range(LIVES))
     assert rules & {failure.kind for failure in result.failures}, result.failures[:1]
