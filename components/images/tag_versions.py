@@ -50,6 +50,18 @@ def is_newer(image: str, other: str) -> bool:
     return is_same and bool(_newer(tag_of(other), [tag_of(image)]))
 
 
+def is_lower(image: str, other: str) -> bool:
+    """Whether ``image`` is an earlier version of ``other``, also across variants: ``16-alpine`` is
+    lower than ``17.2``. ``17`` is not, because it may mean any 17.x."""
+    tags = [_TAG.fullmatch(tag_of(it)) for it in (image, other)]
+    if not tags[0] or not tags[1] or untagged(familiar(image)) != untagged(familiar(other)):
+        return False
+    own, others = ([*map(int, tag[2].split("."))] for tag in tags if tag)
+    common = min(len(own), len(others))
+    is_same_series = tags[0][1].removesuffix("v") == tags[1][1].removesuffix("v")
+    return (is_same_series and own[:common] < others[:common]) or is_newer(other, image)
+
+
 def _newer(tag: str, tags: Iterable[str]) -> dict[str, tuple[int, ...]]:
     own = _parse(tag)
     return {

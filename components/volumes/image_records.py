@@ -1,0 +1,155 @@
+"""Reads and writes the phones' records of the images that ran on each volume."""
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from dataclasses import dataclass, replace
+
+from components.remote.engine_api import Engine
+from components.remote.scripts import run_script
+from components.remote.ssh import Host, PhoneError, connect
+from components.remote.swarm_api import name_of, nodes_by_id
+
+from . import image_history, in_swarm, on_phones, version_check, writers
+from .image_history import ImageRecord
+from .locating import MOVED
+from .version_check import Deployed, Planned, Verdict, Volume
+from .writers import OTHER_DATA
+
+SCRIPT = "image_record.sh"
+
+
+@dataclass(frozen=True, kw_only=True)
+class SwarmView:
+    """``homes`` are by volume. The ``managers`` keep the records of data without a home. Nobody
+    asks the phones that are ``down``, because each would cost a timeout."""
+
+    homes: Mapping[str, Sequence[str]]
+    deployed: Sequence[Deployed] = ()
+    managers: Sequence[str] = ()
+    down: Collection[str] = ()
+
+
+def view_of(manager: Engine) -> SwarmView:
+    """What the version check needs from the swarm."""
+    nodes = nodes_by_id(manager).values()
+    # A phone that has joined again has a second node.
+    alive = [it for it in nodes if it["Status"]["State"] != "down"]
+    return SwarmView(
+        homes=in_swarm.homes(manager),
+        deployed=writers.deployed(it["Spec"] for it in manager.get("/services")),
+        managers=sorted(name_of(it) for it in alive if it["Spec"]["Role"] == "manager"),
+        down={*map(name_of, nodes)} - {*map(name_of, alive)},
+    )
+
+
+class LabRecords:
+    """The records of a lab. It reads each phone at most once, and is not thread-safe."""
+
+    def __init__(self, hosts: Mapping[str, Host], view: SwarmView) -> None:
+        self.view = view
+        self._hosts = {name: host for name, host in hosts.items() if name not in view.down}
+        self._read: dict[str, dict[str, Volume]] = {}
+
+    def check(self, planned: Sequence[Planned], declared: Collection[str]) -> Verdict:
+        """Runs :func:`version_check.check` on what the phones have. Changes nothing."""
+        volumes = self.volumes({name for it in planned for name in it.mounts})
+        if any(it.is_empty and not _has_users(name, self.view) for name, it in volumes.items()):
+            # The volume that a service leaves may be on any phone.
+            self._ask(self._hosts)
+            others = {name for own in self._read.values() for name in own if MOVED not in name}
+            volumes = self.volumes({*others, *self.view.homes}) | volumes
+        return version_check.check(planned, self.view.deployed, volumes, declared)
+
+    def volumes(self, names: Collection[str]) -> dict[str, Volume]:
+        """Each volume as its home has it."""
+        self._ask(phone for name in names for phone in self._holders(name))
+        return {name: self._volume(name) for name in names}
+
+    def store(self, records: Mapping[str, ImageRecord]) -> None:
+        """Writes the records that have changed, by volume. Raises PhoneError."""
+        for phone, own in self._read.items():
+            changed = {
+                name: replace(own.get(name, Volume()), record=record)
+                for name, record in records.items()
+                if phone in self._holders(name) and (name in own or name.startswith(OTHER_DATA))
+                if own.get(name, Volume()).record != record
+            }
+            if changed:
+                texts = {name: image_history.dump(it.record) for name, it in changed.items()}
+                _write(self._hosts[phone], texts)
+                own.update(changed)
+
+    def _holders(self, name: str) -> Sequence[str]:
+        if name.startswith(OTHER_DATA):
+            return self.view.managers
+        # In a new swarm, only the volumes that are in use have a label.
+        return self.view.homes.get(name) or [it for it, own in self._read.items() if name in own]
+
+    def _volume(self, name: str) -> Volume:
+        holders = self._holders(name)
+        if found := [own[name] for it in holders if name in (own := self._read.get(it, {}))]:
+            return max(found, key=lambda it: (not it.is_empty, bool(it.record)))
+        if name.startswith(OTHER_DATA):
+            return Volume()
+        return Volume(is_reachable=False) if holders else Volume(is_empty=True)
+
+    def _ask(self, phones: Iterable[str]) -> None:
+        def ask(phone: str) -> dict[str, Volume] | None:
+            with suppress(PhoneError):
+                return read(self._hosts[phone])
+            return None
+
+        asked = sorted({*phones} & self._hosts.keys() - self._read.keys())
+        with ThreadPoolExecutor(on_phones.PARALLEL) as pool:
+            answers = list(pool.map(ask, asked))
+        for phone, answer in zip(asked, answers, strict=True):
+            if answer is None:
+                del self._hosts[phone]
+            else:
+                self._read[phone] = answer
+
+
+def record_deployed(manager: Engine, hosts: Mapping[str, Host]) -> None:
+    """Records the images that only the swarm knows of. Call it before services are removed, or
+    their volumes are saved. Raises PhoneError."""
+    view = view_of(manager)
+    records = LabRecords(hosts, view)
+    volumes = records.volumes([name for name in view.homes if _has_users(name, view)]).items()
+    records.store(
+        {key: version_check.observe(key, it.record, view.deployed) for key, it in volumes}
+    )
+
+
+def read(host: Host) -> dict[str, Volume]:
+    """The volumes and set-aside copies that a phone serves."""
+    return {
+        name: Volume(record=image_history.parse(text), is_empty=content == "empty")
+        for name, content, text in _list(host)
+    }
+
+
+def read_text(host: Host, volume: str) -> str:
+    """The volume's record as the phone stores it; empty if there is none."""
+    return next((text for name, _, text in _list(host) if name == volume), "")
+
+
+def write_text(host: Host, volume: str, text: str) -> None:
+    """Stores a result of :func:`read_text`. An empty or damaged one removes the record."""
+    record = image_history.parse(text)
+    _write(host, {volume: image_history.dump(record) if record else ""})
+
+
+def _has_users(volume: str, view: SwarmView) -> bool:
+    return any(volume in service.mounts for service in view.deployed)
+
+
+def _list(host: Host) -> list[list[str]]:
+    return [line.split(" ", 2) for line in on_phones.run(host, SCRIPT, "list").split("\n") if line]
+
+
+def _write(host: Host, texts: Mapping[str, str]) -> None:
+    # An image's name may contain a secret, so it is no argument.
+    lines = "\n".join(f"{name} {text}" for name, text in texts.items())
+    with connect(host) as session:
+        run_script(session, SCRIPT, "write", settings={"RECORDS": lines})

@@ -1,0 +1,244 @@
+"""Compares the services that are about to start with the images that ran on their data. Pure.
+
+Every service of a stack counts for every volume that the stack writes, because an application
+migrates its database without mounting the database's volume.
+"""
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+
+from .image_history import History, ImageRecord, ImageRun, Origin, is_same_repository
+
+
+@dataclass(frozen=True, kw_only=True)
+class Planned:
+    """A service as the files describe it. ``mounts`` has the target of each volume that it writes.
+
+    ``image`` is empty if it is built from source. If the lock file says that an `update` installed
+    it, ``update`` is that command's start time, and ``replaces`` the image before it.
+    """
+
+    service: str
+    image: str
+    mounts: Mapping[str, str] = field(default_factory=dict[str, str])
+    origin: Origin = Origin.FILES
+    update: int = 0
+    replaces: str = ""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Deployed:
+    """A service as the swarm has it. ``image`` is empty while `update` keeps the service stopped,
+    because its data may have been replaced since."""
+
+    service: str
+    stack: str
+    image: str
+    mounts: Mapping[str, str] = field(default_factory=dict[str, str])
+    is_running: bool = True
+
+
+@dataclass(frozen=True, kw_only=True)
+class Volume:
+    """A volume as its home has it."""
+
+    record: ImageRecord = field(default_factory=dict[str, History])
+    is_empty: bool = False
+    is_reachable: bool = True
+
+
+@dataclass(frozen=True, kw_only=True)
+class Downgrade:
+    """``image`` would start on data on which the ``later`` versions ran, oldest first."""
+
+    service: str
+    volume: str
+    image: str
+    later: Sequence[ImageRun]
+
+    @property
+    def blocks(self) -> bool:
+        """The user may not know of a version that no compose file has named."""
+        return any(run.origin is not Origin.FILES for run in self.later)
+
+
+@dataclass(frozen=True, kw_only=True)
+class Abandoned:
+    """The service would get the empty ``volume`` at ``target``, while its data stays in ``old``."""
+
+    service: str
+    volume: str
+    target: str
+    old: str
+    blocks = False
+
+
+@dataclass(frozen=True, kw_only=True)
+class Unverified:
+    """``image`` would be new on a volume whose record cannot be read. Swarm would start it
+    unchecked as soon as the home is back."""
+
+    service: str
+    volume: str
+    image: str
+    blocks = True
+
+
+Finding = Downgrade | Abandoned | Unverified
+
+
+@dataclass(frozen=True, kw_only=True)
+class Verdict:
+    """The records are by volume. Store ``admitted`` before the services start, or ``observed`` if
+    they must not."""
+
+    findings: Sequence[Finding]
+    observed: Mapping[str, ImageRecord]
+    admitted: Mapping[str, ImageRecord]
+
+    @property
+    def blocks(self) -> bool:
+        return any(finding.blocks for finding in self.findings)
+
+
+def check(
+    planned: Sequence[Planned],
+    deployed: Sequence[Deployed],
+    volumes: Mapping[str, Volume],
+    declared: Collection[str] = (),
+) -> Verdict:
+    """Checks the ``planned`` services of one stack.
+
+    ``deployed`` and ``volumes`` are those of the whole lab; a volume that is missing there is new.
+    ``declared`` names the services of the other stacks' files. Any other one may have been renamed.
+    """
+    declared = {*declared, *(it.service for it in planned)}
+    written = sorted({name for it in planned for name in it.mounts})
+    volumes = {**dict.fromkeys(written, Volume(is_empty=True)), **volumes}
+    findings: list[Finding] = []
+    observed: dict[str, ImageRecord] = {}
+    admitted: dict[str, ImageRecord] = {}
+    for name in written:
+        volume = volumes[name]
+        record = observe(name, volume.record, deployed)
+        former = {it.service: _former_names(it, planned, record, declared) for it in planned}
+        if not volume.is_empty:
+            findings += _downgrades(name, planned, record, former)
+        if volume.is_reachable:
+            observed[name], admitted[name] = record, _admit(name, planned, record, former)
+        else:
+            findings += _unverified(name, planned, record)
+    for service in planned:
+        findings += _abandoned(service, _last_mounts(service, deployed, volumes, declared), volumes)
+    return Verdict(findings=findings, observed=observed, admitted=admitted)
+
+
+def observe(volume: str, record: ImageRecord, deployed: Sequence[Deployed]) -> ImageRecord:
+    """The record with the changes that `up` did not make, such as an edit in Portainer, or Swarm's
+    own rollback."""
+    stacks = {it.stack for it in deployed if volume in it.mounts}
+    found = dict(record)
+    for service in (it for it in deployed if it.stack in stacks and it.image):
+        history = found.get(service.service, History(target=service.mounts.get(volume, "")))
+        # An older image that is scaled to zero has not touched the data.
+        if service.is_running or not history.after(service.image):
+            origin = Origin.MANUAL if history.runs else Origin.UNKNOWN
+            found[service.service] = history.with_run(ImageRun(image=service.image, origin=origin))
+    return found
+
+
+def _former_names(
+    service: Planned, planned: Sequence[Planned], record: ImageRecord, declared: Collection[str]
+) -> list[str]:
+    """The names under which the record may have the service, its present one last."""
+
+    def is_predecessor(history: History) -> bool:
+        # A renamed stack may run two versions of one image, each in its own service.
+        if successors := [it for it in planned if history.ends_with(it.image)]:
+            return service in successors
+        return any(is_same_repository(run.image, service.image) for run in history.runs)
+
+    renamed = [name for name in record if name not in declared and is_predecessor(record[name])]
+    return [name for name in (*renamed, service.service) if name in record]
+
+
+def _downgrades(
+    volume: str, planned: Sequence[Planned], record: ImageRecord, former: Mapping[str, list[str]]
+) -> Iterator[Downgrade]:
+    for it in planned:
+        if later := [run for name in former[it.service] for run in record[name].after(it.image)]:
+            yield Downgrade(service=it.service, volume=volume, image=it.image, later=later)
+
+
+def _unverified(
+    volume: str, planned: Sequence[Planned], record: ImageRecord
+) -> Iterator[Unverified]:
+    for it in planned:
+        is_deployed = record.get(it.service, History()).ends_with(it.image)
+        if it.image and volume in it.mounts and not is_deployed:
+            yield Unverified(service=it.service, volume=volume, image=it.image)
+
+
+def _admit(
+    volume: str, planned: Sequence[Planned], record: ImageRecord, former: Mapping[str, list[str]]
+) -> ImageRecord:
+    inherited = {name for names in former.values() for name in names}
+    found = {name: history for name, history in record.items() if name not in inherited}
+    for it in planned:
+        names = former[it.service]
+        runs = _runs_with(it, record[names[-1]] if names else History()) if it.image else ()
+        found[it.service] = History(runs=runs, target=it.mounts.get(volume, ""))
+    return found
+
+
+def _runs_with(service: Planned, history: History) -> tuple[ImageRun, ...]:
+    run = ImageRun(image=service.image, origin=service.origin, update=service.update)
+    *earlier, last = history.with_run(run).runs
+    if service.replaces and not earlier:
+        # The update is older than the record.
+        earlier = [ImageRun(image=service.replaces)]
+    if service.update or last.origin is Origin.UNKNOWN:
+        return (*earlier, run)
+    return (*earlier, replace(last, image=service.image))
+
+
+def _last_mounts(
+    service: Planned,
+    deployed: Sequence[Deployed],
+    volumes: Mapping[str, Volume],
+    declared: Collection[str],
+) -> Mapping[str, str]:
+    """The volumes that the service wrote until now, with their targets."""
+    for it in deployed:
+        if it.service == service.service:
+            return it.mounts
+    recorded = {
+        name: volume.record[service.service].target
+        for name, volume in volumes.items()
+        if service.service in volume.record
+    }
+    renamed = {
+        name: target
+        for it in deployed
+        if it.service not in declared and is_same_repository(it.image, service.image)
+        for name, target in it.mounts.items()
+    }
+    # These are guesses: the service may have left a volume long ago.
+    targets = service.mounts.values()
+    return {name: target for name, target in (recorded | renamed).items() if target in targets}
+
+
+def _abandoned(
+    service: Planned, before: Mapping[str, str], volumes: Mapping[str, Volume]
+) -> Iterator[Abandoned]:
+    left = {
+        target: name
+        for name, target in before.items()
+        if target and name not in service.mounts and name in volumes and not volumes[name].is_empty
+    }
+    # The target may change, too, as it does for PostgreSQL 18.
+    unmatched = [name for target, name in left.items() if target not in service.mounts.values()]
+    for name, target in service.mounts.items():
+        if volumes[name].is_empty and name not in before:
+            for old in [left[target]] if target in left else unmatched:
+                yield Abandoned(service=service.service, volume=name, target=target, old=old)

@@ -1,0 +1,95 @@
+"""Describes services for the version check, from the lab's files and from Docker's specs. Pure."""
+
+from collections.abc import Iterable, Mapping
+from dataclasses import replace
+
+from components.compose import Service, StackSpec, storage
+from components.compose.identifiers import NAMESPACE_LABEL
+from components.images import image_lock, tag_versions
+from components.images.lock_file import StackLock
+from components.services.docker_spec import Spec
+from components.services.updating import STOPPED_LABEL
+
+from .image_history import Origin
+from .version_check import Deployed, Planned
+
+# This prefix and a stack's name stand for all its data without a home, such as folders of the phone
+# and NFS. No volume's name can begin with it.
+OTHER_DATA = "@"
+# See adoption.idle_service.
+_NO_IMAGE = "none"
+
+
+def has_data(spec: StackSpec) -> bool:
+    """Whether the stack writes anything that outlives a task."""
+    return any(it.mounts for it in planned(spec, {}, StackLock()))
+
+
+def planned(spec: StackSpec, images: Mapping[str, str], lock: StackLock) -> list[Planned]:
+    """``images`` has the reference of each service that is not built, by its name in Swarm."""
+    found: list[Planned] = []
+    for key, service in spec.services.items():
+        name, mounts = f"{spec.name}_{key}", _written_data(spec.name, service)
+        if not _is_filler(name, {it.source: it.target for it in service.mounts}):
+            plain = Planned(service=name, image=images.get(name, ""), mounts=mounts)
+            found.append(_with_origin(plain, service.image, lock))
+    return found
+
+
+def deployed(specs: Iterable[Spec]) -> list[Deployed]:
+    """Leaves out placeholders, and services of no stack."""
+    found: list[Deployed] = []
+    for spec in specs:
+        labels: Mapping[str, str] = spec.get("Labels") or {}
+        container: Spec = spec["TaskTemplate"].get("ContainerSpec") or {}
+        image, stack = container.get("Image", _NO_IMAGE), labels.get(NAMESPACE_LABEL)
+        mounts = written_volumes(container)
+        if stack and image != _NO_IMAGE and not _is_filler(spec["Name"], mounts):
+            service = Deployed(
+                service=spec["Name"],
+                stack=stack,
+                image="" if STOPPED_LABEL in labels else image,
+                mounts={**mounts, OTHER_DATA + stack: ""},
+                is_running=spec["Mode"].get("Replicated", {}).get("Replicas") != 0,
+            )
+            found.append(service)
+    return found
+
+
+def written_volumes(container: Spec) -> dict[str, str]:
+    """The target of each named volume that a ``ContainerSpec`` may write."""
+    mounts: list[Spec] = container.get("Mounts") or []
+    return {
+        it["Source"]: it["Target"]
+        for it in mounts
+        if it["Type"] == "volume" and it.get("Source") and not it.get("ReadOnly")
+    }
+
+
+def _is_filler(service: str, mounts: Mapping[str, str]) -> bool:
+    """The helper of compose/translation/filler.py only unpacks the user's own files."""
+    return mounts == {service: "/volume"}
+
+
+def _written_data(stack: str, service: Service) -> dict[str, str]:
+    found: dict[str, str] = {}
+    for mount in (it for it in service.mounts if not it.read_only):
+        is_remote = storage.is_remote(mount.volume_driver, mount.volume_driver_options)
+        if mount.source in service.pinned_volumes:
+            found[mount.source] = mount.target
+        elif is_remote or storage.is_local_data(mount):
+            found[OTHER_DATA + stack] = ""
+    return found
+
+
+def _with_origin(service: Planned, written: str, lock: StackLock) -> Planned:
+    for update in filter(None, (lock.update, lock.last_update)):
+        old, new = update.old.get(service.service), update.new.get(service.service)
+        if old and new and old.digest != new.digest and new.reference() == service.image:
+            return replace(
+                service, origin=Origin.UPDATE, update=update.began, replaces=old.reference()
+            )
+    # The lock file keeps the versions of earlier updates, but not their details.
+    if image_lock.find(lock.images, written) and tag_versions.is_lower(written, service.image):
+        return replace(service, origin=Origin.UPDATE)
+    return service

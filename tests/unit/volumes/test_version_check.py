@@ -1,0 +1,266 @@
+"""No image starts unasked on data that a later one wrote, and no service leaves its data unseen."""
+
+from dataclasses import replace
+
+import pytest
+
+from components.volumes import image_history
+from components.volumes.image_history import MAX_RUNS, History, ImageRun, Origin
+from components.volumes.version_check import (
+    Abandoned,
+    Deployed,
+    Downgrade,
+    Planned,
+    Unverified,
+    Volume,
+    check,
+    observe,
+)
+
+DATA = {"data": "/data"}
+OLD, NEW, NEWER = "app:1.0@sha256:a", "app:1.2@sha256:b", "app:1.3@sha256:c"
+
+
+def run(image, origin=Origin.FILES, update=0):
+    return ImageRun(image=image, origin=origin, update=update)
+
+
+def history(*runs, target="/data"):
+    return History(runs=tuple(run(it) if isinstance(it, str) else it for it in runs), target=target)
+
+
+def ran(*runs, **more):
+    return {"data": Volume(record={"x_web": history(*runs)}, **more)}
+
+
+def plan(image, service="x_web", mounts=DATA, **more):
+    return Planned(service=service, image=image, mounts=mounts, **more)
+
+
+def live(image, service="x_web", mounts=DATA, **more):
+    return Deployed(service=service, stack=service[0], image=image, mounts=mounts, **more)
+
+
+def downgrade(image, *later, service="x_web"):
+    return Downgrade(service=service, volume="data", image=image, later=[*later])
+
+
+UPDATED = run(NEW, Origin.UPDATE, 7)
+
+
+@pytest.mark.parametrize("deployed", [[], [live(NEW)], [live("")], [live(OLD, is_running=False)]])
+@pytest.mark.parametrize("image", [OLD, "app:1.0@sha256:f", "app:1.1@sha256:d", "app:0-alpine"])
+def test_files_that_undo_an_update_stop_the_stack(image, deployed):
+    verdict = check([plan(image)], deployed, ran(OLD, UPDATED))
+    (finding,) = verdict.findings
+    assert replace(finding, later=finding.later[-1:]) == downgrade(image, UPDATED)
+    assert verdict.blocks
+    assert verdict.observed == {"data": {"x_web": history(OLD, UPDATED)}}
+
+
+@pytest.mark.parametrize(
+    "image",
+    [NEW, NEWER, "app:1.2", "app:0.9@sha256:b", "app:1.2@sha256:f", "app:1", "app", "db:1.0", ""],
+)
+def test_an_image_that_is_not_known_to_be_older_starts(image):
+    verdict = check([plan(image)], [live(NEW)], ran(OLD, UPDATED))
+    assert (verdict.findings, verdict.blocks) == ([], False)
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "wanted", "stops"),
+    [
+        ("app:latest@sha256:a", "app:latest@sha256:b", "app:latest@sha256:a", True),
+        ("app:latest@sha256:a", "app:latest@sha256:b", "app:latest@sha256:c", False),
+        ("app:stable@sha256:a", "app:edge@sha256:b", "app:stable@sha256:c", True),
+        (OLD, "fork:0.1@sha256:b", OLD, True),
+        (NEW, OLD, NEW, False),
+        ("app:0", "app:v1.10", "app:1.9", True),
+        ("app:0", "app:1.2-ls9", "app:1.2-ls8", True),
+        ("app:0", "app:build-9", "app:8", False),
+    ],
+)
+def test_tags_decide_what_is_older_and_otherwise_the_order_of_the_runs(old, new, wanted, stops):
+    assert check([plan(wanted)], [], ran(old, run(new, Origin.UPDATE))).blocks is stops
+
+
+def test_a_lower_tag_in_the_files_is_reported_once_and_does_not_stop():
+    verdict = check([plan(OLD)], [live(NEW)], ran(OLD, NEW))
+    assert (verdict.findings, verdict.blocks) == ([downgrade(OLD, run(NEW))], False)
+    assert verdict.admitted == {"data": {"x_web": history(OLD)}}
+
+
+def test_an_update_stays_protected_after_a_later_edit_of_the_files():
+    volumes = ran(OLD, UPDATED, NEWER)
+    assert check([plan(OLD)], [], volumes).blocks
+    verdict = check([plan(NEW)], [], volumes)
+    assert not verdict.blocks
+    assert verdict.admitted["data"]["x_web"] == history(OLD, UPDATED)
+
+
+@pytest.mark.parametrize("is_running", [True, False])
+def test_an_image_from_portainer_stops_the_stack_and_is_recorded(is_running):
+    verdict = check([plan(OLD)], [live("app:1.2", is_running=is_running)], ran(OLD))
+    assert verdict.blocks
+    assert verdict.observed["data"]["x_web"] == history(OLD, run("app:1.2", Origin.MANUAL))
+
+
+def test_a_kept_image_from_portainer_gets_its_digest_and_stays_protected():
+    verdict = check([plan(NEW)], [live("app:1.2")], ran(OLD))
+    assert verdict.admitted["data"]["x_web"] == history(OLD, run(NEW, Origin.MANUAL))
+
+
+@pytest.mark.parametrize("image", [OLD, NEW])
+def test_after_swarms_rollback_the_files_may_name_either_version(image):
+    assert not check([plan(image)], [live(OLD)], ran(OLD, NEW)).findings
+
+
+def test_without_a_record_the_running_version_counts():
+    verdict = check([plan(OLD)], [live(NEW)], {"data": Volume()})
+    assert verdict.blocks
+    assert verdict.observed["data"]["x_web"] == history(run(NEW, Origin.UNKNOWN))
+    agreed = check([plan(NEW)], [live(NEW)], {"data": Volume()})
+    assert agreed.admitted["data"]["x_web"] == history(NEW)
+
+
+@pytest.mark.parametrize(
+    ("before", "deployed", "earlier"),
+    [((), [live(NEW)], [OLD]), ((NEW,), [], [OLD]), (("app:0", OLD), [], ["app:0", OLD])],
+)
+def test_an_update_is_recorded_with_the_image_before_it(before, deployed, earlier):
+    updated = plan(NEW, origin=Origin.UPDATE, update=7, replaces=OLD)
+    verdict = check([updated], deployed, ran(*before))
+    assert verdict.admitted["data"]["x_web"] == history(*earlier, UPDATED)
+
+
+def test_an_application_counts_for_the_volume_of_its_database():
+    deployed = [live("db:1", "x_db"), live(NEW, mounts={}), live(NEWER, "y_web", {"own": "/data"})]
+    verdict = check([plan("db:1", "x_db"), plan(OLD, mounts={})], deployed, {"data": Volume()})
+    assert verdict.findings == [downgrade(OLD, run(NEW, Origin.UNKNOWN))]
+    assert verdict.observed["data"]["x_web"].target == ""
+    assert verdict.admitted == {"data": {"x_db": history("db:1"), "x_web": history(OLD, target="")}}
+
+
+def test_a_service_on_a_different_volume_says_nothing_of_this_one():
+    assert observe("data", {}, [live(NEW, mounts={"new": "/data"})]) == {}
+
+
+@pytest.mark.parametrize("volumes", [{}, ran(OLD, UPDATED, is_empty=True)])
+def test_any_version_starts_on_an_empty_volume(volumes):
+    verdict = check([plan(OLD)], [live(NEW)], volumes)
+    assert (verdict.findings, verdict.admitted) == ([], {"data": {"x_web": history(OLD)}})
+
+
+def test_each_volume_is_checked():
+    volumes = {"a": Volume(), **ran(OLD, UPDATED), "z": Volume()}
+    verdict = check([plan(OLD, mounts={"a": "/a", **DATA, "z": "/z"})], [], volumes)
+    assert verdict.findings == [downgrade(OLD, UPDATED)]
+    assert [*verdict.admitted] == [*volumes]
+
+
+def test_a_renamed_service_inherits_the_history():
+    volumes = ran(OLD, UPDATED)
+    assert check([plan(OLD, "y_web")], [], volumes).blocks
+    verdict = check([plan(NEW, "y_web")], [], volumes)
+    assert verdict.admitted == {"data": {"y_web": history(OLD, UPDATED)}}
+
+
+def test_a_service_that_gets_its_old_name_back_meets_the_versions_of_both_names():
+    volumes = {"data": Volume(record={"x_web": history("app:0", OLD), "y_web": history(UPDATED)})}
+    verdict = check([plan(OLD)], [], volumes)
+    assert verdict.blocks
+    assert verdict.admitted == {"data": {"x_web": history("app:0", OLD)}}
+
+
+@pytest.mark.parametrize(("image", "declared"), [(OLD, ["x_web"]), ("db:1", [])])
+def test_a_second_service_on_a_volume_has_its_own_history(image, declared):
+    verdict = check([plan(image, "y_web")], [], ran(UPDATED), declared)
+    assert not verdict.findings
+    assert verdict.admitted == {"data": {"x_web": history(UPDATED), "y_web": history(image)}}
+
+
+@pytest.mark.parametrize("first", [plan(NEW, "y_web"), plan(NEWER)])
+def test_a_stack_may_run_two_versions_of_one_image(first):
+    assert not check([first, plan(OLD, "y_tool")], [], ran(UPDATED)).findings
+
+
+def test_a_built_service_has_no_versions():
+    assert check([plan("")], [live(NEW)], ran(OLD)).admitted == {"data": {"x_web": history()}}
+
+
+@pytest.mark.parametrize("deployed", [[], [live(OLD)]])
+def test_no_new_image_is_sent_to_a_volume_that_cannot_be_read(deployed):
+    verdict = check([plan(NEW)], deployed, {"data": Volume(is_reachable=False)})
+    assert verdict.findings == [Unverified(service="x_web", volume="data", image=NEW)]
+    assert (verdict.blocks, verdict.observed, verdict.admitted) == (True, {}, {})
+
+
+def test_a_home_that_is_off_blocks_nothing_else():
+    planned = [plan(OLD), plan("", "x_built"), plan("tool:1", "x_tool", {})]
+    assert not check(planned, [live(OLD)], {"data": Volume(is_reachable=False)}).findings
+
+
+def test_a_home_that_is_off_does_not_hide_an_older_application():
+    planned, deployed = [plan("db:1", "x_db"), plan(OLD, mounts={})], [live("db:1", "x_db")]
+    volumes = {"data": Volume(is_reachable=False)}
+    assert check(planned, [*deployed, live(NEW, mounts={})], volumes).blocks
+
+
+@pytest.mark.parametrize(
+    ("service", "target", "deployed"),
+    [
+        ("x_web", "/data", [live("db:1", "x_db", {}), live(OLD)]),
+        ("x_web", "/elsewhere", [live(OLD)]),
+        ("x_web", "/data", []),
+        ("y_web", "/data", [live(OLD)]),
+    ],
+    ids=["renamed volume", "new target", "after down", "renamed stack"],
+)
+def test_leaving_a_filled_volume_for_an_empty_one_is_reported(service, target, deployed):
+    verdict = check([plan(OLD, service, {"new": target})], deployed, ran(OLD))
+    assert verdict.findings == [Abandoned(service=service, volume="new", target=target, old="data")]
+    assert verdict.findings[0].blocks is False
+
+
+@pytest.mark.parametrize(
+    ("mounts", "deployed", "volumes"),
+    [
+        ({"new": "/data"}, [live(OLD)], ran(OLD, is_empty=True)),
+        ({"new": "/data"}, [live(OLD)], {}),
+        ({"new": "/data"}, [live(OLD)], {**ran(OLD), "new": Volume()}),
+        ({"new": "/data", "data": "/old"}, [live(OLD)], ran(OLD)),
+        ({"new": "/new"}, [live(OLD, mounts={**DATA, "new": "/new"})], ran(OLD)),
+        ({"new": "/data"}, [live(OLD, mounts={"@x": ""})], {**ran(OLD), "@x": Volume()}),
+        ({"new": "/cache"}, [], ran(OLD)),
+        ({"new": "/data"}, [live("db:1", "z_db"), live(OLD, "y_web")], {"data": Volume()}),
+    ],
+)
+def test_other_changes_of_volumes_are_not_reported(mounts, deployed, volumes):
+    assert not check([plan(OLD, mounts=mounts)], deployed, volumes, ["y_web"]).findings
+
+
+def test_each_renamed_volume_is_paired_with_its_own_old_name():
+    planned = plan(OLD, mounts={"a2": "/a", "b2": "/b", "cache": "/cache"})
+    deployed = live(OLD, mounts={"a": "/a", "b": "/b"})
+    findings = check([planned], [deployed], {"a": Volume(), "b": Volume()}).findings
+    assert [(it.old, it.volume) for it in findings] == [("a", "a2"), ("b", "b2")]
+
+
+def test_a_record_keeps_only_its_last_runs():
+    images = [f"app:{number}" for number in range(MAX_RUNS + 1)]
+    assert history(*images[:-1]).with_run(run(images[-1])) == history(*images[1:])
+
+
+def test_the_stored_form_of_a_record_stays_readable():
+    text = (
+        '{"services":{"x_web":{"runs":[{"image":"app:1.2@sha256:b","origin":"update","update":7}],'
+        '"target":"/d\\u00e4ta"}}}'
+    )
+    record = {"x_web": history(UPDATED, target="/däta")}
+    assert (image_history.parse(text), image_history.dump(record)) == (record, text)
+    assert [*Origin] == ["files", "update", "manual", "unknown"]
+
+
+@pytest.mark.parametrize("text", ["", "\0", "[]", "{}", '{"services":1}', '{"services":{"a":{}}}'])
+def test_a_damaged_record_counts_as_missing(text):
+    assert image_history.parse(text) == {}
