@@ -293,7 +293,7 @@ def _backup(written: Document) -> Iterator[ConfigProblem]:
 def _secrets(written: Document, encrypted: Collection[str] | None) -> Iterator[ConfigProblem]:
     password = written.text("secrets", PORTAINER_PASSWORD)
     if password:
-        wrong = fields.too_short_for_portainer(SecretStr(password))
+        wrong = fields.portainer_password_mistake(SecretStr(password))
         if wrong is not None:
             yield ConfigProblem(path=("secrets", PORTAINER_PASSWORD), text=wrong)
     for key in SECRET_KEYS:

@@ -359,9 +359,12 @@ def _not_empty(secret: SecretStr) -> SecretStr:
     return secret
 
 
-def too_short_for_portainer(secret: SecretStr) -> str | None:
+def portainer_password_mistake(secret: SecretStr) -> str | None:
     """The mistake in the password of Portainer's first user, or ``None``."""
     value = secret.get_secret_value()
+    # bcrypt's limit. Portainer hashes the password at each start, and fails with a longer one.
+    if (size := len(value.encode())) > 72:
+        return f"has {size} bytes, but Portainer takes at most 72; write a shorter password"
     if len(value) >= 12:
         return None
     return f"has {_characters(value)}, but Portainer needs at least 12; write a longer password"

@@ -688,6 +688,13 @@ LAB: dict[str, tuple[dict[str, Any], str]] = {
         {"secrets/postgres-password": "x"},
         f"secrets.postgres-password: {NAME_OF_VARIABLE}",
     ),
+    "password too long for Portainer": (
+        {"secrets/PORTAINER_ADMIN_PASSWORD": "ü" * 37},
+        (
+            "secrets.PORTAINER_ADMIN_PASSWORD: has 74 bytes, but Portainer takes at most 72; "
+            "write a shorter password"
+        ),
+    ),
     "password too short for Portainer": (
         {"secrets/PORTAINER_ADMIN_PASSWORD": "elevenchars"},
         (
