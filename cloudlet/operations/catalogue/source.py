@@ -3,7 +3,6 @@
 import json
 import re
 import tarfile
-import urllib.request
 import zlib
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
@@ -16,6 +15,7 @@ from cloudlet.operations import plain_file
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import own_values
 from cloudlet.operations.pulumi_cli import PulumiStack
+from cloudlet.toolchain import web
 from cloudlet.toolchain.layout import Layout
 from components.config.fields import from_root
 from components.remote.reasons import reason
@@ -86,7 +86,7 @@ def _templates(files: Mapping[str, bytes]) -> dict[str, dict[str, str]]:
 def _files(place: str, root: Path) -> Iterator[tuple[str, bytes]]:
     """Reads the files without following links, because a link may lead to a file of the user."""
     if place.startswith(("http://", "https://")):
-        with urllib.request.urlopen(place, timeout=_SECONDS) as answer:  # noqa: S310  see above
+        with web.get(place, _SECONDS) as answer:
             yield from _unpacked(answer)
     elif (path := from_root(root, place).resolve()).is_dir():
         for file in (path / LICENSE, *path.glob("blueprints/*/*")):
@@ -107,6 +107,9 @@ def _unpacked(stream: IO[bytes]) -> Iterator[tuple[str, bytes]]:
             wanted = _WANTED.fullmatch(member.name)
             if wanted and member.isfile() and (file := archive.extractfile(member)):
                 yield wanted[1], _content(wanted[1], file)
+        # tarfile takes an incomplete header for the empty block that ends an archive.
+        if archive.fileobj.tell() != archive.offset + tarfile.BLOCKSIZE:
+            raise EOFError("its archive is incomplete")
 
 
 def _content(name: str, file: IO[bytes]) -> bytes:

@@ -3,6 +3,7 @@
 import socket
 import tarfile
 import threading
+from contextlib import suppress
 from functools import partial
 from http.server import HTTPServer, SimpleHTTPRequestHandler
 
@@ -21,6 +22,13 @@ class GitHub(SimpleHTTPRequestHandler):
     """It redirects a request for an archive, as github.com does."""
 
     def do_GET(self):
+        if self.path == "/busy":
+            if not hasattr(self.server, "has_refused"):
+                self.server.has_refused = True
+                self.send_response(429)
+                self.send_header("Retry-After", "0")
+                return self.end_headers()
+            self.path = f"/{ARCHIVE}"
         if self.path != f"/{ARCHIVE}":
             return super().do_GET()
         self.send_response(302)
@@ -53,7 +61,7 @@ def address(templates, monkeypatch):
         server.shutdown()
 
 
-@pytest.mark.parametrize("place", ["templates", "templates.tar.gz", f"{{}}/{ARCHIVE}"])
+@pytest.mark.parametrize("place", ["templates", "templates.tar.gz", f"{{}}/{ARCHIVE}", "{}/busy"])
 def test_every_kind_of_place_gives_the_templates_and_no_linked_file(address, tmp_path, place):
     lab = FileLab.at(tmp_path, catalogue=place.format(address))
     assert [*source.read(lab, tmp_path).templates] == [
@@ -105,3 +113,14 @@ def test_a_server_that_is_off_gives_the_plain_cause(tmp_path, monkeypatch):
         lab = FileLab.at(tmp_path, catalogue=f"http://127.0.0.1:{closed.getsockname()[1]}/a.tgz")
         with pytest.raises(OperationError, match=r"a\.tgz: \[Errno \d+\] Connection refused\. "):
             source.read(lab, tmp_path)
+
+
+def test_a_broken_download_never_gives_a_part_of_the_catalogue(address, tmp_path):
+    whole = (tmp_path / "templates.tar.gz").read_bytes()
+    lab = FileLab.at(tmp_path, catalogue=f"{address}/cut")
+    results = []
+    for size in range(len(whole), 0, -20):
+        (tmp_path / "cut").write_bytes(whole[:size])
+        with suppress(OperationError):
+            results.append(source.read(lab, tmp_path))
+    assert results == [results[0]] * len(results)
