@@ -8,7 +8,7 @@ from pathlib import Path
 from subprocess import PIPE, Popen
 from threading import Thread
 
-from cloudlet.simulator import commands, engine, system, topology
+from cloudlet.simulator import commands, engine, errors, system, topology
 from cloudlet.toolchain import build, download
 from cloudlet.toolchain.layout import Layout
 from components.project import folder, hints
@@ -22,8 +22,7 @@ _UNTIL_EOF = 'exec 3<&0; (read -r _ <&3; kill 0) >/dev/null 2>&1 & exec "$@" </d
 def install(layout: Layout, simulated: Path | None) -> bool:
     """Returns whether it worked. `simulated` is the dev lab's file, if its phones may start."""
     may_sudo = simulated and os.geteuid() and shutil.which("sudo")
-    # Without internet, the simulator makes its base image itself, as root.
-    if may_sudo and not (engine.LocalDaemon(log=print).find() and download.reachable(layout)):
+    if may_sudo and _needs_root(layout):
         system.ask_for_password("the simulator")
     steps = 3 if folder.is_checkout(layout.root) else 2  # bootstrap.sh has the first one
     meanwhile = ", and meanwhile Docker and the simulated phones" if simulated else ""
@@ -49,3 +48,12 @@ def install(layout: Layout, simulated: Path | None) -> bool:
             print(f"step {steps} of {steps}: the swarm and its stacks", flush=True)
     signal.signal(signal.SIGINT, before)
     return not it.returncode
+
+
+def _needs_root(layout: Layout) -> bool:
+    """Without internet, the simulator makes its base image itself, as root."""
+    try:
+        return not (engine.LocalDaemon(log=print).find() and download.reachable(layout))
+    except errors.LabError:
+        # sudo has refused already. The simulator reports that, with the next steps.
+        return False

@@ -9,14 +9,14 @@ from threading import Lock
 
 from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.errors import LabError
+from cloudlet.simulator.pulling import pull, pulled_tag
 from cloudlet.simulator.system import Log
 
 OFFICIAL = "debian:trixie-slim"
-OWN = "cloudlet-lab/debian:trixie-slim"
+OWN = pulled_tag(OFFICIAL)
 SUITE = "trixie"
 # mmdebstrap checks Debian's packages with these keys, which Ubuntu does not install.
 KEYRING = "/usr/share/keyrings/debian-archive-keyring.gpg"
-_PULL_SECONDS = 90
 # Docker believes that an imported image is for its own processor.
 _PLATFORMS = {"armhf": ("--platform=linux/arm/v7",), "arm64": ("--platform=linux/arm64",)}
 # As in Debian's slim image. These files are a third of the base, which each phone pulls.
@@ -33,13 +33,9 @@ def ensure_base(docker: DockerCli, log: Log) -> str:
         for reference in (OFFICIAL, OWN):
             if docker.has_image(reference):
                 return reference
-        log(f"base image: pulling {OFFICIAL}")
-        pulled = docker.try_run("pull", "--quiet", OFFICIAL, timeout=_PULL_SECONDS)
-        if pulled.ok:
-            docker.run("tag", OFFICIAL, OWN)
-            docker.run("rmi", OFFICIAL)
+        if pull(docker, OFFICIAL, log):
             return OWN
-        log("base image: cannot pull it here, so mmdebstrap builds it (about 20 s)")
+        log("base image: mmdebstrap builds it instead (about 20 s)")
         bootstrap(docker, log)
         return OWN
 

@@ -5,7 +5,7 @@ from collections.abc import Generator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
-from cloudlet.simulator import kinds
+from cloudlet.simulator import kinds, preflight
 from cloudlet.simulator.engine import LocalDaemon
 from cloudlet.simulator.images import IMAGES
 from cloudlet.simulator.images.needed import needed_by
@@ -27,6 +27,12 @@ def locked(lab: SimulatedLab) -> Generator[Lifecycle]:
     """Commands that change a lab wait for each other, because all labs share images and engine."""
     with exclusive(STATE / "lab.lock", lambda: log("waiting for another lab command to end")):
         yield Lifecycle(lab=lab, engine=LocalDaemon(log=log), log=log)
+
+
+def check(lab: SimulatedLab) -> None:
+    """Raises UnsupportedError if this computer cannot run simulated phones."""
+    with locked(lab) as lifecycle:
+        preflight.capabilities(preflight.engine(lifecycle.engine))
 
 
 def up(

@@ -72,6 +72,9 @@ class DockerCli:
         names = ("http_proxy", "https_proxy", "no_proxy")
         return [f"{name}={value}" for name in names if (value := self.system.environment(name))]
 
+    def architecture(self) -> str:
+        return self.run("version", "--format={{.Server.Arch}}").strip()
+
     def has_image(self, reference: str) -> bool:
         return self.try_run("image", "inspect", "--format={{.Id}}", reference).ok
 

@@ -19,6 +19,7 @@ from cloudlet.simulator import (
     machine_images,
     newer_docker,
     ports,
+    preflight,
     registry,
     slowness,
     ssh,
@@ -65,10 +66,9 @@ class Lifecycle:
         """
         kind_of = dict(wanted_kinds or {})
         wanted = self.lab.phones(count)
-        for name in kind_of:
-            if self.lab.phone_named(name) not in wanted:
-                raise LabError(f"--kind {name}: the lab has only {count} phones")
-        docker = self.engine.ensure()
+        if extra := [name for name in kind_of if self.lab.phone_named(name) not in wanted]:
+            raise LabError(f"--kind {extra[0]}: the lab has only {count} phones")
+        docker = preflight.engine(self.engine)
         if blank:
             self._remove(docker, keep_images=True)
         if other := self._other_folder(docker):
@@ -88,6 +88,10 @@ class Lifecycle:
         self._require_ports(docker, off, *([REGISTRY_PUSH_PORT] if registry_off else []))
         self._ensure_network(docker)
         new = [each for each in off if each.container not in there]
+        capabilities = preflight.capabilities(docker) if new else ()
+        # A closed lab is a test's, and shares the registry's storage with a lab that may run.
+        if not there and not closed:
+            registry.retry_pulls(docker, self.log, images)
         with ThreadPoolExecutor(1) as meanwhile:
             built = meanwhile.submit(registry.prepare, docker, self.log, images)
             if new:
@@ -102,7 +106,7 @@ class Lifecycle:
         if off:
             self.log(f"starting {', '.join(each.name for each in off)}")
             if new:
-                self._create(docker, new, kind_of)
+                self._create(docker, new, kind_of, capabilities)
             old = [each.container for each in off if each not in new]
             _for_each_phone(old, lambda container: docker.run("start", container))
             _for_each_phone(off, lambda phone: self._wait(docker, phone))
@@ -181,7 +185,7 @@ class Lifecycle:
         docker.run("rm", "--force", "--volumes", phone.container)
         docker.run("volume", "rm", "--force", phone.volume)
         self._require_ports(docker, [phone])
-        self._create(docker, [phone], {phone.name: kind})
+        self._create(docker, [phone], {phone.name: kind}, preflight.capabilities(docker))
         self._wait(docker, phone)
 
     @property
@@ -277,10 +281,13 @@ class Lifecycle:
         )
 
     def _create(
-        self, docker: DockerCli, phones: list[SimulatedPhone], kind_of: Mapping[str, Kind]
+        self,
+        docker: DockerCli,
+        phones: list[SimulatedPhone],
+        kind_of: Mapping[str, Kind],
+        capabilities: Sequence[str],
     ) -> None:
         image = machine_images.ensure_phone(docker, self.log)
-        capabilities = _capabilities(docker, image)
         modules = docker.system.exists(arguments.MODULES)
         newer = any(kind_of.get(phone.name, Kind()).has_newer_docker for phone in phones)
         engine = newer_docker.ensure(docker, self.log) if newer else None
@@ -349,16 +356,6 @@ class Lifecycle:
             for tag in (machine_images.phone_tag(), machine_images.registry_tag()):
                 machine_images.save(docker, self.log, tag)
             registry.remove_images(docker, self.log)
-
-
-def _capabilities(docker: DockerCli, image: str) -> Sequence[str]:
-    trouble = ""
-    for capabilities in arguments.CAPABILITIES:
-        probed = docker.try_run(*arguments.probe(image, capabilities))
-        if probed.ok:
-            return capabilities
-        trouble = probed.last_line
-    raise LabError(f"Docker on this computer cannot run a simulated phone: {trouble}")
 
 
 def _has_booted(docker: DockerCli, phone: SimulatedPhone) -> bool:

@@ -33,7 +33,7 @@ def ensure(docker: DockerCli, log: Log) -> Path:
     part, scratch = CACHE / "part", CACHE / "scratch"
     part.mkdir(parents=True, exist_ok=True)
     settings = {
-        **environment(docker.run("version", "--format={{.Server.Arch}}").strip()),
+        **environment(docker.architecture()),
         # Sources and compiled packages are gigabytes, and nobody needs them afterwards.
         "GOMODCACHE": str(scratch / "modules"),
         "GOCACHE": str(scratch / "compiled"),

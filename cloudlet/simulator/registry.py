@@ -10,11 +10,13 @@ import time
 from collections.abc import Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 
-from cloudlet.simulator import machine_images
+from cloudlet.simulator import base, machine_images
 from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.images import build
+from cloudlet.simulator.images.building import pullable
 from cloudlet.simulator.images.catalogue import SHOP, Image
+from cloudlet.simulator.pulling import pull_all, pulled_tag
 from cloudlet.simulator.system import STATE, Log
 from cloudlet.simulator.topology import REGISTRY_PUSH_PORT, SimulatedLab
 from components.images.media_types import ACCEPT
@@ -32,22 +34,51 @@ def prepare(docker: DockerCli, log: Log, images: Sequence[Image]) -> None:
         build(log, docker, new)
 
 
+def retry_pulls(docker: DockerCli, log: Log, images: Sequence[Image]) -> None:
+    """Pulls the originals of the stand-ins, which the next `fill` then replaces.
+
+    Only for blank phones: an original, such as PostgreSQL, may not read its stand-in's data.
+    """
+    recorded = _recorded()
+    if replaced := [each for each in images if recorded.get(each.reference)]:
+        for reference in pull_all(docker, pullable(replaced, docker.architecture()), log):
+            del recorded[reference]
+        _record(recorded)
+
+
 def fill(docker: DockerCli, lab: SimulatedLab, log: Log, images: Sequence[Image]) -> None:
     """Fills the registry with the images. It is quick if all are there."""
     wait_until_ready(lab)
     there = _recorded()
-    there -= set(missing(lab, there))
+    for reference in missing(lab, there):
+        del there[reference]
     if new := [each for each in images if each.reference not in there]:
         built = build(log, docker, new)
         put(docker, lab, built, log)
-        references = sorted({*there, *built})
-        _RECORD.write_text(json.dumps({"made_of": _made_of(), "references": references}))
+        _record(there | {each: not _is_original(each, tag) for each, tag in built.items()})
 
 
-def _recorded() -> set[str]:
-    """The images that were put into the registry, if their files have not changed."""
-    record = json.loads(_RECORD.read_text()) if _RECORD.exists() else {}
-    return set(record["references"]) if record.get("made_of") == _made_of() else set()
+def stand_ins() -> set[str]:
+    """The public references under which the registry has a stand-in."""
+    return {reference for reference, is_stand_in in _recorded().items() if is_stand_in}
+
+
+def _is_original(reference: str, tag: str) -> bool:
+    return tag in (pulled_tag(reference), base.OFFICIAL)
+
+
+def _recorded() -> dict[str, bool]:
+    """For each image that was put into the registry, whether it is a stand-in. Empty if the
+    images' files have changed."""
+    try:
+        record = json.loads(_RECORD.read_bytes())
+    except (FileNotFoundError, ValueError):
+        return {}
+    return record["is_stand_in"] if record["made_of"] == _made_of() else {}
+
+
+def _record(images: Mapping[str, bool]) -> None:
+    _RECORD.write_text(json.dumps({"made_of": _made_of(), "is_stand_in": images}))
 
 
 def _made_of() -> str:
@@ -55,22 +86,45 @@ def _made_of() -> str:
 
 
 def put(docker: DockerCli, lab: SimulatedLab, images: Mapping[str, str], log: Log) -> None:
-    """Puts local images, by their public reference, into the registry. Raises LabError."""
+    """Puts local images, by their public reference, into the registry. Raises LabError, except for
+    an original, which the phones can pull themselves."""
+    left_out: set[str] = set()
 
     def push(reference: str) -> None:
         log(f"registry: {reference}")
-        pushed = f"{lab.push_host}/{mirror_name(reference)}"
-        docker.run("tag", images[reference], pushed)
-        docker.run("push", "--quiet", pushed)
-        docker.run("rmi", pushed)
+        try:
+            _push(docker, images[reference], f"{lab.push_host}/{mirror_name(reference)}")
+        except LabError as error:
+            if not _is_original(reference, images[reference]):
+                raise
+            # The containerd image store may lack layers: https://github.com/moby/moby/issues/52897
+            log(f"registry: each phone pulls {reference} itself, because {error}")
+            left_out.add(reference)
 
     # The first image is the base of the next ones, which then need not send its layer.
     references = list(images)
     with ThreadPoolExecutor(_PUSHES_AT_ONCE) as pool:
         for together in (references[:1], references[1:]):
             list(pool.map(push, together))
-    if left := missing(lab, images):
+    if left := missing(lab, sorted(images.keys() - left_out)):
         raise LabError(f"the registry lacks {', '.join(left)} after the push")
+
+
+def _push(docker: DockerCli, image: str, name: str) -> None:
+    docker.run("tag", image, name)
+    try:
+        if docker.try_run("push", "--quiet", name).ok:
+            return
+        # With the containerd image store, Docker before 27.2 pushes all platforms of an image, but
+        # has pulled only one: https://github.com/docker/cli/issues/4959. A commit has one platform.
+        container = docker.run("create", image).strip()
+        try:
+            docker.run("commit", container, name)
+        finally:
+            docker.run("rm", "--volumes", container)
+        docker.run("push", "--quiet", name)
+    finally:
+        docker.try_run("rmi", name)
 
 
 def missing(lab: SimulatedLab, references: Iterable[str]) -> list[str]:

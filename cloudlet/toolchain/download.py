@@ -6,13 +6,14 @@ import shutil
 import tarfile
 import time
 import urllib.error
-import urllib.request
 from collections.abc import Callable, Iterable
+from contextlib import suppress
 from http.client import HTTPException
 from pathlib import Path, PurePosixPath
-from typing import Any, Final, TypeVar
+from typing import Final, TypeVar
 from urllib.parse import urlsplit
 
+from . import web
 from .errors import ToolchainError
 from .layout import Layout
 from .progress import ProgressCounter, print_stderr, reporting
@@ -27,8 +28,6 @@ SOURCES: Final = (
 )
 _CHECKSUMS: Final = f"pulumi-{WANTED}-checksums.txt"
 _MACHINES: Final = {"x86_64": "x64", "amd64": "x64", "aarch64": "arm64", "arm64": "arm64"}
-# Servers behind Cloudflare may refuse Python's own name.
-_AGENT: Final = "cloudlet"
 _ANSWER_SECONDS: Final = 4.0
 # On a wifi without internet, the search for a name alone can take ten seconds.
 _PATIENCE_SECONDS: Final = 10.0
@@ -51,27 +50,35 @@ def reachable(layout: Layout, sources: Iterable[str] = SOURCES) -> bool:
     """Whether an official download server answers within seconds. After a failure, the answer is no
     for an hour."""
     name = archive_name()
-    stamp = layout.cache / "no-internet"
+    stamp = layout.no_internet
     if name is None or (stamp.is_file() and time.time() - stamp.stat().st_mtime < _QUIET_SECONDS):
         return False
     asked_until = time.monotonic() + _PATIENCE_SECONDS
 
     def ask(source: str) -> None:
-        _open(f"{source}/{name}", _ANSWER_SECONDS).close()
+        # urllib wraps a timeout of the connection in URLError. A bare one comes from a server that
+        # has the request, and is only slow.
+        with suppress(TimeoutError):
+            web.get(f"{source}/{name}", _ANSWER_SECONDS).close()
 
     try:
         with reporting(ProgressCounter(what="asking for Pulumi's download server")):
             _first_of([*sources] * 2, ask, until=asked_until)
     except ToolchainError as error:
-        stamp.parent.mkdir(parents=True, exist_ok=True)
-        stamp.write_text(f"{error}\n", encoding="utf-8")
-        print_stderr(
-            f"Pulumi's download servers cannot be used ({error}). cloudlet asks again in an hour, "
-            f"or sooner if you remove {stamp.relative_to(layout.root)}."
-        )
+        postpone(layout, f"Pulumi's download servers cannot be used ({error})")
         return False
     stamp.unlink(missing_ok=True)
     return True
+
+
+def postpone(layout: Layout, reason: str) -> None:
+    """Prints why a download failed, and lets `reachable` answer no for an hour."""
+    layout.cache.mkdir(parents=True, exist_ok=True)
+    layout.no_internet.write_text(f"{reason}\n", encoding="utf-8")
+    print_stderr(
+        f"{reason}. cloudlet asks again in an hour, or sooner if you remove "
+        f"{layout.no_internet.relative_to(layout.root)}."
+    )
 
 
 def download(layout: Layout, sources: Iterable[str] = SOURCES) -> None:
@@ -89,7 +96,7 @@ def download(layout: Layout, sources: Iterable[str] = SOURCES) -> None:
         _verify(archive, f"{source}/{_CHECKSUMS}")
 
     try:
-        _first_of(sources, fetch)
+        _first_of([*sources] * 2, fetch)
         unpack(archive, layout.bin)
     except (ToolchainError, OSError, tarfile.TarError) as error:
         raise ToolchainError(f"Cannot download Pulumi: {error}") from None
@@ -133,7 +140,7 @@ def _first_of(sources: Iterable[str], act: Callable[[str], T], until: float = fl
 
 def _fetch(address: str, path: Path, progress: ProgressCounter) -> None:
     received = 0
-    with _open(address, _STALLED_SECONDS) as source, path.open("wb") as target:
+    with web.get(address, _STALLED_SECONDS) as source, path.open("wb") as target:
         length = int(source.headers.get("Content-Length") or 0)
         progress.total = length // _BLOCK
         while block := source.read(_BLOCK):
@@ -144,15 +151,9 @@ def _fetch(address: str, path: Path, progress: ProgressCounter) -> None:
         raise OSError(f"the download stopped after {received // _BLOCK} MB")
 
 
-def _open(address: str, seconds: float) -> Any:
-    # S310 warns of unknown addresses; these are constants of this module.
-    request = urllib.request.Request(address, headers={"User-Agent": _AGENT})  # noqa: S310
-    return urllib.request.urlopen(request, timeout=seconds)  # noqa: S310
-
-
 def _verify(archive: Path, checksums: str) -> None:
-    with _open(checksums, _STALLED_SECONDS) as source:
-        lines = source.read().decode().splitlines()
+    with web.get(checksums, _STALLED_SECONDS) as source:
+        lines = source.read().decode(errors="replace").splitlines()
     with archive.open("rb") as opened:
         actual = hashlib.file_digest(opened, "sha256").hexdigest()
     if [actual, archive.name] not in (line.split() for line in lines):

@@ -16,6 +16,8 @@ from .layout import Layout
 from .plugins import BUNDLED, Plugin
 from .progress import print_stderr
 
+_STAND_INS = "Stand-ins for official plugins: "
+
 
 class NoSshError(ToolchainError):
     """Pulumi's own Docker plugin needs the command `ssh`, which is missing."""
@@ -45,25 +47,29 @@ def ensure(layout: Layout, given: Mapping[str, str] | None = None) -> None:
             beside = _without_folder(environment, Path(found).parent)
             found = None
         program = (
-            _use_bundled(layout, environment)
-            if found is None
-            else _use_installed(layout, Path(found))
+            _use_bundled(layout, beside) if found is None else _use_installed(layout, Path(found))
         )
-        stand_ins = plugins.ensure_bundled(layout, program, beside)
+        replaced = plugins.ensure_bundled(layout, program, beside)
         for name, version in versions.plugin_versions().items():
             plugin = Plugin(name=name, version=version)
             if not plugins.ensure_plugin(
                 layout, program, plugin, environment, internet=lambda: download.reachable(layout)
             ):
-                stand_ins.append(plugin.file)
+                replaced.append(plugin.file)
         report.echo(f"Pulumi: {program}")
-        if stand_ins:
-            report.echo(f"Stand-ins for official plugins: {', '.join(stand_ins)}")
+        if replaced:
+            report.echo(_STAND_INS + ", ".join(replaced))
         report.keep()
-    if "pulumi-resource-docker" not in stand_ins and _no_ssh(environment):
+    if "pulumi-resource-docker" not in replaced and _no_ssh(environment):
         raise NoSshError(
             "Pulumi's Docker plugin needs the command ssh, which is missing; install openssh-client"
         )
+
+
+def stand_ins(layout: Layout) -> list[str]:
+    """The official plugins for which the last `ensure` installed stand-ins."""
+    report = layout.report.read_text(encoding="utf-8") if layout.report.is_file() else ""
+    return report.partition(_STAND_INS)[2].replace(",", " ").split()
 
 
 def _check_folder(root: Path) -> None:
@@ -134,17 +140,26 @@ def _use_installed(layout: Layout, program: Path) -> Path:
 def _use_bundled(layout: Layout, given: Mapping[str, str]) -> Path:
     program = layout.bin / "pulumi"
     lacks_clouds = layout.without_clouds.exists() and without_clouds.needed(layout, given)
-    if program.is_file() and not lacks_clouds and _is_wanted(program):
+    is_usable = program.is_file() and not lacks_clouds and _is_wanted(program)
+    # A Pulumi that was built from source lacks the official language host.
+    if is_usable and plugins.has_language_host(layout, given):
+        return program
+    is_downloaded = _download(layout)
+    if is_usable and not is_downloaded:
         return program
     layout.without_clouds.unlink(missing_ok=True)
-    if download.reachable(layout):
-        try:
-            download.download(layout)
-        except ToolchainError as error:
-            print_stderr(str(error))
-        else:
-            return program
-    return build(layout)
+    return program if is_downloaded else build(layout)
+
+
+def _download(layout: Layout) -> bool:
+    if not download.reachable(layout):
+        return False
+    try:
+        download.download(layout)
+    except ToolchainError as error:
+        download.postpone(layout, str(error))
+        return False
+    return True
 
 
 def _is_wanted(program: Path) -> bool:

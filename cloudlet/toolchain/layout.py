@@ -53,6 +53,11 @@ class Layout:
         return self.cache / "pulumi-without-clouds"
 
     @property
+    def no_internet(self) -> Path:
+        """Has the reason why Pulumi's download last failed."""
+        return self.cache / "no-internet"
+
+    @property
     def go(self) -> Path:
         """The root folder of our Go compiler, if the computer's own is missing or too old."""
         return self.generated / "go"

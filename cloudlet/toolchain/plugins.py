@@ -13,9 +13,10 @@ from .layout import Layout
 from .progress import ProgressCounter, print_stderr, reporting
 from .versions import WANTED
 
+_LANGUAGE_HOST: Final = "pulumi-language-python"
 # These plugins come with Pulumi, which looks for them in its own folder.
 BUNDLED: Final = {
-    "pulumi-language-python": "cloudlet.toolchain.stand_ins.language_host",
+    _LANGUAGE_HOST: "cloudlet.toolchain.stand_ins.language_host",
     "pulumi-resource-pulumi-python": "cloudlet.toolchain.stand_ins.dynamic_provider",
 }
 # Ours starts the same module of the SDK as the official program.
@@ -66,6 +67,12 @@ def ensure_bundled(layout: Layout, program: Path, given: Mapping[str, str]) -> l
     return ours
 
 
+def has_language_host(layout: Layout, given: Mapping[str, str]) -> bool:
+    """Whether our own `pulumi` finds the official language host."""
+    on_path = shutil.which(_LANGUAGE_HOST, path=path_without_ours(layout, given))
+    return on_path is not None or _is_official(layout.bin / _LANGUAGE_HOST)
+
+
 def renew_launchers(layout: Layout) -> None:
     """Updates launchers from an older release, whose modules may have moved.
 
@@ -97,6 +104,7 @@ def ensure_plugin(
     own = home == layout.pulumi_home
     if own:
         _remove_dead(kept)
+        _remove_incomplete(kept.parent)
     launcher, stale = (kept, on_path) if own else (on_path, kept if _is_ours(kept) else on_path)
     if stale != launcher:
         _remove(stale)
@@ -109,6 +117,8 @@ def ensure_plugin(
         _remove(launcher)
         if _install(layout, program, plugin, given):
             return True
+        if own:
+            _remove_incomplete(kept.parent)
     launchers.write(launcher, _STAND_INS[plugin.name], layout)
     return False
 
@@ -116,8 +126,7 @@ def ensure_plugin(
 def _adopt(plugin: Plugin, home: Path) -> bool:
     """Uses a plugin that the user's own Pulumi has already downloaded."""
     source = plugin.directory(Path.home() / ".pulumi")
-    broken_off = source.with_name(source.name + ".partial").exists()
-    if broken_off or not _is_official(source / plugin.file):
+    if _partial_mark(source).exists() or not _is_official(source / plugin.file):
         return False
     target = plugin.directory(home)
     shutil.rmtree(target, ignore_errors=True)
@@ -134,6 +143,17 @@ def _remove_dead(kept: Path) -> None:
         kept.parent.unlink()
     elif kept.is_symlink() and not kept.exists():
         shutil.rmtree(kept.parent)
+
+
+def _partial_mark(folder: Path) -> Path:
+    """Pulumi keeps this file while it unpacks a plugin, and ignores the folder meanwhile."""
+    return folder.with_name(f"{folder.name}.partial")
+
+
+def _remove_incomplete(folder: Path) -> None:
+    if _partial_mark(folder).exists():
+        shutil.rmtree(folder, ignore_errors=True)
+        _partial_mark(folder).unlink()
 
 
 def _install(layout: Layout, program: Path, plugin: Plugin, given: Mapping[str, str]) -> bool:

@@ -57,6 +57,13 @@ def down(keep_images: bool, only_own: bool) -> None:
     commands.down(_lab(), keep_images=keep_images, only_own=only_own)
 
 
+@run.command()
+def check() -> None:
+    """Start Docker, and check that it can run simulated phones."""
+    commands.check(_lab())
+    log("this computer can run simulated phones")
+
+
 @run.command("status")
 def table() -> None:
     """Print a table of the phones."""

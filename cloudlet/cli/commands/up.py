@@ -1,6 +1,8 @@
 from cloudlet import first_up, lifecycle
 from cloudlet.cli import options, prepare, questions
 from cloudlet.cli.root import Section, command
+from cloudlet.simulator import commands as simulator
+from cloudlet.simulator.topology import SimulatedLab
 from cloudlet.toolchain import lab_files
 from cloudlet.toolchain.layout import current_layout
 from components.project.hints import DEFAULT_STACK
@@ -16,6 +18,8 @@ def run(yes: bool, stack: str) -> int:
     # Simulated phones may start during the installation, except in a lab that still needs its
     # authority: `prepare.authority` checks the whole file, and no phone may start before that.
     early = is_first and stack == DEFAULT_STACK and not lab_files.lacks_authority(prepared.file)
+    if is_first and stack == DEFAULT_STACK and not early:
+        simulator.check(SimulatedLab(name=stack))
     if is_first and not first_up.install(current_layout(), prepared.file if early else None):
         return 1
     prepare.pulumi()

@@ -10,9 +10,10 @@ from cloudlet.operations.monitoring import service_problems, task_reports
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.operations.reach import open_hosts
 from cloudlet.operations.services import running
+from cloudlet.toolchain.layout import current_layout
 from components.project.hints import hint
 
-from . import summary
+from . import stand_ins, summary
 
 SECONDS = 5.0
 
@@ -20,7 +21,7 @@ SECONDS = 5.0
 def show(stack: PulumiStack) -> None:
     """Prints where to look, and then the warnings, so that these stay on the screen."""
     summary.show(recorded.read(stack).outputs, stack.name)
-    for line in warnings(stack):
+    for line in (*stand_ins.summary(current_layout(), stack.name), *warnings(stack)):
         print(line)
 
 

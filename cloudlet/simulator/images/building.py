@@ -23,18 +23,25 @@ from cloudlet.simulator.images.catalogue import (
     PackedImage,
 )
 from cloudlet.simulator.images.compiling import compile_module, context_with_go
-from cloudlet.simulator.images.naming import pulled_tag, stand_in_tag
-from cloudlet.simulator.images.pulling import pull
+from cloudlet.simulator.images.naming import stand_in_tag
+from cloudlet.simulator.pulling import pull_all, pulled_tag
 from cloudlet.simulator.system import STATE, Log
 from cloudlet.toolchain.file_lock import exclusive
 
 
 def build(
-    log: Log, docker: DockerCli | None = None, images: Sequence[Image] = IMAGES
+    log: Log,
+    docker: DockerCli | None = None,
+    images: Sequence[Image] = IMAGES,
+    *,
+    public: bool = True,
 ) -> dict[str, str]:
-    """Local tags by public reference. Quick where all are there; raises LabError."""
+    """Local tags by public reference. Quick where all are there; raises LabError.
+
+    Without `public`, the result has the stand-ins even if a registry has the originals.
+    """
     docker = docker or LocalDaemon(log=log).ensure()
-    architecture = docker.run("version", "--format={{.Server.Arch}}").strip()
+    architecture = docker.architecture()
     there = set(
         docker.run(
             "image",
@@ -46,35 +53,30 @@ def build(
     tags: dict[str, str] = {}
     missing: list[Image] = []
     for image in images:
-        wanted = (pulled_tag(image.reference), stand_in_tag(image, architecture))
+        stand_in = stand_in_tag(image, architecture)
+        wanted = (pulled_tag(image.reference), stand_in) if public else (stand_in,)
         tag = next((each for each in wanted if each in there), None)
         if tag is None:
             missing.append(image)
         else:
             tags[image.reference] = tag
-    tags |= _pull_what_can_be(missing, docker, architecture, log)
+    if public:
+        tags |= pull_all(docker, pullable(missing, architecture), log)
     tags |= _make(
         [each for each in missing if each.reference not in tags], docker, architecture, log
     )
     return {image.reference: tags[image.reference] for image in images}
 
 
-def _pull_what_can_be(
-    images: list[Image], docker: DockerCli, architecture: str, log: Log
-) -> dict[str, str]:
-    tags: dict[str, str] = {}
-    for image in images:
-        # Only `ensure_base` may pull it, because the phone's image needs it at the same time.
-        if isinstance(image, BaseImage):
-            continue
-        if isinstance(image, GoImage) and image.only_on not in ("", architecture):
-            continue
-        tag = pull(docker, image.reference, log)
-        if tag is None:
-            log("cannot pull public images here: building stand-ins")
-            break
-        tags[image.reference] = tag
-    return tags
+def pullable(images: Sequence[Image], architecture: str) -> list[str]:
+    """The references that exist for this processor, without the base image. Only `ensure_base` may
+    pull that one, because the phone's image needs it at the same time."""
+    return [
+        image.reference
+        for image in images
+        if not isinstance(image, BaseImage)
+        and (not isinstance(image, GoImage) or image.only_on in ("", architecture))
+    ]
 
 
 def _make(images: list[Image], docker: DockerCli, architecture: str, log: Log) -> dict[str, str]:

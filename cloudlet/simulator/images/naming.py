@@ -6,18 +6,9 @@ import hashlib
 from pathlib import Path
 
 from cloudlet.simulator.images.catalogue import HERE, BaseImage, GoImage, Image
+from cloudlet.simulator.pulling import local_name, pulled_tag
 
 _RECIPES = ("catalogue.py", "archive.py", "compiling.py")
-
-
-def local_name(reference: str) -> str:
-    """The repository in which the lab keeps its own image of a public reference."""
-    return f"cloudlet-lab/{reference.rsplit(':', 1)[0].rsplit('/', 1)[-1]}"
-
-
-def pulled_tag(reference: str) -> str:
-    """The local tag of the public image itself."""
-    return f"{local_name(reference)}:{reference.rsplit(':', 1)[-1]}"
 
 
 def stand_in_tag(image: Image, architecture: str) -> str:

@@ -12,11 +12,11 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
-from cloudlet.simulator import registry
+from cloudlet.simulator import pulling, registry
 from cloudlet.simulator.base import ensure_base
 from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.engine import LocalDaemon
-from cloudlet.simulator.images import compiling, naming, pulling
+from cloudlet.simulator.images import compiling, naming
 from components.names import certificates
 from components.remote import shell
 from tests.lab.support.harness import LAB_TESTS, NAME

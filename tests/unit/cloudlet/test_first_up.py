@@ -30,6 +30,7 @@ def phones(*_):
 
 first_up._INSTALL = ("sh", "-c", os.environ["PULUMI"])
 commands.up = phones
+commands.check = lambda _: print("Docker checked", flush=True)
 os.geteuid = lambda: 1000
 prepare.pulumi = lambda: None
 prepare.authority = lambda _: print("file checked", flush=True)
@@ -111,7 +112,9 @@ def test_a_real_lab_needs_neither_docker_nor_sudo(up, tmp_path) -> None:
 
 def test_a_file_with_new_names_is_checked_before_phones_start(up, tmp_path) -> None:
     (tmp_path / "Pulumi.dev.yaml").write_text("config:\n  cloudlet:names: {}\n")
-    assert printed(up())[2:] == ["file checked", "phones start", "pulumi up"]
+    lines = printed(up())
+    assert lines[0] == "Docker checked"
+    assert lines[3:] == ["file checked", "phones start", "pulumi up"]
 
 
 def test_a_failure_of_the_simulator_ends_the_installer(up) -> None:

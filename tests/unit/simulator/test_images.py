@@ -18,8 +18,9 @@ from cloudlet.simulator.images import building
 from cloudlet.simulator.images.archive import archive
 from cloudlet.simulator.images.catalogue import GOLANG, IMAGES, GoImage, Health
 from cloudlet.simulator.images.compiling import environment, go_command
-from cloudlet.simulator.images.naming import content_hash, local_name, pulled_tag, stand_in_tag
+from cloudlet.simulator.images.naming import content_hash, stand_in_tag
 from cloudlet.simulator.images.needed import CADDY, needed_by
+from cloudlet.simulator.pulling import local_name, pulled_tag
 from cloudlet.simulator.system import Completed, System
 from cloudlet.toolchain.errors import ToolchainError
 from components.names import proxy

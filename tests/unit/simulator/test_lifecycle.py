@@ -102,6 +102,7 @@ def nothing_but_docker(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setattr(lifecycle, "STATE", tmp_path)
     monkeypatch.setattr(ssh, "answers", quick)
     monkeypatch.setattr(registry, "prepare", nothing)
+    monkeypatch.setattr(registry, "retry_pulls", nothing)
     monkeypatch.setattr(registry, "fill", nothing)
     monkeypatch.setattr(machine_images, "save", nothing)
     monkeypatch.setattr(machine_images, "ensure_phone", lambda *_: machine_images.phone_tag())
@@ -249,6 +250,32 @@ def test_an_engine_that_can_run_no_phone_says_why_before_any_is_made(tmp_path: P
     assert all("--rm" in each for each in host.changes if each[0] == "run")
 
 
+@pytest.mark.parametrize(
+    "fault", [{"refused": "--cap-add=ALL"}, {"programs": set(), "root": False}]
+)
+def test_a_computer_that_can_run_no_phone_builds_nothing_and_names_preview(
+    tmp_path, monkeypatch, fault
+):
+    monkeypatch.setattr(registry, "prepare", lambda *_: pytest.fail("built"))
+    monkeypatch.setattr(machine_images, "ensure_phone", lambda *_: pytest.fail("built"))
+    host = Host({}, {})
+    vars(host).update(fault)
+    with pytest.raises(LabError, match="`make preview`"):
+        lab(host, tmp_path).up(1)
+
+
+@pytest.mark.parametrize(
+    ("phones", "closed", "retries"), [(0, False, 1), (1, False, 0), (0, True, 0)]
+)
+def test_stand_ins_are_replaced_only_for_a_users_new_lab(
+    tmp_path, monkeypatch, phones, closed, retries
+):
+    asked = []
+    monkeypatch.setattr(registry, "retry_pulls", lambda *given: asked.append(given))
+    lab(Host(running(phones) if phones else {}, {}), tmp_path).up(2, closed=closed)
+    assert len(asked) == retries
+
+
 def test_a_network_in_the_way_is_named_and_nothing_is_made(tmp_path: Path) -> None:
     host = Host({}, {"bridge": "172.17.0.0/16", "other": "10.213.0.0/16"})
     with pytest.raises(LabError, match="the Docker network other uses the lab's addresses"):
@@ -364,7 +391,7 @@ def firewall_commands(host: Host) -> list[list[str]]:
 def test_a_closed_lab_has_its_rules_before_its_first_machine_starts(tmp_path: Path) -> None:
     host = Host({}, {})
     lab(host, tmp_path).up(1, closed=True)
-    rules, *_ = (each for each in host.changes if each[0] == "run")
+    rules, *_ = (it for it in host.changes if it[0] == "run" and "--network=none" not in it)
     assert rules[-2:] == ["nft", "--file=-"]
     (phone,) = (each for each in host.changes if "--hostname=phone-1" in each)
     assert f"--dns={LAB.name_server_address}" in phone

@@ -7,7 +7,9 @@ import io
 import os
 import tarfile
 import threading
+import time
 from collections.abc import Iterator
+from contextlib import suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any
@@ -41,6 +43,9 @@ class Source:
         self.files = {NAME: archive, SUMS: f"{checksum}  {NAME}\n".encode()}
         self.refusals = 0
         self.cut = False
+        self.delay = 0.0
+        # The Retry-After of each next answer, which has the status 429.
+        self.busy: list[str] = []
         self.agents: list[str] = []
         source = self
 
@@ -48,7 +53,8 @@ class Source:
             def log_message(self, format: str, *args: Any) -> None: ...  # noqa: A002  (its name there)
 
             def do_GET(self) -> None:
-                source.answer(self)
+                with suppress(ConnectionError):
+                    source.answer(self)
 
         self._server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
         self.address = f"http://127.0.0.1:{self._server.server_address[1]}"
@@ -57,7 +63,12 @@ class Source:
     def answer(self, request: Any) -> None:
         self.agents.append(request.headers["User-Agent"])
         body = self.files.get(request.path[1:])
-        if self.refusals:
+        time.sleep(self.delay)
+        if self.busy:
+            request.send_response(429)
+            request.send_header("Retry-After", self.busy.pop())
+            request.end_headers()
+        elif self.refusals:
             self.refusals -= 1
             request.send_error(403)
         elif body is None:
@@ -175,3 +186,16 @@ def test_a_server_that_timed_out_is_not_asked_twice(
         each.refusals = 9
     assert not download.reachable(layout, addresses(sources))
     assert [len(each.agents) for each in sources] == [1, 0]
+
+
+def test_a_slow_server_does_not_count_as_no_internet(sources, layout, monkeypatch):
+    monkeypatch.setattr(download, "_ANSWER_SECONDS", 0.05)
+    sources[0].delay = 0.2
+    assert download.reachable(layout, addresses(sources[:1]))
+
+
+@pytest.mark.parametrize(("busy", "other_is_asked"), [(["0", "0"], False), (["3600"], True)])
+def test_only_a_short_rate_limit_is_waited_for(sources, layout, busy, other_is_asked):
+    sources[0].busy = list(busy)
+    download.download(layout, addresses(sources))
+    assert bool(sources[1].agents) == other_is_asked

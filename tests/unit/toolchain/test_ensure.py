@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from cloudlet.operations.lifecycle import stand_ins
 from cloudlet.toolchain import build, download, ensure, launchers, plugins
 from cloudlet.toolchain.environment import pulumi_environment
 from cloudlet.toolchain.errors import ToolchainError
@@ -353,3 +354,32 @@ def test_a_launcher_of_an_older_release_starts_the_module_where_it_is_today(
     launchers.write(paths[1], "toolchain.command_plugin", machine.layout)
     plugins.renew_launchers(machine.layout)
     assert [path.read_text() for path in paths] == today
+
+
+def test_a_pulumi_from_source_is_replaced_when_the_download_works_again(machine, monkeypatch):
+    def broken(_layout):
+        raise ToolchainError("the download stopped")
+
+    def whole(layout):
+        machine.program(layout.bin, "pulumi-language-python")
+
+    machine.ensure()
+    monkeypatch.setattr(download, "reachable", lambda layout: not layout.no_internet.exists())
+    monkeypatch.setattr(download, "download", broken)
+    machine.ensure()
+    advice = " ".join(stand_ins.summary(machine.layout, "school"))
+    assert "pulumi-language-python" in advice
+    assert "`rm -f .cloudlet/cache/no-internet`, then `make up STACK=school`" in advice
+    machine.layout.no_internet.unlink()
+    monkeypatch.setattr(download, "download", whole)
+    machine.ensure()
+    assert (machine.built, ensure.stand_ins(machine.layout)) == (1, [])
+
+
+def test_a_plugin_whose_download_was_interrupted_does_not_count_as_installed(machine):
+    folder = machine.program(machine.stand_in().parent, COMMAND.file).parent
+    mark = folder.with_name(f"{folder.name}.partial")
+    mark.touch()
+    machine.ensure()
+    assert launchers.is_launcher(machine.stand_in())
+    assert not mark.exists()

@@ -1,0 +1,37 @@
+"""The part of the summary of `up` that names the stand-ins, and how to get the originals."""
+
+from collections.abc import Iterable
+from textwrap import wrap
+
+from cloudlet.simulator import registry
+from cloudlet.simulator.images.catalogue import IMAGES, GoImage
+from cloudlet.toolchain import ensure
+from cloudlet.toolchain.layout import Layout
+from components.project.hints import DEFAULT_STACK, hint
+
+_WIDTH = 80
+_SHOP = {image.reference for image in IMAGES if isinstance(image, GoImage) and image.only_on}
+
+
+def summary(layout: Layout, stack: str) -> list[str]:
+    """The lines for the user; none if the lab uses only originals."""
+    images = registry.stand_ins() if stack == DEFAULT_STACK else set[str]()
+    up = f"`{hint('up', stack=stack)}`"
+    lines: list[str] = []
+    if plugins := ensure.stand_ins(layout):
+        lines += _listed("Plugins that could not be downloaded", plugins)
+        lines += [
+            f"    To retry: `rm -f {layout.no_internet.relative_to(layout.root)}`, then {up}."
+        ]
+    if failed := sorted(images - _SHOP):
+        names = (each.removeprefix("docker.io/").removeprefix("library/") for each in failed)
+        lines += _listed("Images that could not be pulled", names)
+        lines += [f"    To retry: `{hint('down')}`, which deletes this lab's data, then {up}."]
+    if images & _SHOP:
+        lines += ["  The coffee shop is cloudlet's own; the original is only for 32-bit ARM."]
+    return ["", "Stand-ins", *lines] if lines else []
+
+
+def _listed(title: str, names: Iterable[str]) -> list[str]:
+    text = f"  {title}: {', '.join(names)}"
+    return wrap(text, _WIDTH, subsequent_indent="    ", break_on_hyphens=False)
