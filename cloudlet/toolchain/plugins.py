@@ -2,6 +2,7 @@
 
 import shutil
 import subprocess
+import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from pathlib import Path
@@ -21,6 +22,8 @@ BUNDLED: Final = {
 }
 # Ours starts the same module of the SDK as the official program.
 _SAME_AS_OFFICIAL: Final = "pulumi-resource-pulumi-python"
+# Pulumi's own retries end within two seconds, which a rate limit outlasts.
+_PAUSES_BEFORE_ATTEMPTS: Final = (0, 4)
 _STAND_INS: Final = {
     "command": "cloudlet.toolchain.stand_ins.command",
     "docker": "cloudlet.toolchain.stand_ins.docker",
@@ -159,18 +162,21 @@ def _remove_incomplete(folder: Path) -> None:
 def _install(layout: Layout, program: Path, plugin: Plugin, given: Mapping[str, str]) -> bool:
     print_stderr(f"Downloading Pulumi's {plugin.name} plugin {plugin.version}.")
     command = [str(program), "plugin", "install", "resource", plugin.name, plugin.version]
-    with reporting(ProgressCounter(what=f"downloading the {plugin.name} plugin")):
-        done = subprocess.run(
-            command,
-            env=pulumi_environment(layout, given),
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
-            check=False,
-        )
-    if done.returncode != 0:
+    for pause in _PAUSES_BEFORE_ATTEMPTS:
+        time.sleep(pause)
+        with reporting(ProgressCounter(what=f"downloading the {plugin.name} plugin")):
+            done = subprocess.run(
+                command,
+                env=pulumi_environment(layout, given),
+                stdin=subprocess.DEVNULL,
+                capture_output=True,
+                text=True,
+                check=False,
+            )
+        if done.returncode == 0:
+            return True
         print_stderr(f"The download failed: {' '.join(done.stderr.split())}")
-    return done.returncode == 0
+    return False
 
 
 def _is_ours(path: Path) -> bool:
