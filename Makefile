@@ -11,7 +11,10 @@ SHELL := /bin/sh
 PYTHON_FOR_VENV := $(PYTHON)
 PYTHON := .venv/bin/python
 CLOUDLET = $(PYTHON) -m cloudlet
-UNIT_TESTS = $(PYTHON) -m pytest -q --numprocesses logical --maxprocesses 4 --dist worksteal tests/unit
+# Many containers set this variable. Each process would then compile all tests again.
+PYTEST = env -u PYTHONDONTWRITEBYTECODE $(PYTHON) -m pytest
+PYTEST_IN_PARALLEL = $(PYTEST) -q --numprocesses logical --maxprocesses 4 --dist worksteal
+UNIT_TESTS = $(PYTEST_IN_PARALLEL) tests/unit
 # A target only forwards to the command with its name. A value travels in the environment, so the shell does not read it.
 FORWARD = $(CHECK_STACK)@exec $(CLOUDLET) $@ --stack $(STACK)
 option = $(if $($(1)),$(2) "$$$(1)")
@@ -209,9 +212,15 @@ endef
 ready-load: ready
 	$(call install,load_test,the tools for load and faults)
 
-ready-tests: ready-load
+ready-packages:
+	@PYTHON="$(PYTHON_FOR_VENV)" sh cloudlet/toolchain/bootstrap.sh packages
+	$(call install,load_test,the tools for load and faults)
 	$(call install,tests,the tools for tests)
+
+ready-tools: ready-packages
 	@sh cloudlet/toolchain/test-programs.sh
+
+ready-tests: ready-tools ready
 
 ##@ Load and faults: load load-ui drill campaign
 
@@ -252,53 +261,55 @@ bench: ready-load #@ measure a lab's life beside Ansible, with more phones, and 
 	@$(if $(PHONES),,$(PYTHON) -m bench compare --uplink 20 --wifi 30 $(BENCH_RUNS))
 	@$(PYTHON) -m bench report
 
-lint: ready-tests #@ formatting, lint, types and the shell scripts
+ruff: ready-packages
 	@.venv/bin/ruff format --check .
 	@.venv/bin/ruff check .
+
+lint: ruff #@ formatting, lint, types and the shell scripts
 	@.venv/bin/lint-imports --no-cache --no-logo
 	@.venv/bin/pyright -p .
 	@PATH="$$PWD/.venv/bin:$$PATH" shellcheck components/scripts/*.sh components/scripts/*/*.sh bench/*.sh load_test/*.sh load_test/*/*.sh cloudlet/toolchain/*.sh \
-		stacks/*/*.sh stacks/*/*/*.sh cloudlet/simulator/images/*/*.sh \
+		.ci/* tests/lab/simulator/online/computer/*.sh stacks/*/*.sh stacks/*/*/*.sh cloudlet/simulator/images/*/*.sh \
 		$$(grep -rlE '^#!/(bin/sh|sbin/openrc-run)' cloudlet/simulator/phone/rootfs cloudlet/simulator/virtual/disk)
 
 # One lab for each core, and at most four. With more, RabbitMQ does not start within its time.
 SIDE_BY_SIDE = --numprocesses logical --maxprocesses 4 --dist loadfile --no-loadscope-reorder
 
-# Pulumi, the images and the tools each wait for downloads, so they are installed side by side.
-# No other test runs beside the lab tests, because it would starve the phones.
-test: #@ everything that CI runs; 17 to 35 minutes on two cores
-	@PYTHON="$(PYTHON_FOR_VENV)" sh cloudlet/toolchain/bootstrap.sh test
-	@$(MAKE) --no-print-directory --jobs=3 foreground-tests background-tests || $(FAIL_WITHOUT_IMAGES)
-	@$(MAKE) --no-print-directory --old-file=ready test-lab
+SUBMAKE = $(MAKE) --no-print-directory
+FAST = -m "not slow and not integration"
+
+# CI sets CLOUDLET_AS_USER to a command that gives up root.
+test: ruff #@ ruff, the fast tests, and one lab if this computer can run it
+	@$(CLOUDLET_AS_USER) $(SUBMAKE) fast-tests
+	@$(PYTHON) -m tests.with_phones $(SUBMAKE) smoke-test
+
+fast-tests: ready-packages
+	@$(UNIT_TESTS) tests/simulation $(FAST)
+
+# Pulumi and the images each wait for downloads, so they are installed side by side.
+smoke-test:
+	@[ -e .cloudlet/toolchain ] || $(SUBMAKE) --jobs=2 ready ready-images
+	@$(SUBMAKE) ready
+	@$(PYTEST) -v tests/lab/lifecycle/smoke
 
 TEST_LAB = $(CLOUDLET) lab --name "$${CLOUDLET_TEST_LAB:-test}"
-# Otherwise the lab tests remove the images, at their end.
-FAIL_WITHOUT_IMAGES = { $(TEST_LAB) down; exit 1; }
 
 ready-images:
-	@$(TEST_LAB) up 1 --blank --closed; status=$$?; $(TEST_LAB) down --keep-images; exit $$status
+	@$(TEST_LAB) up 1 --blank --closed --images-for Pulumi.dev.yaml; status=$$?; $(TEST_LAB) down --keep-images; exit $$status
 
-# `ready-tests` itself would wait for Pulumi.
-ready-tools:
-	@$(MAKE) --no-print-directory --old-file=ready ready-tests
+test-unit: ready-packages #@ the fast unit tests, as plain `pytest`; they need only Python
+	@$(UNIT_TESTS) $(FAST)
 
-# Unit tests have time limits, so they wait until the builds have ended.
-foreground-tests: ready ready-images ready-tools
-	@$(MAKE) --no-print-directory --old-file=ready-tests test-unit
+test-integration: ready-tools #@ the slower tests without a lab, and the 2,000 lives
+	@$(PYTEST_IN_PARALLEL) tests/simulation tests/unit -m "integration and not slow"
 
-# These have no time limits, so they take the processor time that the builds and the unit tests leave.
-background-tests: ready-tools
-	@nice -n 19 $(MAKE) --no-print-directory --old-file=ready-tests lint
-	@nice -n 19 $(MAKE) --no-print-directory --old-file=ready-tests test-simulation
+test-simulation: ready-packages #@ failover's real code in 2,000 imitated lives of a lab
+	@$(PYTEST) -q -m "not slow" tests/simulation
 
-test-unit: ready-tests #@ all tests that need no phone and no Docker; some minutes
-	@$(UNIT_TESTS) -m "not slow"
+MARKS := not slow
 
-test-simulation: ready-tests #@ failover's real code in 2,000 imitated lives of a lab
-	@$(PYTHON) -m pytest -q -m "not slow" tests/simulation
-
-test-lab: ready-tests #@ the real Pulumi engine against simulated phones
-	@$(PYTHON) -m pytest -v -m "not slow" $(SIDE_BY_SIDE) tests/lab
+test-lab: ready-packages ready #@ the real Pulumi engine against simulated phones; MARKS=ci runs CI's labs
+	@$(PYTEST) -v -m "$(MARKS)" $(SIDE_BY_SIDE) tests/lab
 
 # Lab tests are in tests/lab/SUBJECT/PART.
 PART_FOLDERS = $(patsubst %/,%,$(dir $(wildcard tests/lab/*/*/test_*.py)))
@@ -310,7 +321,7 @@ ifneq ($(filter test-long,$(MAKECMDGOALS)),)
 $(foreach name,$(filter-out PART STACK CLOUDLET%,$(TYPED)),$(if $(filter part PARTS parts,$(name))$(filter $(PARTS) $(SUBJECTS),$(firstword $(value $(name)))),$(error `make test-long` has no variable `$(name)`; write PART)))
 $(if $(BARE_WORD),$(error `make test-long` takes no bare word; write PART=$(BARE_WORD)))
 $(foreach name,$(filter-out $(PARTS) $(SUBJECTS) $(SUBJECTS:/=),$(PART)),$(error PART: there is no part $(name); write one, or several with spaces in quotes: $(PARTS). Or write a subject: $(SUBJECTS)))
-else ifneq ($(filter test test-unit test-simulation test-lab,$(MAKECMDGOALS)),)
+else ifneq ($(filter test test-unit test-integration test-simulation test-lab,$(MAKECMDGOALS)),)
 $(if $(filter command,$(origin PART)),$(error PART is only for test-long; write `make test-long PART=$(PART)`))
 endif
 

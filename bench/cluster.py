@@ -186,6 +186,9 @@ class Cluster:
         values["config"] |= own
         values["config"]["cloudlet:stacks"] = {"bench": {"file": self.stack_file}}
         self.config.write_text(yaml.safe_dump(values, sort_keys=False))
+        self._init_stack()
+
+    def _init_stack(self) -> None:
         # Pulumi looks for the stack's file beside the project's, and would write a new one there.
         shutil.copy(ROOT / "Pulumi.yaml", self.folder)
         init = ["pulumi", "stack", "init", STACK, "--no-select", "--cwd", str(self.folder)]

@@ -1,14 +1,20 @@
-"""A skipped test fails unless its reason is listed here, so a green run has run its tests."""
+"""Sorts the tests into tiers. A skipped test fails unless its reason is listed here, so a green run
+has run its tests."""
 
 from __future__ import annotations
 
+import os
+from collections import Counter
 from collections.abc import Generator
+from pathlib import Path
 from typing import TypeVar
 
 import pytest
 
 Report = TypeVar("Report", pytest.TestReport, pytest.CollectReport)
 
+TESTS = Path(__file__).resolve().parent
+MARKS_OF_FOLDERS = {TESTS / "lab": "lab", TESTS / "unit/scripts": "integration"}
 # How each reason begins.
 ALLOWED_SKIPS = (
     # Tests that run only on request.
@@ -24,6 +30,20 @@ ALLOWED_SKIPS = (
     "micromamba is not installed",
     "GitHub's machines have jq",
 )
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    """Runs only the fast tests, unless the command has `-m` or a path below the folder tests."""
+    paths = [(config.invocation_params.dir / each).resolve() for each in config.args]
+    has_paths = config.args_source == config.ArgsSource.ARGS
+    if not config.option.markexpr and (not has_paths or any(map(TESTS.is_relative_to, paths))):
+        config.option.markexpr = "not lab and not integration and not slow"
+
+
+def pytest_itemcollected(item: pytest.Item) -> None:
+    for folder, mark in MARKS_OF_FOLDERS.items():
+        if item.path.is_relative_to(folder):
+            item.add_marker(mark)
 
 
 def _checked(report: Report) -> Report:
@@ -47,3 +67,11 @@ def pytest_runtest_makereport() -> Generator[None, pytest.TestReport, pytest.Tes
 @pytest.hookimpl(wrapper=True)
 def pytest_make_collect_report() -> Generator[None, pytest.CollectReport, pytest.CollectReport]:
     return _checked((yield))
+
+
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
+    """GitHub shows these lines on the page of a run. Nobody reads the log of a green job."""
+    if os.environ.get("GITHUB_ACTIONS"):
+        skipped = terminalreporter.stats.get("skipped", ())
+        for reason, count in Counter(report.longrepr[2] for report in skipped).items():
+            terminalreporter.write_line(f"::warning title=Skipped tests ({count})::{reason}")

@@ -1,5 +1,6 @@
 # `make test-long` once a week, each part on a machine of its own. The parts `virtual` and `mesh` have their own
-# kernels, and send traffic through Swarm's mesh.
+# kernels, and send traffic through Swarm's mesh. A test that lacks an optional input, such as other people's stack
+# files, is skipped with a warning on the run's page (tests/conftest.py).
 name: long tests
 
 on:

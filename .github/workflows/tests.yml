@@ -1,4 +1,4 @@
-# `make test` on every push, and on pull requests from forks, whose pushes go elsewhere.
+# `make test` and the further checks of .ci/run on every push, and on pull requests from forks, whose pushes go elsewhere.
 name: tests
 
 on:

@@ -184,8 +184,9 @@ if command -v flock >/dev/null; then
 fi
 
 # $1 has make's goals. Some of them install Pulumi later, but only this script can install ssh.
+# The word `packages` asks for no Pulumi at all.
 later=
-if command -v ssh >/dev/null; then
+if command -v ssh >/dev/null || [ "${1-}" = packages ]; then
 	later=${1-}
 fi
 if [ "$later" = up ] && [ ! -e .cloudlet/toolchain ]; then
@@ -222,8 +223,12 @@ if [ -e /etc/debian_version ] && ! [ -e /etc/ssl/certs/ca-certificates.crt ]; th
 fi
 
 case $later in
-up | preview | refresh | 'refresh up' | test) exit 0 ;;
+up | preview | refresh | 'refresh up' | packages) exit 0 ;;
 esac
+# Pulumi may take minutes to build, which is wasted if the simulated phones cannot start.
+if [ "${1-}" = up ] && [ "${STACK:-dev}" = dev ] && [ ! -e .cloudlet/toolchain ]; then
+	.venv/bin/python -m cloudlet lab check 9>&-
+fi
 status=0
 .venv/bin/python -m cloudlet.toolchain ensure || status=$?
 if [ "$status" -eq "$SSH_IS_MISSING" ]; then

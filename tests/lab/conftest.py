@@ -2,17 +2,25 @@
 
 from __future__ import annotations
 
+import os
+import shlex
 from collections.abc import Iterator
 
 import pytest
 
-from tests.lab.support.harness import PHONES, Lab
+from tests.lab.support.harness import Lab
 from tests.lab.support.monitoring import owner, watched  # noqa: F401  (fixtures)
 from tests.lab.support.phones import docker_inventory, snapshot
 
 # Users' folders have such names.
 FOLDER = "Jürgen M"
-# If one of these started last, the other processes of `make test` would end long before it.
+DOCKER_WITH_SUDO = """
+if [ -z "${DOCKER_HOST-}" ] && [ -S /var/run/docker.sock ] && [ ! -w /var/run/docker.sock ]; then
+    exec sudo env DOCKER_BUILDKIT="${DOCKER_BUILDKIT-}" docker "$@"
+fi
+exec docker "$@"
+"""
+# If one of these started last, the other processes of `make test-lab` would end long before it.
 LONGEST_FILES = (
     "test_running_cluster.py",
     "test_lab_survives.py",
@@ -27,6 +35,20 @@ LONGEST_FILES = (
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     items.sort(key=lambda test: test.path.name not in LONGEST_FILES)
+
+
+@pytest.fixture(scope="session", autouse=True)
+def docker_with_sudo(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+    """Lets the tests' own `docker` commands use sudo if only root may use the engine. cloudlet's
+    commands get the user's PATH, because they must find that out themselves."""
+    folder = tmp_path_factory.mktemp("programs")
+    path = shlex.quote(os.environ["PATH"])
+    (folder / "docker").write_text(f"#!/bin/sh\nPATH={path}\n{DOCKER_WITH_SUDO}")
+    (folder / "docker").chmod(0o755)
+    with pytest.MonkeyPatch.context() as patch:
+        if os.geteuid():
+            patch.setenv("PATH", str(folder), prepend=os.pathsep)
+        yield
 
 
 @pytest.fixture(scope="session")
@@ -53,7 +75,7 @@ def lab(
 @pytest.fixture(scope="module")
 def as_found(lab: Lab) -> dict[str, dict[str, str]]:
     """Each phone as it was before cloudlet."""
-    return {phone: {**docker_inventory(lab, phone), **snapshot(lab, phone)} for phone in PHONES}
+    return {phone: {**docker_inventory(lab, phone), **snapshot(lab, phone)} for phone in lab.phones}
 
 
 @pytest.fixture(scope="module")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import signal
+import socket
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -13,6 +14,30 @@ from components.project import run_log
 from components.project.hints import LAB
 from components.remote import pace
 from components.run import Run, begin_run
+from tests.unit.needed_programs import NO_PROGRAMS
+
+
+@pytest.fixture(autouse=True)
+def only_python(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The fast tests must pass on a computer that has no other program."""
+    if not any(map(request.node.get_closest_marker, ("integration", "slow"))):
+        monkeypatch.setenv("PATH", NO_PROGRAMS)
+
+
+@pytest.fixture(autouse=True)
+def no_internet(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
+    """A test that asks a public server would have one result online, and another offline."""
+    resolve, asked = socket.getaddrinfo, []
+
+    def only_loopback(host, *arguments, **options):
+        if host not in (None, "localhost", "::1") and not host.startswith("127."):
+            asked.append(host)
+            raise socket.gaierror(socket.EAI_NONAME, "unit tests reach only loopback")
+        return resolve(host, *arguments, **options)
+
+    monkeypatch.setattr(socket, "getaddrinfo", only_loopback)
+    yield
+    assert not asked, "use a server on loopback"
 
 
 @pytest.fixture(autouse=True)
@@ -59,7 +84,7 @@ def root(tmp_path: Path) -> Path:
     return tmp_path
 
 
-@pytest.fixture(params=SHELLS)
+@pytest.fixture(params=[pytest.param(it, marks=pytest.mark.integration) for it in SHELLS])
 def phone(request: pytest.FixtureRequest, tmp_path: Path) -> FakePhone:
     """One in whose shell every script is tried, and then in the other's."""
     return FakePhone(tmp_path, request.param)

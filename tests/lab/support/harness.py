@@ -37,6 +37,8 @@ NAME = "-".join(
 LOOPBACK = LabNames(name=NAME).loopback
 # As `lab up --closed`, but an older release ignores it.
 CLOSED = "CLOUDLET_CLOSED_LAB"
+# Before conftest.py adds a `docker` that uses sudo.
+USERS_PATH = os.environ["PATH"]
 SECONDS = 600
 # The first lab on a computer builds the phones' images, and another one waits for them.
 BUILD_SECONDS = 3600
@@ -75,6 +77,7 @@ class Lab:
         self.folder = folder
         self.phones = PHONES[:phones]
         self.config = folder / "Pulumi.dev.yaml"
+        self.stack = "dev"
         self.output = ""
         self.seconds: float = SECONDS
         # A user's shell lacks these. With them, `make` prints its folder and skips its guards.
@@ -85,6 +88,7 @@ class Lab:
             "PULUMI_CONFIG_PASSPHRASE_FILE": str(ROOT / "lab" / "passphrase"),
             "CLOUDLET_BACKUP_PASSPHRASE": BACKUP_PASSPHRASE,
             CLOSED: "1",
+            "PATH": USERS_PATH,
         }
         (folder / "state").mkdir()
 
@@ -132,10 +136,10 @@ class Lab:
         return self._run(self.command(*arguments), seconds)
 
     def command(self, *arguments: str) -> list[str]:
-        """``cloudlet`` with this lab's file; it needs :attr:`environment`. Not for `up` and `down`,
-        which would start and remove the phones of the lab dev."""
+        """``cloudlet`` with this lab's file; it needs :attr:`environment`. `up` and `down` need a
+        different :attr:`stack`, or they would start and remove the phones of the lab dev."""
         file = f"PULUMI_OPTION_CONFIG_FILE={self.config}"
-        return ["env", "STACK=dev", file, *cloudlet(*arguments)]
+        return ["env", f"STACK={self.stack}", file, *cloudlet(*arguments)]
 
     def tool(self, module: str, *arguments: str, seconds: float = 0) -> Run:
         """A released entry, such as ``python -m load_test``."""
@@ -226,7 +230,7 @@ class Lab:
         return sorted(listed.split())
 
     def _pulumi(self, *arguments: str) -> list[str]:
-        own = ["--stack", "dev", "--non-interactive"]
+        own = ["--stack", self.stack, "--non-interactive"]
         if arguments[0] != "stack":
             own += ["--config-file", str(self.config)]
         return cloudlet("pulumi", *arguments, *own)

@@ -105,6 +105,7 @@ def test_what_was_not_measured_is_said() -> None:
     assert "| Ansible: up | not measured | 5.0 s (one run) |" in text
 
 
+@pytest.mark.integration
 def test_a_command_is_measured_with_what_it_starts(tmp_path: Path) -> None:
     inner = "x = bytearray(60_000_000); import time; time.sleep(0.6)"
     code = (
@@ -154,7 +155,9 @@ def test_a_playbooks_recap_says_whether_it_changed_anything(count: int, did: boo
     assert ansible.changed(done) is did
 
 
-def test_a_hundred_phones_that_do_not_exist_make_a_valid_configuration(tmp_path: Path) -> None:
+@pytest.mark.integration
+def test_a_hundred_phones_that_do_not_exist_make_a_valid_configuration(tmp_path, monkeypatch):
+    monkeypatch.setattr(Cluster, "_init_stack", lambda _: None)
     cluster = Cluster(name="nowhere", folder=tmp_path)
     cluster.nowhere(100)
     cluster.deploy(50)

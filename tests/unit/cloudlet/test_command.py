@@ -18,7 +18,17 @@ from tests.unit.command_reference import WORDS
 
 ROOT = Path(__file__).parents[3]
 # What make does for whoever works on cloudlet itself.
-OURS = {"help", "lint", "bench", "test", "test-unit", "test-simulation", "test-lab", "test-long"}
+OURS = {
+    "help",
+    "lint",
+    "bench",
+    "test",
+    "test-unit",
+    "test-integration",
+    "test-simulation",
+    "test-lab",
+    "test-long",
+}
 
 
 @pytest.fixture
@@ -55,6 +65,7 @@ def test_help_begins_with_the_commands_of_daily_use(capsys, monkeypatch) -> None
     assert "campaign" not in first
 
 
+@pytest.mark.integration
 def test_help_loads_no_slow_library() -> None:
     code = "import sys, cloudlet.cli; cloudlet.cli.main([]); print(*sys.modules)"
     printed = subprocess.check_output([sys.executable, "-c", code], cwd=ROOT, text=True)
@@ -96,6 +107,7 @@ def test_a_command_renews_the_launchers_of_an_older_release(installed, monkeypat
 
 
 @pytest.mark.parametrize("stack", ["database", "grafana", "monitoring", "shop"])
+@pytest.mark.integration
 def test_the_template_links_each_file_because_pulumi_new_follows_no_folder(stack) -> None:
     copy = project.TEMPLATE / "stacks" / stack
     assert not copy.is_symlink()
@@ -244,6 +256,7 @@ def test_a_shell_completes_commands_and_names(installed, monkeypatch, capsys, li
     assert capsys.readouterr().out.split() == [f"plain,{name}" for name in names]
 
 
+@pytest.mark.integration
 def test_a_clone_whose_links_are_text_files_writes_no_project(installed, monkeypatch, capsys):
     """Git for Windows makes such a clone."""
     clone = installed.with_name("clone")

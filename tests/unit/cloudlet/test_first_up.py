@@ -9,6 +9,9 @@ from pathlib import Path
 
 import pytest
 
+pytestmark = pytest.mark.integration
+
+
 ROOT = Path(__file__).parents[3]
 # The simulator works in threads, and has more commands in its queue.
 CLOUDLET = """

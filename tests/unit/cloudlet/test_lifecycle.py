@@ -143,11 +143,13 @@ def ending(monkeypatch: pytest.MonkeyPatch, program: str) -> Callable[[], int]:
     return lifecycle.pulumi
 
 
+@pytest.mark.integration
 def test_the_exit_code_is_pulumis(monkeypatch: pytest.MonkeyPatch) -> None:
     assert ending(monkeypatch, "raise SystemExit(3)")() == 3
     assert ending(monkeypatch, "import os; os.kill(os.getpid(), 9)")() == 137
 
 
+@pytest.mark.integration
 def test_ctrl_c_waits_until_pulumi_has_ended_in_order(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
@@ -161,6 +163,7 @@ def test_ctrl_c_waits_until_pulumi_has_ended_in_order(
     assert mark.exists()
 
 
+@pytest.mark.integration
 def test_ending_cloudlet_ends_pulumi(monkeypatch: pytest.MonkeyPatch) -> None:
     program = f"import os, signal, time; os.kill({os.getpid()}, signal.SIGTERM); time.sleep(30)"
     assert ending(monkeypatch, program)() == 128 + signal.SIGTERM

@@ -120,6 +120,7 @@ def program(request, monkeypatch):
     return request.param
 
 
+@pytest.mark.integration
 def test_each_hint_gives_its_values_to_its_command(program):
     advised = list(advised_by_messages())
     assert len(advised) > 50
@@ -166,6 +167,7 @@ def advised_by(page):
             yield re.sub(r"<[\w -]+>|…|\.\.\.", "1", " ".join(line.split()))
 
 
+@pytest.mark.integration
 def test_each_command_in_the_manual_is_understood():
     pages = {*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md"), *ROOT.glob("cloudlet/**/*.md")}
     lines = {line for page in pages - {PAGE} for line in advised_by(page)}
@@ -206,6 +208,7 @@ def test_each_command_in_the_manual_is_understood():
         ("new-lab NAME=n PHONE_USER=u KEY_FILE=k", "new-lab n --user u --key-file k --stack x"),
     ],
 )
+@pytest.mark.integration
 def test_released_variables_and_flags_mean_the_same(make, words):
     assert read(f"make {make}") == read(f"cloudlet {words}") != {}
 

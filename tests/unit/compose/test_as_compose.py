@@ -61,6 +61,7 @@ def test_an_env_file_that_both_take_has_the_same_values(tmp_path: Path, compose:
     assert compared > 150
 
 
+@pytest.mark.integration
 def test_no_file_causes_a_traceback_or_prints_a_password(tmp_path: Path) -> None:
     dice = random.Random(1)
     keys = sorted(service_keys(schema()))

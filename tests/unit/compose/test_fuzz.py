@@ -76,6 +76,7 @@ def tried(
 
 @fuzzed
 @given(files=st.lists(texts, min_size=1, max_size=3), values=variables, content=contents)
+@pytest.mark.integration
 def test_no_file_raises_anything_but_its_own_error(
     files: list[str], values: dict[str, str], content: bytes | str | Exception
 ) -> None:

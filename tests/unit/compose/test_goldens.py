@@ -53,6 +53,7 @@ def test_a_mistake_is_reported_with_its_place_and_its_remedy(mistake: Mistake) -
 
 @pytest.mark.skipif(DOCKER is None, reason="the docker CLI is not installed")
 @pytest.mark.parametrize("name", sorted(set(CASES) - {"beyond_docker"}))
+@pytest.mark.integration
 def test_what_docker_makes_of_the_files_is_the_same_stack(name: str) -> None:
     """``docker stack config`` writes its reading as one file, which must then read the same."""
     folder = CASES[name][0].parent

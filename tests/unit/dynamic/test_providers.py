@@ -31,6 +31,9 @@ from components.dynamic import Provider
 from components.pulumi_compat import recorded_inputs
 from components.remote.ssh import PhoneError
 
+pytestmark = pytest.mark.integration
+
+
 ROOT = Path(__file__).parents[3]
 
 

@@ -55,6 +55,7 @@ def program(tmp_path, monkeypatch):
     return put
 
 
+@pytest.mark.integration
 def test_the_package_runs_on_a_phone_with_only_the_standard_library(tmp_path):
     with tarfile.open(fileobj=io.BytesIO(base64.b64decode(failover_package.archive()))) as tar:
         # Python has these filters from 3.11.4 on, and Debian 12 has 3.11.2.
@@ -112,6 +113,7 @@ def store(tmp_path, program, monkeypatch):
     return lambda megabytes: btrfs.BtrfsStore(settings(megabytes), tmp_path / "s.btrfs", tmp_path)
 
 
+@pytest.mark.integration
 def test_a_store_is_written_in_full_and_grows(store):
     for megabytes in (8, 13):
         run(store(megabytes).make())
@@ -122,6 +124,7 @@ def test_a_store_is_written_in_full_and_grows(store):
 
 
 @pytest.mark.parametrize("fills_up", [False, True], ids=["too little is free", "the disk fills up"])
+@pytest.mark.integration
 def test_a_store_that_cannot_grow_keeps_its_size_and_names_the_setting(
     store, monkeypatch, fills_up
 ):
@@ -138,6 +141,7 @@ def test_a_store_that_cannot_grow_keeps_its_size_and_names_the_setting(
     assert store(8).image.stat().st_size == 8 * MB
 
 
+@pytest.mark.integration
 def test_a_store_gives_back_the_disk_that_a_killed_growth_took(store):
     run(store(8).make())
     os.truncate(store(8).image, 20 * MB)
@@ -153,6 +157,7 @@ def test_a_snapshot_that_a_backup_reads_is_not_offered_for_deletion(store, tmp_p
     assert store(8).snapshots() == ["one"]
 
 
+@pytest.mark.integration
 def test_a_volume_that_docker_has_removed_leaves_the_store(store, tmp_path, monkeypatch):
     monkeypatch.setattr(docker, "request", lambda *_: None)
     write(tmp_path / "store/live", **{"s_data/_data/f": "", "s_dropped/cloudlet.generation": 3})
@@ -160,6 +165,7 @@ def test_a_volume_that_docker_has_removed_leaves_the_store(store, tmp_path, monk
     assert [*store(8).generations("live")] == ["s_data"]
 
 
+@pytest.mark.integration
 def test_only_a_program_that_works_counts_as_progress():
     for words, progresses in (
         (["sleep", "30"], False),
@@ -178,6 +184,7 @@ def test_only_a_program_that_works_counts_as_progress():
             commands.finish(process, 0)
 
 
+@pytest.mark.integration
 def test_a_transfer_that_stalls_is_ended_and_a_slow_one_is_not():
     commands = Commands()
     with pytest.raises(CommandError, match="no answer"):
@@ -196,6 +203,7 @@ def fence(program, monkeypatch):
     return nftables.NftablesFence(settings())
 
 
+@pytest.mark.integration
 def test_the_fence_ends_with_the_lease_by_the_wall_clock(fence, program, tmp_path):
     program("nft", f'echo "$1" >{tmp_path}/rules')
     before = time.time()
@@ -204,6 +212,7 @@ def test_the_fence_ends_with_the_lease_by_the_wall_clock(fence, program, tmp_pat
     assert before + 78 < end <= time.time() + 81
 
 
+@pytest.mark.integration
 def test_a_fence_that_the_kernel_refuses_is_an_error_until_it_works_again(fence, program):
     program("nft", "echo 'Error: Not supported' >&2; exit 1")
     with pytest.raises(FailoverError, match=r"a cannot fence the containers of s.*Not supported"):

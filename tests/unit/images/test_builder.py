@@ -10,6 +10,9 @@ import pytest
 from components.images import builder, builder_run
 from components.images.builder import Buildah, BuildError, BuildRequest, Buildx, TunnelPorts
 
+pytestmark = pytest.mark.integration
+
+
 WAYS = TunnelPorts(push=4001, cache=4002)
 # Each call as a line, with what an argument's value would be; an archive is filled in.
 _RECORD = """#!/bin/sh

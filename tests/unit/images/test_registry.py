@@ -205,6 +205,7 @@ def test_the_registry_asks_the_name_servers_of_the_phones_network(docker: Docker
     assert docker.container["asked"]["HostConfig"]["Dns"] == ["192.168.8.1", "1.1.1.1"]
 
 
+@pytest.mark.integration
 def test_a_login_lies_in_a_file_of_the_container_and_nowhere_else(
     docker: Docker, tmp_path: Path
 ) -> None:
@@ -367,6 +368,7 @@ def test_a_registry_uses_three_consecutive_ports() -> None:
 
 
 @pytest.mark.parametrize("interpreter", [["dash"], ["busybox", "sh"]], ids=" ".join)
+@pytest.mark.integration
 def test_the_cache_evicts_its_oldest_data_and_stays_below_its_size(
     interpreter: list[str], tmp_path: Path
 ) -> None:

@@ -10,6 +10,8 @@ import pytest
 
 from components.images.scratch import scratch
 
+pytestmark = pytest.mark.integration
+
 
 def test_what_a_killed_build_left_goes_with_the_next_one(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch

@@ -7,6 +7,7 @@ import json
 import tarfile
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
+from functools import partial
 from typing import Any
 
 import pytest
@@ -121,6 +122,8 @@ class World:
 @pytest.fixture
 def world(monkeypatch: pytest.MonkeyPatch) -> Iterator[World]:
     made = World()
+    hub = f"http://127.0.0.1:{made.hub.port}"
+    monkeypatch.setattr(sending, "endpoints", partial(sending.endpoints, hub=hub))
 
     @contextmanager
     def engine(host: Host, _seconds: float) -> Iterator[Docker]:

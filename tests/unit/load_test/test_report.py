@@ -79,6 +79,7 @@ def test_seconds_without_an_answer_do_not_pull_a_line_down() -> None:
     assert smooth([10, 0, 20]) == [10, 10, 15]
 
 
+@pytest.mark.integration
 def test_the_page_needs_no_other_file_and_shows_the_figures(tmp_path: Path) -> None:
     shown = page.write(
         run(request(0.1), request(1, "list", size=90000), request(2, error="<no> answer")), tmp_path
@@ -91,6 +92,7 @@ def test_the_page_needs_no_other_file_and_shows_the_figures(tmp_path: Path) -> N
     HTMLParser().feed(shown)
 
 
+@pytest.mark.integration
 def test_a_lost_order_stands_on_the_page_and_the_terminal(tmp_path: Path) -> None:
     done = run(request(0.1))
     assert "1 orders confirmed, 1 lost" in page.write(done, tmp_path).read_text()

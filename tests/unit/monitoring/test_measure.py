@@ -11,6 +11,9 @@ from pathlib import Path
 import pytest
 from needed_programs import needed
 
+pytestmark = pytest.mark.integration
+
+
 FILES = Path(__file__).parents[3] / "stacks" / "monitoring"
 TASKS = [
     {

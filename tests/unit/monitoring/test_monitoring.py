@@ -10,6 +10,9 @@ import pytest
 import yaml
 from needed_programs import needed
 
+pytestmark = pytest.mark.integration
+
+
 FILES = Path(__file__).parents[3] / "stacks" / "monitoring"
 CASES = Path(__file__).with_name("rules_test.yml")
 

@@ -203,6 +203,7 @@ def test_a_secret_with_several_lines_sets_no_other_variable() -> None:
         settings(("dnsToken", "secrets"), acme=environment(A="${A}"), secrets={"A": "1\nB=2"})
 
 
+@pytest.mark.integration
 def test_a_second_secret_is_secret_in_the_state_and_reaches_lego(monkeypatch) -> None:
     written = environment(OVH_CONSUMER_KEY="${KEY}", LEGO_DNS_PROPAGATION_WAIT="1m")
     found = settings(("dnsToken", "secrets"), acme=written, secrets={"KEY": "second"})

@@ -104,6 +104,7 @@ def test_pulumi_reads_a_file_that_is_unusual_or_wrong(stack: PulumiStack, change
         ("monitoring.health_report", {"pulumi", "jsonschema", "jinja2"}),
     ],
 )
+@pytest.mark.integration
 def test_daily_commands_load_no_slow_library(modules: str, slow: set[str]) -> None:
     names = ", ".join(f"cloudlet.operations.{name}" for name in modules.split())
     code = f"import sys, {names}; print(*sys.modules)"

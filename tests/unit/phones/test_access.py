@@ -160,6 +160,7 @@ def test_a_command_that_waits_for_ever_is_given_up() -> None:
         terminal.run_with_password(phone, "sudo true", PASSWORD, 1)
 
 
+@pytest.mark.integration
 def test_detection_distinguishes_sudo_from_its_shim_and_finds_a_password_prompt(
     tmp_path: Path,
 ) -> None:

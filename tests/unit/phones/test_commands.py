@@ -16,6 +16,9 @@ from components.phones import commands, wifi
 from components.remote import shell
 from components.remote.ssh import PhoneError, Result, UnreachableError
 
+pytestmark = pytest.mark.integration
+
+
 HOST = phone_args("one").host
 
 

@@ -27,6 +27,7 @@ def answer(monkeypatch, run):
     monkeypatch.setattr(step, "connect", lambda _: nullcontext(session))
 
 
+@pytest.mark.integration
 def test_the_phone_gets_the_script_with_its_programs_and_variables(monkeypatch):
     def run(line, text, _seconds):
         assert line == shell.command("80", root=True)

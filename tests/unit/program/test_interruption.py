@@ -11,6 +11,9 @@ import pytest
 
 from cloudlet.program import interruption
 
+pytestmark = pytest.mark.integration
+
+
 ROOT = Path(__file__).parents[3]
 
 

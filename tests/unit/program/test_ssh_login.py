@@ -44,6 +44,7 @@ def test_an_older_lab_has_no_new_inputs_and_one_warning(own: Path, warned: list[
 
 
 @pytest.mark.parametrize("kind", ["ed25519", "ecdsa", "rsa"])
+@pytest.mark.integration
 def test_the_line_of_a_pub_file_is_taken_without_its_comment(own: Path, kind: str) -> None:
     bob = own.with_name("bob")
     subprocess.run(["ssh-keygen", "-q", "-t", kind, "-N", "", "-C", "a b", "-f", bob], check=True)
@@ -89,6 +90,7 @@ def test_a_list_without_the_own_key_stops_an_up_and_warns_in_a_preview(
     assert warned == [str(caught.value)]
 
 
+@pytest.mark.integration
 def test_a_key_with_a_passphrase_needs_the_agent_for_an_up_only(
     own: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -112,6 +114,7 @@ def test_a_key_with_a_passphrase_needs_the_agent_for_an_up_only(
 
 
 @pytest.mark.parametrize("mode", [0o777, 0o644, 0o640, 0o600, 0o400])
+@pytest.mark.integration
 def test_up_refuses_just_the_keys_that_openssh_refuses(own, warned, monkeypatch, mode) -> None:
     own.chmod(mode)
     if subprocess.run(["ssh-keygen", "-y", "-f", own], capture_output=True, check=False).stdout:
@@ -124,6 +127,7 @@ def test_up_refuses_just_the_keys_that_openssh_refuses(own, warned, monkeypatch,
     assert warned == [str(caught.value)]
 
 
+@pytest.mark.integration
 def test_the_mode_does_not_count_if_ssh_reads_only_the_public_key(own, monkeypatch) -> None:
     locked = own.with_name("locked")
     locked.write_bytes(own.read_bytes())

@@ -22,6 +22,7 @@ INNER = {
     "env",
     "lint",
     "test-unit",
+    "test-integration",
     "test-lab",
     "test-simulation",
     "test-long",
@@ -84,6 +85,7 @@ def test_what_a_person_does_with_a_lab_is_in_the_manual() -> None:
     assert TARGETS >= INNER
 
 
+@pytest.mark.integration
 def test_help_names_every_target() -> None:
     lines = subprocess.run(
         ["make", "-s", "help"], cwd=ROOT, capture_output=True, text=True, check=True

@@ -41,6 +41,7 @@ def test_the_front_page_lists_every_page():
     assert [page for page in pages if f"]({page})" not in front] == []
 
 
+@pytest.mark.integration
 def test_every_page_that_the_source_names_is_there():
     search = ["git", "grep", "-ohIE", r"docs/[A-Za-z0-9/.-]+\.(md|json)", "--", ".", ":!tests"]
     named = subprocess.check_output(search, cwd=ROOT, text=True).split()

@@ -65,6 +65,7 @@ def registered() -> tuple[dict[str, Any], dict[str, Any]]:
     return json.loads((DATA / "registered.json").read_text()), json.loads(done.stdout)
 
 
+@pytest.mark.integration
 def test_every_resource_keeps_its_type_and_name(
     registered: tuple[dict[str, Any], dict[str, Any]],
 ) -> None:
@@ -73,6 +74,7 @@ def test_every_resource_keeps_its_type_and_name(
     assert gone == set()
 
 
+@pytest.mark.integration
 def test_the_inputs_of_running_resources_do_not_change(
     registered: tuple[dict[str, Any], dict[str, Any]],
 ) -> None:

@@ -72,6 +72,7 @@ def words(rows):
     return [re.match("passed|failed|not run", rows[part])[0] for part in ALL]
 
 
+@pytest.mark.integration
 def test_a_run_goes_on_after_ctrl_c_and_a_failure_stops_no_other_part(run, request):
     # A shell starts its background jobs with this signal ignored.
     before = signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -85,6 +86,7 @@ def test_a_run_goes_on_after_ctrl_c_and_a_failure_stops_no_other_part(run, reque
     assert (code, ran, words(rows)) == (1, ALL[2:], ["passed", "failed", "passed", "passed"])
 
 
+@pytest.mark.integration
 def test_a_named_part_always_runs_and_a_repeat_hides_no_failure(run):
     Path(".cloudlet/on-swarm").write_text("exit 1")
     assert run("swarm", "power")[:2] == (1, ["swarm", "power"])
@@ -99,6 +101,7 @@ def test_a_named_part_always_runs_and_a_repeat_hides_no_failure(run):
     ("name", "parts"),
     [("docs", ["manual"]), ("swarm", ["swarm"]), ("swarm/", ["power", "swarm"])],
 )
+@pytest.mark.integration
 def test_a_subject_runs_its_parts_unless_a_part_has_its_name(run, name, parts):
     assert run(name)[:2] == (0, parts)
 
@@ -126,12 +129,14 @@ def test_no_two_parts_of_this_checkout_have_one_name_and_each_lab_test_is_in_a_p
         (str(long_run.RECORD), ALL),
     ],
 )
+@pytest.mark.integration
 def test_an_edit_repeats_only_the_parts_that_it_can_affect(run, edited, again):
     assert run()[:2] == (0, ALL)
     Path(edited).write_text("new")
     assert run()[:2] == (0, again)
 
 
+@pytest.mark.integration
 def test_a_part_during_which_the_source_changed_has_no_result(run):
     Path(".cloudlet/on-swarm").write_text("echo new >code.py")
     code, _, rows = run()
@@ -144,6 +149,7 @@ def test_in_this_checkout_the_manuals_parts_read_docs_and_the_swarms_part_does_n
     assert not long_run.reads_docs("swarm")
 
 
+@pytest.mark.integration
 def test_make_hands_on_the_parts_and_the_command_for_unit_tests(tmp_path):
     shutil.copy(ROOT / "Makefile", tmp_path)
     for part in ("swarm/swarm", "names/https"):

@@ -9,6 +9,9 @@ from pathlib import Path
 
 import pytest
 
+pytestmark = pytest.mark.integration
+
+
 ROOT = Path(__file__).parents[3]
 
 
@@ -262,18 +265,35 @@ def with_test_tools(checkout, failing="nothing"):
     return checkout
 
 
-CHECKS = ("pyright", "shellcheck", "tests/unit", "tests/simulation")
-
-
-def test_make_test_runs_each_check_once_and_the_lab_tests_last(checkout):
+def test_make_test_runs_each_fast_check_once_and_the_lab_last(checkout):
     assert with_test_tools(checkout).make("test").returncode == 0
     words = " ".join(checkout.asked).split()
-    assert [words.count(check) for check in CHECKS] == [1] * len(CHECKS)
-    assert words.index("--keep-images") < words.index("tests/unit")
-    assert words[-1] == "tests/lab"
+    assert [words.count(check) for check in ("check", "tests/unit", "tests/simulation")] == [1] * 3
+    assert words[-1] == "smoke-test"
 
 
-@pytest.mark.parametrize("check", CHECKS)
-def test_make_test_fails_with_any_check_and_removes_the_labs_images(checkout, check):
-    assert with_test_tools(checkout, failing=check).make("test").returncode != 0
-    assert checkout.asked[-1] == "python -m cloudlet lab --name test down"
+@pytest.mark.parametrize("goal", ["test", "test-unit", "test-integration", "lint"])
+def test_no_check_without_a_lab_waits_for_pulumi(checkout, goal):
+    (checkout.folder / "cloudlet/toolchain/bootstrap.sh").write_text('echo "$1" >>installed\n')
+    assert with_test_tools(checkout).make(goal).returncode == 0
+    assert {*(checkout.folder / "installed").read_text().split()} == {"packages"}
+
+
+@pytest.mark.parametrize(
+    "check",
+    [
+        "nothing",
+        "ruff",
+        "pyright",
+        "shellcheck",
+        "tests/unit",
+        "tests/simulation",
+        "smoke-test",
+        "tests/lab",
+    ],
+)
+def test_ci_fails_with_any_check(checkout, check):
+    folder = with_test_tools(checkout, failing=check).folder
+    shutil.copytree(ROOT / ".ci", folder / ".ci")
+    done = subprocess.run([folder / ".ci/run"], env={"PATH": os.environ["PATH"]}, check=False)
+    assert (done.returncode == 0) == (check == "nothing")

@@ -10,6 +10,9 @@ from pathlib import Path
 import pytest
 from packaging.requirements import Requirement
 
+pytestmark = pytest.mark.integration
+
+
 ROOT = Path(__file__).parents[3]
 LOCKS = (
     "requirements.txt",

@@ -9,6 +9,8 @@ from pathlib import Path
 
 import pytest
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.mark.parametrize(
     ("test", "green"),
@@ -26,10 +28,11 @@ def test_a_skip_that_is_not_listed_fails_the_run(tmp_path: Path, test: str, *, g
     done = subprocess.run(
         [sys.executable, "-m", "pytest"],
         cwd=tmp_path,
-        env={"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"},
+        env={"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "GITHUB_ACTIONS": "true"},
         capture_output=True,
         text=True,
         check=False,
     )
     assert (done.returncode == 0) == green, done.stdout
     assert ("ALLOWED_SKIPS" in done.stdout) != green
+    assert ("\n::warning title=Skipped tests (1)::" in done.stdout) == ("Chromium" in test)

@@ -9,6 +9,8 @@ import sys
 from pathlib import Path
 from typing import NotRequired, get_origin, get_type_hints, is_typeddict
 
+import pytest
+
 from cloudlet.operations.backup import archive
 from tests.unit.project.test_stored_names import NOT_MADE_ANY_MORE, PROVIDERS
 
@@ -52,6 +54,7 @@ def missing(resources, *arguments):
     return sorted({(noun, key) for noun, keys in checked for key in keys})
 
 
+@pytest.mark.integration
 def test_the_program_sends_every_required_input():
     environment = {**os.environ, "PYTHONPATH": os.pathsep.join([".", "tests/unit"])}
     printed = subprocess.check_output(

@@ -89,6 +89,7 @@ def test_what_others_write_is_never_part_of_a_script(workflow: Path) -> None:
         assert "${{" not in step.get("run", "")
 
 
+@pytest.mark.integration
 def test_the_scripts_pass_shellcheck(workflow: Path) -> None:
     shellcheck = shutil.which("shellcheck", path=f"{ROOT}/.venv/bin:{os.environ['PATH']}")
     if shellcheck is None:
@@ -132,6 +133,7 @@ def find(folder: Path, *, trusted: bool) -> list[str]:
 
 
 @pytest.mark.skipif(shutil.which("jq") is None, reason="GitHub's machines have jq")
+@pytest.mark.integration
 def test_each_lab_with_secrets_is_previewed_and_only_dev_for_a_fork(tmp_path: Path) -> None:
     for lab, secrets in (("dev", True), ("school-3", True), ("lab", False)):
         text = "config: {}\n" + ("encryptionsalt: v1:x\n" if secrets else "")
@@ -142,6 +144,7 @@ def test_each_lab_with_secrets_is_previewed_and_only_dev_for_a_fork(tmp_path: Pa
     assert find(tmp_path, trusted=False) == ["dev"]
 
 
+@pytest.mark.integration
 def test_the_scheduled_run_has_every_file_of_lab_tests(tmp_path: Path) -> None:
     assert "schedule" in named("long-tests")[True]
     (script,) = (step for step in named("long-tests")["jobs"]["parts"]["steps"] if "run" in step)

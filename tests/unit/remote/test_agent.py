@@ -13,6 +13,9 @@ from keys import agent, private_key
 
 from components.remote.ssh import PhoneError, load_key
 
+pytestmark = pytest.mark.integration
+
+
 KINDS = {
     "ed25519": ["-t", "ed25519"],
     "ecdsa": ["-t", "ecdsa"],

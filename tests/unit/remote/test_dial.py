@@ -22,6 +22,9 @@ from components import dial
 from components.members import docker_host
 from components.remote.ssh import Host
 
+pytestmark = pytest.mark.integration
+
+
 SWARM = "ours"
 # For what takes tenths of one on an idle computer.
 SECONDS = 60.0

@@ -11,6 +11,9 @@ from components.remote import docker_ssh
 from components.remote.ssh import Host
 from components.run import current_run
 
+pytestmark = pytest.mark.integration
+
+
 PHONES = [
     Host(name="a", host="a", port=2, user="u", key_file="k", host_key="ssh-ed25519 A").to_inputs()
 ]

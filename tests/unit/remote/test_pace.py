@@ -14,6 +14,9 @@ from components.remote.ssh import Host, PhoneError
 from tests.unit.keys import private_key
 from tests.unit.ssh_server import PASSWORD, Answer, phone
 
+pytestmark = pytest.mark.integration
+
+
 LIMIT, LATE = 0.1, 0.6
 
 

@@ -16,6 +16,7 @@ AWKWARD = ["plain", "two words", "it's", "$(reboot)", "; rm -rf /", 'a"b', "-n",
 
 
 @pytest.mark.parametrize("value", AWKWARD)
+@pytest.mark.integration
 def test_an_argument_reaches_the_script_as_it_is(value: str) -> None:
     line = shell.command(value)
     done = subprocess.run(  # the script prints its first argument
@@ -25,6 +26,7 @@ def test_an_argument_reaches_the_script_as_it_is(value: str) -> None:
 
 
 @pytest.mark.parametrize("value", AWKWARD)
+@pytest.mark.integration
 def test_a_secret_reaches_the_script_as_it_is(value: str) -> None:
     text = shell.script("lib.sh", {"SECRET": value}) + 'printf %s "$SECRET"'
     done = subprocess.run(["sh", "-s"], input=text, capture_output=True, text=True, check=True)

@@ -108,6 +108,7 @@ def test_a_command_that_does_not_end_is_given_up(host: Host, server_key: paramik
 
 
 @pytest.mark.parametrize(("silent", "status"), [(True, ssh.LOST), (False, 0)])
+@pytest.mark.integration
 def test_a_long_command_ends_early_only_if_its_phone_falls_silent(
     host, server_key, monkeypatch, silent, status
 ):

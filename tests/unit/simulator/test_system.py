@@ -13,6 +13,9 @@ from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.pulling import pull
 from cloudlet.simulator.system import TIMED_OUT, Completed, System
 
+pytestmark = pytest.mark.integration
+
+
 SUDO = """#!/bin/sh
 echo "$*" >>"{folder}/asked"
 if [ "$1" = -n ]; then [ -e "{folder}/no-password" ]; exit; fi

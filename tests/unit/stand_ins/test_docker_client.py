@@ -110,6 +110,7 @@ def test_an_engine_that_is_not_there_is_named(tmp_path: Path) -> None:
         client.get("/tasks")
 
 
+@pytest.mark.integration
 def test_what_ssh_says_is_in_the_error() -> None:
     command = ("sh", "-c", "echo 'ssh: connect to host h: Connection refused' >&2; exit 255")
     client = Client(Address(url="ssh://u@h", command=command))
@@ -152,6 +153,7 @@ def test_a_name_that_is_taken_is_refused_in_docker_s_words_and_nothing_is_touche
     assert not [asked for asked in engine.asked if asked.startswith("DELETE")]
 
 
+@pytest.mark.integration
 def test_a_connection_that_sshd_turns_away_is_tried_again(tmp_path: Path, monkeypatch) -> None:
     monkeypatch.setattr("time.sleep", lambda _seconds: None)
     script = f"echo >>{tmp_path}/tries; echo 'kex_exchange_identification: closed' >&2"

@@ -125,6 +125,7 @@ def _plugin(*parent: str) -> Iterator[subprocess.Popen[str]]:
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
+@pytest.mark.integration
 def test_a_plugin_that_is_asked_to_end_does_what_remains_and_ends_quietly(
     number: signal.Signals,
 ) -> None:
@@ -134,6 +135,7 @@ def test_a_plugin_that_is_asked_to_end_does_what_remains_and_ends_quietly(
         assert process.returncode == 0
 
 
+@pytest.mark.integration
 def test_a_plugin_whose_engine_was_killed_ends_by_itself() -> None:
     # The shell stands for the engine; `; :` keeps it from becoming the plugin.
     with _plugin("sh", "-c", '"$@"; :', "engine") as engine:
@@ -166,6 +168,7 @@ signal.raise_signal(signal.SIGINT)
     ],
     ids=["in the program", "after the program", "with the user's own handler"],
 )
+@pytest.mark.integration
 def test_an_interrupt_runs_a_programs_finally_before_the_plugin_ends(line, printed) -> None:
     command = [sys.executable, "-c", UNWINDS.format(line)]
     root = Path(__file__).parents[3]

@@ -10,6 +10,9 @@ from pathlib import Path
 
 import pytest
 
+pytestmark = pytest.mark.integration
+
+
 ROOT = Path(__file__).parents[3]
 # Says that ssh is missing until it is installed, as `python -m cloudlet.toolchain ensure` does.
 PYTHON = """#!/bin/sh

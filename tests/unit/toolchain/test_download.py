@@ -113,6 +113,7 @@ def test_github_is_asked_before_pulumis_own_server() -> None:
     assert [source.split("/")[2] for source in download.SOURCES] == ["github.com", "get.pulumi.com"]
 
 
+@pytest.mark.integration
 def test_a_downloaded_release_is_ready_to_run(sources: list[Source], layout: Layout) -> None:
     download.download(layout, addresses(sources))
     assert ensure.version_of(layout.bin / "pulumi") == (3, 259, 0)
@@ -128,6 +129,7 @@ def test_downloads_have_our_user_agent(sources: list[Source], layout: Layout) ->
     assert set(sources[0].agents) == {"cloudlet"}
 
 
+@pytest.mark.integration
 def test_what_one_server_cannot_give_comes_from_the_other(
     sources: list[Source], layout: Layout
 ) -> None:

@@ -65,6 +65,7 @@ def machine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Machine:
     return made
 
 
+@pytest.mark.integration
 def test_without_pulumi_and_internet_it_is_built_once_with_all_stand_ins(machine: Machine) -> None:
     machine.ensure()
     machine.ensure()
@@ -88,6 +89,7 @@ def test_without_pulumi_and_internet_it_is_built_once_with_all_stand_ins(machine
         ("", "secretsprovider: hashivault://lab"),
     ],
 )
+@pytest.mark.integration
 def test_for_a_state_or_key_in_a_cloud_pulumi_is_built_again_with_clouds(
     machine: Machine, backend: str, key: str
 ) -> None:
@@ -103,12 +105,14 @@ def test_for_a_state_or_key_in_a_cloud_pulumi_is_built_again_with_clouds(
     assert machine.built == 2
 
 
+@pytest.mark.integration
 def test_a_pulumi_of_another_version_that_was_built_before_is_replaced(machine: Machine) -> None:
     machine.program(machine.layout.bin, "pulumi", "v3.200.0")
     machine.ensure()
     assert machine.built == 1
 
 
+@pytest.mark.integration
 def test_the_machines_pulumi_is_used_and_nothing_is_put_before_it(machine: Machine) -> None:
     machine.ensure()
     for name in ("pulumi", "pulumi-language-python", "pulumi-resource-pulumi-python"):
@@ -122,6 +126,7 @@ def test_the_machines_pulumi_is_used_and_nothing_is_put_before_it(machine: Machi
     assert pulumi_environment(machine.layout, machine.environment)["PATH"] == str(machine.path)
 
 
+@pytest.mark.integration
 def test_a_pulumi_that_came_alone_finds_our_language_host_where_it_warns_of_none(
     machine: Machine,
 ) -> None:
@@ -150,6 +155,7 @@ def test_a_pulumi_that_came_alone_finds_our_language_host_where_it_warns_of_none
         ("x", "a Pulumi that does not print"),
     ],
 )
+@pytest.mark.integration
 def test_a_pulumi_that_does_not_fit_is_left_alone_and_cloudlet_uses_its_own(
     machine: Machine, capsys: pytest.CaptureFixture[str], version: str, named: str
 ) -> None:
@@ -169,6 +175,7 @@ def test_a_pulumi_that_does_not_fit_is_left_alone_and_cloudlet_uses_its_own(
         assert found == str(machine.layout.bin / name)
 
 
+@pytest.mark.integration
 def test_what_stands_beside_the_machines_pulumi_is_used(machine: Machine) -> None:
     elsewhere = machine.path.parent / "opt"
     for name in ("pulumi", *plugins.BUNDLED):
@@ -184,6 +191,7 @@ def test_a_downloaded_official_plugin_is_never_replaced(machine: Machine) -> Non
     assert not launchers.is_launcher(official)
 
 
+@pytest.mark.integration
 def test_a_plugin_that_the_users_own_pulumi_has_is_used(machine: Machine) -> None:
     machine.ensure()
     official = machine.program(COMMAND.directory(machine.home / ".pulumi"), COMMAND.file)
@@ -216,6 +224,7 @@ def test_a_plugin_that_the_users_pulumi_has_only_in_part_is_not_used(machine: Ma
     assert launchers.is_launcher(machine.stand_in())
 
 
+@pytest.mark.integration
 def test_the_internet_is_not_asked_for_where_nothing_is_missing(machine: Machine) -> None:
     for name in ("pulumi", *plugins.BUNDLED, "pulumi-resource-command", "pulumi-resource-docker"):
         machine.program(machine.path, name, "v3.259.0")
@@ -262,12 +271,14 @@ def _with_compiler(root: Path, script: str) -> tuple[Layout, dict[str, str]]:
     return layout, {"PATH": f"{go.parent}:/usr/bin:/bin"}
 
 
+@pytest.mark.integration
 def test_a_failed_build_reports_the_compilers_last_words(tmp_path: Path) -> None:
     layout, environment = _with_compiler(tmp_path, "echo no disk >&2; exit 1\n")
     with pytest.raises(ToolchainError, match="no disk"):
         build.build(layout, environment)
 
 
+@pytest.mark.integration
 def test_a_build_that_was_cut_off_counts_on_from_where_it_was(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -298,6 +309,7 @@ touch "$GOPATH/pulumi"
     assert [count for count in counts if count[1]] == [(2, 4), (4, 4)]
 
 
+@pytest.mark.integration
 def test_gos_library_is_compiled_once_for_pulumi_and_the_simulator(tmp_path: Path) -> None:
     layout, environment = _with_compiler(
         tmp_path,
@@ -313,6 +325,7 @@ esac
     assert [file.name for file in (layout.cache / "go-build").iterdir()] == ["library"]
 
 
+@pytest.mark.integration
 def test_our_pulumi_is_replaced_if_it_has_a_different_version(machine: Machine) -> None:
     program = machine.build(machine.layout)
     program.write_text("#!/bin/sh\necho v3.259.0\n")
@@ -334,6 +347,7 @@ def test_a_launcher_starts_its_module_with_our_python_and_source(tmp_path: Path)
     assert path.stat().st_mode & 0o111
 
 
+@pytest.mark.integration
 def test_a_launcher_that_a_power_cut_left_empty_is_written_again(machine: Machine) -> None:
     machine.ensure()
     paths = (machine.layout.bin / "pulumi-language-python", machine.stand_in())
@@ -356,6 +370,7 @@ def test_a_launcher_of_an_older_release_starts_the_module_where_it_is_today(
     assert [path.read_text() for path in paths] == today
 
 
+@pytest.mark.integration
 def test_a_pulumi_from_source_is_replaced_when_the_download_works_again(machine, monkeypatch):
     def broken(_layout):
         raise ToolchainError("the download stopped")

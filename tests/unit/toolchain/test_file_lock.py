@@ -10,6 +10,9 @@ from pathlib import Path
 
 import pytest
 
+pytestmark = pytest.mark.integration
+
+
 # A run that becomes another program, which takes its lock after a while and runs on.
 RUN = """
 import os, sys

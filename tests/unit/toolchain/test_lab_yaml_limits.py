@@ -8,6 +8,9 @@ import pytest
 
 from cloudlet.toolchain.lab_yaml import mistake
 
+pytestmark = pytest.mark.integration
+
+
 LAUGHS = "a0: &a0 [x]\n" + "".join(
     f"a{n + 1}: &a{n + 1} [{', '.join([f'*a{n}'] * 9)}]\n" for n in range(9)
 )

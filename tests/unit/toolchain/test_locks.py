@@ -8,6 +8,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 from cloudlet.toolchain.locks import Lock, LockStatus, lock_status, read
 
 
@@ -35,6 +37,7 @@ def test_a_process_id_that_another_program_has_now_holds_nothing() -> None:
     assert lock_status(_lock(pid=os.getpid()), this_host="here") is LockStatus.LEFT_BEHIND
 
 
+@pytest.mark.integration
 def test_a_process_that_ended_and_was_not_waited_for_holds_nothing() -> None:
     process = subprocess.Popen([sys.executable, "-c", ""])
     os.waitid(os.P_PID, process.pid, os.WEXITED | os.WNOWAIT)

@@ -9,6 +9,9 @@ from pathlib import Path
 
 import pytest
 
+pytestmark = pytest.mark.integration
+
+
 ROOT = Path(__file__).parents[3]
 # As Pulumi prints where there is no terminal, spaces at a row's end included.
 SAME = """\

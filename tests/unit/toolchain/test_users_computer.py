@@ -41,6 +41,7 @@ def test_the_state_is_looked_for_where_pulumi_writes_it(tmp_path, name):
 
 
 @pytest.mark.parametrize("name", NAMES)
+@pytest.mark.integration
 def test_ssh_finds_a_key_in_any_folder(tmp_path, name):
     key = tmp_path / name / "key"
     key.parent.mkdir()
@@ -58,6 +59,7 @@ def test_an_ordinary_key_file_is_written_as_states_record_it():
 
 @pytest.mark.parametrize("variable", ["http_proxy", "https_proxy", "grpc_proxy"])
 @pytest.mark.parametrize("exceptions", [{}, {"no_proxy": "*"}, {"no_grpc_proxy": "school.example"}])
+@pytest.mark.integration
 def test_the_program_reaches_the_engine_without_the_proxy(tmp_path, variable, exceptions):
     engine = grpc.server(ThreadPoolExecutor(1))
     port = engine.add_insecure_port("127.0.0.1:0")
@@ -129,6 +131,7 @@ def test_a_folder_that_pulumi_cannot_use_is_refused_before_anything_is_written(t
     assert list(tmp_path.iterdir()) == []
 
 
+@pytest.mark.integration
 def test_only_the_orphans_of_this_lab_are_ended(tmp_path):
     plugin, engine = (shutil.copy(shutil.which("sh"), tmp_path / name) for name in PROGRAMS)
     lab = {"PULUMI_BACKEND_URL": tmp_path.as_uri(), LAB: "dev"}
@@ -157,6 +160,7 @@ def test_only_the_orphans_of_this_lab_are_ended(tmp_path):
     assert [process.returncode for process in others] == [1] * len(others)
 
 
+@pytest.mark.integration
 def test_the_limit_of_the_configuration_is_that_of_the_kernel():
     def starts(values):
         text = json.dumps(values, separators=(",", ":"), ensure_ascii=False)
@@ -191,6 +195,7 @@ def latin1(tmp_path):
     return {"PATH": os.defpath, "LOCPATH": str(tmp_path), "LC_CTYPE": "de_DE"}
 
 
+@pytest.mark.integration
 def test_a_latin1_locale_changes_no_text(latin1):
     def run(*words, **more):
         command = [sys.executable, *words]

@@ -4,10 +4,13 @@ import os
 import subprocess
 import sys
 
+import pytest
+
 from cloudlet.toolchain.environment import difference, speed_variables
 from cloudlet.toolchain.layout import current_layout
 
 
+@pytest.mark.integration
 def test_python_starts_under_pulumi_as_it_does_elsewhere():
     program = "import atexit, gc, sys; print(gc.get_threshold(), atexit._ncallbacks(), sys.path)"
     usual, ours = (

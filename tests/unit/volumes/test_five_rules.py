@@ -291,6 +291,7 @@ def moments():
     return found
 
 
+@pytest.mark.integration
 def test_the_lives_reach_every_outcome(moments):
     assert {verdict.outcome for *_, verdict, _ in moments} == {*Outcome}
 

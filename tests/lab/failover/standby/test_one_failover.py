@@ -5,7 +5,7 @@ import pytest
 from tests.lab.support import protected_stack, small_swarm, volume_data
 from tests.lab.support.protected_stack import await_standby, pair, poll, read
 
-pytestmark = pytest.mark.phones(3)
+pytestmark = [pytest.mark.ci, pytest.mark.phones(3)]
 
 LOG = f"{protected_stack.VOLUMES}/app_data/_data/log"
 # It syncs as a database does. Otherwise the power cut may take all writes since the last snapshot,

@@ -51,6 +51,7 @@ def cluster(lab: Lab, first_up: tuple[Run, set[str]]) -> Lab:
 
 
 @pytest.mark.parametrize("phone", PHONES)
+@pytest.mark.ci
 def test_a_phone_is_on_the_labs_wifi_and_forgot_the_other(cluster: Lab, phone: str) -> None:
     active = cluster.on(phone, "nmcli -t -f NAME,DEVICE connection show --active").split()
     known = cluster.on(phone, "nmcli -t -f NAME,AUTOCONNECT-PRIORITY connection show").split()
@@ -60,11 +61,13 @@ def test_a_phone_is_on_the_labs_wifi_and_forgot_the_other(cluster: Lab, phone: s
 
 
 @pytest.mark.parametrize("phone", PHONES)
+@pytest.mark.ci
 def test_docker_runs_and_will_run_after_a_reboot(cluster: Lab, phone: str) -> None:
     assert "docker" in started_at_boot(cluster, phone)
     assert cluster.on(phone, "docker info --format '{{.Swarm.LocalNodeState}}'").strip() == "active"
 
 
+@pytest.mark.ci
 def test_every_phone_is_in_one_swarm_with_its_role(cluster: Lab) -> None:
     listed = cluster.on(
         "phone-1", "docker node ls --format '{{.Hostname}} {{.Status}} {{.ManagerStatus}}'"
@@ -75,6 +78,7 @@ def test_every_phone_is_in_one_swarm_with_its_role(cluster: Lab) -> None:
     assert {name for name, node in nodes.items() if len(node) == 2} == set(PHONES[:3])
 
 
+@pytest.mark.ci
 def test_join_tokens_are_outputs_that_only_the_passphrase_opens(cluster: Lab) -> None:
     assert cluster.outputs()["workerJoinToken"] == "[secret]"
     tokens = cluster.outputs(secrets=True)
@@ -82,6 +86,7 @@ def test_join_tokens_are_outputs_that_only_the_passphrase_opens(cluster: Lab) ->
     assert tokens["managerJoinToken"] != tokens["workerJoinToken"]
 
 
+@pytest.mark.ci
 def test_every_service_of_both_stacks_runs(cluster: Lab) -> None:
     listed = cluster.on("phone-1", "docker service ls --format '{{.Name}} {{.Replicas}}'")
     running = dict(line.split(" ", 1) for line in listed.splitlines())
@@ -93,6 +98,7 @@ def test_every_service_of_both_stacks_runs(cluster: Lab) -> None:
 
 
 @pytest.mark.parametrize("phone", ["phone-2", "phone-3"], ids=["OpenRC", "systemd"])
+@pytest.mark.ci
 def test_the_password_logs_in_over_the_cable_and_not_over_the_wifi(
     cluster: Lab, phone: str
 ) -> None:
@@ -101,6 +107,7 @@ def test_the_password_logs_in_over_the_cable_and_not_over_the_wifi(
         assert logs_in(port)
 
 
+@pytest.mark.ci
 def test_the_phones_listen_on_just_the_ports_that_the_security_page_names(cluster: Lab) -> None:
     manager = ("every phone", "managers")
     assert {phone: listening(cluster, phone) for phone in PHONES} == {
@@ -111,6 +118,7 @@ def test_the_phones_listen_on_just_the_ports_that_the_security_page_names(cluste
     }
 
 
+@pytest.mark.ci
 def test_a_coffee_is_ordered_made_and_stands_fulfilled_in_the_database(cluster: Lab) -> None:
     member = str(uuid.uuid4())
     status, menu = http(5000, "/v1/api/item-types")
@@ -126,11 +134,13 @@ def test_a_coffee_is_ordered_made_and_stands_fulfilled_in_the_database(cluster: 
     assert wait_for(fulfilled, 30)
 
 
+@pytest.mark.ci
 def test_the_shops_page_points_the_browser_at_the_entry_address(cluster: Lab) -> None:
     assert http(8888, "/reverse-proxy-url") == (200, {"url": f"http://{LOOPBACK}:5000"})
     assert "<html" in http(8888, "/")[1]
 
 
+@pytest.mark.ci
 def test_portainer_takes_the_configured_password_and_sees_the_cluster(cluster: Lab) -> None:
     login = {"Username": "admin", "Password": "coffee-for-everyone"}
     token = http(9000, "/api/auth", login)[1]["jwt"]
@@ -150,6 +160,7 @@ def test_twenty_users_lose_nothing_and_leave_a_report(cluster: Lab, tmp_path: Pa
     assert "phone-4" in (tmp_path / "report.html").read_text()
 
 
+@pytest.mark.ci
 def test_status_finds_the_lab_well(cluster: Lab) -> None:
     assert "is well" in cluster.operations("status", "--check").ok().output.splitlines()[0]
 
@@ -178,6 +189,7 @@ def test_a_second_up_restarts_no_task(cluster: Lab) -> None:
     assert cluster.tasks() == before
 
 
+@pytest.mark.ci
 def test_no_secret_stands_in_the_state_or_in_anything_printed(cluster: Lab) -> None:
     tokens = cluster.outputs(secrets=True)
     state = cluster.export()
@@ -186,6 +198,7 @@ def test_no_secret_stands_in_the_state_or_in_anything_printed(cluster: Lab) -> N
         assert secret not in cluster.output
 
 
+@pytest.mark.ci
 def test_no_secret_stood_in_a_command_line(cluster: Lab, first_up: tuple[Run, set[str]]) -> None:
     tokens = cluster.outputs(secrets=True)
     seen = " ".join(first_up[1])

@@ -7,7 +7,7 @@ from tests.lab.support.harness import wait_for
 from tests.lab.support.https import CATALOGUE, make_authority, reaches
 from tests.lab.support.small_swarm import PAGE_IN_VOLUME
 
-pytestmark = pytest.mark.phones(1)
+pytestmark = [pytest.mark.ci, pytest.mark.phones(1)]
 
 ASK = """curl -fsS -o /tmp/root.crt http://127.0.0.1/root.crt &&
 curl -fsS --cacert /tmp/root.crt --resolve page-dev.local:443:127.0.0.1 https://page-dev.local/"""

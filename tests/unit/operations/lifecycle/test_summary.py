@@ -8,6 +8,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 from cloudlet.operations.lifecycle.summary import summary
 
 ROOT = Path(__file__).parents[4]
@@ -49,6 +51,7 @@ def test_a_lab_without_stacks_has_no_pages_to_look_at() -> None:
     assert "Where to look" not in summary({"pages": {}, "phones": PHONES}, "lab")
 
 
+@pytest.mark.integration
 def test_who_reads_only_the_first_lines_gets_no_traceback() -> None:
     """As in `make up | head`."""
     outputs = json.dumps({"pages": {str(i): "x" * 1000 for i in range(200)}})

@@ -169,6 +169,7 @@ def report(file):
     return written.read_text()
 
 
+@pytest.mark.integration
 def test_a_report_survives_a_fault_in_its_own_code(file, monkeypatch):
     monkeypatch.setattr("cloudlet.toolchain.lab_files.check", lambda _: socket.no_such_name)
     text = report(file)
@@ -176,7 +177,11 @@ def test_a_report_survives_a_fault_in_its_own_code(file, monkeypatch):
     assert "packages: pulumi 3." in text
 
 
-def test_a_report_names_a_mistake_in_the_labs_file(file):
+@pytest.mark.integration
+def test_a_report_names_a_mistake_in_the_labs_file(file, monkeypatch):
+    monkeypatch.delenv(run_log.CONFIG_FILE)
+    shutil.copy(ROOT / "Pulumi.yaml", file.parent)
+    monkeypatch.chdir(file.parent)
     file.write_text("config:\n  cloudlet:phones: {\n")
     assert "Pulumi.dev.yaml" in report(file).partition("## The lab now")[2]
 

@@ -204,6 +204,7 @@ def test_a_misspelt_secret_gets_a_suggestion() -> None:
         ("secret get RAB", ["RABBITMQ_PASSWORD"]),
     ],
 )
+@pytest.mark.integration
 def test_tab_completes_names(typed: str, offered: list[str]) -> None:
     asked = {
         "_CLOUDLET_COMPLETE": "bash_complete",

@@ -32,6 +32,7 @@ def row(tasks, used):
         ("memory/docker/abc", "memory.usage_in_bytes", "inactive_file 7\ntotal_inactive_file 1000"),
     ],
 )
+@pytest.mark.integration
 def test_a_phone_counts_the_memory_without_cached_files(tmp_path, shell, group, usage, statistics):
     phone = FakePhone(tmp_path, shell)
     phone.write(f"sys/fs/cgroup/{group}/{usage}", "5000001000\n")
@@ -61,6 +62,7 @@ def test_a_task_of_an_older_version_shows_beside_the_new_one(image, shown):
 
 
 @pytest.mark.parametrize("hangs", [True, False])
+@pytest.mark.integration
 def test_a_silent_phone_costs_only_its_own_figures(hangs, monkeypatch, tmp_path):
     released = threading.Event()
 

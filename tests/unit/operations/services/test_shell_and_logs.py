@@ -48,6 +48,7 @@ def test_a_phone_that_was_never_contacted_is_not_trusted_blindly() -> None:
         ssh_command.ssh_command(PHONE.with_host_key(""), terminal=True)
 
 
+@pytest.mark.integration
 def test_a_shell_waits_for_the_greeting_of_a_busy_phone(monkeypatch) -> None:
     monkeypatch.setattr(dial, "CONNECT_SECONDS", 1)
     with socket.create_server(("127.0.0.1", 0)) as silent:
@@ -57,6 +58,7 @@ def test_a_shell_waits_for_the_greeting_of_a_busy_phone(monkeypatch) -> None:
             subprocess.run(line, stdin=subprocess.DEVNULL, timeout=2, check=False)
 
 
+@pytest.mark.integration
 def test_a_log_that_is_left_by_ctrl_c_ends_without_a_word_of_failure(tmp_path: Path) -> None:
     """As in a terminal, where Ctrl-C reaches ssh and us; make then says nothing either."""
     ssh = tmp_path / "ssh"

@@ -277,6 +277,7 @@ def live(world):
     return outcomes
 
 
+@pytest.mark.integration
 def test_no_old_version_meets_migrated_data_no_write_vanishes_and_one_more_run_ends_it():
     outcomes = set()
     for seed in SEEDS:

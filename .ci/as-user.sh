@@ -1,0 +1,18 @@
+#!/bin/sh
+# as-user.sh COMMAND...: runs a command in the checkout, as a user who is not root.
+# Root's checkout may be closed to other users, so root gives a copy of it to the user nobody.
+set -eu
+if [ "$(id -u)" -ne 0 ]; then
+	exec "$@"
+fi
+
+home=$(mktemp -d /tmp/cloudlet-ci.XXXXXX)
+trap 'rm -rf "$home"' EXIT
+trap 'exit 130' INT TERM
+mkdir "$home/cloudlet" "$home/tmp"
+find . -mindepth 1 -maxdepth 1 ! -name .cloudlet -exec cp -a -t "$home/cloudlet" {} +
+chown -hR nobody: "$home"
+cd "$home/cloudlet"
+setpriv --reuid=nobody --regid="$(id -g nobody)" --clear-groups \
+	env HOME="$home" TMPDIR="$home/tmp" USER=nobody LOGNAME=nobody SHELL=/bin/sh \
+	PATH=/usr/bin:/bin:/usr/local/bin "$@"

@@ -1,0 +1,65 @@
+"""Which tests a command runs, and what `make test` does without simulated phones."""
+
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from cloudlet.simulator import commands
+from cloudlet.simulator.preflight import UnsupportedError
+from tests import with_phones
+
+ROOT = Path(__file__).parents[3]
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    ("words", "expected"),
+    [
+        ("", {"unit"}),
+        (".", {"unit"}),
+        ("tests", {"unit"}),
+        ("tests/unit/scripts", {"scripts"}),
+        ("tests/lab", {"lab"}),
+        ("tests -m lab", {"lab"}),
+    ],
+)
+def test_pytest_runs_only_fast_tests_unless_others_are_named(tmp_path, words, expected):
+    for folder in ("unit", "unit/scripts", "lab"):
+        (tmp_path / "tests" / folder).mkdir(parents=True)
+        (tmp_path / "tests" / folder / "test_it.py").write_text("def test(): pass")
+    for file in ("pyproject.toml", "tests/conftest.py"):
+        shutil.copy(ROOT / file, tmp_path / file)
+    command = [sys.executable, "-m", "pytest", "--collect-only", "-q", *words.split()]
+    environment = {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+    listed = subprocess.check_output(command, cwd=tmp_path, env=environment, text=True)
+    assert {Path(word).parent.name for word in listed.split() if "::" in word} == expected
+
+
+@pytest.fixture
+def linux(monkeypatch):
+    monkeypatch.setattr(sys, "platform", "linux")
+    monkeypatch.setattr(commands, "check", lambda _: None)
+    monkeypatch.setattr(commands, "down", lambda *_, **__: print("removed"))
+
+
+@pytest.mark.parametrize(("ci", "status"), [("", 0), ("true", 1)])
+def test_a_skipped_lab_is_the_last_line_and_fails_only_in_ci(
+    linux, monkeypatch, capsys, ci, status
+):
+    def refuse(_lab):
+        raise UnsupportedError("no Docker")
+
+    monkeypatch.setattr(commands, "check", refuse)
+    monkeypatch.setenv("CI", ci)
+    assert with_phones.main(["never-started"]) == status
+    last = capsys.readouterr().out.splitlines()[-1].lower()
+    assert last.endswith("skipped the test on simulated phones: no docker")
+
+
+@pytest.mark.integration
+def test_a_failed_lab_fails_make_test_and_is_removed_with_its_images(linux, capsys):
+    assert with_phones.main([sys.executable, "-c", "raise SystemExit(2)"]) == 2
+    assert capsys.readouterr().out == "removed\n"

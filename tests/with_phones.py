@@ -1,0 +1,48 @@
+"""The last step of `make test`: runs a command if this computer can run simulated phones."""
+
+import os
+import subprocess
+import sys
+from contextlib import suppress
+
+from cloudlet.simulator import commands
+from cloudlet.simulator.errors import LabError
+from cloudlet.simulator.preflight import UnsupportedError
+from cloudlet.simulator.topology import SimulatedLab
+from tests.lab.support.harness import NAME
+
+
+def run(command):
+    """The command's exit code. Afterwards, no engine runs that the check has started."""
+    lab = SimulatedLab(name=NAME)
+    try:
+        if sys.platform != "linux":
+            raise UnsupportedError("simulated phones need Linux")
+        commands.check(lab)
+        # make passes its job slots as open files.
+        return subprocess.call(command, close_fds=False)
+    finally:
+        # A Docker that has refused the check refuses this, too.
+        with suppress(LabError):
+            commands.down(lab, only_own=False)
+
+
+def main(command):
+    try:
+        return run(command)
+    except KeyboardInterrupt:
+        return 130
+    except LabError as error:
+        if not isinstance(error, UnsupportedError):
+            print(error, file=sys.stderr)
+            return 1
+        in_ci = bool(os.environ.get("CI"))
+        result = (
+            "FAILED, because CI is set: skipped" if in_ci else "The other tests passed. SKIPPED"
+        )
+        print(f"{result} the test on simulated phones: {error.reason}")
+        return int(in_ci)
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))
