@@ -106,7 +106,7 @@ class Visitor:
     def arrive(self) -> None:
         """Also gives the lab's registry the application's image."""
         docker = LocalDaemon(log=print).ensure()
-        tags = build(print, docker, [APP, LAPTOP])
+        tags = build(print, docker, [APP, LAPTOP], public=False)
         registry.put(docker, NAMES, {APP.reference: tags[APP.reference]}, print)
         self.leave()
         place = [f"--network={NAMES.network}", f"--ip={ADDRESS.removesuffix('200')}201"]

@@ -21,8 +21,7 @@ BACK_SECONDS, LOST_SECONDS = 180, 90
 FAULTS = Faults(NAME)
 CHECKS = {
     "postgres": (
-        "sh -c '$(ls /usr/lib/postgresql/*/bin/pg_amcheck) -U postgres --install-missing "
-        "--heapallindexed postgres && echo ok'"
+        "sh -c 'pg_amcheck -U postgres --install-missing --heapallindexed postgres && echo ok'"
     ),
     "mariadb": "mariadb -N -e 'check table mysql.numbers extended'",
     "sqlite": (

@@ -40,5 +40,5 @@ def context(program: str, scratch: Path) -> DebianImage:
 def provide(programs: Iterable[str], scratch: Path) -> None:
     """Gives the lab's registry these programs, and the proxy."""
     docker = LocalDaemon(log=print).ensure()
-    images = [CADDY, *(context(each, scratch) for each in programs)]
-    registry.put(docker, LabNames(name=NAME), build(print, docker, images), print)
+    own = build(print, docker, [context(each, scratch) for each in programs], public=False)
+    registry.put(docker, LabNames(name=NAME), build(print, docker, [CADDY]) | own, print)

@@ -23,7 +23,7 @@ DATABASE = "app.db"
 def provide(scratch):
     """Gives the lab's registry the image on which :func:`release` builds."""
     docker = LocalDaemon(log=print).ensure()
-    images = build(print, docker, [real_programs.context("sqlite", scratch)])
+    images = build(print, docker, [real_programs.context("sqlite", scratch)], public=False)
     registry.put(docker, LabNames(name=NAME), images, print)
 
 

@@ -69,7 +69,7 @@ class Server:
 
     def start(self, public_key):
         docker = LocalDaemon(log=print).ensure()
-        tags = build(print, docker, [CLIENT, RENTED])
+        tags = build(print, docker, [CLIENT]) | build(print, docker, [RENTED], public=False)
         registry.put(docker, NAMES, {IMAGE: tags[IMAGE]}, print)
         self.stop()
         place = [f"--network={NAMES.network}", f"--ip={SERVER}", f"--name={self.container}"]

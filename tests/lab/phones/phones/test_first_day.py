@@ -8,8 +8,11 @@ import shlex
 
 import pytest
 
+from cloudlet.simulator import registry
+from cloudlet.simulator.engine import LocalDaemon
+from cloudlet.simulator.images import IMAGES, build
 from tests.lab.support import small_swarm
-from tests.lab.support.harness import ROOT
+from tests.lab.support.harness import NAME, ROOT, LabNames
 from tests.lab.support.https import make_authority
 
 pytestmark = [pytest.mark.phones(2), pytest.mark.slow]
@@ -61,9 +64,18 @@ def test_portainer_finds_its_agent_at_its_only_try(first_day):
     assert [endpoint["Status"] for endpoint in endpoints] == [1]
 
 
+def push_portainer_stand_in():
+    """Returns a name of its own, because with internet the public name is the real Portainer."""
+    docker, name = LocalDaemon(log=print).ensure(), "docker.io/tests/portainer-stand-in:1"
+    server = [each for each in IMAGES if "/portainer-ce:" in each.reference]
+    (tag,) = build(print, docker, server, public=False).values()
+    registry.put(docker, LabNames(name=NAME), {name: tag}, print)
+    return name
+
+
 def test_a_portainer_that_missed_its_agent_has_no_environment_for_good(first_day):
     lab = first_day
-    image = lab.on(PHONE, "docker ps -f name=portainer_portainer --format '{{.Image}}'").strip()
+    image = push_portainer_stand_in()
     run = f"docker run --rm -v missed:/data {image} -H tcp://127.0.0.1:9001 --admin-password x"
     assert "no agent answers" in lab.on(PHONE, f"! {run} 2>&1")
     assert "no-environment" in lab.on(PHONE, "ls /var/lib/docker/volumes/missed/_data")

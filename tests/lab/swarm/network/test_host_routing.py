@@ -37,7 +37,7 @@ def app(lab):
     volume_data.configure(lab, services, roles, swarm={"heartbeat": "15s"})
     lab.lab_up()
     docker = LocalDaemon(log=print).ensure()
-    registry.put(docker, LabNames(name=NAME), build(print, docker, [NGINX]), print)
+    registry.put(docker, LabNames(name=NAME), build(print, docker, [NGINX], public=False), print)
     lab.up().ok()
     return lab
 
