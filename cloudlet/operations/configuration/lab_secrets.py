@@ -106,10 +106,8 @@ def store(stack: PulumiStack, name: str) -> str:
     remark = _remark(name, written)
     # Not at the top, because the loader is slow to import, and TAB needs this module.
     from .stack_secrets import keep_previous, set_own  # noqa: PLC0415
-    from .wifi_password import checked  # noqa: PLC0415
 
-    if name == "wifiPassword":
-        checked(value.removesuffix("\n").removesuffix("\r"))
+    _check_value(name, value.removesuffix("\n").removesuffix("\r"))
     owner, variable = _owner_and_variable(name)
     # Without `written`, only Pulumi knows whether the secret exists.
     may_replace = variable and (_is_among(name, known) or not written)
@@ -130,6 +128,22 @@ def store(stack: PulumiStack, name: str) -> str:
     near = None if name in SETTINGS else misspelt(name, {*known, *SETTINGS})
     doubt = f" (did you mean {near}?)" if near else ""
     return f"added {name} to {stack.file.name}{doubt}{remark}"
+
+
+def _check_value(name: str, value: str) -> None:
+    """Refuses a password with which the lab's file would no longer load."""
+    # Not at the top, for the same reason as in `store`.
+    from pydantic import SecretStr  # noqa: PLC0415
+
+    from components.config import checks, fields  # noqa: PLC0415
+
+    from .wifi_password import checked  # noqa: PLC0415
+
+    if name == "wifiPassword":
+        checked(value)
+    is_for_portainer = name.removeprefix("secrets.") == checks.PORTAINER_PASSWORD
+    if is_for_portainer and (mistake := fields.portainer_password_mistake(SecretStr(value))):
+        raise OperationError(f"{name} {mistake}")
 
 
 def _owner_and_variable(name: str) -> tuple[str, str]:

@@ -147,6 +147,19 @@ def test_remove_leaves_the_names_of_a_stack_that_begins_alike(lab):
         remove(lab, "shopold", lab.root, lines.append)
 
 
+@pytest.mark.parametrize("prefix", ["", "secrets."])
+@pytest.mark.parametrize(
+    ("value", "reason"), [("elevenchars\n", "at least 12"), ("ü" * 37, "74 bytes.*at most 72")]
+)
+def test_a_password_that_portainer_refuses_is_not_stored(lab, set_secret, prefix, value, reason):
+    name = f"{prefix}PORTAINER_ADMIN_PASSWORD"
+    set_secret(name, "x" * 72 + "\n")
+    before = lab.file.read_bytes()
+    with pytest.raises(OperationError, match=f"{name} has .*{reason}"):
+        set_secret(name, value)
+    assert lab.file.read_bytes() == before
+
+
 def test_a_known_setting_gets_no_hint_at_a_similar_one(lab, set_secret):
     remark = "(cloudlet logs in with it, and does not change the password on a phone)"
     assert set_secret("password", "1234") == f"added password to {lab.file.name} {remark}"
