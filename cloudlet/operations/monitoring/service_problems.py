@@ -90,7 +90,14 @@ def _fault(
     # A job may run fewer tasks at a time than it needs in all.
     if service.running >= service.wanted or (service.job and service.running > service.ended):
         return None
-    if service.waiting:
+    # Swarm names only the port that keeps the second writer away.
+    is_kept_off_volume = service.writes_volume and "already in use" in service.waiting
+    if is_kept_off_volume and 0 < replicas < service.wanted:
+        why = (
+            f"somebody scaled it up from {replicas}, but a volume has only one writer; "
+            f"`{hint('refresh up')}` scales it back"
+        )
+    elif service.waiting:
         why = (
             f"no phone can take a task: {service.waiting}; start the phone that it needs, or "
             f"change its placement or resources and run `{hint('refresh up')}`"

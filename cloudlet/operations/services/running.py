@@ -50,6 +50,7 @@ class SwarmService:
     failed task which Swarm still lists. ``given_up``: Swarm does not start that task again.
     ``rollback_failed``: after a failed update, the old version did not start either.
     ``addresses`` are its virtual ones. ``pages`` has the titles of its pages.
+    ``writes_volume``: it has a writable volume, or a guard for a folder of its phone.
     """
 
     name: str
@@ -65,6 +66,7 @@ class SwarmService:
     error: str = ""
     given_up: bool = False
     rollback_failed: bool = False
+    writes_volume: bool = False
     ports: Sequence[str] = ()
     addresses: Sequence[str] = ()
     pages: Sequence[str] = ()
@@ -181,6 +183,8 @@ def _service(service: Answer, tasks: Sequence[Answer], down: set[str]) -> SwarmS
     labels: Mapping[str, str] = spec.get("Labels") or {}
     endpoint: Answer = service.get("Endpoint") or {}
     update: Answer = service.get("UpdateStatus") or {}
+    ports: Sequence[Answer] = endpoint.get("Ports") or ()
+    mounts: Sequence[Answer] = spec["TaskTemplate"]["ContainerSpec"].get("Mounts") or ()
     progress = assess(service, tasks, down)
     # Tasks of an older version count, too: they serve while an update runs or is paused.
     serving = sum(
@@ -202,7 +206,8 @@ def _service(service: Answer, tasks: Sequence[Answer], down: set[str]) -> SwarmS
         error=next(reversed([*progress.failed.values()]), ""),
         given_up=progress.given_up,
         rollback_failed=update.get("State") == "rollback_paused",
-        ports=[_port(it) for it in endpoint.get("Ports") or () if not _is_guard(it)],
+        writes_volume=any(map(_is_writable_volume, mounts)) or any(map(_is_guard, ports)),
+        ports=[_port(it) for it in ports if not _is_guard(it)],
         addresses=[it.get("Addr", "").partition("/")[0] for it in endpoint.get("VirtualIPs") or ()],
         pages=[title for label, title in labels.items() if label.startswith(PAGE_LABEL)],
     )
@@ -211,6 +216,10 @@ def _service(service: Answer, tasks: Sequence[Answer], down: set[str]) -> SwarmS
 def _port(port: Answer) -> str:
     protocol = "" if port["Protocol"] == "tcp" else f"/{port['Protocol']}"
     return f"{port.get('PublishedPort', '*')}->{port['TargetPort']}{protocol}"
+
+
+def _is_writable_volume(mount: Answer) -> bool:
+    return mount.get("Type") == "volume" and not mount.get("ReadOnly")
 
 
 def _is_guard(port: Answer) -> bool:

@@ -50,6 +50,46 @@ def test_a_service_that_somebody_scaled_down_is_named() -> None:
     assert line.startswith("service-scaled-down: shop_web was scaled down from 2 to 0 tasks")
 
 
+VOLUME = {"Type": "volume", "Source": "shop_data", "Target": "/data"}
+PORT_IN_USE = "no suitable node (host-mode port already in use on 1 node)"
+
+
+def second_task_waits(mount: dict[str, Any], port: int, error: str) -> SwarmSnapshot:
+    published = {"Protocol": "udp", "TargetPort": port, "PublishedPort": port}
+    endpoint = {"Ports": [published | {"PublishMode": "host"}]}
+    db = service("shop_db", 2, EndpointSpec=endpoint) | {"Endpoint": endpoint}
+    db["Spec"]["TaskTemplate"]["ContainerSpec"]["Mounts"] = [mount]
+    return swarm([db], [task(db), task(db, 2, "pending", error=error)])
+
+
+@pytest.mark.parametrize(
+    ("mount", "port"),
+    [(VOLUME, 65382), (VOLUME, 53), (VOLUME | {"Type": "bind", "Source": "/srv"}, 65382)],
+    ids=["guard", "own port", "guarded folder"],
+)
+def test_status_explains_why_a_service_with_a_volume_does_not_scale_up(mount, port) -> None:
+    (line,) = named(second_task_waits(mount, port, PORT_IN_USE), replicas={"shop_db": 1})
+    assert line == (
+        "service-lacks-tasks: shop_db runs 1 of 2 tasks: somebody scaled it up from 1, but a "
+        "volume has only one writer; `make refresh up` scales it back"
+    )
+
+
+@pytest.mark.parametrize(
+    ("mount", "error", "replicas"),
+    [
+        (VOLUME, PORT_IN_USE, {"shop_db": 2}),
+        (VOLUME, PORT_IN_USE, {}),
+        (VOLUME | {"ReadOnly": True}, PORT_IN_USE, {"shop_db": 1}),
+        (VOLUME, "no suitable node (1 node not available for new tasks)", {"shop_db": 1}),
+    ],
+    ids=["not scaled", "foreign", "read-only", "phone is down"],
+)
+def test_the_volume_is_not_blamed_if_a_task_waits_for_another_reason(mount, error, replicas):
+    (line,) = named(second_task_waits(mount, 53, error), replicas=replicas)
+    assert "no phone can take a task" in line
+
+
 def test_a_task_without_a_phone_has_the_schedulers_reason() -> None:
     (line,) = named(swarm([WEB], [task(WEB, 1, "pending", error="no suitable node")]))
     assert "shop_web runs 0 of 1 tasks: no phone can take a task: no suitable node" in line
