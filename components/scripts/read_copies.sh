@@ -10,9 +10,7 @@
 #   check NAME                 unpacks the newest copy of each place beside the volume, counts its files and
 #                              deletes them
 #   bring NAME STACK [PHONE [TIME]]
-#                              makes the newest copy the volume's content, or the copy with this TIME of list.
-#                              Containers that run keep the old files, until they are restarted; then
-#                              `volume.sh clean` deletes these
+#                              stages the newest copy, or the one with this TIME of list, for `volume_replace.sh commit`
 # shellcheck shell=sh
 . include/restic.sh
 
@@ -70,13 +68,15 @@ newest() {
 
 # unpack VOLUME STACK USER:GROUP MODE SNAPSHOT REPOSITORY BYTES: one copy, beside the files that the volume has
 unpack() {
-	local end
+	local end about images
+	about=$(ask "$6" snapshots --no-lock --json "$5") || return
+	images=$(printf '%s\n' "$about" | sed -n 's/.*"images=\([^"]*\)".*/\1/p')
 	kilobytes=$(($7 / 1024))
 	# tar accepts an archive that ends between two files, so restic must have succeeded, too. A pipe hides the status
 	# of its first command, so the word `complete` goes around the pipe, on descriptor 3.
 	end=$({
 		{ ask "$6" dump --no-lock "$5" /files.tar 3>&- && echo complete >&3; } |
-			sh "$PLACE/volume.sh" unpack "$1" "$2" "$3" "$4" >/dev/null
+			sh "$PLACE/volume.sh" unpack "$1" "$2" "$3" "$4" "$images" >/dev/null
 	} 3>&1) || return
 	[ "$end" = complete ]
 }
@@ -102,7 +102,6 @@ bring() {
 	[ -n "$chosen" ] || die "there is no copy of $1${4:+ from $4}"
 	while read -r _ _ owner mode snapshot repository bytes _; do
 		if unpack "${1%@*}" "$2" "$owner" "$mode" "$snapshot" "$repository" "$bytes"; then
-			sh "$PLACE/volume.sh" swap "${1%@*}"
 			# Otherwise `make status` would advise the same restore again.
 			rm -f "$PLACE/shrank/$1"
 			return

@@ -1,18 +1,18 @@
 # As root. Reads and writes the files of Docker's volumes.
-#   volume.sh list                   prints all volumes, except those that wait for the files of a restore
-#   volume.sh look VOLUME            prints user:group, mode and size in KB
+#   volume.sh look VOLUME            prints user:group, mode, size in KB, and what `images` prints
+#   volume.sh images VOLUME          prints the image record in base64, if there is one
 #   volume.sh take VOLUME CONTAINER...
 #       prints the files as a tar, and pauses these containers meanwhile. If COMMAND is set, it runs in
 #       the first container instead, prints the tar itself, and nothing is paused. A protected volume is read
 #       from a snapshot, without a pause.
 #   volume.sh release                unpauses the containers that a killed take left paused, and ends its COMMAND
-#   volume.sh unpack VOLUME STACK USER:GROUP MODE
-#       unpacks a tar from standard input beside the volume's present files
-#   volume.sh swap VOLUME            puts the unpacked files in the place of the present ones
+#   volume.sh unpack VOLUME STACK USER:GROUP MODE [IMAGES]
+#       unpacks a tar from standard input beside the volume's present files, for `volume_replace.sh commit`
 #   volume.sh count VOLUME           prints the number of the unpacked files and their size in KB
-#   volume.sh clean VOLUME           deletes what unpack and swap left beside the files
+#   volume.sh clean VOLUME           deletes what unpack left beside the files
 # shellcheck shell=sh
 . include/volumes.sh
+. include/discard.sh
 
 # A paused service must not wait for a connection that broke: taking a volume may last this long, and a
 # second more for each megabyte.
@@ -25,28 +25,19 @@ COMMAND_START=600
 # Has a folder for each take, with the containers that it paused. No trap runs after SIGKILL.
 TAKES=/run/cloudlet-copies.takes
 
-list() {
-	local volumes name folder
-	volumes=$(docker volume ls -q) || die "Docker does not answer"
-	[ -n "$volumes" ] || return 0
-	# shellcheck disable=SC2086 # a list of volumes
-	docker volume inspect --format '{{.Name}} {{.Mountpoint}}' $volumes | while read -r name folder; do
-		# The files of a sealed volume are in a store.
-		if is_sealed "$folder"; then
-			continue
-		fi
-		finish_swap "$folder"
-		# A volume that waits for a restore counts only if Docker has started a service with it: then it has newer data.
-		if [ ! -e "${folder%/*}/$WAITS" ] || [ -n "$(docker ps -aq --filter "volume=$name")" ]; then
-			echo "$name"
-		fi
-	done
-}
-
 look() {
 	local folder
 	folder=$(folder_of "$1") || die "the volume $1 is not here"
 	printf '%s %s\n' "$(stat -c '%u:%g %a' "$folder")" "$(du -sk "$folder" | cut -f 1)"
+	images "$1"
+}
+
+images() {
+	local folder
+	folder=$(folder_of "$1") || die "the volume $1 is not here"
+	if [ -s "${folder%/*}/$IMAGES" ]; then
+		base64 <"${folder%/*}/$IMAGES" | tr -d '\n'
+	fi
 }
 
 # identity PID: prints PID.START, with the time of the process's start, because Linux uses a PID again. Prints nothing
@@ -178,17 +169,6 @@ take() {
 	done
 }
 
-# discard FOLDER...: renames each first, because an unpack whose caller was killed may still work there
-discard() {
-	local unwanted bin
-	for unwanted; do
-		[ -d "$unwanted" ] || continue
-		bin=$(mktemp -u "${unwanted%/*}/$PART.XXXXXX")
-		mv "$unwanted" "$bin"
-		rm -rf "$bin" 2>/dev/null || true
-	done
-}
-
 unpack() {
 	local folder root beside part
 	if ! folder=$(folder_of "$1"); then
@@ -214,22 +194,10 @@ unpack() {
 	cat >/dev/null
 	chown "$3" "$part"
 	chmod "$4" "$part"
+	printf '%s\n' "${5-}" | base64 -d >"$beside/$NEW_IMAGES"
 	# After a power cut, the folder could otherwise have its new name and empty files.
 	sync -f "$part" 2>/dev/null || sync
 	mv "$part" "$beside/$NEW"
-}
-
-swap() {
-	local folder beside
-	folder=$(folder_of "$1")
-	beside=${folder%/*}
-	[ -d "$beside/$NEW" ] || die "nothing was unpacked for $1"
-	# After an interrupted swap the present files are already there.
-	if [ -d "$folder" ]; then
-		discard "$beside/$OLD"
-		mv "$folder" "$beside/$OLD"
-	fi
-	finish_swap "$folder"
 }
 
 count() {
@@ -244,7 +212,8 @@ clean() {
 	folder=$(folder_of "$1") || return 0
 	beside=${folder%/*}
 	finish_swap "$folder"
-	discard "$beside/$PART".* "$beside/$NEW" "$beside/$OLD"
+	discard "$beside/$PART".* "$beside/$NEW"
+	rm -f "$beside/$NEW_IMAGES"
 }
 
 main() { "$@"; }

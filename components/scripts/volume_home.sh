@@ -1,6 +1,5 @@
 # As root. Records which phone is the home of a volume, and helps to change the home.
-#   volume_home.sh claim VOLUME GENERATION [unpacked]
-#                                    with `unpacked`, the generation counts only after `volume.sh swap`
+#   volume_home.sh claim VOLUME GENERATION
 #   volume_home.sh checksum VOLUME [unpacked]
 #                                    prints one checksum of the volume's files, or of those of `volume.sh unpack`
 #   volume_home.sh retire VOLUME STACK
@@ -28,9 +27,7 @@ claim() {
 	file=${folder%/*}/$GENERATION
 	echo "$2" >"$file.new"
 	mv "$file.new" "$file"
-	if [ -z "${3-}" ]; then
-		rm -f "${folder%/*}/$WAITS"
-	fi
+	rm -f "${folder%/*}/$WAITS"
 }
 
 # each TYPE COMMAND...: runs it for the entries of this type, in the same order on every phone
@@ -87,10 +84,12 @@ retire() {
 	if [ -d "$folder" ] && ! is_empty "$folder"; then
 		name=$(name_for_old_data "${folder%/*/*}" "$1")
 		kept=$(create "$name" "$2")
+		copy_images "$folder" "${kept%/*}/$IMAGES"
 		rmdir "$kept"
 		mv "$folder" "$kept"
 		echo "$name"
 	fi
+	rm -f "${folder%/*}/$IMAGES"
 	mkdir -p "$folder"
 	# The folder is empty now, so it does no harm if somebody's stopped container keeps the volume.
 	docker volume rm "$1" >/dev/null 2>&1 || true
@@ -106,6 +105,7 @@ revive() {
 	fi
 	folder=$(create "$2" "$3")
 	trap '' HUP PIPE
+	copy_images "$kept" "${folder%/*}/$IMAGES"
 	if is_sealed "$folder"; then
 		rm -f "${folder%/*}/$GENERATION" "${folder%/*}/$WAITS" "$folder"
 	else

@@ -43,25 +43,25 @@ def can_turn_unhealthy(service: Service, *, image_has_check: bool) -> bool:
     return bool(check.test) or image_has_check
 
 
-def stop(spec: Spec, *, has_ended: bool) -> None:
+def stop(spec: Spec, *, has_ended: bool, label: str = STOPPED_LABEL) -> None:
     """Takes all tasks from a service. One that ``has_ended`` gets none back from :func:`resume`."""
     replicated: Spec = spec["Mode"].get("Replicated") or {}
     count = 0 if has_ended else replicated.get("Replicas", 1)
-    spec.setdefault("Labels", {}).setdefault(STOPPED_LABEL, str(count))
+    spec.setdefault("Labels", {}).setdefault(label, str(count))
     if "Replicated" in spec["Mode"]:
         spec["Mode"]["Replicated"] = {"Replicas": 0}
     elif NOWHERE not in (constraints := _constraints(spec)):
         constraints.append(NOWHERE)
 
 
-def resume(spec: Spec, image: str) -> None:
+def resume(spec: Spec, image: str, label: str = STOPPED_LABEL) -> None:
     """Gives a service this image, if any, and the tasks that :func:`stop` took."""
     if image:
         spec["TaskTemplate"]["ContainerSpec"]["Image"] = image
-    count = int(spec["Labels"].get(STOPPED_LABEL, 0))
+    count = int(spec["Labels"].get(label, 0))
     if not count:
         return
-    del spec["Labels"][STOPPED_LABEL]
+    del spec["Labels"][label]
     if "Replicated" in spec["Mode"]:
         spec["Mode"]["Replicated"] = {"Replicas": count}
     elif NOWHERE in (constraints := _constraints(spec)):

@@ -15,7 +15,7 @@ from components.remote.ssh import PhoneError
 from components.remote.swarm_api import name_of, nodes_by_id, update_node, update_spec
 from components.services.docker_spec import Spec
 
-# A service that a move has stopped has its number of replicas in this label.
+# A service that a move, a restore or `cp` has stopped has its number of replicas in this label.
 STOPPED_LABEL = "cloudlet.stopped-for-move"
 
 
@@ -72,20 +72,6 @@ def services_of(manager: Engine, volumes: Collection[str]) -> dict[str, Spec]:
         for spec in specs
         if "Replicated" in spec["Mode"] and _mounted(spec, volumes)
     }
-
-
-def stop(manager: Engine, service: str) -> None:
-    """Scales the service to 0 until :func:`resume`. A service whose work is done stays as it is,
-    because it would do the work again."""
-
-    def change(spec: Spec) -> None:
-        mode = spec["Mode"]["Replicated"]
-        spec["Labels"] = {STOPPED_LABEL: str(mode.get("Replicas", 1)), **spec["Labels"]}
-        mode["Replicas"] = 0
-
-    tasks = manager.get("/tasks", filters={"service": [service]})
-    if any(task["DesiredState"] in ("ready", "running") for task in tasks):
-        update_spec(manager, f"/services/{service}", change)
 
 
 def stopped(manager: Engine, volumes: Collection[str]) -> list[str]:

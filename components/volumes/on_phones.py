@@ -3,6 +3,7 @@
 import time
 from collections.abc import Mapping
 
+from components.compose.identifiers import NAMESPACE_LABEL
 from components.failover.lineage import Generation
 from components.remote.engine_api import REQUEST_SECONDS, engine
 from components.remote.scripts import run_script
@@ -26,6 +27,13 @@ def users(host: Host, seconds: float = REQUEST_SECONDS) -> dict[str, set[str]]:
             for mount in container["Mounts"]:
                 found.setdefault(mount.get("Name", ""), set()).add(name)
     return found
+
+
+def stack_of(host: Host, volume: str) -> str:
+    """The stack in the volume's label; empty without one."""
+    with engine(host) as client:
+        labels: dict[str, str] = client.get(f"/volumes/{volume}")["Labels"] or {}
+    return labels.get(NAMESPACE_LABEL, "")
 
 
 def next_generation(last: int = 0) -> Generation:

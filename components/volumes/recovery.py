@@ -2,12 +2,13 @@
 
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
+from functools import partial
 
 from components.phones.copy_places import READ_SCRIPT
 from components.project.hints import hint
 from components.remote.ssh import Host, PhoneError
 
-from . import advice, inventory, on_phones
+from . import advice, inventory, on_phones, replacing
 from .choosing import Choice
 from .locating import Copy, HomeError, VolumeScan
 
@@ -29,10 +30,15 @@ def restore(
         )
     for phone in choice.home:
         host, seconds = hosts[phone], on_phones.FILES_SECONDS
-        if phone in scan.holders(volume) and (old := on_phones.retire(host, volume, group.stack)):
-            yield f"{phone} keeps its older {volume} as {old}"
-        on_phones.run(host, READ_SCRIPT, "bring", volume, group.stack, seconds=seconds)
-        on_phones.run(host, on_phones.FILES, "clean", volume, seconds=seconds)
+        bring = (READ_SCRIPT, "bring", volume, group.stack)
+        lines: list[str] = []
+        # The caller claims the generation, as for each new home.
+        replacing.replace(
+            [replacing.Replacement(volume=volume, stack=group.stack, host=host)],
+            partial(on_phones.run, host, *bring, seconds=seconds),
+            lines.append,
+        )
+        yield from lines
         yield (
             f"{volume} was on {copy.phone} only. {phone} now has its newest copy, "
             f"{advice.age(copy)} old"

@@ -3,6 +3,7 @@
 from collections.abc import Callable, Collection, Iterable, Mapping
 
 from components.failover.record import OFF
+from components.project.hints import hint
 from components.remote.ssh import Host
 
 from . import advice, on_phones
@@ -96,4 +97,7 @@ def take_out(
 
 def kept_as(name: str, phone: str) -> str:
     """A line about a set-aside copy."""
-    return f"{phone} keeps old data as {name}; `{advice.delete_hint(name, phone)}` deletes it"
+    return (
+        f"{phone} keeps old data as {name}; `{advice.delete_hint(name, phone)}` deletes it, and "
+        f"`{hint('restore', volumes=name, phone=phone)}` puts it back"
+    )

@@ -10,6 +10,7 @@ from contextlib import ExitStack, contextmanager, nullcontext
 from types import SimpleNamespace
 from unittest.mock import patch
 
+from cloudlet.operations.backup.archive import BackupVolume
 from cloudlet.operations.volumes import homes, volume_files
 from components.compose.identifiers import PHONE_LABEL, VOLUME_LABEL
 from components.failover import requests
@@ -114,7 +115,7 @@ class Computer:
             printed = getattr(self, name)(phone, *words[1:])
         except FailoverError as error:
             raise PhoneError(f"{host.name}: {error}") from None
-        if words[0] not in ("report", "state", "checksum", "marks"):
+        if words[0] not in ("report", "state", "checksum", "marks", "room", "incomplete"):
             self.change()
         return printed or ""
 
@@ -195,12 +196,12 @@ class Computer:
 
     # volume_home.sh and volume.sh
 
-    def _volume_home_claim(self, phone, _, generation, unpacked=""):
+    def _volume_home_claim(self, phone, _, generation):
         phone.need_docker()
         volumes = phone.volumes
-        if not unpacked and not volumes.visible:
+        if not volumes.visible:
             volumes.plain, volumes.is_sealed = Files(), False
-        (phone.unpacked if unpacked else volumes.visible).generation = int(generation)
+        volumes.visible.generation = int(generation)
 
     def _volume_home_retire(self, phone, *_):
         volumes = phone.volumes
@@ -226,7 +227,7 @@ class Computer:
 
     def describe(self, host, _):
         self._files(host)
-        return SimpleNamespace(name=VOLUME, stack=STACK, phone=host.name, size=1)
+        return BackupVolume(name=VOLUME, stack=STACK, phone=host.name, owner="", mode="", size=1)
 
     def download(self, host, _):
         return [[self._files(host).copy(generation=0)]]
@@ -241,18 +242,36 @@ class Computer:
         ((self.reach(host).unpacked,),) = pieces
         self.change()
 
-    def swap(self, host, _):
-        phone = self.reach(host)
-        old, phone.volumes.plain, phone.volumes.is_sealed = (
-            phone.volumes.plain,
-            phone.unpacked,
-            False,
-        )
-        phone.on_removed(old)
-        self.change()
+    # volume_replace.sh
 
-    def list_volumes(self, host):
-        return {VOLUME} if self.reach(host).volumes.visible else set()
+    def _volume_replace_room(self, phone, _):
+        return f"4 9000000 9000000 {'yes' if phone.volumes.is_mounted else 'no'}"
+
+    def _volume_replace_incomplete(self, _phone):
+        return ""
+
+    def _volume_replace_abandon(self, phone, _):
+        phone.unpacked = None
+
+    def _volume_replace_commit(self, phone, _volume, _stack, generation, _name):
+        phone.need_docker()
+        volumes, staged = phone.volumes, phone.unpacked
+        if phone.container or not staged:
+            raise FailoverError(f"{VOLUME} is still in use, or nothing was staged")
+        old = volumes.visible
+        name = volumes.keep_aside(old)
+        if name:
+            staged.written = int(self.time())
+        is_claimed = int(generation) and not volumes.is_mounted
+        staged.generation = int(generation) if is_claimed else old.generation if old else 0
+        if volumes.is_mounted:
+            phone.store.live.files = staged
+            phone.store.live.changes += 1
+        else:
+            volumes.plain, volumes.is_sealed = staged, False
+        phone.unpacked = None
+        phone.on_removed(old)
+        return name
 
     # Docker's API.
 
@@ -457,12 +476,11 @@ class Wiring:
             for name, imitation in everywhere.items()
             if hasattr(module, name)
         ]
-        transfers = ("describe", "download", "unpack", "swap", "list_volumes")
+        transfers = ("describe", "download", "unpack")
         patches += [
             (on_phones, "run", self._method("run")),
             (failover, "_install", self._method("install")),
             *((volume_files, name, self._method(name)) for name in transfers),
-            (volume_files, "clean", lambda *_: None),
             (homes, "find_homes", find_homes),
             (hints, "lab_folder", lambda: None),
             (hints, "is_checkout", lambda _: True),

@@ -47,8 +47,9 @@ class Updates:
         self._source = None
         self._set_aside = []
         self._lab.rules.versions = self
-        for name in ("keep", "stage", "mark", "marks", "drop"):
+        for name in ("keep", "mark", "marks", "drop"):
             setattr(self._computer, f"_volume_update_{name}", getattr(self, f"_{name}"))
+        self._computer._volume_replace_stage = self._stage
 
     # The commands, as cloudlet/operations/updates/update.py begins them.
 
@@ -167,11 +168,11 @@ class Updates:
         hosts, used = self._owner.hosts, MountedVolume(name=volume, stack=STACK, services=())
         # The files reach a different phone as in a move, which the lives have already.
         self._source = self._computer.reach(hosts[source])
-        self._computer.swap = self._swap
+        self._computer._volume_replace_commit = self._commit
         try:
             data.put_back(name, hosts[home], used, hosts[home], mark)
         finally:
-            del self._computer.swap
+            del self._computer._volume_replace_commit
 
     def await_standby(self, volumes, home, mark):
         data.await_standby(self._owner.hosts, STACK, home, dict.fromkeys(volumes, mark), self.echo)
@@ -198,7 +199,7 @@ class Updates:
         is_well = self._lab.swarm.serving() and self.deployed not in self._broken
         return "" if is_well else "it does not run well"
 
-    # volume_update.sh and volume.sh
+    # volume_update.sh and volume_replace.sh
 
     def _idle_files(self, phone):
         phone.need_docker()
@@ -211,16 +212,14 @@ class Updates:
         phone.volumes.aside[name] = self._idle_files(phone).copy(generation=0)
         phone.on_removed(earlier)
 
-    def _stage(self, phone, name, _volume):
+    def _stage(self, phone, name, *_):
         self._idle_files(phone)
         if name not in self._source.volumes.aside:
             raise FailoverError(f"the volume {name} is not here")
         phone.unpacked = self._source.volumes.aside[name].copy()
 
-    def _swap(self, host, _volume):
-        phone, rules = self._computer.reach(host), self._lab.rules
-        if not (files := phone.volumes.visible):
-            raise PhoneError(f"{host.name}: nothing was unpacked for {VOLUME}")
+    def _commit(self, phone, _volume, _stack, generation, _name):
+        files, rules = self._idle_files(phone), self._lab.rules
         old, before = _number(self.pending.old), files.copy()
         dropped = rules.served & ~phone.unpacked.writes
         if dropped & self._writes.get(old, 0) and not rules.has_chosen:
@@ -229,7 +228,8 @@ class Updates:
         self._change(phone, phone.unpacked.writes, phone.unpacked.written)
         phone.on_removed(before)
         self._set_aside.append((phone, before.writes & ~phone.unpacked.writes))
-        self._computer.change()
+        if not phone.volumes.is_mounted:
+            files.generation = max(int(generation), files.generation + 2)
 
     def _change(self, phone, writes, written):
         phone.volumes.visible.writes, phone.volumes.visible.written = writes, written

@@ -19,7 +19,7 @@ def run(file: Path | None, volumes: str, yes: bool, stack: str) -> None:
     """
     from cloudlet.operations.backup.archive import refuse_existing
     from cloudlet.operations.backup.backup import back_up
-    from cloudlet.operations.volumes.mounted import format_size
+    from components.project.sizes import format_size
 
     if file:
         refuse_existing(file)

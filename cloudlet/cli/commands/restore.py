@@ -25,10 +25,23 @@ from components.project.hints import hint, option_hint
 def run(
     file: str, volumes: str, phone: str, at: str, show: bool, images: bool, yes: bool, stack: str
 ) -> None:
-    """Restore a backup's file, or scheduled copies of volumes."""
-    from cloudlet.operations.backup import restore
-    from cloudlet.operations.volumes import copy_restore
+    """Restore a backup's file, or copies of volumes.
 
+    Without FILE, --volumes names stacks or volumes for their scheduled copies, or set-aside copies
+    such as notes_data.moved-20261201-080000. The present data is set aside.
+    """
+    from cloudlet.operations.backup import restore
+    from cloudlet.operations.volumes import copy_restore, put_back
+    from components.volumes.locating import MOVED
+
+    if MOVED in volumes:
+        if file or at or show or images:
+            raise OperationError(
+                "a set-aside copy needs no file and no other option; write "
+                f"`{hint('restore', volumes=volumes)}`"
+            )
+        put_back.put_back(prepare.lab(stack, phone=phone), volumes, phone, echo, yes=yes)
+        return
     if file and (at or show):
         raise OperationError(
             f"{option_hint('at', at) if at else option_hint('list')} is for scheduled copies, but "

@@ -14,7 +14,7 @@ import time
 import zlib
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from functools import partial
 from itertools import groupby
@@ -45,7 +45,7 @@ class BackupVolume:
     ``name`` is Docker's name, ``stack`` the stack whose services use it, ``phone`` where it was.
     ``owner`` (``user:group``, as numbers) and ``mode`` are those of its folder. ``constraints`` are
     the placement constraints of the service. ``everywhere`` says that it has a task on each phone.
-    ``size`` counts the bytes of the tar.
+    ``size`` counts the bytes of the tar. ``images`` is the volume's image record in base64.
     """
 
     name: str
@@ -56,6 +56,7 @@ class BackupVolume:
     constraints: tuple[str, ...] = ()
     everywhere: bool = False
     size: int = 0
+    images: str = ""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -145,7 +146,12 @@ class BackupWriter:
             "phone": backup.phone,
             "swarmId": backup.swarm_id,
             "nodeId": backup.node_id,
-            "volumes": [vars(volume) for volume in backup.volumes],
+            "volumes": [
+                {key: value for key, value in vars(volume).items() if key != "images"}
+                for volume in backup.volumes
+            ],
+            # A key of its own, because older releases refuse a volume with an unknown key.
+            "images": {_folder(it): it.images for it in backup.volumes if it.images},
         }
         self._add(_ABOUT, json.dumps(about, indent=2).encode())
         self._add(_configuration(backup.stack), backup.configuration.encode())
@@ -268,13 +274,14 @@ def _backup(members: Mapping[str, bytes]) -> Backup:
         configuration=members[_configuration(about["stack"])].decode(),
         state=json.loads(members[_STATE]),
         swarm=members[_SWARM],
-        volumes=tuple(map(_volume, about.get("volumes", ()))),
+        volumes=tuple(_volume(it, about.get("images", {})) for it in about.get("volumes", ())),
     )
 
 
-def _volume(values: Mapping[str, Any]) -> BackupVolume:
+def _volume(values: Mapping[str, Any], images: Mapping[str, str]) -> BackupVolume:
     changed: dict[str, Any] = {**values, "constraints": tuple(values["constraints"])}
-    return BackupVolume(**changed)
+    volume = BackupVolume(**changed)
+    return replace(volume, images=images.get(_folder(volume), ""))
 
 
 def _parts(pieces: Iterable[bytes]) -> Iterator[bytes]:

@@ -15,6 +15,7 @@ from cloudlet.operations.swarm import swarm_folder
 from cloudlet.operations.volumes import homes, mounted, volume_files
 from cloudlet.operations.volumes.mounted import PhoneVolume
 from components.project.hints import hint
+from components.project.sizes import format_size
 from components.remote.engine_api import engine
 from components.remote.ssh import Host
 from components.remote.swarm_api import cluster_id, swarm_state
@@ -92,7 +93,7 @@ def _save(
     host = lab.hosts[held.phone]
     volume = volume_files.describe(host, held)
     size = writer.add_files(volume, volume_files.download(host, held))
-    echo(f"saved {volume.name} of {host.name}: {mounted.format_size(size)}")
+    echo(f"saved {volume.name} of {host.name}: {format_size(size)}")
     return replace(volume, size=size)
 
 

@@ -11,12 +11,12 @@ from pathlib import Path
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.prompts import confirm
-from cloudlet.operations.volumes.mounted import format_size
-from cloudlet.operations.volumes.transfer import SPARE_MB
 from cloudlet.toolchain.progress import ProgressCounter, reporting
 from components.project.hints import hint
+from components.project.sizes import format_size
 from components.remote.ssh import PhoneError, Session, connect
 from components.volumes.locating import Copy
+from components.volumes.replacing import SPARE_MB, STORE_SPARE_MB
 
 from . import on_computer, on_phone, place
 from .arguments import Request
@@ -26,8 +26,6 @@ _MB = 1024 * 1024
 # One command on the phone takes so much. A broken connection loses at most two batches.
 BATCH_BYTES = 64 * _MB
 BATCH_FILES = 2000
-# A store has its own room, which Docker and the other stacks do not need.
-_STORE_SPARE_MB = 16
 _LOCAL_BLOCK = 4096
 _BAR_WIDTH = 20
 
@@ -86,7 +84,7 @@ class FileCopy:
         wanted = {**dict.fromkeys(parents(path), FileEntry()), path: top}
         wanted |= {posixpath.join(path, name): entry for name, entry in below.items()}
         plan = compare(wanted, found.tree)
-        spare = (_STORE_SPARE_MB if self.copy.stack else SPARE_MB) * _MB
+        spare = (STORE_SPARE_MB if self.copy.stack else SPARE_MB) * _MB
         remedy = f"raise stacks.{self.copy.stack}.failoverSize" if self.copy.stack else "make room"
         where = f"{self.request.volume} on {self.copy.phone}"
         _check_room(plan, plan.disk_needed(found.block) + spare, found.free, where, remedy)

@@ -163,14 +163,21 @@ def begin_move(state: Mapping[str, Any], volumes: Collection[str]) -> dict[str, 
     return changed
 
 
-def end_move(
-    state: Mapping[str, Any], volumes: Collection[str], phone: str, generation: int
-) -> dict[str, Any]:
-    """The exported state after ``phone`` has become the home of these volumes."""
+def without_move(state: Mapping[str, Any], volumes: Collection[str]) -> dict[str, Any]:
+    """The exported state without the marks of :func:`begin_move`."""
     changed = copy.deepcopy(dict(state))
     for outputs in _of_volumes(changed):
         if others := sorted({*outputs.pop(MOVING, ())} - {*volumes}):
             outputs[MOVING] = others
+    return changed
+
+
+def end_move(
+    state: Mapping[str, Any], volumes: Collection[str], phone: str, generation: int
+) -> dict[str, Any]:
+    """The exported state after ``phone`` has become the home of these volumes."""
+    changed = without_move(state, volumes)
+    for outputs in _of_volumes(changed):
         outputs["homes"].update({volume: [phone] for volume in volumes})
         if "doubts" in outputs:
             outputs["doubts"] = {k: it for k, it in outputs["doubts"].items() if k not in volumes}

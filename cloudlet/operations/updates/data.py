@@ -3,27 +3,28 @@
 import time
 from collections import Counter
 from collections.abc import Callable, Collection, Mapping
-from dataclasses import replace
+from functools import partial
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.volumes import homes, volume_files
-from cloudlet.operations.volumes.mounted import MountedVolume, PhoneVolume, format_size
-from cloudlet.operations.volumes.transfer import SPARE_MB
+from cloudlet.operations.volumes.mounted import MountedVolume
 from components.compose import StackSpec, storage
 from components.project.hints import hint
-from components.remote.ssh import Host, connect
-from components.volumes import choosing, inventory, on_phones, standby
+from components.project.sizes import format_size
+from components.remote.ssh import Host
+from components.volumes import choosing, inventory, on_phones, replacing, standby
 from components.volumes.decision import Outcome, decide
+from components.volumes.replacing import SPARE_MB, Replacement
 
-from .steps import Places
+from .steps import Places, copy_name
 
 SCRIPT = "volume_update.sh"
 # After a power cut, a home opens its store within this time.
 OPEN_SECONDS = 60.0
 # A phone that has just got its first snapshot becomes the standby within this time.
 ALONE_SECONDS = 30.0
-_KB = 1024
+_SPARE = SPARE_MB * 1024 * 1024
 
 
 def written_data(stack: str, specs: Mapping[str, StackSpec]) -> tuple[list[str], list[str]]:
@@ -97,23 +98,26 @@ def check_room(lab: DeployedLab, stack: str, places: Places) -> None:
     needed, free = Counter[str](), dict[str, int]()
     stored, free_in_store = 0, 0
     for volume, home in places.homes.items():
-        size, beside, free[home] = map(int, _run(lab.hosts[home], "room", volume).split())
+        room = replacing.room(lab.hosts[home], volume)
+        size, free[home] = room.used, room.disk
         needed[home] += size
         if volume in places.in_stores:
             # The way back copies the new version's data out of the store, and the old data into it.
             needed[home] += size
-            stored, free_in_store = stored + size, beside
+            stored, free_in_store = stored + size, room.beside
     for home, size in needed.items():
-        if size + SPARE_MB * _KB > free[home]:
+        if size + _SPARE > free[home]:
             raise OperationError(
-                f"{home} has only {format_size(free[home] * _KB)} free, but the copies of {stack} "
-                f"need {format_size((size + SPARE_MB * _KB) * _KB)}; `{hint('volumes')}` lists old "
-                "copies that you may delete"
+                f"{home} has only {format_size(free[home])} free, but the copies of {stack} "
+                f"need {format_size(size + _SPARE)}; `{hint('volumes')}` lists old "
+                "copies that you may delete. To update without a copy on the phone, run "
+                f"`{hint('backup', volumes=stack)}`, write the new tags into the compose file, "
+                f"and run `{hint('up')}`"
             )
     if stored > free_in_store:
         raise OperationError(
-            f"stacks.{stack}.failoverSize: the store has only {format_size(free_in_store * _KB)} "
-            f"free, but the way back needs {format_size(stored * _KB)}; write a larger size, and "
+            f"stacks.{stack}.failoverSize: the store has only {format_size(free_in_store)} "
+            f"free, but the way back needs {format_size(stored)}; write a larger size, and "
             f"run `{hint('up')}`"
         )
 
@@ -124,19 +128,22 @@ def keep(host: Host, volume: str, name: str, stack: str, *, link: bool) -> None:
 
 
 def put_back(name: str, source: Host, volume: MountedVolume, home: Host, mark: str) -> None:
-    """Replaces the volume's files by those of the set-aside copy ``name``."""
+    """Replaces the volume's files by those of the set-aside copy ``name``. ``mark`` is the time of
+    the rollback. The update has checked the room, and its record keeps the services stopped."""
+    target = Replacement(
+        volume=volume.name,
+        stack=volume.stack,
+        host=home,
+        generation=on_phones.next_generation(),
+        kept_as=copy_name(volume.name, int(mark)),
+    )
     if source.name == home.name:
-        _run(home, "stage", name, volume.name)
+        # A failed migration may have filled the disk.
+        stage = partial(replacing.stage_copy, home, name, volume.name, link=True)
     else:
-        kept = PhoneVolume(volume=replace(volume, name=name), phone=source.name)
-        contents = replace(volume_files.describe(source, kept), name=volume.name)
-        with connect(home) as session:
-            volume_files.unpack(session, contents, volume_files.download(source, kept))
-        if on_phones.checksum(home, volume.name, unpacked=True) != on_phones.checksum(source, name):
-            raise OperationError(f"{name}: the checksums on the two phones differ")
-    with connect(home) as session:
-        volume_files.swap(session, volume.name)
-        volume_files.clean(session, volume.name)
+        stage = partial(volume_files.stage_from, source, name, target)
+    # The update names the set-aside copies when it has ended.
+    replacing.replace([target], stage, lambda _: None)
     _run(home, "mark", volume.name, mark)
 
 
@@ -168,7 +175,7 @@ def await_standby(
 
 
 def drop(host: Host, name: str) -> None:
-    """Deletes a set-aside copy, also an incomplete one."""
+    """Deletes a set-aside copy, also one that the phone is still making."""
     _run(host, "drop", name)
 
 

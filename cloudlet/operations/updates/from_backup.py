@@ -3,6 +3,7 @@
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 from cloudlet.operations import recorded
@@ -18,6 +19,7 @@ from components.images.lock_file import StackLock
 from components.images.update_record import Stage, Update, Versions
 from components.project.hints import hint
 from components.remote.ssh import connect
+from components.volumes import replacing
 
 from . import data, steps, update
 from .running_lab import RunningLab
@@ -121,10 +123,11 @@ def restore_with_images(
     confirm("\n".join(lines), yes=yes)
     for volume, pieces in archive.contents(file, secret, [saved[it] for it in volumes]):
         copy = replace(volume, name=steps.copy_name(volume.name, back.began))
-        with connect(lab.hosts[homes[volume.name]]) as session:
-            volume_files.unpack(session, copy, pieces)
-            volume_files.swap(session, copy.name)
-            volume_files.clean(session, copy.name)
+        host = lab.hosts[homes[volume.name]]
+        target = replacing.Replacement(volume=copy.name, stack=stack, host=host, size=copy.size)
+        with connect(host) as session:
+            stage = partial(volume_files.unpack, session, copy, pieces)
+            replacing.replace([target], stage, app.say)
     lock.name_in_lab(lab.stack, lab.configured, app.say)
     update.report(app, app.run(steps.undoing(back, app.now())), wanted=steps.Outcome.TAKEN_BACK)
 

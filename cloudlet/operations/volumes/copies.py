@@ -12,6 +12,7 @@ from cloudlet.operations.problems import Problem
 from cloudlet.toolchain.tables import table
 from components.phones.copy_places import READ_SCRIPT, age, parse_time
 from components.project.hints import hint
+from components.project.sizes import format_size
 from components.project.spans import format_duration
 from components.remote.logins import connect
 from components.remote.scripts import run_script
@@ -199,8 +200,6 @@ def check(lab: DeployedLab, echo: Callable[[str], None]) -> None:
 
 
 def _test(lab: DeployedLab, one: LastCopy) -> str:
-    from .mounted import format_size  # noqa: PLC0415  `status` does not need this slow module
-
     if not one.phone:
         raise PhoneError("not tested, because the phone that has this volume does not answer")
     printed = run(lab.hosts[one.phone], "check", one.volume, seconds=CHECK_SECONDS)

@@ -1,7 +1,7 @@
 """Lists the scheduled copies of volumes, and restores the newest one or that of a given time."""
 
 import re
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from functools import partial
@@ -13,10 +13,11 @@ from cloudlet.operations.updates import from_backup
 from cloudlet.toolchain.tables import table
 from components.phones.copy_places import age, parse_time
 from components.project.hints import hint
-from components.remote.ssh import connect
-from components.volumes import on_phones, stores
+from components.project.sizes import format_size
+from components.remote.ssh import PhoneError, UnreachableError
+from components.volumes.replacing import Replacement
 
-from . import copies, doubts, homes, mounted, volume_files, volume_restore
+from . import copies, doubts, homes, in_place, mounted, volume_restore
 from .mounted import PhoneVolume, VolumeInventory
 from .transfer import Move
 
@@ -53,7 +54,7 @@ class Listing:
         rows = [
             (
                 *(copies.format_time(one.time), age(one.time, now), one.maker),
-                *(mounted.format_size(one.size), one.files, str(one.places)),
+                *(format_size(one.size), one.files, str(one.places)),
             )
             for one in self.copies
         ]
@@ -141,14 +142,14 @@ def restore(
     moves, at_home = volume_restore.homeless(lab, names, echo)
     held = [each for each in found.held if each.volume.name in at_home]
     chosen: dict[PhoneVolume, Copy] = {}
-    lines = ["This replaces the data in these volumes. Newer data is lost:"]
+    lines = ["This replaces the data in these volumes. Newer data is set aside:"]
     for each in (*held, *(it for move in moves for it in _on_target(move, names))):
         listing = _listing(lab, each.phone, _repository_name(each), maker)
         copy = chosen[each] = listing.last(until)
         lines.append(
             f"- {each.volume.name} on {each.phone}: the copy by {copy.maker}, "
             f"{age(copy.time, datetime.now(UTC))} old ({copies.format_time(copy.time)}, "
-            f"{mounted.format_size(copy.size)})"
+            f"{format_size(copy.size)})"
         )
         older = from_backup.before_update(lab, each.volume.stack, parse_time(copy.time).timestamp())
         lines += [f"  warning: {line}" for line in (*listing.warnings(), *older)]
@@ -159,57 +160,39 @@ def restore(
     confirm("\n".join(lines), yes=yes)
     for move in moves:
         own = {each: chosen[each] for each in _on_target(move, names)}
-        volume_restore.settle(move, names, partial(_fill, lab, own, echo))
-    _restore_copies(lab, found, {each: chosen[each] for each in held}, echo)
+        volume_restore.settle(move, _replacements(lab, own), partial(_stage, lab, own))
+    own = {each: chosen[each] for each in held}
+    in_place.replace_contents(lab, _replacements(lab, own), partial(_stage, lab, own), echo)
+    for each in chosen:
+        echo(f"restored {each.volume.name} on {each.phone}")
 
 
 def _on_target(move: Move, names: Collection[str]) -> list[PhoneVolume]:
     return [move.held(name, move.target) for name in sorted(move.group.volumes) if name in names]
 
 
-def _fill(lab: DeployedLab, chosen: dict[PhoneVolume, Copy], echo: Callable[[str], None]) -> None:
-    """Sets the present data aside, and restores the chosen copies. The services must be stopped."""
-    for each, copy in chosen.items():
-        host = lab.hosts[each.phone]
-        if old := on_phones.retire(host, each.volume.name, each.volume.stack):
-            echo(stores.kept_as(old, each.phone))
-        _bring(lab, each, copy)
-        echo(f"restored {each.volume.name} on {each.phone}")
+def _replacements(lab: DeployedLab, chosen: Mapping[PhoneVolume, Copy]) -> list[Replacement]:
+    return [
+        Replacement(
+            volume=held.volume.name,
+            stack=held.volume.stack,
+            host=lab.hosts[held.phone],
+            size=copy.size,
+        )
+        for held, copy in chosen.items()
+    ]
 
 
-def _bring(lab: DeployedLab, held: PhoneVolume, copy: Copy) -> None:
-    copies.run(
-        lab.hosts[held.phone],
-        *("bring", _repository_name(held), held.volume.stack, copy.maker, copy.time),
-        seconds=copies.CHECK_SECONDS,
-    )
-
-
-def _restore_copies(
-    lab: DeployedLab,
-    found: VolumeInventory,
-    chosen: dict[PhoneVolume, Copy],
-    echo: Callable[[str], None],
-) -> None:
-    brought: list[PhoneVolume] = []
-    try:
-        for each, copy in chosen.items():
-            _bring(lab, each, copy)
-            brought.append(each)
-    finally:
-        # Even if the next volume fails: until its restart, a service writes into the old files.
-        if brought:
-            names = {each.volume.name for each in brought}
-            volume_restore.restart_services_of(lab, found, names, echo)
-        for each in brought:
-            with connect(lab.hosts[each.phone]) as session:
-                volume_files.clean(session, each.volume.name)
-            echo(f"restored {each.volume.name} on {each.phone}")
+def _stage(lab: DeployedLab, chosen: Mapping[PhoneVolume, Copy]) -> None:
+    for held, copy in chosen.items():
+        copies.run(
+            lab.hosts[held.phone],
+            *("bring", _repository_name(held), held.volume.stack, copy.maker, copy.time),
+            seconds=copies.CHECK_SECONDS,
+        )
 
 
 def _find(lab: DeployedLab, wanted: str) -> tuple[VolumeInventory, set[str]]:
-    if lab.configured.backup is None:
-        raise OperationError("the phones make no copies, because cloudlet:backup is missing")
     found = mounted.find(lab)
     # While the data of a new stack is in doubt, it has no services.
     groups = doubts.groups_of(homes.stored_outputs(lab.stack.export()))
@@ -219,7 +202,17 @@ def _find(lab: DeployedLab, wanted: str) -> tuple[VolumeInventory, set[str]]:
 
 
 def _listing(lab: DeployedLab, phone: str, name: str, maker: str) -> Listing:
-    printed = copies.run(lab.hosts[phone], "list", name, maker, seconds=copies.CHECK_SECONDS)
+    """The phone reads copies with the settings of the last `up`, whatever the file says now."""
+    try:
+        printed = copies.run(lab.hosts[phone], "list", name, maker, seconds=copies.CHECK_SECONDS)
+    except PhoneError as error:
+        if lab.configured.backup or isinstance(error, UnreachableError):
+            raise
+        raise OperationError(
+            f"{phone} cannot read scheduled copies, because cloudlet:backup is missing. If the "
+            "phones made copies before, put that key and its backupPassword back, and run "
+            f"`{hint('up')}`"
+        ) from None
     return parse(name + (maker and f" by {maker}"), printed)
 
 

@@ -9,19 +9,21 @@ from cloudlet.operations.lifecycle import state_edits
 from cloudlet.operations.prompts import confirm
 from components.compose.spelling import nearest
 from components.project.hints import hint
+from components.project.sizes import format_size
 from components.remote.swarm_api import NoManagerError
 from components.volumes import advice, in_swarm, inventory, on_phones, stores
 from components.volumes.decision import Outcome, Verdict, decide
 from components.volumes.locating import MOVED, Copy, Kind, VolumeScan
 
-from . import homes
-from .mounted import format_size, mounted_volumes
+from . import homes, incomplete
+from .mounted import mounted_volumes
 
 
 def delete(
     lab: DeployedLab, name: str, phone: str, echo: Callable[[str], None], *, yes: bool
 ) -> None:
-    """``name`` is a volume or a set-aside copy. Without ``phone``, it goes on all phones.
+    """``name`` is a volume, a set-aside copy or an incomplete one. Without ``phone``, it goes on
+    all phones.
 
     Raises:
         OperationError: there is no such copy, a service needs it, or the answer was no.
@@ -30,6 +32,9 @@ def delete(
         lab.host(phone)
     volume = name.partition(MOVED)[0]
     found = homes.find_homes(lab, measured=[volume])
+    if unfinished := incomplete.named(found.answering, name, phone):
+        incomplete.delete(unfinished, found.hosts, echo, yes=yes)
+        return
     scan = found.scan
     group = inventory.volumes_of(found.groups).get(volume)
     verdict = decide(volume, scan, group)

@@ -1,6 +1,6 @@
 """Asks the phones of a lab for their copies of volumes, for the commands that look or act."""
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from typing import Any
@@ -10,6 +10,8 @@ from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.lifecycle import state_edits
 from cloudlet.operations.pulumi_cli import ROOT
 from cloudlet.program.stack_files import stacks
+from cloudlet.toolchain.file_lock import exclusive
+from cloudlet.toolchain.layout import current_layout
 from components.compose import ComposeError
 from components.phones.copy_places import volumes_of
 from components.placement.groups import VolumeGroup, volume_groups
@@ -43,6 +45,12 @@ class Homes:
         """A connection to any manager. It asks all phones, because the roles in the lab's file may
         not be applied yet."""
         return any_manager([*self.answering.values()] or [*self.hosts.values()], self.swarm_id)
+
+
+def locked(lab: DeployedLab, echo: Callable[[str], None]) -> AbstractContextManager[object]:
+    """Lets one command of this computer at a time move or replace the lab's volumes."""
+    lock = current_layout().generated / f"move-{lab.swarm_id}.lock"
+    return exclusive(lock, lambda: echo("waiting until a different move or restore has ended"))
 
 
 def find_homes(lab: DeployedLab, measured: Collection[str] = ()) -> Homes:

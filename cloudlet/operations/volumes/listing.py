@@ -6,12 +6,12 @@ from collections.abc import Iterable
 
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.toolchain.tables import table
+from components.project.sizes import format_size
 from components.volumes import advice, choosing, inventory, standby, stores
 from components.volumes.locating import Copy, HomeError, Kind
 
-from . import copies, standbys
+from . import copies, incomplete, standbys
 from .homes import Homes, find_homes
-from .mounted import format_size
 
 COLUMNS = ("volume", "phone", "size", "services", "copies", "kept as", "last write")
 _ANONYMOUS = re.compile("[0-9a-f]{64}")
@@ -21,7 +21,7 @@ def listing(lab: DeployedLab) -> str:
     """The text of `cloudlet volumes`."""
     homes = find_homes(lab, measured=inventory.ALL)
     copied = copies.newest(copies.collect_reports(lab)) if lab.configured.backup else []
-    text = report(homes, copied)
+    text = report(homes, copied, incomplete.find(homes.answering))
     if not lab.configured.backup and homes.groups:
         text += "\nThe phones make no copies, because the lab's file has no cloudlet:backup."
     if lab.configured.stores:
@@ -31,7 +31,11 @@ def listing(lab: DeployedLab) -> str:
     return text
 
 
-def report(homes: Homes, copied: Iterable[copies.LastCopy]) -> str:
+def report(
+    homes: Homes,
+    copied: Iterable[copies.LastCopy],
+    unfinished: Iterable[incomplete.IncompleteCopy] = (),
+) -> str:
     """A table, and a line for each problem."""
     scan = homes.scan
     listed = [
@@ -86,5 +90,9 @@ def report(homes: Homes, copied: Iterable[copies.LastCopy]) -> str:
         if name.partition("@")[0] not in in_use
     ]
     notes += sorted(stores.kept_as(copy.name, copy.phone) for copy in listed if copy.name)
+    for each in unfinished:
+        size, age = format_size(each.size), copies.ago(each.written, time.time())
+        rows.append((each.name, each.phone, size, "none", "-", incomplete.KIND, age))
+        notes.append(each.note())
     lines = table([COLUMNS, *sorted(rows)]) if rows else ["The lab has no volume."]
     return "\n".join([*lines, *notes])

@@ -190,16 +190,6 @@ def select_volumes(words: str, known: Mapping[str, str]) -> set[str]:
     return {name for name, stack in known.items() if name in given or stack in given}
 
 
-def format_size(count: int) -> str:
-    """A number of bytes for a person."""
-    value = float(count)
-    for unit in ("bytes", "KB", "MB"):
-        if value < 1000:
-            return f"{value:.0f} {unit}"
-        value /= 1000
-    return f"{value:.1f} GB"
-
-
 def describe_volumes(volumes: Collection[str]) -> str:
     """``the volume a`` or ``the volumes a, b``."""
     return f"the volume{'s' * (len(volumes) != 1)} {', '.join(sorted(volumes))}"

@@ -6,8 +6,6 @@ from dataclasses import replace
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.prompts import confirm
-from cloudlet.toolchain.file_lock import exclusive
-from cloudlet.toolchain.layout import current_layout
 from components.compose.spelling import nearest
 from components.placement.groups import VolumeGroup
 from components.project.hints import hint
@@ -30,8 +28,7 @@ def move(lab: DeployedLab, volume: str, phone: str, echo: Print, *, copy: bool, 
         OperationError, PhoneError: the move is impossible or failed. No data is lost.
     """
     lab.host(phone)
-    lock = current_layout().generated / f"move-{lab.swarm_id}.lock"
-    with exclusive(lock, lambda: echo("waiting until a different move has ended")):
+    with homes.locked(lab, echo):
         found = homes.find_homes(lab)
         group = group_of(volume if copy else volume.partition(MOVED)[0], found.groups)
         verdicts = choosing.verdicts_of(group, found.scan)
@@ -69,7 +66,7 @@ def group_of(volume: str, groups: Iterable[VolumeGroup]) -> VolumeGroup:
         return known[volume]
     if MOVED in volume and volume.partition(MOVED)[0] in known:
         raise OperationError(
-            f"{volume} is a set-aside copy; `{advice.choose_hint(volume)}` lets the services use it"
+            f"{volume} is a set-aside copy; `{hint('restore', volumes=volume)}` puts it back"
         )
     near = next(
         (name for name in known if name.endswith(f"_{volume}") or volume in known[name].services),

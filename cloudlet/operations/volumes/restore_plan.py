@@ -9,6 +9,7 @@ from components.compose import Placement, storage
 from components.failover.lineage import Timestamp
 from components.placement.constraints import Node, candidates
 from components.project.hints import hint
+from components.project.sizes import format_size
 from components.volumes import advice, inventory
 from components.volumes.decision import Outcome, decide
 from components.volumes.locating import Copy, Kind, VolumeScan
@@ -30,7 +31,7 @@ class RestorePlan:
         """The plan as lines for the confirmation."""
         return [
             *(
-                f"- {volume.name} on {phone} ({mounted.format_size(volume.size)})"
+                f"- {volume.name} on {phone} ({format_size(volume.size)})"
                 for volume, phone in self.places
             ),
             *(f"- {reason}" for reason in self.left),

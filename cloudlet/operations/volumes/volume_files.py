@@ -1,35 +1,34 @@
 """Copies the files of a volume from a phone or onto a phone."""
 
-from collections.abc import Generator, Iterable
+import time
+from collections.abc import Callable, Generator, Iterable, Iterator
 from contextlib import suppress
+from dataclasses import replace
 from itertools import chain
 
 from cloudlet.operations.backup.archive import BackupVolume
+from components.project.sizes import format_size
 from components.remote import shell, streams
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, Session, connect
-from components.volumes.on_phones import FILES
+from components.volumes.on_phones import FILES, checksum
+from components.volumes.replacing import Replacement
 
-from .mounted import PhoneVolume
+from .mounted import MountedVolume, PhoneVolume
 
 # Deleting many small files, and counting them, takes an old phone minutes.
 SECONDS = 900.0
 RELEASE_SECONDS = 20.0
+PROGRESS_SECONDS = 2.0
 # Every tar has this word at this offset, in the header of its first file.
 _TAR_MARK, _TAR_MARK_AT = b"ustar", 257
-
-
-def list_volumes(host: Host) -> set[str]:
-    """The volumes that a phone has, with their files."""
-    with connect(host) as session:
-        return set(_run(session, "list").split())
 
 
 def describe(host: Host, held: PhoneVolume) -> BackupVolume:
     """How the volume is kept on this phone, with about its size."""
     volume = held.volume
     with connect(host) as session:
-        owner, mode, kilobytes = _run(session, "look", volume.name).split()
+        owner, mode, kilobytes, *images = _run(session, "look", volume.name).split()
     return BackupVolume(
         name=volume.name,
         stack=volume.stack,
@@ -39,6 +38,7 @@ def describe(host: Host, held: PhoneVolume) -> BackupVolume:
         constraints=volume.constraints,
         everywhere=volume.everywhere,
         size=int(kilobytes) * 1024,
+        images="".join(images),
     )
 
 
@@ -75,7 +75,7 @@ def download(host: Host, held: PhoneVolume) -> Generator[bytes]:
 
 
 def unpack(session: Session, volume: BackupVolume, pieces: Iterable[bytes]) -> None:
-    """Puts the files beside those that the volume has now; :func:`swap` then makes them its own."""
+    """Stages the files beside those that the volume has now, for :func:`replacing.replace`."""
     line = shell.command_for_data(
         script := shell.script(FILES),
         "unpack",
@@ -83,18 +83,41 @@ def unpack(session: Session, volume: BackupVolume, pieces: Iterable[bytes]) -> N
         volume.stack,
         volume.owner,
         volume.mode,
+        volume.images,
     )
     streams.send(session, line, chain([script.encode()], pieces))
 
 
-def swap(session: Session, volume: str) -> None:
-    """Gives the volume the unpacked files. Running containers keep the old ones until they stop."""
-    _run(session, "swap", volume)
+def stage_from(
+    source: Host, name: str, target: Replacement, echo: Callable[[str], None] = lambda _: None
+) -> None:
+    """Stages the files that a different phone has as ``name``, and compares their checksums.
+
+    Raises:
+        PhoneError: the copy is not complete.
+    """
+    volume = MountedVolume(name=name, stack=target.stack, services=())
+    held = PhoneVolume(volume=volume, phone=source.name)
+    contents = replace(describe(source, held), name=target.volume)
+    echo(f"copying {name} from {source.name} to {target.host.name}: {format_size(contents.size)}")
+    with connect(target.host) as session:
+        unpack(session, contents, _with_progress(contents, download(source, held), echo))
+    echo(f"{name}: comparing checksums")
+    if checksum(target.host, target.volume, unpacked=True) != checksum(source, name):
+        raise PhoneError(f"{name}: the checksums on the two phones differ")
+    echo(f"{name}: the checksums are equal")
 
 
-def clean(session: Session, volume: str) -> None:
-    """Deletes the old files, and those of a restore that was interrupted."""
-    _run(session, "clean", volume)
+def _with_progress(
+    volume: BackupVolume, pieces: Iterable[bytes], echo: Callable[[str], None]
+) -> Iterator[bytes]:
+    sent, printed = 0, time.monotonic()
+    for piece in pieces:
+        yield piece
+        sent += len(piece)
+        if time.monotonic() - printed >= PROGRESS_SECONDS:
+            printed = time.monotonic()
+            echo(f"{volume.name}: {format_size(sent)} of {format_size(max(sent, volume.size))}")
 
 
 def _run(session: Session, *arguments: str) -> str:

@@ -1,10 +1,10 @@
 # Where a volume's files are, and what cloudlet puts beside them.
 # shellcheck shell=sh
 
-# `volume.sh unpack` puts files into NEW. `volume.sh swap` then renames the volume's folder to OLD, and NEW to the
-# volume's folder. A container that still runs keeps the files that it started with.
+# New files are staged in NEW. `volume_replace.sh commit` then sets the volume's folder aside, and renames NEW to it.
 NEW=cloudlet.new
-# shellcheck disable=SC2034 # for volume.sh
+# Older releases kept the replaced files here until the services had restarted.
+# shellcheck disable=SC2034 # for volume_replace.sh
 OLD=cloudlet.old
 # Folders that are half written or half deleted have this name and a number, so that swap never takes one.
 # shellcheck disable=SC2034 # for volume.sh and volume_cp.sh
@@ -14,6 +14,10 @@ WAITS=cloudlet.waits
 # This file has a number that grows when the volume gets a new home.
 # shellcheck disable=SC2034 # for volume_home.sh and inventory.sh
 GENERATION=cloudlet.generation
+# This file says which images have run on the files, and so goes wherever they go. Staged files have theirs in
+# NEW_IMAGES, which is empty if nothing is known.
+IMAGES=cloudlet.images
+NEW_IMAGES=cloudlet.new.images
 # This file marks a volume that is in the store of a protected stack, and has the store's path.
 # shellcheck disable=SC2034 # for volume.sh and inventory.sh
 PROTECTED=cloudlet.protected
@@ -23,9 +27,23 @@ finish_swap() {
 	if [ -d "$1" ] || [ ! -d "${1%/*}/$NEW" ]; then
 		return 0
 	fi
+	if [ -s "${1%/*}/$NEW_IMAGES" ]; then
+		mv "${1%/*}/$NEW_IMAGES" "${1%/*}/$IMAGES"
+	elif [ -e "${1%/*}/$NEW_IMAGES" ]; then
+		rm -f "${1%/*}/$IMAGES" "${1%/*}/$NEW_IMAGES"
+	fi
 	rm -f "$1"
 	mv "${1%/*}/$NEW" "$1"
 	rm -f "${1%/*}/$WAITS"
+}
+
+# copy_images FOLDER FILE: writes the image record of the files in FOLDER into FILE, or removes FILE if they have none
+copy_images() {
+	if [ -s "${1%/*}/$IMAGES" ]; then
+		cp "${1%/*}/$IMAGES" "$2"
+	else
+		rm -f "$2"
+	fi
 }
 
 # is_sealed FOLDER: Docker starts no container with a volume whose folder is a broken link

@@ -19,10 +19,6 @@ PLACE = f"var/lib/docker/volumes/{VOLUME}"
 _DOCKER = """
 folder=${STATE%/*}/root/var/lib/docker/volumes
 case $* in
-"volume ls"*) ls "$folder" ;;
-"volume inspect --format {{.Name}}"*)
-	shift 4
-	for name; do echo "$name $folder/$name/_data"; done ;;
 "volume inspect"*)
 	for name; do :; done
 	{ [ -d "$folder/$name/_data" ] || [ -d "$folder/$name/cloudlet.new" ]; } &&
@@ -100,16 +96,13 @@ def test_a_service_that_copies_its_own_data_goes_on(filled: FakePhone) -> None:
     )
 
 
-def test_what_was_unpacked_counts_only_after_the_swap(filled: FakePhone) -> None:
+def test_unpacked_files_stay_beside_those_of_the_volume(filled: FakePhone) -> None:
     owner = f"{os.getuid()}:{os.getgid()}"
     done = filled.takes(packed(orders="five"), SCRIPT, "unpack", VOLUME, "shop", owner, "750")
     assert done.returncode == 0, done.stderr
     assert filled.read(f"{PLACE}/_data/orders") == "seven"
-    filled.succeeds(SCRIPT, "swap", VOLUME)
-    assert filled.read(f"{PLACE}/_data/orders") == "five"
-    assert (filled.root / PLACE / "_data").stat().st_mode & 0o777 == 0o750
-    # What still runs has the old files until it is restarted.
-    assert filled.read(f"{PLACE}/cloudlet.old/orders") == "seven"
+    assert filled.read(f"{PLACE}/cloudlet.new/orders") == "five"
+    assert (filled.root / PLACE / "cloudlet.new").stat().st_mode & 0o777 == 0o750
     filled.succeeds(SCRIPT, "clean", VOLUME)
     assert [each.name for each in (filled.root / PLACE).iterdir()] == ["_data"]
 
@@ -118,17 +111,8 @@ def test_a_phone_without_the_volume_gets_it(phone: FakePhone) -> None:
     owner = f"{os.getuid()}:{os.getgid()}"
     assert not phone.takes(packed(a="1"), SCRIPT, "unpack", VOLUME, "shop", owner, "755").returncode
     assert f"docker volume create --label com.docker.stack.namespace=shop {VOLUME}" in phone.asked()
-    phone.succeeds(SCRIPT, "swap", VOLUME)
-    assert phone.read(f"{PLACE}/_data/a") == "1"
-
-
-def test_a_volume_is_there_only_when_it_has_its_files(phone: FakePhone) -> None:
-    phone.write("var/lib/docker/volumes/other/_data/a", "1")
-    owner = f"{os.getuid()}:{os.getgid()}"
-    assert not phone.takes(packed(a="1"), SCRIPT, "unpack", VOLUME, "shop", owner, "755").returncode
-    assert phone.succeeds(SCRIPT, "list") == "other\n"
-    phone.succeeds(SCRIPT, "swap", VOLUME)
-    assert phone.succeeds(SCRIPT, "list") == f"other\n{VOLUME}\n"
+    assert phone.read(f"{PLACE}/cloudlet.new/a") == "1"
+    assert (phone.root / PLACE / "cloudlet.waits").exists()
 
 
 def test_a_full_phone_keeps_the_files_that_it_has(filled: FakePhone) -> None:
@@ -137,21 +121,12 @@ def test_a_full_phone_keeps_the_files_that_it_has(filled: FakePhone) -> None:
     assert done.returncode == 1
     assert b"No space left on device" in done.stderr
     assert [each.name for each in (filled.root / PLACE).iterdir()] == ["_data"]
-    assert "nothing was unpacked for shop_data" in filled.fails(SCRIPT, "swap", VOLUME)
 
 
-def test_an_interrupted_swap_is_finished_by_the_next(filled: FakePhone) -> None:
+def test_a_swap_that_was_killed_halfway_loses_no_files(filled: FakePhone) -> None:
     place = filled.root / PLACE
     (place / "_data").rename(place / "cloudlet.new")
-    filled.succeeds(SCRIPT, "swap", VOLUME)
-    assert filled.read(f"{PLACE}/_data/orders") == "seven"
-
-
-@pytest.mark.parametrize("words", [["list"], ["clean", VOLUME]])
-def test_a_swap_that_was_killed_halfway_loses_no_files(filled: FakePhone, words: list[str]) -> None:
-    place = filled.root / PLACE
-    (place / "_data").rename(place / "cloudlet.new")
-    filled.succeeds(SCRIPT, *words)
+    filled.succeeds(SCRIPT, "clean", VOLUME)
     assert filled.read(f"{PLACE}/_data/orders") == "seven"
 
 
@@ -163,8 +138,8 @@ def test_a_killed_unpack_leaves_nothing_that_looks_complete(phone: FakePhone, mo
         (phone.state / "killed").touch()
     done = phone.takes(packed(a="1"), SCRIPT, "unpack", VOLUME, "shop", "0:0", "755")
     assert done.returncode == -signal.SIGKILL
-    assert phone.succeeds(SCRIPT, "list") == ""
-    assert "nothing was unpacked" in phone.fails(SCRIPT, "swap", VOLUME)
+    assert (phone.root / PLACE / "cloudlet.waits").exists()
+    assert not (phone.root / PLACE / "cloudlet.new").exists()
 
 
 def unread_take(phone: FakePhone, limits: str = "STALL=10") -> str:

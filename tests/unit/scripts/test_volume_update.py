@@ -40,7 +40,7 @@ def test_the_copy_shares_no_file_with_the_volume_but_the_way_back_does(phone):
     assert [it.name for it in (phone.root / VOLUMES / "old").iterdir()] == ["_data"]
     assert phone.run(SCRIPT, "keep", "data", "new", "app", "link").returncode == 0
     assert inode(phone, "new/_data") == inode(phone, "data/_data")
-    assert phone.run(SCRIPT, "stage", "old", "data").returncode == 0
+    assert phone.run("volume_replace.sh", "stage", "old", "data", "link").returncode == 0
     assert inode(phone, "data/cloudlet.new") == inode(phone, "old/_data")
     assert str((phone.root / VOLUMES / "data/cloudlet.new/link").readlink()) == "nowhere"
 
@@ -54,9 +54,12 @@ def test_a_copy_that_fails_stays_hidden_and_frees_its_disk(phone):
     assert left == {"_data", "cloudlet.waits"}
 
 
-@pytest.mark.parametrize("words", [("keep", "data", "old", "app"), ("stage", "data", "data")])
+@pytest.mark.parametrize(
+    "words",
+    [(SCRIPT, "keep", "data", "old", "app"), ("volume_replace.sh", "stage", "data", "data")],
+)
 def test_a_volume_in_use_is_neither_copied_nor_replaced(phone, words):
     (phone.state / "users").write_text("app_web.1\n")
-    done = phone.run(SCRIPT, *words)
+    done = phone.run(*words)
     assert done.returncode == 1
     assert "data is still in use by app_web.1" in done.stderr

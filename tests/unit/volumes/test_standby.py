@@ -260,7 +260,7 @@ def test_move_without_a_copy_refuses_a_protected_volume_even_for_a_silent_phone(
     seen = scan(live("a", is_open=True), snapshot("b"), agreed="2 a b -", silent="c")
     found = homes.Homes(groups=[GROUP], scan=seen, hosts={}, swarm_id="")
     monkeypatch.setattr(homes, "find_homes", lambda _lab: found)
-    monkeypatch.setattr(move, "exclusive", lambda *_: nullcontext())
+    monkeypatch.setattr(move.homes, "exclusive", lambda *_: nullcontext())
     with pytest.raises(OperationError, match="only its standby has data"):
         move.move(Mock(swarm_id="x"), VOLUME, target, print, copy=False, yes=True)
 

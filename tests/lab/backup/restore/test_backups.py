@@ -80,7 +80,7 @@ def test_volumes_come_back_into_a_running_lab(shop: Lab, tmp_path: Path) -> None
     assert orders(shop).startswith("7|")
     asked = shop.operations("restore", str(file), "--volumes", "go_coffee")
     assert asked.status == 1
-    assert f"Newer data is lost:\n- {DATABASE} on phone-4" in asked.output
+    assert f"Newer data is set aside:\n- {DATABASE} on phone-4" in asked.output
     assert orders(shop).startswith("7|")
     shop.operations("restore", str(file), "--volumes", "go_coffee", "--yes").ok()
     assert orders(shop) == before

@@ -11,9 +11,9 @@ from volume_scans import scan
 
 from cloudlet.operations.backup.archive import BackupVolume
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.volumes import mounted
 from cloudlet.operations.volumes.mounted import MountedVolume, parse, select_volumes
 from cloudlet.operations.volumes.restore_plan import RestorePlan, plan, target_phone
+from components.project.sizes import format_size
 from components.volumes.locating import Copy, Kind, StoredHomes
 from tests.unit.operations_samples import a_backup, lab
 
@@ -165,7 +165,7 @@ def test_the_restored_swarm_starts_no_service_where_its_volume_is_not_restored(t
 
 
 def test_sizes_are_human_readable() -> None:
-    assert [mounted.format_size(count) for count in (0, 999, 45_678_901, 2_340_000_000)] == [
+    assert [format_size(count) for count in (0, 999, 45_678_901, 2_340_000_000)] == [
         "0 bytes",
         "999 bytes",
         "46 MB",

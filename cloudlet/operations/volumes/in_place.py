@@ -1,0 +1,125 @@
+"""Replaces the contents of volumes on the phones that serve them, in a lab that runs."""
+
+from collections.abc import Callable, Collection, Mapping, Sequence
+from dataclasses import dataclass, replace
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import DeployedLab
+from cloudlet.operations.lifecycle import state_edits
+from components.project.hints import hint
+from components.remote.ssh import PhoneError
+from components.services.waiting import ServiceFailedError, wait_converged
+from components.volumes import in_swarm, inventory, on_phones, replacing
+from components.volumes.decision import decide
+from components.volumes.replacing import NoRoomError, Replacement
+
+from . import homes, writers
+
+
+def replace_contents(
+    lab: DeployedLab,
+    replacements: Sequence[Replacement],
+    stage: Callable[[], None],
+    echo: Callable[[str], None],
+    *,
+    stops_first: bool = False,
+) -> None:
+    """As :func:`replacing.replace`, with the volumes' services and a new generation.
+
+    Raises:
+        OperationError, PhoneError: a step has failed, or a service does not start. No data is lost.
+    """
+    if not replacements:
+        return
+    holders: dict[str, list[str]] = {}
+    for each in replacements:
+        holders.setdefault(each.volume, []).append(each.host.name)
+    with homes.locked(lab, echo):
+        found = homes.find_deployed_homes(lab)
+        generations = _new_generations(found, replacements, holders)
+        services = _Services(
+            lab=lab, found=found, holders=holders, generations=generations, echo=echo
+        )
+        claiming = [replace(it, generation=generations.get(it.volume, 0)) for it in replacements]
+        try:
+            replacing.replace(claiming, stage, echo, services, stops_first=stops_first)
+        except NoRoomError:
+            raise
+        except ServiceFailedError as error:
+            raise OperationError(
+                f"{error}\nThe service does not start with the new contents of "
+                f"{', '.join(holders)}. `{hint('volumes')}` lists the old data, with the command "
+                "that puts it back"
+            ) from None
+        except (OperationError, PhoneError) as error:
+            raise OperationError(f"{error}\n{services.next_steps()}") from None
+        except KeyboardInterrupt:
+            echo(services.next_steps())
+            raise
+
+
+def _new_generations(
+    found: homes.Homes, replacements: Sequence[Replacement], holders: writers.Holders
+) -> dict[str, int]:
+    """A generation declares all other copies old. So a volume gets none if other phones serve their
+    own data under its name, or may do so. In a store, the stack's record has that job."""
+    scan, groups = found.scan, inventory.volumes_of(found.groups)
+    mounted: set[str] = set()
+    if found.swarm_id:
+        with found.manager() as manager:
+            mounted.update(*map(writers.mounts, writers.services_of(manager, holders).values()))
+    generations: dict[str, int] = {}
+    for each in replacements:
+        volume, phones = each.volume, holders[each.volume]
+        is_in_store = any(it.is_open and it.phone in phones for it in scan.copies(volume))
+        if volume in groups:
+            is_only_home = {*decide(volume, scan, groups[volume]).homes} <= {*phones}
+        else:
+            is_only_home = volume not in mounted
+        if is_only_home and not is_in_store and len(phones) == 1:
+            last = max(scan.generation(volume), scan.record(each.stack).epoch)
+            generations[volume] = on_phones.next_generation(last)
+    return generations
+
+
+@dataclass(kw_only=True)
+class _Services:
+    """The :class:`replacing.Writers`. While they are stopped, the state says so for `up`."""
+
+    lab: DeployedLab
+    found: homes.Homes
+    holders: Mapping[str, Collection[str]]
+    generations: Mapping[str, int]
+    echo: Callable[[str], None]
+    may_be_stopped: bool = False
+
+    def stop(self) -> None:
+        stack = self.lab.stack
+        stack.replace_state(state_edits.begin_move(stack.export(), self.holders))
+        self.may_be_stopped = True
+        writers.stop(self.found, self.holders, self.echo)
+
+    def start(self) -> None:
+        new_homes = {volume: [*self.holders[volume]] for volume in self.generations}
+        if self.found.swarm_id:
+            with self.found.manager() as manager:
+                in_swarm.label(manager, new_homes)
+        started = writers.resume(self.found, self.holders)
+        for service in started:
+            self.echo(f"restarting {service}")
+        state = state_edits.without_move(self.lab.stack.export(), self.holders)
+        for volume, (phone,) in new_homes.items():
+            state = state_edits.end_move(state, [volume], phone, self.generations[volume])
+        self.lab.stack.replace_state(state)
+        for service in started:
+            with self.found.manager() as manager:
+                wait_converged(manager, service)
+
+    def next_steps(self) -> str:
+        if not self.may_be_stopped:
+            return f"The data in {', '.join(self.holders)} has not changed"
+        # A plain `up` starts only the services of volumes with a home.
+        return (
+            f"No data is lost, but the services of {', '.join(self.holders)} may be stopped. Run "
+            f"the same command again to finish, or `{hint('refresh up')}` to start them"
+        )

@@ -1,0 +1,74 @@
+"""Lists and deletes the files that an interrupted copy has left on a phone. They never serve."""
+
+from collections.abc import Callable, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+
+from cloudlet.operations.prompts import confirm
+from components.project.sizes import format_size
+from components.remote.ssh import Host, UnreachableError
+from components.volumes import advice, on_phones, replacing
+from components.volumes.locating import MOVED
+
+KIND = "incomplete copy"
+SUFFIX = ".incomplete"
+
+
+@dataclass(frozen=True, kw_only=True)
+class IncompleteCopy:
+    """The files were meant for Docker's ``volume``, which may be a set-aside copy."""
+
+    volume: str
+    phone: str
+    size: int
+    written: int
+
+    @property
+    def name(self) -> str:
+        """For `delete-volume`, which must not take it for the volume beside it."""
+        return self.volume if MOVED in self.volume else self.volume + SUFFIX
+
+    def note(self) -> str:
+        return (
+            f"{self.name} on {self.phone} is from a command that was interrupted or still runs; "
+            f"`{advice.delete_hint(self.name, self.phone)}` deletes it"
+        )
+
+
+def find(hosts: Mapping[str, Host]) -> list[IncompleteCopy]:
+    """Those on the phones that answer."""
+    with ThreadPoolExecutor(on_phones.PARALLEL) as pool:
+        return [copy for own in pool.map(_on_phone, hosts.values()) for copy in own]
+
+
+def _on_phone(host: Host) -> list[IncompleteCopy]:
+    try:
+        text = on_phones.run(host, replacing.SCRIPT, "incomplete", seconds=on_phones.FILES_SECONDS)
+    except UnreachableError:
+        return []
+    return [
+        IncompleteCopy(volume=name, phone=host.name, size=int(kilobytes) * 1024, written=int(time))
+        for name, kilobytes, time in map(str.split, text.splitlines())
+    ]
+
+
+def named(hosts: Mapping[str, Host], name: str, phone: str) -> list[IncompleteCopy]:
+    """Those with this name; on all phones, if ``phone`` is empty."""
+    if MOVED not in name and not name.endswith(SUFFIX):
+        return []
+    return [copy for copy in find(hosts) if copy.name == name and phone in ("", copy.phone)]
+
+
+def delete(
+    doomed: Sequence[IncompleteCopy],
+    hosts: Mapping[str, Host],
+    echo: Callable[[str], None],
+    *,
+    yes: bool,
+) -> None:
+    """Deletes them, after a question."""
+    lines = [f"- the {KIND} {it.name} on {it.phone}, {format_size(it.size)}" for it in doomed]
+    confirm("\n".join(["This deletes, for good:", *lines, "All other copies stay."]), yes=yes)
+    for copy in doomed:
+        replacing.abandon(hosts[copy.phone], copy.volume, echo)
+        echo(f"deleted {copy.name} on {copy.phone}")

@@ -1,0 +1,126 @@
+"""Puts set-aside copies back into their volumes. The copies stay, so the command can run again."""
+
+from collections.abc import Callable, Collection, Mapping, Sequence
+from functools import partial
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import DeployedLab
+from cloudlet.operations.prompts import confirm
+from components.project.hints import option_hint
+from components.project.sizes import format_size
+from components.remote.ssh import Host
+from components.volumes import advice, inventory, on_phones, replacing
+from components.volumes.decision import decide
+from components.volumes.locating import MOVED, Copy, VolumeScan
+from components.volumes.replacing import NoRoomError, Replacement
+
+from . import homes, in_place, volume_files, volume_restore
+from .delete import named_copies
+
+
+def put_back(
+    lab: DeployedLab, wanted: str, phone: str, echo: Callable[[str], None], *, yes: bool
+) -> None:
+    """``wanted`` names the copies, and ``phone`` has them; any phone if it is empty.
+
+    Raises:
+        OperationError, PhoneError: there is no such copy, the answer was no, or a step has failed.
+    """
+    names = wanted.replace(",", " ").split()
+    found = homes.find_deployed_homes(lab)
+    scan = inventory.with_ages(found.scan, found.hosts, {it.partition(MOVED)[0] for it in names})
+    chosen = choose(names, phone, scan)
+    moves, at_home = volume_restore.homeless(lab, chosen, echo)
+    targets = {volume: move.target for move in moves for volume in move.group.volumes}
+    targets |= {volume: _serving_phone(chosen[volume], found) for volume in at_home}
+    lines = [
+        "This replaces the data in these volumes, and sets their present data aside:",
+        *(
+            f"- {volume} on {targets[volume]}: {advice.describe(copy)}, "
+            f"{format_size(copy.size or 0)}"
+            for volume, copy in chosen.items()
+        ),
+        *(line for move in moves for line in volume_restore.lines_for_others(move, chosen)),
+        *_linked_warnings(at_home, found),
+    ]
+    confirm("\n".join(lines), yes=yes)
+
+    def replacements(volumes: Collection[str]) -> list[Replacement]:
+        return [
+            Replacement(
+                volume=volume,
+                stack=on_phones.stack_of(found.hosts[copy.phone], copy.name),
+                host=found.hosts[targets[volume]],
+                size=copy.size or 0,
+            )
+            for volume, copy in chosen.items()
+            if volume in volumes
+        ]
+
+    try:
+        for move in moves:
+            own = replacements(move.group.volumes)
+            volume_restore.settle(move, own, partial(_stage, own, chosen, found.hosts))
+        own = replacements(at_home)
+        in_place.replace_contents(lab, own, partial(_stage, own, chosen, found.hosts), echo)
+    except NoRoomError as error:
+        raise OperationError("\n".join([str(error), *_without_room(chosen, found)])) from None
+    for volume, copy in chosen.items():
+        echo(f"restored {volume} on {targets[volume]} from {copy.name}, which stays")
+
+
+def choose(names: Sequence[str], phone: str, scan: VolumeScan) -> dict[str, Copy]:
+    """The named copy of each volume. Raises OperationError unless there is just one."""
+    chosen: dict[str, Copy] = {}
+    for name in names:
+        if MOVED not in name:
+            raise OperationError(
+                f"VOLUMES: {name} is not a set-aside copy; restore it with a separate command"
+            )
+        copy, *others = named_copies(name, phone, scan)
+        if others:
+            raise OperationError(
+                f"several phones have a copy {name}; name one, as in "
+                f"{option_hint('phone', copy.phone, 'restore')}"
+            )
+        if chosen.setdefault(copy.volume, copy) != copy:
+            raise OperationError(f"VOLUMES: there are two copies of {copy.volume}; name only one")
+    return chosen
+
+
+def _serving_phone(copy: Copy, found: homes.Homes) -> str:
+    """Where each phone has its own data, or none has any, the copy stays on its phone."""
+    group = inventory.volumes_of(found.groups).get(copy.volume)
+    verdict = decide(copy.volume, found.scan, group)
+    phones = verdict.homes if group else [it.phone for it in verdict.copies if it.users]
+    return phones[0] if len(phones) == 1 else copy.phone
+
+
+def _linked_warnings(volumes: Collection[str], found: homes.Homes) -> list[str]:
+    return [
+        f"warning: {other} keeps its present data, which may not fit. To put its copy back, too, "
+        "write both names"
+        for group in found.groups
+        if group.volumes.keys() & {*volumes}
+        for other in sorted(group.volumes.keys() - {*volumes})
+    ]
+
+
+def _without_room(chosen: Mapping[str, Copy], found: homes.Homes) -> list[str]:
+    return [
+        f"`{advice.choose_hint(copy.name, copy.phone)}` needs no room, because it renames the copy"
+        for group in found.groups
+        for volume, copy in chosen.items()
+        if volume in group.volumes and not group.failover
+    ]
+
+
+def _stage(
+    replacements: Sequence[Replacement], chosen: Mapping[str, Copy], hosts: Mapping[str, Host]
+) -> None:
+    for each in replacements:
+        copy = chosen[each.volume]
+        if copy.phone == each.host.name:
+            replacing.stage_copy(each.host, copy.name, each.volume)
+        else:
+            volume_files.stage_from(hosts[copy.phone], copy.name, each)

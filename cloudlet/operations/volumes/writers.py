@@ -1,0 +1,84 @@
+"""Stops the services of volumes whose contents are replaced, and starts them again."""
+
+from collections.abc import Callable, Collection, Mapping
+from functools import partial
+
+from cloudlet.operations.errors import OperationError
+from components.compose.units import SECOND
+from components.remote.engine_api import Engine
+from components.remote.swarm_api import update_spec, wait_until
+from components.services import updating
+from components.services.docker_spec import Spec
+from components.volumes import on_phones
+from components.volumes.in_swarm import STOPPED_LABEL
+
+from .homes import Homes
+
+# Added to a service's stop_grace_period.
+STOP_SECONDS = 60.0
+# By volume, the phones on which no container may use it.
+Holders = Mapping[str, Collection[str]]
+
+
+def services_of(manager: Engine, volumes: Collection[str]) -> dict[str, Spec]:
+    """The specs of the services that mount one of the volumes, by name; without jobs."""
+    found: dict[str, Spec] = {}
+    for spec in (service["Spec"] for service in manager.get("/services")):
+        if {"Replicated", "Global"} & spec["Mode"].keys() and mounts(spec) & {*volumes}:
+            found[spec["Name"]] = spec
+    return found
+
+
+def mounts(spec: Spec) -> set[str]:
+    """The sources of a service's mounts."""
+    container: Spec = spec["TaskTemplate"].get("ContainerSpec") or {}
+    listed: list[Spec] = container.get("Mounts") or []
+    return {mount.get("Source", "") for mount in listed}
+
+
+def stop(found: Homes, holders: Holders, echo: Callable[[str], None]) -> None:
+    """Returns when no container uses the volumes. Raises OperationError if one does not stop."""
+    grace = 0
+    if found.swarm_id:
+        with found.manager() as manager:
+            for name, spec in services_of(manager, holders).items():
+                grace = max(grace, spec["TaskTemplate"]["ContainerSpec"].get("StopGracePeriod", 0))
+                # A service whose work is done, such as a migration, would do it again.
+                tasks = manager.get("/tasks", filters={"service": [name]})
+                if any(task["DesiredState"] in ("ready", "running") for task in tasks):
+                    echo(f"stopping {name}")
+                    change = partial(updating.stop, has_ended=False, label=STOPPED_LABEL)
+                    update_spec(manager, f"/services/{name}", change)
+    if not wait_until(lambda: not users(found, holders), grace / SECOND + STOP_SECONDS, every=1):
+        raise OperationError(
+            f"the data is still in use by {', '.join(users(found, holders))}; stop that first"
+        )
+
+
+def stopped(found: Homes, volumes: Collection[str]) -> list[str]:
+    """The services of these volumes that wait for :func:`resume`."""
+    if not found.swarm_id:
+        return []
+    with found.manager() as manager:
+        specs = services_of(manager, volumes)
+    return sorted(name for name, spec in specs.items() if STOPPED_LABEL in spec["Labels"])
+
+
+def resume(found: Homes, volumes: Collection[str]) -> list[str]:
+    """Starts the stopped services of these volumes, and returns their names."""
+    names = stopped(found, volumes)
+    for name in names:
+        with found.manager() as manager:
+            change = partial(updating.resume, image="", label=STOPPED_LABEL)
+            update_spec(manager, f"/services/{name}", change)
+    return names
+
+
+def users(found: Homes, holders: Holders) -> list[str]:
+    """Each service or container that runs with one of the volumes, with its phone."""
+    return [
+        f"{user} on {phone}"
+        for volume, phones in holders.items()
+        for phone in phones
+        for user in on_phones.users(found.hosts[phone]).get(volume, ())
+    ]

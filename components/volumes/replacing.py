@@ -1,0 +1,163 @@
+"""Replaces the contents of volumes. `restore`, `move`, a rollback and `cp` of a database use this.
+
+The new files are staged beside the old ones, and synced. One command on the phone then sets the old
+files aside, renames the new ones, and claims the generation. So a volume always has all of its old
+files or all of its new ones, and after an interruption at any step the caller can start again.
+"""
+
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import Protocol
+
+from components.project.hints import hint
+from components.project.sizes import format_size
+from components.remote.ssh import Host, PhoneError
+
+from . import on_phones, stores
+
+SCRIPT = "volume_replace.sh"
+# Docker and the services need room, too. A store has its own room, which they do not need.
+SPARE_MB = 100
+STORE_SPARE_MB = 16
+_KB = 1024
+_MB = 1024 * _KB
+
+
+class NoRoomError(PhoneError):
+    """The new files do not fit beside the old ones. No service was stopped."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Replacement:
+    """One volume on one phone.
+
+    ``size`` is the disk that the staged files need, in bytes. With the ``generation`` 0, and in a
+    store, the volume keeps its generation. ``kept_as`` names the set-aside copy of the old files;
+    if the phone has that copy already, an earlier run has set them aside.
+    """
+
+    volume: str
+    stack: str
+    host: Host
+    size: int = 0
+    generation: int = 0
+    kept_as: str = ""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Room:
+    """Bytes that a volume has ``used``, that are free ``beside`` its files, and on the ``disk``."""
+
+    used: int
+    beside: int
+    disk: int
+    is_in_store: bool
+
+
+class Writers(Protocol):
+    """The services that use the volumes."""
+
+    def stop(self) -> None:
+        """Returns when no container uses the volumes."""
+
+    def start(self) -> None:
+        """Also starts those that an interrupted run has stopped. Returns when they run."""
+
+
+def replace(
+    replacements: Sequence[Replacement],
+    stage: Callable[[], object],
+    echo: Callable[[str], None],
+    writers: Writers | None = None,
+    *,
+    stops_first: bool = False,
+) -> None:
+    """``stage`` puts the new files beside those of each volume. The ``writers`` run meanwhile,
+    except with ``stops_first``. Without writers, the caller keeps the services stopped; the phone
+    refuses to replace a volume in use.
+
+    Raises:
+        PhoneError: a step has failed. No data is lost, but the writers may be stopped.
+    """
+    # What an interrupted run has staged would count against the free disk.
+    for each in replacements:
+        abandon(each.host, each.volume, echo)
+    check_room(replacements)
+    if writers and stops_first:
+        writers.stop()
+    try:
+        stage()
+    except Exception:
+        with suppress(PhoneError):
+            for each in replacements:
+                abandon(each.host, each.volume, echo)
+        raise
+    if writers and not stops_first:
+        writers.stop()
+    for own in _by_phone(replacements):
+        _commit(own, echo)
+    if writers:
+        writers.start()
+
+
+def check_room(replacements: Sequence[Replacement]) -> None:
+    """Raises NoRoomError unless each phone and store can hold the old and the new files."""
+    for own in _by_phone([each for each in replacements if each.size]):
+        rooms = [(each, room(each.host, each.volume)) for each in own]
+        stored = [(each, found) for each, found in rooms if found.is_in_store]
+        for each, found in stored:
+            needed = sum(it.size for it, _ in stored if it.stack == each.stack)
+            where = f"the store of {each.stack} on {each.host.name}"
+            remedy = f"raise stacks.{each.stack}.failoverSize, and run `{hint('up')}`"
+            _require(needed + STORE_SPARE_MB * _MB, found.beside, where, remedy)
+        # The old files of a store are copied onto the disk.
+        needed = sum(found.used if found.is_in_store else each.size for each, found in rooms)
+        remedy = f"make room: `{hint('volumes')}` lists old copies that you may delete"
+        _require(needed + SPARE_MB * _MB, rooms[0][1].disk, own[0].host.name, remedy)
+
+
+def room(host: Host, volume: str) -> Room:
+    """Also answers for a volume that the phone does not have."""
+    *numbers, in_store = _run(host, "room", volume).split()
+    used, beside, disk = (int(each) * _KB for each in numbers)
+    return Room(used=used, beside=beside, disk=disk, is_in_store=in_store == "yes")
+
+
+def stage_copy(host: Host, name: str, volume: str, *, link: bool = False) -> None:
+    """Stages the files of the phone's volume ``name``. With ``link``, that needs no disk, but both
+    share their files, so ``name`` must be deleted before a service starts."""
+    _run(host, "stage", name, volume, *["link"] * link)
+
+
+def abandon(host: Host, volume: str, echo: Callable[[str], None]) -> None:
+    """Deletes the volume's staged and half written files, and ends a copy that is under way."""
+    for name in _run(host, "abandon", volume).split():
+        echo(stores.kept_as(name, host.name))
+
+
+def _commit(own: Sequence[Replacement], echo: Callable[[str], None]) -> None:
+    words: list[str] = []
+    for each in own:
+        words += [each.volume, each.stack, str(each.generation), each.kept_as or "-"]
+    for name in _run(own[0].host, "commit", *words).split():
+        echo(stores.kept_as(name, own[0].host.name))
+
+
+def _require(needed: int, free: int, where: str, remedy: str) -> None:
+    if needed > free:
+        raise NoRoomError(
+            f"{where} has only {format_size(free)} free, but the data needs "
+            f"{format_size(needed)}; {remedy}"
+        )
+
+
+def _by_phone(replacements: Iterable[Replacement]) -> Iterable[list[Replacement]]:
+    found: dict[str, list[Replacement]] = {}
+    for each in replacements:
+        found.setdefault(each.host.name, []).append(each)
+    return found.values()
+
+
+def _run(host: Host, *arguments: str) -> str:
+    return on_phones.run(host, SCRIPT, *arguments, seconds=on_phones.FILES_SECONDS)
