@@ -8,6 +8,8 @@
 #   volume_cp.sh put FOLDER USER:GROUP
 #       reads a tar from standard input. What it has below `new` replaces nothing, what it has below `changed` does,
 #       and its last file is `complete`. USER:GROUP gets the links.
+#   volume_cp.sh remove FOLDER
+#       deletes NAMES, as for get, from staged files, which no container can change.
 # shellcheck shell=sh
 . include/volumes.sh
 
@@ -137,6 +139,18 @@ put() {
 	merge "$part/changed" "$top" -f
 	sync -f "$part" 2>/dev/null || sync
 	enter_volume "$1"
+}
+
+remove() {
+	enter_volume "$1"
+	# A container may have put a link in the place of a folder before it stopped.
+	# shellcheck disable=SC2016 # the inner shell expands it
+	printf '%s' "$NAMES" | base64 -d | xargs -0 -r sh -c '
+		top=$PWD
+		for name; do
+			path=$top/$name
+			cd -P "${path%/*}" && [ "$PWD" = "${path%/*}" ] && rm -rf "$path" || exit 255
+		done' sh || die "something replaced a folder of the volume during the copy; run the command again"
 }
 
 main() { "$@"; }

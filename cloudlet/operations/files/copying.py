@@ -3,7 +3,7 @@
 import math
 import posixpath
 import shutil
-from collections.abc import Callable, Generator, Iterable, Iterator
+from collections.abc import Callable, Collection, Generator, Iterable, Iterator
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -11,14 +11,16 @@ from pathlib import Path
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.prompts import confirm
+from cloudlet.operations.volumes import in_place
 from cloudlet.toolchain.progress import ProgressCounter, reporting
 from components.project.hints import hint
 from components.project.sizes import format_size
 from components.remote.ssh import PhoneError, Session, connect
+from components.volumes import on_phones, replacing
 from components.volumes.locating import Copy
-from components.volumes.replacing import SPARE_MB, STORE_SPARE_MB
+from components.volumes.replacing import SPARE_MB, STORE_SPARE_MB, Replacement
 
-from . import on_computer, on_phone, place
+from . import databases, on_computer, on_phone, place
 from .arguments import Request
 from .plan import CopyPlan, FileEntry, Tree, batches, compare, listed, owner_for, parents, shown
 
@@ -34,9 +36,24 @@ def copy_files(
     lab: DeployedLab, request: Request, phone: str, echo: Callable[[str], None], *, yes: bool
 ) -> None:
     """Raises OperationError or PhoneError. Each file is then either as before, or whole."""
-    host, copy, user = place.find(lab, request, phone)
-    with connect(host) as session:
-        FileCopy(session=session, request=request, copy=copy, user=user, echo=echo, yes=yes).run()
+    found = place.find(lab, request, phone)
+
+    def replace_volume(size: int, stage: Callable[[], None]) -> None:
+        stack = on_phones.stack_of(found.host, request.volume)
+        target = Replacement(volume=request.volume, stack=stack, host=found.host, size=size)
+        in_place.replace_contents(lab, [target], stage, echo, stops_first=True)
+
+    with connect(found.host) as session:
+        FileCopy(
+            session=session,
+            request=request,
+            copy=found.copy,
+            user=found.user,
+            is_interrupted=found.is_interrupted,
+            replace_volume=replace_volume,
+            echo=echo,
+            yes=yes,
+        ).run()
 
 
 class _Bar(ProgressCounter):
@@ -55,12 +72,15 @@ class _Bar(ProgressCounter):
 
 @dataclass(frozen=True, kw_only=True)
 class FileCopy:
-    """One run of `cp`. ``user`` is that of the volume's services."""
+    """One run of `cp`. ``user`` and ``is_interrupted`` are as in :class:`place.Place`.
+    ``replace_volume`` takes the size of the volume's new contents, and their staging step."""
 
     session: Session
     request: Request
     copy: Copy
     user: str
+    is_interrupted: bool
+    replace_volume: Callable[[int, Callable[[], None]], None]
     echo: Callable[[str], None]
     yes: bool
 
@@ -76,14 +96,26 @@ class FileCopy:
         with on_computer.explained(source):
             top = on_computer.look(source)
             below = on_computer.walk(source) if top.is_folder else {}
+            journals = on_computer.journals_of(top)
         found = self._listing(on_phone.ALL_LEVELS if top.is_folder else 1)
         path = self.request.path
         is_folder = path in found.tree and found.tree[path].is_folder
         if not top.is_folder and (is_folder or self.request.into_folder):
             path = posixpath.join(path, posixpath.basename(posixpath.abspath(self.request.local)))
+        elif not top.is_folder:
+            # The journals of a database are beside it.
+            beside = on_phone.listing(self.session, self.request.volume, posixpath.dirname(path), 1)
+            found = replace(found, tree={**beside.tree, **found.tree})
         wanted = {**dict.fromkeys(parents(path), FileEntry()), path: top}
         wanted |= {posixpath.join(path, name): entry for name, entry in below.items()}
+        wanted |= {path + end: entry for end, entry in journals.items()}
         plan = compare(wanted, found.tree)
+        owner = owner_for(path, found.tree, self.user)
+        # After an interruption, the files may be equal although the services are still stopped.
+        sent = wanted if self.is_interrupted else plan.sent
+        if database := databases.replaced_paths(wanted, found.tree, sent, on_computer.is_sqlite):
+            self._replace_database(database, wanted, found, owner)
+            return
         spare = (STORE_SPARE_MB if self.copy.stack else SPARE_MB) * _MB
         remedy = f"raise stacks.{self.copy.stack}.failoverSize" if self.copy.stack else "make room"
         where = f"{self.request.volume} on {self.copy.phone}"
@@ -91,8 +123,40 @@ class FileCopy:
         with self._sending(plan, where) as bar:
             parts = batches(plan.sent, BATCH_BYTES, BATCH_FILES)
             members = (self._members(batch, wanted, found.tree, bar) for batch in parts)
-            owner = owner_for(path, found.tree, self.user)
             on_phone.put(self.session, found.folder, members, owner)
+
+    def _replace_database(
+        self, database: Collection[str], wanted: Tree, found: on_phone.VolumeListing, owner: str
+    ) -> None:
+        """Uploads into a copy of the volume that lacks the paths of the ``database``."""
+        host, volume = self.session.host, self.request.volume
+        where = f"{volume} on {self.copy.phone}"
+        plan = compare(wanted, {key: it for key, it in found.tree.items() if key not in database})
+        removed = databases.outermost(database)
+        self._warn_of_left_out(plan)
+        confirm(
+            f"The copy replaces a database in {where}. So it stops the volume's services, sets a "
+            "copy of the whole volume aside, and replaces or removes:\n"
+            + listed(shown(it) for it in (*removed, *sorted(plan.replaced)) if it in found.tree),
+            yes=self.yes,
+        )
+        bar = _Bar(what=volume, total=plan.size)
+
+        def stage() -> None:
+            # A service may have added files to its database until it stopped.
+            now = on_phone.listing(self.session, volume, "").tree
+            late = databases.replaced_paths(wanted, now, plan.sent, on_computer.is_sqlite)
+            replacing.stage_copy(host, volume, volume)
+            on_phone.remove(self.session, found.staged, databases.outermost({*database, *late}))
+            parts = batches(plan.sent, BATCH_BYTES, BATCH_FILES)
+            members = (self._members(batch, wanted, now, bar) for batch in parts)
+            with reporting(bar):
+                on_phone.put(self.session, found.staged, members, owner)
+
+        self.replace_volume(
+            replacing.room(host, volume).used + plan.disk_needed(found.block), stage
+        )
+        self._report(plan, bar, where)
 
     def _members(
         self, batch: Tree, wanted: Tree, present: Tree, bar: _Bar
@@ -182,8 +246,7 @@ class FileCopy:
     @contextmanager
     def _sending(self, plan: CopyPlan, where: str) -> Generator[_Bar]:
         """Asks before the block, shows its progress, and prints the result."""
-        if plan.left_out:
-            self.echo(f"warning: the copy leaves out:\n{listed(plan.left_out)}")
+        self._warn_of_left_out(plan)
         if plan.replaced:
             confirm(
                 f"These files in {where} have a different size or time. The copy replaces them, "
@@ -198,6 +261,13 @@ class FileCopy:
             raise OperationError(
                 f"{error}\nNo file is half written. The same command copies what is still missing"
             ) from None
+        self._report(plan, bar, where)
+
+    def _warn_of_left_out(self, plan: CopyPlan) -> None:
+        if plan.left_out:
+            self.echo(f"warning: the copy leaves out:\n{listed(plan.left_out)}")
+
+    def _report(self, plan: CopyPlan, bar: _Bar, where: str) -> None:
         count = sum(not entry.is_folder for entry in plan.sent.values())
         equal = f"; {_files(plan.equal)} needed no copy" if plan.equal else ""
         self.echo(f"copied {_files(count)} with {format_size(bar.done)} to {where}{equal}")

@@ -9,6 +9,7 @@ from pathlib import Path
 
 from cloudlet.operations.errors import OperationError
 
+from .databases import JOURNALS, SQLITE_HEADER
 from .plan import FileEntry, shown
 
 PIECE = 128 * 1024
@@ -59,6 +60,20 @@ def existing(folder: Path, paths: Iterable[str]) -> dict[str, FileEntry]:
         with suppress(FileNotFoundError, NotADirectoryError):
             found[path] = look(folder / path)
     return found
+
+
+def is_sqlite(entry: FileEntry) -> bool:
+    """Whether the file is a SQLite database."""
+    with explained(entry.origin), Path(entry.origin).open("rb") as file:
+        return file.read(len(SQLITE_HEADER)) == SQLITE_HEADER
+
+
+def journals_of(entry: FileEntry) -> dict[str, FileEntry]:
+    """The files beside a SQLite database that have its last writes, by the end of their name."""
+    if not entry.is_file or not is_sqlite(entry):
+        return {}
+    paths = {end: Path(entry.origin + end) for end in JOURNALS}
+    return {end: look(path) for end, path in paths.items() if os.path.lexists(path)}
 
 
 def read(entry: FileEntry) -> Iterator[bytes]:

@@ -44,6 +44,11 @@ class VolumeListing:
     block: int
     tree: Tree
 
+    @property
+    def staged(self) -> str:
+        """The folder that :func:`replacing.stage_copy` fills."""
+        return f"{self.folder.rpartition('/')[0]}/cloudlet.new"
+
 
 def listing(session: Session, volume: str, path: str, levels: int = ALL_LEVELS) -> VolumeListing:
     """The folders that lead to ``path``, and what is at most ``levels`` below it."""
@@ -97,6 +102,17 @@ def put(
             batch_before.enter_context(streams.sent(session, line, pieces))
 
 
+def remove(session: Session, folder: str, paths: Iterable[str]) -> None:
+    """Deletes these paths below ``folder``, which has staged files."""
+    line = shell.command("remove", folder, root=True)
+    b"".join(streams.receive(session, line, _script_for(paths)))
+
+
+def _script_for(names: Iterable[str]) -> str:
+    encoded = base64.b64encode(b"".join(os.fsencode(name) + b"\0" for name in names))
+    return shell.script(SCRIPT, {"NAMES": encoded.decode()})
+
+
 def _tar(members: Iterable[Member]) -> Iterator[bytes]:
     """tarfile itself can only write into a file, and not yield pieces."""
     padding = b""
@@ -123,8 +139,7 @@ def get(
     """
     awaited = {entry.origin: path for path, entry in files.items()}
     arrived: dict[str, str] = {}
-    names = base64.b64encode(b"".join(os.fsencode(name) + b"\0" for name in awaited)).decode()
-    line, script = shell.command("get", folder, root=True), shell.script(SCRIPT, {"NAMES": names})
+    line, script = shell.command("get", folder, root=True), _script_for(awaited)
     changed = f"{session.host.name}: a file changed during the copy"
     with closing(streams.receive(session, line, script)) as pieces:
         try:

@@ -1,16 +1,19 @@
 """Finds the copy of a volume that `cp` may use, and the user of its services."""
 
 import re
+from collections.abc import Iterable
 from contextlib import suppress
+from dataclasses import dataclass
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
-from cloudlet.operations.volumes import doubts, homes
+from cloudlet.operations.volumes import doubts, homes, writers
 from cloudlet.operations.volumes.delete import named_copies
 from components.placement.groups import VolumeGroup
 from components.project.hints import hint, option_hint
 from components.remote.ssh import Host
 from components.remote.swarm_api import NoManagerError
+from components.services.docker_spec import Spec
 from components.volumes import advice, choosing, in_swarm, inventory
 from components.volumes.decision import Outcome, decide
 from components.volumes.locating import MOVED, Copy, VolumeScan
@@ -21,8 +24,19 @@ from .plan import ROOT_USER
 _NUMERIC_USER = re.compile(r"([1-9][0-9]*)(?::([0-9]+))?")
 
 
-def find(lab: DeployedLab, request: Request, phone: str) -> tuple[Host, Copy, str]:
-    """The phone, its copy, and the ``user:group`` of the volume's services."""
+@dataclass(frozen=True, kw_only=True)
+class Place:
+    """``user`` is the ``user:group`` of the volume's services. ``is_interrupted``: a command has
+    stopped them, and has not started them again."""
+
+    host: Host
+    copy: Copy
+    user: str
+    is_interrupted: bool
+
+
+def find(lab: DeployedLab, request: Request, phone: str) -> Place:
+    """Raises OperationError as :func:`choose` does."""
     if phone:
         lab.host(phone)
     found = homes.find_deployed_homes(lab)
@@ -31,8 +45,13 @@ def find(lab: DeployedLab, request: Request, phone: str) -> tuple[Host, Copy, st
     if not group and MOVED not in name:
         scan = doubts.complete(lab, scan, found.hosts, {name: None})
     copy = choose(name, scan, group, phone, writes=request.is_upload)
-    user = _service_user(found, name) if request.is_upload else ROOT_USER
-    return found.hosts[copy.phone], copy, user
+    specs = _services(found, name) if request.is_upload else []
+    return Place(
+        host=found.hosts[copy.phone],
+        copy=copy,
+        user=_service_user(specs),
+        is_interrupted=any(in_swarm.STOPPED_LABEL in spec["Labels"] for spec in specs),
+    )
 
 
 def choose(
@@ -86,13 +105,17 @@ def _serving(volume: str, scan: VolumeScan, group: VolumeGroup | None) -> list[C
     return [verdict.best]
 
 
-def _service_user(found: homes.Homes, volume: str) -> str:
-    """Root, unless the services name just one other user by its number."""
-    users: set[str] = set()
+def _services(found: homes.Homes, volume: str) -> list[Spec]:
     if found.swarm_id:
         with suppress(NoManagerError), found.manager() as manager:
-            for spec in in_swarm.services_of(manager, [volume]).values():
-                written = spec["TaskTemplate"]["ContainerSpec"].get("User", "")
-                if user := _NUMERIC_USER.fullmatch(written):
-                    users.add(f"{user[1]}:{user[2] or user[1]}")
+            return [*writers.services_of(manager, [volume]).values()]
+    return []
+
+
+def _service_user(specs: Iterable[Spec]) -> str:
+    """Root, unless the services name just one other user by its number."""
+    users: set[str] = set()
+    for spec in specs:
+        if user := _NUMERIC_USER.fullmatch(spec["TaskTemplate"]["ContainerSpec"].get("User", "")):
+            users.add(f"{user[1]}:{user[2] or user[1]}")
     return users.pop() if len(users) == 1 else ROOT_USER

@@ -5,6 +5,7 @@ import math
 import os
 import threading
 import tracemalloc
+from types import SimpleNamespace
 
 import paramiko
 import pytest
@@ -12,19 +13,16 @@ import ssh_server
 from fake_phone import wait_for
 from file_trees import awkward, facts, write
 from keys import private_key
+from sqlite_files import count_rows, write_database
+from volume_phone import DOCKER, with_volumes
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.files import copying, on_phone
 from cloudlet.operations.files.arguments import parse
 from components.remote.ssh import Host, PhoneError, connect
+from components.volumes import replacing
 from components.volumes.locating import Copy
 
-_DOCKER = """
-case $* in
-*Mountpoint*) echo "${STATE%/*}/root/var/lib/docker/volumes/music/_data" ;;
-*) cat "$STATE/options" 2>/dev/null || echo 'map[]' ;;
-esac
-"""
 ME = f"{os.getuid()}:{os.getgid()}"
 
 
@@ -37,8 +35,9 @@ class Wire:
         self.volume = phone.root / "var/lib/docker/volumes/music/_data"
         self.volume.mkdir(parents=True)
         self.limit, self.moved, self.commands = math.inf, 0, []
-        self.before_put = lambda: None
-        for name, body in {"docker": _DOCKER, "sudo": 'shift; exec "$@"', "sync": ""}.items():
+        self.before_put = self.on_stop = lambda: None
+        self.is_stopped = False
+        for name, body in {"docker": DOCKER, "sudo": 'shift; exec "$@"', "sync": ""}.items():
             phone.program(name, body)
 
     def cp(self, source, target, *, yes=False, users=(), user=ME):
@@ -47,9 +46,31 @@ class Wire:
         request = parse(str(source), str(target))
         with connect(self.host, ssh_server.PASSWORD) as session:
             copying.FileCopy(
-                session=session, request=request, copy=copy, user=user, echo=said.append, yes=yes
+                session=session,
+                request=request,
+                copy=copy,
+                user=user,
+                echo=said.append,
+                yes=yes,
+                is_interrupted=self.is_stopped,
+                replace_volume=self._replace,
             ).run()
         return "\n".join(said)
+
+    def _replace(self, size, stage):
+        def stop():
+            self.is_stopped = True
+            self.on_stop()
+
+        def start():
+            self.is_stopped = False
+
+        target = replacing.Replacement(volume="music", stack="app", host=self.host, size=size)
+        writers = SimpleNamespace(stop=stop, start=start)
+        replacing.replace([target], stage, print, writers, stops_first=True)
+
+    def set_aside(self):
+        return sorted(self.volume.parents[1].glob("music.moved-*/_data"))
 
     def answer(self, line):
         return ssh_server.Answer(program=lambda channel: self._run(line, channel))
@@ -353,3 +374,80 @@ def test_the_bar_shows_how_much_is_done():
     bar = copying._Bar(what="music", total=4000)
     assert [*bar.counted([bytes(1000)])] == [bytes(1000)]
     assert bar.line().startswith("[#####---------------] 1 KB of 4 KB, music: ")
+
+
+@pytest.fixture
+def database(wire, monkeypatch):
+    """The volume has a database whose two rows are only in its write-ahead log."""
+    with_volumes(wire.phone, monkeypatch)
+    write_database(wire.volume / "app.db", logged=2)
+    write(wire.volume, {"photo": b"mine"})
+    return wire.volume / "app.db"
+
+
+@pytest.mark.parametrize(("source", "target"), [("", ""), ("app.db", ""), ("app.db", "app.db")])
+def test_a_database_arrives_with_every_row_and_the_old_one_is_set_aside(
+    wire, here, database, source, target
+):
+    write_database(here / "app.db", rows=4000)
+    wire.cp(here / source, f"music:/{target}", yes=True)
+    (old,) = wire.set_aside()
+    assert (count_rows(database), count_rows(old / "app.db")) == (4000, 2)
+    assert (wire.volume / "photo").read_bytes() == b"mine"
+    assert not (wire.volume / "photo").samefile(old / "photo")
+
+
+def test_a_single_database_file_brings_its_write_ahead_log(wire, here, database):
+    write_database(here / "old.db", rows=10, logged=5)
+    wire.cp(here / "old.db", "music:/app.db", yes=True)
+    assert count_rows(database) == 15
+
+
+def test_without_a_yes_no_service_stops_for_a_database(wire, here, database):
+    write_database(here / "app.db", rows=4000)
+    with pytest.raises(OperationError):
+        wire.cp(here, "music:/")
+    assert (wire.is_stopped, count_rows(database)) == (False, 2)
+
+
+def test_an_unchanged_database_is_copied_again_only_to_end_an_interruption(wire, here, database):
+    write_database(here / "app.db", rows=10)
+    wire.cp(here, "music:/", yes=True)
+    assert "copied 0 files" in wire.cp(here, "music:/")
+    wire.is_stopped = True
+    wire.cp(here, "music:/", yes=True)
+    assert not wire.is_stopped
+
+
+def test_a_broken_connection_leaves_the_old_database_whole(wire, here, database):
+    write_database(here / "app.db", rows=4000)
+    wire.limit = 500_000
+    with pytest.raises(PhoneError):
+        wire.cp(here, "music:/", yes=True)
+    assert wire.has_ended()
+    assert (count_rows(database), wire.set_aside()) == (2, [])
+
+
+def test_the_folder_of_a_database_server_is_replaced_as_a_whole(wire, here, database):
+    write(wire.volume, {"pg/PG_VERSION": b"16", "pg/base/1": b"old", "pg/pg_wal/9": b"old"})
+    write(here, {"pg/PG_VERSION": b"16", "pg/base/1": b"the new"})
+    wire.on_stop = lambda: write(wire.volume, {"pg/written-at-the-stop": b""})
+    wire.cp(here, "music:/", yes=True)
+    found = {str(it.relative_to(wire.volume)) for it in (wire.volume / "pg").rglob("*")}
+    assert found == {"pg/PG_VERSION", "pg/base", "pg/base/1"}
+    assert count_rows(database) == 2
+
+
+def test_a_folder_that_became_a_link_makes_cp_remove_nothing_outside(wire, here, database):
+    outside = here.with_name("outside")
+    write_database(here / "in/app.db", rows=100)
+    write_database(wire.volume / "in/app.db", rows=1)
+
+    def redirect():
+        (wire.volume / "in").rename(outside)
+        (wire.volume / "in").symlink_to(outside)
+
+    wire.on_stop = redirect
+    with pytest.raises(PhoneError, match="something replaced a folder"):
+        wire.cp(here, "music:/", yes=True)
+    assert count_rows(outside / "app.db") == 1
