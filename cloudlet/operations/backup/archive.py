@@ -23,6 +23,7 @@ from pathlib import Path
 from typing import Any
 
 from cloudlet.operations.errors import OperationError
+from cloudlet.toolchain.durable_file import rename_durably
 
 from . import age_file
 
@@ -187,7 +188,7 @@ def open_writer(file: Path, secret: str) -> Generator[BackupWriter]:
             ):
                 yield BackupWriter(tar)
             encrypted.finish()
-        part.replace(file)
+        rename_durably(part, file)
     except OSError as error:
         raise OperationError(f"{file} cannot be written: {error.strerror}") from None
     finally:

@@ -20,7 +20,7 @@ from components.remote.engine_api import engine
 from components.remote.ssh import Host
 from components.remote.swarm_api import cluster_id, swarm_state
 
-from . import archive
+from . import archive, left_out
 from .archive import Backup, BackupVolume
 
 FOLDER = ROOT / "backups"
@@ -51,6 +51,8 @@ def back_up(
             saved = tuple(_save(lab, each, writer, echo) for each in held)
             swarm = swarm_folder.download(host)
             echo(f"saved the swarm's data of {host.name}")
+            with engine(host) as client:
+                omitted = left_out.report(lab, client, saved)
             writer.add_lab(
                 Backup(
                     made=made,
@@ -64,6 +66,8 @@ def back_up(
                     volumes=saved,
                 )
             )
+    for line in omitted:
+        echo(line)
     return file
 
 

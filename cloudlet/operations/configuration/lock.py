@@ -1,6 +1,5 @@
 """The command `lock`, and the lab's lock file on the disk."""
 
-import os
 from collections.abc import Callable, Iterable, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
@@ -12,6 +11,7 @@ from cloudlet.operations import recorded
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from cloudlet.program import stack_files
+from cloudlet.toolchain.durable_file import rename_durably
 from components import compose
 from components.compose.image_references import familiar
 from components.config.lab import LabConfig
@@ -133,16 +133,8 @@ def save(stack: PulumiStack, lab: LabConfig, content: LockFile) -> None:
     part = file.with_name(f".{file.name}.new")
     try:
         file.parent.mkdir(exist_ok=True)
-        with part.open("w", encoding="utf-8") as out:
-            out.write(lock_file.write(content))
-            out.flush()
-            os.fsync(out.fileno())
-        part.replace(file)
-        folder = os.open(file.parent, os.O_RDONLY)
-        try:
-            os.fsync(folder)
-        finally:
-            os.close(folder)
+        part.write_text(lock_file.write(content), encoding="utf-8")
+        rename_durably(part, file)
     except OSError as error:
         raise OperationError(
             f"{name_of(stack, lab)}: cannot be written: {error.strerror}"

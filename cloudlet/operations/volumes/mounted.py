@@ -116,7 +116,7 @@ def parse(services: Iterable[Mapping[str, Any]]) -> dict[str, MountedVolume]:
         stack = labels.get(NAMESPACE_LABEL, "")
         for mount in task["ContainerSpec"].get("Mounts") or ():
             name = mount.get("Source", "")
-            if not stack or mount["Type"] != "volume" or not name or _is_remote(mount):
+            if not stack or mount["Type"] != "volume" or not name or is_remote_mount(mount):
                 continue
             before = found.get(name)
             key = BACKUP_LABEL + name.removeprefix(f"{stack}_")
@@ -134,7 +134,8 @@ def parse(services: Iterable[Mapping[str, Any]]) -> dict[str, MountedVolume]:
     return found
 
 
-def _is_remote(mount: Mapping[str, Any]) -> bool:
+def is_remote_mount(mount: Mapping[str, Any]) -> bool:
+    """Whether this mount of a service has its files on a server."""
     options: dict[str, Any] = mount.get("VolumeOptions") or {}
     driver: dict[str, Any] = options.get("DriverConfig") or {}
     settings: dict[str, str] = driver.get("Options") or {}

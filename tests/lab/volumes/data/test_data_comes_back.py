@@ -44,7 +44,7 @@ def test_a_volume_comes_back_from_a_backup(notes, tmp_path):
     write(notes, "saved")
     printed = notes.operations("backup", "--file", file, "--yes").ok().output
     assert f"saved {VOLUME} of {HOLDER}" in printed
-    assert MOVED not in printed
+    assert f"saved {MOVED}" not in printed
     write(notes, "later")
     restore(notes, file).ok()
     assert note(notes) == "saved 70:71"

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Generator
 from contextlib import contextmanager
+from dataclasses import replace
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -17,6 +20,8 @@ from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.nodes import SwarmNode
 from cloudlet.operations.volumes.mounted import MountedVolume, PhoneVolume, VolumeInventory
 from components.remote.ssh import Host
+from components.volumes import inventory
+from components.volumes.locating import Copy, Inventory, Kind
 from tests.unit.operations_samples import lab, manager, node
 
 THREE = [manager("phone-1"), manager("phone-2"), manager("phone-3", leader=True), node("phone-4")]
@@ -57,6 +62,9 @@ class Phones:
     def __init__(self, monkeypatch: pytest.MonkeyPatch, nodes: list[SwarmNode]) -> None:
         self.taken: list[str] = []
         self.nodes = nodes
+        self.services: list[dict[str, Any]] = []
+        self.copies: list[Copy] = []
+        monkeypatch.setattr(inventory, "read", lambda *_, **__: Inventory(copies=self.copies))
         monkeypatch.setattr(backup, "list_nodes", lambda _managers: self.nodes)
         monkeypatch.setattr(backup, "engine", self.engine)
         monkeypatch.setattr(backup, "swarm_state", lambda _: {"Cluster": {"ID": "ours"}})
@@ -70,7 +78,7 @@ class Phones:
 
     @contextmanager
     def engine(self, _host: Host) -> Generator[Any]:
-        yield None
+        yield SimpleNamespace(get=lambda _path: self.services)
 
     def take(self, host: Host) -> bytes:
         self.taken.append(host.name)
@@ -197,3 +205,64 @@ def test_a_backup_asks_before_it_leaves_out_a_volume_that_no_phone_serves(monkey
     with pytest.raises(OperationError, match="YES=1"):
         backup.back_up(made, tmp_path / "backup", print, yes=False)
     assert backup._chosen(made, "", yes=True) == []
+
+
+def test_backup_names_all_data_that_it_leaves_out(monkeypatch, tmp_path):
+    made = saving(monkeypatch, tmp_path, {})
+    phones = Phones(monkeypatch, THREE)
+    phones.found = VolumeInventory(
+        held=(PhoneVolume(volume=PAGE, phone="phone-1"),), used={"page_data": PAGE}, silent={}
+    )
+    nfs = {"DriverConfig": {"Options": {"type": "nfs"}}}
+    mounts = [
+        {"Type": "volume", "Source": "page_data"},
+        {"Type": "volume", "Source": "page_cache"},
+        {"Type": "volume", "Source": "page_films", "VolumeOptions": nfs},
+        {"Type": "bind", "Source": "/mnt/usb/photos"},
+        {"Type": "bind", "Source": "/etc/localtime"},
+        {"Type": "tmpfs"},
+    ]
+    spec = {"Name": "page_web", "Labels": {"com.docker.stack.namespace": "page"}, "Mode": {}}
+    phones.services = [{"Spec": spec | {"TaskTemplate": {"ContainerSpec": {"Mounts": mounts}}}}]
+    saved = Copy(volume="page_data", phone="phone-1")
+    phones.copies = [
+        saved,
+        replace(saved, phone="phone-2"),
+        replace(saved, phone="phone-3", kind=Kind.SNAPSHOT),
+        replace(saved, kind=Kind.SET_ASIDE, name="page_data.moved-1"),
+        replace(saved, volume="page_films"),
+        replace(saved, volume="gone_data"),
+        replace(saved, volume="empty", is_empty=True),
+        replace(saved, volume="a" * 64, users=frozenset(["page_web"])),
+    ]
+    told: list[str] = []
+    backup.back_up(made, tmp_path / "backup", told.append, yes=False)
+    assert told[2:] == [
+        "The backup does not contain:",
+        "- a volume without a name, of page_web",
+        "- the phone's own path /mnt/usb/photos, which page_web mounts",
+        "- the set-aside copy page_data.moved-1 on phone-1",
+        "- the unused copy of page_data on phone-2",
+        "- the volume gone_data on phone-1, which no stack names",
+        "- the volume page_cache",
+        "- the volume page_films, whose files are on a server",
+    ]
+
+
+def test_the_whole_file_is_on_the_disk_before_it_gets_its_name(monkeypatch, tmp_path):
+    made, file, synced = saving(monkeypatch, tmp_path, {}), tmp_path / "backup", []
+    monkeypatch.setattr(os, "fsync", lambda it: synced.append((os.fstat(it), file.stat().st_size)))
+    backup.back_up(made, file, print, yes=False)
+    (content, size_then), (folder, size_at_last) = synced
+    assert (content.st_ino, folder.st_ino) == (file.stat().st_ino, tmp_path.stat().st_ino)
+    assert (size_then, size_at_last) == (0, content.st_size)
+
+
+def test_a_backup_has_the_image_record_of_each_volume(monkeypatch, tmp_path):
+    made = saving(monkeypatch, tmp_path, {})
+    plain = backup.volume_files.describe
+    monkeypatch.setattr(
+        backup.volume_files, "describe", lambda *it: replace(plain(*it), images="e30=")
+    )
+    file = backup.back_up(made, tmp_path / "backup", print, yes=False)
+    assert archive.read(file, lambda: "correct horse").volumes[0].images == "e30="

@@ -1,0 +1,70 @@
+"""Names the data of a lab that a backup does not have."""
+
+import re
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from typing import Any
+
+from cloudlet.operations.labs import DeployedLab
+from cloudlet.operations.volumes import mounted
+from components.compose.system_paths import is_system
+from components.remote.engine_api import Engine
+from components.volumes import inventory
+from components.volumes.locating import Copy
+
+from .archive import BackupVolume
+
+_ANONYMOUS = re.compile("[0-9a-f]{64}")
+# It has only images, which `up` builds or pulls again.
+_REGISTRY = "cloudlet-registry"
+
+
+def report(lab: DeployedLab, manager: Engine, saved: Iterable[BackupVolume]) -> list[str]:
+    """The lines for the end of a backup; none if it has all data."""
+    scan = inventory.scan_hosts(lab.hosts, needs_docker=False)
+    places = {(volume.name, volume.phone) for volume in saved}
+    found = describe(manager.get("/services"), scan.all_copies, places)
+    found += [f"all data on {phone}, which does not answer" for phone in scan.silent]
+    return ["The backup does not contain:", *(f"- {line}" for line in found)] if found else []
+
+
+def describe(
+    services: Collection[Mapping[str, Any]],
+    copies: Iterable[Copy],
+    saved: Collection[tuple[str, str]],
+) -> list[str]:
+    """``services`` is Docker's ``GET /services``, and ``saved`` has volume and phone. Pure."""
+    names, used = {name for name, _ in saved}, mounted.parse(services)
+    lines = {f"the volume {name}" for name in used.keys() - names}
+    for service in services:
+        lines.update(_outside_of_volumes(service["Spec"]))
+    remote = {
+        mount.get("Source")
+        for service in services
+        for mount in _mounts(service["Spec"])
+        if mounted.is_remote_mount(mount)
+    }
+    for copy in copies:
+        if copy.is_empty or copy.volume in (_REGISTRY, *remote):
+            continue
+        if copy.name:
+            lines.add(f"the set-aside copy {copy.name} on {copy.phone}")
+        elif _ANONYMOUS.fullmatch(copy.volume):
+            lines.update(f"a volume without a name, of {user}" for user in copy.users)
+        elif copy.is_writable and copy.volume not in used:
+            lines.add(f"the volume {copy.volume} on {copy.phone}, which no stack names")
+        elif copy.is_writable and copy.volume in names and (copy.volume, copy.phone) not in saved:
+            lines.add(f"the unused copy of {copy.volume} on {copy.phone}")
+    return sorted(lines)
+
+
+def _outside_of_volumes(spec: Mapping[str, Any]) -> Iterator[str]:
+    for mount in _mounts(spec):
+        source = mount.get("Source", "")
+        if mount["Type"] == "bind" and not is_system(source):
+            yield f"the phone's own path {source}, which {spec['Name']} mounts"
+        elif mounted.is_remote_mount(mount):
+            yield f"the volume {source}, whose files are on a server"
+
+
+def _mounts(spec: Mapping[str, Any]) -> list[Mapping[str, Any]]:
+    return spec["TaskTemplate"]["ContainerSpec"].get("Mounts") or []
