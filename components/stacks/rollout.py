@@ -24,7 +24,7 @@ from components.pulumi_compat import recorded_inputs
 from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
-from components.services import image_volumes, one_time, stopping, volume_data
+from components.services import filled_folders, image_volumes, one_time, stopping, volume_data
 from components.services.adoption import keep_equivalent_parts
 from components.services.drift import (
     changed_keys,
@@ -144,6 +144,8 @@ class RolloutProvider(Provider):
         elif "parts" in olds:
             changed = plan_words.service_changes(olds["parts"], news["parts"])
             yield f"{name}: {', '.join(changed) or 'its image is a different version'}"
+        if _has_spec(news) and filled_folders.fills_written_volume(news["spec"]):
+            yield f"{name}: `up` sets aside and names each file that it replaces or removes"
         if _gets_new_image(olds, news):
             yield from volume_data.image_warnings(news["spec"], is_built="built" in news)
 
@@ -408,6 +410,8 @@ def _wait(manager: Engine, props: _Inputs, *, rolls_back: bool, served: bool) ->
         if any(lines[1:]):
             raise PhoneError("\n".join(filter(None, lines))) from None
         raise
+    for line in filled_folders.report(manager, props["spec"]):
+        echo_once(line)
     if line := image_volumes.warning(props["spec"], image_volumes.declared_by(manager, name)):
         echo_once(line)
 

@@ -29,6 +29,8 @@ _RUN = 'trap exit TERM; sh -c "$0" fill "$@" || exit; : >/filled; sleep 3650d & 
 _OWN = (
     'cd /volume; [ -n "$(ls -A)" ] || [ "$(stat -c %u .)" != 0 ] || { chown "$1" .; chmod "$2" .; }'
 )
+# The last argument of a filler whose volume a service may write.
+WRITTEN = "--volume-is-written"
 NUMERIC_USER = re.compile(r"[1-9][0-9]*(:[0-9]+)?")
 # The first user of a Linux computer, who owns the files there.
 _USUAL_OWNER = "1000:1000"
@@ -43,11 +45,19 @@ def add_config(draft: Draft, key: str, data: bytes, place: YamlNode) -> None:
 
 
 def add_filler(
-    draft: Draft, volume: str, archive: bytes, users: Sequence[Keys], place: YamlNode
+    draft: Draft,
+    volume: str,
+    archive: bytes,
+    users: Sequence[Keys],
+    place: YamlNode,
+    *,
+    is_written: bool,
 ) -> None:
     """The ``users`` of the volume wait for its files, and an edit of the files rolls them."""
     add_config(draft, volume, archive, place)
     script = [_script("fill_volume.sh"), "/files.tar.gz", "/volume", owner(users)]
+    if is_written:
+        script.append(WRITTEN)
     _add_service(draft, volume, script, users, place)
     draft.services[volume]["configs"] = node_like(
         place, [{"source": volume, "target": "/files.tar.gz"}]

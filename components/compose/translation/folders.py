@@ -343,7 +343,8 @@ class _Folders:
         draft.add("volumes", key, node_like(place, None))
         draft.note(_FILLED if files else _VOLUMES, f"{_shown(path)} is {draft.stack}_{key}")
         if files:
-            add_filler(draft, key, pack(self._disk, files), [it.service for it in uses], place)
+            users, is_written = [it.service for it in uses], not all(it.read_only for it in uses)
+            add_filler(draft, key, pack(self._disk, files), users, place, is_written=is_written)
         for use in uses:
             mount = mapping(
                 use.place,

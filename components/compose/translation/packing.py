@@ -13,7 +13,15 @@ from .disk import Disk, Entry
 
 _MOST_FILES = 2000
 _MOST_BYTES = 20 * 1024**2
-_NEVER_SENT = {".git", ".gitkeep", ".gitignore", ".keep", ".DS_Store", ".cloudlet"}
+_NEVER_SENT = {
+    ".git",
+    ".gitkeep",
+    ".gitignore",
+    ".keep",
+    ".DS_Store",
+    ".cloudlet",
+    ".cloudlet-set-aside",
+}
 # The names of files that show a database's folder. One such file from a different copy would
 # destroy a running database.
 _OF_DATABASE = re.compile(
