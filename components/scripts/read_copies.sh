@@ -68,15 +68,13 @@ newest() {
 
 # unpack VOLUME STACK USER:GROUP MODE SNAPSHOT REPOSITORY BYTES: one copy, beside the files that the volume has
 unpack() {
-	local end about images
-	about=$(ask "$6" snapshots --no-lock --json "$5") || return
-	images=$(printf '%s\n' "$about" | sed -n 's/.*"images=\([^"]*\)".*/\1/p')
+	local end
 	kilobytes=$(($7 / 1024))
 	# tar accepts an archive that ends between two files, so restic must have succeeded, too. A pipe hides the status
 	# of its first command, so the word `complete` goes around the pipe, on descriptor 3.
 	end=$({
 		{ ask "$6" dump --no-lock "$5" /files.tar 3>&- && echo complete >&3; } |
-			sh "$PLACE/volume.sh" unpack "$1" "$2" "$3" "$4" "$images" >/dev/null
+			sh "$PLACE/volume.sh" unpack "$1" "$2" "$3" "$4" >/dev/null
 	} 3>&1) || return
 	[ "$end" = complete ]
 }

@@ -1,13 +1,13 @@
 # As root. Reads and writes the files of Docker's volumes.
-#   volume.sh look VOLUME            prints user:group, mode, size in KB, and what `images` prints
-#   volume.sh images VOLUME          prints the image record in base64, if there is one
+#   volume.sh look VOLUME            prints user:group, mode, size in KB, and the image record in base64
 #   volume.sh take VOLUME CONTAINER...
 #       prints the files as a tar, and pauses these containers meanwhile. If COMMAND is set, it runs in
 #       the first container instead, prints the tar itself, and nothing is paused. A protected volume is read
-#       from a snapshot, without a pause.
+#       from a snapshot, without a pause. If WITH_IMAGES is set, the tar's first file is the image record.
 #   volume.sh release                unpauses the containers that a killed take left paused, and ends its COMMAND
-#   volume.sh unpack VOLUME STACK USER:GROUP MODE [IMAGES]
-#       unpacks a tar from standard input beside the volume's present files, for `volume_replace.sh commit`
+#   volume.sh unpack VOLUME STACK USER:GROUP MODE
+#       unpacks a tar from standard input beside the volume's present files, for `volume_replace.sh commit`.
+#       The image record is in the tar, or in the setting ENCODED_IMAGES.
 #   volume.sh count VOLUME           prints the number of the unpacked files and their size in KB
 #   volume.sh clean VOLUME           deletes what unpack left beside the files
 # shellcheck shell=sh
@@ -24,17 +24,14 @@ LONG_STALL=120
 COMMAND_START=600
 # Has a folder for each take, with the containers that it paused. No trap runs after SIGKILL.
 TAKES=/run/cloudlet-copies.takes
+# The image record's name in a tar. It is no argument or tag, because an image's name may contain a secret.
+PACKED_IMAGES=.cloudlet.images
+TAR_BLOCK=512
 
 look() {
 	local folder
 	folder=$(folder_of "$1") || die "the volume $1 is not here"
 	printf '%s %s\n' "$(stat -c '%u:%g %a' "$folder")" "$(du -sk "$folder" | cut -f 1)"
-	images "$1"
-}
-
-images() {
-	local folder
-	folder=$(folder_of "$1") || die "the volume $1 is not here"
 	if [ -s "${folder%/*}/$IMAGES" ]; then
 		base64 <"${folder%/*}/$IMAGES" | tr -d '\n'
 	fi
@@ -120,6 +117,16 @@ stream() {
 	wait "$!"
 }
 
+# pack_images FOLDER: prints the record as a tar without its end, so that the volume's files can follow
+pack_images() {
+	local bytes
+	copy_images "$1" "$own_record/$PACKED_IMAGES"
+	[ -e "$own_record/$PACKED_IMAGES" ] || return 0
+	bytes=$(stat -c %s "$own_record/$PACKED_IMAGES")
+	tar -C "$own_record" -cf "$own_record/images.tar" "$PACKED_IMAGES"
+	dd if="$own_record/images.tar" bs="$TAR_BLOCK" count=$((1 + (bytes + TAR_BLOCK - 1) / TAR_BLOCK)) 2>/dev/null
+}
+
 take() {
 	local volume="$1"
 	local folder megabytes mark store snapshot container
@@ -131,6 +138,9 @@ take() {
 	(umask 077 && mkdir -p "$own_record")
 	trap 'mv "$own_record" "$own_record.ended" && release' EXIT
 	trap 'exit 1' HUP INT TERM PIPE
+	if [ -n "${WITH_IMAGES-}" ]; then
+		pack_images "$folder"
+	fi
 	if [ -n "${COMMAND-}" ]; then
 		mark=CLOUDLET_COPY=${own_record##*/}
 		echo "$mark" >"$own_record/command"
@@ -194,7 +204,11 @@ unpack() {
 	cat >/dev/null
 	chown "$3" "$part"
 	chmod "$4" "$part"
-	printf '%s\n' "${5-}" | base64 -d >"$beside/$NEW_IMAGES"
+	printf '%s\n' "${ENCODED_IMAGES-}" | base64 -d >"$beside/$NEW_IMAGES"
+	if [ -f "$part/$PACKED_IMAGES" ] && [ ! -L "$part/$PACKED_IMAGES" ]; then
+		cat "$part/$PACKED_IMAGES" >"$beside/$NEW_IMAGES"
+		rm "$part/$PACKED_IMAGES"
+	fi
 	# After a power cut, the folder could otherwise have its new name and empty files.
 	sync -f "$part" 2>/dev/null || sync
 	mv "$part" "$beside/$NEW"

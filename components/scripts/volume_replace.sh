@@ -3,6 +3,7 @@
 #                                    whether it is in a store
 #   volume_replace.sh stage NAME VOLUME [link]
 #                                    stages a copy of the files of NAME, which may be the volume itself
+#   volume_replace.sh images VOLUME  prints the image record of the staged files
 #   volume_replace.sh commit [VOLUME STACK GENERATION NAME]...
 #                                    sets the files of each volume aside, and gives it the staged ones. It prints the
 #                                    names of the new set-aside copies. GENERATION may be 0 for no new one, and NAME
@@ -55,6 +56,12 @@ stage() {
 	fi
 	finish_swap "$volumes/$2/_data"
 	duplicate "$source" "$volumes/$2" "${3-}"
+}
+
+images() {
+	if [ -e "$volumes/$1/$NEW_IMAGES" ]; then
+		cat "$volumes/$1/$NEW_IMAGES"
+	fi
 }
 
 is_complete() {
@@ -232,7 +239,7 @@ remove_incomplete() {
 main() {
 	volumes=$(volumes_folder)
 	case $1 in
-	room | incomplete) "$@" ;;
+	room | images | incomplete) "$@" ;;
 	abandon)
 		end_duplicate "$2"
 		exclusively "$@"

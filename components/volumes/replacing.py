@@ -130,6 +130,11 @@ def stage_copy(host: Host, name: str, volume: str, *, link: bool = False) -> Non
     _run(host, "stage", name, volume, *["link"] * link)
 
 
+def staged_images(host: Host, volume: str) -> str:
+    """The image record of the staged files; empty if they have none."""
+    return _run(host, "images", volume)
+
+
 def abandon(host: Host, volume: str, echo: Callable[[str], None]) -> None:
     """Deletes the volume's staged and half written files, and ends a copy that is under way."""
     for name in _run(host, "abandon", volume).split():

@@ -115,7 +115,7 @@ class Computer:
             printed = getattr(self, name)(phone, *words[1:])
         except FailoverError as error:
             raise PhoneError(f"{host.name}: {error}") from None
-        if words[0] not in ("report", "state", "checksum", "marks", "room", "incomplete"):
+        if words[0] not in ("report", "state", "checksum", "marks", "room", "incomplete", "list"):
             self.change()
         return printed or ""
 
@@ -241,6 +241,11 @@ class Computer:
     def unpack(self, host, _, pieces):
         ((self.reach(host).unpacked,),) = pieces
         self.change()
+
+    # image_record.sh
+
+    def _image_record_list(self, _phone):
+        return ""
 
     # volume_replace.sh
 

@@ -338,9 +338,11 @@ class FakePhone:
             stderr=subprocess.PIPE,
         )
 
-    def takes(self, data: bytes, name: str, *arguments: str) -> subprocess.CompletedProcess[bytes]:
+    def takes(
+        self, data: bytes, name: str, *arguments: str, **settings: str
+    ) -> subprocess.CompletedProcess[bytes]:
         """Runs ``scripts/<name>`` with data behind it on standard input."""
-        text = self.text(shell.script(name))
+        text = self.text(shell.script(name, settings))
         line = shell.command_for_data(text, *arguments).removeprefix(shell.AS_ROOT)
         return subprocess.run(
             [*self._shell, *shlex.split(line)[1:]],

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
-from cloudlet.operations.volumes import doubts, homes, writers
+from cloudlet.operations.volumes import doubts, downtime, homes
 from cloudlet.operations.volumes.delete import named_copies
 from components.placement.groups import VolumeGroup
 from components.project.hints import hint, option_hint
@@ -108,7 +108,7 @@ def _serving(volume: str, scan: VolumeScan, group: VolumeGroup | None) -> list[C
 def _services(found: homes.Homes, volume: str) -> list[Spec]:
     if found.swarm_id:
         with suppress(NoManagerError), found.manager() as manager:
-            return [*writers.services_of(manager, [volume]).values()]
+            return [*downtime.services_of(manager, [volume]).values()]
     return []
 
 

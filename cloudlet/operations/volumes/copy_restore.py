@@ -14,7 +14,6 @@ from cloudlet.toolchain.tables import table
 from components.phones.copy_places import age, parse_time
 from components.project.hints import hint
 from components.project.sizes import format_size
-from components.remote.ssh import PhoneError, UnreachableError
 from components.volumes.replacing import Replacement
 
 from . import copies, doubts, homes, in_place, mounted, volume_restore
@@ -203,16 +202,13 @@ def _find(lab: DeployedLab, wanted: str) -> tuple[VolumeInventory, set[str]]:
 
 def _listing(lab: DeployedLab, phone: str, name: str, maker: str) -> Listing:
     """The phone reads copies with the settings of the last `up`, whatever the file says now."""
-    try:
-        printed = copies.run(lab.hosts[phone], "list", name, maker, seconds=copies.CHECK_SECONDS)
-    except PhoneError as error:
-        if lab.configured.backup or isinstance(error, UnreachableError):
-            raise
+    printed = copies.run(lab.hosts[phone], "list", name, maker, seconds=copies.CHECK_SECONDS)
+    if not printed.strip() and lab.configured.backup is None:
         raise OperationError(
-            f"{phone} cannot read scheduled copies, because cloudlet:backup is missing. If the "
+            f"{phone} finds no scheduled copy of {name}, and cloudlet:backup is missing. If the "
             "phones made copies before, put that key and its backupPassword back, and run "
             f"`{hint('up')}`"
-        ) from None
+        )
     return parse(name + (maker and f" by {maker}"), printed)
 
 

@@ -1,7 +1,7 @@
 """Replaces the contents of volumes on the phones that serve them, in a lab that runs."""
 
 from collections.abc import Callable, Collection, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
@@ -9,11 +9,11 @@ from cloudlet.operations.lifecycle import state_edits
 from components.project.hints import hint
 from components.remote.ssh import PhoneError
 from components.services.waiting import ServiceFailedError, wait_converged
-from components.volumes import in_swarm, inventory, on_phones, replacing
+from components.volumes import image_records, in_swarm, inventory, on_phones, replacing
 from components.volumes.decision import decide
 from components.volumes.replacing import NoRoomError, Replacement
 
-from . import homes, writers
+from . import downtime, homes, running_images
 
 
 def replace_contents(
@@ -41,8 +41,16 @@ def replace_contents(
             lab=lab, found=found, holders=holders, generations=generations, echo=echo
         )
         claiming = [replace(it, generation=generations.get(it.volume, 0)) for it in replacements]
+        if found.swarm_id:
+            with found.manager() as manager:
+                running_images.record(manager, found.answering, echo)
+
+        def stage_and_check() -> None:
+            stage()
+            services.records = running_images.admit_staged(found, replacements)
+
         try:
-            replacing.replace(claiming, stage, echo, services, stops_first=stops_first)
+            replacing.replace(claiming, stage_and_check, echo, services, stops_first=stops_first)
         except NoRoomError:
             raise
         except ServiceFailedError as error:
@@ -59,7 +67,7 @@ def replace_contents(
 
 
 def _new_generations(
-    found: homes.Homes, replacements: Sequence[Replacement], holders: writers.Holders
+    found: homes.Homes, replacements: Sequence[Replacement], holders: downtime.Holders
 ) -> dict[str, int]:
     """A generation declares all other copies old. So a volume gets none if other phones serve their
     own data under its name, or may do so. In a store, the stack's record has that job."""
@@ -67,7 +75,7 @@ def _new_generations(
     mounted: set[str] = set()
     if found.swarm_id:
         with found.manager() as manager:
-            mounted.update(*map(writers.mounts, writers.services_of(manager, holders).values()))
+            mounted.update(*map(downtime.mounts, downtime.services_of(manager, holders).values()))
     generations: dict[str, int] = {}
     for each in replacements:
         volume, phones = each.volume, holders[each.volume]
@@ -84,27 +92,31 @@ def _new_generations(
 
 @dataclass(kw_only=True)
 class _Services:
-    """The :class:`replacing.Writers`. While they are stopped, the state says so for `up`."""
+    """The :class:`replacing.Writers`. While they are stopped, the state says so for `up`.
+    The volumes get the image ``records`` before the services start."""
 
     lab: DeployedLab
     found: homes.Homes
     holders: Mapping[str, Collection[str]]
     generations: Mapping[str, int]
     echo: Callable[[str], None]
+    records: Mapping[Replacement, str] = field(default_factory=dict[Replacement, str])
     may_be_stopped: bool = False
 
     def stop(self) -> None:
         stack = self.lab.stack
         stack.replace_state(state_edits.begin_move(stack.export(), self.holders))
         self.may_be_stopped = True
-        writers.stop(self.found, self.holders, self.echo)
+        downtime.stop(self.found, self.holders, self.echo)
 
     def start(self) -> None:
+        for each, text in self.records.items():
+            image_records.write_text(each.host, each.volume, text)
         new_homes = {volume: [*self.holders[volume]] for volume in self.generations}
         if self.found.swarm_id:
             with self.found.manager() as manager:
                 in_swarm.label(manager, new_homes)
-        started = writers.resume(self.found, self.holders)
+        started = downtime.resume(self.found, self.holders)
         for service in started:
             self.echo(f"restarting {service}")
         state = state_edits.without_move(self.lab.stack.export(), self.holders)

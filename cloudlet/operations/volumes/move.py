@@ -13,7 +13,7 @@ from components.volumes import advice, choosing, inventory
 from components.volumes.decision import Outcome, Verdict, successor
 from components.volumes.locating import MOVED, Copy, VolumeScan
 
-from . import homes
+from . import homes, running_images
 from .failover import move_home
 from .transfer import Move
 
@@ -50,7 +50,8 @@ def move(lab: DeployedLab, volume: str, phone: str, echo: Print, *, copy: bool, 
             scan = inventory.with_ages(found.scan, found.hosts, group.volumes)
             found = replace(found, scan=scan)
             chosen = choice_of(group, volume, phone, scan)
-            confirm(question(group, chosen, phone, scan), yes=yes)
+            older = running_images.warnings(found, chosen.values())
+            confirm("\n".join([question(group, chosen, phone, scan), *older]), yes=yes)
         Move(lab=lab, found=found, group=group, target=phone, echo=echo).run(chosen)
 
 

@@ -22,7 +22,7 @@ from components.volumes import choosing, in_swarm, on_phones, replacing, stores
 from components.volumes.locating import Copy, Kind
 from components.volumes.replacing import NoRoomError, Replacement
 
-from . import homes, volume_files, writers
+from . import downtime, homes, volume_files
 from .mounted import MountedVolume, PhoneVolume
 
 Print = Callable[[str], None]
@@ -63,7 +63,7 @@ class Move:
         handover = _Handover(**vars(self), chosen=chosen, generation=generation)
 
         def stage_all() -> None:
-            stopped = writers.stopped(self.found, self.group.volumes)
+            stopped = downtime.stopped(self.found, self.group.volumes)
             for each in replacements:
                 # Other commands would take files that are staged in a sealed volume for its own.
                 if old := on_phones.retire(each.host, each.volume, stack):
@@ -106,13 +106,13 @@ class _Handover(Move):
         stack.replace_state(state_edits.begin_move(stack.export(), self.group.volumes))
         if not self._is_in_place():
             self._keep_sources()
-            writers.stop(self.found, self._holders(), self.echo)
+            downtime.stop(self.found, self._holders(), self.echo)
             self._unpack_own(self.chosen)
 
     def check_stopped(self, stopped: Sequence[str]) -> None:
         """Raises OperationError if the sources may have writes that their copies lack."""
-        now = writers.stopped(self.found, self.group.volumes)
-        if now != stopped or writers.users(self.found, self._holders()):
+        now = downtime.stopped(self.found, self.group.volumes)
+        if now != stopped or downtime.users(self.found, self._holders()):
             raise OperationError(f"something started {self.group.users} during the move")
 
     def start(self) -> None:
@@ -140,7 +140,7 @@ class _Handover(Move):
             for it in choosing.verdicts_of(self.group, self.found.scan).values()
         )
 
-    def _holders(self) -> writers.Holders:
+    def _holders(self) -> downtime.Holders:
         return {volume: self.found.scan.holders(volume) for volume in self.group.volumes}
 
     def _unpack_own(self, chosen: Mapping[str, Copy]) -> None:
@@ -188,7 +188,7 @@ class _Handover(Move):
             in_swarm.label(manager, {volume: [self.target] for volume in self.group.volumes})
             pinned = in_swarm.resume(manager, self.group.volumes)
         # A global service that mounts one of the volumes has no home.
-        writers.resume(self.found, self.group.volumes)
+        downtime.resume(self.found, self.group.volumes)
         return pinned
 
     def _retire(self, origins: Mapping[str, str]) -> None:

@@ -77,13 +77,12 @@ def download(host: Host, held: PhoneVolume) -> Generator[bytes]:
 def unpack(session: Session, volume: BackupVolume, pieces: Iterable[bytes]) -> None:
     """Stages the files beside those that the volume has now, for :func:`replacing.replace`."""
     line = shell.command_for_data(
-        script := shell.script(FILES),
+        script := shell.script(FILES, {"ENCODED_IMAGES": volume.images}),
         "unpack",
         volume.name,
         volume.stack,
         volume.owner,
         volume.mode,
-        volume.images,
     )
     streams.send(session, line, chain([script.encode()], pieces))
 

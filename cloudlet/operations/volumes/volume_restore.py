@@ -175,7 +175,7 @@ def _current_phones(lab: DeployedLab, volume: BackupVolume, found: VolumeInvento
 
 
 def _stage(hosts: Mapping[str, Host], file: Path, secret: str, places: Iterable[_Place]) -> None:
-    waiting = list(places)
+    waiting: list[_Place] = list(places)
     while waiting:
         # The file is read once for all volumes, and once more for those that go to more phones.
         now: dict[BackupVolume, str] = dict(reversed(waiting))

@@ -51,12 +51,11 @@ release() { sh "$PLACE/volume.sh" release >/dev/null || true; }
 # copy VOLUME FOLDER REPOSITORY: a new copy of the volume's files
 copy() {
 	local status=0
-	local tags images
+	local tags
 	COMMAND=$(sed 1d "$PLACE/commands/$1" 2>/dev/null || true)
 	export COMMAND
+	export WITH_IMAGES=yes
 	tags=$(stat -c '%u:%g,%a' "$2"),files=$(find "$2" -type f -size +0 -print0 2>/dev/null | tr -dc '\000' | wc -c)
-	images=$(sh "$PLACE/volume.sh" images "$1") || return
-	tags=$tags${images:+,images=$images}
 	# shellcheck disable=SC2046 # a list of containers
 	attempt "$3" backup --host "$PHONE" --tag "$tags" --stdin-filename files.tar \
 		--stdin-from-command -- sh "$PLACE/volume.sh" take "$1" $(users_of "$1") || status=$?

@@ -59,7 +59,7 @@ case $words in
 	echo "$host $tag" >"$here/about" ;;
 " copy") cp "$there"/* "$here/" ;;
 " dump"*) cat "$here/files"; [ ! -e "$STATE/cut" ] ;;
-" snapshots"*)
+" snapshots")
 	[ ! -e "$STATE/wrong" ] || exit 12
 	[ -s "$here/about" ] || exit 10
 	read -r host tag <"$here/about"
@@ -79,9 +79,7 @@ def phone(request: pytest.FixtureRequest, tmp_path: Path) -> FakePhone:
     made.write(f"{HELD}/settings", shell.assignments(settings))
     places = "".join(f"phone-{n} sftp://copies@10.0.0.{n}:22/volumes\n" for n in range(1, 5))
     made.write(f"{HELD}/places", places)
-    made.write(
-        f"{HELD}/volume.sh", '[ $1 = images ] || echo "files of $2 by ${COMMAND:-tar} in $3"\n'
-    )
+    made.write(f"{HELD}/volume.sh", 'echo "files of $2 by ${COMMAND:-tar} in $3"\n')
     made.write(f"{HELD}/commands/{DATABASE}", "shop_db\ndump it\n")
     made.write(f"{HELD}/status/.keep", "")
     for name in (DATABASE, "log"):
@@ -226,15 +224,6 @@ def test_a_copy_that_came_in_part_never_becomes_the_volume(phone: FakePhone) -> 
     (phone.state / "cut").touch()
     done = phone.run(SCRIPT, "bring", DATABASE, "shop")
     assert (done.returncode, done.stdout) == (1, "")
-
-
-def test_a_copy_brings_its_image_record_back(phone: FakePhone) -> None:
-    staged = phone.state / "staged"
-    tasks = f'images) echo e+/9== ;; unpack) cat; echo "$6" >{staged} ;;'
-    phone.write(f"{HELD}/volume.sh", f"case $1 in {tasks} esac\n")
-    phone.succeeds(PROGRAM, "now")
-    phone.succeeds(SCRIPT, "bring", DATABASE, "shop")
-    assert staged.read_text() == "e+/9==\n"
 
 
 def staying(phone: FakePhone, sizes: list[str], hours: float) -> list[int]:

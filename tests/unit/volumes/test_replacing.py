@@ -213,9 +213,19 @@ def test_the_image_record_stays_with_files_that_are_renamed(volumes):
     assert [contents(volumes / it) for it in ("data", kept)] == [NEW, OLD]
 
 
-def test_the_image_record_travels_with_a_tar(phone, volumes):
+def test_the_image_record_travels_with_a_backup_or_a_move(phone, volumes):
     owner, mode, _, images = phone.succeeds("volume.sh", "look", SOURCE).split()
     assert base64.b64decode(images).decode() == NEW[1]
     tar = phone.succeeds("volume.sh", "take", SOURCE).encode()
-    run(stage=lambda: phone.takes(tar, "volume.sh", "unpack", "data", "app", owner, mode, images))
+    unpack = ("volume.sh", "unpack", "data", "app", owner, mode)
+    run(stage=lambda: phone.takes(tar, *unpack, ENCODED_IMAGES=images))
     assert contents(volumes / "data") == NEW
+
+
+@pytest.mark.parametrize("length", [512, 513])
+def test_the_image_record_travels_inside_a_scheduled_copy(phone, volumes, length):
+    (volumes / SOURCE / "cloudlet.images").write_text("x" * length)
+    tar = phone.succeeds("volume.sh", "take", SOURCE, WITH_IMAGES="yes").encode()
+    run(stage=lambda: phone.takes(tar, "volume.sh", "unpack", "data", "app", "0:0", "755"))
+    assert contents(volumes / "data") == (NEW[0], "x" * length)
+    assert [it.name for it in (volumes / "data/_data").iterdir()] == ["rows"]

@@ -9,7 +9,10 @@ from hypothesis import given, seed
 from hypothesis import strategies as st
 
 from cloudlet.operations.errors import OperationError
+from cloudlet.operations.volumes import copy_restore
 from cloudlet.operations.volumes.copy_restore import parse, parse_at
+from cloudlet.operations.volumes.mounted import MountedVolume, VolumeInventory
+from tests.unit.operations_samples import lab
 
 NOW = datetime(2026, 12, 9, 12, tzinfo=UTC)
 UNREAD = "unread phone-4: it does not answer\n"
@@ -65,3 +68,17 @@ def test_any_text_is_a_time_or_a_mistake_in_words(text: str) -> None:
     except OperationError as error:
         answer = str(error)
     assert answer == "UTC" or answer.startswith("AT: ")
+
+
+def test_copies_are_read_after_backup_has_left_the_labs_file(monkeypatch, tmp_path):
+    made, said = lab(tmp_path, {"phone-1": "manager"}), []
+    used = {"shop_data": MountedVolume(name="shop_data", stack="shop", services=("shop_db",))}
+    found = VolumeInventory(held=(), used=used, silent={})
+    answers = ["2026-12-01T08:00:00Z phone-2 0:0 755 abc sftp://x 2000 3\n", ""]
+    monkeypatch.setattr(copy_restore.mounted, "find", lambda _: found)
+    monkeypatch.setattr(copy_restore.copies, "run", lambda *_, **__: answers.pop(0))
+    monkeypatch.setattr(type(made.stack), "export", lambda _: {"deployment": {}})
+    copy_restore.show(made, "shop", "", said.append)
+    assert "phone-2" in said[0]
+    with pytest.raises(OperationError, match="put that key and its backupPassword back"):
+        copy_restore.show(made, "shop", "", said.append)

@@ -1,0 +1,193 @@
+"""A replacement in a running lab: the real scripts on a fake phone, and a swarm in memory."""
+
+import copy
+import shutil
+from contextlib import nullcontext
+from functools import partial
+
+import pytest
+from fake_phone import FakePhone
+from volume_phone import HOST, VOLUMES, listed, with_volumes
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.lifecycle import state_edits
+from cloudlet.operations.volumes import homes, in_place, put_back
+from components.placement.constraints import Node
+from components.placement.groups import VolumeGroup
+from components.services.waiting import ServiceFailedError
+from components.volumes import image_history, image_records, inventory, on_phones
+from components.volumes.decision import Outcome, decide
+from components.volumes.image_history import History, ImageRun, Origin
+from components.volumes.locating import MOVING, Inventory, VolumeScan
+
+pytestmark = pytest.mark.integration
+
+COPY = "data.moved-before"
+GROUP = VolumeGroup(stack="app", volumes={"data": {}}, services={"app_web": []})
+
+
+def service(name, mode):
+    mounts = [{"Type": "volume", "Source": "data", "Target": "/data"}]
+    task = {
+        "ContainerSpec": {"Image": "app:1.1", "Mounts": mounts},
+        "Placement": {"Constraints": []},
+    }
+    labels = {"com.docker.stack.namespace": "app"}
+    return {"Name": name, "Labels": labels, "Mode": mode, "TaskTemplate": task}
+
+
+class Lab:
+    """Pulumi's state and a manager. ``app_migrate`` has done its work."""
+
+    def __init__(self, phone):
+        self.phone, self.stack, self.groups = phone, self, [GROUP]
+        outputs = {"homes": {"data": [HOST.name]}, "generations": {"data": 100}}
+        self.state = {
+            "deployment": {"resources": [{"type": "/cloudlet:Volumes", "outputs": outputs}]}
+        }
+        self.services = {
+            "app_web": service("app_web", {"Replicated": {"Replicas": 2}}),
+            "app_agent": service("app_agent", {"Global": {}}),
+            "app_migrate": service("app_migrate", {"Replicated": {"Replicas": 1}}),
+        }
+        self.updated, self.awaited = [], []
+
+    def export(self):
+        return self.state
+
+    def replace_state(self, state):
+        self.state = state
+
+    def get(self, path, filters=None):
+        if path == "/tasks":
+            has_ended = filters["service"] == ["app_migrate"]
+            return [{"DesiredState": "shutdown" if has_ended else "running"}]
+        found = {
+            f"/services/{name}": {"Spec": copy.deepcopy(spec), "Version": {"Index": 1}}
+            for name, spec in self.services.items()
+        }
+        return {**found, "/services": [*found.values()], "/nodes": []}[path]
+
+    def post(self, _path, spec, **_):
+        self.services[spec["Name"]] = spec
+        self.updated.append((spec["Name"], self.rows()))
+
+    def find(self):
+        scan = VolumeScan(
+            nodes={HOST.name: Node(name=HOST.name, role="manager")},
+            inventories={HOST.name: Inventory(copies=[*listed(self.phone).values()])},
+            stored=inventory.stored_homes(homes.stored_outputs(self.state), {}),
+        )
+        return homes.Homes(groups=self.groups, scan=scan, hosts={HOST.name: HOST}, swarm_id="ours")
+
+    def rows(self, volume="data"):
+        return self.phone.read(f"{VOLUMES}/{volume}/_data/rows")
+
+    def record(self, volume, *runs):
+        text = image_history.dump({"app_web": History(runs=runs)})
+        self.phone.write(f"{VOLUMES}/{volume}/cloudlet.images", text)
+
+    def put_back(self, names=COPY):
+        put_back.put_back(self, names, "", print, yes=True)
+
+
+@pytest.fixture
+def lab(tmp_path, monkeypatch):
+    phone = with_volumes(FakePhone(tmp_path, "busybox"), monkeypatch)
+    phone.write(f"{VOLUMES}/data/_data/rows", "present")
+    phone.write(f"{VOLUMES}/data/cloudlet.generation", "100")
+    phone.write(f"{VOLUMES}/{COPY}/_data/rows", "earlier")
+    made = Lab(phone)
+
+    def write_text(_host, volume, text):
+        phone.write(f"{VOLUMES}/{volume}/cloudlet.images", text)
+
+    monkeypatch.setattr(homes, "find_deployed_homes", Lab.find)
+    monkeypatch.setattr(homes, "locked", lambda *_: nullcontext())
+    monkeypatch.setattr(homes, "any_manager", lambda *_: nullcontext(made))
+    monkeypatch.setattr(inventory, "with_ages", lambda scan, *_: scan)
+    monkeypatch.setattr(on_phones, "users", lambda _: {})
+    monkeypatch.setattr(on_phones, "stack_of", lambda *_: "app")
+    monkeypatch.setattr(image_records, "write_text", write_text)
+    monkeypatch.setattr(in_place, "wait_converged", lambda _, name: made.awaited.append(name))
+    return made
+
+
+def fail(error, *_):
+    raise error
+
+
+def test_services_stop_on_the_old_data_and_start_unchanged_on_the_new(lab):
+    before = copy.deepcopy(lab.services)
+    lab.put_back()
+    assert lab.updated == [
+        *(("app_web", "present"), ("app_agent", "present")),
+        *(("app_agent", "earlier"), ("app_web", "earlier")),
+    ]
+    assert (lab.services, lab.awaited) == (before, ["app_agent", "app_web"])
+    assert sorted(map(lab.rows, listed(lab.phone))) == ["earlier", "earlier", "present"]
+
+
+def test_a_volume_that_was_deleted_and_restored_serves_when_its_stack_returns(lab):
+    shutil.rmtree(lab.phone.root / VOLUMES / "data")
+    lab.groups, lab.services = [], {}
+    lab.state = state_edits.without_volume(lab.state, "data", on_phones.next_generation())
+    lab.put_back()
+    scan = lab.find().scan
+    assert decide("data", scan, GROUP).outcome is Outcome.SERVES
+    assert scan.stored.homes == {"data": [HOST.name]}
+
+
+def test_a_volume_of_which_each_phone_has_its_own_keeps_its_generation(lab):
+    lab.groups = []
+    lab.put_back()
+    assert (lab.rows(), listed(lab.phone)["data"].generation) == ("earlier", 100)
+
+
+def test_after_an_interruption_the_same_command_starts_the_services(lab, monkeypatch, capsys):
+    before = copy.deepcopy(lab.services)
+    with monkeypatch.context() as patch:
+        patch.setattr(in_place.downtime, "resume", partial(fail, KeyboardInterrupt()))
+        with pytest.raises(KeyboardInterrupt):
+            lab.put_back()
+    assert "may be stopped. Run the same command again" in capsys.readouterr().out
+    assert homes.stored_outputs(lab.state)[MOVING] == ["data"]
+    lab.put_back()
+    assert lab.services == before
+    assert MOVING not in homes.stored_outputs(lab.state)
+
+
+def test_the_newer_data_stays_listed_if_a_service_does_not_start(lab, monkeypatch):
+    monkeypatch.setattr(in_place, "wait_converged", partial(fail, ServiceFailedError("it dies")))
+    with pytest.raises(OperationError, match="it dies\nThe service does not start"):
+        lab.put_back()
+    assert "present" in map(lab.rows, listed(lab.phone))
+
+
+def test_data_of_a_later_version_is_refused_before_a_service_stops(lab):
+    lab.record(COPY, ImageRun(image="app:1.1"), ImageRun(image="app:1.2"))
+    with pytest.raises(OperationError, match=r"app_web runs app:1\.1, but app:1\.2 may have"):
+        lab.put_back()
+    assert (lab.rows(), lab.updated) == ("present", [])
+
+
+def test_older_data_learns_which_version_starts_on_it_and_who_installed_that(lab):
+    old, new = ImageRun(image="app:1.0"), ImageRun(image="app:1.1", origin=Origin.UPDATE, update=7)
+    lab.record(COPY, old)
+    lab.record("data", new)
+    lab.put_back()
+    assert image_records.read(HOST)["data"].record["app_web"].runs == (old, new)
+
+
+@pytest.mark.parametrize(
+    ("names", "words"),
+    [
+        ("data.moved-befor", f"did you mean {COPY}"),
+        (f"{COPY} app", "app is not a set-aside copy"),
+        (f"{COPY},data.moved-other", "two copies of data"),
+    ],
+)
+def test_a_wrong_name_is_explained(lab, names, words):
+    lab.phone.write(f"{VOLUMES}/data.moved-other/_data/rows", "")
+    with pytest.raises(OperationError, match=words):
+        lab.put_back(names)
