@@ -169,7 +169,7 @@ def test_a_killed_schedule_goes_on_and_a_killed_restore_never_looks_complete(not
         assert failure(notes) == ""
         assert not is_paused(notes)
         checksum = notes.on(HOLDER, f"md5sum {LARGE}")
-    bring, volumes = f"{COPIES} bring {VOLUME} notes", f"sh {COPIES_DIR}/volume.sh list"
+    bring = f"{COPIES} bring {VOLUME} notes"
     notes.on(
         KEEPER,
         f"""setsid {bring} >/dev/null 2>&1 &
@@ -177,9 +177,11 @@ def test_a_killed_schedule_goes_on_and_a_killed_restore_never_looks_complete(not
         kill -9 -$!""",
     )
     try:
-        assert VOLUME not in notes.on(KEEPER, volumes)
-        assert VOLUME in notes.on(KEEPER, f"{bring} && {volumes}")
-        assert notes.on(KEEPER, f"md5sum {LARGE}") == checksum
+        rows = [line.split()[:2] for line in notes.operations("volumes").ok().output.splitlines()]
+        assert [VOLUME, KEEPER] not in rows
+        assert [f"{VOLUME}.incomplete", KEEPER] in rows
+        staged = notes.on(KEEPER, f"{bring} && md5sum {BESIDE}/cloudlet.new/large")
+        assert staged.split()[0] == checksum.split()[0]
     finally:
         notes.on(KEEPER, f"docker volume rm {VOLUME}")
 
