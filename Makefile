@@ -61,7 +61,7 @@ help:
 
 up: ready ## start the lab, or change it, as Pulumi.<lab>.yaml says
 	$(CHECK_BARE_LAB)
-	$(FORWARD) $(call flag,YES,--yes)
+	$(FORWARD) $(if $(filter command,$(origin FORCE)),$(call option,FORCE,--force)) $(call flag,YES,--yes)
 
 preview: ready ## show what `make up` would change; reaches no phone
 	$(FORWARD)
@@ -106,9 +106,9 @@ remove: ready ## take APP=... out of the lab's file; its data stays
 	$(FORWARD) "$$APP"
 
 update: ready ## list newer images, or update APP=...; UNDO=1 goes back, data too
-	$(call typos,APP,app SERVICE NAME)$(call typos,UNDO,undo)$(CHECK_STACK)$(call only,APP UNDO TIME YES)
+	$(call typos,APP,app SERVICE NAME)$(call typos,UNDO,undo)$(CHECK_STACK)$(call only,APP UNDO KEEP TIME YES)
 	$(call no_bare_word,$(if $(filter undo,$(BARE_WORD)),UNDO=1,APP=$(BARE_WORD)))
-	$(FORWARD) "$$APP" $(call flag,UNDO,--undo) $(call option,TIME,--seconds) $(call flag,YES,--yes)
+	$(FORWARD) "$$APP" $(call flag,UNDO,--undo) $(call flag,KEEP,--keep) $(call option,TIME,--seconds) $(call flag,YES,--yes)
 
 status: ready ## say whether the lab is well; HTML=FILE also writes a web page
 	$(FORWARD) $(call flag,CHECK,--check) $(call flag,JSON,--json) $(call option,HTML,--html)

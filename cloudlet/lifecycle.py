@@ -5,12 +5,16 @@ import shutil
 import signal
 import subprocess
 import sys
+import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from importlib import import_module
 from pathlib import Path
 from types import FrameType
 
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.prompts import confirm
 from cloudlet.operations.pulumi_cli import PulumiStack
+from cloudlet.program import switches
 from cloudlet.simulator import commands as simulator
 from cloudlet.simulator import configuration
 from cloudlet.simulator.topology import SimulatedLab
@@ -27,7 +31,7 @@ _AT_ONCE = ("--yes", "--skip-preview")
 _SIGNALLED = 128
 
 
-def up(stack: str, *, phones_run: bool = False) -> int:
+def up(stack: str, *, phones_run: bool = False, yes: bool = False) -> int:
     """Makes or changes the lab as its file says, and prints where to look. Returns the exit
     code."""
     if stack == DEFAULT_STACK and not phones_run:
@@ -39,7 +43,7 @@ def up(stack: str, *, phones_run: bool = False) -> int:
     with ThreadPoolExecutor(1) as meanwhile:
         # SSH and the lab's model load slowly, and this process only waits for Pulumi.
         meanwhile.submit(import_module, "cloudlet.operations.lifecycle.after_up")
-        status = deploy(stack)
+        status = deploy(stack, yes=yes)
     if status:
         if status < _SIGNALLED:
             print(f"Is the cause unclear? {run_log.advice()}", file=sys.stderr)
@@ -50,9 +54,30 @@ def up(stack: str, *, phones_run: bool = False) -> int:
     return 0
 
 
-def deploy(stack: str) -> int:
-    """Only Pulumi's part of :func:`up`. Returns the exit code."""
-    return pulumi("up", "--stack", stack, *_AT_ONCE, *_QUIETLY)
+def deploy(stack: str, *, yes: bool = False) -> int:
+    """Only Pulumi's part of :func:`up`. Returns the exit code.
+
+    At a terminal, the program holds back a stack about which it has a question. If the user agrees,
+    a second run deploys that stack.
+    """
+    words = ("up", "--stack", stack, *_AT_ONCE, *_QUIETLY)
+    if yes or not sys.stdin.isatty():
+        return pulumi(*words)
+    with tempfile.NamedTemporaryFile("r", encoding="utf-8") as file:
+        os.environ[switches.QUESTION_FILE] = file.name
+        try:
+            status = pulumi(*words)
+        finally:
+            del os.environ[switches.QUESTION_FILE]
+        question = file.read()
+    if not question or status >= _SIGNALLED:
+        return status
+    try:
+        confirm(question, yes=False)
+    except OperationError:
+        print("These services stay as they are.", flush=True)
+        return 1
+    return pulumi(*words)
 
 
 def refresh(stack: str, *, before_up: bool) -> int:

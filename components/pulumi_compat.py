@@ -16,7 +16,7 @@ from typing import Any
 
 import grpc
 import pulumi
-from pulumi.runtime import resource, rpc, settings
+from pulumi.runtime import mocks, resource, rpc, settings
 from pulumi.runtime.proto import engine_pb2, engine_pb2_grpc, resource_pb2, source_pb2
 
 from components.project import run_log
@@ -187,3 +187,8 @@ def log_progress(message: str) -> bool:
     with grpc.insecure_channel(address) as channel:
         engine: Any = engine_pb2_grpc.EngineStub(channel)
         return engine.Log.future(line, timeout=5).exception() is None
+
+
+def is_mocked() -> bool:
+    """Whether a test runs the program with Pulumi's mocks, and so must reach no phone."""
+    return isinstance(settings.get_monitor(), mocks.MockMonitor)

@@ -34,6 +34,8 @@ from .stacks.stack_objects import StackObjects
 from .stacks.taken_over import adopt_or_create
 from .swarm import Swarm
 
+Gate = Callable[[Mapping[str, pulumi.Input[str]]], pulumi.Input[pulumi.Resource]]
+
 
 @dataclass(frozen=True, kw_only=True)
 class StackArgs:
@@ -65,6 +67,8 @@ class StackArgs:
     """The resource that labels each volume's home. Without it, no service is pinned to a home."""
     update: Update | None = None
     """An `update` of this stack that has not ended. Meanwhile, no service rolls back."""
+    gate: Gate | None = None
+    """Gets each pulled image, by its service's name in Swarm. All services wait for its result."""
 
     def __post_init__(self) -> None:
         for key, service in self.spec.services.items():
@@ -83,6 +87,8 @@ class Stack(pulumi.ComponentResource):
     """Docker's id of each service, by its key in the file; known when all services run."""
     ports: pulumi.Output[dict[str, list[int]]]
     """The published ports of each service, without those whose number Swarm chooses."""
+    prerequisites: Sequence[pulumi.Input[pulumi.Resource]]
+    """The checks, networks, secrets and configs, which come before the services."""
 
     def __init__(
         self, name: str, args: StackArgs, opts: pulumi.ResourceOptions | None = None
@@ -167,6 +173,11 @@ class Stack(pulumi.ComponentResource):
             _set_when_known(self._cleared[network.name], self._around.networks[key])
         self._has_images = Event()
         _set_when_known(self._has_images, args.sent_images.id if args.sent_images else "")
+        self.prerequisites = [*self._before, *self._networks]
+        pulled = {
+            f"{spec.name}_{key}": found[key][0] for key, it in spec.services.items() if not it.build
+        }
+        self._gate = [args.gate(pulled)] if args.gate else []
         rollouts: dict[str, Rollout] = {}
         self._started: dict[str, pulumi.Input[pulumi.Resource]] = {}
         for service in in_dependency_order(spec.services):
@@ -201,7 +212,7 @@ class Stack(pulumi.ComponentResource):
         return pulumi.ResourceOptions(
             parent=self,
             provider=args.docker_provider or args.swarm.docker_provider,
-            depends_on=[*self._before],
+            depends_on=[*self._before, *(self._gate if kind == "services" else ())],
             hooks=remove_leftover(
                 kind, docker_name, args.spec.name, args.swarm.access, when_cleared
             ),
@@ -252,7 +263,7 @@ class Stack(pulumi.ComponentResource):
         early = self._early_start(service, reference, for_scheduler) if is_first else None
         # The official provider waits for two seconds after it has made a network or a service. So
         # both are made at the same time. The provider puts the service into no network.
-        after = [*after, *self._networks]
+        after = [*self._gate, *after, *self._networks]
         service_id: pulumi.Input[str] = ""
         if not service.mode.endswith("job"):
             opts = self._options(
@@ -298,12 +309,18 @@ class Stack(pulumi.ComponentResource):
                 login=header_for(service.image, args.registry_auth),
                 access=args.swarm.access,
                 updating=stage,
+                image_name=self._image_name(service),
             ),
             pulumi.ResourceOptions(parent=self, depends_on=after, deleted_with=args.swarm.end),
         )
         if any(service.name in each.depends_on_started for each in args.spec.services.values()):
             self._started[service.name] = when_started(rollout, spec, args.swarm.access, after)
         return rollout
+
+    def _image_name(self, service: Service) -> str:
+        if service.build or not isinstance(self._conceal(service.image), str):
+            return ""
+        return image_lock.reference(self._args.lock, service.image).partition("@")[0]
 
     def _conceal(self, text: str) -> pulumi.Input[str]:
         if any(value in text for value in self._args.secret_values if value):

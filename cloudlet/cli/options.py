@@ -80,6 +80,13 @@ phone = click.argument(
     "phone", callback=not_empty("a phone", phone="phone-2"), shell_complete=completers.phones
 )
 yes = click.option("--yes", is_flag=True, help="Answer yes to every question.")
+force = click.option(
+    "--force",
+    metavar="APP",
+    default="",
+    shell_complete=completers.stacks,
+    help="Deploy these stacks although a later version has run on their data.",
+)
 seconds = click.option(
     "--seconds", type=whole_seconds, metavar="N", help="How long a reboot may take. Default: 180."
 )

@@ -1,25 +1,20 @@
 """Asks before `up` or `down` removes something from real phones."""
 
 import json
+import os
 import subprocess
 import sys
-from pathlib import Path
 from typing import Any
 
-from cloudlet.operations import plain_file
+from cloudlet.operations.errors import OperationError
 from cloudlet.operations.prompts import confirm
-from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
-from components.project.hints import DEFAULT_STACK
+from cloudlet.operations.pulumi_cli import PulumiStack
+from cloudlet.program import switches
+from components.project.hints import DEFAULT_STACK, option_hint
 
 
 def before_up(stack: PulumiStack, *, yes: bool) -> None:
-    """Asks if `up` would remove a phone or a stack. Raises OperationError if the answer is no, or
-    if a lost lock file would take a version back."""
-    lock = (plain_file.settings(stack.file) or {}).get("lock")
-    if isinstance(lock, str) and not (ROOT / Path(lock).expanduser()).exists():
-        from cloudlet.operations.updates import lost_lock
-
-        lost_lock.check(stack, lock)
+    """Asks if `up` would remove a phone or a stack. Raises OperationError if the answer is no."""
     if not _may_ask(stack, yes=yes):
         return
     from cloudlet.operations import labs
@@ -34,6 +29,22 @@ def before_up(stack: PulumiStack, *, yes: bool) -> None:
         question := removals.removed_by_up(stack.name, state, _plan(stack))
     ):
         confirm(question, yes=False)
+
+
+def force(stack: PulumiStack, names: str) -> None:
+    """Lets these stacks pass the version check. Raises OperationError if one does not exist."""
+    forced = names.replace(",", " ").split()
+    if not forced:
+        return
+    from cloudlet.operations import labs
+
+    known = labs.configured(stack).stacks
+    if unknown := [name for name in forced if name not in known]:
+        raise OperationError(
+            f"{option_hint('force', names)}: {stack.file.name} has no stack {unknown[0]!r}; it has "
+            f"{', '.join(known) or 'none'}"
+        )
+    os.environ[switches.FORCE] = " ".join(forced)
 
 
 def before_down(stack: PulumiStack, *, yes: bool) -> None:

@@ -25,7 +25,8 @@ class RecordedState:
     ``stacks`` has the stack of each service that should exist, by the service's name in Swarm.
     ``replicas`` has the number of tasks of those services that have such a number.
     ``volumes`` are the outputs of the resource ``Volumes``. ``versions`` has the version of each
-    service whose image comes from a registry, and is no secret.
+    service whose image comes from a registry, and is no secret. ``looked_up`` has the references
+    of the images without an entry in the lock file, by their place in the files.
     """
 
     outputs: Mapping[str, Any] = field(default_factory=dict[str, Any])
@@ -33,6 +34,7 @@ class RecordedState:
     replicas: Mapping[str, int] = field(default_factory=dict[str, int])
     volumes: Mapping[str, Any] = field(default_factory=dict[str, Any])
     versions: Mapping[str, Locked] = field(default_factory=dict[str, Locked])
+    looked_up: Mapping[str, str] = field(default_factory=dict[str, str])
 
 
 def not_up(lab: str) -> str:
@@ -97,6 +99,11 @@ def parse(resources: Sequence[Mapping[str, Any]]) -> RecordedState:
         versions=_versions(
             of(f"{_DYNAMIC}Rollout", "inputs"), of(f"{_DYNAMIC}Compatibility", "inputs")
         ),
+        looked_up={
+            outputs["key"]: outputs["reference"]
+            for outputs in of(f"{_DYNAMIC}Image", "outputs")
+            if all(isinstance(outputs.get(key), str) for key in ("key", "reference"))
+        },
         replicas={
             inputs["service"]: int(count)
             for inputs in of(f"{_DYNAMIC}Rollout", "inputs")

@@ -39,7 +39,7 @@ def deploy() -> Deployed:
         swarm = resources.swarm(lab, phones, homes)
         docker = resources.docker_provider(swarm)
 
-        # What the stacks wait for: labels on the homes, the proxy's files, the registry.
+        # What the stacks wait for: the check of their data, the proxy's files, the registry.
         gates = volumes.gates(lab, plan, swarm, homes)
         before = host_names.make(lab.names, lab.stacks, phones, swarm)
         registry = resources.registry(lab, phones)

@@ -36,11 +36,10 @@ from components.volumes.copies import CopiesArgs
 
 from . import applications, host_names, ssh_login
 from .stack_files import read_stacks, text_of
+from .switches import UPDATING
 
 # Secrets with such a name are for a bucket that keeps copies of volumes.
 _FOR_BUCKETS = "AWS_"
-# The environment variable with the stack whose `update` has started this run.
-UPDATING = "CLOUDLET_UPDATING"
 
 
 @dataclass(frozen=True, kw_only=True)

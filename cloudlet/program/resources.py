@@ -25,7 +25,7 @@ from components.stacks.stack_links import StackLinks
 from components.swarm import Member, Swarm, SwarmArgs
 from components.volumes.volume_homes import Volumes
 
-from .doubts import Gates
+from .gates import Gates
 from .inputs import LabArgs
 
 # The highest one that keepalived gives to a phone that does not own the address.
@@ -136,7 +136,7 @@ def stacks(
     docker_provider: docker.Provider,
     registry: Registry | None,
     images: SentImages | None,
-    gates: Gates | None,
+    gates: Gates,
     *,
     before: Mapping[str, Sequence[pulumi.Resource]],
 ) -> dict[str, Stack]:
@@ -157,14 +157,14 @@ def stacks(
                 registry_auth=lab.registry_auth,
                 links=links,
                 sent_images=images,
-                volume_labels=gates.of(name) if gates else None,
+                volume_labels=gates.labels,
+                gate=gates.of(name),
             ),
-            pulumi.ResourceOptions(depends_on=[swarm, *before.get(name, ())]),
+            pulumi.ResourceOptions(depends_on=[swarm, *before.get(name, ()), *gates.turn_of(name)]),
         )
         for name in plan.order
     }
-    if gates:
-        gates.stacks |= made
+    gates.stacks |= made
     return made
 
 

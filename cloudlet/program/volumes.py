@@ -17,7 +17,7 @@ from components.volumes.volume_homes import Volumes
 from components.volumes.volume_labels import VolumeLabels
 
 from . import failover
-from .doubts import Gates
+from .gates import Gates
 from .inputs import LabArgs
 
 
@@ -28,12 +28,12 @@ def homes(lab: LabArgs, phones: Mapping[str, Phone]) -> Volumes | None:
     return _volumes(lab, phones, linked, copies) if linked else None
 
 
-def gates(lab: LabArgs, plan: StackOrder, swarm: Swarm, volumes: Volumes | None) -> Gates | None:
-    """Labels each home's node, and gives protected stacks their standby. Services with a volume
+def gates(lab: LabArgs, plan: StackOrder, swarm: Swarm, volumes: Volumes | None) -> Gates:
+    """Labels each home's node, and gives protected stacks their standby. Stacks with data
     wait at the returned gates."""
     if volumes is None:
-        return None
-    return Gates(lab.stacks, plan, volumes, _volume_labels(lab, swarm, _groups(lab), volumes))
+        return Gates(lab, plan, swarm)
+    return Gates(lab, plan, swarm, volumes, _volume_labels(lab, swarm, _groups(lab), volumes))
 
 
 def _groups(lab: LabArgs) -> Sequence[VolumeGroup]:

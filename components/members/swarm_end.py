@@ -17,6 +17,7 @@ from components.pulumi_compat import recorded_inputs
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import Access, hosts_of, leader_of, manager_of
 from components.services.stopping import stop_all
+from components.volumes import image_records
 
 from . import joining, leaving
 
@@ -96,6 +97,7 @@ def _stop_tasks(props: _Inputs, hosts: Sequence[Host]) -> str:
     the swarm's leader, or nothing."""
     try:
         with manager_of(props) as manager:
+            image_records.record_before_removal(manager, {it.name: it for it in hosts}, echo_once)
             stop_all(manager, hosts)
             return leader_of(manager)[1]
     except PhoneError as error:

@@ -34,6 +34,17 @@ class StackOrder:
         default_factory=dict[tuple[str, str], tuple[str, ...]]
     )
     warnings: tuple[str, ...] = ()
+    needs: Mapping[str, Sequence[str]] = field(
+        default_factory=dict[str, Sequence[str]], compare=False
+    )
+
+    def with_needs(self, stack: str) -> tuple[str, ...]:
+        """The stack, after all that it ``needs`` directly or through others."""
+        found = {stack}
+        for name in reversed(self.order):
+            if name in found:
+                found.update(self.needs.get(name, ()))
+        return tuple(name for name in self.order if name in found)
 
 
 def arrange(stacks: Mapping[str, StackSpec]) -> StackOrder:
@@ -91,6 +102,7 @@ def arrange(stacks: Mapping[str, StackSpec]) -> StackOrder:
         offers=offers,
         awaited=awaited,
         warnings=tuple(warnings),
+        needs=needs,
     )
 
 

@@ -6,6 +6,7 @@ change others, and restarts all tasks for a scale. Swarm itself replaces one tas
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from typing import Any, NotRequired, cast
@@ -17,13 +18,14 @@ from pulumi.output import Unknown
 from components.compose import Service
 from components.compose.model import ENDLESS
 from components.compose.units import SECOND, whole_numbers
-from components.dynamic import Provider, echo_once, lab_lock, plan_words
+from components.dynamic import COMMAND, Provider, echo_once, lab_lock, plan_words
 from components.dynamic.props import DRIFT, UNSETTLED, SwarmProps
 from components.images import arrivals, pull_errors
 from components.pulumi_compat import recorded_inputs
 from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
+from components.run import current_run
 from components.services import filled_folders, image_volumes, one_time, stopping, volume_data
 from components.services.adoption import keep_equivalent_parts
 from components.services.drift import (
@@ -45,7 +47,9 @@ from components.services.waiting import (
     roll_back,
     wait_converged,
 )
+from components.volumes import image_records, version_messages
 
+from . import data_warnings
 from .drain import Drain
 
 # If a refresh finds a changed spec, this output has the keys that differ.
@@ -75,6 +79,7 @@ class _Inputs(_Common):
     takes_back: bool
     updating: NotRequired[str]
     built: NotRequired[bool]
+    image_name: NotRequired[str]
 
 
 class _Outputs(_Common):
@@ -142,10 +147,13 @@ class RolloutProvider(Provider):
         elif "file_digest" in olds and olds["file_digest"] == news["file_digest"]:
             yield f"{name}: the names of its stack lead to a different address"
         elif "parts" in olds:
-            changed = plan_words.service_changes(olds["parts"], news["parts"])
-            yield f"{name}: {', '.join(changed) or 'its image is a different version'}"
+            yield f"{name}: {', '.join(_changes(olds, news)) or 'its image is a different version'}"
         if _has_spec(news) and filled_folders.fills_written_volume(news["spec"]):
             yield f"{name}: `up` sets aside and names each file that it replaces or removes"
+        if "spec" in olds and _has_spec(news) and os.environ.get(COMMAND) != "up":
+            yield from data_warnings.for_change(
+                olds["spec"], news["spec"], news.get("image_name", "")
+            )
         if _gets_new_image(olds, news):
             yield from volume_data.image_warnings(news["spec"], is_built="built" in news)
 
@@ -192,6 +200,14 @@ class RolloutProvider(Provider):
         replicas = replicas_of(service)
         if changed := _drifted_keys(props, service["Spec"]):
             known[DRIFT] = _changed_by_hand(id_, changed)
+            if "image" in changed and "spec" in props:
+                sent, runs = version_messages.contrast(
+                    _image(props["spec"]), _image(service["Spec"])
+                )
+                known[DRIFT] = (
+                    f"{known[DRIFT]} from {runs} to {sent}, unless that version is older than "
+                    "the stack's data"
+                )
             known[_DRIFTED_KEYS] = changed
         elif replicas == props["replicas"] and not replace(progress, stop_message="").converged:
             known[DRIFT] = f"{explain(id_, progress, [])}; `up` waits until all tasks run"
@@ -233,6 +249,7 @@ class RolloutProvider(Provider):
         # Not left to ``Drain``, which the states of older releases lack.
         with stopping.unless_gone(), manager_of(_props) as manager:
             if _props["service_id"]:
+                _record_changed_image(manager, _props)
                 stopping.drain(manager, _props["service_id"])
             elif job_id := _props.get("docker_id"):
                 stopping.remove(manager, job_id)
@@ -251,7 +268,8 @@ class RolloutArgs:
     are healthy. ``rolls_back``: roll back a failed update. ``until_done``: another service waits
     until the tasks of this one have ended well. ``login`` is the header ``X-Registry-Auth`` for the
     phones' pulls. ``updating`` is one of the values in ``services/updating.py``, while an `update`
-    of the stack has not ended.
+    of the stack has not ended. ``image_name`` is for the plan: the name and tag that will run,
+    unless they are secret, or the image is built.
     """
 
     service: str
@@ -271,6 +289,7 @@ class RolloutArgs:
     job: str = ""
     updating: str = ""
     is_built: bool = False
+    image_name: str = ""
 
     @classmethod
     def of(cls, service: Service, /, **known: Any) -> RolloutArgs:
@@ -339,6 +358,7 @@ class Rollout(Resource, module="cloudlet", name="Rollout"):
                 "until_done": args.until_done,
                 "docker_id": None,
                 **more,
+                **({"image_name": args.image_name} if args.image_name else {}),
                 **({"built": True} if args.is_built else {}),
                 **args.access.to_inputs(),
             },
@@ -359,6 +379,23 @@ def _await_image(props: _Inputs) -> None:
 
 def _image(spec: dict[str, Any]) -> str:
     return spec["TaskTemplate"]["ContainerSpec"]["Image"]
+
+
+def _changes(olds: _Outputs, news: _Inputs) -> list[str]:
+    """Names the images that run, which after an `update` are not those of the compose file."""
+    before, after = olds.get("parts", {}), cast("dict[str, str] | Unknown", news["parts"])
+    if "spec" in olds and "image_name" in news:
+        before = before | {"image": _image(olds["spec"]).partition("@")[0]}
+        after = (before if isinstance(after, Unknown) else after) | {"image": news["image_name"]}
+    return plan_words.service_changes(before, after)
+
+
+def _record_changed_image(manager: Engine, props: _Outputs) -> None:
+    """Only the service knows of an image that somebody has set by hand, and its volumes stay."""
+    if "spec" in props:
+        running = manager.get(f"/services/{props['service_id']}")["Spec"]
+        if _image(running) != _image(props["spec"]):
+            image_records.record_before_removal(manager, current_run().hosts, echo_once)
 
 
 def _gets_new_image(olds: _Outputs, news: _Inputs) -> bool:

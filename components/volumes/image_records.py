@@ -1,6 +1,6 @@
 """Reads and writes the phones' records of the images that ran on each volume."""
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -119,6 +119,16 @@ def record_deployed(manager: Engine, hosts: Mapping[str, Host]) -> None:
     records.store(
         {key: version_check.observe(key, it.record, view.deployed) for key, it in volumes}
     )
+
+
+def record_before_removal(
+    manager: Engine, hosts: Mapping[str, Host], echo: Callable[[str], None]
+) -> None:
+    """As :func:`record_deployed`, but only warns: a full disk must not prevent a removal."""
+    try:
+        record_deployed(manager, hosts)
+    except PhoneError as error:
+        echo(f"warning: the running images are not recorded with their data: {error}")
 
 
 def read(host: Host) -> dict[str, Volume]:

@@ -25,6 +25,11 @@ def has_data(spec: StackSpec) -> bool:
     return any(it.mounts for it in planned(spec, {}, StackLock()))
 
 
+def declared(specs: Iterable[StackSpec]) -> list[str]:
+    """Swarm's names of the stacks' services."""
+    return [f"{spec.name}_{key}" for spec in specs for key in spec.services]
+
+
 def planned(spec: StackSpec, images: Mapping[str, str], lock: StackLock) -> list[Planned]:
     """``images`` has the reference of each service that is not built, by its name in Swarm."""
     found: list[Planned] = []

@@ -13,4 +13,4 @@ def run(yes: bool, stack: str) -> int:
     lab = prepare.lab(stack)
     forget_state(lab, echo, yes=yes)
     prepare.authority(lab.stack)
-    return lifecycle.up(stack)
+    return lifecycle.up(stack, yes=yes)

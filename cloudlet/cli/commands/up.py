@@ -9,9 +9,10 @@ from components.project.hints import DEFAULT_STACK
 
 
 @command(Section.LAB)
+@options.force
 @options.yes
 @options.stack
-def run(yes: bool, stack: str) -> int:
+def run(force: str, yes: bool, stack: str) -> int:
     """Start the lab, or change it, as its file says."""
     prepared = prepare.stack(stack, create=stack == DEFAULT_STACK, install=False)
     is_first = not current_layout().report.is_file()
@@ -24,5 +25,6 @@ def run(yes: bool, stack: str) -> int:
         return 1
     prepare.pulumi()
     prepare.authority(prepared)
+    questions.force(prepared, force)
     questions.before_up(prepared, yes=yes)
-    return lifecycle.up(stack, phones_run=early)
+    return lifecycle.up(stack, phones_run=early, yes=yes)

@@ -7,12 +7,13 @@ from cloudlet import lifecycle
 from cloudlet.cli import completers, options, prepare, questions
 from cloudlet.cli.root import Section, command, echo
 from cloudlet.operations.errors import OperationError
-from components.project.hints import hint
+from components.project.hints import hint, option_hint
 
 
 @command(Section.APPLICATIONS)
 @click.argument("app", default="", shell_complete=completers.stacks)
 @click.option("--undo", is_flag=True, help="Go back to the version and data before APP's update.")
+@click.option("--keep", is_flag=True, help="Write APP's installed versions into the lock file.")
 @click.option(
     "--seconds",
     type=options.whole_seconds,
@@ -21,18 +22,26 @@ from components.project.hints import hint
 )
 @options.yes
 @options.stack
-def run(app: str, undo: bool, seconds: float | None, yes: bool, stack: str) -> int:
+def run(app: str, undo: bool, keep: bool, seconds: float | None, yes: bool, stack: str) -> int:
     """List newer images, or update APP. If that fails, its data goes back, too."""
     from cloudlet.operations.updates import running_lab, update
+    from cloudlet.operations.updates.keep import keep as keep_installed
 
+    if undo and keep:
+        raise OperationError(f"write either {option_hint('undo')} or {option_hint('keep')}")
     if not app:
         if undo:
             raise OperationError(f"name a stack, as in `{hint('update', app='wiki', undo=True)}`")
+        if keep:
+            raise OperationError(f"name a stack, as in `{hint('update', app='wiki', keep=True)}`")
         return update.show(prepare.lab(stack), echo)
     lab = prepare.lab(stack)
     prepare.authority(lab.stack)
     questions.before_up(lab.stack, yes=yes)
-    with running_lab.locked(lab, app, partial(lifecycle.deploy, stack), echo) as opened:
-        act = update.undo if undo else update.update
-        act(replace(opened, seconds=seconds or opened.seconds), yes=yes)
+    with running_lab.locked(lab, app, partial(lifecycle.deploy, stack, yes=yes), echo) as opened:
+        if keep:
+            keep_installed(opened)
+        else:
+            act = update.undo if undo else update.update
+            act(replace(opened, seconds=seconds or opened.seconds), yes=yes)
     return 0

@@ -6,13 +6,14 @@ from collections.abc import Callable, Collection, Generator, Mapping
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass, replace
 
+from cloudlet.operations import recorded
 from cloudlet.operations.configuration import lock
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.lifecycle import take_over
 from cloudlet.operations.recorded import not_up
 from cloudlet.operations.volumes.mounted import MountedVolume
-from cloudlet.program.inputs import UPDATING
+from cloudlet.program.switches import UPDATING
 from cloudlet.toolchain.file_lock import exclusive
 from cloudlet.toolchain.layout import current_layout
 from components.compose import StackSpec
@@ -24,6 +25,8 @@ from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import any_manager
 from components.services.verdict import CONVERGE_SECONDS, WORK_SECONDS
+from components.volumes import writers
+from components.volumes.admission import Admission, Policy
 
 from . import data, services, steps, watching
 from .trial import Rules
@@ -56,13 +59,15 @@ class RunningLab:
     def own_lock(self) -> StackLock:
         return lock.load(self.lab.stack, self.lab.configured).own(self.stack)
 
-    def run(self, update: Update) -> steps.Result:
+    def run(
+        self, update: Update, confirm_rollback: Callable[[Update], None] = lambda _: None
+    ) -> steps.Result:
         """As :func:`steps.run`; an error also says how to go on."""
         again = (
             f"The update of {self.stack} has not ended; `{hint('update', app=self.stack)}` ends it"
         )
         try:
-            result = steps.run(update, self)
+            result = steps.run(update, self, confirm_rollback)
         except (OperationError, PhoneError) as error:
             raise OperationError(f"{error}\nNo data is lost. {again}") from None
         except KeyboardInterrupt:
@@ -85,12 +90,12 @@ class RunningLab:
         last = own.last_update
         # An update that is being undone cannot be undone a second time.
         last = None if last and last.began == update.began else last
-        self._save(replace(own, update=update, last_update=last))
+        self.save(replace(own, update=update, last_update=last))
 
     def close(self, update: Update) -> None:
         own = self.own_lock().with_versions(self.spec, update.versions)
         last = update if update.stage is Stage.DONE else own.last_update
-        self._save(replace(own, update=None, last_update=last))
+        self.save(replace(own, update=None, last_update=last))
 
     def look(self, volumes: Collection[str]) -> steps.Places:
         places = data.look(self.lab, volumes)
@@ -127,9 +132,36 @@ class RunningLab:
             raise KeyboardInterrupt
         # `up` has taken the lab's lock over, and has freed it.
         take_over.refuse_old(self.lab.stack.export())
+        if status and self._is_deployed():
+            self.say(
+                f"warning: `up` has failed, but {self.stack} is deployed. Remove the cause above, "
+                f"and run `{hint('up')}`"
+            )
+            return True
         return not status
 
+    def _is_deployed(self) -> bool:
+        """Whether the stack has its locked versions. The state gets a version only when its
+        rollout has succeeded."""
+        own, state = self.own_lock(), recorded.read(self.lab.stack)
+        with self.manager() as manager:
+            running = services.read(manager)
+        return services.are_deployed(self.spec, own.images, state.versions, running)
+
+    def stopped(self) -> list[str]:
+        """The services that still wait after :meth:`stop`."""
+        with self.manager() as manager:
+            running = services.read(manager).items()
+        return [name for name, it in running if it.stack == self.stack and it.is_stopped]
+
     def resume(self, update: Update) -> None:
+        # `up` may have failed because the data is not that of the old version.
+        images = {name: it.reference() for name, it in update.old.items()}
+        planned = writers.planned(self.spec, images, self.own_lock())
+        declared = writers.declared(self.specs.values())
+        admission = Admission(self.lab.hosts, self.manager, declared, homes={})
+        if refusal := admission.admit(self.stack, planned, Policy.WARN, update).refusal:
+            raise OperationError(refusal)
         with self.manager() as manager:
             services.resume(manager, self.stack, update.old)
 
@@ -151,7 +183,7 @@ class RunningLab:
             self.lab, names, update.pages, rules, lambda it: self.say(f"waiting: {it}{undo}")
         )
 
-    def _save(self, own: StackLock) -> None:
+    def save(self, own: StackLock) -> None:
         stack, configured = self.lab.stack, self.lab.configured
         lock.save(stack, configured, lock.load(stack, configured).with_own(self.stack, own))
 

@@ -7,10 +7,11 @@ from typing import Any
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
+from components.compose import StackSpec
 from components.compose.identifiers import NAMESPACE_LABEL
 from components.compose.units import SECOND
 from components.images import image_cleanup, pull_errors, registry, registry_login
-from components.images.image_lock import Locked
+from components.images.image_lock import Lock, Locked, find
 from components.images.update_record import Versions
 from components.remote.engine_api import Engine, EngineError, engine
 from components.remote.swarm_api import name_of, nodes_by_id, update_spec, wait_until
@@ -26,12 +27,13 @@ STOP_SECONDS = 60.0
 @dataclass(frozen=True, kw_only=True)
 class RunningService:
     """``image`` has a digest, unless somebody loaded it by hand. ``phones`` run its tasks, or have
-    its volumes, and are ready."""
+    its volumes, and are ready. ``is_stopped``: by :func:`stop`."""
 
     stack: str
     image: str
     has_ended: bool = False
     is_serving: bool = False
+    is_stopped: bool = False
     phones: Collection[str] = ()
 
 
@@ -56,10 +58,27 @@ def read(manager: Engine) -> dict[str, RunningService]:
             stack=labels[NAMESPACE_LABEL],
             image=container["Image"],
             has_ended=has_ended,
+            is_stopped=updating.STOPPED_LABEL in labels,
             is_serving=progress.running > 0 and not progress.ended and not progress.job,
             phones=sorted(phone for phone in nodes.values() if phone in phones),
         )
     return found
+
+
+def are_deployed(
+    spec: StackSpec, lock: Lock, rolled_out: Versions, running: Mapping[str, RunningService]
+) -> bool:
+    """Whether each service of the stack is started, and has its version of the ``lock`` both in the
+    state and in the swarm. Pure."""
+    for key, service in spec.services.items():
+        name, locked = f"{spec.name}_{key}", None if service.build else find(lock, service.image)
+        if name not in running or running[name].is_stopped:
+            return False
+        digests = {running[name].image.partition("@")[2]}
+        digests.add(rolled_out[name].digest if name in rolled_out else "")
+        if locked and digests != {locked.digest}:
+            return False
+    return True
 
 
 def stop(manager: Engine, stack: str, changing: Collection[str]) -> None:

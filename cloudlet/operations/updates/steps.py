@@ -12,10 +12,11 @@ may run twice. So after a kill or a power cut, the next run begins the recorded 
 """
 
 import time
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from enum import Enum, auto
+from functools import partial
 from typing import Protocol
 
 from cloudlet.operations.errors import OperationError
@@ -90,7 +91,8 @@ class Lab(Protocol):
         """Deletes a set-aside copy, if the phone has it."""
 
     def up(self) -> bool:
-        """Deploys the lab's files with the recorded versions; returns whether that succeeded."""
+        """Deploys the lab's files with the recorded versions; returns whether that succeeded
+        for this stack."""
         ...
 
     def resume(self, update: Update) -> None:
@@ -137,11 +139,14 @@ def sources(update: Update, places: Places) -> dict[str, str] | None:
     return found
 
 
-def run(update: Update, lab: Lab) -> Result:
-    """Begins the update, or goes on with it, until it has ended."""
+def run(
+    update: Update, lab: Lab, confirm_rollback: Callable[[Update], None] = lambda _: None
+) -> Result:
+    """Begins the update, or goes on with it, until it has ended. ``confirm_rollback`` may raise an
+    error to leave a failed version as it is."""
     stages = {
         Stage.COPYING: _copy,
-        Stage.TRYING: _try,
+        Stage.TRYING: partial(_try, confirm_rollback=confirm_rollback),
         Stage.RESTORING: _restore,
         Stage.RESTARTING: _restart,
     }
@@ -155,11 +160,13 @@ def run(update: Update, lab: Lab) -> Result:
 
 
 def _copy(update: Update, lab: Lab) -> Update:
-    homes: Mapping[str, str] = {}
+    homes = update.copies
     try:
         if update.volumes:
             lab.stop(update)
             homes = lab.look(update.volumes).homes
+            # An undo must find a copy that a killed run has left incomplete.
+            lab.record(replace(update, copies=homes))
         for volume, home in homes.items():
             lab.echo(f"copying {volume} on {home}")
             lab.keep(volume, copy_name(volume, update.began), home, is_replaced=False)
@@ -169,7 +176,7 @@ def _copy(update: Update, lab: Lab) -> Update:
     return replace(update, stage=Stage.TRYING, copies=homes)
 
 
-def _try(update: Update, lab: Lab) -> Update | Result:
+def _try(update: Update, lab: Lab, confirm_rollback: Callable[[Update], None]) -> Update | Result:
     lab.echo("starting the new version")
     fault = lab.watch(update) if lab.up() else "`up` has failed; its reason is above"
     if not fault:
@@ -177,7 +184,9 @@ def _try(update: Update, lab: Lab) -> Update | Result:
     # If a phone is off, this fails, and the next run gives the new version a second trial.
     if sources(update, lab.look(update.volumes)) is None:
         return Result(outcome=Outcome.NO_WAY_BACK, update=update, fault=fault)
-    lab.echo(f"{fault}\nThe update goes back")
+    lab.echo(fault)
+    confirm_rollback(update)
+    lab.echo("The update goes back")
     return undoing(update, lab.now())
 
 

@@ -1,28 +1,25 @@
 """The command `update`: lists newer versions, and checks and asks before the steps begin."""
 
 from collections.abc import Callable, Collection, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
-from datetime import datetime
+from functools import partial
 
 from cloudlet.operations import recorded
 from cloudlet.operations.configuration import lock
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.prompts import confirm
-from cloudlet.operations.volumes import homes
 from cloudlet.toolchain.tables import table
 from components.images import architecture, lock_file
-from components.images.image_lock import Locked
 from components.images.update_record import Stage, Update, Versions
 from components.placement.constraints import Node
 from components.project.hints import hint
-from components.project.spans import format_duration
 from components.remote.swarm_api import any_manager
 from components.services import updating
-from components.volumes import advice, stores
-from components.volumes.decision import decide
+from components.volumes import stores
 
-from . import data, services, steps, versions, watching
+from . import data, installed, rollback, services, steps, versions, watching
 from .running_lab import RunningLab
 from .services import RunningService
 from .steps import Outcome, Result
@@ -84,10 +81,13 @@ def update(app: RunningLab, *, yes: bool) -> None:
     """
     if pending := app.own_lock().update:
         app.say(f"the last update of {app.stack} has not ended, so this run goes on with it")
-    else:
-        pending = _prepare(app, yes=yes)
-    if pending:
-        report(app, app.run(pending), wanted=Outcome.UPDATED)
+        # The new version may have served for weeks since the interruption.
+        ask = partial(rollback.confirm_resumed, app, yes=yes)
+        if pending.stage is Stage.RESTORING:
+            ask(pending)
+        report(app, app.run(pending, ask), wanted=Outcome.UPDATED)
+    elif prepared := _prepare(app, yes=yes):
+        report(app, app.run(prepared), wanted=Outcome.UPDATED)
 
 
 def undo(app: RunningLab, *, yes: bool) -> None:
@@ -97,13 +97,14 @@ def undo(app: RunningLab, *, yes: bool) -> None:
         OperationError, PhoneError: the old version does not run.
     """
     own = app.own_lock()
-    last = own.update or own.last_update
+    last = own.update or installed.forgotten_update(app) or own.last_update
     if last is None:
         restore = hint("restore", file="<file>", volumes=app.stack, images=True)
         raise OperationError(
             f"{app.stack} has no update to undo; `{restore}` goes back to a backup"
         )
     if last.stage in (Stage.TRYING, Stage.DONE):
+        rollback.check_volumes(app, last)
         places = app.look(last.volumes)
         if steps.sources(last, places) is None:
             names = ", ".join(steps.copy_name(volume, last.began) for volume in last.volumes)
@@ -113,19 +114,25 @@ def undo(app: RunningLab, *, yes: bool) -> None:
             )
         if last.stage is Stage.DONE:
             last = from_what_runs(app, last)
-        confirm(_undo_question(app, last), yes=yes)
+        confirm(rollback.question(app, last), yes=yes)
+    elif last.stage is Stage.COPYING and not last.copies:
+        # An older release recorded the phones only when all copies were complete.
+        with suppress(OperationError):
+            last = replace(last, copies=app.look(last.volumes).homes)
+    lock.name_in_lab(app.lab.stack, app.lab.configured, app.say)
     report(app, app.run(steps.undoing(last, app.now())), wanted=Outcome.TAKEN_BACK)
 
 
 def from_what_runs(app: RunningLab, update: Update) -> Update:
     """The ``update``, to be undone in the stack as it is now. It pulls the old versions."""
-    running = _running(app)
+    running = _services(app)
     state = recorded.read(app.lab.stack)
     known = [*update.new.values(), *state.versions.values()]
     now = {
-        name: _running_version(running[name].image, known) for name in update.old if name in running
+        name: versions.locked(running[name].image, known) for name in update.old if name in running
     }
-    now = {name: version for name, version in now.items() if version.digest}
+    # After `down`, no service exists.
+    now = {**update.new, **{name: version for name, version in now.items() if version.digest}}
     _pull(app, {name: it for name, it in update.old.items() if it != now.get(name)}, running)
     pages = watching.answering_pages(app.lab, state, app.spec)
     return replace(update, new=now, pages=pages, serving=_serving(running), health_checked=())
@@ -173,6 +180,7 @@ def _prepare(app: RunningLab, *, yes: bool) -> Update | None:
     problems = [it.problem for it in offers if it.problem and (it.is_asked or "@" in it.runs)]
     if problems:
         raise OperationError("\n".join(dict.fromkeys(problems)))
+    installed.confirm_update(app, {it.service: it.target for it in offers}, yes=yes)
     for line in _offer_lines(app, offers):
         app.say(line)
     if not any(it.changes for it in offers):
@@ -180,7 +188,7 @@ def _prepare(app: RunningLab, *, yes: bool) -> Update | None:
         return None
     state = recorded.read(lab.stack)
     known = [*locks.values(), *state.versions.values()]
-    old = {it.service: _running_version(it.runs, known) for it in offers if "@" in it.runs}
+    old = {it.service: versions.locked(it.runs, known) for it in offers if "@" in it.runs}
     changing = {
         it.service: versions.resolved(it.target, lab.configured, known)
         for it in offers
@@ -213,24 +221,19 @@ def _prepare(app: RunningLab, *, yes: bool) -> Update | None:
     )
 
 
-def _running(app: RunningLab) -> dict[str, RunningService]:
+def _services(app: RunningLab) -> dict[str, RunningService]:
     with app.manager() as manager:
-        running = {name: it for name, it in services.read(manager).items() if it.stack == app.stack}
-    if not running:
+        return {name: it for name, it in services.read(manager).items() if it.stack == app.stack}
+
+
+def _running(app: RunningLab) -> dict[str, RunningService]:
+    if not (running := _services(app)):
         raise OperationError(f"{app.stack} does not run yet; `{hint('up')}` starts it")
     return running
 
 
 def _serving(running: Mapping[str, RunningService]) -> list[str]:
     return sorted(name for name, it in running.items() if it.is_serving)
-
-
-def _running_version(reference: str, known: Sequence[Locked]) -> Locked:
-    """The lock file's entry for the image that runs. It asks no registry, which may have lost this
-    version."""
-    image, _, digest = reference.partition("@")
-    platforms = next((it.platforms for it in known if it.digest == digest), ())
-    return Locked(image=image, digest=digest, platforms=platforms)
 
 
 def _offer_lines(app: RunningLab, offers: Sequence[Offer]) -> list[str]:
@@ -296,23 +299,3 @@ def _pull(app: RunningLab, wanted: Versions, running: Mapping[str, RunningServic
         for phone in (running[name].phones if name in running else ())
         if phone in app.lab.hosts and services.pull(app.lab, app.stack, version, phone, app.say)
     }
-
-
-def _undo_question(app: RunningLab, last: Update) -> str:
-    day = datetime.fromtimestamp(last.began).astimezone().strftime("%Y-%m-%d %H:%M")
-    lines = [
-        f"This takes {app.stack} back to {day}, {format_duration(app.now() - last.began)} ago:"
-    ]
-    for name, old in last.old.items():
-        if name in last.new and last.new[name] != old:
-            offer = Offer(service=name, runs=last.new[name].reference(), target=old.reference())
-            lines.append(f"- {name}: {' → '.join(offer.in_words())}")
-    if last.volumes:
-        scan = homes.find_homes(app.lab, measured=last.volumes).scan
-        lines.append(f"All writes since then are set aside, and {app.stack} no longer sees them:")
-        for volume in last.volumes:
-            best = decide(volume, scan).best
-            lines.append(f"- {volume}: {advice.describe(best) if best else 'its present data'}")
-    if uncopied := data.written_data(app.stack, app.specs)[1]:
-        lines.append(f"The old version gets {', '.join(uncopied)} as the new version has left it.")
-    return "\n".join(lines)

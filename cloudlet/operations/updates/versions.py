@@ -14,10 +14,9 @@ from components.images import image_lock, tag_versions
 from components.images.image_lock import Lock, Locked
 from components.images.registry_login import login_for
 from components.images.tag_versions import tag_of
+from components.volumes.version_messages import contrast
 
 from .services import RunningService
-
-_SHORT = len("sha256:") + 12
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -47,16 +46,9 @@ class Offer:
 
     def in_words(self) -> tuple[str, str]:
         """Both versions, with their digests only if their names are equal."""
-        names = [it.partition("@")[0] for it in (self.runs, self.target)]
-        if names[0] != names[1] or not self.changes:
-            return names[0], names[1]
-        return short(self.runs), short(self.target)
-
-
-def short(reference: str) -> str:
-    """The reference with the start of its digest."""
-    name, at, digest = reference.partition("@")
-    return f"{name}{at}{digest[:_SHORT]}"
+        runs = self.runs.partition("@")[0]
+        old, new = contrast(self.runs, self.target) if self.changes else (runs, runs)
+        return old, new
 
 
 def asked_for(written: str, lock: Lock, runs: str) -> str:
@@ -103,6 +95,14 @@ def offers(
 
     with ThreadPoolExecutor(PARALLEL) as pool:
         return list(pool.map(offer, sorted(written)))
+
+
+def locked(reference: str, known: Sequence[Locked] = ()) -> Locked:
+    """The lock file's entry for an image that has run. It asks no registry, which may have lost
+    this version."""
+    image, _, digest = reference.partition("@")
+    platforms = next((it.platforms for it in known if it.digest == digest), ())
+    return Locked(image=image, digest=digest, platforms=platforms)
 
 
 def resolved(reference: str, lab: LabConfig, known: Sequence[Locked]) -> Locked:

@@ -12,6 +12,7 @@ import pytest
 
 from cloudlet import lifecycle
 from cloudlet.operations.lifecycle import after_up
+from cloudlet.program.switches import QUESTION_FILE
 from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.layout import Layout
 
@@ -167,3 +168,27 @@ def test_ctrl_c_waits_until_pulumi_has_ended_in_order(
 def test_ending_cloudlet_ends_pulumi(monkeypatch: pytest.MonkeyPatch) -> None:
     program = f"import os, signal, time; os.kill({os.getpid()}, signal.SIGTERM); time.sleep(30)"
     assert ending(monkeypatch, program)() == 128 + signal.SIGTERM
+
+
+@pytest.mark.parametrize(
+    ("has_terminal", "yes", "answer", "runs"),
+    [
+        (True, False, "yes", ["held", "deployed"]),
+        (True, False, "no", ["held"]),
+        (True, True, "no", ["deployed"]),
+        (False, False, "no", ["deployed"]),
+    ],
+)
+def test_only_a_person_is_asked_the_programs_question(monkeypatch, has_terminal, yes, answer, runs):
+    seen = []
+
+    def pulumi(*_):
+        if file := os.environ.get(QUESTION_FILE):
+            Path(file).write_text("An older version?")
+        seen.append("held" if file else "deployed")
+        return int(bool(file))
+
+    monkeypatch.setattr(lifecycle, "pulumi", pulumi)
+    monkeypatch.setattr("sys.stdin.isatty", lambda: has_terminal)
+    monkeypatch.setattr("builtins.input", lambda _: answer)
+    assert (lifecycle.deploy("school", yes=yes), seen) == (int("deployed" not in runs), runs)

@@ -221,7 +221,10 @@ def test_a_refresh_names_what_somebody_changed_and_up_sets_it_back(talk: Any) ->
     manager = talk(Manager(tasks=[TASK]))
     manager.answers |= {"/services/s": now, "/services": lambda it: [now(it)]}
     seen = read(manager)
-    assert seen["drift"] == "s: somebody changed its image; `up` changes it back"
+    assert seen["drift"] == (
+        "s: somebody changed its image; `up` changes it back from web:3 to web:2, unless that "
+        "version is older than the stack's data"
+    )
     olds = seen | {"start_seconds": 0, "takes_back": True, "parts": {}}
     news = {key: value for key, value in olds.items() if key != "drift"}
     assert rollout.RolloutProvider().diff("s", olds, news).changes

@@ -129,3 +129,23 @@ def test_a_refresh_forgets_a_change_that_is_gone(talk):
     olds = props("a", Env=["A=1"])
     state = refreshed(talk, olds, props("a", Env=["A=2"]))
     assert refreshed(talk, state, olds) == refreshed(talk, olds, olds)
+
+
+@pytest.mark.parametrize("reference", ["db:5.2@sha256:b", Unknown()])
+def test_a_lower_tag_is_compared_with_what_runs_and_not_with_the_old_compose_file(reference):
+    olds = props("a", "db:5.3@sha256:a", Mounts=[VOLUME]) | {"parts": {"image": "db:5.1"}}
+    lines = plan(olds, props("b", reference, Mounts=[VOLUME]) | {"image_name": "db:5.2"})
+    assert lines[0] == "wiki_db: image db:5.3 → db:5.2"
+    assert lines[1].startswith("warning: wiki_db: db:5.3 → db:5.2 goes back to an older version")
+
+
+def test_a_renamed_folder_names_the_volume_with_the_data():
+    old, new = ([VOLUME | {"Source": it}] for it in ("wiki_dir-state", "wiki_dir-data-state"))
+    _change, warning = plan(props("a", Mounts=old), props("b", Mounts=new))
+    assert "starts empty if wiki_dir-data-state is new" in warning
+    assert warning.endswith("`name: wiki_dir-state` at /data")
+
+
+def test_a_refresh_names_both_images(talk):
+    (line,) = plan(refreshed(talk, props("a"), props("a", "db:2")), props("a"))
+    assert "somebody changed its image; `up` changes it back from db:2 to db:1, unless" in line

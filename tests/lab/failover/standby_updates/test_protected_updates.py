@@ -73,7 +73,10 @@ def test_runs_that_are_killed_at_each_step_end_although_the_standby_takes_over(n
     # The standby takes over with migrated data, and the copy of the old data is on the dead phone.
     with protected_stack.power_cut(old.home):
         assert wait_for(lambda: pair(notes, "notes").home == old.standby, 120, pause=2)
-        assert f"the old data of notes_data is on {old.home}" in app.update(notes, "notes").output
+        assert (
+            f"the old data of notes_data is on {old.home}"
+            in app.update(notes, "notes", "--yes").output
+        )
         assert app.version() is None
     await_standby(notes, [old.home], stack="notes")
     for text in ("waiting until the standby", "starting the old version"):

@@ -69,7 +69,7 @@ def test_a_slow_migration_outlasts_the_health_check_and_can_be_undone(notes, ima
     lock = app.lock_file(notes)
     away = lock.rename(lock.with_suffix(".away"))
     lost = update(notes, "notes", "--yes")
-    assert f"notes_web runs {image}:1.2, but its compose file names {image}:1.0" in lost.output
+    assert f"notes_web: {image}:1.2 → {image}:1.0 goes back" in lost.output
     assert (lost.status, app.version()) == (1, "1.2")
     away.rename(lock)
 

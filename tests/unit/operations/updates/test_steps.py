@@ -319,6 +319,32 @@ def test_a_kill_at_each_moment_of_a_failing_update_ends_with_the_old_version_and
     assert moment > 30
 
 
+def test_giving_up_during_the_copy_leaves_no_copy():
+    class KilledInCopy(World):
+        def keep(self, *arguments, is_replaced):
+            super().keep(*arguments, is_replaced=is_replaced)
+            raise KilledError
+
+    world = KilledInCopy(1)
+    with pytest.raises(KilledError):
+        world.command(undo=False)
+    assert world.command(undo=True).outcome is Outcome.TAKEN_BACK
+    assert not world.kept
+
+
+def test_a_rollback_that_the_user_declines_leaves_version_and_data():
+    def decline(_update):
+        raise OperationError("nothing was done")
+
+    world = World(1)
+    world.bad = {2}
+    update = Update(stage=Stage.COPYING, began=1, old=versions(1), new=versions(2), volumes=VOLUMES)
+    with pytest.raises(OperationError):
+        steps.run(update, world, decline)
+    assert (world.own.update.stage, world.version, world.is_started) == (Stage.TRYING, 2, True)
+    assert {row for files in world.live.values() for row in files.rows} == world.acknowledged
+
+
 class WithoutStandby(World):
     def await_standby(self, *_):
         pass

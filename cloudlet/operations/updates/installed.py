@@ -1,0 +1,113 @@
+"""Compares the versions in the user's files with those that the lab has installed."""
+
+import sys
+from collections.abc import Collection, Mapping
+from contextlib import suppress
+from dataclasses import replace
+from itertools import pairwise
+
+from cloudlet.operations import recorded
+from cloudlet.operations.configuration import lock
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.prompts import confirm
+from components.images import image_lock
+from components.images.image_lock import Locked
+from components.images.update_record import Stage, Update
+from components.remote.ssh import PhoneError
+from components.volumes import image_records, writers
+from components.volumes.admission import Policy, rule
+from components.volumes.image_history import ImageRecord, is_same_image
+from components.volumes.version_check import Verdict
+
+from . import data, steps, versions
+from .running_lab import RunningLab
+
+
+def in_files(app: RunningLab) -> dict[str, str]:
+    """The image that `up` would give each service that is not built.
+
+    Without an entry in the lock file, `up` keeps the digest that it has looked up before.
+    """
+    locks = lock.load(app.lab.stack, app.lab.configured).of(app.stack)
+    looked_up = recorded.read(app.lab.stack).looked_up
+    found: dict[str, str] = {}
+    for key, service in app.spec.services.items():
+        if service.build is None:
+            image = image_lock.reference(locks, service.image)
+            known = looked_up.get(f"stacks.{app.stack}: services.{key}.image", "")
+            found[f"{app.stack}_{key}"] = known if known.partition("@")[0] == image else image
+    return found
+
+
+def check(app: RunningLab, images: Mapping[str, str]) -> Verdict:
+    """The check of `up`, before anything stops. It admits nothing, but records what runs now, so
+    that a copy of the data has it."""
+    with app.manager() as manager:
+        records = image_records.LabRecords(app.lab.hosts, image_records.view_of(manager))
+    planned = writers.planned(app.spec, images, app.own_lock())
+    verdict = records.check(planned, writers.declared(app.specs.values()))
+    # A full disk must not prevent the rollback that frees it.
+    with suppress(PhoneError):
+        records.store(verdict.observed)
+    return verdict
+
+
+def confirm_update(app: RunningLab, images: Mapping[str, str], *, yes: bool) -> None:
+    """Raises OperationError if `up` would refuse these images, or if the user does."""
+    ruling = rule(app.stack, check(app, images), Policy.ASK)
+    if ruling.refusal:
+        raise OperationError(ruling.refusal)
+    # Otherwise `up` warns.
+    if ruling.question and sys.stdin.isatty():
+        confirm(ruling.question, yes=yes)
+
+
+def forgotten_update(app: RunningLab) -> Update | None:
+    """The last update, if the phones have it and the lock file has lost it."""
+    images, own = in_files(app), app.own_lock()
+    update = last_update(check(app, images).observed, images)
+    known = own.last_update
+    if update is None or (known and known.began >= update.began):
+        return None
+    # After an undo, the records end with the update before, which the lock file still pins.
+    if own.images and all(is_same_image(images[k], it.reference()) for k, it in update.new.items()):
+        return None
+    places = data.look(app.lab, data.written_data(app.stack, app.specs)[0])
+    copies = {
+        volume: holders[0]
+        for volume in places.homes
+        if (holders := places.holders.get(steps.copy_name(volume, update.began)))
+    }
+    old = dict(update.old)
+    for volume, phone in copies.items():
+        # A service that this update left alone may have got a newer image since.
+        copy = image_records.read(app.lab.host(phone)).get(steps.copy_name(volume, update.began))
+        old = _last_versions(copy.record if copy else {}, images) | old
+    return replace(update, old=old, volumes=sorted(places.homes), copies=copies)
+
+
+def last_update(records: Mapping[str, ImageRecord], services: Collection[str]) -> Update | None:
+    """The start time of these services' last update, and the versions that it changed. Pure."""
+    changes = [
+        (name, before, run)
+        for record in records.values()
+        for name in services
+        if name in record
+        for before, run in pairwise(record[name].runs)
+        if run.update and "@" in before.image
+    ]
+    if not changes:
+        return None
+    began = max(run.update for _, _, run in changes)
+    changes = [it for it in changes if it[2].update == began]
+    return Update(
+        stage=Stage.DONE,
+        began=began,
+        old={name: versions.locked(before.image) for name, before, _ in changes},
+        new={name: versions.locked(run.image) for name, _, run in changes},
+    )
+
+
+def _last_versions(record: ImageRecord, services: Collection[str]) -> dict[str, Locked]:
+    images = {name: it.runs[-1].image for name, it in record.items() if it.runs}
+    return {key: versions.locked(it) for key, it in images.items() if key in services and "@" in it}

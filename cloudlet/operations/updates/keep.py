@@ -1,0 +1,70 @@
+"""`update --keep`: writes the versions that the lab has installed into the lock file."""
+
+from dataclasses import replace
+
+from cloudlet.operations import recorded
+from cloudlet.operations.configuration import lock
+from cloudlet.operations.errors import OperationError
+from components.images import lock_file
+from components.images.update_record import Stage, Versions
+from components.project.hints import hint
+from components.volumes import image_records
+from components.volumes.image_history import is_same_image
+from components.volumes.version_check import Downgrade
+
+from . import installed, services, versions
+from .running_lab import RunningLab
+
+
+def keep(app: RunningLab) -> None:
+    """Also ends an update whose new version has started, without a trial.
+
+    Raises:
+        OperationError, PhoneError: an update is copying data, or the stack does not start.
+    """
+    lab, own = app.lab, app.own_lock()
+    pending = own.update
+    if pending and pending.holds_services:
+        raise OperationError(lock_file.unfinished(app.stack, pending))
+    kept = _missing_in_files(app)
+    if not kept and not pending:
+        app.say(f"{app.stack} has no version that your files would take back")
+        return
+    if pending and pending.stage is Stage.TRYING:
+        last = replace(pending, stage=Stage.DONE)
+    else:
+        last = installed.forgotten_update(app) or own.last_update
+    kept = {**(pending.versions if pending else {}), **kept}
+    lock.name_in_lab(lab.stack, lab.configured, app.say)
+    app.save(replace(own.with_versions(app.spec, kept), update=None, last_update=last))
+    if not app.up():
+        raise OperationError(f"`up` has failed. Remove the cause, and run `{hint('up')}`")
+    if app.stopped():
+        # `update` has stopped them without Pulumi, so `up` may have seen nothing to do.
+        with app.manager() as manager:
+            services.resume(manager, app.stack, kept)
+    names = ", ".join(sorted({it.name() for it in kept.values()}))
+    app.say(f"{app.stack} keeps {names}. Commit {lock.name_of(lab.stack, lab.configured)}")
+
+
+def _missing_in_files(app: RunningLab) -> Versions:
+    """The versions that somebody has set by hand, and those that the files would take back."""
+    wanted, state = installed.in_files(app), recorded.read(app.lab.stack).versions
+    with app.manager() as manager:
+        deployed = image_records.view_of(manager).deployed
+    images = {
+        it.service: it.image
+        for it in deployed
+        if it.image and it.service in wanted and it.service in state
+        if not is_same_image(it.image, state[it.service].reference())
+    }
+    for finding in installed.check(app, wanted).findings:
+        if isinstance(finding, Downgrade):
+            images[finding.service] = finding.later[-1].image
+    known = [*state.values()]
+    return {
+        name: versions.locked(image, known)
+        if "@" in image
+        else versions.resolved(image, app.lab.configured, known)
+        for name, image in images.items()
+    }

@@ -1,0 +1,28 @@
+"""What a preview can say about a service's data, from the state alone. Pure.
+
+`up` runs the same check with the phones' records, and so knows more.
+"""
+
+from collections.abc import Iterator
+
+from components.services.docker_spec import Spec
+from components.volumes import version_messages, writers
+from components.volumes.version_check import Abandoned, Downgrade, Planned, Volume, check
+
+
+def for_change(old: Spec, new: Spec, image: str) -> Iterator[str]:
+    """``image`` is the new spec's name and tag, which a preview knows before the digest."""
+    deployed = writers.deployed([old])
+    mounts = writers.written_volumes(new["TaskTemplate"]["ContainerSpec"])
+    for service in deployed:
+        # The service may also have data in a database, or in a folder of the phone.
+        other = {writers.OTHER_DATA + service.stack: ""}
+        planned = Planned(service=service.service, image=image, mounts=mounts | other)
+        findings = check([planned], deployed, dict.fromkeys(service.mounts, Volume())).findings
+        for line in version_messages.describe([it for it in findings if isinstance(it, Downgrade)]):
+            yield f"warning: {line}"
+        for it in (it for it in findings if isinstance(it, Abandoned)):
+            yield (
+                f"warning: {it.service} leaves its data in {it.old}, and starts empty if "
+                f"{it.volume} is new. {version_messages.keep_volume(it)}"
+            )

@@ -1,0 +1,93 @@
+"""The findings of the version check in words, with the next steps. Pure."""
+
+from collections.abc import Iterator, Sequence
+
+from components.project.hints import hint
+
+from .image_history import Origin
+from .version_check import Abandoned, Downgrade, Finding, Unverified
+from .writers import OTHER_DATA
+
+_SHORT_DIGEST = len("sha256:") + 12
+_INSTALLED = {
+    Origin.FILES: "",
+    Origin.UPDATE: ", which `update` installed,",
+    Origin.MANUAL: ", which was installed without `up` (in Portainer, for example),",
+    Origin.UNKNOWN: "",
+}
+
+
+def describe(findings: Sequence[Finding]) -> list[str]:
+    """A line for each finding. A downgrade has one line for all its volumes."""
+    lines: list[str] = []
+    for it in findings:
+        match it:
+            case Downgrade():
+                same = (one for one in findings if one.service == it.service)
+                lines.append(_downgrade([one for one in same if isinstance(one, Downgrade)]))
+            case Abandoned():
+                lines.append(
+                    f"{it.service} leaves its data in {it.old}, and starts on the empty volume "
+                    f"{it.volume}. {keep_volume(it)}"
+                )
+            case Unverified():
+                lines.append(
+                    f"{it.service}: no phone serves {it.volume} now, so cloudlet cannot check "
+                    f"whether {it.image.partition('@')[0]} is older than its data"
+                )
+    return [*dict.fromkeys(lines)]
+
+
+def refusal(stack: str, findings: Sequence[Finding]) -> str:
+    """The error for a stack that must not be deployed."""
+    return "\n".join([*describe(findings), *_next_steps(stack, findings)])
+
+
+def keep_volume(finding: Abandoned) -> str:
+    """How a service keeps the data of a volume or folder that was renamed."""
+    return (
+        f"To keep the data, take the edit back, or mount a volume with `name: {finding.old}` at "
+        f"{finding.target}"
+    )
+
+
+def contrast(one: str, other: str) -> list[str]:
+    """Both images, with the start of their digests only if their tags are equal."""
+    parts = [it.partition("@") for it in (one, other)]
+    if parts[0][0] != parts[1][0]:
+        return [name for name, _, _ in parts]
+    return [f"{name}{at}{digest[:_SHORT_DIGEST]}" for name, at, digest in parts]
+
+
+def _downgrade(findings: Sequence[Downgrade]) -> str:
+    worst = max(findings, key=lambda it: it.blocks)
+    last = worst.later[-1]
+    newer, older = contrast(last.image, worst.image)
+    volumes = [it.volume for it in findings if not it.volume.startswith(OTHER_DATA)]
+    data = f"the data in {', '.join(volumes)}" if volumes else "the stack's data"
+    return (
+        f"{worst.service}: {newer} → {older} goes back to an older version. "
+        f"{newer}{_INSTALLED[last.origin]} may have migrated {data}"
+    )
+
+
+def _next_steps(stack: str, findings: Sequence[Finding]) -> Iterator[str]:
+    later = [run for it in findings if isinstance(it, Downgrade) for run in it.later]
+    if later:
+        yield f"- To keep the newer version: `{hint('update', app=stack, keep=True)}`"
+    if any(run.update for run in later):
+        undo = hint("update", app=stack, undo=True)
+        yield f"- To go back with the data from before the update: `{undo}`"
+    elif later:
+        restore = hint("restore", file="<file>", volumes=stack, images=True)
+        yield f"- To go back with the data of a backup: `{restore}`"
+    if any(run.origin is Origin.UNKNOWN for run in later):
+        # An older release recorded its updates only there.
+        undo = hint("update", app=stack, undo=True)
+        yield f"- To undo an update with its data: bring its lock file back, and run `{undo}`"
+    if any(isinstance(it, Unverified) for it in findings):
+        yield f"- To see what is wrong with the volume's home: `{hint('status')}`"
+    # Without a refresh, Pulumi does not see a change by hand, and so would not take it back.
+    is_drift = any(run.origin in (Origin.MANUAL, Origin.UNKNOWN) for run in later)
+    force = hint("refresh up", force=stack) if is_drift else hint("up", force=stack)
+    yield f"- To start your files' version on the present data anyway: `{force}`"

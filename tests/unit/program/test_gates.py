@@ -1,0 +1,88 @@
+"""A stack that the version check stops gets no service, and keeps no other stack from its own."""
+
+import asyncio
+from types import SimpleNamespace
+
+import pulumi
+import pytest
+from phone_samples import SETTINGS, phone_args
+from recorder import Recorder, run
+
+from cloudlet.program import resources, switches
+from cloudlet.program.gates import Gates
+from components import compose, pulumi_compat
+from components.images.lock_file import LockFile
+from components.phone import Phone
+from components.services.stack_order import arrange
+from components.swarm import Member, Swarm, SwarmArgs
+from components.volumes.admission import Admission, Policy, Ruling
+
+pytestmark = pytest.mark.integration
+
+STACK = "services: {web: {image: 'web:1'}, db: {image: 'db:1', volumes: ['/srv/data:/data']}}"
+
+
+def ignore_refusal(loop, context):
+    """Each output of a held stack carries the error, and asyncio would log them all at exit."""
+    if not isinstance(context.get("exception"), pulumi.RunError):
+        loop.default_exception_handler(context)
+
+
+def program():
+    asyncio.get_event_loop().set_exception_handler(ignore_refusal)
+    specs = {it: compose.load(STACK, source=it, stack=it, variables={}, read=str) for it in "ab"}
+    lab = SimpleNamespace(
+        stacks=specs, lock=LockFile(), secret_values=frozenset(), contexts={}, registry_auth={}
+    )
+    members = {"one": Member(phone=Phone("one", phone_args("one")), role="manager")}
+    swarm, plan = Swarm("swarm", SwarmArgs(members=members, settings=SETTINGS)), arrange(specs)
+    gates = Gates(lab, plan, swarm)
+    resources.stacks(lab, plan, swarm, swarm.docker_provider, None, None, gates, before={})
+
+
+@pytest.fixture
+def seen(monkeypatch):
+    """The names of the resources in their order, and the policy of each check."""
+    found, register = SimpleNamespace(names=[], policies={}, rulings={}), Recorder.new_resource
+
+    def new_resource(recorder, args):
+        found.names.append(args.name)
+        return register(recorder, args)
+
+    def admit(_self, stack, _planned, policy, _update):
+        found.policies[stack] = policy
+        return found.rulings.get(stack, Ruling())
+
+    monkeypatch.setattr(Recorder, "new_resource", new_resource)
+    monkeypatch.setattr(Admission, "admit", admit)
+    return found
+
+
+@pytest.fixture
+def real(seen, monkeypatch):
+    monkeypatch.setattr(pulumi_compat, "is_mocked", lambda: False)
+    return seen
+
+
+def test_a_program_under_pulumis_mocks_asks_no_phone(seen):
+    run(program)
+    assert not seen.policies
+
+
+def test_the_stack_of_an_update_runs_before_any_other_begins(real, monkeypatch):
+    monkeypatch.setenv(switches.UPDATING, "b")
+    monkeypatch.setenv(switches.FORCE, "a")
+    run(program)
+    assert {"b-web-rollout", "b-db-rollout"} <= {*real.names[: real.names.index("a")]}
+    assert real.policies == {"a": Policy.FORCE, "b": Policy.WARN}
+
+
+@pytest.mark.parametrize(("updating", "deploys_b"), [("", True), ("b", True), ("a", False)])
+def test_a_refused_stack_gets_no_service(real, monkeypatch, updating, deploys_b):
+    monkeypatch.setenv(switches.UPDATING, updating)
+    real.rulings["a"] = Ruling(refusal="it is older")
+    with pytest.raises(pulumi.RunError, match=r"has not deployed a, .*\nit is older"):
+        run(program)
+    assert not {"a-web", "a-db", "a-web-rollout", "a-db-rollout"} & {*real.names}
+    assert any(name.startswith("a-default") for name in real.names)
+    assert ("b-db-rollout" in real.names) is deploys_b

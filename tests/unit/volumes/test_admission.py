@@ -1,0 +1,168 @@
+"""A deployment checks each stack against the phones' records, and writes them before it starts."""
+
+from contextlib import nullcontext
+from dataclasses import replace
+
+import pytest
+
+from components import compose
+from components.images.image_lock import Locked
+from components.images.lock_file import StackLock
+from components.images.update_record import Stage, Update
+from components.placement.pipeline import Ingress, place
+from components.remote.ssh import PhoneError
+from components.services.updating import STOPPED_LABEL
+from components.volumes import admission, image_history, image_records, writers
+from components.volumes.admission import Admission, Policy, Ruling
+from components.volumes.image_records import SwarmView
+from components.volumes.version_check import Volume
+
+OLD, NEW = (Locked(image=f"app:{it}", digest=f"sha256:{it}", platforms=()) for it in "12")
+UPDATE = Update(
+    stage=Stage.DONE, began=7, old={"x_web": OLD}, new={"x_web": NEW}, volumes=["x_data"]
+)
+
+
+def stack(mount):
+    text = f"{{services: {{web: {{image: 'app:1', volumes: ['{mount}']}}}}, volumes: {{data, db}}}}"
+    spec = compose.load(text, source="x.yml", stack="x", variables={}, read=str)
+    return place({"x": spec}, Ingress(routing="mesh", entry_phone="a"))["x"]
+
+
+class Lab:
+    """The manager a, and the worker b with the data. A host is only a name here."""
+
+    def __init__(self):
+        self.disks = {"a": {"x_db": Volume(is_empty=True)}, "b": {"x_data": Volume()}}
+        self.view = SwarmView(homes={"x_data": ["b"], "x_db": ["a"]}, managers=["a"])
+        self.asked = []
+
+    def read(self, host):
+        self.asked.append(host)
+        if host not in self.disks:
+            raise PhoneError("no answer")
+        return dict(self.disks[host])
+
+    def write(self, host, texts):
+        for name, text in texts.items():
+            volume = self.disks[host].get(name, Volume())
+            self.disks[host][name] = replace(volume, record=image_history.parse(text))
+
+    def up(self, version, policy=Policy.WARN, mount="data:/data", **lock):
+        planned = writers.planned(stack(mount), {"x_web": version.reference()}, StackLock(**lock))
+        run = Admission({"a": "a", "b": "b"}, nullcontext, (), {"x_data": ["b"]})
+        return run.admit("x", planned, policy, lock.get("update"))
+
+    def runs(self, version, **labels):
+        mounts = [{"Type": "volume", "Source": "x_data", "Target": "/data"}]
+        spec = {
+            "Name": "x_web",
+            "Labels": {"com.docker.stack.namespace": "x", **labels},
+            "Mode": {"Replicated": {"Replicas": 1}},
+            "TaskTemplate": {"ContainerSpec": {"Image": version.reference(), "Mounts": mounts}},
+        }
+        self.view = replace(self.view, deployed=writers.deployed([spec]))
+
+
+def fail(*_):
+    raise PhoneError("it has failed")
+
+
+@pytest.fixture
+def lab(monkeypatch):
+    made = Lab()
+    monkeypatch.setattr(image_records, "read", made.read)
+    monkeypatch.setattr(image_records, "_write", made.write)
+    for module in (admission, image_records):
+        monkeypatch.setattr(module, "view_of", lambda _: made.view)
+    return made
+
+
+@pytest.mark.parametrize("mount", ["data:/data", "/srv/data:/data"])
+def test_a_reverted_update_stops_with_three_ways_on_until_it_is_forced(lab, mount):
+    assert lab.up(NEW, mount=mount, last_update=UPDATE) == Ruling()
+    for policy in (Policy.WARN, Policy.ASK):
+        first, *ways = lab.up(OLD, policy, mount).refusal.splitlines()
+        assert first.startswith("x_web: app:2 → app:1 goes back to an older version")
+        commands = ["make update APP=x KEEP=1", "make update APP=x UNDO=1", "make up FORCE=x"]
+        assert [way.split("`")[1] for way in ways] == commands
+    assert lab.up(OLD, Policy.FORCE, mount) == Ruling(warnings=[first])
+    assert lab.up(OLD, mount=mount) == Ruling()
+
+
+def test_a_version_that_only_the_lock_file_names_counts_as_updated(lab):
+    lab.up(NEW, images={"app:1": NEW})
+    assert lab.up(OLD).refusal
+
+
+def test_a_lower_tag_is_asked_about_until_it_is_deployed(lab):
+    lab.up(NEW)
+    question = lab.up(OLD, Policy.ASK).question
+    assert "app:2 → app:1" in question
+    assert lab.up(OLD) == Ruling(warnings=[question])
+    assert lab.up(OLD, Policy.ASK) == Ruling()
+
+
+def test_an_image_from_portainer_outlives_the_swarm(lab):
+    lab.up(OLD)
+    lab.runs(NEW)
+    image_records.record_deployed(None, {"b": "b"})
+    lab.view = replace(lab.view, deployed=[])
+    assert "`make refresh up FORCE=x`" in lab.up(OLD).refusal
+
+
+def test_the_data_that_a_service_leaves_is_found_on_a_different_phone_after_down(lab):
+    lab.up(OLD)
+    assert lab.asked == ["b"]
+    lab.view = replace(lab.view, homes={"x_db": ["a"]})
+    assert "`name: x_data` at /data" in lab.up(OLD, Policy.ASK, "db:/data").question
+
+
+def test_a_rollback_starts_the_old_version_only_after_its_data_is_back(lab):
+    lab.up(OLD)
+    copy = dict(lab.disks["b"])
+    lab.up(NEW, update=replace(UPDATE, stage=Stage.TRYING))
+    lab.runs(NEW, **{STOPPED_LABEL: "1"})
+    restarting = replace(UPDATE, stage=Stage.RESTARTING)
+    assert lab.up(OLD, update=restarting).refusal
+    lab.disks["b"] = copy
+    lab.up(NEW, update=replace(UPDATE, stage=Stage.RESTORING))
+    assert lab.up(OLD, update=restarting) == Ruling()
+
+
+def test_a_rollback_is_not_stopped_by_data_that_has_no_copy(lab):
+    lab.up(NEW, last_update=UPDATE)
+    assert lab.up(OLD, update=replace(UPDATE, stage=Stage.RESTARTING, volumes=())) == Ruling()
+
+
+def test_a_home_that_is_down_is_not_asked_and_stops_only_a_new_image(lab):
+    lab.runs(OLD)
+    lab.view = replace(lab.view, down=["b"])
+    assert lab.up(OLD) == Ruling()
+    assert "no phone serves x_data" in lab.up(NEW).refusal
+    assert not lab.asked
+
+
+def test_a_new_image_waits_until_the_home_has_opened_its_store(lab, monkeypatch):
+    closed = lab.disks["b"].pop("x_data")
+    monkeypatch.setattr(admission.time, "sleep", lambda _: lab.disks["b"].update(x_data=closed))
+    assert lab.up(NEW) == Ruling()
+
+
+def test_without_a_manager_the_record_still_counts_and_silence_stops_nothing(lab, monkeypatch):
+    lab.up(NEW, last_update=UPDATE)
+    monkeypatch.setattr(admission, "view_of", fail)
+    assert lab.up(OLD).refusal
+    lab.disks.clear()
+    assert lab.up(NEW) == Ruling()
+
+
+def test_a_full_disk_is_only_a_warning(lab, monkeypatch):
+    monkeypatch.setattr(image_records, "_write", fail)
+    (warning,) = lab.up(OLD).warnings
+    assert "not recorded" in warning
+
+
+@pytest.mark.parametrize("mount", ["data:/data:ro", "/var/run/docker.sock:/docker.sock", "/cache"])
+def test_a_stack_that_writes_no_data_is_not_checked(mount):
+    assert not writers.has_data(stack(mount))
