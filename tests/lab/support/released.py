@@ -30,6 +30,7 @@ FIRST = "a20adcd77eeb90f4b312cba74ff100f3801e6a09"
 SECOND = "8c16d455ff4c453fb25875dd1077a2dd5a0e8da9"
 THIRD = "be03b2a58d0dd0358262142a05bacd964a3f59f2"
 FOURTH = "773a54a28e34db8055f099ce6942f90c135b6e80"
+FIFTH = "8a9e9193dc2a915eb97373369de142f38630ebe4"
 # Both are seen from a checkout, the release's or this one.
 GARDEN = Path("tests/upgrade/garden")
 RECORDED = ROOT / "tests" / "upgrade" / "recorded"

@@ -12,7 +12,8 @@ import yaml
 
 from cloudlet.simulator.topology import SimulatedLab
 from load_test.owner.releases import publish
-from tests.lab.support.harness import NAME, ROOT, http, wait_for
+from tests.lab.support import harness
+from tests.lab.support.harness import NAME, http, wait_for
 
 PORT = 8888
 ROWS = ["1:ada", "1:bob"]
@@ -146,7 +147,7 @@ def update_until(lab, text):
     """Kills an update with -9, and all that it has started, when it has printed ``text``."""
     with subprocess.Popen(
         lab.command("update", "notes", "--yes"),
-        cwd=ROOT,
+        cwd=harness.ROOT,
         env=lab.environment,
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
