@@ -100,7 +100,8 @@ def _services(seen: HealthReport) -> Iterator[Problem]:
         updating = {problem.subject for problem in unfinished(seen.lab.configured)}
         for problem in service_problems.of_services(seen.running, seen.recorded, failures):
             stack = seen.recorded.stacks.get(problem.subject)
-            if problem.kind != "service-scaled-down" or stack not in updating:
+            is_by_update = problem.kind in ("service-scaled-down", "service-image-changed")
+            if not is_by_update or stack not in updating:
                 yield problem
         yield from task_reports.unhealthy_services(seen.answered)
 

@@ -7,6 +7,8 @@ from cloudlet.operations.problems import Problem
 from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.services.running import SwarmService, SwarmSnapshot
 from components.project.hints import hint
+from components.volumes.image_history import is_same_image
+from components.volumes.version_messages import contrast
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -33,6 +35,8 @@ def of_services(
         own.sort(key=lambda failure: failure.at)
         if found := _fault(service, running, recorded.replicas.get(service.name, 0), own):
             yield Problem(kind=found[0], subject=service.name, message=f"{service.name} {found[1]}")
+        elif text := _changed_image(service, running, recorded):
+            yield Problem(kind="service-image-changed", subject=service.name, message=text)
 
 
 def missing(running: SwarmSnapshot, recorded: RecordedState) -> list[str]:
@@ -61,6 +65,21 @@ def keeps_restarting(failures: Sequence[TaskFailure], tasks: int) -> bool:
         return False
     pause = min(failures[last].at - failures[last - tasks].at for last in (-1, -2))
     return failures[-1].ago <= 2 * pause
+
+
+def _changed_image(service: SwarmService, running: SwarmSnapshot, recorded: RecordedState) -> str:
+    if service.name not in recorded.versions:
+        return ""
+    sent = recorded.versions[service.name].reference()
+    images = [task.image for task in running.of(service.name) if task.image]
+    if not images or any(is_same_image(image, sent) for image in images):
+        return ""
+    runs, deployed = contrast(images[0], sent)
+    return (
+        f"{service.name} runs {runs}, but the last `up` gave it {deployed}; "
+        f"`{hint('update', app=service.stack, keep=True)}` keeps it. `{hint('refresh up')}` "
+        "changes it back, unless that version is older than the stack's data"
+    )
 
 
 def _fault(

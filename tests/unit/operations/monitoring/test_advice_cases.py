@@ -7,6 +7,7 @@ ROOT = Path(__file__).parents[4]
 # Kinds that `advice.follow` does not get, with the lab test that follows their advice.
 ELSEWHERE = {
     "disk-full": "phones/space/test_hogs.py",
+    "service-image-changed": "stacks/old_versions/test_old_versions.py",
     "standby-late": "failover/standby_costs/test_idle_and_full.py",
     "store-full": "failover/standby_costs/test_idle_and_full.py",
     "update-unfinished": "stacks/update_faults/test_interrupted_updates.py",

@@ -1,0 +1,176 @@
+"""No route starts an old version on migrated data unasked, and the advice of each stop works.
+
+The tests are one story: each begins with the version and the rows that the last one has left.
+"""
+
+import json
+import re
+import shutil
+import subprocess
+import sys
+
+import pytest
+
+from tests.lab.support import sqlite_app as app
+from tests.lab.support import terminal, versioned_app
+from tests.lab.support.daily_stack import problems
+from tests.lab.support.harness import ROOT, wait_for
+from tests.lab.support.versioned_app import lock_file, refusals, stage, update
+
+pytestmark = [pytest.mark.slow, pytest.mark.phones(1)]
+
+PHONE = "phone-1"
+IMAGE = versioned_app.new_repository()
+# `cloudlet`, except that `up` does not start the phones of the lab dev.
+CLOUDLET = """
+import runpy
+from cloudlet import first_up, lifecycle
+lifecycle.simulator.up = first_up.install = lambda *_: True
+runpy.run_module("cloudlet", run_name="__main__")
+"""
+
+
+def write(lab, tag, source="data", **others):
+    stacks = {"notes": app.write_stack(lab, f"{IMAGE}:{tag}", source=source)}
+    for name, service in others.items():
+        file = lab.folder / f"{name}.yml"
+        file.write_text(json.dumps({"services": {"web": service}}))
+        stacks[name] = {"file": str(file)}
+    lab.configure(stacks=stacks, lock=str(lock_file(lab)))
+
+
+def command(lab, *words):
+    file = f"PULUMI_OPTION_CONFIG_FILE={lab.config}"
+    return ["env", "STACK=dev", file, sys.executable, "-c", CLOUDLET, *words]
+
+
+def stopped(done, newer, older):
+    """The output of a command that has refused the downgrade."""
+    print(done.output)
+    assert done.status
+    assert done.output.count(f"notes_web: {IMAGE}:{newer} → {IMAGE}:{older}") == 1
+    assert "may have migrated the data in notes_data" in done.output
+    assert "hook" not in done.output
+    assert "Traceback" not in done.output
+    return done.output
+
+
+def follow(lab, output, purpose):
+    """Runs the command that the message names for this purpose."""
+    line = re.search(f"{purpose}[^`]*`make (.*?)`", output)[1]
+    options = {"APP=": "", "KEEP=1": "--keep", "UNDO=1": "--undo", "FORCE=": "--force="}
+    for variable, option in options.items():
+        line = line.replace(variable, option)
+    words = command(lab, *line.split(), "--yes")
+    subprocess.run(words, cwd=ROOT, env=lab.environment, timeout=lab.seconds, check=True)
+
+
+def assert_serves(lab, version, rows):
+    assert (app.rows(), app.version(), refusals(lab)) == (rows, version, [])
+
+
+@pytest.fixture(scope="module")
+def notes(lab, tmp_path_factory):
+    app.provide(tmp_path_factory.mktemp("image"))
+    app.release(IMAGE, "1.0", 1)
+    write(lab, "1.0")
+    lab.up().ok()
+    app.rows("ada")
+    app.release(IMAGE, "1.1", 2)
+    update(lab, "notes", "--yes", "--seconds=1").ok()
+    app.rows("bob")
+    return lab
+
+
+def test_an_empty_lock_file_stops_only_this_stack_and_keep_restarts_nothing(notes):
+    (task,) = notes.tasks()
+    lock_file(notes).write_text("")
+    write(
+        notes, "1.0", other={"image": f"{IMAGE}:1.0", "entrypoint": ["sleep", "1d"], "init": True}
+    )
+    assert f"{IMAGE}:1.1 → {IMAGE}:1.0 goes back" in notes.pulumi("preview").ok().output
+    output = stopped(notes.up(), "1.1", "1.0")
+    assert len(notes.tasks()) == 2
+    stopped(update(notes, "notes", "--yes"), "1.1", "1.0")
+    write(notes, "1.0")
+    follow(notes, output, "To keep")
+    assert notes.tasks() == [task]
+    assert_serves(notes, "1.1", ["ada", "bob"])
+
+
+def test_after_git_revert_of_a_second_update_undo_takes_back_just_that_one(notes):
+    committed = lock_file(notes).read_text()
+    app.release(IMAGE, "1.2", 3)
+    update(notes, "notes", "--yes", "--seconds=1").ok()
+    app.rows("set-aside")
+    lock_file(notes).write_text(committed)
+    follow(notes, stopped(notes.up(), "1.2", "1.1"), "To go back")
+    assert_serves(notes, "1.1", ["ada", "bob"])
+
+
+def test_a_second_computer_without_state_and_lock_file_can_keep_the_update(notes):
+    tasks = notes.tasks()
+    shutil.rmtree(notes.folder / "state" / ".pulumi")
+    lock_file(notes).unlink()
+    follow(notes, stopped(notes.up(), "1.1", "1.0"), "To keep")
+    assert notes.tasks() == tasks
+    assert_serves(notes, "1.1", ["ada", "bob"])
+
+
+def test_a_resumed_update_asks_before_a_rollback_and_ignores_a_different_stack(notes):
+    with versioned_app.update_until(notes, "watching notes"):
+        pass
+    app.rows("eve")
+    broken = {"entrypoint": ["false"], "deploy": {"restart_policy": {"condition": "none"}}}
+    app.write_stack(notes, f"{IMAGE}:1.0", **broken)
+    asked = update(notes, "notes", "--seconds=1")
+    assert (asked.status, stage(notes)) == (1, "trying")
+    assert "All writes since then are set aside" in asked.output
+
+    write(notes, "1.0", absent={"image": f"{IMAGE}:no-such-tag"})
+    done = update(notes, "notes", "--seconds=1").ok()
+    assert "`up` has failed, but notes is deployed" in done.output
+    assert stage(notes) is None
+    assert_serves(notes, "1.2", ["ada", "bob", "eve"])
+
+
+def test_a_renamed_volume_is_in_the_plan_and_up_asks_at_a_terminal(notes):
+    write(notes, "1.0", source="db")
+    assert "leaves its data in notes_data" in notes.pulumi("preview").ok().output
+    assert "has left notes_data since" in update(notes, "notes", "--undo", "--yes").output
+    with terminal.running(command(notes, "up"), notes.environment, status=1) as screen:
+        screen.until("starts on the empty volume notes_db")
+        screen.answer("Type yes", "no")
+    print(screen.screen)
+    assert_serves(notes, "1.2", ["ada", "bob", "eve"])
+
+    warned = notes.up().ok().output
+    assert app.rows() == []
+    file = notes.folder / "notes" / "compose.yml"
+    named = {"db": {"name": re.search("`name: (.*?)`", warned)[1]}}
+    file.write_text(json.dumps(json.loads(file.read_text()) | {"volumes": named}))
+    assert "leaves its data" not in notes.up().ok().output
+    assert_serves(notes, "1.2", ["ada", "bob", "eve"])
+
+
+def install_by_hand(lab, tag, schema):
+    image = app.release(IMAGE, tag, schema)
+    lab.on(PHONE, f"docker service update -d --no-resolve-image --image {image} notes_web")
+    assert wait_for(lambda: app.version() == tag, 90)
+
+
+def test_refresh_up_takes_an_image_from_portainer_back_only_by_force(notes):
+    install_by_hand(notes, "1.3", 3)
+    assert f"runs {IMAGE}:1.3" in problems(notes)["service-image-changed", "notes_web"]
+    output = stopped(notes.pulumi("up", "--refresh", "--yes", "--skip-preview"), "1.3", "1.2")
+    assert_serves(notes, "1.3", ["ada", "bob", "eve"])
+    follow(notes, output, "To start")
+    assert_serves(notes, "1.2", ["ada", "bob", "eve"])
+
+
+def test_an_image_from_portainer_is_still_known_after_down(notes):
+    install_by_hand(notes, "1.4", 4)
+    notes.destroy().ok()
+    follow(notes, stopped(notes.up(), "1.4", "1.2"), "To keep")
+    assert_serves(notes, "1.4", ["ada", "bob", "eve"])
+    assert ("service-image-changed", "notes_web") not in problems(notes)
