@@ -24,6 +24,8 @@ PLAIN = "cloudlet.plain"
 NEW = "cloudlet.new"
 PART = "cloudlet.part.copy"
 WAITS = "cloudlet.waits"
+# Which images have run on the files. It goes wherever they go.
+IMAGES = "cloudlet.images"
 # Only in the store, so an open volume shows it. It has the store's path.
 PROTECTED = "cloudlet.protected"
 _SEAL = "sealed by cloudlet's failover"
@@ -87,7 +89,7 @@ class DockerVolumes:
         elif (own / PLAIN).is_dir():
             self._stop_users([volume])
             self._set_aside(own / PLAIN, volume)
-        self._remove(own / PLAIN, own / GENERATION)
+        self._remove(own / PLAIN, own / GENERATION, own / IMAGES)
         # A snapshot may come from the middle of a restore.
         _finish_swap(stored)
 
@@ -111,6 +113,7 @@ class DockerVolumes:
         (new / PROTECTED).write_text(f"{self._store.path}\n")
         if generation := read_line(own / GENERATION):
             (new / GENERATION).write_text(f"{generation}\n")
+        _carry_images(own, new)
         self._rename_durably(new, self._live / volume)
 
     @in_thread
@@ -119,6 +122,7 @@ class DockerVolumes:
         if stored.is_dir():
             self._seal(volume)
             self._copy(stored / DATA, own / NEW)
+            _carry_images(stored, own)
             replace_text(own / GENERATION, str(self._store.generations(LIVE)[volume] + 1))
             self._remove(self._live / ".old")
             self._rename_durably(stored, self._live / ".old")
@@ -141,6 +145,7 @@ class DockerVolumes:
         while (aside := self._root / _name_for_old_data(volume)).exists():
             time.sleep(1)
         self._create(aside.name)
+        _carry_images(files.parent, aside)
         self._rename_durably(copy / DATA, aside / DATA)
         copy.rmdir()
 
@@ -234,6 +239,11 @@ class DockerVolumes:
 def _users(volumes: Sequence[str]) -> list[str]:
     running = docker.request("GET", "/containers/json", filters={"volume": volumes})
     return [container["Id"] for container in running]
+
+
+def _carry_images(source: Path, target: Path) -> None:
+    if record := read_line(source / IMAGES):
+        replace_text(target / IMAGES, record)
 
 
 def _finish_swap(volume: Path) -> None:

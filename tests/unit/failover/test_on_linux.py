@@ -166,6 +166,32 @@ def test_a_volume_that_docker_has_removed_leaves_the_store(store, tmp_path, monk
 
 
 @pytest.mark.integration
+def test_the_record_of_images_goes_with_the_files(store, program, tmp_path, monkeypatch):
+    def request(_method, path, body=None, **_):
+        if path == "/volumes/create":
+            (tmp_path / body["Name"]).mkdir(exist_ok=True)
+        return []
+
+    def records():
+        return {it.parent: it.read_text().strip() for it in tmp_path.rglob(volumes.IMAGES)}
+
+    monkeypatch.setattr(docker, "request", request)
+    monkeypatch.setattr(volumes, "START_SECONDS", 0)
+    program("sync", "")
+    plain, stored = tmp_path / "s_data", tmp_path / "store/live/s_data"
+    stored.parent.mkdir(parents=True)
+    write(plain, **{"_data/rows": "", volumes.IMAGES: "first"})
+    own = volumes.DockerVolumes(settings(), tmp_path, store(8))
+    run(own.seal("s_data"))
+    assert records() == {stored: "first"}
+    write(stored, **{volumes.IMAGES: "second"})
+    run(own.set_aside("live", "s_data"))
+    run(own.unseal("s_data"))
+    (aside,) = tmp_path.glob("s_data.moved-*")
+    assert records()[aside] == records()[plain] == "second"
+
+
+@pytest.mark.integration
 def test_only_a_program_that_works_counts_as_progress():
     for words, progresses in (
         (["sleep", "30"], False),
