@@ -84,8 +84,8 @@ class Run:
         # services/settling.py: services and phones for which the run has waited in vain.
         self.given_up: set[str] = set()
 
-        # members/joining.py: whether a join of this run has begun.
-        self.joins_begun = False
+        # members/joining.py: the joins of this run that have begun, and not succeeded yet.
+        self.open_joins = 0
         self.joins_mutex = Lock()
         # members/leaving.py: one manager comes or goes at a time, so the majority stays.
         self.role_change_lock = Lock()

@@ -53,7 +53,7 @@ def join(
             delete_node(manager, state["NodeID"])
         elif state["LocalNodeState"] != "inactive":
             _leave_old_swarm(host, phone, state, props)
-        _remove_failed_joins(manager)
+        _begin_join(manager)
         tokens = manager.get("/swarm")["JoinTokens"]
         _request_join(
             phone,
@@ -79,6 +79,7 @@ def join(
                 f"({believed.get('Error') or believed['LocalNodeState']}); check that the phone "
                 "reaches ports 2377 and 7946 of the managers, and that the phone's clock is right"
             )
+        _end_join(manager)
         return node_id
 
 
@@ -88,18 +89,30 @@ def _is_still_joining(state: dict[str, Any]) -> bool:
     return state["LocalNodeState"] == "pending" and [other["NodeID"] for other in known] == [""]
 
 
+def _begin_join(manager: Engine) -> None:
+    with current_run().joins_mutex:
+        _remove_failed_joins(manager)
+        current_run().open_joins += 1
+
+
+def _end_join(manager: Engine) -> None:
+    """Only after a success, because a join that has timed out may go on in the background."""
+    with current_run().joins_mutex:
+        current_run().open_joins -= 1
+        # The phone is a member, also if the managers elect a leader just now.
+        with suppress(PhoneError):
+            _remove_failed_joins(manager)
+
+
 def _remove_failed_joins(manager: Engine) -> None:
-    """A manager whose join fails forgets its node. A join in progress has just such a node, so this
-    acts only before the run's first join."""
-    run = current_run()
-    with run.joins_mutex:
-        if run.joins_begun:
-            return
-        for node_id, node in nodes_by_id(manager).items():
-            if not has_joined(node):
-                delete_node(manager, node_id)
-                echo(f"removed the entry {node_id} of a failed join from the managers' list")
-        run.joins_begun = True
+    """A phone whose attempt to join fails may forget its node. A join in progress has just such a
+    node, so this acts only while the run has none."""
+    if current_run().open_joins:
+        return
+    for node_id, node in nodes_by_id(manager).items():
+        if not has_joined(node):
+            delete_node(manager, node_id)
+            echo(f"removed the entry {node_id} of a failed join from the managers' list")
 
 
 def _request_join(phone: Engine, request: dict[str, Any]) -> None:

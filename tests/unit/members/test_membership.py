@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from typing import Any
+from unittest.mock import Mock
 
 import fake_swarm
 import pytest
@@ -67,15 +68,35 @@ def test_a_join_that_hangs_starts_again_and_leaves_no_node_behind(swarm: Swarm, 
     assert "hangs" not in swarm.nodes
 
 
-def test_the_node_of_a_failed_join_goes_but_not_that_of_a_join_in_this_run(swarm: Swarm) -> None:
-    nameless = Node(hostname="", role="manager", votes=False, swarm="")
-    swarm.nodes["failed"] = nameless
-    made = PROVIDER.create(props("w2"))
+NAMELESS = {"hostname": "", "role": "manager", "votes": False, "swarm": ""}
+
+
+def test_the_node_of_a_failed_join_goes_but_not_that_of_a_join_in_this_run(
+    swarm: Swarm, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    swarm.nodes["failed"] = Node(**NAMELESS)
+    with monkeypatch.context() as patch:
+        patch.setattr(joining, "_request_join", Mock(side_effect=PhoneError("no answer")))
+        with pytest.raises(PhoneError):
+            PROVIDER.create(props("w2"))
     assert "failed" not in swarm.nodes
-    del swarm.nodes[made.id]
-    swarm.nodes["joining"] = nameless
+    swarm.nodes["joining"] = Node(**NAMELESS)
     PROVIDER.create(props("w2"))
     assert "joining" in swarm.nodes
+
+
+def test_a_join_that_needs_two_attempts_leaves_one_node(
+    swarm: Swarm, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    request = joining._request_join
+
+    def with_a_failed_attempt(*arguments):
+        swarm.nodes["failed"] = Node(**NAMELESS)
+        request(*arguments)
+
+    monkeypatch.setattr(joining, "_request_join", with_a_failed_attempt)
+    assert PROVIDER.create(props("w2")).id in swarm.nodes
+    assert "failed" not in swarm.nodes
 
 
 def test_a_member_that_has_just_rebooted_does_not_join_again(swarm: Swarm) -> None:
