@@ -282,12 +282,6 @@ def _backup(written: Document) -> Iterator[ConfigProblem]:
         yield ConfigProblem(
             path=("backup", "to"), text="has phones and addresses; write only phones or addresses"
         )
-    if len(phones) == 1 and places in ([], phones):
-        yield ConfigProblem(
-            path=("backup", "to"),
-            text="must be an address such as sftp://user@host/folder, because the lab has no other "
-            "phone for the copies",
-        )
 
 
 def _secrets(written: Document, encrypted: Collection[str] | None) -> Iterator[ConfigProblem]:

@@ -250,10 +250,7 @@ def _warnings(written: Configuration, managers: Sequence[PhoneConfig]) -> tuple[
             f"engine.registryMirror: to a phone, {mirror} is the phone itself; write the mirror's "
             "address on the phones' network"
         )
-    if missing := _bucket_login(written):
-        warnings.append(
-            f"backup.to: the bucket needs a login; write {' and '.join(missing)} under secrets"
-        )
+    warnings += _backup_warnings(written)
     unused = {
         ("wifiPassword", "wifi"): written.wifi_password and not written.wifi,
         ("backupPassword", "backup"): written.backup_password and not written.backup,
@@ -267,6 +264,18 @@ def _warnings(written: Configuration, managers: Sequence[PhoneConfig]) -> tuple[
         if is_unused
     ]
     return tuple(warnings)
+
+
+def _backup_warnings(written: Configuration) -> list[str]:
+    if missing := _bucket_login(written):
+        return [f"backup.to: the bucket needs a login; write {' and '.join(missing)} under secrets"]
+    # No error, because the last phone of a lab needs these settings to restore a lost one's data.
+    if written.backup and len(written.phones) == 1 and {*written.backup.to} <= {*written.phones}:
+        return [
+            "backup.to: the lab has no second phone, so it makes no new copies; add a phone, or "
+            "write an address such as sftp://user@host/folder"
+        ]
+    return []
 
 
 def _bucket_login(written: Configuration) -> list[str]:

@@ -173,8 +173,7 @@ class Agent:
             view = parse_view(answer)
             await self.node.learn(view.record)
             machine.on_view(view, self._now())
-            if machine.role is Role.HOME and view.record.epoch < machine.record.epoch:
-                # A swarm from a backup has an older record.
+            if machine.should_republish(view.record, self._now()):
                 await self._call(manager, f"propose {machine.record.text}")
             return True
         self._manager = self._settings.phone

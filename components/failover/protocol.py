@@ -210,6 +210,13 @@ class StateMachine:
         """Whether Swarm could start the services on the phone."""
         return self.nodes.get(phone) == ACTIVE and phone in self.fitting
 
+    def should_republish(self, agreed: Record, now: float) -> bool:
+        """Whether the home should give the swarm its record, as to a swarm from a backup. A swarm
+        without any record cannot know of a takeover, so there the home also needs its lease."""
+        if self.role is not Role.HOME or agreed.epoch >= self.record.epoch:
+            return False
+        return bool(agreed.epoch) or self.may_serve(now)
+
     def proposal(self, now: float, *, has_snapshot: bool) -> Record | None:
         """The next record that this phone wants; mostly none. A phone that is not the home must
         :meth:`resign` before it proposes."""
@@ -220,7 +227,7 @@ class StateMachine:
             if self.may_take_over(now, has_snapshot=has_snapshot):
                 return Record(epoch + 1, self.phone, NOBODY, home)
             return None
-        if standby == OFF:
+        if standby == OFF or not self._swarm_has_record:
             return None
         if self.has_resigned:
             return Record(epoch + 1, standby, self.phone, NOBODY)

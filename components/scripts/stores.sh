@@ -54,8 +54,8 @@ set_aside() {
 	# The volume appears only when its files are complete.
 	name=$(name_for_old_data "$DOCKER" "$1")
 	docker volume create --label "com.docker.stack.namespace=$STACK" "$name" >/dev/null || return
-	if [ -e "${2%/*}/cloudlet.images" ]; then
-		cp "${2%/*}/cloudlet.images" "$DOCKER/$name/" || return
+	if [ -e "${2%/*}/$IMAGES" ]; then
+		cp "${2%/*}/$IMAGES" "$DOCKER/$name/" || return
 	fi
 	rmdir "$DOCKER/$name/_data" || return
 	mv "$copy" "$DOCKER/$name/_data" || return

@@ -97,6 +97,7 @@ def assess(
     service: Mapping[str, Any],
     tasks: Sequence[Mapping[str, Any]],
     down: Collection[str] = (),
+    absent: Collection[str] = (),
 ) -> Progress:
     """The progress of a service's tasks.
 
@@ -106,7 +107,11 @@ def assess(
             passed its health check.
         down: ids of nodes that do not answer. If a phone dies during the update of a global
             service, Swarm waits for its task until the phone is back.
+        absent: ids of the nodes of failed joins. A global service gets a task for each, which no
+            phone will ever run.
     """
+    waits_in_vain = _waits_only_for({*down, *absent}, tasks)
+    service, tasks = _without_nodes(service, tasks, absent)
     template = service["Spec"]["TaskTemplate"]
     job = bool(_JOBS & service["Spec"]["Mode"].keys())
     if job:
@@ -128,7 +133,7 @@ def assess(
     if state == "paused" and ended == desired:
         # Swarm pauses an update if its tasks end early, even if they should end.
         state = "completed"
-    forlorn = state == "updating" and _waits_only_for(down, tasks)
+    forlorn = state == "updating" and waits_in_vain
     is_stopping = any(
         task["DesiredState"] in ("shutdown", "remove") and task["Status"]["State"] == "running"
         for task in tasks
@@ -165,6 +170,18 @@ def assess(
         ),
         stop_message=_stop_message(state, update.get("Message", "")),
     )
+
+
+def _without_nodes(
+    service: Mapping[str, Any], tasks: Sequence[Mapping[str, Any]], nodes: Collection[str]
+) -> tuple[Mapping[str, Any], Sequence[Mapping[str, Any]]]:
+    """Docker's answers as if the swarm did not list these ``nodes``."""
+    dropped = [task for task in tasks if task.get("NodeID") in nodes]
+    if dropped and "Global" in service["Spec"]["Mode"]:
+        counts = service["ServiceStatus"]
+        desired = counts["DesiredTasks"] - sum(it["DesiredState"] == "running" for it in dropped)
+        service = {**service, "ServiceStatus": {**counts, "DesiredTasks": desired}}
+    return service, [task for task in tasks if task not in dropped]
 
 
 def has_started(service: Mapping[str, Any], tasks: Sequence[Mapping[str, Any]]) -> bool:

@@ -14,7 +14,14 @@ from typing import Any
 
 from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError
-from components.remote.swarm_api import force_update, name_of, nodes_by_id, update_spec, wait_until
+from components.remote.swarm_api import (
+    force_update,
+    has_joined,
+    name_of,
+    nodes_by_id,
+    update_spec,
+    wait_until,
+)
 
 from .activity import Work, busy, idle_seconds
 from .convergence import Progress, assess, first_start_seconds, retry_hint
@@ -70,22 +77,29 @@ ROLLBACK_SECONDS = 120.0
 _OLD_VERSION_LOOKS = round(STEADY_AFTER_FAILURE_SECONDS / LOOK_SECONDS)
 _UNDER_WAY = ("updating", "paused")
 _UNDONE = ("rollback_completed", "rollback_paused")
+# The scheduler's words for a node that is not ready.
+_UNAVAILABLE = "not available"
 
 
 class ServiceFailedError(PhoneError):
     """The verdict is against the service. Other errors say only that the lab did not answer."""
 
 
-def progress_of(manager: Engine, name: str) -> Progress:
-    """The present state of the service."""
+def progress_of(manager: Engine, name: str, *, ignores_update: bool = False) -> Progress:
+    """The present state of the service. With ``ignores_update``, only the tasks of its present spec
+    count, whatever Swarm says of the last update."""
     service = _with_task_counts(manager, name)
+    if ignores_update:
+        service = service | {"UpdateStatus": None}
     tasks = manager.get("/tasks", filters={"service": [name]})
     progress = assess(service, tasks)
-    if progress.updating and progress.running == progress.desired:
-        nodes = nodes_by_id(manager).items()
-        down = {key for key, node in nodes if node["Status"]["State"] == "down"}
-        progress = assess(service, tasks, down)
-    return progress
+    is_held_up = progress.updating and progress.running == progress.desired
+    if not is_held_up and _UNAVAILABLE not in progress.waiting:
+        return progress
+    nodes = nodes_by_id(manager).items()
+    down = {key for key, node in nodes if node["Status"]["State"] == "down"}
+    absent = {key for key, node in nodes if not has_joined(node)}
+    return assess(service, tasks, down, absent)
 
 
 def _with_task_counts(manager: Engine, name: str) -> dict[str, Any]:
@@ -100,6 +114,7 @@ def wait_converged(
     *,
     until_done: bool = False,
     may_end: bool = False,
+    ignores_earlier_update: bool = False,
     echo: Callable[[str], None] = lambda _: None,
 ) -> None:
     """Returns when all tasks run and are healthy, or have ended well; for a job, when all have
@@ -108,6 +123,8 @@ def wait_converged(
     ``start_seconds`` is the time for a task to become healthy, if it is longer than the health
     check allows. ``until_done``: wait until the tasks have ended, even if the service is not a job.
     ``may_end``: if a task ends well meanwhile, do not let Swarm start it again.
+    ``ignores_earlier_update``: the caller has begun no update. Swarm reports a pause or a rollback
+    until the next one, also when all tasks run again.
 
     Raises:
         ServiceFailedError: the service fails; with Swarm's reason, the last task's error and the
@@ -115,7 +132,7 @@ def wait_converged(
         PhoneError: the manager does not answer.
     """
     with busy() as work:
-        observer = _Observer(manager, name, work)
+        observer = _Observer(manager, name, work, ignores_earlier_update=ignores_earlier_update)
         goal = Goal(
             health_seconds=max(start_seconds, healthy_after(observer.service)),
             monitor_seconds=first_start_seconds(observer.service),
@@ -149,9 +166,9 @@ def _wait(observer: _Observer, goal: Goal, echo: Callable[[str], None]) -> None:
 
 def _about_phones_that_are_down(manager: Engine, progress: Progress) -> str:
     """Swarm only counts the nodes that are "not available"."""
-    if "not available" not in progress.waiting:
+    if _UNAVAILABLE not in progress.waiting:
         return ""
-    nodes = nodes_by_id(manager).values()
+    nodes = filter(has_joined, nodes_by_id(manager).values())
     return "".join(
         f"\n{phone} is down; if the service needs this phone, switch it on"
         for phone in sorted(name_of(node) for node in nodes if node["Status"]["State"] != "ready")
@@ -161,18 +178,22 @@ def _about_phones_that_are_down(manager: Engine, progress: Progress) -> str:
 class _Observer:
     """Asks Docker all that the verdict on one service needs."""
 
-    def __init__(self, manager: Engine, name: str, work: Work) -> None:
+    def __init__(
+        self, manager: Engine, name: str, work: Work, *, ignores_earlier_update: bool
+    ) -> None:
         self._begun = time.monotonic()
         self.manager = manager
         self.name = name
         self.service = manager.get(f"/services/{name}")
         self.failures = FailureRecord(manager=manager, name=name)
         self._work = work
+        has_stopped = _update_state(self.service) in ("paused", *_UNDONE)
+        self._ignores_update = ignores_earlier_update and has_stopped
         self._placed: frozenset[tuple[str, str]] = frozenset()
 
     def observe(self, goal: Goal) -> Observation:
         """Looks at the service once, and reports to the run whether it is stuck."""
-        progress = progress_of(self.manager, self.name)
+        progress = progress_of(self.manager, self.name, ignores_update=self._ignores_update)
         self.failures.add(progress)
         if progress.converged and hidden_test(self.service["Spec"]["TaskTemplate"]):
             progress = self.failures.probe(progress)
@@ -361,13 +382,13 @@ def _explain_old_version(manager: Engine, name: str, state: str) -> str:
     Empty if it does run: Swarm pauses a rollback at the first failed task, but starts it again.
     """
     failures = FailureRecord(manager=manager, name=name)
-    progress = _progress_of_present_spec(manager, name)
+    progress = progress_of(manager, name, ignores_update=True)
     failures.add(progress)
     for _ in range(_OLD_VERSION_LOOKS):
         if has_reason(failures.summary()) and not progress.converged:
             break
         time.sleep(LOOK_SECONDS)
-        progress = _progress_of_present_spec(manager, name)
+        progress = progress_of(manager, name, ignores_update=True)
         failures.add(progress)
     if progress.converged:
         return ""
@@ -376,12 +397,6 @@ def _explain_old_version(manager: Engine, name: str, state: str) -> str:
     else:
         message = "the old version does not start either"
     return failures.explain(replace(progress, stop_message=message))
-
-
-def _progress_of_present_spec(manager: Engine, name: str) -> Progress:
-    """As :func:`progress_of`, which after a rollback has the failures of the new version."""
-    service = _with_task_counts(manager, name) | {"UpdateStatus": None}
-    return assess(service, manager.get("/tasks", filters={"service": [name]}))
 
 
 def _can_roll_back(service: dict[str, Any]) -> bool:

@@ -9,6 +9,9 @@ from components.project.spans import format_duration
 from .decision import Outcome, Verdict
 from .locating import Copy, Kind, VolumeScan
 
+# What read_copies.sh says on a phone that makes no copies, and so lacks their password.
+NO_SETTINGS = "has no list of their places"
+
 
 def explain(
     verdict: Verdict,
@@ -100,6 +103,11 @@ def _ways(
     if volume in scan.unreadable and verdict.outcome is Outcome.UNSURE:
         if all(own.fault for own in scan.inventories.values()):
             yield f"`{hint('up')}` starts Docker, and looks for the copies"
+        elif NO_SETTINGS in scan.unreadable[volume]:
+            yield (
+                "write cloudlet:backup and its backupPassword into the lab's file again; "
+                f"`{hint('up')}` then reads the copies"
+            )
         else:
             yield "repair the place of the copies: an SFTP server must accept the phones' keys"
     may_take_over = protected and verdict.outcome is not Outcome.DIVERGED

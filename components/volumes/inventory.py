@@ -18,7 +18,7 @@ from components.remote.engine_api import REQUEST_SECONDS, engine
 from components.remote.ssh import Host, PhoneError, UnreachableError
 
 from . import on_phones
-from .decision import CLOCK_SKEW, Outcome, decide
+from .decision import CLOCK_SKEW, Outcome, Verdict, decide
 from .locating import MOVED, Copy, Inventory, Kind, StoredHomes, VolumeScan
 
 # `status` uses this module, and starts sooner without Pulumi.
@@ -251,10 +251,21 @@ def complete(
     and ``away`` are as in :class:`StoredProps`.
     """
     verdicts = [decide(volume, scan, group) for volume, group in volumes.items()]
-    if contested := [each.volume for each in verdicts if each.needs_ages()]:
-        scan = with_ages(scan, hosts, contested)
-    homeless = [it.volume for it in verdicts if not it.homes and it.outcome is not Outcome.DIVERGED]
-    return _with_scheduled_copies(scan, hosts, homeless, away=away) if copies and homeless else scan
+    scan = with_needed_ages(scan, hosts, verdicts)
+    homeless = [it for it in verdicts if not it.homes and it.outcome is not Outcome.DIVERGED]
+    # A lab that has stopped its copies still has the old ones. They must not block a new volume.
+    wanted = [verdict.volume for verdict in homeless if copies or verdict.needs_user]
+    if not wanted:
+        return scan
+    return _with_scheduled_copies(scan, hosts, wanted, copies=copies, away=away)
+
+
+def with_needed_ages(
+    scan: VolumeScan, hosts: Mapping[str, Host], verdicts: Iterable[Verdict]
+) -> VolumeScan:
+    """The scan with those ages that could change one of the ``verdicts``."""
+    contested = [verdict.volume for verdict in verdicts if verdict.needs_ages()]
+    return with_ages(scan, hosts, contested) if contested else scan
 
 
 def volumes_of(groups: Iterable[VolumeGroup]) -> dict[str, VolumeGroup | None]:
@@ -263,7 +274,7 @@ def volumes_of(groups: Iterable[VolumeGroup]) -> dict[str, VolumeGroup | None]:
 
 
 def _with_scheduled_copies(
-    scan: VolumeScan, hosts: Mapping[str, Host], volumes: Iterable[str], *, away: bool
+    scan: VolumeScan, hosts: Mapping[str, Host], volumes: Iterable[str], *, copies: bool, away: bool
 ) -> VolumeScan:
     def kept_on(phone: str) -> set[str]:
         try:
@@ -271,7 +282,7 @@ def _with_scheduled_copies(
         except UnreachableError:
             raise
         except PhoneError:
-            # Before its first `up` with scheduled copies, a phone has no settings for them.
+            # The other phones may still know the copies.
             return set()
 
     answering = [phone for phone in scan.nodes if phone in scan.inventories]
@@ -282,7 +293,8 @@ def _with_scheduled_copies(
     for volume in volumes:
         keepers = [phone for phone in phones if volume in kept[phone]]
         is_lost = bool(scan.stored.homes.get(volume)) or any(map(scan.is_gone, hosts))
-        if not (keepers or away or (is_lost and len(answering) < len(scan.nodes))):
+        may_miss_keeper = copies and is_lost and len(answering) < len(scan.nodes)
+        if not (keepers or away or may_miss_keeper):
             continue
         if not phones:
             if is_lost:

@@ -153,6 +153,11 @@ class VolumeScan:
             self, inventories={key: filtered(it) for key, it in self.inventories.items()}
         )
 
+    def with_generations(self, claimed: Mapping[str, Generation]) -> Self:
+        """The scan after the homes of these volumes have claimed new generations."""
+        generations = {**self.stored.generations, **claimed}
+        return replace(self, stored=replace(self.stored, generations=generations))
+
     def holders(self, volume: str) -> dict[str, Copy]:
         """By phone, the copy that a service would use there."""
         return {copy.phone: copy for copy in self.copies(volume) if copy.is_writable}

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Collection, Iterable, Mapping
 
+from components.failover.lineage import Generation, begun_at
 from components.failover.record import OFF
 from components.project.hints import hint
 from components.remote.ssh import Host
@@ -55,6 +56,28 @@ def outdated(scan: VolumeScan, stack: str, verdicts: Collection[Verdict]) -> lis
     busy = [phone for phone in homes if scan.own_record(phone, stack)[1:3] == (phone, OFF)]
     busy = [it.phone for it in scan.in_stores(stack) if it.phone in busy and it.kind is Kind.LIVE]
     return [phone for phone in phones_with(scan, stack) if phone not in busy]
+
+
+def outrank_outdated(
+    scan: VolumeScan, hosts: Mapping[str, Host], stack: str, verdicts: Collection[Verdict]
+) -> dict[str, Generation]:
+    """Gives the plain volumes that serve a generation above the record of :func:`outdated` stores,
+    and returns it by volume.
+
+    An old home may write its record into a new swarm until its store is dissolved. Without that
+    store, only the generation shows that the record is older than the volume.
+    """
+    record = scan.record(stack)
+    # The new generation would also outrank what a silent phone has. A new swarm needs every phone.
+    if scan.silent or not record.is_on or not outdated(scan, stack, verdicts):
+        return {}
+    claimed: dict[str, Generation] = {}
+    for verdict in (it for it in verdicts if it.outcome is Outcome.SERVES):
+        last = max(begun_at(scan.generation(verdict.volume)), begun_at(record.epoch))
+        claimed[verdict.volume] = on_phones.next_generation(last)
+        for phone in verdict.homes:
+            on_phones.claim(hosts[phone], verdict.volume, claimed[verdict.volume])
+    return claimed
 
 
 def dissolve_outdated(

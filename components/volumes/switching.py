@@ -36,7 +36,8 @@ def _scan(
     hosts: Mapping[str, Host], volumes: Iterable[str], stored: StoredHomes | None = None
 ) -> VolumeScan:
     """The phones may have changed the home since the start of this run."""
-    return inventory.complete(inventory.scan_hosts(hosts, stored), hosts, dict.fromkeys(volumes))
+    scan = inventory.scan_hosts(hosts, stored)
+    return inventory.with_needed_ages(scan, hosts, [decide(volume, scan) for volume in volumes])
 
 
 def switch_on(
@@ -46,11 +47,11 @@ def switch_on(
     hosts: Mapping[str, Host],
     swarm: SwarmProps,
 ) -> bool:
-    """Returns False if the home does not answer."""
+    """Returns False, and prints why, if a volume cannot serve."""
     scan = _scan(hosts, volumes, stored)
     verdicts = [decide(volume, scan, stack=stack) for volume in volumes]
-    if any(verdict.outcome is not Outcome.SERVES for verdict in verdicts):
-        echo(f"{stack}: its home does not answer, so the next `{hint('up')}` goes on")
+    if blocked := [verdict for verdict in verdicts if verdict.outcome is not Outcome.SERVES]:
+        echo(_why_blocked(stack, max(blocked, key=lambda verdict: verdict.needs_user), scan))
         return False
     hosts = {name: hosts[name] for name in scan.inventories}
     leading = max(verdicts, key=lambda verdict: verdict.record.is_on)
@@ -66,6 +67,8 @@ def switch_on(
             if not has_store:
                 show(f"{stack}: its services stop while {home} copies their data into its store")
             record = Record(_next_epoch(leading, scan, stack, agreed), home)
+        # The phones propose nothing to a swarm without a record.
+        if not is_on or not agreed.epoch:
             in_swarm.write_record(manager, stack, record)
         standby.on(hosts[home], stack, "learn" if is_on else "adopt", *record)
         standby.wait(hosts, stack, lambda now: now.serves(manager))
@@ -76,6 +79,14 @@ def switch_on(
     except PhoneError as error:
         echo(f"warning: {stack} has no standby yet: {error}. The phones retry by themselves")
     return True
+
+
+def _why_blocked(stack: str, verdict: Verdict, scan: VolumeScan) -> str:
+    if verdict.needs_user:
+        return "\n".join(advice.explain(verdict, scan, protected=stack))
+    if verdict.outcome is Outcome.WAITS:
+        return f"{stack}: its home does not answer, so the next `{hint('up')}` goes on"
+    return f"{stack}: no phone has {verdict.volume} yet; run `{hint('refresh up')}`"
 
 
 def _next_epoch(verdict: Verdict, scan: VolumeScan, stack: str, agreed: Record) -> Epoch:

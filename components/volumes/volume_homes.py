@@ -158,10 +158,17 @@ def _assign_homes(
     groups = [VolumeGroup(**each) for each in props["groups"]]
     standby.check_kernels(groups, scan, hosts)
     volumes = inventory.volumes_of(groups)
-    scan = inventory.complete(scan, hosts, volumes, copies=props["copies"], away=props["away"])
+    # The phones forget the places of their copies only at the end of the `up` that stops them.
+    away = props["away"] if props["copies"] else stored.get("away", False)
+    scan = inventory.complete(scan, hosts, volumes, copies=props["copies"], away=away)
     choices = choosing.choose(groups, scan)
+    claimed: dict[str, Generation] = {}
     for stack in sorted({group.stack for group in groups}):
-        _clear_stores(stack, [it for it in choices if it.group.stack == stack], scan, hosts)
+        own = [choice for choice in choices if choice.group.stack == stack]
+        verdicts = [verdict for choice in own for verdict in choice.verdicts.values()]
+        claimed |= stores.outrank_outdated(scan, hosts, stack, verdicts)
+        _clear_stores(stack, own, scan, hosts)
+    scan = scan.with_generations(claimed)
     homes, generations = dict(scan.stored.homes), dict(scan.stored.generations)
     doubts: dict[str, str] = {}
     for choice in choices:

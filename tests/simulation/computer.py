@@ -170,6 +170,9 @@ class Computer:
             phone.installation = None
             phone.memory.__init__(phone)
 
+    def _read_copies_report(self, _):
+        """No phone here makes scheduled copies."""
+
     # stores.sh
 
     def _stores_dissolve(self, phone, _, *kept):
@@ -309,7 +312,7 @@ class Computer:
             self.sleep(every)
         return True
 
-    def wait_converged(self, *_):
+    def wait_converged(self, *_, **__):
         if not self.wait_until(self.lab.swarm.serving, 60):
             raise PhoneError(f"{SERVICE} does not start")
 

@@ -179,16 +179,9 @@ class Owner:
         # As cloudlet/toolchain/recovery.py asks for.
         if self._was_killed:
             self._refresh()
-        self._prepare_phones(repairs=repairs)
-        phones = [
-            {"name": name, "host": host, "address": name, "role": _role(name)}
-            | {"labels": {}, "availability": "active"}
-            for name, host in self._phones.items()
-        ]
-        group = {key: it for key, it in asdict(self._group()).items() if it or key != "failover"}
-        inputs = {"phones": phones, "groups": [group], "copies": False, "away": False}
-        volumes = self._ensure("Volumes", inputs)
-        access = self._make_swarm(repairs=repairs)
+        self.prepare_phones(repairs=repairs)
+        volumes = self.assign_homes()
+        access = self.make_swarm(repairs=repairs)
         doubts = volumes.get("doubts") or {}
         home = {} if doubts else {it: volumes["homes"][it] for it in volumes["homes"]}
         if self.has_failover:
@@ -204,7 +197,17 @@ class Owner:
             self._delete_failover()
         self.is_settled = not self.updates.pending
 
-    def _prepare_phones(self, *, repairs):
+    def assign_homes(self):
+        phones = [
+            {"name": name, "host": host, "address": name, "role": _role(name)}
+            | {"labels": {}, "availability": "active"}
+            for name, host in self._phones.items()
+        ]
+        group = {key: it for key, it in asdict(self._group()).items() if it or key != "failover"}
+        inputs = {"phones": phones, "groups": [group], "copies": False, "away": False}
+        return self._ensure("Volumes", inputs)
+
+    def prepare_phones(self, *, repairs):
         answering = self._answering()
         if "pulumi:pulumi:Stack" not in self.state.resources and len(answering) < len(self.hosts):
             raise PhoneError("the first `up` needs every phone")
@@ -215,7 +218,7 @@ class Owner:
                 phone.docker_runs = phone.docker_is_enabled = True
         self.lab.swarm.on_fault()
 
-    def _make_swarm(self, *, repairs):
+    def make_swarm(self, *, repairs):
         swarm, answering = self.lab.swarm, self._answering()
         is_new = not swarm.id
         if is_new:

@@ -223,3 +223,56 @@ def test_a_standby_takes_nothing_over_in_a_swarm_that_never_had_its_record(prote
         lab.swarm.records = [Record()]
         lab.loop.run(400)
         assert lab.swarm.record == Record()
+
+
+@pytest.mark.parametrize("has_older_program", [False, True])
+def test_up_serves_the_newest_data_although_an_old_home_reaches_the_new_swarm_first(
+    protected, has_older_program
+):
+    """It was off during the takeover and the `down`. An older program proposes in any swarm."""
+    for lab, home, standby in protected:
+        owner, old = lab.owner, lab.swarm.record
+        end = strike(lab, faults.power_cut, home)
+        assert until(lab, lab.swarm.serving, 200)
+        lab.loop.run(100)
+        assert owner.run(owner.down) == ""
+        end()
+        owner.prepare_phones(repairs=False)
+        owner.make_swarm(repairs=False)
+        lab.loop.run(60)
+        if has_older_program:
+            lab.swarm.commit(Record(old.epoch + 1, home.name, NOBODY, standby.name), home.name)
+        else:
+            assert lab.swarm.record == Record()
+        assert owner.run(owner.up) == ""
+        assert lab.swarm.serving() is standby
+
+
+def test_up_names_the_copies_if_the_record_of_a_home_without_data_blocks_it(protected):
+    for lab, home, standby in protected:
+        owner = lab.owner
+        assert owner.run(owner.toggle_failover) == ""
+        owner.has_failover = True
+        owner.assign_homes()
+        lab.swarm.commit(Record(int(lab.time()), standby.name), standby.name)
+        lab.loop.run(10)
+        owner.run(owner.up)
+        said = "\n".join(owner.computer.said)
+        assert "does not answer" not in said
+        assert f"`make move VOLUME={VOLUME} PHONE={home.name} NO_COPY=1`" in said
+
+
+def test_a_standby_whose_proposal_is_held_back_grants_no_lease(protected):
+    """Raft may commit the proposal at any later time, and the standby then serves at once."""
+    for lab, home, standby in protected:
+        held = []
+        lab.swarm.commit = lambda *proposal, held=held: held.append(proposal)
+        end = strike(lab, faults.wifi_drop, home)
+        assert until(lab, lambda: standby.agent.node.machine.has_resigned, 200)  # noqa: B023
+        end()
+        lab.loop.run(60)
+        strike(lab, faults.wifi_drop, home)
+        del lab.swarm.commit
+        assert lab.swarm.commit(*next(it for it in held if it[1] == standby.name))
+        lab.loop.run(100)
+        assert lab.swarm.serving() is standby

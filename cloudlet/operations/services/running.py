@@ -128,7 +128,8 @@ def parse(
     for task in tasks:
         own.get(task.get("ServiceID", ""), []).append(task)
     down = {node.id for node in known if node.state == "down"}
-    found = (_service(service, own[service["ID"]], down) for service in containers)
+    absent = {node.id for node in known if not node.joined}
+    found = (_service(service, own[service["ID"]], down, absent) for service in containers)
     return SwarmSnapshot(
         services=sorted(found, key=lambda service: service.name),
         tasks=[
@@ -178,14 +179,16 @@ def _task(service: str, task: Answer) -> Task:
     )
 
 
-def _service(service: Answer, tasks: Sequence[Answer], down: set[str]) -> SwarmService:
+def _service(
+    service: Answer, tasks: Sequence[Answer], down: set[str], absent: set[str]
+) -> SwarmService:
     spec = service["Spec"]
     labels: Mapping[str, str] = spec.get("Labels") or {}
     endpoint: Answer = service.get("Endpoint") or {}
     update: Answer = service.get("UpdateStatus") or {}
     ports: Sequence[Answer] = endpoint.get("Ports") or ()
     mounts: Sequence[Answer] = spec["TaskTemplate"]["ContainerSpec"].get("Mounts") or ()
-    progress = assess(service, tasks, down)
+    progress = assess(service, tasks, down, absent)
     # Tasks of an older version count, too: they serve while an update runs or is paused.
     serving = sum(
         task["DesiredState"] == task["Status"]["State"] == "running"

@@ -223,5 +223,5 @@ def _await(lab: DeployedLab, protected: Protected, target: str, echo: Print) -> 
         standby.wait(lab.hosts, protected.stack, lambda now: now.serves(manager))
         echo(f"{target} has {', '.join(protected.volumes)}")
         for service in in_swarm.services_of(manager, protected.volumes):
-            wait_converged(manager, service)
+            wait_converged(manager, service, ignores_earlier_update=True)
             echo(f"{service} runs on {target}")

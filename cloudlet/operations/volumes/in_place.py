@@ -125,7 +125,7 @@ class _Services:
         self.lab.stack.replace_state(state)
         for service in started:
             with self.found.manager() as manager:
-                wait_converged(manager, service)
+                wait_converged(manager, service, ignores_earlier_update=True)
 
     def next_steps(self) -> str:
         if not self.may_be_stopped:

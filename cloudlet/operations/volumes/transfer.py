@@ -207,7 +207,7 @@ class _Handover(Move):
         for service in services:
             with self.found.manager() as manager:
                 if self._may_start(manager, service):
-                    wait_converged(manager, service)
+                    wait_converged(manager, service, ignores_earlier_update=True)
                     self.echo(f"{service} runs on {self.target}")
                 else:
                     self.echo(

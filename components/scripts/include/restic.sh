@@ -2,8 +2,11 @@
 # shellcheck shell=sh
 
 PLACE=$CLOUDLET_DIR/copies
-# shellcheck source=/dev/null
-. "$PLACE/settings"
+# A phone that has stopped making copies can still report those that it keeps.
+if [ -e "$PLACE/settings" ]; then
+	# shellcheck source=/dev/null
+	. "$PLACE/settings"
+fi
 # The time for a call of restic that moves no data, and for one that does. The latter also gets the time that its
 # data needs at the slowest speed.
 QUESTION_SECONDS=120

@@ -159,6 +159,8 @@ save() {
 	if [ "$count" -gt 0 ]; then
 		made=$now
 		put_file "$PLACE/shrank/$2" 600 "$shrank" || true
+	elif [ -z "$failed" ]; then
+		failed="the lab has no second phone, and backup.to has no address"
 	fi
 	printf 'tried=%s\nmade=%s\nplaces=%s\nfailed=%s\n' "$now" "$made" "$there" "$failed" >"$PLACE/status/$2.new"
 	mv "$PLACE/status/$2.new" "$PLACE/status/$2"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shutil
 from datetime import datetime, timedelta
 from pathlib import Path
 
@@ -9,6 +10,7 @@ import pytest
 from fake_phone import SHELLS, FakePhone
 
 from components.remote import shell
+from components.volumes import advice
 
 PROGRAM, SCRIPT = "programs/copies.sh", "read_copies.sh"
 HELD = "var/lib/cloudlet/copies"
@@ -253,3 +255,18 @@ def test_older_copies_stay_for_damage_that_nobody_sees(phone: FakePhone) -> None
     days = [number / 4 for number in staying(phone, ["900 -"] * 4 * 110, 6)]
     months, mondays = [31, 62, 90], [90, 97, 104]
     assert days == sorted({*months, *mondays, 107, 108, 109, 109.25, 109.5, 109.75})
+
+
+def test_the_only_phone_says_why_it_makes_no_copies(phone: FakePhone) -> None:
+    phone.write(f"{HELD}/places", "phone-1 sftp://copies@10.0.0.1:22/volumes\n")
+    phone.succeeds(PROGRAM, "now")
+    places, failed = report(phone)[DATABASE]
+    assert not places
+    assert "no second phone" in failed
+
+
+def test_a_phone_that_has_stopped_its_copies_reports_those_that_it_keeps(phone: FakePhone) -> None:
+    phone.write(f"var/lib/cloudlet-copies/volumes/{DATABASE}/snapshots/abc", "")
+    shutil.rmtree(phone.root / HELD)
+    assert phone.succeeds(SCRIPT, "report").split()[:2] == ["kept", DATABASE]
+    assert advice.NO_SETTINGS in phone.fails(SCRIPT, "newest", DATABASE)

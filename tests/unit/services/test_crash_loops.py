@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
+import swarm_answers
 from fake_manager import Manager
 
 from components.compose.model import ENDLESS
@@ -377,7 +378,56 @@ def test_a_service_that_finds_no_phone_names_those_that_are_down(clock):
     ]
     manager.answers["/nodes"] = [
         {"ID": name, "Spec": {"Labels": {"cloudlet.phone": name}}, "Status": {"State": state}}
+        | {"Description": {"Hostname": name}}
         for name, state in {"phone-1": "ready", "phone-3": "down"}.items()
     ]
     with pytest.raises(PhoneError, match=r"tasks\)\nphone-3 is down; .* switch it on$"):
         converging.wait_converged(manager, "app")
+
+
+def after_update(state: str, manager: Any) -> Any:
+    manager.get("/services/app")["UpdateStatus"] = {"State": state, "Message": "a task failed"}
+    return manager
+
+
+@pytest.mark.parametrize("state", ["paused", "rollback_completed", "rollback_paused"])
+def test_a_move_succeeds_although_an_earlier_update_has_stopped(clock: Clock, state: str) -> None:
+    manager = after_update(state, app(clock, error="exit (1)", works_after=3))
+    converging.wait_converged(manager, "app", ignores_earlier_update=True)
+    with pytest.raises(PhoneError, match="the update"):
+        converging.wait_converged(manager, "app")
+
+
+def test_a_move_still_fails_if_the_service_of_a_paused_update_crashes(clock: Clock) -> None:
+    manager = after_update("paused", app(clock, error="exit (1)"))
+    with pytest.raises(PhoneError, match="its last task failed"):
+        converging.wait_converged(manager, "app", ignores_earlier_update=True)
+
+
+def global_app(second_node: dict[str, str], **more: Any) -> Any:
+    """It runs on phone-1. Swarm has not heard from the second node, which has this description."""
+    found = swarm_answers.service("app", Mode={"Global": {}})
+    found |= {"ServiceStatus": {"DesiredTasks": 2}, **more}
+    error = "no suitable node (1 node not available for new tasks)"
+    tasks = [swarm_answers.task(found), swarm_answers.task(found, 2, "pending", error=error)]
+    nodes = [
+        {"ID": f"id-phone-{number}", "Spec": {}, "Description": about, "Status": {"State": state}}
+        for number, about, state in ((1, {"Hostname": "h"}, "ready"), (2, second_node, "unknown"))
+    ]
+    return Manager(services=[found], services__app=found, tasks=tasks, nodes=nodes)
+
+
+@pytest.mark.parametrize("update", [None, {"State": "updating"}])
+def test_a_global_service_does_not_wait_for_the_node_of_a_failed_join(update: Any) -> None:
+    progress = converging.progress_of(global_app({}, UpdateStatus=update), "app")
+    assert (progress.converged, progress.phones, progress.waiting) == (True, 1, "")
+
+
+def test_a_global_service_waits_for_a_member_that_the_leader_has_not_heard_yet() -> None:
+    assert not converging.progress_of(global_app({"Hostname": "h"}), "app").converged
+
+
+def test_status_misses_no_task_on_the_node_of_a_failed_join() -> None:
+    manager = global_app({})
+    seen = swarm_answers.swarm(manager.get("/services"), manager.get("/tasks"), joined=False)
+    assert [(it.running, it.wanted) for it in seen.services] == [(1, 1)]

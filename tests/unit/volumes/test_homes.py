@@ -13,7 +13,7 @@ from cloudlet.operations.lifecycle import state_edits
 from cloudlet.operations.volumes import move
 from components.placement.groups import VolumeGroup
 from components.remote.ssh import Host, PhoneError, UnreachableError
-from components.volumes import choosing, inventory, on_phones
+from components.volumes import advice, choosing, inventory, on_phones
 from components.volumes.locating import Copy, HomeError, Inventory, Kind
 from components.volumes.volume_homes import VolumesProvider
 
@@ -341,3 +341,29 @@ def test_an_impossible_move_is_refused_with_the_reason(running, volume, target, 
 
     with pytest.raises(OperationError, match=words):
         check()
+
+
+def up_without_copies(phones, **changes):
+    """With cloudlet:backup taken out of the lab's file."""
+    news = phones.inputs(**changes) | {"copies": False}
+    return VolumesProvider().update("", phones.outputs, news).outs
+
+
+def test_the_last_phone_restores_a_lost_ones_copy_although_the_lab_stops_its_copies(running):
+    running.off, running.copy_by = {"b", "c"}, "b"
+    assert up_without_copies(running, names="a")["homes"][DATA] == running.restored == ["a"]
+
+
+def test_old_copies_whose_password_is_gone_are_named_with_the_setting_that_reads_them(
+    running, monkeypatch
+):
+    running.off, running.copy_by = {"b", "c"}, "b"
+    refusal = PhoneError(f"a: cannot read the copies of {DATA}: this phone {advice.NO_SETTINGS}")
+    monkeypatch.setattr(inventory, "newest_scheduled", Mock(side_effect=refusal))
+    said = up_without_copies(running, names="a")["doubts"][DATA]
+    assert "write cloudlet:backup and its backupPassword" in said
+
+
+def test_old_copies_do_not_block_a_new_volume_in_a_lab_that_makes_none(phones):
+    phones.copy_by = "c"
+    assert "doubts" not in up_without_copies(phones)

@@ -109,11 +109,11 @@ def lab(tmp_path, monkeypatch):
     monkeypatch.setattr(on_phones, "users", lambda _: {})
     monkeypatch.setattr(on_phones, "stack_of", lambda *_: "app")
     monkeypatch.setattr(image_records, "write_text", write_text)
-    monkeypatch.setattr(in_place, "wait_converged", lambda _, name: made.awaited.append(name))
+    monkeypatch.setattr(in_place, "wait_converged", lambda _, name, **__: made.awaited.append(name))
     return made
 
 
-def fail(error, *_):
+def fail(error, *_, **__):
     raise error
 
 
