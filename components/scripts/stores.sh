@@ -54,9 +54,7 @@ set_aside() {
 	# The volume appears only when its files are complete.
 	name=$(name_for_old_data "$DOCKER" "$1")
 	docker volume create --label "com.docker.stack.namespace=$STACK" "$name" >/dev/null || return
-	if [ -e "${2%/*}/$IMAGES" ]; then
-		cp "${2%/*}/$IMAGES" "$DOCKER/$name/" || return
-	fi
+	copy_images "$2" "$DOCKER/$name/$IMAGES" || return
 	rmdir "$DOCKER/$name/_data" || return
 	mv "$copy" "$DOCKER/$name/_data" || return
 	sync -f "$DOCKER" || return

@@ -26,6 +26,8 @@ PART = "cloudlet.part.copy"
 WAITS = "cloudlet.waits"
 # Which images have run on the files. It goes wherever they go.
 IMAGES = "cloudlet.images"
+# The same for the files in NEW. It is empty if they have no record.
+NEW_IMAGES = "cloudlet.new.images"
 # Only in the store, so an open volume shows it. It has the store's path.
 PROTECTED = "cloudlet.protected"
 _SEAL = "sealed by cloudlet's failover"
@@ -75,7 +77,7 @@ class DockerVolumes:
         own, stored = self._root / volume, self._live / volume
         self._create(volume)
         if stored.is_dir():
-            self._remove(own / NEW)
+            self._remove(own / NEW, own / NEW_IMAGES)
         else:
             _finish_swap(own)
         if (own / DATA).is_dir():
@@ -249,6 +251,8 @@ def _carry_images(source: Path, target: Path) -> None:
 def _finish_swap(volume: Path) -> None:
     """A swap that was killed between its two steps has left the volume without its folder."""
     if not (volume / DATA).is_dir() and (volume / NEW).is_dir():
+        if (volume / NEW_IMAGES).exists():
+            (volume / NEW_IMAGES).rename(volume / IMAGES)
         (volume / DATA).unlink(missing_ok=True)
         (volume / NEW).rename(volume / DATA)
         (volume / WAITS).unlink(missing_ok=True)

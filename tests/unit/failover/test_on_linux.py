@@ -184,7 +184,10 @@ def test_the_record_of_images_goes_with_the_files(store, program, tmp_path, monk
     own = volumes.DockerVolumes(settings(), tmp_path, store(8))
     run(own.seal("s_data"))
     assert records() == {stored: "first"}
-    write(stored, **{volumes.IMAGES: "second"})
+    # As in a snapshot from the middle of a restore.
+    (stored / volumes.DATA).rename(stored / volumes.NEW)
+    write(stored, **{volumes.NEW_IMAGES: "second"})
+    run(own.seal("s_data"))
     run(own.set_aside("live", "s_data"))
     run(own.unseal("s_data"))
     (aside,) = tmp_path.glob("s_data.moved-*")
