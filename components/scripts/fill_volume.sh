@@ -77,7 +77,12 @@ set_aside() {
 	chmod 700 "$volume/$SET_ASIDE"
 	random=$(head -c 16 /dev/urandom | sha256sum | cut -c 1-16)
 	kept=$SET_ASIDE/$(date -u +%Y%m%d-%H%M%S)-$random.tar.gz
-	tar -C "$volume" -cf "$work/old.tar" -T "$work/old"
+	# Some builds of BusyBox lack `tar -T`.
+	set --
+	while IFS= read -r path; do
+		set -- "$@" "$path"
+	done <"$work/old"
+	tar -C "$volume" -cf "$work/old.tar" "$@"
 	gzip <"$work/old.tar" >"$volume/$SET_ASIDE/part"
 	chown -h "$owner" "$volume/$SET_ASIDE" "$volume/$SET_ASIDE/part"
 	mv "$volume/$SET_ASIDE/part" "$volume/$kept"

@@ -22,7 +22,7 @@ from tests.unit.compose_comparison import ours
 
 CHECK = "healthcheck: {test: ready, interval: 5s, retries: 5}"
 ROUTES = [Route(name="notes", service="app_web", port=3000, title="")]
-DIGESTS = {"web": "d81a142d23cfa191", "db": "36cfb90fcdfc2d27", "dir-site": "db681230564e640b"}
+DIGESTS = {"web": "d81a142d23cfa191", "db": "36cfb90fcdfc2d27", "dir-site": "52545e8093ddc3cf"}
 
 
 @pytest.fixture(autouse=True)

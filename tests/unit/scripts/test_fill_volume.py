@@ -34,7 +34,16 @@ def fill(
         script = SCRIPT.read_text() + (SCRIPT.parent / "include/keep_modes.sh").read_text()
         command = [needed("busybox"), "sh", "-c", script, "fill", archive, volume, str(os.getuid())]
         command += [WRITTEN] * written
-        return subprocess.run(command, capture_output=True, text=True, check=True).stderr
+        # The container has no GNU programs, which know more options.
+        applets = tempfile.mkdtemp(dir=folder)
+        subprocess.run([needed("busybox"), "--install", "-s", applets], check=True)
+        # It would write out all that this computer has cached.
+        Path(applets, "sync").unlink()
+        Path(applets, "sync").write_text("#!/bin/sh\n")
+        Path(applets, "sync").chmod(0o755)
+        return subprocess.run(
+            command, env={"PATH": applets}, capture_output=True, text=True, check=True
+        ).stderr
 
 
 def held(volume: Path) -> dict[str, str]:
