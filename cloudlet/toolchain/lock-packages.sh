@@ -35,4 +35,5 @@ lock tests requirements.in "$@"
 with open("pyproject.toml", "rb") as file:
     print(*tomllib.load(file)["project"]["optional-dependencies"]["load"], sep="\n")' |
 	lock load_test - --constraint ../requirements.txt --constraint ../tests/requirements.txt "$@"
+lock tests/mutation requirements.in "$@"
 lock bench requirements.in "$@"

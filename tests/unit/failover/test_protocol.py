@@ -317,6 +317,10 @@ def test_no_phone_is_a_candidate_before_a_manager_has_answered():
     assert phone("a", "5 a - -").candidates(T) == []
 
 
+def test_the_time_before_a_managers_first_answer_is_no_contact():
+    assert proposed(view(ready(), T + 200), T + 200) is None
+
+
 def test_a_phone_that_has_refused_a_snapshot_rests_for_15_minutes():
     home = phone("a")
     home.on_refused("c", T)
