@@ -11,7 +11,7 @@ from components.volumes import image_history, image_records, replacing
 from components.volumes.image_history import History, ImageRecord, ImageRun, Origin
 from components.volumes.locating import Copy
 from components.volumes.replacing import Replacement
-from components.volumes.version_check import Deployed
+from components.volumes.version_check import Deployed, Downgrade, Planned, Volume, check
 
 from .homes import Homes
 
@@ -58,14 +58,19 @@ def warnings(found: Homes, chosen: Iterable[Copy]) -> Iterator[str]:
 
 def downgrades(volume: str, coming: ImageRecord, deployed: Sequence[Deployed]) -> Iterator[str]:
     """A line for each service that is older than the data with the ``coming`` record. Pure."""
-    for service in _of_stacks(volume, deployed):
-        if later := coming.get(service.service, History()).after(service.image):
-            newer, older = later[-1].image, service.image
+    starting = [
+        Planned(service=it.service, image=it.image, mounts=it.mounts)
+        for it in _of_stacks(volume, deployed)
+    ]
+    # The check of `up` also knows a service by the name that it had when the copy was made.
+    verdict = check(starting, (), {volume: Volume(record=coming)}, [it.service for it in deployed])
+    for found in verdict.findings:
+        if isinstance(found, Downgrade):
+            newer, older = found.later[-1].image, found.image
             if newer.partition("@")[0] != older.partition("@")[0]:
                 newer, older = newer.partition("@")[0], older.partition("@")[0]
             yield (
-                f"{service.service} runs {older}, but {newer} may have migrated this copy of "
-                f"{volume}"
+                f"{found.service} runs {older}, but {newer} may have migrated this copy of {volume}"
             )
 
 

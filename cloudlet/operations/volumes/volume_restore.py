@@ -66,12 +66,14 @@ def _report(places: Iterable[_Place], echo: Callable[[str], None]) -> None:
 
 def homeless(
     lab: DeployedLab, names: Collection[str], echo: Callable[[str], None]
-) -> tuple[list[Move], set[str]]:
+) -> tuple[list[Move], dict[str, list[str]]]:
     """Plans a restore into a running lab. Returns a move to a new home for each group of these
-    volumes that has no home, and the other volumes. Raises OperationError if a home cannot take the
-    files now."""
+    volumes that has no home, and each other volume with its homes, if the lab's file gives it any.
+    Raises OperationError if a home cannot take the files now."""
     found = homes.find_deployed_homes(lab)
     moves: list[Move] = []
+    serving: dict[str, list[str]] = {}
+    usable = found.answering.keys() & found.scan.nodes.keys()
     for group in (group for group in found.groups if group.volumes.keys() & {*names}):
         verdicts = choosing.verdicts_of(group, found.scan)
         for volume, verdict in verdicts.items():
@@ -86,11 +88,13 @@ def homeless(
                     "the reason"
                 )
         if all(verdict.homes for verdict in verdicts.values()):
+            serving |= {key: sorted(usable & {*it.homes}) for key, it in verdicts.items()}
             continue
         present = {volume: verdict.homes for volume, verdict in verdicts.items()}
         for target in choosing.best_phone(group, present, found.scan, Counter())[:1]:
             moves.append(Move(lab=lab, found=found, group=group, target=target, echo=echo))  # noqa: PERF401
-    return moves, {*names} - {volume for move in moves for volume in move.group.volumes}
+    moving = {volume for move in moves for volume in move.group.volumes}
+    return moves, {name: serving.get(name, []) for name in names if name not in moving}
 
 
 def settle(move: Move, restored: Sequence[Replacement], stage: Callable[[], None]) -> None:
@@ -137,7 +141,7 @@ def replace_running(
         (volume, phone)
         for volume in backup.volumes
         if volume.name in at_home
-        for phone in _current_phones(lab, volume, found)
+        for phone in at_home[volume.name] or _current_phones(lab, volume, found)
     ]
 
     def places_of(move: Move) -> list[_Place]:
