@@ -5,42 +5,30 @@ faults strike between any two of its steps.
 """
 
 import re
-import sys
-from contextlib import ExitStack, contextmanager, nullcontext
-from types import SimpleNamespace
-from unittest.mock import patch
+from contextlib import nullcontext
 
 from cloudlet.operations.backup.archive import BackupVolume
-from cloudlet.operations.volumes import homes, volume_files
-from components.compose.identifiers import PHONE_LABEL, VOLUME_LABEL
 from components.failover import requests
 from components.failover.agent import Agent
 from components.failover.interfaces import FailoverError, World
-from components.failover.record import Record
 from components.failover.replication import SEEDED
 from components.failover.state import HardState, Settings, Timers
-from components.project import hints
 from components.remote import swarm_api
-from components.remote.engine_api import EngineError, NoLeaderError
 from components.remote.ssh import PhoneError, UnreachableError
-from components.volumes import failover, on_phones
+from components.volumes import failover, image_records
 
 from .disk import SERVICE, STACK, VOLUME, Files
+from .docker_api import Engine
+from .lab import COMPUTER
 from .loop import Scheduler
 from .phone import Installation
-from .swarm import MANAGERS
 
-LABEL = VOLUME_LABEL + VOLUME
 TIMERS = Timers(10)
 # A command that polls each second sees little news. This keeps the simulation quick.
 SHORTEST_SLEEP = 8
 PATIENCE = 600
-# The modules whose clock, threads, connections and output are imitated.
-PACKAGES = (
-    "components.volumes.",
-    "cloudlet.operations.volumes.",
-    "cloudlet.operations.updates.data",
-)
+# The tasks of the phones' scripts that change nothing.
+QUERIES = ("report", "state", "checksum", "marks", "room", "incomplete", "list", "images")
 
 
 class KilledError(BaseException):
@@ -89,18 +77,25 @@ class Computer:
         """The owner does what the question asks first, and says yes."""
         self.said.append(question)
         for names in re.findall(r"First switch (\w) off|(\w) may have newer data", question):
-            self.lab.phones["".join(names)].cut_power()
+            phone = self.lab.phones["".join(names)]
+            phone.cut_power()
+            self.lab.kept_off.append(phone)
             self.lab.swarm.on_fault()
-        self.lab.rules.has_agreed = self.lab.rules.has_chosen = True
+        rules = self.lab.rules
+        rules.has_chosen = True
+        if question.startswith("This deletes"):
+            rules.on_deletion()
+        elif not question.startswith("This replaces"):
+            rules.has_agreed = True
+            # A documented limit: the deployed version starts on the copy that the owner chooses.
+            if self.lab.swarm.service:
+                rules.versions.accept(self.lab.swarm.version)
 
     # SSH.
 
     def reach(self, host):
         phone = self.lab.phones[host.name]
-        is_off_wifi = all(
-            self.lab.cuts.get((phone.name, it)) for it in self.lab.phones if it != phone.name
-        )
-        if not phone.runs or is_off_wifi:
+        if not phone.runs or self.lab.cuts.get((phone.name, COMPUTER)):
             raise UnreachableError(f"{host.name} does not answer.")
         if host.host_key not in ("", phone.host_key):
             raise PhoneError(f"{host.name} has a different host key")
@@ -115,7 +110,7 @@ class Computer:
             printed = getattr(self, name)(phone, *words[1:])
         except FailoverError as error:
             raise PhoneError(f"{host.name}: {error}") from None
-        if words[0] not in ("report", "state", "checksum", "marks", "room", "incomplete", "list"):
+        if words[0] not in QUERIES:
             self.change()
         return printed or ""
 
@@ -132,7 +127,7 @@ class Computer:
             stack=STACK,
             volumes=[VOLUME],
             fitting=names,
-            managers=MANAGERS,
+            managers=self.lab.swarm.managers,
             megabytes=100,
             timers=TIMERS,
         )
@@ -197,7 +192,18 @@ class Computer:
             phone.start_program()
         return name and f"{VOLUME} {name}"
 
+    def _stores_delete(self, phone, *_):
+        if phone.container or not phone.store.live:
+            raise FailoverError(f"a container still uses {VOLUME}, or the store is gone")
+        phone.volumes.count_change()
+        phone.volumes.is_mounted = phone.volumes.is_sealed = False
+        phone.store.live.files = None
+
     # volume_home.sh and volume.sh
+
+    def _volume_home_delete(self, phone, _):
+        phone.need_docker()
+        phone.volumes.aside.pop(self._volume_home_retire(phone), None)
 
     def _volume_home_claim(self, phone, _, generation):
         phone.need_docker()
@@ -225,19 +231,19 @@ class Computer:
         phone.volumes.plain, phone.volumes.is_sealed = phone.volumes.aside.pop(name), False
         return old
 
-    def _volume_home_checksum(self, phone, _, unpacked=""):
-        return f"complete {(phone.unpacked if unpacked else _files_of(phone)).writes}"
+    def _volume_home_checksum(self, phone, name, unpacked=""):
+        return f"complete {(phone.unpacked if unpacked else phone.volumes.named(name)).writes}"
 
-    def describe(self, host, _):
-        self._files(host)
+    def describe(self, host, held):
+        self._files(host, held.volume.name)
         return BackupVolume(name=VOLUME, stack=STACK, phone=host.name, owner="", mode="", size=1)
 
-    def download(self, host, _):
-        return [[self._files(host).copy(generation=0)]]
+    def download(self, host, held):
+        return [[self._files(host, held.volume.name).copy(generation=0)]]
 
-    def _files(self, host):
+    def _files(self, host, name):
         try:
-            return _files_of(self.reach(host))
+            return self.reach(host).volumes.named(name)
         except FailoverError as error:
             raise PhoneError(f"{host.name}: {error}") from None
 
@@ -247,8 +253,21 @@ class Computer:
 
     # image_record.sh
 
-    def _image_record_list(self, _phone):
-        return ""
+    def _image_record_list(self, phone):
+        return "\n".join(
+            f"{name} {'files' if files.writes else 'empty'} {files.images}"
+            for name, files in {VOLUME: phone.volumes.visible, **phone.volumes.aside}.items()
+            if files
+        )
+
+    def _image_record_write(self, phone, texts):
+        if not phone.volumes.visible:
+            raise FailoverError(f"this phone does not serve {VOLUME} just now")
+        phone.volumes.visible.images = texts[VOLUME]
+        phone.volumes.count_change()
+
+    def write_images(self, host, texts):
+        self.run(host, image_records.SCRIPT, "write", texts)
 
     # volume_replace.sh
 
@@ -258,16 +277,23 @@ class Computer:
     def _volume_replace_incomplete(self, _phone):
         return ""
 
+    def _volume_replace_stage(self, phone, name, *_):
+        phone.unpacked = phone.volumes.named(name).copy()
+
+    def _volume_replace_images(self, phone, _):
+        return phone.unpacked.images
+
     def _volume_replace_abandon(self, phone, _):
         phone.unpacked = None
 
-    def _volume_replace_commit(self, phone, _volume, _stack, generation, _name):
+    def _volume_replace_commit(self, phone, _volume, _stack, generation, name):
         phone.need_docker()
         volumes, staged = phone.volumes, phone.unpacked
         if phone.container or not staged:
             raise FailoverError(f"{VOLUME} is still in use, or nothing was staged")
         old = volumes.visible
-        name = volumes.keep_aside(old)
+        name = name if name in volumes.aside else volumes.keep_aside(old)
+        self.lab.rules.on_commit(phone, old, staged)
         if name:
             staged.written = int(self.time())
         is_claimed = int(generation) and not volumes.is_mounted
@@ -317,13 +343,6 @@ class Computer:
             raise PhoneError(f"{SERVICE} does not start")
 
 
-def _files_of(phone):
-    phone.need_docker()
-    if not phone.volumes.visible:
-        raise FailoverError(f"the volume {VOLUME} is not here")
-    return phone.volumes.visible
-
-
 def _agent_that_never_ran(phone):
     scheduler = Scheduler(phone.loop, None, phone.boot_time)
     parts = {"memory": phone.memory, "store": phone.store, "volumes": phone.volumes}
@@ -355,145 +374,3 @@ def _inventory(phone, *, measures):
             measured = f"4 {files.written}" if measures else "- 0"
             lines.append(f"copy {kind} {stack} {name} {files.generation} {content} {measured}")
     return "\n".join(lines)
-
-
-class Engine:
-    """The requests that the commands make of a phone's Docker."""
-
-    def __init__(self, computer, host, phone):
-        self._computer, self._host, self._phone = computer, host, phone
-        self._swarm = computer.lab.swarm
-
-    def _check(self, path):
-        self._computer.engine(self._host)
-        is_local = path.startswith(("/info", "/containers", "/volumes"))
-        if not is_local and self._phone not in self._swarm.quorum():
-            raise NoLeaderError(self._phone.name, 503, "no leader")
-
-    def get(self, path, **_):
-        self._check(path)
-        phone, swarm = self._phone, self._swarm
-        match path.split("/")[1:]:
-            case ["info"]:
-                node = {"NodeID": phone.name if phone.swarm_id else ""}
-                return {"Name": phone.name, "Architecture": "aarch64", "Swarm": node}
-            case ["containers", "json"]:
-                labels = {"com.docker.swarm.service.name": SERVICE}
-                return [{"Labels": labels, "Mounts": [{"Name": VOLUME}]}] if phone.container else []
-            case ["nodes"]:
-                return [self._node(name) for name in swarm.ready]
-            case ["nodes", name]:
-                return self._node(name)
-            case ["configs"]:
-                spec = {"Labels": {"cloudlet.record": swarm.record.text}}
-                return [{"Spec": spec}] if swarm.record.epoch else []
-            case ["services"]:
-                return [self._service()] if swarm.service else []
-            case ["services", _]:
-                return self._service()
-            case ["tasks"]:
-                return [{"DesiredState": "running"}]
-        raise NotImplementedError(path)
-
-    def _node(self, name):
-        labels = {PHONE_LABEL: name, **({LABEL: "true"} if name in self._swarm.labelled else {})}
-        role = "manager" if name in MANAGERS else "worker"
-        spec = {"Labels": labels, "Role": role, "Availability": self._swarm.availability[name]}
-        return {"ID": name, "Version": {"Index": 1}, "Spec": spec}
-
-    def _service(self):
-        own = self._swarm.service
-        spec = service_spec(own["Mode"]["Replicated"]["Replicas"], own["Labels"])
-        return {"Spec": spec, "Version": {"Index": 1}}
-
-    def post(self, path, body, **_):
-        self._check(path)
-        swarm, volumes = self._swarm, self._phone.volumes
-        match path.split("/")[1:]:
-            case ["volumes", "create"]:
-                if not volumes.visible and not volumes.is_sealed:
-                    volumes.plain = Files()
-            case ["nodes", name, "update"]:
-                swarm.labelled = (swarm.labelled - {name}) | (
-                    {name} if LABEL in body["Labels"] else set()
-                )
-            case ["services", _, "update"]:
-                swarm.service = body
-            case ["configs", "create"]:
-                if not swarm.commit(Record.parse(body["Labels"]["cloudlet.record"]), "computer"):
-                    raise EngineError(self._phone.name, 409, "the config exists")
-            case _:
-                raise NotImplementedError(path)
-        swarm.stir()
-        self._computer.change()
-
-
-def service_spec(replicas=1, labels=()):
-    task = {"ContainerSpec": {"Mounts": [{"Source": VOLUME}]}, "Placement": {"Constraints": []}}
-    mode = {"Replicated": {"Replicas": replicas}}
-    return {"Name": SERVICE, "Labels": dict(labels), "Mode": mode, "TaskTemplate": task}
-
-
-class _OneThread:
-    """In the place of a ThreadPoolExecutor."""
-
-    def __init__(self, *_):
-        self.map = map
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        pass
-
-
-class Wiring:
-    """Connects cloudlet's modules to whichever ``computer`` it has. Patching takes longer than a
-    life, so many lives share one wiring."""
-
-    computer = None
-
-    def _method(self, name):
-        def call(*arguments, **options):
-            return getattr(self.computer, name)(*arguments, **options)
-
-        return call
-
-    @contextmanager
-    def in_place(self, find_homes):
-        clock = {name: self._method(name) for name in ("time", "monotonic", "sleep")}
-        everywhere = {
-            "time": SimpleNamespace(**clock),
-            "ThreadPoolExecutor": _OneThread,
-            "connect": nullcontext,
-            "exclusive": lambda *_: nullcontext(),
-            "await_tasks": lambda _: None,
-            **dict.fromkeys(("echo", "echo_once", "show"), self._method("echo")),
-            **{
-                name: self._method(name)
-                for name in (
-                    *("confirm", "engine", "any_manager", "manager_of"),
-                    *("wait_until", "wait_converged"),
-                )
-            },
-        }
-        patches = [
-            (module, name, imitation)
-            for path, module in list(sys.modules.items())
-            if path.startswith(PACKAGES)
-            for name, imitation in everywhere.items()
-            if hasattr(module, name)
-        ]
-        transfers = ("describe", "download", "unpack")
-        patches += [
-            (on_phones, "run", self._method("run")),
-            (failover, "_install", self._method("install")),
-            *((volume_files, name, self._method(name)) for name in transfers),
-            (homes, "find_homes", find_homes),
-            (hints, "lab_folder", lambda: None),
-            (hints, "is_checkout", lambda _: True),
-        ]
-        with ExitStack() as stack:
-            for module, name, imitation in patches:
-                stack.enter_context(patch.object(module, name, imitation))
-            yield self

@@ -18,16 +18,17 @@ COMMIT_SECONDS = 15
 
 @dataclass(eq=False, slots=True)
 class Files:
-    """A volume's data. Each bit of ``writes`` is a write. The last was at the time ``written``."""
+    """A volume's data. Each bit of ``writes`` is a write. The last was at the time ``written``.
+    ``images`` is the text of the record beside the data."""
 
     writes: int = 0
     written: int = 0
     generation: int = 0
+    images: str = ""
 
     def copy(self, generation=None):
-        return Files(
-            self.writes, self.written, self.generation if generation is None else generation
-        )
+        generation = self.generation if generation is None else generation
+        return Files(self.writes, self.written, generation, self.images)
 
 
 @dataclass(eq=False, slots=True)
@@ -235,6 +236,18 @@ class Volumes:
     def visible(self):
         """The files that a new container would get; None if there are none, or it cannot start."""
         return self._store.live.files if self.is_mounted else self.plain
+
+    def named(self, name):
+        """The files of the volume, or of a set-aside copy."""
+        self._phone.need_docker()
+        if files := self.visible if name == VOLUME else self.aside.get(name):
+            return files
+        raise FailoverError(f"the volume {name} is not here")
+
+    def count_change(self):
+        """A command has written into the volume, so the standby needs a new snapshot."""
+        if self.is_mounted:
+            self._store.live.changes += 1
 
     def is_open(self, volume):
         return self.is_mounted

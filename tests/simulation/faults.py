@@ -3,8 +3,8 @@
 ``LASTING`` faults may stay for good: the phones must then do without that phone.
 """
 
+from .lab import COMPUTER
 from .phone import RESPAWN_SECONDS
-from .swarm import MANAGERS
 
 
 def power_cut(lab, phone):
@@ -42,21 +42,45 @@ def _cut(lab, links):
     return end
 
 
+def _links(lab, name):
+    return [(name, other) for other in (*lab.phones, COMPUTER) if other != name]
+
+
 def wifi_drop(lab, phone):
-    return _cut(lab, [(phone.name, other) for other in lab.phones if other != phone.name])
+    return _cut(lab, _links(lab, phone.name))
 
 
 def router_reboot(lab, _):
-    return _cut(lab, [(one, other) for one in lab.phones for other in lab.phones if one != other])
+    return _cut(lab, [link for name in lab.phones for link in _links(lab, name)])
 
 
 def broken_link(lab, phone):
     others = [name for name in lab.phones if name != phone.name]
-    return _cut(lab, [(phone.name, lab.chance.choice(others))])
+    return _cut(lab, [(phone.name, lab.chance.choice(others or [COMPUTER]))])
 
 
 def election(lab, _):
     lab.swarm.election_end = lab.loop.now + 5 + 25 * lab.random()
+
+
+def late_proposal(lab, phone):
+    """The phone is off the wifi until a standby would propose, and Raft holds all proposals back.
+    They commit when the phone has returned for a while, and has dropped off again."""
+    swarm, ends = lab.swarm, [wifi_drop(lab, phone)]
+    swarm.holds_proposals = True
+
+    def flap(drops):
+        if drops:
+            ends.append(wifi_drop(lab, phone))
+            swarm.holds_proposals = False
+        else:
+            ends.pop()()
+        swarm.on_fault()
+
+    back = 115 + 30 * lab.random()
+    for seconds, drops in ((back, False), (back + 60, True), (back + 100, False)):
+        lab.loop.later(seconds, flap, drops)
+    lab.unsteady_until = max(lab.unsteady_until, lab.loop.now + back + 100)
 
 
 def dead_docker(lab, phone):
@@ -71,9 +95,7 @@ def dead_docker(lab, phone):
 def swarm_leave(lab, phone):
     """As after a boot with a wrong clock: Docker answers, but the managers refuse the phone."""
     swarm = lab.swarm
-    others = [lab.phones[name] for name in MANAGERS if name != phone.name]
-    # Without two managers, only `recover` helps, which is not imitated.
-    if phone.swarm_id != swarm.id or not swarm.id or any(it.swarm_id != swarm.id for it in others):
+    if phone.swarm_id != swarm.id or not swarm.survives_loss_of(phone.name):
         return None
     phone.swarm_id, left = "", swarm.id
     phone.stop_container()
@@ -140,6 +162,7 @@ def _changing(lab, phone, change):
 LASTING = (power_cut, dead_docker, swarm_leave, pause, drain)
 WEIGHTS = {
     power_cut: 6,
+    late_proposal: 0.7,
     **dict.fromkeys((freeze, wifi_drop, broken_link), 3),
     **dict.fromkeys((dead_docker, swarm_leave, pause, drain, program_crash, election), 1.5),
     **dict.fromkeys((power_cut_of_all, router_reboot, stopped_program, service_crash), 1),

@@ -9,6 +9,8 @@ from .swarm import Swarm
 
 # The time of day at which each life begins.
 START = 1_800_000_000
+# Stands in ``cuts`` for the owner's computer.
+COMPUTER = "computer"
 
 
 class Lab:
@@ -19,10 +21,14 @@ class Lab:
         self.chance = random.Random(seed)
         self.random = self.chance.random
         self.cuts = {}
+        # The phones that the owner has switched off for the present command, as it asked.
+        self.kept_off = []
+        # When the last fault with a course of its own ends.
+        self.unsteady_until = 0
         self._names = 0
         self._fuse, self._fault = 0, None
         self.rules = Rules(self)
-        self.swarm = Swarm(self)
+        self.swarm = Swarm(self, names)
         self.phones = {name: Phone(name, self) for name in names}
 
     def time(self):

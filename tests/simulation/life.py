@@ -5,8 +5,8 @@ from functools import partial
 from typing import NamedTuple
 
 from . import faults
+from .careless_owner import CarelessOwner
 from .lab import Lab
-from .owner import Owner
 from .rules import PROTECTED_AGAIN, SERVES_AGAIN, RuleError
 from .updates import UPDATE_ENDS
 
@@ -26,8 +26,17 @@ COMMANDS = {
     "restore": 0.2,
     "follow_advice": 0.7,
 }
-# Every fourth life gets these in the place of some events, so that its updates meet each other.
-UPDATES = ("update", "update", "update", "undo_update", "undo_update")
+# A small lab, and every third large one, gets these in the place of some events, so that they meet.
+DATA_COMMANDS = {
+    "update": 5,
+    "undo_update": 2,
+    "write_newer_tag": 1,
+    "revert_files": 2,
+    **dict.fromkeys(("lose_lock_file", "lose_state", "restore_volume", "put_back"), 1),
+    **dict.fromkeys(
+        ("rename_service", "rename_volume", "delete_volume", "delete_and_restore"), 0.7
+    ),
+}
 WITH_PHONE = ("move", "replace")
 KILL = "kill_command"
 WEIGHTS = {**{name: faults.WEIGHTS[it] for name, it in FAULTS.items()}, **COMMANDS, KILL: 1.5}
@@ -60,7 +69,7 @@ class Plan(NamedTuple):
 
 def plan(seed, count=EVENTS):
     chance = random.Random(seed)
-    phones = chance.choice(["abc", "abc", "abcd"])
+    phones = chance.choice(["a", "ab", "abc", "abc", "abc", "abcd"])
     # Each life has its own favourites, so that rare events meet (swarm testing).
     weights = [weight * chance.choice([0.1, 1, 1, 3]) for weight in WEIGHTS.values()]
     events = []
@@ -77,8 +86,9 @@ def plan(seed, count=EVENTS):
             seed=chance.getrandbits(32),
         )
         events.append(event)
-    if seed % 4 == 1:
-        for place, what in zip(chance.sample(range(count), count // 4), UPDATES, strict=False):
+    if len(phones) < 3 or seed % 3 == 1:
+        for place in chance.sample(range(count), count // 3):
+            (what,) = chance.choices([*DATA_COMMANDS], DATA_COMMANDS.values())
             events[place] = events[place]._replace(what=what)
     return Plan(seed, phones, tuple(events))
 
@@ -89,7 +99,7 @@ class Life:
     def __init__(self, plan, wiring):
         self.plan = plan
         self.lab = Lab(plan.phones, plan.seed)
-        self.owner = Owner(self.lab)
+        self.owner = CarelessOwner(self.lab)
         self.story = []
         self._ends = {}
         wiring.computer = self.owner.computer
@@ -119,7 +129,7 @@ class Life:
         lab = self.lab
         lab.chance.seed(event.seed)
         lab.loop.run(event.pause)
-        if event.what in (*COMMANDS, *UPDATES):
+        if event.what in (*COMMANDS, *DATA_COMMANDS):
             phone = [self._phone(event.phone).name] if event.what in WITH_PHONE else []
             self._command(event.what, *phone)
         elif event.what == KILL:
@@ -170,7 +180,7 @@ class Life:
             if event.seconds != FOR_GOOD:
                 self._end(end)
         deadline = self.lab.loop.now + CALM_SECONDS
-        self.lab.loop.run(45)
+        self.lab.loop.run(45 + max(0, self.lab.unsteady_until - self.lab.loop.now))
         while rule := self._unkept_promise():
             if self.lab.loop.now > deadline:
                 raise RuleError(rule, f"not within {CALM_SECONDS} s, and without a command")
@@ -196,6 +206,9 @@ class Life:
         if swarm.serving():
             others = [phone for phone in fit if phone is not home]
             return PROTECTED_AGAIN if others and standby not in others else ""
+        if self.lab.rules.takeovers and not home.store.exists:
+            # The owner has replaced the standby while Raft held its winning proposal back.
+            return ""
         if home.is_on and home.docker_runs:
             is_paused = swarm.is_member(home) and swarm.availability[home.name] == "pause"
             return SERVES_AGAIN if fit and not is_paused else ""

@@ -3,14 +3,15 @@ returns the rules by which the simulation must notice."""
 
 from dataclasses import replace
 
+from cloudlet.operations.volumes import in_place, running_images
 from components.failover.live_data import LiveData
 from components.failover.protocol import StateMachine
 from components.failover.state import DRAINED
 from components.remote.ssh import PhoneError
-from components.volumes import decision, switching
+from components.volumes import decision, switching, version_check
 from components.volumes.locating import Kind, VolumeScan
 
-from . import rules, updates
+from . import rules, updates, versions
 from .disk import STACK
 
 
@@ -88,9 +89,54 @@ def the_home_does_not_stop_itself(patch):
     return {rules.ONE_WRITER}
 
 
+def a_standby_that_has_resigned_grants_leases(patch):
+    real = StateMachine.on_lease_request
+
+    def on_lease_request(machine, record, caller, now):
+        is_standby = record == machine.record and machine.phone == record.standby
+        return real(machine, record, caller, now) or is_standby
+
+    patch(StateMachine, "on_lease_request", on_lease_request)
+    return {rules.ONE_WRITER}
+
+
+def a_silent_standby_that_may_have_taken_over_is_ignored(patch):
+    """Its sequence is too rare for the lives, so test_promises.py plays it."""
+    patch(decision, "_may_have_taken_over", lambda *_: False)
+    return {rules.NEWEST_WINS}
+
+
 def the_old_version_does_not_wait_for_the_standby(patch):
     patch(updates.Updates, "await_standby", lambda *_: None)
-    return {updates.OLD_ON_MIGRATED}
+    return {versions.OLD_ON_MIGRATED}
+
+
+def up_checks_no_version(patch):
+    patch(version_check, "_downgrades", lambda *_: ())
+    return {versions.OLD_ON_MIGRATED}
+
+
+def a_renamed_service_forgets_its_versions(patch):
+    def former_names(service, _planned, record, _declared):
+        return [name for name in record if name == service.service]
+
+    patch(version_check, "_former_names", former_names)
+    return {versions.OLD_ON_MIGRATED}
+
+
+def a_renamed_volume_starts_empty_unasked(patch):
+    patch(version_check, "_abandoned", lambda *_: ())
+    return {rules.NEVER_EMPTY}
+
+
+def a_restore_claims_no_generation(patch):
+    patch(in_place, "_new_generations", lambda *_: {})
+    return {rules.NEVER_EMPTY}
+
+
+def a_restore_checks_no_version(patch):
+    patch(running_images, "downgrades", lambda *_: ())
+    return {versions.OLD_ON_MIGRATED}
 
 
 ALL = (
@@ -101,5 +147,11 @@ ALL = (
     a_home_out_of_the_swarm_never_hands_over,
     a_tick_deletes_the_store_that_is_just_adopted,
     the_home_does_not_stop_itself,
+    a_standby_that_has_resigned_grants_leases,
     the_old_version_does_not_wait_for_the_standby,
+    up_checks_no_version,
+    a_renamed_service_forgets_its_versions,
+    a_renamed_volume_starts_empty_unasked,
+    a_restore_claims_no_generation,
+    a_restore_checks_no_version,
 )

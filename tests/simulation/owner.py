@@ -5,7 +5,6 @@ import inspect
 import os
 import re
 from collections import Counter
-from dataclasses import asdict
 from types import SimpleNamespace
 
 from cloudlet.operations.errors import OperationError
@@ -21,11 +20,11 @@ from components.volumes.locating import HomeError
 from components.volumes.volume_homes import VolumesProvider
 from components.volumes.volume_labels import VolumeLabelsProvider
 
-from .computer import Computer, KilledError, service_spec
-from .disk import SERVICE, STACK, VOLUME
+from .computer import Computer, KilledError
+from .disk import STACK, VOLUME
 from .phone import Phone
-from .swarm import MANAGERS
 from .updates import Updates
+from .versions import Versions
 
 PROVIDERS = {
     "Volumes": VolumesProvider(),
@@ -39,7 +38,9 @@ DYNAMIC = "pulumi-python:dynamic/cloudlet:"
 
 def find_homes(lab, measured=()):
     """In the place of the one that reads the compose files."""
-    return homes._find(lab, [lab.configured.group], [VOLUME], measured)
+    return homes._find(
+        lab, lab.configured.groups, [VOLUME] if lab.configured.groups else [], measured
+    )
 
 
 class State:
@@ -67,18 +68,21 @@ class State:
 
 
 class Owner:
-    """``has_failover`` stands in the lab's file. ``is_settled``: the last `up` has ended well, and
-    no command has failed since."""
+    """``has_stack`` and ``has_failover`` stand in the lab's file. ``is_settled``: the last `up` has
+    ended well, and no command has failed since."""
 
     def __init__(self, lab):
         self.lab = lab
         self.computer = Computer(lab)
         self.state = State(self.computer)
-        self.has_failover = True
+        self.has_stack = True
+        self.has_failover = len(lab.swarm.managers) > 1
         self.is_settled = False
         self.successes = Counter()
         self._backup = None
         self._was_killed = False
+        self._knows_deployment = True
+        self.versions = Versions(self)
         self.updates = Updates(self)
         self._learn_hosts()
 
@@ -97,6 +101,7 @@ class Owner:
         finally:
             os.environ.pop(COMMAND, None)
             computer.is_killed = False
+            self.lab.kept_off.clear()
         self.successes[command.__name__] += 1
         return ""
 
@@ -109,21 +114,28 @@ class Owner:
         }
         self._phones = {name: host.to_inputs() for name, host in self.hosts.items()}
 
-    def _group(self):
-        services = {SERVICE: []}
-        return VolumeGroup(
+    def _role(self, name):
+        return "manager" if name in self.lab.swarm.managers else "worker"
+
+    def _groups(self):
+        services = {self.versions.files.service: []}
+        group = VolumeGroup(
             stack=STACK, volumes={VOLUME: {}}, services=services, failover=self.has_failover
         )
+        return [group] if self.has_stack else []
 
     def deployed(self):
         phones = {
-            name: SimpleNamespace(address=name, role=_role(name), labels={}, availability="active")
+            name: SimpleNamespace(
+                name=name, address=name, role=self._role(name), labels={}, availability="active"
+            )
             for name in self.hosts
         }
         stores = {STACK: 100} if self.has_failover else {}
         file = SimpleNamespace(
-            phones=phones, stacks=[STACK], stores=stores, backup=None, group=self._group()
+            phones=phones, stacks=[STACK], stores=stores, backup=None, groups=self._groups()
         )
+        file.managers = [phones[name] for name in self.lab.swarm.managers]
         swarm_id = state_edits.swarm_id(self.state.export())
         return DeployedLab(stack=self.state, configured=file, hosts=self.hosts, swarm_id=swarm_id)
 
@@ -187,24 +199,28 @@ class Owner:
         if self.has_failover:
             self._protect(access, home.get(VOLUME, []), volumes["generations"])
         members = [it.host_key for it in self.lab.phones.values() if it.swarm_id]
-        labels = {"homes": home, "nodes": members, "users": [], "services": [SERVICE]}
+        labels = {"homes": home, "nodes": members, "users": [], "services": []}
         protected = {"protected": [VOLUME]} if self.has_failover else {}
         self._ensure("VolumeLabels", labels | access | protected)
         if doubts:
             raise HomeError(doubts[VOLUME])
-        self.updates.deploy()
+        self.versions.deploy()
         if not self.has_failover:
             self._delete_failover()
+        self._knows_deployment = True
         self.is_settled = not self.updates.pending
 
     def assign_homes(self):
         phones = [
-            {"name": name, "host": host, "address": name, "role": _role(name)}
+            {"name": name, "host": host, "address": name, "role": self._role(name)}
             | {"labels": {}, "availability": "active"}
             for name, host in self._phones.items()
         ]
-        group = {key: it for key, it in asdict(self._group()).items() if it or key != "failover"}
-        inputs = {"phones": phones, "groups": [group], "copies": False, "away": False}
+        groups = [
+            {key: it for key, it in vars(group).items() if it or key != "failover"}
+            for group in self._groups()
+        ]
+        inputs = {"phones": phones, "groups": groups, "copies": False, "away": False}
         return self._ensure("Volumes", inputs)
 
     def prepare_phones(self, *, repairs):
@@ -222,12 +238,12 @@ class Owner:
         swarm, answering = self.lab.swarm, self._answering()
         is_new = not swarm.id
         if is_new:
-            if not all(self.lab.phones[name] in answering for name in MANAGERS):
+            if not {*swarm.managers} <= {it.name for it in answering if it.docker_runs}:
                 raise PhoneError("a new swarm needs its managers")
             swarm.id = self.lab.new_name()
-            self.state.put("SwarmInit", {}, {}, swarm.id)
         else:
             self.computer.any_manager(self.hosts.values(), swarm.id)
+        self.state.put("SwarmInit", {}, {}, swarm.id)
         for phone in (it for it in answering if it.docker_runs):
             if phone.swarm_id != swarm.id and (repairs or is_new or not phone.installation):
                 phone.stop_container()
@@ -235,11 +251,11 @@ class Owner:
             elif repairs and phone.swarm_id == swarm.id:
                 swarm.availability[phone.name] = "active"
         self.computer.change()
-        return {"managers": [self._phones[name] for name in MANAGERS], "swarm_id": swarm.id}
+        return {"managers": [self._phones[name] for name in swarm.managers], "swarm_id": swarm.id}
 
     def _protect(self, access, home, generations):
         common = {"phones": self._phones, **access}
-        nodes = [{"name": name, "role": _role(name)} for name in self.hosts]
+        nodes = [{"name": name, "role": self._role(name)} for name in self.hosts]
         programs = {"nodes": nodes, "stacks": {STACK: STACK_SETTINGS}, "secret": access["swarm_id"]}
         self._ensure("Failover", common | programs)
         own = {"stack": STACK, "settings": STACK_SETTINGS, "homes": home}
@@ -248,13 +264,9 @@ class Owner:
     def down(self):
         lab, swarm = self.lab, self.lab.swarm
         self.is_settled = False
-        if swarm.id:
-            self.computer.any_manager(self.hosts.values(), swarm.id)
-            swarm.service = None
-            swarm.stir()
-            self.computer.sleep(2)
-        self.state.resources.pop("VolumeLabels", None)
-        self._delete_failover()
+        if swarm.id and not self._knows_deployment:
+            raise OperationError("the state does not have the lab that runs")
+        self._remove_service()
         for phone in self._answering():
             phone.stop_docker()
             phone.swarm_id, phone.docker_is_enabled = "", False
@@ -264,6 +276,8 @@ class Owner:
         lab.rules.forgive_lost_writes()
 
     def toggle_failover(self):
+        if len(self.lab.swarm.managers) == 1:
+            raise OperationError("failover needs three managers")
         self.has_failover = not self.has_failover
         self.up()
 
@@ -288,10 +302,7 @@ class Owner:
 
     def replace(self, name):
         """A blank phone takes this one's place, and the owner adopts it."""
-        swarm = self.lab.swarm
-        others = [self.lab.phones[it] for it in MANAGERS if it != name]
-        # Without two managers, only `recover` helps, which is not imitated.
-        if "Volumes" not in self.state.resources or any(it.swarm_id != swarm.id for it in others):
+        if "Volumes" not in self.state.resources or not self.lab.swarm.survives_loss_of(name):
             raise OperationError("the owner waits with that")
         self.is_settled = False
         self._blank(name)
@@ -310,19 +321,20 @@ class Owner:
         if not (self.is_settled and (home := swarm.serving())):
             raise OperationError("nothing serves")
         files = home.container.files.copy()
-        self._backup = home.name, files, swarm.id, swarm.records[:], {**self.state.resources}
+        raft = swarm.id, swarm.records[:], swarm.service
+        self._backup = home.name, files, raft, {**self.state.resources}
 
     def restore(self):
         """All phones are lost. Blank ones get the backup's swarm, state and volume."""
         if not self._backup:
             self.backup()
-        home, files, swarm_id, records, resources = self._backup
+        home, files, (swarm_id, records, service), resources = self._backup
         lab, swarm = self.lab, self.lab.swarm
         self.is_settled, lab.rules.has_agreed, lab.rules.has_chosen = False, True, True
         self.state.resources = dict(resources)
         state = self.state.export()
         swarm.end()
-        swarm.id, swarm.records, swarm.service = swarm_id, records[:], service_spec()
+        swarm.id, swarm.records, swarm.service = swarm_id, records[:], service
         for name in lab.phones:
             self._blank(name)
             swarm.join(lab.phones[name])
@@ -330,12 +342,24 @@ class Owner:
         lab.phones[home].volumes.plain = files.copy(generation=int(lab.time()) + 1)
         self.state.replace_state(state)
 
+    def _remove_service(self):
+        swarm = self.lab.swarm
+        if swarm.id:
+            self.computer.any_manager(self.hosts.values(), swarm.id)
+            swarm.service = None
+            swarm.stir()
+            self.computer.sleep(2)
+        self.state.resources.pop("VolumeLabels", None)
+        self._delete_failover()
+
     def follow_advice(self, error=""):
         """Takes the first way on that `up` names."""
         error = error or self.run(self.refresh_up)
         os.environ[COMMAND] = "advice"
         for words in re.findall(r"`make ([^`]*)`", error.partition("The ways on:")[2] or error):
             values = dict(word.split("=") for word in words.split() if "=" in word)
+            if "KEEP" in values:
+                return self.versions.keep()
             if words.startswith("failover"):
                 return self.failover()
             if words.startswith("move"):
@@ -348,7 +372,3 @@ class Owner:
             return phone.volumes.plain.written if phone.volumes.plain else -1
 
         return max(self.lab.phones.values(), key=written).name
-
-
-def _role(name):
-    return "manager" if name in MANAGERS else "worker"

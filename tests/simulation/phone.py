@@ -31,6 +31,7 @@ class Container:
     fence_end: float | None = None
     is_orphan: bool = False
     version: int = 0
+    service: str = ""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -76,7 +77,7 @@ class Phone:
         self.store.cut_power(loses_unsynced=self.lab.random() < 0.5)
 
     def boot(self):
-        if not self.is_on:
+        if not self.is_on and self not in self.lab.kept_off:
             self.is_on, self.boot_time = True, self.loop.now - 30
             self.docker_runs = self.docker_is_enabled
             self.start_program()

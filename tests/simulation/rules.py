@@ -3,6 +3,7 @@
 The rules know the truth: which writes each copy has.
 """
 
+from contextlib import contextmanager
 from dataclasses import replace
 
 NEWEST_WINS = "rule 1, the newest copy wins"
@@ -34,8 +35,12 @@ class Rules:
         self._next_write = 1
         self._newest_container = 0
         self.takeovers = self.hand_overs = 0
-        # Whether the owner has ever chosen a copy, and the rules of updates.py.
+        # Whether the owner has ever chosen a copy, and the rules of versions.py.
         self.has_chosen, self.versions = False, None
+        self._is_replacing = False
+        self._deleted = 0
+        # Each phone that has set writes aside for older ones, with those writes.
+        self._set_aside = []
 
     def on_record(self, old, new, proposer):
         if old.is_on and new.is_on and new.home != old.home:
@@ -87,10 +92,42 @@ class Rules:
                 self.versions.on_write(container, self._next_write)
             self._next_write <<= 1
 
+    @contextmanager
+    def replacing(self):
+        """The owner has asked for older contents."""
+        self._is_replacing = True
+        try:
+            yield
+        finally:
+            self._is_replacing = False
+
+    def on_commit(self, phone, old, new):
+        """From now on, the application must serve the contents that the owner has asked for."""
+        if self._is_replacing:
+            self.served = new.writes
+            self.replicated &= new.writes
+            self._set_aside.append((phone, old.writes & ~new.writes if old else 0))
+
+    def on_deletion(self):
+        """The owner has confirmed `delete-volume`."""
+        self._deleted = self._next_write - 1
+        self.served = self.replicated = 0
+
+    def _given_up(self):
+        """A documented limit: only one phone keeps the writes that a replacement has set aside. If
+        the owner has destroyed that phone, a standby may still replace its snapshot."""
+        writes = self._deleted & ~self.served
+        for phone, own in self._set_aside:
+            if self._lab.phones[phone.name] is not phone:
+                writes |= own
+        return writes
+
     def on_removed(self, phone, files):
         """The files are deleted, or `volumes` lists them no more."""
-        if self.versions and (given_up := self.versions.given_up()):
+        if given_up := self._given_up():
             files = replace(files, writes=files.writes & ~given_up)
+        if not files.writes:
+            return
         phones = (phone, *self._lab.phones.values())
         if any(_descends(copy, files) for each in phones for copy in listed_copies(each)):
             return

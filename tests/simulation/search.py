@@ -10,9 +10,9 @@ from contextlib import contextmanager
 from typing import NamedTuple
 
 from . import life
-from .computer import Wiring
 from .owner import find_homes
 from .rules import RuleError
+from .wiring import Wiring
 
 BATCH = 50
 

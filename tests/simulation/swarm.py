@@ -5,8 +5,8 @@ from components.failover.record import Record
 
 from .disk import Files
 from .loop import sleep
+from .service import version_of
 
-MANAGERS = ("a", "b", "c")
 # The managers call a silent node down after so long.
 DOWN_SECONDS = 15
 # How often Swarm looks at its tasks, and the service writes.
@@ -17,12 +17,13 @@ STALE_SECONDS = 25
 
 class Swarm:
     """``id`` is empty while there is no swarm. ``service`` is the spec in Docker's API, or None.
-    ``is_idle``: the service gets no requests."""
+    ``is_idle``: the service gets no requests. ``holds_proposals``: Raft commits none just now."""
 
-    def __init__(self, lab):
+    def __init__(self, lab, names):
+        self.managers = tuple(names[:3] if len(names) >= 3 else names[:1])
         self._lab, self._loop = lab, lab.loop
         self.election_end = 0
-        self.is_idle = False
+        self.is_idle = self.holds_proposals = False
         self._quorum = None
         self.end()
         self._task = self._loop.forever(self._run())
@@ -37,6 +38,12 @@ class Swarm:
     @property
     def record(self):
         return self.records[-1]
+
+    @property
+    def version(self):
+        """0 without a service."""
+        service = self.service
+        return version_of(service["TaskTemplate"]["ContainerSpec"]["Image"]) if service else 0
 
     def join(self, phone):
         phone.swarm_id = self.id
@@ -62,18 +69,24 @@ class Swarm:
             return ()
         if self._quorum is None:
             lab = self._lab
-            up = [lab.phones[name] for name in MANAGERS if self.is_member(lab.phones[name])]
+            up = [lab.phones[name] for name in self.managers if self.is_member(lab.phones[name])]
             self._quorum = [
-                one for one in up if any(one is not it and lab.is_linked(one, it) for it in up)
+                one
+                for one in up
+                if 2 * sum(lab.is_linked(one, it) for it in up) > len(self.managers)
             ]
         return self._quorum
 
+    def survives_loss_of(self, name):
+        """Otherwise only `recover` helps, which is not imitated."""
+        others = [self._lab.phones[it] for it in self.managers if it != name]
+        return bool(self.id and others) and all(it.swarm_id == self.id for it in others)
+
+    def state(self, name):
+        return "ready" if self._loop.now - self.ready[name] <= DOWN_SECONDS else "down"
+
     def states(self):
-        now = self._loop.now
-        return {
-            name: f"{'ready' if now - heard <= DOWN_SECONDS else 'down'}/{self.availability[name]}"
-            for name, heard in self.ready.items()
-        }
+        return {name: f"{self.state(name)}/{self.availability[name]}" for name in self.ready}
 
     def commit(self, record, proposer):
         """Returns whether the record is the newest now."""
@@ -110,8 +123,8 @@ class Swarm:
 
     def _manage(self, quorum):
         lab, now = self._lab, self._loop.now
-        while self._late:
-            self.commit(*self._late.pop())
+        while self._late and not self.holds_proposals:
+            self.commit(*self._late.pop(0))
         for manager in quorum:
             self._last_quorum[manager.name] = now, self.records[-1]
         is_wanted = self.service and self.service["Mode"]["Replicated"]["Replicas"]
@@ -124,10 +137,13 @@ class Swarm:
                 continue
             self.ready[name] = now
             may_stay = is_wanted and name in self.labelled and self.availability[name] != "drain"
-            if container and (container.is_orphan or not may_stay):
+            if container and (container.is_orphan or not may_stay or self._is_outdated(container)):
                 phone.stop_container()
             if may_stay and not phone.container and self.availability[name] == "active":
                 self._start(phone)
+
+    def _is_outdated(self, container):
+        return container.version != self.version or container.service != self.service["Name"]
 
     def _reaches(self, phone, quorum):
         is_linked = self._lab.is_linked
@@ -140,6 +156,7 @@ class Swarm:
             volumes.plain = Files()
         if volumes.visible:
             phone.start_container(volumes.visible)
+            phone.container.version, phone.container.service = self.version, self.service["Name"]
             self._lab.rules.on_start(phone)
 
     def write(self, phone):
@@ -166,7 +183,7 @@ class ManagerApi:
         self._phone, self._lab, self._swarm = phone, phone.lab, phone.lab.swarm
 
     async def _fail(self):
-        if self._swarm.is_member(self._phone) and self._phone.name in MANAGERS:
+        if self._swarm.is_member(self._phone) and self._phone.name in self._swarm.managers:
             await sleep(10)
             raise FailoverError("the swarm has no leader")
         raise FailoverError("this is no manager")
@@ -195,6 +212,9 @@ class ManagerApi:
         if self._phone not in self._swarm.quorum():
             if self._stale_record() and self._lab.random() < 0.5:
                 self._swarm.commit_later(record, proposer)
+            await self._fail()
+        if self._swarm.holds_proposals:
+            self._swarm.commit_later(record, proposer)
             await self._fail()
         if not self._swarm.commit(record, proposer):
             raise FailoverError("the config exists")

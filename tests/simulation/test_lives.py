@@ -25,7 +25,8 @@ def test_lives_keep_the_five_rules_and_serve_again(capsys):
     counts = assert_all_pass(range(LIVES), capsys)
     assert counts["lives"] == LIVES
     # Otherwise the faults would be too mild, or would let no command end.
-    rare = {it: counts[it] for it in ("takeovers", "hand_overs", *life.COMMANDS, *life.UPDATES)}
+    effects = ("takeovers", "hand_overs", "refused_versions", "accepted_downgrades")
+    rare = {it: counts[it] for it in (*effects, *life.COMMANDS, *life.DATA_COMMANDS)}
     assert min(rare.values()) > LIVES / 100, rare
 
 

@@ -3,11 +3,12 @@
 import pytest
 
 from components.failover.record import NOBODY, Record
-from tests.simulation import faults, search
+from tests.simulation import faults, mutants, search
 from tests.simulation.disk import VOLUME
 from tests.simulation.lab import Lab
 from tests.simulation.loop import sleep
 from tests.simulation.owner import Owner
+from tests.simulation.rules import RuleError
 
 SEEDS = range(20)
 
@@ -276,3 +277,37 @@ def test_a_standby_whose_proposal_is_held_back_grants_no_lease(protected):
         assert lab.swarm.commit(*next(it for it in held if it[1] == standby.name))
         lab.loop.run(100)
         assert lab.swarm.serving() is standby
+
+
+def up_while_only_a_silent_standby_knows_of_its_takeover(lab):
+    """The home is the worker, so that `down` finds two managers without it and its standby."""
+    owner = lab.owner
+    assert owner.run(owner.move, "d") == ""
+    lab.loop.run(100)
+    standby = lab.phones[lab.swarm.record.standby]
+    ends = [strike(lab, faults.power_cut, lab.phones["d"])]
+    assert until(lab, lab.swarm.serving, 200)
+    ends.append(strike(lab, faults.power_cut, standby))
+    assert owner.run(owner.down) == ""
+    for end in ends:
+        end()
+    standby.stop_program()
+    owner.prepare_phones(repairs=False)
+    owner.make_swarm(repairs=False)
+    strike(lab, faults.power_cut, standby)
+    return standby, owner.run(owner.up)
+
+
+def test_an_old_home_does_not_serve_while_its_standby_may_have_taken_over(protected):
+    for lab, *_ in protected:
+        standby, error = up_while_only_a_silent_standby_knows_of_its_takeover(lab)
+        assert f"may be on {standby.name}" in error
+        lab.loop.run(200)
+        assert not lab.swarm.serving()
+
+
+def test_the_rules_notice_if_that_standby_is_ignored(protected, monkeypatch):
+    (rule,) = mutants.a_silent_standby_that_may_have_taken_over_is_ignored(monkeypatch.setattr)
+    for lab, *_ in protected:
+        with pytest.raises(RuleError, match=rule):
+            up_while_only_a_silent_standby_knows_of_its_takeover(lab)

@@ -1,0 +1,100 @@
+"""Puts the imitated world in the place of cloudlet's clock, threads and connections."""
+
+import sys
+from contextlib import ExitStack, contextmanager, nullcontext
+from types import SimpleNamespace
+from unittest.mock import patch
+
+from cloudlet.operations import parallel
+from cloudlet.operations.backup import archive
+from cloudlet.operations.volumes import homes, volume_files
+from components.project import hints
+from components.remote.ssh import PhoneError
+from components.volumes import failover, image_records, on_phones
+
+# The modules whose clock, threads, connections and output are imitated.
+PACKAGES = (
+    "components.volumes.",
+    "cloudlet.operations.volumes.",
+    "cloudlet.operations.updates.data",
+)
+
+
+def _gather(jobs, *_):
+    answers = {}
+    for key, job in jobs.items():
+        try:
+            answers[key] = job()
+        except PhoneError as error:
+            answers[key] = error
+    return answers
+
+
+class _OneThread:
+    """In the place of a ThreadPoolExecutor."""
+
+    def __init__(self, *_):
+        self.map = map
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        pass
+
+
+class Wiring:
+    """Connects cloudlet's modules to whichever ``computer`` it has. Patching takes longer than a
+    life, so many lives share one wiring."""
+
+    computer = None
+
+    def _method(self, name):
+        def call(*arguments, **options):
+            return getattr(self.computer, name)(*arguments, **options)
+
+        return call
+
+    @contextmanager
+    def in_place(self, find_homes):
+        clock = {name: self._method(name) for name in ("time", "monotonic", "sleep")}
+        everywhere = {
+            "time": SimpleNamespace(**clock),
+            "ThreadPoolExecutor": _OneThread,
+            "gather": _gather,
+            "connect": nullcontext,
+            "exclusive": lambda *_: nullcontext(),
+            "await_tasks": lambda _: None,
+            **dict.fromkeys(("echo", "echo_once", "show"), self._method("echo")),
+            **{
+                name: self._method(name)
+                for name in (
+                    *("confirm", "engine", "any_manager", "manager_of"),
+                    *("wait_until", "wait_converged"),
+                )
+            },
+        }
+        patches = [
+            (module, name, imitation)
+            for path, module in list(sys.modules.items())
+            if path.startswith(PACKAGES)
+            for name, imitation in everywhere.items()
+            if hasattr(module, name)
+        ]
+        transfers = ("describe", "download", "unpack")
+        patches += [
+            (on_phones, "run", self._method("run")),
+            (image_records, "_write", self._method("write_images")),
+            (parallel, "gather", _gather),
+            # The "file" of a backup is its volume's files.
+            (archive, "contents", lambda file, _, wanted: [(it, [[file.copy()]]) for it in wanted]),
+            (failover, "_install", self._method("install")),
+            *((volume_files, name, self._method(name)) for name in transfers),
+            (homes, "find_homes", find_homes),
+            (hints, "lab_folder", lambda: None),
+            (hints, "is_checkout", lambda _: True),
+        ]
+        with ExitStack() as stack:
+            for module, name, imitation in patches:
+                stack.enter_context(patch.object(module, name, imitation))
+            yield self
