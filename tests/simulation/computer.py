@@ -232,7 +232,8 @@ class Computer:
         return old
 
     def _volume_home_checksum(self, phone, name, unpacked=""):
-        return f"complete {(phone.unpacked if unpacked else phone.volumes.named(name)).writes}"
+        files = phone.unpacked if unpacked else phone.volumes.named(name)
+        return f"complete {files.writes}" if files else "incomplete"
 
     def describe(self, host, held):
         self._files(host, held.volume.name)
@@ -281,7 +282,7 @@ class Computer:
         phone.unpacked = phone.volumes.named(name).copy()
 
     def _volume_replace_images(self, phone, _):
-        return phone.unpacked.images
+        return phone.unpacked and phone.unpacked.images
 
     def _volume_replace_abandon(self, phone, _):
         phone.unpacked = None

@@ -56,8 +56,8 @@ class Phone:
         self.volumes = Volumes(self, self.store)
         self.memory = Memory(self)
         self.installation = self.agent = self.process = self.container = None
-        # The files that a move has put beside the volume.
-        self.unpacked = None
+        # The files that a command has put beside the volume's, by whether that was in the store.
+        self._staged = {}
         self.is_on = self.docker_runs = self.docker_is_enabled = True
         self.is_frozen = self.is_slow = False
         self.swarm_id, self.boot_time, self.steps = "", self.loop.now, 0
@@ -66,6 +66,14 @@ class Phone:
     @property
     def runs(self):
         return self.is_on and not self.is_frozen
+
+    @property
+    def unpacked(self):
+        return self._staged.get(self.volumes.is_mounted)
+
+    @unpacked.setter
+    def unpacked(self, files):
+        self._staged[self.volumes.is_mounted] = files
 
     # Power and programs.
 

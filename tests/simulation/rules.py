@@ -55,6 +55,12 @@ class Rules:
         if new.has_standby:
             self.on_snapshot(self._lab.phones[new.standby])
 
+    def on_late_record(self, record):
+        """A documented limit: the new standby's snapshot is as old as the proposal."""
+        if record.has_standby and record.home == self._lab.swarm.records[-2].home:
+            self.replicated = 0
+            self.on_snapshot(self._lab.phones[record.standby])
+
     def on_snapshot(self, phone):
         latest = phone.store.latest
         if phone.name == self._lab.swarm.record.standby and latest and latest.files:

@@ -124,7 +124,8 @@ class Swarm:
     def _manage(self, quorum):
         lab, now = self._lab, self._loop.now
         while self._late and not self.holds_proposals:
-            self.commit(*self._late.pop(0))
+            if self.commit(*self._late.pop(0)):
+                lab.rules.on_late_record(self.record)
         for manager in quorum:
             self._last_quorum[manager.name] = now, self.records[-1]
         is_wanted = self.service and self.service["Mode"]["Replicated"]["Replicas"]

@@ -4,10 +4,10 @@ import pytest
 
 from components.failover.record import NOBODY, Record
 from tests.simulation import faults, mutants, search
+from tests.simulation.careless_owner import CarelessOwner
 from tests.simulation.disk import VOLUME
 from tests.simulation.lab import Lab
 from tests.simulation.loop import sleep
-from tests.simulation.owner import Owner
 from tests.simulation.rules import RuleError
 
 SEEDS = range(20)
@@ -20,7 +20,7 @@ def protected():
     def labs():
         for seed in SEEDS:
             lab = Lab("abcd", seed)
-            lab.owner = Owner(lab)
+            lab.owner = CarelessOwner(lab)
             wiring.computer = lab.owner.computer
             assert lab.owner.run(lab.owner.up) == ""
             lab.loop.run(60 + 3 * seed)
@@ -311,3 +311,15 @@ def test_the_rules_notice_if_that_standby_is_ignored(protected, monkeypatch):
     for lab, *_ in protected:
         with pytest.raises(RuleError, match=rule):
             up_while_only_a_silent_standby_knows_of_its_takeover(lab)
+
+
+def test_a_restore_changes_nothing_if_the_home_moves_during_its_question(protected):
+    for lab, home, standby in protected:
+
+        def hand_over(*_, lab=lab, home=home, **__):
+            strike(lab, faults.drain, home)
+            lab.loop.run(120)
+
+        lab.owner.computer.confirm = hand_over
+        assert f"{home.name} no longer serves" in lab.owner.run(lab.owner.restore_volume)
+        assert (lab.swarm.serving(), home.volumes.plain) == (standby, None)

@@ -47,6 +47,7 @@ def replace_contents(
 
         def stage_and_check() -> None:
             stage()
+            _check_stores_are_open(found, replacements)
             services.records = running_images.admit_staged(found, replacements)
 
         try:
@@ -64,6 +65,20 @@ def replace_contents(
         except KeyboardInterrupt:
             echo(services.next_steps())
             raise
+
+
+def _check_stores_are_open(found: homes.Homes, replacements: Sequence[Replacement]) -> None:
+    """The phones may have changed a protected stack's home, for example during the question. The
+    files would then become a plain volume that no service uses. If a store closes after this check,
+    it takes the staged files along, and the commit fails."""
+    groups = inventory.volumes_of(found.groups)
+    for each in (it for it in replacements if it.volume in groups):
+        is_protected = decide(each.volume, found.scan, groups[each.volume]).record.is_on
+        if is_protected and not replacing.room(each.host, each.volume).is_in_store:
+            raise OperationError(
+                f"{each.host.name} no longer serves {each.volume} from its store. Run the same "
+                f"command again when `{hint('status')}` shows that {each.stack} runs"
+            )
 
 
 def _new_generations(
