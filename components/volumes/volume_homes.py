@@ -265,8 +265,17 @@ def _is_stranded(verdict: Verdict, scan: VolumeScan) -> bool:
         return False
     has_peers = any(own.known_as for phone, own in scan.inventories.items() if phone != best.phone)
     # The managers of a running lab may just lack their majority.
-    is_running = scan.agreed_record(best.stack).epoch or verdict.volume in scan.stored.homes
+    may_run = verdict.volume in scan.stored.homes and not _standby_has_left(
+        verdict, best.stack, scan
+    )
+    is_running = scan.agreed_record(best.stack).epoch or may_run
     return not best.is_open and not (has_peers and is_running)
+
+
+def _standby_has_left(verdict: Verdict, stack: str, scan: VolumeScan) -> bool:
+    """Without its standby's lease, a home never opens its store in a swarm that has no record."""
+    phone = verdict.record.standby
+    return phone in scan.inventories and not scan.own_record(phone, stack).epoch
 
 
 def _spread_record(stack: str, scan: VolumeScan, hosts: Mapping[str, Host]) -> None:

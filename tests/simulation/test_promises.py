@@ -279,6 +279,24 @@ def test_a_standby_whose_proposal_is_held_back_grants_no_lease(protected):
         assert lab.swarm.serving() is standby
 
 
+def test_a_store_whose_standby_has_forgotten_it_comes_out_in_a_new_swarm(protected):
+    """The home gets no lease, and the standby has missed the only `up` with failover."""
+    for lab, home, standby in protected:
+        owner = lab.owner
+        end = strike(lab, faults.power_cut, home)
+        assert owner.run(owner.down) == ""
+        end()
+        owner.prepare_phones(repairs=False)
+        owner.assign_homes()
+        owner.make_swarm(repairs=False)
+        end = strike(lab, faults.power_cut, standby)
+        assert owner.run(owner.up)
+        end()
+        owner.has_failover = False
+        assert owner.run(owner.refresh_up) == ""
+        assert lab.swarm.serving() is home
+
+
 def up_while_only_a_silent_standby_knows_of_its_takeover(lab):
     """The home is the worker, so that `down` finds two managers without it and its standby."""
     owner = lab.owner
