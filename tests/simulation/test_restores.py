@@ -37,3 +37,12 @@ def test_a_restore_reaches_the_home_although_no_service_is_deployed(owner):
     owner._remove_service()
     assert owner.run(owner.restore_volume) == ""
     assert lab.phones["b"].volumes.plain.writes == saved
+
+
+def test_the_volume_of_a_removed_stack_is_not_restored_past_its_silent_home(owner):
+    assert owner.run(owner.backup) == owner.run(owner.move, "b") == ""
+    owner.has_stack = False
+    owner._remove_stack()
+    owner.lab.phones["b"].cut_power()
+    assert "b does not answer; switch it on" in owner.run(owner.restore_volume)
+    assert not owner.lab.phones["a"].volumes.plain

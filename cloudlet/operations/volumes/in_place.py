@@ -10,7 +10,7 @@ from components.project.hints import hint
 from components.remote.ssh import PhoneError
 from components.services.waiting import ServiceFailedError, wait_converged
 from components.volumes import image_records, in_swarm, inventory, on_phones, replacing
-from components.volumes.decision import decide
+from components.volumes.decision import Outcome, decide
 from components.volumes.replacing import NoRoomError, Replacement
 
 from . import downtime, homes, running_images
@@ -100,9 +100,20 @@ def _new_generations(
         else:
             is_only_home = volume not in mounted
         if is_only_home and not is_in_store and len(phones) == 1:
+            _refuse_silent_home(found, each)
             last = max(scan.generation(volume), scan.record(each.stack).epoch)
             generations[volume] = on_phones.next_generation(last)
     return generations
+
+
+def _refuse_silent_home(found: homes.Homes, replacement: Replacement) -> None:
+    """It may have missed the removal of its stack, and would then serve again when it returns."""
+    verdict = decide(replacement.volume, found.scan, stack=replacement.stack)
+    if verdict.outcome is Outcome.WAITS:
+        raise OperationError(
+            f"{verdict.volume} is on {verdict.homes[0]}. {found.scan.why_silent(*verdict.homes)}. "
+            "If it is lost for good, take it out of the lab's file"
+        )
 
 
 @dataclass(kw_only=True)
