@@ -3,6 +3,7 @@
 import pytest
 
 from tests.lab.support.copies import (
+    BESIDE,
     COPIES_DIR,
     HOLDER,
     KEEPER,
@@ -37,6 +38,9 @@ def test_a_phone_copies_its_volume_by_itself_and_the_copy_comes_back(notes):
     write(notes, "later")
     restore(notes, "--at", listed(notes)[0][0]).ok()
     assert note(notes) == "copied 70:71"
+    assert (
+        notes.on(HOLDER, f"ls -A {BESIDE}/_data; cat {BESIDE}.moved-*/_data/note") == "note\nlater"
+    )
 
 
 def test_a_volume_comes_back_from_a_backup(notes, tmp_path):
