@@ -97,7 +97,7 @@ def _stop_tasks(props: _Inputs, hosts: Sequence[Host]) -> str:
     the swarm's leader, or nothing."""
     try:
         with manager_of(props) as manager:
-            image_records.record_before_removal(manager, {it.name: it for it in hosts}, echo_once)
+            image_records.record_or_warn(manager, {it.name: it for it in hosts}, echo_once)
             stop_all(manager, hosts)
             return leader_of(manager)[1]
     except PhoneError as error:

@@ -395,7 +395,7 @@ def _record_changed_image(manager: Engine, props: _Outputs) -> None:
     if "spec" in props:
         running = manager.get(f"/services/{props['service_id']}")["Spec"]
         if _image(running) != _image(props["spec"]):
-            image_records.record_before_removal(manager, current_run().hosts, echo_once)
+            image_records.record_or_warn(manager, current_run().hosts, echo_once)
 
 
 def _gets_new_image(olds: _Outputs, news: _Inputs) -> bool:

@@ -121,10 +121,8 @@ def record_deployed(manager: Engine, hosts: Mapping[str, Host]) -> None:
     )
 
 
-def record_before_removal(
-    manager: Engine, hosts: Mapping[str, Host], echo: Callable[[str], None]
-) -> None:
-    """As :func:`record_deployed`, but only warns: a full disk must not prevent a removal."""
+def record_or_warn(manager: Engine, hosts: Mapping[str, Host], echo: Callable[[str], None]) -> None:
+    """As :func:`record_deployed`, but only warns: a full disk must not stop a removal or backup."""
     try:
         record_deployed(manager, hosts)
     except PhoneError as error:

@@ -50,7 +50,7 @@ class VolumesProvider(Provider):
 
     def reasons(self, olds: _Outputs, news: _Inputs) -> Iterable[str]:
         for volume in olds.get(MOVING) or ():
-            yield f"the move of {volume} did not end; its services start where the data is complete"
+            yield f"{volume}: a move, restore or cp did not end; services start on complete data"
         for stack in olds.get(UNPROTECTING, ()):
             yield f"{stack}: its failover was switched off, so the state records its last home"
         if os.environ.get(COMMAND) == "up":

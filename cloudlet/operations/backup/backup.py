@@ -12,13 +12,14 @@ from cloudlet.operations.nodes import SwarmNode, list_nodes
 from cloudlet.operations.prompts import confirm, passphrase
 from cloudlet.operations.pulumi_cli import ROOT
 from cloudlet.operations.swarm import swarm_folder
-from cloudlet.operations.volumes import homes, mounted, running_images, volume_files
+from cloudlet.operations.volumes import homes, mounted, volume_files
 from cloudlet.operations.volumes.mounted import PhoneVolume
 from components.project.hints import hint
 from components.project.sizes import format_size
 from components.remote.engine_api import engine
 from components.remote.ssh import Host
 from components.remote.swarm_api import cluster_id, swarm_state
+from components.volumes import image_records
 
 from . import archive, left_out
 from .archive import Backup, BackupVolume
@@ -47,7 +48,9 @@ def back_up(
         secret = passphrase("for the backup", twice=True)
         with engine(host) as client:
             swarm_id = cluster_id(swarm_state(client))
-            running_images.record(client, {it.phone: lab.hosts[it.phone] for it in held}, echo)
+            image_records.record_or_warn(
+                client, {it.phone: lab.hosts[it.phone] for it in held}, echo
+            )
         with archive.open_writer(file, secret) as writer:
             saved = tuple(_save(lab, each, writer, echo) for each in held)
             swarm = swarm_folder.download(host)

@@ -36,6 +36,7 @@ def replace_contents(
         holders.setdefault(each.volume, []).append(each.host.name)
     with homes.locked(lab, echo):
         found = homes.find_deployed_homes(lab)
+        _refuse_former_homes(found, holders)
         generations = _new_generations(found, replacements, holders)
         services = _Services(
             lab=lab, found=found, holders=holders, generations=generations, echo=echo
@@ -43,7 +44,7 @@ def replace_contents(
         claiming = [replace(it, generation=generations.get(it.volume, 0)) for it in replacements]
         if found.swarm_id:
             with found.manager() as manager:
-                running_images.record(manager, found.answering, echo)
+                image_records.record_or_warn(manager, found.answering, echo)
 
         def stage_and_check() -> None:
             stage()
@@ -78,6 +79,17 @@ def _check_stores_are_open(found: homes.Homes, replacements: Sequence[Replacemen
             raise OperationError(
                 f"{each.host.name} no longer serves {each.volume} from its store. Run the same "
                 f"command again when `{hint('status')}` shows that {each.stack} runs"
+            )
+
+
+def _refuse_former_homes(found: homes.Homes, holders: downtime.Holders) -> None:
+    """A move or a failover may have happened while the command waited for an answer."""
+    for volume, group in inventory.volumes_of(found.groups).items():
+        serving = decide(volume, found.scan, group).homes
+        if serving and (former := {*holders.get(volume, ())} - {*serving}):
+            raise OperationError(
+                f"{min(former)} no longer serves {volume}, so nothing was replaced; run "
+                f"`{hint('up')}`, and then the same command again"
             )
 
 

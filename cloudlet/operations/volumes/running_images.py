@@ -1,28 +1,18 @@
 """Compares the swarm's images with data that is about to replace a volume's. No `up` runs in
 between, so the version check of a deployment would come too late."""
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
 from cloudlet.operations.errors import OperationError
 from components.project.hints import hint, option_hint
-from components.remote.engine_api import Engine
-from components.remote.ssh import Host, PhoneError
 from components.volumes import image_history, image_records, replacing
 from components.volumes.image_history import History, ImageRecord, ImageRun, Origin
 from components.volumes.locating import Copy
 from components.volumes.replacing import Replacement
 from components.volumes.version_check import Deployed, Downgrade, Planned, Volume, check
+from components.volumes.version_messages import contrast
 
 from .homes import Homes
-
-
-def record(manager: Engine, hosts: Mapping[str, Host], echo: Callable[[str], None]) -> None:
-    """Brings the volumes' records up to date before they are copied. It only warns of a failure,
-    because a full disk must not prevent a backup."""
-    try:
-        image_records.record_deployed(manager, hosts)
-    except PhoneError as error:
-        echo(f"warning: the running images are not recorded with their data: {error}")
 
 
 def admit_staged(found: Homes, replacements: Iterable[Replacement]) -> dict[Replacement, str]:
@@ -66,9 +56,7 @@ def downgrades(volume: str, coming: ImageRecord, deployed: Sequence[Deployed]) -
     verdict = check(starting, (), {volume: Volume(record=coming)}, [it.service for it in deployed])
     for found in verdict.findings:
         if isinstance(found, Downgrade):
-            newer, older = found.later[-1].image, found.image
-            if newer.partition("@")[0] != older.partition("@")[0]:
-                newer, older = newer.partition("@")[0], older.partition("@")[0]
+            newer, older = contrast(found.later[-1].image, found.image)
             yield (
                 f"{found.service} runs {older}, but {newer} may have migrated this copy of {volume}"
             )

@@ -18,7 +18,7 @@ from components.volumes.decision import Outcome
 from components.volumes.locating import Copy
 from components.volumes.replacing import Replacement
 
-from . import homes, in_place, mounted, volume_files
+from . import homes, in_place, mounted, running_images, volume_files
 from .mounted import VolumeInventory
 from .move import choice_of
 from .restore_plan import RestorePlan, target_phone
@@ -99,8 +99,19 @@ def homeless(
 
 def settle(move: Move, restored: Sequence[Replacement], stage: Callable[[], None]) -> None:
     """Restores these volumes on the move's target, and starts the group's services there."""
+
+    def stage_and_check() -> None:
+        stage()
+        try:
+            running_images.admit_staged(move.found, restored)
+        except OperationError as error:
+            start = advice.choose_hint(restored[0].volume, move.target)
+            raise OperationError(
+                f"{error}\nBefore any of these, `{start}` must give the volume a home"
+            ) from None
+
     with homes.locked(move.lab, move.echo):
-        move.run(_others(move, [each.volume for each in restored]), restored, stage)
+        move.run(_others(move, [each.volume for each in restored]), restored, stage_and_check)
 
 
 def lines_for_others(move: Move, names: Collection[str]) -> list[str]:

@@ -64,7 +64,7 @@ class Phones:
         self.nodes = nodes
         self.services: list[dict[str, Any]] = []
         self.copies: list[Copy] = []
-        monkeypatch.setattr(backup.running_images, "record", lambda *_: None)
+        monkeypatch.setattr(backup.image_records, "record_deployed", lambda *_: None)
         monkeypatch.setattr(inventory, "read", lambda *_, **__: Inventory(copies=self.copies))
         monkeypatch.setattr(backup, "list_nodes", lambda _managers: self.nodes)
         monkeypatch.setattr(backup, "engine", self.engine)

@@ -3,6 +3,7 @@
 import copy
 import shutil
 from contextlib import nullcontext
+from dataclasses import replace
 from functools import partial
 
 import pytest
@@ -19,6 +20,7 @@ from components.volumes import image_history, image_records, inventory, on_phone
 from components.volumes.decision import Outcome, decide
 from components.volumes.image_history import History, ImageRun, Origin
 from components.volumes.locating import MOVING, Inventory, VolumeScan
+from components.volumes.replacing import Replacement
 
 pytestmark = pytest.mark.integration
 
@@ -81,7 +83,8 @@ class Lab:
         return homes.Homes(groups=self.groups, scan=scan, hosts={HOST.name: HOST}, swarm_id="ours")
 
     def rows(self, volume="data"):
-        return self.phone.read(f"{VOLUMES}/{volume}/_data/rows")
+        file = self.phone.root / VOLUMES / volume / "_data/rows"
+        return file.read_text() if file.exists() else None
 
     def record(self, volume, *runs):
         text = image_history.dump({"app_web": History(runs=runs)})
@@ -191,3 +194,17 @@ def test_a_wrong_name_is_explained(lab, names, words):
     lab.phone.write(f"{VOLUMES}/data.moved-other/_data/rows", "")
     with pytest.raises(OperationError, match=words):
         lab.put_back(names)
+
+
+def test_nothing_is_written_on_a_phone_that_stopped_being_the_home_during_the_question(lab):
+    former = Replacement(volume="data", stack="app", host=replace(HOST, name="phone-2"))
+    with pytest.raises(OperationError, match="phone-2 no longer serves data"):
+        in_place.replace_contents(lab, [former], pytest.fail, print)
+
+
+def test_data_of_a_later_version_is_also_refused_for_a_lost_volume(lab):
+    shutil.rmtree(lab.phone.root / VOLUMES / "data")
+    lab.record(COPY, ImageRun(image="app:1.2"))
+    with pytest.raises(OperationError, match=r"(?s)app:1\.2 may have.*NO_COPY=1"):
+        lab.put_back()
+    assert [*listed(lab.phone)] == [COPY]
