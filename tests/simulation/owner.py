@@ -15,6 +15,7 @@ from cloudlet.operations.volumes import homes, move
 from components.dynamic import COMMAND, changed_keys
 from components.placement.groups import VolumeGroup
 from components.remote.ssh import Host, PhoneError
+from components.volumes import image_records
 from components.volumes.failover import FailoverProvider, StandbyProvider
 from components.volumes.locating import HomeError
 from components.volumes.volume_homes import VolumesProvider
@@ -266,6 +267,10 @@ class Owner:
         self.is_settled = False
         if swarm.id and not self._knows_deployment:
             raise OperationError("the state does not have the lab that runs")
+        if swarm.id:
+            # As components/members/swarm_end.py does.
+            with self.computer.any_manager(self.hosts.values(), swarm.id) as manager:
+                image_records.record_or_warn(manager, self.hosts, self.computer.echo)
         self._remove_service()
         for phone in self._answering():
             phone.stop_docker()

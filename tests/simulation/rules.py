@@ -53,6 +53,9 @@ class Rules:
                     self.replicated |= live.files.writes
                 self.hand_overs += 1
         if new.has_standby:
+            if old.has_standby and old.home == new.home:
+                # A documented limit: the former standby may have got a snapshot since this one.
+                self.replicated = 0
             self.on_snapshot(self._lab.phones[new.standby])
 
     def on_late_record(self, record):
@@ -101,9 +104,13 @@ class Rules:
     @contextmanager
     def replacing(self):
         """The owner has asked for older contents."""
-        self._is_replacing = True
+        self._is_replacing, was_deleted = True, self._deleted and not self.served
         try:
             yield
+        except BaseException:
+            # A documented limit: until the restore has ended, the state calls the volume deleted.
+            self.has_agreed |= bool(was_deleted and self.served)
+            raise
         finally:
             self._is_replacing = False
 
