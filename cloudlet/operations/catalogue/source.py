@@ -100,7 +100,12 @@ def _files(place: str, root: Path) -> Iterator[tuple[str, bytes]]:
 
 def _unpacked(stream: IO[bytes]) -> Iterator[tuple[str, bytes]]:
     """Unpacks in memory, so that the archive's paths never reach the disk."""
-    with tarfile.open(fileobj=stream, mode="r|*") as archive:
+    try:
+        archive = tarfile.open(fileobj=stream, mode="r|*")  # noqa: SIM115  closed below
+    except TypeError:
+        # tarfile raises this if the stream ends inside gzip's header.
+        raise EOFError("its archive is incomplete") from None
+    with archive:
         for member in archive:
             if member.offset_data + member.size > _LARGEST_ARCHIVE:
                 raise ValueError(f"it is larger than {_LARGEST_ARCHIVE // 1024**2} MiB")

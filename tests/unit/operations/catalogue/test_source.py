@@ -119,7 +119,7 @@ def test_a_broken_download_never_gives_a_part_of_the_catalogue(address, tmp_path
     whole = (tmp_path / "templates.tar.gz").read_bytes()
     lab = FileLab.at(tmp_path, catalogue=f"{address}/cut")
     results = []
-    for size in range(len(whole), 0, -20):
+    for size in (*range(len(whole), 20, -20), *range(20)):
         (tmp_path / "cut").write_bytes(whole[:size])
         with suppress(OperationError):
             results.append(source.read(lab, tmp_path))
