@@ -31,6 +31,8 @@ def no_internet(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
 
     def only_loopback(host, *arguments, **options):
         if host not in (None, "localhost", "::1") and not host.startswith("127."):
+            # As the real function, which refuses an impossible name before it asks a server.
+            host.encode("idna")
             asked.append(host)
             raise socket.gaierror(socket.EAI_NONAME, "unit tests reach only loopback")
         return resolve(host, *arguments, **options)
