@@ -9,6 +9,10 @@ from typing import Any, Self
 from components.compose.image_references import familiar, untagged
 from components.images.tag_versions import is_lower
 
+# This prefix and a stack's name stand for all its data without a home, such as folders of the phone
+# and NFS. No volume's name can begin with it.
+OTHER_DATA = "@"
+
 # Per service. Only its tag can show that a forgotten image is older.
 MAX_RUNS = 20
 

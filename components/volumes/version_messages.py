@@ -4,9 +4,8 @@ from collections.abc import Iterator, Sequence
 
 from components.project.hints import hint
 
-from .image_history import Origin
+from .image_history import OTHER_DATA, Origin
 from .version_check import Abandoned, Downgrade, Finding, Unverified
-from .writers import OTHER_DATA
 
 _SHORT_DIGEST = len("sha256:") + 12
 _INSTALLED = {

@@ -10,12 +10,9 @@ from components.images.lock_file import StackLock
 from components.services.docker_spec import Spec
 from components.services.updating import STOPPED_LABEL
 
-from .image_history import Origin
+from .image_history import OTHER_DATA, Origin
 from .version_check import Deployed, Planned
 
-# This prefix and a stack's name stand for all its data without a home, such as folders of the phone
-# and NFS. No volume's name can begin with it.
-OTHER_DATA = "@"
 # See adoption.idle_service.
 _NO_IMAGE = "none"
 
