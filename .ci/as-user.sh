@@ -6,13 +6,13 @@ if [ "$(id -u)" -ne 0 ]; then
 	exec "$@"
 fi
 
-home=$(mktemp -d /tmp/cloudlet-ci.XXXXXX)
-trap 'rm -rf "$home"' EXIT
+scratch=$(mktemp -d /tmp/cloudlet-ci.XXXXXX)
+trap 'rm -rf "$scratch"' EXIT
 trap 'exit 130' INT TERM
-mkdir "$home/cloudlet" "$home/tmp"
-find . -mindepth 1 -maxdepth 1 ! -name .cloudlet -exec cp -a -t "$home/cloudlet" {} +
-chown -hR nobody: "$home"
-cd "$home/cloudlet"
+mkdir "$scratch/user" "$scratch/cloudlet" "$scratch/tmp"
+find . -mindepth 1 -maxdepth 1 ! -name .cloudlet -exec cp -a -t "$scratch/cloudlet" {} +
+chown -hR nobody: "$scratch"
+cd "$scratch/cloudlet"
 setpriv --reuid=nobody --regid="$(id -g nobody)" --clear-groups \
-	env HOME="$home" TMPDIR="$home/tmp" USER=nobody LOGNAME=nobody SHELL=/bin/sh \
+	env HOME="$scratch/user" TMPDIR="$scratch/tmp" USER=nobody LOGNAME=nobody SHELL=/bin/sh \
 	PATH=/usr/bin:/bin:/usr/local/bin "$@"
