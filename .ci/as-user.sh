@@ -15,4 +15,4 @@ chown -hR nobody: "$scratch"
 cd "$scratch/cloudlet"
 setpriv --reuid=nobody --regid="$(id -g nobody)" --clear-groups \
 	env HOME="$scratch/user" TMPDIR="$scratch/tmp" USER=nobody LOGNAME=nobody SHELL=/bin/sh \
-	PATH=/usr/bin:/bin:/usr/local/bin "$@"
+	PATH=/usr/local/bin:/usr/bin:/bin "$@"
