@@ -42,6 +42,7 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 
 def pytest_runtest_setup(item: pytest.Item) -> None:
     shared_lab.forget_unless_of(item.path.parent)
+    shared_lab.unfinished(item).add(item.nodeid)
 
 
 @pytest.hookimpl(wrapper=True)
@@ -49,8 +50,8 @@ def pytest_runtest_makereport(
     item: pytest.Item,
 ) -> Generator[None, pytest.TestReport, pytest.TestReport]:
     report = yield
-    if report.when == "call":
-        item.stash[shared_lab.PASSED] = not report.failed
+    if report.skipped or (report.when == "call" and report.passed):
+        shared_lab.unfinished(item).discard(item.nodeid)
     return report
 
 
@@ -93,7 +94,7 @@ def lab(
     return made
 
 
-@pytest.fixture
+@pytest.fixture(scope="class")
 def own_stack(lab: Lab) -> shared_lab.OwnStack:
     return shared_lab.OwnStack(lab)
 

@@ -5,6 +5,7 @@ import os
 import random
 import secrets
 import shutil
+from itertools import chain, groupby
 
 import pytest
 import yaml
@@ -15,7 +16,8 @@ KEEP = "CLOUDLET_KEEP_LAB"
 SHUFFLE = "CLOUDLET_SHUFFLE"
 # Not among pytest's temporary folders, because a kept lab outlives them.
 HOME = ROOT / ".cloudlet" / "shared-labs" / NAME
-PASSED = pytest.StashKey[bool]()
+# The tests of a scenario that have started and not passed.
+UNFINISHED = pytest.StashKey[set[str]]()
 
 
 def shared(deploy, *, phones=4, stack="dev"):
@@ -32,9 +34,10 @@ def shared(deploy, *, phones=4, stack="dev"):
     def is_usable():
         if not _stamp().exists():
             return False
-        return has_started or (is_kept() and connect().operations("status", "--check").status == 0)
+        return has_started or (is_kept() and _is_healthy(connect()))
 
-    @pytest.fixture
+    # For a test outside a class, this scope is the test itself.
+    @pytest.fixture(scope="class")
     def lab(request, removed_at_the_end):
         nonlocal has_started, has_failed_to_start
         if has_failed_to_start:
@@ -54,14 +57,32 @@ def shared(deploy, *, phones=4, stack="dev"):
         configuration = made.config.read_bytes()
         yield made
         # Whoever keeps the lab is writing a scenario, and wants to repeat it after a failure.
-        if request.node.stash.get(PASSED, False) or os.environ.get(KEEP):
-            made = connect()
-            made.config.write_bytes(configuration)
-            made.up().ok()
-            made.operations("status", "--check").ok()
+        if not request.node.stash[UNFINISHED] or os.environ.get(KEEP):
+            _clean_up(connect(), configuration)
             _stamp().write_text(_identity(request.path.parent))
 
     return lab
+
+
+def _clean_up(lab, configuration):
+    if lab.config.read_bytes() == configuration and _is_healthy(lab):
+        return
+    lab.config.write_bytes(configuration)
+    lab.up().ok()
+    lab.operations("status", "--check").ok()
+
+
+def _is_healthy(lab):
+    return lab.operations("status", "--check").status == 0
+
+
+def scenario_of(item):
+    """A scenario is a test function, or a class whose tests run in their order."""
+    return item.getparent(pytest.Class) or item
+
+
+def unfinished(item):
+    return scenario_of(item).stash.setdefault(UNFINISHED, set())
 
 
 class OwnStack:
@@ -116,10 +137,11 @@ def shuffle(items):
         if _is_shared(item.path.parent):
             places.setdefault(item.path.parent, []).append(place)
     for own in places.values():
-        scenarios = [items[place] for place in own]
+        in_order = (items[place] for place in own)
+        scenarios = [list(tests) for _, tests in groupby(in_order, scenario_of)]
         random.Random(seed).shuffle(scenarios)
-        for place, scenario in zip(own, scenarios, strict=True):
-            items[place] = scenario
+        for place, test in zip(own, chain.from_iterable(scenarios), strict=True):
+            items[place] = test
 
 
 def _stamp():

@@ -118,8 +118,9 @@ def test_each_released_value_of_part_still_runs_its_tests(monkeypatch):
         assert Path(old).name in released
         assert tests
         for test in tests:
-            file, _, function = test.partition("::")
-            assert f"def {function + '(' if function else 'test_'}" in Path(file).read_text()
+            file, _, name = test.partition("::")
+            scenario = rf"^(def|class) {name}\b" if name else "def test_"
+            assert re.search(scenario, Path(file).read_text(), re.MULTILINE), test
 
 
 def test_the_lists_of_parts_name_only_parts_that_exist(monkeypatch):

@@ -26,6 +26,23 @@ def test_it(lab, own_stack, name):
     type(lab).is_healthy = name != os.environ.get("BREAKS")
     assert name != os.environ.get("FAILS")
 """
+STEPS = """
+import os, pytest
+class TestSteps:
+    def test_p(self, lab, own_stack):
+        own_stack.write("services: {}")
+        lab.note("p")
+        assert os.environ.get("FAILS") != "p"
+    def test_q(self, lab, own_stack):
+        assert list(lab.value("stacks")) == [own_stack.name]
+        lab.note("q")
+        if os.environ.get("INTERRUPTS") == "q":
+            raise KeyboardInterrupt
+def test_r(lab):
+    assert lab.value("stacks") == {}
+    lab.note("r")
+    type(lab).is_healthy = os.environ.get("BREAKS") != "r"
+"""
 
 
 @pytest.fixture
@@ -71,6 +88,8 @@ def run(pytester, fake, monkeypatch):
             "one/test_second": SCENARIOS.format(names=["c"]),
             "two/conftest": SHARED,
             "two/test_other": SCENARIOS.format(names=["x"]),
+            "steps/conftest": SHARED,
+            "steps/test_steps": STEPS,
             "usual/test_usual": "def test_1(lab): lab.note('1')\ndef test_2(lab): lab.note('2')",
         }
     )
@@ -111,7 +130,25 @@ def test_a_scenario_that_leaves_the_lab_unhealthy_is_an_error_and_harms_no_other
     assert run("one", BREAKS="a") == (events, {"errors": 1, "passed": 3})
 
 
+def test_a_class_is_one_scenario_and_an_unchanged_healthy_lab_needs_no_up(run):
+    assert run("steps") == ("blank deploy p q up r down", {"passed": 3})
+
+
+def test_an_unhealthy_lab_is_an_error_although_its_file_is_unchanged(run):
+    assert run("steps", BREAKS="r") == ("blank deploy p q up r up down", {"errors": 1, "passed": 3})
+
+
+def test_a_failure_early_in_a_class_gives_the_next_scenario_a_new_lab(run):
+    assert run("steps", FAILS="p")[0] == "blank deploy p q blank deploy r down"
+
+
+def test_a_shuffle_keeps_the_order_inside_a_class(run):
+    orders = {run("steps", seed=seed)[0] for seed in "1245"}
+    assert orders == {"blank deploy p q up r down", "blank deploy r p q up down"}
+
+
 def test_ctrl_c_removes_the_lab_without_a_cleanup(run):
+    assert run("steps", INTERRUPTS="q")[0] == "blank deploy p q down"
     assert run("one", INTERRUPTS="a")[0] == "blank deploy a down"
 
 
