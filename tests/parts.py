@@ -36,14 +36,17 @@ SOAK = (
 )
 # The unit tests use all cores, and emulated phones answer too late on a busy computer.
 ALONE = (UNIT, "arm", "mesh", "standby_mesh", "virtual", "zram")
-# For a released SUBJECT/PART, the tests that have left its folder: FILE or FILE::FUNCTION.
-MOVED: dict[str, tuple[str, ...]] = dict.fromkeys(
-    ("monitoring/advice", "monitoring/status"),
-    (
+# For a released SUBJECT/PART, the tests that have left its folder: FILE or FILE::SCENARIO.
+MOVED: dict[str, tuple[str, ...]] = {
+    "monitoring/advice": (
         "tests/lab/monitoring/shared_monitoring/test_advice_for_phones.py",
         "tests/lab/monitoring/shared_monitoring/test_advice_for_services.py",
     ),
-)
+    "monitoring/status": (
+        "tests/lab/monitoring/shared_monitoring/test_advice_for_phones.py",
+        "tests/lab/monitoring/shared_monitoring/test_advice_for_services.py",
+    ),
+}
 # The schema is among the docs, but the product copies it into each project.
 _DOC = re.compile(r"docs(/(?!Pulumi\.schema\.json).*)?|(.*/)?(README|CONTRIBUTING)\.md")
 
