@@ -76,6 +76,7 @@ class Lab:
     def __init__(self, folder: Path, phones: int = len(PHONES)) -> None:
         self.folder = folder
         self.phones = PHONES[:phones]
+        self.kinds = KINDS
         self.config = folder / "Pulumi.dev.yaml"
         self.stack = "dev"
         self.output = ""
@@ -116,7 +117,7 @@ class Lab:
 
     def lab_up(self, *options: str) -> None:
         """The lab's phones, all running, and the images for the configuration."""
-        wanted = (f"--kind={one}={KINDS[one]}" for one in self.phones)
+        wanted = (f"--kind={one}={self.kinds[one]}" for one in self.phones)
         file = self.config if self.config.exists() else ROOT / "Pulumi.dev.yaml"
         self.lab("up", str(len(self.phones)), *wanted, f"--images-for={file}", *options).ok()
 

@@ -10,7 +10,7 @@ from itertools import chain, groupby
 import pytest
 import yaml
 
-from tests.lab.support.harness import NAME, ROOT, Lab
+from tests.lab.support.harness import KINDS, NAME, ROOT, Lab
 
 KEEP = "CLOUDLET_KEEP_LAB"
 SHUFFLE = "CLOUDLET_SHUFFLE"
@@ -20,7 +20,7 @@ HOME = ROOT / ".cloudlet" / "shared-labs" / NAME
 UNFINISHED = pytest.StashKey[set[str]]()
 
 
-def shared(deploy, *, phones=4, stack="dev"):
+def shared(deploy, *, phones=4, stack="dev", kinds=KINDS):
     """Returns the fixture `lab` for a folder's conftest.py. `deploy(lab)` gets blank phones, and
     must leave them healthy. `stack` is the name of the lab's Pulumi stack."""
     has_started = has_failed_to_start = False
@@ -28,7 +28,7 @@ def shared(deploy, *, phones=4, stack="dev"):
     def connect():
         # A new object, so that no scenario sees the variables or the output of another one.
         made = Lab(HOME / "Jürgen M lab", phones)
-        made.stack = stack
+        made.stack, made.kinds = stack, kinds
         return made
 
     def is_usable():
