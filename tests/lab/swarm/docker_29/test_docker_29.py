@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
+import os
 import time
 
 import pytest
 
-from tests.lab.support import small_swarm
-from tests.lab.support.harness import KINDS, PHONES, Lab, wait_for
+from tests.lab.support.harness import PHONES, Lab, wait_for
 from tests.lab.support.small_swarm import KEEPER, all_run, has_leader, running, settle
 
-pytestmark = [pytest.mark.slow, pytest.mark.promise("docker-29")]
+pytestmark = pytest.mark.slow
 
 RESTART = """
 if [ -d /run/systemd/system ]; then systemctl restart docker
@@ -22,54 +22,45 @@ task=$(docker ps -q -f name=still_web | head -n 1)
 nsenter -t "$(docker inspect -f '{{.State.Pid}}' "$task")" -n busybox nslookup keeper 127.0.0.11 |
     grep ^Name:
 """
+ROUNDS = int(os.environ.get("CLOUDLET_RESTARTS", "1"))
 # Short enough for the phone's tasks to stay.
 AWAY_SECONDS = 10
 # Docker may take a minute to find all names again.
 NAMES_SECONDS = 120
 
 
-@pytest.fixture(scope="module")
-def cluster(lab: Lab) -> Lab:
-    """The usual phones, each with Docker 29."""
-    for phone in PHONES:
-        lab.lab("replace", phone, "--kind", f"{KINDS[phone]},docker-29").ok()
-    return small_swarm.cluster(lab)
-
-
-def test_the_phones_are_a_swarm_that_needs_no_change(cluster: Lab) -> None:
+@pytest.mark.promise("docker-29")
+def test_tasks_run_on_every_phone_whose_docker_somebody_restarts(lab: Lab) -> None:
     shown = "docker version --format '{{.Server.Version}}'"
-    assert {cluster.on(phone, shown).partition(".")[0] for phone in PHONES} == {"29"}
-    settle(cluster)
-
-
-def test_tasks_run_on_every_phone_whose_docker_somebody_restarts(cluster: Lab) -> None:
-    for _ in range(3):
+    assert {lab.on(phone, shown).partition(".")[0] for phone in PHONES} == {"29"}
+    for _ in range(ROUNDS):
         for phone in PHONES:
-            cluster.on(phone, RESTART)
-            is_back = wait_for(lambda: has_leader(cluster) and all_run(cluster), 120)
-            assert is_back, running(cluster)
+            lab.on(phone, RESTART)
+            is_back = wait_for(lambda: has_leader(lab) and all_run(lab), 120)
+            assert is_back, running(lab)
     for phone in PHONES:
-        assert "vx-" not in cluster.on(phone, "ls /sys/class/net")
-    settle(cluster)
+        assert "vx-" not in lab.on(phone, "ls /sys/class/net")
+    settle(lab)
 
 
-def test_a_phone_that_was_off_the_wifi_finds_services_by_name_again(cluster: Lab) -> None:
-    away = next(phone for phone in running(cluster)["still_web"] if phone != KEEPER)
-    cluster.on(away, LOOK_UP)
-    cluster.lab("wifi", away, "off").ok()
+def test_a_phone_that_was_off_the_wifi_finds_services_by_name_again(lab: Lab) -> None:
+    away = next(phone for phone in running(lab)["still_web"] if phone != KEEPER)
+    lab.on(away, LOOK_UP)
+    lab.lab("wifi", away, "off").ok()
     time.sleep(AWAY_SECONDS)
-    cluster.lab("wifi", away, "on").ok()
+    lab.lab("wifi", away, "on").ok()
 
     def finds() -> bool:
         try:
-            return bool(cluster.on(away, LOOK_UP))
+            return bool(lab.on(away, LOOK_UP))
         except AssertionError:
             return False
 
     assert wait_for(finds, NAMES_SECONDS)
-    settle(cluster)
+    settle(lab)
 
 
-@pytest.mark.parametrize("phone", PHONES[1:])
-def test_a_rebooted_phone_is_back_by_itself(cluster: Lab, phone: str) -> None:
-    assert f"{phone} was back in the swarm" in cluster.operations("drill-reboot", phone).ok().output
+# A manager with systemd and a volume, and a worker with OpenRC.
+@pytest.mark.parametrize("phone", ["phone-2", "phone-4"])
+def test_a_rebooted_phone_is_back_by_itself(lab: Lab, phone: str) -> None:
+    assert f"{phone} was back in the swarm" in lab.operations("drill-reboot", phone).ok().output

@@ -1,0 +1,18 @@
+"""Four phones with Docker 29. The three managers have Alpine's BusyBox, the worker has OpenRC."""
+
+from tests.lab.support import small_swarm
+from tests.lab.support.shared_lab import shared
+
+KINDS = {
+    phone: "alpine,docker-29" if role == "manager" else "sudo,firewall,docker-29"
+    for phone, role in small_swarm.USUAL.items()
+}
+
+
+def deploy(lab):
+    small_swarm.configure(lab, registry={"phone": "phone-1"})
+    lab.up().ok()
+    small_swarm.mark(lab)
+
+
+lab = shared(deploy, kinds=KINDS)
