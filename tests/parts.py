@@ -46,6 +46,8 @@ MOVED: dict[str, tuple[str, ...]] = {
         "tests/lab/monitoring/shared_monitoring/test_advice_for_phones.py",
         "tests/lab/monitoring/shared_monitoring/test_advice_for_services.py",
     ),
+    "stacks/as_compose": ("tests/lab/releases/releases/test_third_release.py",),
+    "swarm/network": ("tests/lab/releases/releases/test_second_release.py",),
 }
 # The schema is among the docs, but the product copies it into each project.
 _DOC = re.compile(r"docs(/(?!Pulumi\.schema\.json).*)?|(.*/)?(README|CONTRIBUTING)\.md")

@@ -19,10 +19,10 @@ secrets: {password: {environment: POSTGRES_PASSWORD}}
 """
 
 
-def configure(lab, phone):
+def configure(lab, phone, **other_stacks):
     (lab.folder / "page.yml").write_text(PAGE)
     ssh = {"user": "cloudlet", "privateKeyFile": str(ROOT / lab.value("ssh")["privateKeyFile"])}
-    stacks = {"page": {"file": str(lab.folder / "page.yml")}}
+    stacks = {"page": {"file": str(lab.folder / "page.yml")}, **other_stacks}
     small_swarm.configure(lab, {phone: "manager"}, stacks=stacks, ssh=ssh)
 
 

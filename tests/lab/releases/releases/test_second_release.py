@@ -5,12 +5,26 @@ import sys
 
 import pytest
 
-from tests.lab.support import released
-from tests.lab.support.harness import NAME, http
+from components.remote import shell
+from tests.lab.support import floating_address, released, small_swarm, upgraded_page
+from tests.lab.support.floating_address import ADDRESS, holders
+from tests.lab.support.harness import NAME, http, wait_for
 from tests.lab.support.installing import wheel, with_our_packages
+from tests.lab.support.phones import runs
 from tests.lab.support.upgraded_page import configure, containers
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.phones(3)]
+
+# With OpenRC, and with systemd.
+MANAGERS = ("phone-1", "phone-3")
+PROGRAMS = {
+    "exchange-names": "exchange_names.sh",
+    "watchdog": "watchdog.sh",
+    "drain-phones": "drain_phones.sh",
+    "limit-charging": "limit_charging.sh",
+    "copies/copies.sh": "copies.sh",
+}
+STARTED = "docker ps -q | xargs -r docker inspect -f '{{.Id}} {{.State.StartedAt}}' | sort"
 
 
 @pytest.fixture(scope="module")
@@ -20,15 +34,39 @@ def code(tmp_path_factory):
     return released.unpack(tmp_path_factory.mktemp("second") / "code", released.SECOND)
 
 
-def test_a_checkout_is_upgraded_and_no_task_restarts(lab, code):
-    configure(lab, "phone-3")
+def test_an_upgrade_replaces_the_programs_and_keeps_the_tasks_and_the_address(lab, code):
+    def running():
+        phones = [lab.on(phone, f"pidof keepalived dockerd; {STARTED}") for phone in MANAGERS]
+        return lab.tasks(), phones, holders(lab, MANAGERS)
+
+    stacks = {}
+    for name, text in {"page": upgraded_page.PAGE, "floating": floating_address.PAGE}.items():
+        (lab.folder / f"{name}.yml").write_text(text)
+        stacks[name] = {"file": str(lab.folder / f"{name}.yml")}
+    small_swarm.configure(
+        lab,
+        dict.fromkeys(MANAGERS, "manager"),
+        stacks=stacks,
+        floatingAddress=ADDRESS,
+        battery={"ceiling": 80},
+        backup={"every": "6h"},
+    )
     with released.at_work(code):
+        lab.pulumi("config", "set", "--secret", "cloudlet:backupPassword", "a-second-drawer").ok()
         lab.up().ok()
-    before = containers(lab, "phone-3")
+    assert wait_for(lambda: holders(lab, MANAGERS) == ["phone-1"], 240)
+    before = running()
     lab.up().ok()
     lab.pulumi("preview", "--refresh", "--expect-no-changes").ok()
-    assert containers(lab, "phone-3") == before
+    assert running() == before
+    for phone in MANAGERS:
+        for file, source in PROGRAMS.items():
+            assert lab.on(phone, f"cat /var/lib/cloudlet/{file}") == f"{shell.program(source)}\n"
+            assert runs(lab, phone, f"cloudlet-{file.partition('/')[0]}")
     lab.destroy().ok()
+    for phone in MANAGERS:
+        assert not lab.on(phone, "find /etc -name 'cloudlet-*'")
+        assert "/var/lib/cloudlet" not in lab.on(phone, "ps ax -o args")
 
 
 def test_pip_upgrades_the_folder_of_a_lab_and_no_task_restarts(lab, code, tmp_path):
@@ -41,7 +79,9 @@ def test_pip_upgrades_the_folder_of_a_lab_and_no_task_restarts(lab, code, tmp_pa
     made.cloudlet("init").ok()
     configure(lab, "phone-1")
     (made.folder / f"Pulumi.{NAME}.yaml").write_text(lab.config.read_text())
-    made.cloudlet("up", "--stack", NAME).ok()
+    # With Pulumi's official language host, that release's wheel does not find its own packages.
+    (parts,) = made.environment.glob("lib/*/site-packages/cloudlet/parts")
+    made.run("env", f"PYTHONPATH={parts}", "cloudlet", "up", "--stack", NAME).ok()
     before = containers(lab, "phone-1")
 
     made.run(*install, wheel(tmp_path)).ok()
