@@ -57,9 +57,9 @@ class Installed:
         return {str(file): file.stat().st_mtime_ns for file in files if file.is_file()}
 
 
-def wheel(folder: Path) -> str:
+def wheel(folder: Path, checkout: Path = ROOT) -> str:
     pip = [sys.executable, "-m", "pip", "wheel", "--quiet", "--disable-pip-version-check"]
-    subprocess.run([*pip, "--no-deps", "--wheel-dir", folder, ROOT], check=True)
+    subprocess.run([*pip, "--no-deps", "--wheel-dir", folder, checkout], check=True)
     (made,) = folder.glob("*.whl")
     return str(made)
 

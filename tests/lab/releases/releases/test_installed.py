@@ -16,7 +16,7 @@ import yaml
 from tests.lab.support import harness, released
 from tests.lab.support.deployments import tasks_of
 from tests.lab.support.harness import NAME, PHONES, ROOT, Lab, Run, coffee, http, wait_for
-from tests.lab.support.installing import Installed, wheel
+from tests.lab.support.installing import Installed, wheel, with_our_packages
 
 pytestmark = pytest.mark.slow
 
@@ -34,13 +34,11 @@ def install(folder: Path, source: str) -> Installed:
     return made
 
 
-@pytest.fixture(scope="module", params=["wheel", "git"])
-def installed(
-    request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
-) -> Iterator[Installed]:
+@pytest.fixture(scope="module")
+def installed(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Installed]:
     """With a lab of this test run's own name: the dev lab may be somebody's."""
-    folder = tmp_path_factory.mktemp(request.param)
-    made = install(folder, wheel(folder) if request.param == "wheel" else f"git+file://{ROOT}")
+    folder = tmp_path_factory.mktemp("wheel")
+    made = install(folder, wheel(folder))
     made.cloudlet("init").ok()
     config = yaml.safe_load((made.folder / "Pulumi.dev.yaml").read_text())
     config["config"] |= harness.own_configuration(len(PHONES))
@@ -51,6 +49,22 @@ def installed(
         yield made
     finally:
         made.cloudlet("lab", "--name", NAME, "down", "--keep-images").ok()
+
+
+def test_pip_installs_the_same_files_from_git_as_from_the_wheel(tmp_path: Path) -> None:
+    """So the tests of the wheel also cover an installation from git."""
+    clone = tmp_path / "clone"
+    subprocess.run(["git", "clone", "--quiet", ROOT, clone], check=True)
+    files = []
+    for name, source in {"wheel": wheel(tmp_path, clone), "git": f"git+file://{clone}"}.items():
+        made = with_our_packages(tmp_path / name, "lab")
+        made.run("python", "-m", "pip", "install", "--no-deps", source).ok()
+        (record,) = (made.environment / "lib").rglob("cloudlet-*.dist-info/RECORD")
+        # A line has a file's path and its hash. These two name the source and the environment.
+        own = ("direct_url.json,", "bin/cloudlet,")
+        lines = record.read_text().splitlines()
+        files.append({line for line in lines if not any(it in line for it in own)})
+    assert files[0] == files[1]
 
 
 def test_only_two_names_of_ours_stand_beside_other_packages(installed: Installed) -> None:
