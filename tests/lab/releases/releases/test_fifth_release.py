@@ -1,4 +1,4 @@
-"""A lab of the fifth release, with a finished and an interrupted update, under today's code."""
+"""A lab of the fifth release under today's code: its backup, and two updates, one interrupted."""
 
 import shutil
 
@@ -45,6 +45,9 @@ def old(lab, tmp_path_factory):
         lab.up().ok()
         app.rows("before", port=WIKI_PORT)
         app.rows("before")
+        lab.operations("backup", "--file", str(lab.folder / "backup"), "--yes").ok()
+        # That backup has stopped the only manager's Docker.
+        assert app.rows() == app.rows(port=WIKI_PORT) == ["before"]
         app.release(IMAGE, "1.1", 2)
         update(lab, "wiki", "--yes", "--seconds=1").ok()
         with versioned_app.update_until(lab, "watching notes"):
@@ -76,3 +79,12 @@ def test_its_update_no_longer_depends_on_the_lock_file(old):
     assert "make update APP=notes UNDO=1" in done.output
     update(old, "notes", "--undo", "--yes").ok()
     assert (app.rows(), app.version(), refusals(old)) == (["before"], "1.0", [])
+
+
+@pytest.mark.promise("old-backups")
+def test_its_backup_comes_back_on_a_blank_phone(old):
+    old.lab("replace", PHONE).ok()
+    shutil.rmtree(old.folder / "state" / ".pulumi")
+    old.operations("restore", str(old.folder / "backup"), "--yes").ok()
+    old.up().ok()
+    assert app.rows() == app.rows(port=WIKI_PORT) == ["before"]

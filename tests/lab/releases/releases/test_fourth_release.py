@@ -100,7 +100,6 @@ def test_two_phones_never_serve_while_old_and_new_programs_meet(lab, saved):
         cut_off_the_home()
 
 
-@pytest.mark.promise("old-backups")
 def test_its_backup_comes_back_on_blank_phones_and_is_protected_again(lab, saved):
     for phone in lab.phones:
         lab.lab("replace", phone).ok()
