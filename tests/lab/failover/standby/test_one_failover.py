@@ -13,7 +13,6 @@ LOG = f"{protected_stack.VOLUMES}/app_data/_data/log"
 WRITE = "while :; do echo $$TASK >>/data/log; sync /data/log; sleep 0.2; done"
 
 
-@pytest.mark.promise("failover")
 def test_the_standby_takes_over_and_the_old_writes_stay_until_the_owner_deletes_them(lab):
     lab.environment["CLOUDLET_FAILOVER_TICK"] = "3"
     roles = dict.fromkeys(lab.phones, "manager")

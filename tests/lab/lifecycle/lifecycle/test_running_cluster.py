@@ -141,7 +141,6 @@ def test_the_shops_page_points_the_browser_at_the_entry_address(cluster: Lab) ->
 
 
 @pytest.mark.ci
-@pytest.mark.promise("portainer")
 def test_portainer_takes_the_configured_password_and_sees_the_cluster(cluster: Lab) -> None:
     login = {"Username": "admin", "Password": "coffee-for-everyone"}
     token = http(9000, "/api/auth", login)[1]["jwt"]
@@ -184,7 +183,6 @@ def test_what_the_recipes_point_to_is_there(
         runner.run(step)
 
 
-@pytest.mark.promise("no-change")
 def test_a_second_up_restarts_no_task(cluster: Lab) -> None:
     before = cluster.tasks()
     cluster.up().ok()
@@ -192,7 +190,6 @@ def test_a_second_up_restarts_no_task(cluster: Lab) -> None:
 
 
 @pytest.mark.ci
-@pytest.mark.promise("secrets")
 def test_no_secret_stands_in_the_state_or_in_anything_printed(cluster: Lab) -> None:
     tokens = cluster.outputs(secrets=True)
     state = cluster.export()
@@ -202,7 +199,6 @@ def test_no_secret_stands_in_the_state_or_in_anything_printed(cluster: Lab) -> N
 
 
 @pytest.mark.ci
-@pytest.mark.promise("secrets")
 def test_no_secret_stood_in_a_command_line(cluster: Lab, first_up: tuple[Run, set[str]]) -> None:
     tokens = cluster.outputs(secrets=True)
     seen = " ".join(first_up[1])
@@ -245,7 +241,6 @@ def assert_as_found(cluster: Lab, as_found: dict[str, dict[str, str]]) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.promise("down")
 def test_destroy_leaves_every_phone_as_it_was_found(
     cluster: Lab, as_found: dict[str, dict[str, str]]
 ) -> None:
@@ -254,7 +249,6 @@ def test_destroy_leaves_every_phone_as_it_was_found(
 
 
 @pytest.mark.slow
-@pytest.mark.promise("interrupted-run")
 def test_an_up_that_was_killed_goes_on_where_it_was(cluster: Lab) -> None:
     """Killed while the swarm forms, and again while the stacks come onto it."""
     cluster.configure(stacks=None, secrets=None)
@@ -268,7 +262,6 @@ def test_an_up_that_was_killed_goes_on_where_it_was(cluster: Lab) -> None:
     cluster.pulumi("preview", "--expect-no-changes").ok()
 
 
-@pytest.mark.promise("second-computer")
 def test_up_without_a_state_restarts_no_task_and_down_still_restores_the_phones(cluster, as_found):
     cluster.up().ok()
     before = cluster.tasks()

@@ -68,7 +68,6 @@ def test_up_makes_one_swarm_that_serves_the_page_and_leaves_nothing_to_do(runnin
     running.pulumi("preview", "--expect-no-changes").ok()
 
 
-@pytest.mark.promise("preview")
 def test_a_change_reaches_the_service_and_a_failed_one_is_rolled_back(running):
     write_stack(running, "changed")
     assert "GREETING  hello → changed" in running.operations("preview").ok().output
@@ -90,7 +89,6 @@ def test_refresh_and_up_bring_back_a_service_that_somebody_removed(running):
     assert serves(page)
 
 
-@pytest.mark.promise("backup-file")
 def test_a_backup_restores_the_data_of_a_volume(running):
     file = str(running.folder / "backup.age")
     running.on("phone-1", f"echo saved >{NOTE}")
@@ -100,7 +98,6 @@ def test_a_backup_restores_the_data_of_a_volume(running):
     assert serves("saved", "/note")
 
 
-@pytest.mark.promise("down")
 def test_down_leaves_the_phones_as_they_were_found_and_keeps_the_data(running, as_found):
     running.on("phone-1", f"echo kept >{NOTE}")
     running.operations("down", "--yes").ok()

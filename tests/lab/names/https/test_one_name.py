@@ -13,7 +13,6 @@ ASK = """curl -fsS -o /tmp/root.crt http://127.0.0.1/root.crt &&
 curl -fsS --cacert /tmp/root.crt --resolve page-dev.local:443:127.0.0.1 https://page-dev.local/"""
 
 
-@pytest.mark.promise("catalogue")
 def test_a_visitor_who_trusts_the_labs_root_opens_an_application_by_name(lab):
     (lab.folder / "page.yml").write_text(PAGE_IN_VOLUME)
     stacks = {"site": {"file": str(lab.folder / "page.yml")}}

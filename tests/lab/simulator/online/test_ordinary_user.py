@@ -10,7 +10,7 @@ from tests.lab.support import users_computer
 from tests.lab.support.harness import ROOT, coffee, wait_for
 from tests.lab.support.orders import CUSTOMER
 
-pytestmark = [pytest.mark.slow, pytest.mark.phones(1), pytest.mark.promise("first-run")]
+pytestmark = [pytest.mark.slow, pytest.mark.phones(1)]
 
 NO_BUSYBOX = ("library/busybox/", "missing")
 FAULTS = (
@@ -44,6 +44,7 @@ def first_up(computer):
     return computer.type("make up").ok()
 
 
+@pytest.mark.promise("first-run")
 def test_make_up_ends_with_a_shop_that_takes_an_order(computer, first_up):
     assert "docker" not in computer.type("id").ok().output
     assert "io.containerd.snapshotter" in computer.as_root("docker info")
@@ -57,6 +58,7 @@ def test_make_up_ends_with_a_shop_that_takes_an_order(computer, first_up):
     assert wait_for(fulfilled, 30)
 
 
+@pytest.mark.promise("first-run")
 def test_slow_busy_and_broken_answers_cause_no_stand_in(computer, first_up):
     assert computer.faults_left() == [NO_BUSYBOX]
     assert re.findall(r"\w+ that could not be [^\r\n]*", first_up.output) == [
@@ -76,6 +78,7 @@ def test_make_test_passes_with_its_lab(computer, first_up):
     computer.type("CI=true make test").ok()
 
 
+@pytest.mark.promise("first-run")
 def test_without_sudo_make_up_builds_nothing_and_names_preview(computer, first_up):
     refused = computer.type("make up", "guest")
     assert refused.status
