@@ -143,10 +143,10 @@ def assert_old_version_with_every_row(lab):
 
 
 @contextmanager
-def update_until(lab, text):
+def update_until(lab, text, stack="notes"):
     """Kills an update with -9, and all that it has started, when it has printed ``text``."""
     with subprocess.Popen(
-        lab.command("update", "notes", "--yes"),
+        lab.command("update", stack, "--yes"),
         cwd=harness.ROOT,
         env=lab.environment,
         stdout=subprocess.PIPE,
