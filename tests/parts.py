@@ -38,6 +38,22 @@ SOAK = (
 ALONE = (UNIT, "arm", "mesh", "standby_mesh", "virtual", "zram")
 # For a released SUBJECT/PART, the tests that have left its folder: FILE or FILE::SCENARIO.
 MOVED: dict[str, tuple[str, ...]] = {
+    "lifecycle/drift": ("tests/lab/lifecycle/shared_lifecycle/test_drift.py",),
+    "lifecycle/killed_up": (
+        "tests/lab/lifecycle/shared_lifecycle/test_interrupted_commands.py",
+        "tests/lab/lifecycle/shared_lifecycle/test_killed_up.py",
+        "tests/lab/lifecycle/shared_lifecycle/test_lost_state.py",
+        "tests/lab/lifecycle/shared_lifecycle/test_two_admins.py::TestTwoRunsAtOnce",
+    ),
+    "lifecycle/lifecycle": (
+        "tests/lab/lifecycle/shared_lifecycle/test_interrupted_commands.py",
+        "tests/lab/lifecycle/shared_lifecycle/test_one_phone.py",
+    ),
+    "lifecycle/taking_over": (
+        "tests/lab/lifecycle/shared_lifecycle/test_lost_state.py",
+        "tests/lab/lifecycle/shared_lifecycle/test_made_by_hand.py",
+        "tests/lab/lifecycle/shared_lifecycle/test_two_admins.py",
+    ),
     "monitoring/advice": (
         "tests/lab/monitoring/shared_monitoring/test_advice_for_phones.py",
         "tests/lab/monitoring/shared_monitoring/test_advice_for_services.py",
@@ -45,6 +61,10 @@ MOVED: dict[str, tuple[str, ...]] = {
     "monitoring/status": (
         "tests/lab/monitoring/shared_monitoring/test_advice_for_phones.py",
         "tests/lab/monitoring/shared_monitoring/test_advice_for_services.py",
+    ),
+    "releases/releases": (
+        "tests/lab/lifecycle/shared_lifecycle/test_docker_context.py",
+        "tests/lab/lifecycle/shared_lifecycle/test_plain_pulumi.py",
     ),
     "stacks/as_compose": ("tests/lab/releases/releases/test_third_release.py",),
     "swarm/network": ("tests/lab/releases/releases/test_second_release.py",),

@@ -1,4 +1,4 @@
-"""The program of docs/reference/library.md runs in a Pulumi project of its own, from the wheel."""
+"""Pulumi's own commands work on a lab, and on the program of docs/reference/library.md."""
 
 import json
 import re
@@ -8,10 +8,11 @@ import pytest
 import yaml
 
 from tests.lab.support.access import PASSWORD
-from tests.lab.support.harness import ROOT, Run, cloudlet, http
+from tests.lab.support.harness import ROOT, Run, cloudlet
 from tests.lab.support.installing import wheel, with_our_packages
+from tests.lab.support.spare_phones import FIRST as PHONE
 
-pytestmark = [pytest.mark.slow, pytest.mark.phones(1)]
+pytestmark = pytest.mark.slow
 
 
 def block(kind):
@@ -20,14 +21,27 @@ def block(kind):
     return text
 
 
-def test_the_manuals_program_deploys_plans_nothing_more_and_destroys(lab, tmp_path):
+@pytest.mark.promise("plain-pulumi")
+def test_pulumis_own_up_finds_nothing_to_change_in_a_lab_and_prints_its_outputs(lab):
+    swarm_id = lab.on("phone-1", "docker info --format '{{.Swarm.Cluster.ID}}'")
+    script = f"""
+        eval "$({shlex.join(lab.command("env"))})"
+        pulumi up --yes --skip-preview --expect-no-changes --stack {lab.stack} \\
+            --config-file {shlex.quote(str(lab.config))}
+        pulumi stack output swarmId --stack {lab.stack}
+    """
+    assert lab._run(["sh", "-ec", script]).ok().output.endswith(swarm_id)
+
+
+@pytest.mark.promise("plain-pulumi")
+def test_the_manuals_program_runs_from_the_wheel_in_a_project_of_its_own(lab, spare, tmp_path):
     made = with_our_packages(tmp_path)
     made.run("python", "-m", "pip", "install", "--no-deps", "--no-index", wheel(tmp_path)).ok()
     marked = made.environment.glob("lib/*/site-packages/*/py.typed")
     assert {file.parent.name for file in marked} == {"cloudlet", "components"}
 
-    phone, ssh = lab.value("phones")["phone-1"], lab.value("ssh")
-    mirror = lab.value("engine")["registryMirror"]
+    phone, ssh = spare.value("phones")[PHONE], spare.value("ssh")
+    mirror = spare.value("engine")["registryMirror"]
     runtime = {"name": "python", "options": {"virtualenv": str(made.environment)}}
     config = {
         "own:address": phone["address"],
@@ -53,17 +67,17 @@ def test_the_manuals_program_deploys_plans_nothing_more_and_destroys(lab, tmp_pa
         """Plain Pulumi; the checkout only lends the program and its plugins."""
         folder = shlex.quote(str(made.folder))
         lent = f'eval "$({shlex.join(cloudlet("env"))})"'
-        return lab._run(["sh", "-c", f"{lent} && cd {folder} && pulumi {words}"]).ok()
+        return spare._run(["sh", "-c", f"{lent} && cd {folder} && pulumi {words}"]).ok()
 
     pulumi("stack init own")
     pulumi(f"config set --secret password {PASSWORD}")
     pulumi("up --yes")
-    assert http(8000, "/") == (200, "hello\n")
-    service_id = lab.on("phone-1", "docker service inspect -f '{{.ID}}' hello_web").strip()
+    assert lab.on("phone-1", f"curl -fsS --max-time 10 http://{phone['address']}:8000") == "hello\n"
+    service_id = spare.on(PHONE, "docker service inspect -f '{{.ID}}' hello_web").strip()
     assert json.loads(pulumi("stack output --json").output) == {
         "url": f"http://{phone['address']}:8000",
         "services": {"web": service_id},
     }
     pulumi("preview --expect-no-changes")
     pulumi("destroy --yes --skip-preview")
-    assert "dockerd" not in lab.on("phone-1", "cat /proc/[0-9]*/comm || true")
+    assert "dockerd" not in spare.on(PHONE, "cat /proc/[0-9]*/comm || true")

@@ -6,14 +6,18 @@ import pytest
 import yaml
 
 from tests.lab.support.harness import NAME, ROOT, cloudlet, own_configuration
+from tests.lab.support.spare_phones import FIRST as PHONE
 
-pytestmark = [pytest.mark.slow, pytest.mark.phones(1)]
+pytestmark = pytest.mark.slow
+
+# Pulumi warns of plugins that this computer has on its PATH, and counts these warnings.
+PLUGINS_ON_PATH = re.compile(r"warning: using pulumi-\S+ from \$PATH|\d+ warnings?\b")
 
 
-def test_a_lab_of_one_phone_lives_without_a_warning(lab):
+def test_a_lab_of_one_phone_lives_without_a_warning(spare):
     stack = f"{NAME}-alone"
     file = ROOT / f"Pulumi.{stack}.yaml"
-    lab.environment |= {
+    spare.environment |= {
         "STACK": stack,
         "CLOUDLET_PHONE_PASSWORD": "1234",
         "CLOUDLET_WIFI_PASSWORD": "my-secure-password",
@@ -21,20 +25,21 @@ def test_a_lab_of_one_phone_lives_without_a_warning(lab):
     }
 
     def run(*words):
-        return lab._run(cloudlet(*words)).ok().output
+        return spare._run(cloudlet(*words)).ok().output
 
     try:
         printed = [run("new-lab", stack, "--phones=1", "--shop=none", "--gateway=none")]
-        written, own = yaml.safe_load(file.read_text()), own_configuration(1)
-        del own["cloudlet:phones"]["phone-1"]["labels"]
+        written, own = yaml.safe_load(file.read_text()), own_configuration(5)
+        own["cloudlet:phones"] = {PHONE: own["cloudlet:phones"][PHONE] | {"role": "manager"}}
         written["config"] |= own | {"cloudlet:routing": "host"}
         file.write_text(yaml.safe_dump(written))
-        backup = ("backup", "--file", str(lab.folder / "backup.age"), "--yes")
+        backup = ("backup", "--file", str(spare.folder / "backup.age"), "--yes")
         life = (["preview"], ["up"], ["status", "--check"], ["volumes"], backup, ["down"])
         printed += [run(*words) for words in life]
     finally:
         for made in (file, ROOT / ".cloudlet" / "logs" / f"{stack}.log"):
             made.unlink(missing_ok=True)
     print(*printed, sep="\n=====\n")
+    text = PLUGINS_ON_PATH.sub("", "\n".join(printed))
     odd = r"(?i).*(warning|\b1 phones|other phone|each phone|majority|coffee).*"
-    assert [found[0] for found in re.finditer(odd, "\n".join(printed))] == []
+    assert [found[0] for found in re.finditer(odd, text)] == []
