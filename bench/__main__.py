@@ -9,7 +9,7 @@ from collections.abc import Callable, Sequence
 from datetime import UTC, datetime
 from pathlib import Path
 
-from bench import ansible, daily, idle, plain, results, services, timeline
+from bench import ansible, daily, failover, idle, plain, results, services, timeline
 from bench.cluster import (
     AGAIN,
     CHECK,
@@ -85,6 +85,11 @@ def parser() -> argparse.ArgumentParser:
     one.add_argument("--stack", default="dev", help="which lab (default: dev)")
     one.add_argument("--config-file", type=Path, help="the lab's file, if not the usual one")
     one.add_argument("--minutes", type=float, default=10.0)
+    one = add(_failover, "measure what failover costs the phones, at rest and under load")
+    one.add_argument("--minutes", type=float, default=5.0, help="of each phase (default: 5)")
+    one.add_argument(
+        "--warm-up", type=float, default=8.0, metavar="MINUTES", help="before both (default: 8)"
+    )
     add(_report, "print the table, and write the picture of docs/internals/performance.md")
     return made
 
@@ -219,6 +224,16 @@ def _services(_arguments: argparse.Namespace) -> None:
 def _idle(arguments: argparse.Namespace) -> None:
     lab = open_lab(PulumiStack(name=arguments.stack, config_file=arguments.config_file))
     echo(idle.measured(lab, arguments.minutes))
+
+
+def _failover(arguments: argparse.Namespace) -> None:
+    if arguments.minutes <= 0 or arguments.warm_up < 0:
+        raise RuntimeError("--minutes must be above 0, and --warm-up at least 0")
+    cluster = _cluster(arguments)
+    try:
+        failover.measure(cluster, 60 * arguments.minutes, 60 * arguments.warm_up, echo)
+    finally:
+        cluster.remove_phones()
 
 
 def _report(arguments: argparse.Namespace) -> None:
