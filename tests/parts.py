@@ -38,6 +38,11 @@ SOAK = (
 ALONE = (UNIT, "arm", "mesh", "standby_mesh", "virtual", "zram")
 # For a released SUBJECT/PART, the tests that have left its folder: FILE or FILE::SCENARIO.
 MOVED: dict[str, tuple[str, ...]] = {
+    "lifecycle/dead_phones": (
+        "tests/lab/swarm/shared_members/test_down.py",
+        "tests/lab/swarm/shared_members/test_lost_quorum.py",
+        "tests/lab/swarm/shared_members/test_members.py::TestTheFirstManagerAndTheWorkerDie",
+    ),
     "lifecycle/drift": ("tests/lab/lifecycle/shared_lifecycle/test_drift.py",),
     "lifecycle/killed_up": (
         "tests/lab/lifecycle/shared_lifecycle/test_interrupted_commands.py",
@@ -49,6 +54,13 @@ MOVED: dict[str, tuple[str, ...]] = {
         "tests/lab/lifecycle/shared_lifecycle/test_interrupted_commands.py",
         "tests/lab/lifecycle/shared_lifecycle/test_one_phone.py",
     ),
+    "lifecycle/repairs": (
+        "tests/lab/swarm/shared_members/test_down.py::TestDownWithoutTheFirstManagerAndTheWorker",
+        "tests/lab/swarm/shared_members/test_floating_address.py",
+        "tests/lab/swarm/shared_members/test_lost_quorum.py",
+        "tests/lab/swarm/shared_members/test_members.py::TestTheFirstManagerAndTheWorkerDie",
+        "tests/lab/swarm/shared_members/test_members.py::TestTheFirstUp",
+    ),
     "lifecycle/taking_over": (
         "tests/lab/lifecycle/shared_lifecycle/test_lost_state.py",
         "tests/lab/lifecycle/shared_lifecycle/test_made_by_hand.py",
@@ -57,17 +69,34 @@ MOVED: dict[str, tuple[str, ...]] = {
     "monitoring/advice": (
         "tests/lab/monitoring/shared_monitoring/test_advice_for_phones.py",
         "tests/lab/monitoring/shared_monitoring/test_advice_for_services.py",
+        "tests/lab/swarm/shared_members/test_lost_quorum.py",
     ),
     "monitoring/status": (
         "tests/lab/monitoring/shared_monitoring/test_advice_for_phones.py",
         "tests/lab/monitoring/shared_monitoring/test_advice_for_services.py",
+        "tests/lab/swarm/shared_members/test_lost_quorum.py",
     ),
     "releases/releases": (
         "tests/lab/lifecycle/shared_lifecycle/test_docker_context.py",
         "tests/lab/lifecycle/shared_lifecycle/test_plain_pulumi.py",
     ),
     "stacks/as_compose": ("tests/lab/releases/releases/test_third_release.py",),
-    "swarm/network": ("tests/lab/releases/releases/test_second_release.py",),
+    "swarm/network": (
+        "tests/lab/releases/releases/test_second_release.py",
+        "tests/lab/swarm/shared_members/test_floating_address.py",
+        "tests/lab/swarm/shared_members/test_host_routing.py",
+        "tests/lab/swarm/shared_members/test_names.py",
+        "tests/lab/swarm/shared_members/test_two_workers.py",
+    ),
+    "swarm/swarm": (
+        "tests/lab/swarm/shared_members/test_members.py",
+        "tests/lab/swarm/shared_members/test_new_leader.py",
+        "tests/lab/swarm/shared_members/test_two_workers.py",
+        "tests/lab/lifecycle/repairs/test_operations.py",
+    ),
+    "swarm/swarm_faults": (
+        "tests/lab/swarm/shared_members/test_members.py::TestTheFirstManagerAndTheWorkerDie",
+    ),
 }
 # The schema is among the docs, but the product copies it into each project.
 _DOC = re.compile(r"docs(/(?!Pulumi\.schema\.json).*)?|(.*/)?(README|CONTRIBUTING)\.md")

@@ -185,7 +185,10 @@ def test_a_member_without_its_docker_is_down_until_the_managers_call_it_ready(
     assert PROVIDER.diff("d", seen, props("w1")).changes
     swarm.nodes["d"].on = False
     PROVIDER.update("d", seen, props("w1"))
-    assert "w1: after 0 s, its state in the swarm is still down" in capsys.readouterr().out
+    assert (
+        "w1: after 0 s, its state in the swarm is still down. "
+        "Reboot it with `make drill-reboot PHONE=w1`"
+    ) in capsys.readouterr().out
     swarm.nodes["d"].on = True
     PROVIDER.update("d", seen, props("w1"))
     assert capsys.readouterr().out == ""

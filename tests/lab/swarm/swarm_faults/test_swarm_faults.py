@@ -182,20 +182,6 @@ def test_a_managers_failed_join_costs_no_majority_and_leaves_no_node(cluster: La
     settle(cluster)
 
 
-def test_tokens_are_rotated_between_two_joins(cluster: Lab) -> None:
-    before = cluster.outputs(secrets=True)
-    make_whole(cluster, THREE)
-    configure(cluster, THREE, tokenEpoch=1)
-    settle(cluster)
-    after = cluster.outputs(secrets=True)
-    for token in ("workerJoinToken", "managerJoinToken"):
-        assert before[token] != after[token]
-    joins = ask(cluster, "docker swarm join-token --quiet worker").strip()
-    assert joins == after["workerJoinToken"]
-    configure(cluster, tokenEpoch=1)
-    settle(cluster)
-
-
 def test_the_clock_of_a_phone_that_joins_is_two_hours_wrong(cluster: Lab) -> None:
     make_whole(cluster, THREE)
     cluster.lab("clock", "phone-4", "-7200").ok()
