@@ -38,6 +38,13 @@ SOAK = (
 ALONE = (UNIT, "arm", "mesh", "standby_mesh", "virtual", "zram")
 # For a released SUBJECT/PART, the tests that have left its folder: FILE or FILE::SCENARIO.
 MOVED: dict[str, tuple[str, ...]] = {
+    "backup/off_site": ("tests/lab/backup/shared_backups/test_off_site.py",),
+    "backup/restore": (
+        "tests/lab/backup/shared_backups/test_backup_file.py",
+        "tests/lab/backup/shared_backups/test_copies.py",
+        "tests/lab/backup/shared_backups/test_last_phone.py",
+    ),
+    "catalogue/apps": ("tests/lab/volumes/shared_volumes/test_real_applications.py",),
     "lifecycle/dead_phones": (
         "tests/lab/swarm/shared_members/test_down.py",
         "tests/lab/swarm/shared_members/test_lost_quorum.py",
@@ -55,6 +62,7 @@ MOVED: dict[str, tuple[str, ...]] = {
         "tests/lab/lifecycle/shared_lifecycle/test_one_phone.py",
     ),
     "lifecycle/repairs": (
+        "tests/lab/backup/shared_backups/test_backup_file.py::TestBlankPhones",
         "tests/lab/swarm/shared_members/test_down.py::TestDownWithoutTheFirstManagerAndTheWorker",
         "tests/lab/swarm/shared_members/test_floating_address.py",
         "tests/lab/swarm/shared_members/test_lost_quorum.py",
@@ -97,6 +105,19 @@ MOVED: dict[str, tuple[str, ...]] = {
     "swarm/swarm_faults": (
         "tests/lab/swarm/shared_members/test_members.py::TestTheFirstManagerAndTheWorkerDie",
     ),
+    "volumes/cp": (
+        "tests/lab/backup/shared_backups/test_backup_file.py::TestARunningLab",
+        "tests/lab/backup/shared_backups/test_last_phone.py",
+    ),
+    "volumes/data": (
+        "tests/lab/backup/shared_backups/test_backup_file.py",
+        "tests/lab/backup/shared_backups/test_copy_faults.py",
+        "tests/lab/backup/shared_backups/test_last_phone.py",
+        "tests/lab/backup/shared_backups/test_old_backups.py",
+        "tests/lab/volumes/shared_volumes/test_one_writer.py::TestAWifiDrop",
+        "tests/lab/volumes/shared_volumes/test_volume_homes.py",
+    ),
+    "volumes/guard": ("tests/lab/volumes/shared_volumes/test_one_writer.py",),
 }
 # The schema is among the docs, but the product copies it into each project.
 _DOC = re.compile(r"docs(/(?!Pulumi\.schema\.json).*)?|(.*/)?(README|CONTRIBUTING)\.md")

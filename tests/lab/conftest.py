@@ -31,7 +31,6 @@ LONGEST_FILES = (
     "test_without_a_computer.py",
     "test_one_application.py",
     "test_phones.py",
-    "test_volume_homes.py",
 )
 
 

@@ -1,10 +1,12 @@
-"""Two phones: one runs a tiny service with a volume, and the other keeps its copies."""
+"""A tiny service with a volume, and the scheduled copies that the phones make."""
 
 from __future__ import annotations
 
 import yaml
 
-from tests.lab.support import small_swarm
+from tests.lab.support import phones
+from tests.lab.support.harness import wait_for
+from tests.lab.support.orders import DATABASE, STORAGE
 
 # Of the kind nura: it comes without restic and ssh.
 HOLDER = "phone-3"
@@ -20,6 +22,12 @@ SERVICE = {
     "volumes": ["data:/data"],
     "deploy": {"placement": {"constraints": [f"node.labels.cloudlet.phone == {HOLDER}"]}},
 }
+# A volume that a restore has set aside. No backup may include it.
+MOVED = f"{VOLUME}.moved-20261201"
+PASSWORD = "a-second-drawer"
+COPY_SECONDS = 300
+# The notes and the database, each with its phone.
+BOTH = ((HOLDER, VOLUME), (STORAGE, DATABASE))
 
 
 def write_stack(lab, services):
@@ -28,12 +36,30 @@ def write_stack(lab, services):
     return {"notes": {"file": str(file)}}
 
 
-def deploy(lab, **backup):
-    """The lab with these settings for copies."""
-    roles = {HOLDER: "manager", KEEPER: "worker"}
-    small_swarm.configure(lab, roles, stacks=write_stack(lab, {"pad": SERVICE}), backup=backup)
-    lab.pulumi("config", "set", "--secret", "cloudlet:backupPassword", "a-second-drawer").ok()
-    lab.up().ok()
+def make_due(lab, phone=HOLDER, volume=VOLUME):
+    """Without a restart, the phone would look for due copies only every five minutes."""
+    phones.switch(lab, phone, "stop", "cloudlet-copies")
+    lab.on(phone, f"rm -f {COPIES_DIR}/status/{volume}")
+    phones.switch(lab, phone, "start", "cloudlet-copies")
+
+
+def failure(lab, phone=HOLDER, volume=VOLUME):
+    """Waits for the end of the scheduled copy; empty if it went well."""
+    status = f"{COPIES_DIR}/status/{volume}"
+    assert wait_for(lambda: lab.on(phone, f"cat {status} || true"), COPY_SECONDS, pause=1)
+    return lab.on(phone, f"sed -n 's/^failed=//p' {status}").strip()
+
+
+def copy(lab, volumes=((HOLDER, VOLUME),)):
+    """Each phone makes a scheduled copy of its volume, all at the same time."""
+    for phone, volume in volumes:
+        make_due(lab, phone, volume)
+    for phone, volume in volumes:
+        assert failure(lab, phone, volume) == ""
+
+
+def empty(lab):
+    lab.on(HOLDER, f"find {BESIDE}/_data -mindepth 1 -delete")
 
 
 def write(lab, text):
@@ -50,7 +76,7 @@ def note(lab):
 
 def listed(lab):
     """The rows of `make restore LIST=1`, each as its words."""
-    lines = lab.operations("restore", "--list").ok().output.splitlines()
+    lines = lab.operations("restore", "--list", "--volumes", "notes").ok().output.splitlines()
     return [line.split() for line in lines if line[:1].isdigit()]
 
 

@@ -1,18 +1,42 @@
-"""Orders in the shop's database, as data that a backup must bring back."""
+"""Orders in a database, as data that a backup must bring back."""
 
-from tests.lab.support.harness import Lab, coffee, http
+from tests.lab.support.harness import Lab, wait_for
 
 CUSTOMER = "3fa85f64-5717-4562-b3fc-2c963f66afa6"
-DATABASE = "go_coffee_postgres"
-ORDERS = "SELECT count(*), md5(string_agg(id::text, ',' ORDER BY id)) FROM \"order\".orders"
+DATABASE = "db_data"
+# The phone with the label `storage`.
+STORAGE = "phone-2"
+# As in the shop's stack.
+BACKUP_COMMAND = (
+    "pg_basebackup --username=postgres --pgdata=- --format=tar --wal-method=fetch --checkpoint=fast"
+)
+POSTGRES = {
+    "image": "postgres:14-alpine",
+    "environment": {"POSTGRES_PASSWORD": "x"},
+    "volumes": ["data:/var/lib/postgresql/data"],
+    "deploy": {
+        "labels": {"cloudlet.backup.data": BACKUP_COMMAND},
+        "placement": {"constraints": ["node.labels.storage == true"]},
+        "update_config": {"monitor": "1s"},
+    },
+}
+CONTAINER = "$(docker ps -q -f name=db_postgres)"
 
 
-def order(count: int) -> None:
-    for _ in range(count):
-        assert http(5000, "/v1/api/orders", coffee(CUSTOMER))[0] == 200
+def _query(lab: Lab, phone: str, statements: str) -> str:
+    """Waits until the server has started, because the service has no health check."""
+    ready = f"docker exec {CONTAINER} pg_isready -h 127.0.0.1 || true"
+    assert wait_for(lambda: "accepting" in lab.on(phone, ready), 120, pause=1)
+    psql = f"docker exec -i {CONTAINER} psql -U postgres -Atq -v ON_ERROR_STOP=1"
+    return lab.on(phone, f"{psql} <<'END'\n{statements}\nEND\n").strip()
 
 
-def orders(lab: Lab, phone: str = "phone-4") -> str:
-    """How many orders the database has, and a checksum of them; empty while it does not answer."""
-    ask = f"docker exec -i $(docker ps -q -f name={DATABASE}) psql -U postgres -At"
-    return lab.on(phone, f"{ask} <<'END' 2>/dev/null || true\n{ORDERS}\nEND\n").strip()
+def order(lab: Lab, count: int) -> None:
+    table = "CREATE TABLE IF NOT EXISTS orders (id uuid, customer text)"
+    rows = f"SELECT gen_random_uuid(), '{CUSTOMER}' FROM generate_series(1, {count})"
+    _query(lab, STORAGE, f"{table}; INSERT INTO orders {rows};")
+
+
+def orders(lab: Lab, phone: str = STORAGE) -> set[str]:
+    """Returns the ids of all orders."""
+    return set(_query(lab, phone, "SELECT id FROM orders").split())

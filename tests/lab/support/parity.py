@@ -192,7 +192,7 @@ def _port_order(port: dict[str, Any]) -> tuple[int, str, int]:
 
 
 def _is_guard(port: dict[str, Any]) -> bool:
-    """cloudlet adds it on purpose; tests/lab/volumes/guard proves it."""
+    """cloudlet adds it on purpose; tests/lab/volumes/shared_volumes proves it."""
     kind = (port["Protocol"], port["PublishMode"])
     return (
         kind == ("udp", "host") and port.get("PublishedPort") == port["TargetPort"] in GUARD_PORTS

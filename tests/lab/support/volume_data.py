@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import copy
+from contextlib import ExitStack, contextmanager
 from itertools import groupby
 
 import yaml
 
+from cloudlet.simulator.faults import Faults
 from tests.lab.support import small_swarm
-from tests.lab.support.harness import PHONES, wait_for
+from tests.lab.support.harness import NAME, PHONES, wait_for
 
 ROLES = dict.fromkeys(PHONES, "worker") | {"phone-1": "manager"}
 VOLUMES = "/var/lib/docker/volumes"
@@ -29,8 +31,18 @@ def writer(volume, **keys):
     }
 
 
-def configure(lab, services, roles=ROLES, networks=None, **changes):
-    """A lab with the one stack ``app``."""
+def reader(volume):
+    """A service that only mounts the volume, and stops at once."""
+    return writer(volume, command=["sleep", "1d"], volumes=[f"{volume}:/data:ro"], init=True)
+
+
+def pinned(phone):
+    """Returns the key ``deploy`` of a service that may run only on this phone."""
+    return {"placement": {"constraints": [f"node.labels.cloudlet.phone == {phone}"]}}
+
+
+def stack_text(services, networks=None):
+    """Returns a stack file with these services, and the volumes that they mount."""
     sources = {
         mount.partition(":")[0] for each in services.values() for mount in each.get("volumes", ())
     }
@@ -39,8 +51,13 @@ def configure(lab, services, roles=ROLES, networks=None, **changes):
         "volumes": {name: {} for name in sources if not name.startswith("/")},
         "networks": networks or {},
     }
+    return yaml.safe_dump(stack)
+
+
+def configure(lab, services, roles=ROLES, networks=None, **changes):
+    """A lab with the one stack ``app``."""
     file = lab.folder / "app.yml"
-    file.write_text(yaml.safe_dump(stack))
+    file.write_text(stack_text(services, networks))
     small_swarm.configure(lab, roles, stacks={"app": {"file": str(file)}}, **changes)
 
 
@@ -61,15 +78,36 @@ def writers(lab, phone, volume):
     return [name for name, _ in groupby(lab.on(phone, f"cat {folder}/log || true").split())]
 
 
-def drop_wifi(lab, phone, meanwhile=lambda: None):
-    """Until the managers have given up the phone's tasks."""
+def plant(lab, phone, volume):
+    """Creates the volume with a file and a link. Its services then get this phone."""
+    lab.on(
+        phone,
+        f"docker volume create {volume} && cd {VOLUMES}/{volume}/_data && "
+        "echo precious >marker && ln -s marker 'a link'",
+    )
 
-    def is_down():
-        return " down " in small_swarm.members(lab)[phone]
 
-    lab.lab("wifi", phone, "off").ok()
-    try:
-        assert wait_for(is_down, small_swarm.MISSED_SECONDS)
-        meanwhile()
-    finally:
-        lab.lab("wifi", phone, "on").ok()
+def assert_whole(lab, phone, volume):
+    """Only this phone runs services with the volume, they read what :func:`plant` has put there,
+    and no two tasks have written at one time."""
+    users = f"docker ps -q -f volume={volume}"
+    assert [one for one in lab.value("phones") if lab.on(one, users)] == [phone]
+    assert lab.on(phone, f"docker exec $({users} | head -n 1) cat '/data/a link'") == "precious\n"
+    log = writers(lab, phone, volume)
+    assert len(log) == len({*log})
+
+
+@contextmanager
+def wifi_dropped(lab, *phones):
+    """The block begins when the managers have given up the tasks of the workers among them."""
+    workers = [phone for phone in phones if lab.value("phones")[phone]["role"] == "worker"]
+
+    def are_down():
+        members = small_swarm.members(lab)
+        return all(" down " in members[phone] for phone in workers)
+
+    with ExitStack() as faults:
+        for phone in phones:
+            faults.enter_context(Faults(NAME).wifi(phone))
+        assert wait_for(are_down, small_swarm.MISSED_SECONDS, pause=2)
+        yield

@@ -73,3 +73,16 @@ def test_a_lost_version_of_the_lock_file_fails_unless_a_phone_has_it(
     phone.answers[f"/images/{OLD}/json"] = {}
     assert locked_images.LockedImagesProvider().create(props).outs == {"images": [OLD]}
     assert "only on phones that have it already" in capsys.readouterr().out
+
+
+def test_after_a_restore_the_versions_of_the_lock_file_are_checked_again(talk: Any) -> None:
+    talk(registry("manifest unknown", NEW))
+    props = {"images": [OLD], "logins": [""], "phones": [], **ACCESS}
+    saved = {"type": "cloudlet:LockedImages", "inputs": props, "outputs": {"images": [OLD]}}
+    provider = locked_images.LockedImagesProvider()
+    assert not provider.diff("locked-images", saved["outputs"], props).changes
+    state = with_images_to_check({"deployment": {"resources": [saved]}})
+    olds = state["deployment"]["resources"][0]["outputs"]
+    assert provider.diff("locked-images", olds, props).changes
+    with pytest.raises(PhoneError, match=f"no longer has {OLD}; run `make lock`"):
+        provider.update("locked-images", olds, props)

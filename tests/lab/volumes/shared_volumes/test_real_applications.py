@@ -3,21 +3,21 @@
 from __future__ import annotations
 
 import shutil
-import time
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 from playwright.sync_api import Browser, Page, sync_playwright
 
-from tests.lab.support import built_images
-from tests.lab.support.database_stack import COUNT_AFTER_SECONDS
+from tests.lab.support import built_images, volume_data
 from tests.lab.support.deployments import tasks_of
-from tests.lab.support.harness import LOOPBACK, PHONES, ROOT, Lab, http, wait_for
+from tests.lab.support.harness import LAB_TESTS, LOOPBACK, ROOT, Lab, http, wait_for
+from tests.lab.support.shared_lab import OwnStack
 
-pytestmark = [pytest.mark.lab, pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
-HERE = Path(__file__).parent
+APPS = LAB_TESTS / "catalogue" / "apps"
+SOURCES = (ROOT / "stacks" / "wiki", APPS / "miniflux", APPS / "wordpress")
 PASSWORD = "plum-for-the-admin"
 NOTE = "Water the plants"
 WIKI, FEEDS, BLOG = (f"http://{LOOPBACK}:{port}" for port in (8000, 8888, 9000))
@@ -36,22 +36,19 @@ def browser() -> Iterator[Browser]:
         )
 
 
-@pytest.fixture(scope="module")
-def apps(lab: Lab, browser: Browser, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
-    """The folder of the three applications. They run, and each has the note."""
+@pytest.fixture(scope="class")
+def apps(browser: Browser, lab: Lab, own_stack: OwnStack) -> dict[str, Path]:
+    """The folder of each application, named like its stack. They run, and each has the note."""
     built_images.ensure_builder()
-    folder = tmp_path_factory.mktemp("apps")
-    for source in (ROOT / "stacks" / "wiki", HERE / "miniflux", HERE / "wordpress"):
-        shutil.copytree(source, folder / source.name)
-    (folder / "wiki" / ".env").write_text(f"WIKI_PASSWORD={PASSWORD}\nWIKI_PORT=8000\n")
-    lab.configure(stacks=None)
-    for name in CONFIGS:
-        lab.operations("add", str(folder / name)).ok()
+    folders = {it.name: lab.folder / f"{own_stack.name}{it.name}" for it in SOURCES}
+    for source in SOURCES:
+        shutil.copytree(source, folders[source.name])
+    (folders["wiki"] / ".env").write_text(f"WIKI_PASSWORD={PASSWORD}\nWIKI_PORT=8000\n")
+    for folder in folders.values():
+        lab.operations("add", str(folder)).ok()
     lab.up().ok()
     save_notes(browser)
-    yield folder
-    lab.destroy().ok()
-    lab.configure()
+    return folders
 
 
 def answers() -> bool:
@@ -114,35 +111,37 @@ def check_notes(browser: Browser) -> None:
             assert NOTE in page.content(), address
 
 
-def test_the_notes_stay_after_an_update(lab: Lab, apps: Path, browser: Browser) -> None:
-    services = [*(f"{name}_web" for name in CONFIGS), "wordpress_db"]
-    before = {task for each in services for task in tasks_of(lab, each)}
-    for name, file in (*CONFIGS.items(), ("wordpress", "conf.d/server.cnf")):
-        with (apps / name / file).open("a") as config:
-            config.write("# edited\n")
-    lab.up().ok()
-    assert before.isdisjoint(lab.tasks())
-    check_notes(browser)
+class TestTheNotes:
+    """The wifi drop comes first, because a second database server's damage may show only when
+    the database starts again."""
 
+    def test_stay_after_a_wifi_drop(self, lab, apps, browser):
+        databases = [f"{apps[name].name}_db" for name in ("miniflux", "wordpress")]
+        before = {task for each in databases for task in tasks_of(lab, each)}
 
-def test_the_notes_stay_after_a_wifi_drop(lab: Lab, apps: Path, browser: Browser) -> None:
-    for phone in PHONES:
-        lab.lab("wifi", phone, "off").ok()
-    # Swarm gives up a phone after 15 s.
-    time.sleep(40)
-    for phone in PHONES:
-        lab.lab("wifi", phone, "on").ok()
-    # The old tasks answer at first, before Swarm replaces them. Damage shows even later.
-    time.sleep(COUNT_AFTER_SECONDS)
-    check_notes(browser)
+        def are_replaced():
+            names = "".join(lab.on(it, "docker ps --format {{.Names}}") for it in lab.phones)
+            return all(it in names for it in databases) and not any(it in names for it in before)
 
+        with volume_data.wifi_dropped(lab, *lab.phones):
+            pass
+        assert wait_for(are_replaced, 120, pause=2)
+        check_notes(browser)
 
-def test_the_notes_come_back_onto_blank_phones(lab: Lab, apps: Path, browser: Browser) -> None:
-    file = str(apps / "backup")
-    lab.operations("backup", "--file", file, "--yes").ok()
-    for phone in PHONES:
-        lab.lab("replace", phone).ok()
-    shutil.rmtree(lab.folder / "state" / ".pulumi")
-    lab.operations("restore", file, "--yes").ok()
-    lab.up().ok()
-    check_notes(browser)
+    def test_stay_after_an_update(self, lab, apps, browser):
+        services = [*(f"{it.name}_web" for it in apps.values()), f"{apps['wordpress'].name}_db"]
+        before = {task for each in services for task in tasks_of(lab, each)}
+        for name, file in (*CONFIGS.items(), ("wordpress", "conf.d/server.cnf")):
+            with (apps[name] / file).open("a") as config:
+                config.write("# edited\n")
+        lab.up().ok()
+        assert before.isdisjoint(lab.tasks())
+        check_notes(browser)
+
+    def test_come_back_from_a_backup(self, lab, apps, browser, tmp_path):
+        file, stacks = str(tmp_path / "backup"), " ".join(it.name for it in apps.values())
+        lab.operations("backup", "--file", file, "--yes").ok()
+        said = lab.operations("restore", file, "--volumes", stacks, "--yes").ok().output
+        for folder in apps.values():
+            assert f"restored {folder.name}_dir-data on " in said
+        check_notes(browser)

@@ -1,0 +1,204 @@
+"""What stacks store is in a backup, and comes back: into a lab that runs, and onto blank phones."""
+
+import shutil
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from types import SimpleNamespace
+
+import file_trees
+import pytest
+
+from tests.lab.support import built_images, copies, lost_images, volume_data
+from tests.lab.support.copies import BESIDE, HOLDER, MOVED, VOLUME, note, write
+from tests.lab.support.harness import BACKUP_PASSPHRASE, command_lines, wait_for
+from tests.lab.support.orders import DATABASE, STORAGE, order, orders
+from tests.lab.support.shared_lab import change_settings
+
+CHANGES = """for number in $(seq 1000); do
+  [ ! -e /run/enough ] || break
+  echo "$number" | docker config create "change-$number" - >/dev/null
+  sleep 0.1
+done"""
+FILL = f"""cd {BESIDE}/_data && mkdir -p 'a b/c' && head -c 20000000 /dev/urandom >'a b/c/big' &&
+touch empty && ln -s empty link && chmod 640 empty && chown -R 70:71 'a b'"""
+# Of all files, with their names, owners, modes and times.
+CHECKSUM = f"tar --sort=name -c -C {BESIDE}/_data . | sha256sum"
+
+
+def running(lab):
+    """Docker's process, and each task with its process, by phone."""
+    task = '{{index .Config.Labels "com.docker.swarm.task.id"}} {{.State.Pid}}'
+    containers = "docker ps -q -f status=running | sort"
+    ask = f"pidof dockerd && {containers} | xargs -r docker inspect -f '{task}'"
+    return {phone: lab.on(phone, ask).splitlines() for phone in lab.value("phones")}
+
+
+def counts(processes):
+    return {phone: len(lines) for phone, lines in processes.items()}
+
+
+@contextmanager
+def changing(lab):
+    """Meanwhile the swarm writes to its log several times a second."""
+    lab.on(HOLDER, "rm -f /run/enough")
+    with ThreadPoolExecutor() as pool:
+        changes = pool.submit(lab.on, HOLDER, CHANGES)
+        try:
+            yield
+            assert not changes.done(), changes.result()
+        finally:
+            lab.on(HOLDER, "touch /run/enough")
+
+
+@pytest.fixture(scope="class")
+def data(lab):
+    """Both volumes have new data. Afterwards, the configs of :func:`changing` are gone."""
+    copies.empty(lab)
+    write(lab, "saved")
+    order(lab, 5)
+    yield
+    lab.on(HOLDER, "docker config ls -q -f name=change- | xargs -r docker config rm")
+
+
+def back_up(lab, folder):
+    """Makes a backup of a busy swarm. Returns its file, and what was seen meanwhile."""
+    file, before = str(folder / "backup"), running(lab)
+    lab.on(HOLDER, "echo last | docker config create change-before -")
+    with changing(lab), command_lines(lab) as seen:
+        said = lab.operations("backup", "--file", file).ok().output
+    return SimpleNamespace(
+        file=file, said=said, seen=seen, before=before, after=running(lab), orders=orders(lab)
+    )
+
+
+@pytest.mark.promise("backup-file")
+class TestARunningLab:
+    @pytest.fixture(scope="class")
+    def music(self, lab, data, tmp_path_factory):
+        folder = file_trees.awkward(tmp_path_factory.mktemp("music"))
+        lab.operations("cp", str(folder), f"{VOLUME}:/").ok()
+        return folder
+
+    @pytest.fixture(scope="class")
+    def backup(self, lab, music, tmp_path_factory):
+        """Both volumes have changed since this backup."""
+        lab.on(HOLDER, f"docker volume create {MOVED}")
+        made = back_up(lab, tmp_path_factory.mktemp("backup"))
+        order(lab, 2)
+        write(lab, "later")
+        file_trees.write(music, {"later": b"after the backup"})
+        lab.operations("cp", str(music), f"{VOLUME}:/").ok()
+        return made
+
+    def test_a_backup_names_the_volumes_that_it_has_saved(self, backup):
+        assert f"saved {DATABASE} of {STORAGE}: " in backup.said
+        assert f"saved {VOLUME} of {HOLDER}: " in backup.said
+        assert f"saved {MOVED}" not in backup.said
+
+    def test_a_backup_of_the_only_manager_stops_neither_docker_nor_a_task(self, backup):
+        assert len(backup.before[HOLDER]) == 3
+        assert backup.after == backup.before
+
+    def test_nothing_is_restored_without_names_and_a_yes(self, lab, backup):
+        refused = lab.operations("restore", backup.file, "--yes")
+        assert refused.status == 1
+        assert "the lab still runs" in refused.output
+        asked = lab.operations("restore", backup.file, "--volumes", "db")
+        assert asked.status == 1
+        assert f"Newer data is set aside:\n- {DATABASE} on {STORAGE}" in asked.output
+        assert len(orders(lab) - backup.orders) == 2
+
+    def test_only_the_named_stack_gets_its_data_back_and_goes_on_writing(self, lab, backup):
+        lab.operations("restore", backup.file, "--volumes", "db", "--yes").ok()
+        assert orders(lab) == backup.orders
+        assert note(lab) == "later 70:71"
+        order(lab, 1)
+        assert len(orders(lab) - backup.orders) == 1
+
+    def test_a_file_comes_back_with_its_owner_and_nothing_is_left_to_change(self, lab, backup):
+        copies.restore(lab, backup.file).ok()
+        assert note(lab) == "saved 70:71"
+        lab.pulumi("preview", "--refresh", "--expect-no-changes").ok()
+
+    def test_cp_then_sends_only_the_lost_file_and_the_service_sees_it(self, lab, backup, music):
+        assert "copied 1 file " in lab.operations("cp", str(music), f"{VOLUME}:/").ok().output
+        assert lab.operations("exec", "pad", "cat", "/data/later").ok().output == "after the backup"
+
+
+@pytest.mark.slow
+@pytest.mark.promise("blank-phones")
+class TestBlankPhones:
+    """Three managers are lost, with the state, the lab's file, and one image of the registry."""
+
+    @pytest.fixture(scope="class")
+    def backup(self, lab, data, own_stack, images, tmp_path_factory):
+        built_images.ensure_builder()
+        there = {"deploy": volume_data.pinned(HOLDER)}
+        built = {"build": {"context": str(built_images.HELLO)}, "init": True, **there}
+        own_stack.write(volume_data.stack_text(images.services(**there) | {"built": built}))
+        phones = {name: it | {"role": "manager"} for name, it in lab.value("phones").items()}
+        change_settings(lab, phones=phones)
+        lab.up().ok()
+        lab.on(HOLDER, FILL)
+        lab.on(HOLDER, f"printf saved >{volume_data.VOLUMES}/{own_stack.name}_data/_data/note")
+        made = back_up(lab, tmp_path_factory.mktemp("backup"))
+        made.checksum, made.swarm = lab.on(HOLDER, CHECKSUM), lab.outputs()["swarmId"]
+        made.config = lab.config.read_text()
+        return made
+
+    @pytest.fixture(scope="class")
+    def restored(self, lab, backup, images):
+        images.renew()
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(lambda phone: lab.lab("replace", phone).ok(), lab.value("phones")))
+        shutil.rmtree(lab.folder / "state" / ".pulumi")
+        lab.config.unlink()
+        asked = lab.operations("restore", backup.file).output
+        with command_lines(lab) as seen:
+            said = lab.operations("restore", backup.file, "--yes").ok().output
+        return SimpleNamespace(asked=asked, said=said, seen=seen, said_by_up=lab.up().ok().output)
+
+    def test_a_backup_of_three_managers_stops_neither_docker_nor_a_task(self, backup):
+        assert backup.after == backup.before
+
+    def test_a_restore_asks_first_and_names_each_volume(self, restored):
+        assert "YES=1" in restored.asked
+        assert f"restored {DATABASE} on {STORAGE}: " in restored.said
+
+    def test_the_passphrase_is_in_no_command_line(self, backup, restored):
+        assert not [line for line in backup.seen | restored.seen if BACKUP_PASSPHRASE in line]
+
+    def test_each_phone_runs_its_tasks_again_even_that_of_a_built_image(
+        self, lab, backup, restored
+    ):
+        # What Swarm starts by itself on a phone that has just joined is no part of `up`.
+        assert wait_for(lambda: counts(running(lab)) == counts(backup.before), 90), running(lab)
+
+    def test_every_order_and_every_file_is_back(self, lab, backup, restored):
+        assert orders(lab) == backup.orders
+        assert lab.on(HOLDER, CHECKSUM) == backup.checksum
+        assert note(lab) == "saved 70:71"
+        order(lab, 1)
+
+    def test_it_is_the_same_swarm_with_its_newest_changes(self, lab, backup, restored):
+        assert lab.outputs()["swarmId"] == backup.swarm
+        names = lab.on(HOLDER, "docker config ls -f name=change- --format {{.Name}}").split()
+        assert len(names) > 1
+        assert set(names) == {f"change-{it}" for it in ("before", *range(1, len(names)))}
+
+    def test_the_present_version_runs_in_place_of_a_lost_one(
+        self, lab, own_stack, images, restored
+    ):
+        assert f"uses the tag's current version, {images.lost}@sha256:" in restored.said_by_up
+        found = lost_images.versions(lab, HOLDER, own_stack.name)
+        assert found == {"pad": "new", "plain": "new", "web": "old"}
+        file = f"{volume_data.VOLUMES}/{own_stack.name}_data/_data/note"
+        assert lab.on(HOLDER, f"cat {file}") == "saved"
+
+    def test_the_labs_file_is_back_and_nothing_is_left_to_do(self, lab, backup, restored):
+        assert lab.config.read_text().count("hostKey") == backup.config.count("hostKey")
+        lab.pulumi("preview", "--refresh", "--expect-no-changes").ok()
+        assert "the lab still runs" in lab.operations("restore", backup.file, "--yes").output
+
+    def test_the_phones_make_scheduled_copies_again(self, lab, own_stack, restored):
+        copies.copy(lab, [*copies.BOTH, (HOLDER, f"{own_stack.name}_data")])

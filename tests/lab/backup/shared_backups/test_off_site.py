@@ -1,0 +1,176 @@
+"""Scheduled copies go to a real sshd and a real S3 server, and come back onto a blank phone."""
+
+import json
+import re
+import shlex
+import shutil
+import subprocess
+
+import pytest
+from file_trees import awkward, facts, write
+
+from cloudlet.simulator import machine_images
+from cloudlet.simulator.topology import LABEL
+from tests.lab.support import copies, phones, volume_data
+from tests.lab.support.harness import LOOPBACK, NAME, LabNames, wait_for
+from tests.lab.support.shared_lab import change_settings
+
+pytestmark = pytest.mark.slow
+
+PHONE = "phone-4"
+NAMES = LabNames(name=NAME)
+SERVER = NAMES.subnet.replace(".0/24", ".202")
+CONTAINER = f"cloudlet-{NAME}-server"
+SFTP = f"sftp://cloudlet@{SERVER}/copies"
+S3 = f"s3:http://{SERVER}:8333/attic"
+LOGIN = {"accessKey": "attic", "secretKey": "a/key+with$signs"}
+ALBUM = {
+    "image": "busybox:1",
+    "command": ["sleep", "86400"],
+    "user": "1234:5678",
+    "stop_grace_period": "1s",
+    "volumes": ["photos:/photos", "videos:/videos"],
+}
+VOLUMES = ("app_photos", "app_videos")
+START = f"""
+printf %s "$1" >/s3.json
+mkdir -p /run/sshd /data ~cloudlet/.ssh
+ssh-keygen -A
+/usr/sbin/sshd
+exec /weed server -dir=/data -ip={SERVER} -master.telemetry=false -master.volumeSizeLimitMB=64 \\
+    -volume.max=40 -s3 -s3.config=/s3.json
+"""
+
+
+def on_server(command, given=""):
+    words = ["docker", "exec", "-i", CONTAINER, "sh", "-ec", command]
+    done = subprocess.run(words, input=given, stdout=subprocess.PIPE, text=True, check=True)
+    return done.stdout
+
+
+@pytest.fixture(scope="module")
+def weed(tmp_path_factory):
+    """SeaweedFS, which is one static program. Debian does not have it."""
+    if found := shutil.which("weed"):
+        return found
+    if shutil.which("micromamba") is None:
+        pytest.skip("micromamba is not installed")
+    folder = tmp_path_factory.mktemp("seaweedfs") / "env"
+    create = ["micromamba", "create", "-qy", "-p", folder, "-c", "conda-forge"]
+    subprocess.run([*create, "seaweedfs=4.18"], check=True)
+    return folder / "bin" / "weed"
+
+
+def in_bucket(command):
+    return on_server(f"/weed shell -master={SERVER}:9333", f"{command}\n")
+
+
+@pytest.fixture(scope="class")
+def server(weed, lab):
+    """The phones' image has OpenSSH and a user. With its label, the server goes with the lab."""
+    user = {"name": "lab", "credentials": [LOGIN], "actions": ["Admin", "Read", "Write", "List"]}
+    run = [
+        *("docker", "run", "--detach", "--init", f"--name={CONTAINER}", f"--label={LABEL}={NAME}"),
+        *(f"--network={NAMES.network}", f"--ip={SERVER}", f"--volume={weed}:/weed:ro"),
+        *(machine_images.phone_tag(), "sh", "-ec", START, "sh", json.dumps({"identities": [user]})),
+    ]
+    subprocess.run(run, check=True)
+    try:
+        assert wait_for(lambda: ":8333 " in on_server("ss -ltn"), 120)
+        in_bucket("s3.bucket.create -name attic")
+        yield
+    finally:
+        subprocess.run(["docker", "rm", "--force", "--volumes", CONTAINER], check=True)
+
+
+@pytest.fixture(scope="class")
+def album(server, small_lab):
+    """The file of a lab with one phone, which copies two volumes to both servers every minute."""
+    lab, backup = small_lab, {"every": "1m", "to": [SFTP, S3]}
+    volume_data.configure(lab, {"album": ALBUM}, {PHONE: "manager"}, backup=backup, secrets=None)
+    for key, value in {
+        "backupPassword": copies.PASSWORD,
+        "secrets.AWS_ACCESS_KEY_ID": LOGIN["accessKey"],
+        "secrets.AWS_SECRET_ACCESS_KEY": LOGIN["secretKey"],
+    }.items():
+        lab.pulumi("config", "set", "--secret", "--path", f"cloudlet:{key}", value).ok()
+    yield lab
+    phones.switch(lab, PHONE, "stop", "cloudlet-copies")
+
+
+@pytest.fixture(scope="class")
+def photos(tmp_path_factory):
+    return awkward(tmp_path_factory.mktemp("photos"))
+
+
+def add_and_await_copies(lab, photos, name):
+    """One more photo goes into each volume, and the phone copies it to both servers by itself."""
+    write(photos, {name: name.encode()})
+    for volume in VOLUMES:
+        lab.operations("cp", str(photos), f"{volume}:/").ok()
+    files = [it for it in photos.rglob("*") if not it.is_symlink() and it.is_file()]
+    wanted = [str(sum(it.stat().st_size > 0 for it in files)), "2"]
+
+    def is_copied(volume):
+        listed = lab.operations("restore", "--list", "--volumes", volume).ok().output.splitlines()
+        return any(line.split()[-2:] == wanted for line in listed)
+
+    # As if the minute were over.
+    lab.on(PHONE, f"sed -i 's/^tried=.*/tried=0/' {copies.COPIES_DIR}/status/* || true")
+    # The first copy is made right after `up`, and is empty. So only the count shows the right one.
+    for volume in VOLUMES:
+        is_there = wait_for(lambda it=volume: is_copied(it), 180, pause=5)
+        assert is_there, lab.operations("status").output
+
+
+@pytest.mark.promise("off-site")
+class TestANasAndABucket:
+    def test_no_volume_starts_until_the_sftp_server_accepts_the_printed_key(self, album):
+        refused = album.up()
+        assert refused.status != 0
+        assert f"refuses the SSH key of {PHONE}" in refused.output
+        key = re.search(rf"ssh-ed25519 \S+ {PHONE}", refused.output)
+        assert key, refused.output
+        on_server("cat >~cloudlet/.ssh/authorized_keys", f"{key[0]}\n")
+        album.up().ok()
+
+    def test_both_servers_get_an_encrypted_copy_on_schedule(self, album, photos):
+        add_and_await_copies(album, photos, "first")
+        assert "is complete" in album.operations("backup-test").ok().output
+        assert on_server("ls ~cloudlet/copies/app_photos/snapshots")
+        assert not on_server("grep -rl Größe ~cloudlet/copies /data || true")
+
+    def test_the_successor_of_the_only_phone_is_told_of_the_copies(self, album):
+        album.lab("replace", PHONE).ok()
+        cable = f"{LOOPBACK}:{NAMES.phone_named(PHONE).ssh_port}"
+        adopted = album.operations("adopt", PHONE, "--cable", cable, "--yes").ok().output
+        assert "Scheduled backups of app_photos may exist" in adopted
+        assert "`make take-over" in adopted
+
+    def test_the_labs_file_is_enough_to_restore_from_either_server(self, album):
+        """The computer with the state is lost, too, and each server has only one volume left."""
+        shutil.rmtree(album.folder / "state" / ".pulumi")
+        on_server("rm -r ~cloudlet/copies/app_videos")
+        in_bucket("fs.rm -r /buckets/attic/app_photos")
+        assert re.findall(r"app_\w+", in_bucket("fs.ls /buckets/attic")) == ["app_videos"]
+        # Only the first place gets the files from the volume, so the order is now the other one.
+        change_settings(album, backup={"every": "1m", "to": [S3, SFTP]})
+        refused = album.up()
+        assert refused.status != 0
+        advice = re.search(r"`make restore VOLUMES=(.*?)`", refused.output)
+        assert advice, refused.output
+        album.operations("restore", "--volumes", shlex.split(advice[1])[0], "--yes").ok()
+        album.up().ok()
+
+    @pytest.mark.parametrize("name", ["photos", "videos"], ids=["sftp", "s3"])
+    def test_every_file_is_back(self, album, photos, name, tmp_path):
+        said = album.operations("cp", f"app_{name}:/", str(tmp_path)).ok().output
+        assert "in use by app_album" in said
+        assert facts(tmp_path) == facts(photos)
+        # A scheduled copy may pause the container, and `docker exec` then fails.
+        process = "$(docker inspect -f '{{.State.Pid}}' $(docker ps -q --filter name=app_album))"
+        inside = f"stat -c %u:%g /proc/{process}/root/{name}/first"
+        assert album.on(PHONE, inside).strip() == ALBUM["user"]
+
+    def test_the_new_phone_goes_on_copying_to_both_servers(self, album, photos):
+        add_and_await_copies(album, photos, "second")
