@@ -98,6 +98,8 @@ _EXCUSED = (RolloutState.PULLING, RolloutState.WAITING_FOR_OTHERS, RolloutState.
 class Goal:
     """The success criteria of a rollout, which are constant during the rollout."""
 
+    timeout_seconds: float = CONVERGE_TIMEOUT_SECONDS
+    """How long the tasks may take to start, in addition to ``health_seconds``."""
     health_seconds: float = 0.0
     """How long a task may take to pass its health check."""
     monitor_seconds: float = 0.0
@@ -253,7 +255,7 @@ def _keeps_failing(seen: RolloutSample) -> bool:
 
 
 def _deadline(goal: Goal, verdict: Verdict, seen: RolloutSample) -> float:
-    limit = CONVERGE_TIMEOUT_SECONDS + goal.health_seconds
+    limit = goal.timeout_seconds + goal.health_seconds
     # Pulls and jobs extend the deadline, but only up to their own timeout.
     latest = max(limit, JOB_TIMEOUT_SECONDS if _must_end(goal, seen) else PULL_TIMEOUT_SECONDS)
     return min(verdict.excused_until + limit, latest)

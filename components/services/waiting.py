@@ -5,6 +5,7 @@ This module polls Docker. ``verdict.py`` decides when a rollout has succeeded or
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
@@ -68,6 +69,8 @@ _LOG_LINES = 8
 FRESH_SECONDS = 20.0
 # The compose file may configure a slow rollback.
 ROLLBACK_TIMEOUT_SECONDS = 120.0
+# Tests shorten the timeout of a rollout with this.
+_TIMEOUT_VARIABLE = "CLOUDLET_ROLLOUT_TIMEOUT"
 _IN_PROGRESS = ("updating", "paused")
 _ROLLED_BACK = ("rollback_completed", "rollback_paused")
 # Part of the scheduler's error for a node that is not ready.
@@ -125,6 +128,7 @@ def wait_converged(
     with busy() as work:
         observer = _Observer(manager, name, work, ignores_earlier_update=ignores_earlier_update)
         goal = Goal(
+            timeout_seconds=float(os.environ.get(_TIMEOUT_VARIABLE, CONVERGE_TIMEOUT_SECONDS)),
             health_seconds=max(start_seconds, healthy_after(observer.service)),
             monitor_seconds=first_start_seconds(observer.service),
             until_done=until_done,
@@ -139,10 +143,7 @@ def _wait(observer: _Observer, goal: Goal, echo: Callable[[str], None], status: 
     while True:
         seen = observer.observe(goal)
         if is_overdue(goal, verdict, seen):
-            echo(
-                f"{name}: is not healthy yet; `up` waits up to {CONVERGE_TIMEOUT_SECONDS:.0f} s "
-                "more"
-            )
+            echo(f"{name}: is not healthy yet; `up` waits up to {goal.timeout_seconds:.0f} s more")
         verdict = judge(goal, verdict, seen)
         succeeded = verdict.state is RolloutState.SUCCEEDED
         if goal.may_end and observer.finds_task_that_ended_well(seen, is_last_poll=succeeded):

@@ -202,6 +202,12 @@ CASES = [
         goal=Goal(health_seconds=60),
     ),
     case(
+        "a shorter timeout also leaves the health check its time",
+        (80, look(NOT_HEALTHY), RolloutState.STARTING),
+        (81, look(NOT_HEALTHY), RolloutState.TIMED_OUT),
+        goal=Goal(timeout_seconds=20, health_seconds=60),
+    ),
+    case(
         "the five minutes begin after the pull",
         (1000, look(PULLS), RolloutState.PULLING),
         (1300, look(NONE_RUNS), RolloutState.STARTING),
