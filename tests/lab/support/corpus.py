@@ -11,11 +11,9 @@ from typing import Any
 from components.compose import ComposeFile, StackSpec, load_files
 from tests.lab.support.deployments import (
     inspected,
-    make_what_is_external,
     remove_with_docker,
-    say_that_ip_vs_is_there,
 )
-from tests.lab.support.harness import NAME, PHONES, ROOT, Lab
+from tests.lab.support.harness import NAME, ROOT, Lab
 from tests.lab.support.parity import Objects
 from tests.lab.support.tiny_images import TinyImages
 
@@ -92,16 +90,3 @@ PARITY = Corpus(
     folder=ROOT / "tests" / "parity",
     variables={"SET": "set value", "SET_EMPTY": "", "FROM_SHELL": "shell", "WORKER_TAG": "3"},
 )
-
-
-def empty_swarm(lab: Lab, tiny: TinyImages) -> Lab:
-    """A swarm without stacks, whose ports go through Swarm's mesh as docker stack deploy has it."""
-    PARITY.push_images(tiny, PARITY.files())
-    say_that_ip_vs_is_there(lab)
-    lab.configure(stacks={}, routing="mesh")
-    lab.up().ok()
-    make_what_is_external(lab)
-    # With OpenRC, Docker otherwise refuses the corpus's mounts with `rslave`.
-    for phone in PHONES:
-        lab.on(phone, "mount --make-rshared /")
-    return lab

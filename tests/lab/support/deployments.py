@@ -5,12 +5,10 @@ from __future__ import annotations
 import json
 
 from cloudlet.simulator.system import System
-from tests.lab.support.harness import NAME, PHONES, Lab, LabNames, wait_for
+from tests.lab.support.harness import NAME, Lab, LabNames, wait_for
 from tests.lab.support.parity import NAMESPACE, Objects, objects
 from tests.lab.support.tiny_images import TinyImages
 
-# Those of the dev lab.
-MANAGERS = PHONES[:3]
 # Made by somebody else, before: what external.yml asks for.
 _OUTSIDE = """
 docker network create -d overlay --attachable outside
@@ -32,7 +30,7 @@ def say_that_ip_vs_is_there(lab: Lab) -> None:
     Tasks start without it; only a virtual address leads nowhere, and nothing here goes through one.
     A program put in front of ``modprobe`` would not do: ``doas`` looks in /usr/local last.
     """
-    for phone in PHONES:
+    for phone in lab.phones:
         lab.on(phone, "echo 'install ip_vs /bin/true' > /etc/modprobe.d/ip_vs.conf")
 
 
@@ -66,7 +64,7 @@ def remove_with_docker(lab: Lab, *stacks: str) -> None:
 
     assert wait_for(gone, 120), left_behind(lab)
     # Docker has put one volume on several phones, and cloudlet would ask which one is right.
-    for phone in PHONES:
+    for phone in lab.phones:
         lab.on(phone, f"docker volume prune --all --force --filter label={NAMESPACE}")
 
 
@@ -80,11 +78,12 @@ def left_behind(lab: Lab) -> dict[str, set[str]]:
     mine = f'--filter label={NAMESPACE} --format \'{{{{.Label "{NAMESPACE}"}}}}'
     found: dict[str, set[str]] = {}
     networks: dict[str, set[tuple[str, str]]] = {}
-    for phone in PHONES:
+    for phone in lab.phones:
         found[phone] = set(lab.on(phone, f"docker ps -a {mine}'").split())
         listed = lab.on(phone, f"docker network ls --no-trunc {mine} {{{{.ID}}}}'").splitlines()
         networks[phone] = {(line.split()[0], line.split()[1]) for line in listed}
-    in_swarm = set[tuple[str, str]].intersection(*(networks[phone] for phone in MANAGERS))
+    managers = [name for name, phone in lab.value("phones").items() if phone["role"] == "manager"]
+    in_swarm = set[tuple[str, str]].intersection(*(networks[phone] for phone in managers))
     for phone, listed in networks.items():
         found[phone] |= {stack for stack, _ in listed & in_swarm}
     return {phone: stacks for phone, stacks in found.items() if stacks}

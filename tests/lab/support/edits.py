@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterable, Mapping
 from typing import Any
 
 import yaml
 
 from tests.lab.support.deployments import inspected
-from tests.lab.support.harness import Lab, wait_for
+from tests.lab.support.harness import wait_for
 from tests.lab.support.parity import Objects
+from tests.lab.support.shared_lab import OwnStack
 
-STACK = "edits"
-# By service: the line that an edit adds, and what another makes of it.
+# The line that an edit adds, and what another edit makes of it.
 EDITS: Mapping[str, tuple[dict[str, Any], dict[str, Any]]] = {
     "aliases": (
         {"networks": {"default": {"aliases": ["one"]}}},
@@ -122,55 +123,100 @@ _AROUND = {
     "configs": {"one": {"file": "one"}, "two": {"file": "two"}},
 }
 STEPS = ("before", "added", "changed", "removed")
-# Why other tasks are restarted than by Docker, by service and step.
-REASONS: Mapping[tuple[str, str], str] = {}
+# The edits of each service. A restart would hide that an edit beside it must cause none, so edits
+# share a service only if they restart tasks at the same steps. tests/unit/services/test_edits.py
+# has each edit alone.
+SERVICES: Mapping[str, tuple[str, ...]] = {
+    "process": (
+        *("cap-add", "cap-drop", "command", "entrypoint", "environment", "healthcheck", "hostname"),
+        *("labels", "stop-grace-period", "stop-signal", "ulimits", "user", "working-dir"),
+    ),
+    "network": ("aliases", "dns", "dns-search", "extra-hosts", "ports", "restart", "sysctls"),
+    "files": ("configs", "env-file", "image", "networks", "secrets", "volumes"),
+    "host": ("limits", "logging", "ports-of-host", "reservations", "restart-policy", "tmpfs"),
+    "flags": ("read-only", "stdin-open", "tty"),
+    "init": ("init",),
+    "endpoint": ("endpoint-mode",),
+    "placement": ("constraints", "max-replicas", "spread"),
+    "service": ("deploy-labels", "replicas", "rollback-config", "update-config"),
+}
 
 
-def file(step: str, keys: Iterable[str]) -> str:
-    """The stack as it is after one of :data:`STEPS`."""
+def file(step: str, services: Mapping[str, Iterable[str]] = SERVICES) -> str:
+    """Returns the stack as it is after one of :data:`STEPS`."""
     number = {"added": 0, "changed": 1}.get(step)
-    services: dict[str, dict[str, Any]] = {key: {"image": "shop/plain:1"} for key in keys}
+    made: dict[str, dict[str, Any]] = {name: {"image": "shop/plain:1"} for name in services}
     if number is not None:
-        services = {key: each | EDITS[key][number] for key, each in services.items()}
-    return yaml.safe_dump({"services": services, **_AROUND}, sort_keys=False)
+        for name, keys in services.items():
+            for key in keys:
+                made[name] = _merged(made[name], EDITS[key][number])
+    return yaml.safe_dump({"services": made, **_AROUND}, sort_keys=False)
 
 
-def services(lab: Lab) -> Objects:
-    return {key: each for key, each in inspected(lab).items() if key[0] == "service"}
-
-
-def tasks(lab: Lab) -> dict[str, set[str]]:
-    """The running tasks of each service."""
-    found: dict[str, set[str]] = {}
-    shown = "docker service ps --format '{{.Name}} {{.ID}}' -f desired-state=running"
-    for line in lab.on("phone-1", f"{shown} $(docker service ls -q)").splitlines():
-        name, task = line.split()
-        found.setdefault(name.rpartition(".")[0], set()).add(task)
-    return found
+def _merged(old: Any, new: Any) -> Any:
+    if not isinstance(old, dict):
+        return new
+    return old | {key: _merged(old.get(key), value) for key, value in new.items()}
 
 
 def restarted(before: Mapping[str, set[str]], after: Mapping[str, set[str]]) -> set[str]:
-    """Services of which a task that ran is gone."""
+    """Returns the services that have lost a running task."""
     return {name for name, ids in before.items() if ids - after.get(name, set())}
 
 
-def deploy(lab: Lab, text: str) -> None:
-    """By Docker's own command, until all is done."""
-    for name, content in {**FILES, "s.yml": text}.items():
-        lab.on("phone-1", f"mkdir -p /tmp/edits; cat > /tmp/edits/{name} <<'END'\n{content}\nEND")
-    command = f"docker stack deploy --detach=true -c s.yml {STACK}"
-    lab.on("phone-1", f"cd /tmp/edits; {command} 2>&1")
-    states = "docker service inspect -f '{{if .UpdateStatus}}{{.UpdateStatus.State}}{{end}}'"
+class BothStacks:
+    """The same file as two stacks, one deployed by Docker's command and one by `up`. Docker's has
+    a longer name, and ports that start with 362 instead of 361. Pairs have Docker's first."""
 
-    def settled() -> bool:
-        listed = lab.on("phone-1", "docker service ls --format '{{.Replicas}}'").split("\n")
-        counts = [line.split()[0].split("/") for line in listed if line]
-        under_way = "updating" in lab.on("phone-1", f"{states} $(docker service ls -q)")
-        return not under_way and all(one == other for one, other in counts)
+    def __init__(self, own_stack: OwnStack) -> None:
+        self._own = own_stack
+        self._lab = own_stack.lab
+        self.ours = own_stack.name
+        self.dockers = f"{own_stack.name}-docker"
 
-    assert wait_for(settled, 180)
+    def deploy(self, step: str) -> None:
+        """Deploys both stacks at the same time, and waits for both."""
+        for name, content in {**FILES, "s.yml": file(step).replace("361", "362")}.items():
+            write = f"mkdir -p /tmp/edits; cat > /tmp/edits/{name} <<'END'\n{content}\nEND"
+            self._lab.on("phone-1", write)
+        command = f"docker stack deploy --detach=true -c s.yml {self.dockers}"
+        self._lab.on("phone-1", f"cd /tmp/edits; {command} 2>&1")
+        for name, content in FILES.items():
+            (self._lab.folder / name).write_text(f"{content}\n")
+        self._own.write(file(step))
+        self._lab.up().ok()
+        assert wait_for(self._has_docker_finished, 180)
 
+    def specs(self) -> tuple[Objects, Objects]:
+        """Returns the services of both stacks, those of Docker under our name and ports."""
+        found = inspected(self._lab)
 
-def unlike_docker(service: str, step: str) -> str | None:
-    """The reason, if there is one; ``service`` is Swarm's name."""
-    return REASONS.get((service.removeprefix(f"{STACK}_"), step))
+        def of(stack: str) -> Objects:
+            text = json.dumps([found["service", f"{stack}_{name}"] for name in SERVICES])
+            if stack == self.dockers:
+                text = text.replace(stack, self.ours)
+                text = text.replace('"PublishedPort": 362', '"PublishedPort": 361')
+            return {("service", it["Spec"]["Name"]): it for it in json.loads(text)}
+
+        return of(self.dockers), of(self.ours)
+
+    def tasks(self) -> tuple[dict[str, set[str]], dict[str, set[str]]]:
+        """Returns the running tasks of each service, by its key in the file."""
+
+        def of(stack: str) -> dict[str, set[str]]:
+            found: dict[str, set[str]] = {}
+            shown = "docker stack ps --format '{{.Name}} {{.ID}}' -f desired-state=running"
+            for line in self._lab.on("phone-1", f"{shown} {stack}").splitlines():
+                name, task = line.removeprefix(f"{stack}_").split()
+                found.setdefault(name.rpartition(".")[0], set()).add(task)
+            return found
+
+        return of(self.dockers), of(self.ours)
+
+    def _has_docker_finished(self) -> bool:
+        services = f"docker stack services {self.dockers}"
+        states = "docker service inspect -f '{{if .UpdateStatus}}{{.UpdateStatus.State}}{{end}}'"
+        listed = self._lab.on("phone-1", f"{services} --format '{{{{.Replicas}}}}'").splitlines()
+        counts = [line.split()[0].split("/") for line in listed]
+        is_updating = "updating" in self._lab.on("phone-1", f"{states} $({services} -q)")
+        return not is_updating and all(running == desired for running, desired in counts)

@@ -282,3 +282,11 @@ LIMITS = {
 }
 
 ALL = QUICK | HEALTH | ORDER | NAMES | FILES | LIMITS
+
+
+def migrating(version, status=0):
+    """A service that waits for its migration, which exits with ``status``."""
+    data = ["./data:/data"]
+    migrate = ends(f"see migrate {version}; echo step {version}; exit {status}", volumes=data)
+    web = stays(f"see web {version}", depends_on={"migrate": DONE}, volumes=data)
+    return App({"migrate": migrate, "web": web}, [])

@@ -1,4 +1,4 @@
-"""Which images each phone must keep. tests/lab/phones/space has the removal itself."""
+"""Which images each phone must keep. tests/lab/images/shared_images has the removal itself."""
 
 from contextlib import nullcontext
 from types import SimpleNamespace
