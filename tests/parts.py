@@ -68,10 +68,12 @@ MOVED: dict[str, tuple[str, ...]] = {
         "tests/lab/lifecycle/shared_lifecycle/test_two_admins.py::TestTwoRunsAtOnce",
     ),
     "lifecycle/lifecycle": (
+        "tests/lab/phones/shared_phones/test_first_failures.py",
         "tests/lab/lifecycle/shared_lifecycle/test_interrupted_commands.py",
         "tests/lab/lifecycle/shared_lifecycle/test_one_phone.py",
     ),
     "lifecycle/repairs": (
+        "tests/lab/phones/shared_phones/test_phone_upgrades.py",
         "tests/lab/backup/shared_backups/test_backup_file.py::TestBlankPhones",
         "tests/lab/swarm/shared_members/test_down.py::TestDownWithoutTheFirstManagerAndTheWorker",
         "tests/lab/swarm/shared_members/test_floating_address.py",
@@ -89,12 +91,33 @@ MOVED: dict[str, tuple[str, ...]] = {
         "tests/lab/monitoring/shared_monitoring/test_advice_for_services.py",
         "tests/lab/swarm/shared_members/test_lost_quorum.py",
     ),
+    "monitoring/report": (
+        "tests/lab/phones/shared_phones/test_first_failures.py",
+        "tests/lab/phones/shared_phones/test_self_test.py",
+        "tests/lab/phones/shared_phones/test_setup.py",
+    ),
     "monitoring/status": (
         "tests/lab/monitoring/shared_monitoring/test_advice_for_phones.py",
         "tests/lab/monitoring/shared_monitoring/test_advice_for_services.py",
         "tests/lab/swarm/shared_members/test_lost_quorum.py",
     ),
-    "phones/space": ("tests/lab/images/shared_images/test_old_images.py",),
+    "phones/phones": (
+        "tests/lab/phones/shared_phones/test_access.py",
+        "tests/lab/phones/shared_phones/test_charging.py",
+        "tests/lab/phones/shared_phones/test_drift.py",
+        "tests/lab/phones/shared_phones/test_first_day.py",
+        "tests/lab/phones/shared_phones/test_first_failures.py",
+        "tests/lab/phones/shared_phones/test_off_and_on.py",
+        "tests/lab/phones/shared_phones/test_phone_upgrades.py::TestPackagesThatFail",
+        "tests/lab/phones/shared_phones/test_rollbacks.py",
+        "tests/lab/phones/shared_phones/test_setup.py",
+    ),
+    "phones/power": ("tests/lab/phones/shared_phones/test_without_a_computer.py",),
+    "phones/space": (
+        "tests/lab/phones/shared_phones/test_drift.py::TestDrift",
+        "tests/lab/phones/shared_phones/test_hogs.py",
+        "tests/lab/images/shared_images/test_old_images.py",
+    ),
     "releases/releases": (
         "tests/lab/lifecycle/shared_lifecycle/test_docker_context.py",
         "tests/lab/lifecycle/shared_lifecycle/test_plain_pulumi.py",

@@ -28,9 +28,7 @@ LONGEST_FILES = (
     "test_lab_survives.py",
     "test_one_alert.py",
     "test_one_failover.py",
-    "test_without_a_computer.py",
     "test_one_application.py",
-    "test_phones.py",
 )
 
 

@@ -7,7 +7,7 @@ ROOT = Path(__file__).parents[4]
 # Kinds that `advice.follow` does not get, with the lab test that follows their advice.
 ELSEWHERE = {
     "address-changed": "swarm/new_router/test_only_manager.py",
-    "disk-full": "phones/space/test_hogs.py",
+    "disk-full": "phones/shared_phones/test_hogs.py",
     "service-image-changed": "stacks/old_versions/test_old_versions.py",
     "standby-late": "failover/standby_costs/test_idle_and_full.py",
     "store-full": "failover/standby_costs/test_idle_and_full.py",
