@@ -25,7 +25,6 @@ exec docker "$@"
 # If one of these started last, the other processes of `make test-lab` would end long before it.
 LONGEST_FILES = (
     "test_running_cluster.py",
-    "test_lab_survives.py",
     "test_one_alert.py",
     "test_one_failover.py",
     "test_one_application.py",
