@@ -49,6 +49,26 @@ MOVED: dict[str, tuple[str, ...]] = {
         "tests/lab/stacks/shared_stacks/test_rollout.py",
         "tests/lab/volumes/shared_volumes/test_real_applications.py",
     ),
+    "failover/newest_copy": (
+        "tests/lab/failover/shared_failover/test_blank_phones.py",
+        "tests/lab/failover/shared_failover/test_dropped_volumes.py",
+        "tests/lab/failover/shared_failover/test_former_primary.py",
+        "tests/lab/failover/shared_failover/test_lost_primary.py",
+        "tests/lab/failover/shared_failover/test_switchover.py::TestAVolumeWithoutFailoverMoves",
+    ),
+    "failover/standby_costs": (
+        "tests/lab/failover/shared_failover/test_at_rest.py",
+        "tests/lab/failover/shared_failover/test_blank_phones.py",
+        "tests/lab/failover/shared_failover/test_stores.py",
+    ),
+    "failover/standby_health": (
+        "tests/lab/failover/shared_failover/test_dropped_volumes.py",
+        "tests/lab/failover/shared_failover/test_lost_primary.py",
+        "tests/lab/failover/shared_failover/test_programs.py",
+        "tests/lab/failover/shared_failover/test_stores.py",
+    ),
+    "failover/standby_splits": ("tests/lab/failover/shared_failover/test_splits.py",),
+    "failover/standby_updates": ("tests/lab/failover/shared_failover/test_protected_updates.py",),
     "images/images": (
         "tests/lab/images/shared_images/test_builds.py",
         "tests/lab/images/shared_images/test_downloads.py",
@@ -160,6 +180,7 @@ MOVED: dict[str, tuple[str, ...]] = {
     "volumes/cp": (
         "tests/lab/backup/shared_backups/test_backup_file.py::TestARunningLab",
         "tests/lab/backup/shared_backups/test_last_phone.py",
+        "tests/lab/failover/shared_failover/test_switchover.py::TestCommandsAroundASwitchover",
     ),
     "volumes/data": (
         "tests/lab/backup/shared_backups/test_backup_file.py",

@@ -1,6 +1,6 @@
 """A protected stack ``app`` whose service only keeps marker files, in a lab with short timers."""
 
-import shutil
+import os
 import uuid
 from contextlib import ExitStack, contextmanager
 
@@ -10,14 +10,14 @@ from tests.lab.support import protected_stack, small_swarm
 from tests.lab.support.harness import LOOPBACK, own_configuration, wait_for
 from tests.lab.support.protected_stack import FAULTS, read
 
-TICK = 3
+# The phones count their timers in ticks. A lab's default is 10 s.
+TICK = int(os.environ.get("CLOUDLET_FAILOVER_TICK", "3"))
 PERIOD = 6 * TICK
 VOLUME = "app_data"
 PROGRAM = "/var/lib/cloudlet-failover/failover.sh"
-STORE = "/run/cloudlet-failover/app/store"
 WORKER = "phone-4"
 # For what the phones do by themselves, on a busy computer.
-PATIENCE = 150
+TIMEOUT_SECONDS = 50 * TICK
 
 
 def service(*constraints, volumes=("data",), **keys):
@@ -39,12 +39,6 @@ def write_stack(lab, stack, db):
     return {"file": str(file)}
 
 
-def plain_stack(lab, phone, **keys):
-    """The stack ``plain``, which has a volume on this phone and no failover."""
-    db = service(f"node.labels.cloudlet.phone == {phone}", **keys)
-    return {"plain": write_stack(lab, "plain", db)}
-
-
 def configure(lab, db=None, more=None, **settings):
     """Three managers, and the fourth phone as a worker. ``settings`` are those of ``app``."""
     lab.environment["CLOUDLET_FAILOVER_TICK"] = str(TICK)
@@ -61,23 +55,6 @@ def editing(lab, key):
     lab.config.write_text(yaml.safe_dump(config, sort_keys=False))
 
 
-def protect(lab, db=None, more=None, *, home=None, prepare=lambda: None):
-    """Returns the record of a lab that is well. It starts again with blank phones if an earlier
-    test has left the lab broken. ``prepare`` works on blank phones."""
-    configure(lab, db, more)
-    state = lab.folder / "state" / ".pulumi"
-    if state.exists() and not wait_for(lambda: is_whole(lab), 2 * PERIOD, pause=2):
-        print(f"the lab is broken, so it starts again:\n{logs(lab)}")
-        lab.lab_up("--blank")
-        shutil.rmtree(state)
-    if not state.exists():
-        prepare()
-        lab.up().ok()
-    if home and await_standby(lab).home != home:
-        lab.operations("move", VOLUME, home).ok()
-    return await_standby(lab)
-
-
 def is_whole(lab):
     has_program = all(read(lab, phone, f"ls {PROGRAM}") for phone in lab.phones)
     if not (has_program and (now := armed(lab)) and serving(lab) == [now.home]):
@@ -86,16 +63,16 @@ def is_whole(lab):
     return all(" active ready " in members.get(phone, "") for phone in lab.phones)
 
 
-def logs(lab):
-    return protected_stack.logs(lab, "app")
+def logs(lab, stack="app"):
+    return protected_stack.logs(lab, stack)
 
 
-def until(lab, condition, seconds=PATIENCE):
-    assert wait_for(condition, seconds, pause=2), logs(lab)
+def until(lab, condition, seconds=TIMEOUT_SECONDS, stack="app"):
+    assert wait_for(condition, seconds, pause=1), logs(lab, stack)
 
 
-def record(lab):
-    return protected_stack.pair(lab, "app")
+def record(lab, stack="app"):
+    return protected_stack.pair(lab, stack)
 
 
 def machine(lab, name):
@@ -105,19 +82,21 @@ def machine(lab, name):
     return next((phone for phone, it in known.items() if it["address"] == address), name)
 
 
-def armed(lab):
+def armed(lab, stack="app"):
     """The record, if its standby would take over."""
     try:
-        now = record(lab)
+        now = record(lab, stack)
     except ValueError:
         return None
-    files = f"/var/lib/cloudlet-failover/stacks/app/armed.{now.epoch} {STORE}/pins/latest"
+    files = (
+        f"/var/lib/cloudlet-failover/stacks/{stack}/armed.{now.epoch} {store(stack)}/pins/latest"
+    )
     return now if read(lab, machine(lab, now.standby), f"ls {files}") else None
 
 
-def await_standby(lab):
-    until(lab, lambda: armed(lab))
-    return record(lab)
+def await_standby(lab, stack="app"):
+    until(lab, lambda: armed(lab, stack), stack=stack)
+    return record(lab, stack)
 
 
 def containers(lab, stack="app"):
@@ -131,7 +110,7 @@ def serving(lab, stack="app"):
 
 
 def in_service(lab, command, stack="app"):
-    until(lab, lambda: serving(lab, stack))
+    until(lab, lambda: serving(lab, stack), stack=stack)
     (phone,) = serving(lab, stack)
     return protected_stack.in_task(lab, phone, "db", f"sh -c '{command}'", stack)
 
@@ -148,16 +127,28 @@ def markers(lab, stack="app"):
     return set(in_service(lab, "cd /data && grep -ls precious *; :", stack).split())
 
 
-def snapshot(lab, phone):
+def store(stack="app"):
+    return f"/run/cloudlet-failover/{stack}/store"
+
+
+def in_snapshot(stack="app", volume="data"):
+    """A shell word for the volume's folder in the newest snapshot that a phone has received."""
+    return f"{store(stack)}/snapshots/$(cat {store(stack)}/pins/latest)/{stack}_{volume}/_data"
+
+
+def snapshot(lab, phone, stack="app"):
     """The markers in the newest snapshot that the phone has got."""
-    folder = f"{STORE}/snapshots/$(cat {STORE}/pins/latest)/{VOLUME}/_data"
-    return set(read(lab, phone, f"ls {folder}").split())
+    return set(read(lab, phone, f"ls {in_snapshot(stack)}").split())
 
 
-def write_to_both(lab, what):
+def write_to_both(lab, what, stack="app"):
     """Returns when the standby has the new marker, too."""
-    marker = write(lab, what)
-    until(lab, lambda: marker in snapshot(lab, machine(lab, record(lab).standby)))
+    marker = write(lab, what, stack)
+
+    def has_arrived():
+        return marker in snapshot(lab, machine(lab, record(lab, stack).standby), stack)
+
+    until(lab, has_arrived, stack=stack)
     return marker
 
 
@@ -197,11 +188,6 @@ def replace(lab, phone):
     lab.lab("replace", phone).ok()
     cable = f"{LOOPBACK}:{lab.value('phones')[phone]['ssh']['port']}"
     lab.operations("adopt", phone, "--cable", cable, "--yes").ok()
-
-
-def refresh_and_up(lab):
-    lab.pulumi("refresh", "--yes", "--skip-preview").ok()
-    return lab.up().ok()
 
 
 def switch_service(lab, phone, verb, name):

@@ -9,8 +9,6 @@ ELSEWHERE = {
     "address-changed": "swarm/new_router/test_only_manager.py",
     "disk-full": "phones/shared_phones/test_hogs.py",
     "service-image-changed": "stacks/old_versions/test_old_versions.py",
-    "standby-late": "failover/standby_costs/test_idle_and_full.py",
-    "store-full": "failover/standby_costs/test_idle_and_full.py",
     "update-unfinished": "stacks/update_faults/test_interrupted_updates.py",
 }
 # A module makes a Problem itself, or yields or returns its kind in front of the message.

@@ -1,0 +1,127 @@
+"""What a cut transfer, a store that is too large for the disk, and a full store leave."""
+
+from contextlib import contextmanager
+from types import SimpleNamespace
+
+import pytest
+
+from tests.lab.support import advice, daily_stack
+from tests.lab.support.failover_lab import STORES, only_on, set_protected
+from tests.lab.support.harness import wait_for
+from tests.lab.support.marker_stack import (
+    WORKER,
+    await_standby,
+    in_service,
+    in_snapshot,
+    markers,
+    refused,
+    service,
+    serving,
+    store,
+    until,
+    write,
+    write_to_both,
+)
+from tests.lab.support.protected_stack import FAULTS, VOLUMES, read
+
+pytestmark = pytest.mark.slow
+
+PHONES = ("phone-2", WORKER)
+DB = service(*only_on(*PHONES))
+# Unwritten blocks take no time. cat takes those that fallocate leaves.
+FILL = """for n in $(seq 30); do fallocate -l 10M filler.$n || break; done
+! cat /dev/urandom >filler"""
+
+
+def is_bounded(lab, phone):
+    return "/dev/loop" in read(lab, phone, "findmnt -no SOURCE /var/lib/docker")
+
+
+@pytest.fixture(scope="class")
+def stack(lab, own_stack):
+    """Its phones have small disks. Otherwise a store that is too large would fill this computer."""
+    for phone in PHONES:
+        FAULTS.bound_disk(phone)
+    assert wait_for(lambda: all(is_bounded(lab, phone) for phone in PHONES), 180)
+    for phone in PHONES:
+        lab.lab("start", phone).ok()
+    daily_stack.becomes_well(lab)
+    set_protected(lab, own_stack.name, DB)
+    lab.up().ok()
+    pair = await_standby(lab, own_stack.name)
+    return SimpleNamespace(name=own_stack.name, home=pair.home, standby=pair.standby)
+
+
+def write_ballast(lab, stack, name):
+    """Writes 8 MB that do not compress, and returns their checksum."""
+    file = f"{VOLUMES}/{stack.name}_data/_data/{name}"
+    return lab.on(stack.home, f"head -c 8M /dev/urandom >{file} && sync {file} && md5sum <{file}")
+
+
+@contextmanager
+def slow_transfers(lab, stack):
+    source = FAULTS.lab.phone_named(stack.home).address
+    large = f"ip saddr {source} tcp dport 22 meta length > 1000"
+    rule = f"type filter hook input priority 0; {large} limit rate over 500 kbytes/second drop;"
+    lab.on(stack.standby, f"nft 'table ip slow {{ chain in {{ {rule} }}; }}'")
+    try:
+        yield
+    finally:
+        lab.on(stack.standby, "nft delete table ip slow")
+
+
+class TestAStoreInTrouble:
+    def test_a_cut_transfer_leaves_the_last_snapshot_and_the_next_one_arrives(self, lab, stack):
+        def on_standby(command):
+            return read(lab, stack.standby, f"cd {store(stack.name)} && {command}").strip()
+
+        with slow_transfers(lab, stack):
+            wanted = write_ballast(lab, stack, "cut").strip()
+            partial = 'ls snapshots/*/*/_data/cut | grep -v "$(cat pins/latest)"'
+            until(lab, lambda: on_standby(partial), stack=stack.name)
+            with FAULTS.wifi(stack.standby):
+                lab.on(stack.home, f"kill $(pgrep -f 'receiv[e] {stack.name}')")
+                assert "ro=true" in on_standby("btrfs property get snapshots/$(cat pins/latest)")
+                assert not on_standby(f"ls {in_snapshot(stack.name)}/cut")
+        checksum = f"md5sum <{in_snapshot(stack.name)}/cut"
+        until(lab, lambda: on_standby(checksum) == wanted, stack=stack.name)
+        until(lab, lambda: len(on_standby("ls snapshots").split()) == 1, stack=stack.name)
+
+    def test_a_size_beyond_the_free_disk_is_refused_and_takes_no_room(self, lab, stack):
+        def on_both(command):
+            return {phone: int(lab.on(phone, command)) for phone in PHONES}
+
+        size = f"stat -c %s {STORES}/{stack.name}.btrfs"
+        free_megabytes = "df -Pm /var/lib/docker | awk 'NR == 2 { print $4 }'"
+        assert all(is_bounded(lab, phone) for phone in PHONES)
+        sizes, free = on_both(size), on_both(free_megabytes)
+        set_protected(lab, stack.name, DB, failoverSize="20g")
+        printed = refused(lab.up())
+        assert on_both(size) == sizes, printed
+        assert f"stacks.{stack.name}.failoverSize" in printed
+        # A standby lets its store grow before a transfer.
+        stack.marker = write_to_both(lab, "refused", stack.name)
+        assert on_both(size) == sizes
+        assert on_both(free_megabytes) == pytest.approx(free, abs=50)
+
+    def test_full_stores_are_reported_and_stay_consistent(self, lab, stack):
+        fill = f"cd {store(stack.name)} || exit\n{FILL}"
+        lab.on(stack.standby, fill)
+        stack.unsent = write(lab, "unsent", stack.name)
+        stack.checksum = write_ballast(lab, stack, "ballast")
+        lab.on(stack.home, fill)
+        daily_stack.named(lab, "standby-late", stack.name, "the phones retry automatically", 240)
+        for phone in PHONES:
+            lab.on(phone, f"btrfs scrub start -Br {store(stack.name)}")
+
+    def test_a_larger_store_ends_both_problems_and_loses_no_write(self, lab, stack):
+        def enlarge():
+            set_protected(lab, stack.name, DB, failoverSize="300m")
+
+        larger = {f"raise stacks.{stack.name}.failoverSize": enlarge}
+        advice.fix(lab, "store-full", stack.name, by_hand=larger)
+        assert await_standby(lab, stack.name).home == stack.home
+        lab.operations("failover", stack.name).ok()
+        assert serving(lab, stack.name) == [stack.standby]
+        assert markers(lab, stack.name) == {stack.marker, stack.unsent}
+        assert in_service(lab, "md5sum </data/ballast", stack.name) == stack.checksum

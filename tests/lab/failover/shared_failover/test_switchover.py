@@ -1,0 +1,136 @@
+"""Data that a command has put into a volume is on the standby after `failover`, and the data that
+a command has replaced can be put back from a different phone."""
+
+import hashlib
+import os
+import re
+from types import SimpleNamespace
+
+import pytest
+import yaml
+from file_trees import awkward, facts
+
+from tests.lab.support.failover_lab import MANAGERS, PROTECTED, set_aside
+from tests.lab.support.marker_stack import (
+    await_standby,
+    in_snapshot,
+    markers,
+    record,
+    serving,
+    write,
+)
+from tests.lab.support.protected_stack import VOLUMES
+from tests.lab.support.shared_lab import change_settings
+
+pytestmark = pytest.mark.slow
+
+FILM = os.urandom(5_000_000)
+CHECKSUM = hashlib.md5(FILM).hexdigest()
+PLAYER = {
+    "image": "busybox:1",
+    "command": "sleep 1d",
+    "init": True,
+    "volumes": ["./data:/data", "music:/music:ro"],
+}
+
+
+def kept_as(volume, printed):
+    """Returns the name of the copy that a command has offered to put back."""
+    offer = re.search(rf"`make restore VOLUMES=({volume}\.\S+) PHONE=[^`]+` puts it back", printed)
+    assert offer, printed
+    return offer[1]
+
+
+@pytest.fixture(scope="class")
+def films(lab, own_stack, tmp_path_factory):
+    """A protected compose folder that brings its data along. The steps note their results here."""
+    name, folder = own_stack.name, lab.folder / own_stack.name
+    (folder / "data").mkdir(parents=True)
+    (folder / "data/film").write_bytes(FILM)
+    compose = {"services": {"db": PLAYER}, "volumes": {"music": {}}}
+    (folder / "compose.yaml").write_text(yaml.safe_dump(compose))
+    change_settings(lab, stacks=lab.value("stacks") | {name: {"compose": str(folder), **PROTECTED}})
+    return SimpleNamespace(name=name, music=awkward(tmp_path_factory.mktemp("cp") / "music"))
+
+
+@pytest.mark.promise("after-failover")
+class TestCommandsAroundASwitchover:
+    def test_the_standby_gets_what_the_first_up_has_imported(self, lab, films):
+        printed = lab.operations("up").ok().output
+        assert f"{films.name}: copying ./data" in printed, printed
+        films.old = await_standby(lab, films.name)
+        film = f"{in_snapshot(films.name, 'dir-data')}/film"
+        assert CHECKSUM in lab.on(films.old.standby, f"md5sum {film}")
+
+    def test_restore_and_cp_write_on_the_primary(self, lab, films, tmp_path):
+        file = str(tmp_path / "backup")
+        films.saved = write(lab, "saved", films.name)
+        lab.operations("backup", "--file", file).ok()
+        films.later = write(lab, "later", films.name)
+        printed = lab.operations("restore", file, "--volumes", films.name, "--yes").ok().output
+        films.replaced = kept_as(f"{films.name}_dir-data", printed)
+        copied = lab.operations("cp", str(films.music), f"{films.name}_music:/").ok().output
+        assert f"on {films.old.home}" in copied
+
+    def test_the_new_primary_serves_the_restored_data(self, lab, films):
+        lab.operations("failover", films.name).ok()
+        assert record(lab, films.name).home == films.old.standby
+        assert serving(lab, films.name) == [films.old.standby]
+        assert markers(lab, films.name) == {films.saved}
+
+    def test_up_does_not_import_the_folder_again(self, lab, films):
+        assert "copying ./data" not in lab.operations("up").ok().output
+        printed = lab.operations("exec", f"{films.name}_db", "md5sum", "/data/film").ok().output
+        assert CHECKSUM in printed
+
+    def test_cp_finds_its_files_on_the_new_primary(self, lab, films, tmp_path):
+        volume, back = f"{films.name}_music", tmp_path / "back"
+        again = lab.operations("cp", str(films.music), f"{volume}:/").ok().output
+        assert f"copied 0 files with 0 bytes to {volume} on {films.old.standby}" in again
+        lab.operations("cp", f"{volume}:/", str(back)).ok()
+        assert facts(back) == facts(films.music)
+
+    def test_the_restore_can_be_undone_on_the_new_primary(self, lab, films):
+        lab.operations("restore", "--volumes", films.replaced, "--yes").ok()
+        assert markers(lab, films.name) == {films.saved, films.later}
+        assert serving(lab, films.name) == [films.old.standby]
+
+    def test_move_takes_the_newest_data_to_a_third_phone(self, lab, films):
+        third = next(phone for phone in lab.phones if phone not in films.old)
+        newest = write(lab, "newest", films.name)
+        lab.operations("move", f"{films.name}_music", third).ok()
+        assert serving(lab, films.name) == [third]
+        assert markers(lab, films.name) == {films.saved, films.later, newest}
+
+
+@pytest.fixture(scope="class")
+def moved(lab):
+    write(lab, "before", "plain")
+    (old,) = serving(lab, "plain")
+    new = next(phone for phone in MANAGERS if phone != old)
+    before, images = markers(lab, "plain"), image_record(lab, old)
+    copy = kept_as("plain_data", lab.operations("move", "plain_data", new).ok().output)
+    return SimpleNamespace(old=old, new=new, before=before, images=images, copy=copy)
+
+
+def image_record(lab, phone):
+    return lab.on(phone, f"cat {VOLUMES}/plain_data/cloudlet.images")
+
+
+class TestAVolumeWithoutFailoverMoves:
+    def test_it_carries_its_data_and_its_image_record(self, lab, moved):
+        after = write(lab, "after", "plain")
+        assert markers(lab, "plain") == {*moved.before, after}
+        assert image_record(lab, moved.new) == moved.images
+
+    def test_its_old_data_can_be_put_back_on_the_new_phone(self, lab, moved):
+        lab.operations("restore", "--volumes", moved.copy, "--yes").ok()
+        assert (markers(lab, "plain"), serving(lab, "plain")) == (moved.before, [moved.new])
+        lab.pulumi("preview", "--refresh", "--expect-no-changes").ok()
+
+    def test_delete_volume_deletes_what_the_move_has_set_aside(self, lab, moved):
+        assert moved.copy in set_aside(lab, moved.old, "plain_data")
+        printed = lab.operations("delete-volume", moved.copy, moved.old, "--yes").ok().output
+        assert moved.copy in printed
+        assert moved.copy not in set_aside(lab, moved.old, "plain_data")
+        assert markers(lab, "plain") == moved.before
