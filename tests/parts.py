@@ -48,6 +48,9 @@ MOVED: dict[str, tuple[str, ...]] = {
         "tests/lab/stacks/shared_stacks/test_compose_folders.py",
         "tests/lab/stacks/shared_stacks/test_rollout.py",
         "tests/lab/volumes/shared_volumes/test_real_applications.py",
+        "tests/lab/catalogue/shared_apps/test_catalogue.py",
+        "tests/lab/catalogue/shared_apps/test_one_application.py",
+        "tests/lab/catalogue/shared_apps/test_updates.py",
     ),
     "failover/newest_copy": (
         "tests/lab/failover/shared_failover/test_blank_phones.py",
@@ -161,6 +164,13 @@ MOVED: dict[str, tuple[str, ...]] = {
         "tests/lab/stacks/shared_stacks/test_small_changes.py",
     ),
     "stacks/stack_deploy": ("tests/lab/stacks/shared_stacks/test_as_stack_deploy.py",),
+    "stacks/update_faults": ("tests/lab/catalogue/shared_apps/test_interrupted_updates.py",),
+    "stacks/updates": (
+        "tests/lab/catalogue/shared_apps/test_older_versions.py",
+        "tests/lab/catalogue/shared_apps/test_postgresql_dump.py",
+        "tests/lab/catalogue/shared_apps/test_real_update.py",
+        "tests/lab/catalogue/shared_apps/test_updates.py",
+    ),
     "swarm/network": (
         "tests/lab/releases/releases/test_second_release.py",
         "tests/lab/swarm/shared_members/test_floating_address.py",
@@ -181,6 +191,7 @@ MOVED: dict[str, tuple[str, ...]] = {
         "tests/lab/backup/shared_backups/test_backup_file.py::TestARunningLab",
         "tests/lab/backup/shared_backups/test_last_phone.py",
         "tests/lab/failover/shared_failover/test_switchover.py::TestCommandsAroundASwitchover",
+        "tests/lab/catalogue/shared_apps/test_cp.py",
     ),
     "volumes/data": (
         "tests/lab/backup/shared_backups/test_backup_file.py",

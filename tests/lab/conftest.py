@@ -27,7 +27,6 @@ LONGEST_FILES = (
     "test_running_cluster.py",
     "test_one_alert.py",
     "test_one_failover.py",
-    "test_one_application.py",
 )
 
 

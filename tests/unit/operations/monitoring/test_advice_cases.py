@@ -9,7 +9,7 @@ ELSEWHERE = {
     "address-changed": "swarm/new_router/test_only_manager.py",
     "disk-full": "phones/shared_phones/test_hogs.py",
     "service-image-changed": "stacks/old_versions/test_old_versions.py",
-    "update-unfinished": "stacks/update_faults/test_interrupted_updates.py",
+    "update-unfinished": "catalogue/shared_apps/test_interrupted_updates.py",
 }
 # A module makes a Problem itself, or yields or returns its kind in front of the message.
 _MADE = re.compile(r'(?:kind=|(?:yield|return) \(?\s*)"([a-z]+(?:-[a-z]+)*)",')

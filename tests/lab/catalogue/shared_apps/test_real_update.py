@@ -9,12 +9,15 @@ import pytest
 from playwright.sync_api import sync_playwright
 
 from cloudlet.simulator import registry
-from cloudlet.simulator.base import ensure_base
 from cloudlet.simulator.docker import DockerCli
-from tests.lab.support import built_images, versioned_app
+from cloudlet.simulator.images import build as build_images
+from tests.lab.support import built_images, real_programs, versioned_app
 from tests.lab.support.harness import LOOPBACK, NAME, LabNames, http, wait_for
+from tests.lab.support.https import container
+from tests.lab.support.own_app import start_without_lock_file
+from tests.lab.support.versioned_app import update
 
-pytestmark = [pytest.mark.slow, pytest.mark.phones(1)]
+pytestmark = pytest.mark.slow
 
 OLD, NEW = "6.1.5", "7.2.1"
 IMAGE = "tests/ihatemoney"
@@ -44,26 +47,24 @@ def build(version, folder):
         pip = [sys.executable, "-m", "pip", "install", "--quiet", "--no-compile"]
         wanted = [f"ihatemoney=={version}", "gunicorn", "setuptools<81"]
         subprocess.run([*pip, "--target", context / "packages", *wanted], check=True)
-        docker.build(tag, str(context), print, [f"BASE={ensure_base(docker, print)}"], what=tag)
+        python = real_programs.context("sqlite", folder / f"base-{version}")
+        (base,) = build_images(print, docker, [python], public=False).values()
+        docker.build(tag, str(context), print, [f"BASE={base}"], what=tag)
     return tag
 
 
-@pytest.fixture(scope="module")
-def compose_file(lab, tmp_path_factory):
-    folder = tmp_path_factory.mktemp("releases")
-    images = {f"docker.io/{IMAGE}:{it}": build(it, folder) for it in (OLD, NEW)}
+@pytest.fixture
+def budget(lab, own_stack, tmp_path):
+    images = {f"docker.io/{IMAGE}:{it}": build(it, tmp_path) for it in (OLD, NEW)}
     registry.put(DockerCli(), LabNames(name=NAME), images, print)
-    file = lab.folder / "budget" / "compose.yaml"
-    file.parent.mkdir()
-    file.write_text(COMPOSE.format(f"{IMAGE}:{OLD}"))
-    stacks = {"budget": {"compose": str(file.parent)}}
-    lab.configure(stacks=stacks, lock=str(versioned_app.lock_file(lab)))
+    start_without_lock_file(lab)
+    own_stack.write(COMPOSE.format(f"{IMAGE}:{OLD}"), "compose")
     lab.up().ok()
     assert wait_for(answers, 120)
-    return file
+    return own_stack
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def page():
     if shutil.which("chromium") is None:
         built_images.install("chromium")
@@ -95,39 +96,43 @@ def bills(page):
     return {it for it in ("Groceries", "Cinema") if it in page.inner_text("body")}
 
 
-def revision(lab):
-    return lab.on("phone-1", f"{REVISION} {versioned_app.VOLUMES}/budget_data/_data/ihatemoney.db")
+def revision(budget):
+    database = f"{versioned_app.VOLUMES}/{budget.name}_data/_data/ihatemoney.db"
+    return budget.lab.on("phone-1", f"{REVISION} {database}")
 
 
-def release(lab):
-    installed = lab.operations("exec", "budget_web", "ls", "/packages").ok().output.split()
-    return next(it for it in installed if it.startswith("ihatemoney-")).removesuffix(".dist-info")
+def release(budget):
+    installed = budget.lab.on("phone-1", f"docker exec {container(budget.name)} ls /packages")
+    found = next(it for it in installed.split() if it.startswith("ihatemoney-"))
+    return found.removesuffix(".dist-info")
 
 
-def test_undo_brings_back_the_old_release_with_its_old_data(lab, compose_file, page):
+def test_undo_brings_back_the_old_release_with_its_old_data(lab, budget, page):
+    name = budget.name
     submit(page, "/create", id="flat", name="Flat", password="plum", contact_email="a@example.org")
     submit(page, "/flat/members/add", name="Ada")
     submit(page, "/flat/add", what="Groceries", amount="12")
     assert bills(page) == {"Groceries"}
-    old_revision = revision(lab)
+    old_revision = revision(budget)
 
     # A new major version needs the user's word.
-    assert f"{IMAGE}:{NEW} is a new major" in lab.operations("update", "budget").ok().output
-    compose_file.write_text(COMPOSE.format(f"{IMAGE}:{NEW}"))
-    assert "`make update APP=budget` instead of `up`" in lab.pulumi("preview").ok().output
-    print(lab.operations("update", "budget", "--seconds=5").ok().output)
-    assert release(lab) == f"ihatemoney-{NEW}"
-    assert revision(lab) != old_revision
+    assert f"{IMAGE}:{NEW} is a new major" in update(lab, name).ok().output
+    budget.write(COMPOSE.format(f"{IMAGE}:{NEW}"), "compose")
+    assert f"`make update APP={name}` instead of `up`" in lab.pulumi("preview").ok().output
+    update(lab, name, "--seconds=1").ok()
+    assert release(budget) == f"ihatemoney-{NEW}"
+    assert revision(budget) != old_revision
     submit(page, "/flat/add", what="Cinema", amount="9")
     assert bills(page) == {"Groceries", "Cinema"}
 
-    print(lab.operations("update", "budget", "--undo", "--yes").ok().output)
-    assert release(lab) == f"ihatemoney-{OLD}"
-    assert revision(lab) == old_revision
+    update(lab, name, "--undo", "--yes").ok()
+    assert release(budget) == f"ihatemoney-{OLD}"
+    assert revision(budget) == old_revision
     assert bills(page) == {"Groceries"}
-    (kept,) = versioned_app.set_aside(lab, "phone-1")
+    (kept,) = (it for it in versioned_app.set_aside(lab, "phone-1") if it.startswith(name))
     lab.on("phone-1", f"grep -q Cinema {versioned_app.VOLUMES}/{kept}/_data/ihatemoney.db")
+    assert "no update to undo" in update(lab, name, "--undo", "--yes").output
 
     # The compose file still names the new release.
     planned = lab.pulumi("preview", "--expect-no-changes").ok().output
-    assert f"budget runs {IMAGE}:{OLD} in place of {IMAGE}:{NEW}" in planned
+    assert f"{name} runs {IMAGE}:{OLD} in place of {IMAGE}:{NEW}" in planned
