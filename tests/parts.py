@@ -113,7 +113,13 @@ MOVED: dict[str, tuple[str, ...]] = {
         "tests/lab/monitoring/shared_monitoring/test_advice_for_phones.py",
         "tests/lab/monitoring/shared_monitoring/test_advice_for_services.py",
         "tests/lab/swarm/shared_members/test_lost_quorum.py",
+        "tests/lab/monitoring/shared_monitoring/test_outage_alerts.py::TestAPhoneDies",
     ),
+    "monitoring/monitoring": (
+        "tests/lab/monitoring/shared_monitoring/test_alerts.py",
+        "tests/lab/monitoring/shared_monitoring/test_outage_alerts.py::TestAPhoneDies",
+    ),
+    "monitoring/outages": ("tests/lab/monitoring/shared_monitoring/test_outage_alerts.py",),
     "monitoring/report": (
         "tests/lab/phones/shared_phones/test_first_failures.py",
         "tests/lab/phones/shared_phones/test_self_test.py",
@@ -123,6 +129,14 @@ MOVED: dict[str, tuple[str, ...]] = {
         "tests/lab/monitoring/shared_monitoring/test_advice_for_phones.py",
         "tests/lab/monitoring/shared_monitoring/test_advice_for_services.py",
         "tests/lab/swarm/shared_members/test_lost_quorum.py",
+        "tests/lab/monitoring/shared_monitoring/test_status.py",
+    ),
+    "names/acme": ("tests/lab/names/shared_names/test_certificates.py",),
+    "names/https": ("tests/lab/names/shared_names/test_changing_names.py",),
+    "names/tunnel": (
+        "tests/lab/names/shared_names/test_changing_names.py",
+        "tests/lab/names/shared_names/test_public_names.py",
+        "tests/lab/names/shared_names/test_tunnel_faults.py",
     ),
     "phones/phones": (
         "tests/lab/phones/shared_phones/test_access.py",

@@ -11,7 +11,7 @@ import pytest
 
 from tests.lab.support import shared_lab
 from tests.lab.support.harness import Lab
-from tests.lab.support.monitoring import owner, watched  # noqa: F401  (fixtures)
+from tests.lab.support.monitoring import owner  # noqa: F401  (a fixture)
 from tests.lab.support.phones import docker_inventory, snapshot
 
 # Users' folders have such names.
@@ -25,7 +25,7 @@ exec docker "$@"
 # If one of these started last, the other processes of `make test-lab` would end long before it.
 LONGEST_FILES = (
     "test_running_cluster.py",
-    "test_one_alert.py",
+    "test_outage_alerts.py",
     "test_one_failover.py",
 )
 

@@ -8,6 +8,7 @@ import re
 import shutil
 import subprocess
 import tempfile
+from collections.abc import Mapping
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
@@ -31,6 +32,13 @@ AT = f"{ADDRESS.removesuffix('200')}202"
 # The two authorities, and how long their certificates last.
 LONG, SHORT = 0, 1
 SECONDS = {LONG: 90 * 86400, SHORT: 240}
+# Prints the serial number of the certificate at ADDRESS for HOST, if /root.crt has signed it.
+PEER = """
+import socket, ssl, sys
+trusting = ssl.create_default_context(cafile="/root.crt")
+with socket.create_connection((sys.argv[1], 443), 5) as plain:
+    print(trusting.wrap_socket(plain, server_hostname=sys.argv[2]).getpeercert()["serialNumber"])
+"""
 
 
 def image(docker: DockerCli, name: str, module: str, *build: str) -> str:
@@ -74,7 +82,7 @@ class Internet:
 
     container = f"cloudlet-{NAME}-authority"
 
-    def start(self, token: str) -> None:
+    def start(self, token: str, lives: Mapping[int, int] = SECONDS) -> None:
         docker = LocalDaemon(log=print).ensure()
         lego, own = images(docker)
         registry.put(docker, NAMES, {LEGO: lego}, print)
@@ -86,7 +94,7 @@ class Internet:
         options = ["--detach", "--init", f"--name={self.container}"]
         options += [f"--network={NAMES.network}", f"--ip={AT}"]
         options += [f"--env=SERVER_PEM={own_https.chain}{own_https.key}"]
-        docker.run("run", *options, own, ADDRESS, *map(str, SECONDS.values()))
+        docker.run("run", *options, own, ADDRESS, *map(str, lives.values()))
         self.accept(token)
 
     def stop(self) -> None:

@@ -98,6 +98,12 @@ def reaches(lab: Lab, source: str, target: str, port: int) -> list[str]:
     return [each for each in addresses if lab.on(here, f"{inside} {each} || true")]
 
 
+def provide_app() -> None:
+    """Gives the lab's registry the application's image."""
+    docker = LocalDaemon(log=print).ensure()
+    registry.put(docker, NAMES, build(print, docker, [APP], public=False), print)
+
+
 class Visitor:
     """A container in the phones' network, which knows nothing of the lab."""
 
@@ -105,9 +111,9 @@ class Visitor:
 
     def arrive(self) -> None:
         """Also gives the lab's registry the application's image."""
+        provide_app()
         docker = LocalDaemon(log=print).ensure()
-        tags = build(print, docker, [APP, LAPTOP], public=False)
-        registry.put(docker, NAMES, {APP.reference: tags[APP.reference]}, print)
+        tags = build(print, docker, [LAPTOP], public=False)
         self.leave()
         place = [f"--network={NAMES.network}", f"--ip={ADDRESS.removesuffix('200')}201"]
         options = ["--detach", "--init", "--shm-size=512m", f"--name={self.container}", *place]

@@ -1,20 +1,18 @@
-"""A lab with monitoring, and its owner, who gets its alerts."""
+"""The owner of a lab with monitoring, who gets its alerts."""
 
 from __future__ import annotations
 
 import json
 from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from threading import Event, Thread
 
 import pytest
 
-from tests.lab.support.harness import NAME, PHONES, Lab, LabNames, firewall
-from tests.lab.support.small_swarm import STACKS
+from tests.lab.support.harness import NAME, Lab, LabNames, firewall
 
-# A rule waits for up to five minutes before it believes what it sees.
-MESSAGE_SECONDS = 720
 FLASH = "/sys/block/mmcblk0/device/life_time"
 BATTERY = "/sys/class/power_supply/battery"
 # This computer's own address in the lab's network.
@@ -36,8 +34,10 @@ class Owner:
         return f"{self.address}life-signs"
 
 
-@pytest.fixture(scope="module")
-def owner(lab: Lab) -> Iterator[Owner]:
+@contextmanager
+def webhook() -> Iterator[Owner]:
+    """Needs a running lab, whose firewall it opens."""
+
     class Webhook(BaseHTTPRequestHandler):
         def do_POST(self) -> None:
             message = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
@@ -66,29 +66,6 @@ def owner(lab: Lab) -> Iterator[Owner]:
 
 
 @pytest.fixture(scope="module")
-def watched(lab: Lab, owner) -> Lab:
-    # The worst case for memory: all services on one manager.
-    placed = {"deploy": {"placement": {"constraints": ["node.labels.cloudlet.phone == phone-1"]}}}
-    together = lab.folder / "together.yml"
-    together.write_text(json.dumps({"services": {"prometheus": placed, "alertmanager": placed}}))
-    lab.configure(
-        stacks={**STACKS, "monitoring": {"files": ["stacks/monitoring.yml", str(together)]}},
-        backup={"every": "12h"},
-    )
-    for key, value in (
-        ("cloudlet:secrets.ALERTS_TO", owner.address),
-        ("cloudlet:secrets.LIFE_SIGNS_TO", owner.outside),
-        ("cloudlet:backupPassword", "a-second-drawer"),
-    ):
-        lab.pulumi("config", "set", "--secret", "--path", key, value).ok()
-    lab.lab_up()
-    lab.on("phone-1", f"mount -t tmpfs none /sys/block && mkdir -p {FLASH.rpartition('/')[0]}")
-    lab.on("phone-1", f"echo 0x02 0x01 >{FLASH}")
-    lab.up().ok()
-    return lab
-
-
-def holder(lab: Lab, service: str) -> str:
-    """The phone that runs the service."""
-    ask = f"docker ps -q -f name=monitoring_{service}"
-    return next(phone for phone in PHONES if lab.on(phone, ask).strip())
+def owner(lab: Lab) -> Iterator[Owner]:
+    with webhook() as made:
+        yield made

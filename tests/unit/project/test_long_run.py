@@ -276,7 +276,7 @@ def test_a_part_during_which_the_source_changed_has_no_result(run):
 
 def test_in_this_checkout_the_manuals_parts_read_docs_and_the_swarms_part_does_not(monkeypatch):
     monkeypatch.chdir(ROOT)
-    assert all(map(parts.reads_docs, ("manual", "releases", "tunnel")))
+    assert all(map(parts.reads_docs, ("manual", "releases", "shared_names")))
     assert not parts.reads_docs("shared_members")
 
 

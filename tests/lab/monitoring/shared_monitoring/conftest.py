@@ -1,6 +1,8 @@
 """Four phones with the stack `web`, which has a task on each, a registry and scheduled copies."""
 
-from tests.lab.support import self_repair
+import pytest
+
+from tests.lab.support import monitoring, self_repair, watched_lab
 from tests.lab.support.advice import follow
 from tests.lab.support.shared_lab import shared
 
@@ -13,3 +15,15 @@ def deploy(lab):
 
 
 lab = shared(deploy, phones=4)
+
+
+@pytest.fixture(scope="class")
+def owner(lab):
+    with monitoring.webhook() as made:
+        yield made
+
+
+@pytest.fixture(scope="class")
+def watched(lab, own_stack, owner):
+    with watched_lab.watching(lab, own_stack.name, owner):
+        yield lab

@@ -45,7 +45,6 @@ def change(lab, name, options):
     lab.on("phone-1", f"docker service update -d --no-resolve-image {options} {name}")
 
 
-@pytest.mark.promise("status")
 def test_a_removed_service_is_named_in_the_text_on_the_page_and_by_up(lab, deploy):
     name = deploy(pad=service("phone-4"), page=PAGE)
     assert "warning" not in end_of_up(lab)

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 import yaml
 
-from tests.lab.support.acme import AT, LONG, SECONDS, SHORT, Internet, settings
+from tests.lab.support.acme import AT, LONG, PEER, SECONDS, SHORT, Internet, settings
 from tests.lab.support.harness import PHONES, Lab, command_lines, wait_for
 from tests.lab.support.https import ADDRESS, Visitor, configure, make_authority
 
@@ -21,12 +21,6 @@ MANAGERS = PHONES[:3]
 DOMAIN = "school.test"
 WIKI, NOTES = f"https://wiki.{DOMAIN}/", f"https://notes.{DOMAIN}/"
 TOKEN, WRONG_TOKEN, NEW_TOKEN = "right-7f3a$(id)'9c41d2", "wrong-51be08aa73", "renewed-c90e6d14"
-PEER = """
-import socket, ssl, sys
-trusting = ssl.create_default_context(cafile="/root.crt")
-with socket.create_connection((sys.argv[1], 443), 5) as plain:
-    print(trusting.wrap_socket(plain, server_hostname=sys.argv[2]).getpeercert()["serialNumber"])
-"""
 
 
 def write(lab: Lab, pebble: int | None, token: str = TOKEN, **changes: Any) -> None:

@@ -7,7 +7,12 @@ ROOT = Path(__file__).parents[4]
 # Kinds that `advice.follow` does not get, with the lab test that follows their advice.
 ELSEWHERE = {
     "address-changed": "swarm/new_router/test_only_manager.py",
+    "copy-late": "monitoring/shared_monitoring/test_advice_for_phones.py",
     "disk-full": "phones/shared_phones/test_hogs.py",
+    "majority-lost": "swarm/shared_members/test_lost_quorum.py",
+    "name-lost": "monitoring/shared_monitoring/test_advice_for_phones.py",
+    "no-manager": "swarm/shared_members/test_lost_quorum.py",
+    "overlay": "monitoring/shared_monitoring/test_advice_for_phones.py",
     "service-image-changed": "stacks/old_versions/test_old_versions.py",
     "update-unfinished": "catalogue/shared_apps/test_interrupted_updates.py",
 }
@@ -33,7 +38,7 @@ def test_the_manual_lists_just_the_kinds_that_exist() -> None:
 
 def test_a_lab_test_follows_the_advice_for_each_kind() -> None:
     lab_tests = ROOT / "tests/lab"
-    text = "".join(file.read_text() for file in lab_tests.glob("*/*/test_*.py"))
+    text = "".join(file.read_text() for file in lab_tests.glob("*/*/*.py"))
     followed = set(re.findall(r'\b(?:follow|fix)\(\s*\w+,\s*"([a-z-]+)"', text))
     elsewhere = kinds() & ELSEWHERE.keys()
     followed |= {it for it in elsewhere if it in (lab_tests / ELSEWHERE[it]).read_text()}

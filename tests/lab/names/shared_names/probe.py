@@ -1,7 +1,4 @@
-"""probe.py ADDRESS HOST AUTHORIZATION: prints the status of many kinds of request, as JSON.
-
-It uses HTTPS for 127.0.0.1, and otherwise speaks as a tunnel does.
-"""
+"""probe.py ADDRESS HOST AUTHORIZATION: prints the status of many kinds of request, as JSON."""
 
 import http.client
 import json
@@ -12,16 +9,15 @@ address, host, authorization = sys.argv[1:]
 METHODS = ("GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "TRACE", "PROPFIND")
 PATHS = ("/", "/api", "/API/a", "//api", "/a/../api", "/%61pi", "/.well-known/a", "/root.crt")
 SOCKET = {"Upgrade": "websocket", "Connection": "Upgrade", "Sec-WebSocket-Key": "a" * 22 + "=="}
+ANYONE = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+ANYONE.check_hostname, ANYONE.verify_mode = False, ssl.CERT_NONE
 
 
 def status(method, path, more=()):
-    link = http.client.HTTPConnection(address, 443 if address == "127.0.0.1" else 80, timeout=30)
+    link = http.client.HTTPConnection(address, 443, timeout=30)
     link.connect()
-    headers = {"Host": host, "X-Forwarded-For": "192.0.2.1", **dict(more)}
-    if link.port == 443:
-        anyone = ssl.create_default_context()
-        anyone.check_hostname, anyone.verify_mode = False, ssl.CERT_NONE
-        link.sock = anyone.wrap_socket(link.sock, server_hostname=host)
+    link.sock = ANYONE.wrap_socket(link.sock, server_hostname=host)
+    headers = {"Host": host, **dict(more)}
     if authorization:
         headers["Authorization"] = authorization
     link.request(method, path, headers=headers)
