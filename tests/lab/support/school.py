@@ -31,16 +31,17 @@ RELEASED, UPGRADED = "released.json.xz", "upgraded.json.xz"
 class School(Lab):
     """A copy of the lab in an empty folder. As in CI, it lacks the private key."""
 
-    def __init__(self, folder, state=UPGRADED):
+    def __init__(self, folder, state=UPGRADED, source=SCHOOL):
         super().__init__(folder)
+        self.source = source
         self.undo_edits()
         file = folder / "state.json"
-        file.write_text(self._here(lzma.decompress((SCHOOL / state).read_bytes()).decode()))
+        file.write_text(self._here(lzma.decompress((source / state).read_bytes()).decode()))
         self.pulumi("stack", "import", "--file", str(file)).ok()
 
     def undo_edits(self):
-        shutil.copytree(SCHOOL, self.folder, dirs_exist_ok=True)
-        self.config.write_text(self._here((SCHOOL / "lab.yaml").read_text()))
+        shutil.copytree(self.source, self.folder, dirs_exist_ok=True)
+        self.config.write_text(self._here((self.source / "lab.yaml").read_text()))
 
     @contextmanager
     def editing(self, name="lab"):
@@ -83,13 +84,13 @@ class School(Lab):
         return text.replace(FOLDER, str(self.folder))
 
 
-def _save(lab, name):
+def save_state(lab, file):
     state = json.loads(lab.export().replace(str(lab.folder), FOLDER))
     for resource in state["deployment"]["resources"]:
         # These have paths of this computer.
         for key in ("stackTrace", "sourcePosition"):
             resource.pop(key, None)
-    (SCHOOL / name).write_bytes(lzma.compress(json.dumps(state).encode()))
+    file.write_bytes(lzma.compress(json.dumps(state).encode()))
 
 
 def record():
@@ -113,10 +114,10 @@ def record():
             # The release would refuse this key. It only ends a warning.
             lab.pulumi("config", "set", "--path", "cloudlet:ssh.allowPasswords", "anywhere").ok()
             (SCHOOL / "lab.yaml").write_text(lab.config.read_text().replace(str(folder), FOLDER))
-            _save(lab, RELEASED)
+            save_state(lab, SCHOOL / RELEASED)
             tasks = lab.tasks()
             lab.up().ok()
-            _save(lab, UPGRADED)
+            save_state(lab, SCHOOL / UPGRADED)
             assert lab.tasks() == tasks, "the upgrade has restarted a task"
         finally:
             lab.lab("down").ok()

@@ -1,6 +1,6 @@
-"""A lab that the first release recorded: today's program reads all of it, and plans no upheaval.
+"""Today's program reads the labs that older releases stored, and plans to replace nothing.
 
-No phone of it is there: a plan reaches none.
+Their phones do not exist, and a plan needs none.
 """
 
 from __future__ import annotations
@@ -12,8 +12,10 @@ from pathlib import Path
 import pytest
 
 from cloudlet.operations.backup import archive
+from tests.lab.support import old_states
 from tests.lab.support.harness import BACKUP_PASSPHRASE, Lab
 from tests.lab.support.released import RECORDED
+from tests.lab.support.school import School
 
 # What only looked something up, and is not needed with a lock or with this release.
 LOOKED_UP = ("cloudlet:Scale::", "cloudlet:Image::")
@@ -28,6 +30,20 @@ NEWER_STEPS = (
     "::volumes",
     "::volume-labels",
 )
+# In the third release, these were dynamic resources. They become commands.
+DYNAMIC_STEPS = ("::phone-1-engine", "::phone-1-network", "::phone-1-wifi")
+
+
+def assert_nothing_is_replaced(lab, *, services, contents, renewed=()):
+    output = lab.pulumi("preview", "--json", "--show-sames").ok().output
+    steps = json.loads(output[output.index("{\n") :])["steps"]
+    running = [step for step in steps if "docker:index/service:Service::" in step["urn"]]
+    assert [step["op"] for step in running] == ["same"] * services
+    stored = [step for step in steps if re.search(":(Secret|ServiceConfig)::", step["urn"])]
+    assert [step["op"] for step in stored] == ["same"] * contents
+    others = {step["urn"]: step["op"] for step in steps if step["op"] not in ("same", "update")}
+    known = (*LOOKED_UP, *NEWER_STEPS, *renewed)
+    assert {urn: op for urn, op in others.items() if not any(one in urn for one in known)} == {}
 
 
 @pytest.mark.promise("old-states")
@@ -45,12 +61,12 @@ def test_the_first_releases_state_file_and_lock_plan_nothing_new_and_no_end_of_w
     state = tmp_path / "state.json"
     state.write_text(json.dumps(backup.state))
     lab.pulumi("stack", "import", "--file", str(state)).ok()
-    output = lab.pulumi("preview", "--json", "--show-sames").ok().output
-    steps = json.loads(output[output.index("{\n") :])["steps"]
-    services = [step for step in steps if "docker:index/service:Service::" in step["urn"]]
-    assert [step["op"] for step in services] == ["same"] * 5
-    contents = [step for step in steps if re.search(":(Secret|ServiceConfig)::", step["urn"])]
-    assert [step["op"] for step in contents] == ["same"] * 3
-    others = {step["urn"]: step["op"] for step in steps if step["op"] not in ("same", "update")}
-    known = (*LOOKED_UP, *NEWER_STEPS)
-    assert {urn: op for urn, op in others.items() if not any(one in urn for one in known)} == {}
+    assert_nothing_is_replaced(lab, services=5, contents=3)
+
+
+@pytest.mark.promise("old-states")
+@pytest.mark.parametrize("state", old_states.RELEASES)
+def test_a_later_releases_state_plans_no_change_of_what_runs(tmp_path, state):
+    lab = School(tmp_path, state, old_states.STORED)
+    renewed = DYNAMIC_STEPS if state.startswith("third") else ()
+    assert_nothing_is_replaced(lab, services=2, contents=2, renewed=renewed)
