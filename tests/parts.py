@@ -132,12 +132,16 @@ MOVED: dict[str, tuple[str, ...]] = {
         "tests/lab/monitoring/shared_monitoring/test_status.py",
     ),
     "names/acme": ("tests/lab/names/shared_names/test_certificates.py",),
-    "names/https": ("tests/lab/names/shared_names/test_changing_names.py",),
+    "names/https": (
+        "tests/lab/names/shared_names/test_changing_names.py",
+        "tests/lab/catalogue/shared_apps/test_one_name.py",
+    ),
     "names/tunnel": (
         "tests/lab/names/shared_names/test_changing_names.py",
         "tests/lab/names/shared_names/test_public_names.py",
         "tests/lab/names/shared_names/test_tunnel_faults.py",
     ),
+    "phones/no_symptoms": ("tests/lab/catalogue/shared_apps/test_one_phone_alone.py",),
     "phones/phones": (
         "tests/lab/phones/shared_phones/test_access.py",
         "tests/lab/phones/shared_phones/test_charging.py",
