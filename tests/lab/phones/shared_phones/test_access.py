@@ -52,9 +52,10 @@ def test_a_phone_with_a_different_host_key_gets_no_command(lab):
         reload_sshd(lab, "phone-4")
     assert refused.status != 0
     lab.on("phone-4", "test ! -e /tmp/entered")
-    for done in (shown, refused):
-        assert "shows a different host key than at first contact" in done.output
-        assert "run `make adopt PHONE=phone-4 USB=" in done.output
+    # `shell` runs OpenSSH.
+    assert "Host key verification failed" in refused.output
+    assert "shows a different host key than at first contact" in shown.output
+    assert "run `make adopt PHONE=phone-4 USB=" in shown.output
 
 
 @pytest.mark.promise("firewall")

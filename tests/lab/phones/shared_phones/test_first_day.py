@@ -39,7 +39,7 @@ def add_the_usual_features(lab, stack):
 class TestAReplacedPhone:
     def test_it_is_refused_until_its_owner_says_that_it_is_another(self, lab, own_stack):
         lab.lab("replace", PHONE).ok()
-        refused = lab.operations("shell", PHONE, "--", "true")
+        refused = lab.pulumi("preview", "--refresh").ok()
         assert "shows a different host key than at first contact" in refused.output
         phones = lab.value("phones")
         change_settings(lab, phones={name: it for name, it in phones.items() if name != PHONE})

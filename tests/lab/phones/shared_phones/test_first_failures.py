@@ -36,6 +36,7 @@ services:
     image: busybox:1
     environment: {TOKEN: "${TOKEN}", OWN: "${OWN}"}
     healthcheck: {test: ["CMD", "false"]}
+    deploy: {restart_policy: {delay: 100ms}}
     command:
       - sh
       - -c
@@ -68,11 +69,12 @@ NEXUS_5 = f"""
 cd /sys/class/power_supply && mv battery/temp /var/tmp && mkdir battery/temp bq24190-charger
 echo USB >bq24190-charger/type && echo Fast >{SWITCH}
 """
-# The link makes the kernel refuse the VXLAN link that the check tries.
+# The link makes the kernel refuse the equal one that the check tries. Without --make-private, the
+# simulator would write the real memory into this file.
 DEFECTS = """set -e
-ip link add taken type vxlan id 42 dstport 4790
+busybox ip link add taken type vxlan id 42 dstport 4790
 sed 's/^MemTotal:.*/MemTotal: 262144 kB/' /proc/meminfo >/run/meminfo
-mount --bind /run/meminfo /proc/meminfo
+mount --make-private /proc/meminfo && mount --bind /run/meminfo /proc/meminfo
 mkdir -p /var/lib/docker && mount -t tmpfs -o size=9m small /var/lib/docker
 """
 
