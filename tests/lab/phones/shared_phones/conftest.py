@@ -7,19 +7,9 @@ from keys import private_key, public_key
 
 from cloudlet.toolchain.environment import pulumi_environment
 from cloudlet.toolchain.layout import current_layout
-from tests.lab.support.harness import ROOT, wait_for
-from tests.lab.support.power import FAULTS
+from tests.lab.support.harness import ROOT
 from tests.lab.support.shared_lab import shared
-
-# test_hogs.py fills the disks of these phones.
-SMALL_DISKS = ("phone-1", "phone-3")
-
-
-def has_small_disk(lab, phone):
-    try:
-        return "/dev/loop" in lab.on(phone, "findmnt -no SOURCE /var/lib/docker")
-    except AssertionError:
-        return False
+from tests.lab.support.small_disks import ensure_small_disks
 
 
 def up_with_plain_pulumi(lab):
@@ -40,12 +30,7 @@ def up_with_plain_pulumi(lab):
 
 
 def deploy(lab):
-    for phone in SMALL_DISKS:
-        FAULTS.bound_disk(phone)
-    assert wait_for(lambda: all(has_small_disk(lab, phone) for phone in SMALL_DISKS), 180)
-    for phone in SMALL_DISKS:
-        # This waits for the end of the boot.
-        lab.lab("start", phone).ok()
+    ensure_small_disks(lab)
     ssh = lab.value("ssh")
     keys = {"ada": ROOT / ssh["privateKeyFile"], "bob": private_key(lab.folder / "bob")}
     admins = {name: public_key(file) for name, file in keys.items()}

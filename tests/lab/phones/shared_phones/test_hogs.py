@@ -12,11 +12,10 @@ import yaml
 from tests.lab.support.asking import ready
 from tests.lab.support.deployments import tiny_images
 from tests.lab.support.harness import wait_for
+from tests.lab.support.small_disks import HOGGED, ensure_small_disks, fill
 
 pytestmark = pytest.mark.slow
 
-# Managers with OpenRC, and with systemd. conftest.py gives them small disks.
-HOGGED = ("phone-1", "phone-3")
 ROOT = "/var/lib/docker"
 RESERVE = f"{ROOT}/cloudlet-reserve"
 RUN = "docker run --name large --log-driver json-file -a stderr busybox:1 sh -c"
@@ -95,10 +94,17 @@ def have_reserves(lab):
     return all(reserve(lab, phone) == 16 for phone in HOGGED)
 
 
+@pytest.fixture(scope="class")
+def small_disks(lab):
+    """An earlier scenario may have replaced a phone."""
+    ensure_small_disks(lab)
+    assert wait_for(lambda: all(ready(lab, phone) for phone in HOGGED), 120)
+    assert wait_for(lambda: have_reserves(lab), 30)
+
+
 class TestGreedyServices:
     @pytest.fixture(scope="class", autouse=True)
-    def _services(self, lab, own_stack):
-        assert wait_for(lambda: have_reserves(lab), 30)
+    def _services(self, lab, own_stack, small_disks):
         hogs = {f"disk-{it}": service(FILL, it, volumes=[f"{it}:/data"]) for it in HOGGED}
         for phone in HOGGED:
             hogs[f"memory-{phone}"] = service(MANY_SMALL, phone)
@@ -122,7 +128,7 @@ class TestGreedyServices:
 
     def test_a_service_fills_the_disk(self, lab, own_stack):
         for phone in HOGGED:
-            lab.on(phone, f"touch {ROOT}/volumes/{own_stack.name}_{phone}/_data/go")
+            fill(lab, phone, f"touch {ROOT}/volumes/{own_stack.name}_{phone}/_data/go")
         assert wait_for(lambda: all(is_full(lab, phone) for phone in HOGGED), 60)
 
     @pytest.mark.parametrize(
@@ -149,7 +155,7 @@ class TestGreedyServices:
 
 class TestFullDisks:
     @pytest.fixture(scope="class", autouse=True)
-    def _leftovers(self, lab):
+    def _leftovers(self, lab, small_disks):
         for phone in HOGGED:
             # The images of earlier scenarios may be larger than a filler.
             lab.on(phone, "docker image prune --all --force")
@@ -177,7 +183,7 @@ class TestFullDisks:
         # `status` does not count the reserve's folder, so this makes the disk small.
         small = "fallocate -l $(($(df -Pm . | awk 'NR == 2 { print $4 }') - 290))M small"
         for phone, filler in zip(HOGGED, fillers.values(), strict=True):
-            lab.on(phone, f"cd {RESERVE} && rm -f small && {small} && {filler}")
+            fill(lab, phone, f"cd {RESERVE} && rm -f small && {small} && {filler}")
         advice = full_disks(lab)
         for phone, what in zip(HOGGED, fillers, strict=True):
             assert f"MB are in {what};" in advice[phone]

@@ -1,0 +1,31 @@
+"""Disks that a test may fill. A new or replaced phone has this computer's disk instead."""
+
+from tests.lab.support.harness import wait_for
+from tests.lab.support.power import FAULTS
+
+# Managers with OpenRC, and with systemd.
+HOGGED = ("phone-1", "phone-3")
+IS_SMALL = "findmnt -no SOURCE /var/lib/docker | grep -q ^/dev/loop"
+
+
+def ensure_small_disks(lab):
+    """Reboots each phone of HOGGED that has no small disk yet."""
+
+    def is_small(phone):
+        try:
+            lab.on(phone, IS_SMALL)
+        except AssertionError:
+            return False
+        return True
+
+    for phone in HOGGED:
+        FAULTS.bound_disk(phone)
+    assert wait_for(lambda: all(map(is_small, HOGGED)), 180)
+    for phone in HOGGED:
+        # This waits for the end of the boot.
+        lab.lab("start", phone).ok()
+
+
+def fill(lab, phone, command):
+    """Runs a command that fills the phone's disk. Fails instead if that disk is this computer's."""
+    lab.on(phone, f"{IS_SMALL} || {{ echo 'the disk is not small' >&2; exit 1; }}; {command}")
