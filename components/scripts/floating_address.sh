@@ -10,6 +10,8 @@ NAME=cloudlet-address
 PLACE=$CLOUDLET_DIR/floating-address
 ADDRESS_FIREWALL=/etc/nftables.d/61_$NAME.nft
 ADDRESS_MARK='floating address'
+ADDRESS_PROTOCOLS=/etc/iproute2/rt_addrprotos
+KEEPALIVED_MARK='# added by keepalived'
 
 install_keepalived() {
 	if have keepalived; then
@@ -138,8 +140,26 @@ state() {
 	fi
 }
 
+# keepalived registers a name for its addresses in iproute2's files, and never removes it:
+# https://github.com/acassen/keepalived/pull/2488
+forget_address_protocol() {
+	local file
+	# The owner's own keepalived uses that name, too.
+	[ ! -s /etc/keepalived/keepalived.conf ] || return 0
+	for file in "$ADDRESS_PROTOCOLS" "$ADDRESS_PROTOCOLS.d/keepalived.conf"; do
+		grep -qs "$KEEPALIVED_MARK" "$file" || continue
+		sed -i "/$KEEPALIVED_MARK/d" "$file"
+		if ! [ -s "$file" ]; then
+			rm "$file"
+			rmdir "$ADDRESS_PROTOCOLS.d" 2>/dev/null || true
+			rmdir /etc/iproute2 2>/dev/null || true
+		fi
+	done
+}
+
 remove() {
 	remove_service address
+	forget_address_protocol
 	close_firewall "$ADDRESS_FIREWALL" "$ADDRESS_MARK"
 	rm -rf "$PLACE"
 }

@@ -9,6 +9,8 @@ SCRIPT = "floating_address.sh"
 HOLD = (SCRIPT, "hold", "192.168.8.250", ADDRESS, "254", "swarm-id", "192.168.8.13", "192.168.8.14")
 CONFIGURATION = "var/lib/cloudlet/floating-address/keepalived.conf"
 SERVICE = "cloudlet-address"
+PROTOCOL_FILE = "etc/iproute2/rt_addrprotos.d/keepalived.conf"
+PROTOCOL = "18\tkeepalived\t# added by keepalived\n"
 
 
 @pytest.fixture
@@ -115,6 +117,30 @@ def test_nothing_of_the_floating_address_stays_after_its_removal(
     manager.succeeds(*HOLD)
     manager.succeeds(SCRIPT, "remove")
     assert manager.files() == before
+
+
+@pytest.mark.parametrize(
+    ("file", "others"),
+    [(PROTOCOL_FILE, ""), ("etc/iproute2/rt_addrprotos", "7\tmine\n")],
+    ids=["iproute2 6.12", "iproute2 6.3"],
+)
+def test_the_line_that_keepalived_adds_to_iproute2_is_removed(manager, file, others):
+    if others:
+        manager.write(file, others)
+    before = manager.files()
+    manager.succeeds(*HOLD)
+    manager.write(file, others + PROTOCOL)
+    manager.succeeds(SCRIPT, "remove")
+    assert manager.files() == before
+    assert (manager.root / "etc/iproute2").exists() == bool(others)
+
+
+def test_that_line_stays_for_the_owners_own_keepalived(manager):
+    manager.write("etc/keepalived/keepalived.conf", "vrrp_instance mine {}\n")
+    manager.write(PROTOCOL_FILE, PROTOCOL)
+    manager.succeeds(*HOLD)
+    manager.succeeds(SCRIPT, "remove")
+    assert manager.read(PROTOCOL_FILE) == PROTOCOL
 
 
 def test_a_phone_without_keepalived_gets_it_from_its_packages(phone: FakePhone) -> None:
