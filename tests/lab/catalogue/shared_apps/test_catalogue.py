@@ -88,8 +88,8 @@ class TestSeveralApplications:
         assert len(set(passwords)) == 2
         for name, password in zip(greeters, passwords, strict=True):
             host = re.search(rf"{name} +https://(\S+)", printed)[1]
-            get = f"curl -fsS --cacert /dev/stdin --resolve {host}:443:127.0.0.1 https://{host}/"
-            page = lab.on(PHONE, f"{ROOT_CERTIFICATE} | {get}")
+            get = f"curl -fsS --cacert /tmp/root --resolve {host}:443:127.0.0.1 https://{host}/"
+            page = lab.on(PHONE, f"{ROOT_CERTIFICATE} >/tmp/root && {get} && rm /tmp/root")
             assert page == f"https://{name}-dev.local {password}\n"
 
     def test_up_prints_the_port_of_an_application_without_a_name(self, own_stack, printed):

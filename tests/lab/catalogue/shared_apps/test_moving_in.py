@@ -19,6 +19,7 @@ from file_trees import awkward, facts, write
 from tests.lab.support import compose_runs
 from tests.lab.support import sqlite_app as app
 from tests.lab.support.harness import LOOPBACK, NAME, wait_for
+from tests.lab.support.https import container
 from tests.lab.support.versioned_app import VOLUMES, new_repository, set_aside
 
 pytestmark = pytest.mark.slow
@@ -117,11 +118,12 @@ class TestMovingIn:
         assert f"{old.folder.name}: copying ./data to {PHONE}: " in printed
 
     def test_cp_brings_more_files_to_the_service_and_back(self, lab, old, tmp_path):
-        here, there = awkward(tmp_path / "here"), f"{old.volume}:/uploads/more"
+        here, there = awkward(tmp_path / "here"), f"{old.volume}:/more"
         write(here, {"photo": b"new"})
         (here / "photo").chmod(0o600)
         lab.operations("cp", str(here), there).ok()
-        assert served("more/photo") == hashlib.md5(b"new").hexdigest()
+        task = container(f"{old.folder.name}_files")
+        assert lab.on(PHONE, f"docker exec {task} cat /data/more/photo") == "new"
         lab.operations("cp", there, str(tmp_path / "back")).ok()
         assert facts(tmp_path / "back") == facts(here)
 
