@@ -68,7 +68,7 @@ def promote(manager: Engine, node_id: str, name: str) -> None:
 def demote(
     manager: Engine, node_id: str, name: str, swarm_id: str, *, staying: Collection[str] = ()
 ) -> None:
-    """Demotes the node to a worker. If the quorum requires it, managers that are down are removed
+    """Demotes the node to a worker. If the quorum requires it, managers that are down are demoted
     first, except those in ``staying``. Raises MajorityError if the quorum would still break."""
     with shared(RoleChangeLock):
         node = nodes_by_id(manager)[node_id]
@@ -177,10 +177,10 @@ def _ensure_quorum(manager: Engine, node_id: str, name: str, staying: Collection
         for dead_id, node in nodes_by_id(manager).items():
             dead = bool(node.get("ManagerStatus")) and node["Status"]["State"] == "down"
             if dead and dead_id != node_id and name_of(node) not in staying:
+                # Its node stays, because its own membership may be changing it at this moment.
                 _become_worker(manager, dead_id)
-                delete_node(manager, dead_id)
                 echo(
-                    f"{name_of(node)} is down. cloudlet removed it from the swarm, because the "
+                    f"{name_of(node)} is down. cloudlet made it a worker, because the "
                     f"swarm would otherwise lose its majority without {name}"
                 )
     verdict = _check_removal(manager, node_id, name)

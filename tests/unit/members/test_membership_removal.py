@@ -209,8 +209,26 @@ def test_a_manager_is_removed_although_another_one_is_dead(
 ) -> None:
     swarm.nodes["b"].on = False
     PROVIDER.delete("c", props("m3", "manager"))
+    assert {key: node.role for key, node in swarm.nodes.items()} == {
+        "a": "manager",
+        "b": "worker",
+        "d": "worker",
+    }
+    assert "m2 is down. cloudlet made it a worker" in capsys.readouterr().out
+
+
+def test_a_dead_manager_and_a_running_one_are_removed_at_the_same_time(swarm, monkeypatch):
+    swarm.nodes["b"].on = False
+    settled_state = leaving.settled_state
+
+    def remove_the_other_meanwhile(manager, node_id):
+        if node_id == "b":
+            PROVIDER.delete("c", props("m3", "manager"))
+        return settled_state(manager, node_id)
+
+    monkeypatch.setattr(leaving, "settled_state", remove_the_other_meanwhile)
+    PROVIDER.delete("b", props("m2", "manager"))
     assert set(swarm.nodes) == {"a", "d"}
-    assert "m2 is down. cloudlet removed it from the swarm" in capsys.readouterr().out
 
 
 def test_a_worker_leaves_although_the_majority_of_managers_is_lost(

@@ -75,6 +75,13 @@ def test_a_dead_manager_that_is_to_go_goes_first_where_a_demotion_needs_it(swarm
     assert {key for key, node in swarm.nodes.items() if node.role == "manager"} == {"a"}
 
 
+def test_a_dead_manager_and_a_running_one_both_become_workers(swarm: Swarm) -> None:
+    swarm.nodes["c"].on = False
+    for node, name in (("b", "m2"), ("c", "m3")):
+        PROVIDER.update(node, props(name, "manager"), props(name, leaders=["m1"]))
+    assert [swarm.nodes[node].role for node in "abc"] == ["manager", "worker", "worker"]
+
+
 def test_demotion_that_would_lose_the_majority_is_refused_with_the_count_of_managers(
     swarm: Swarm,
 ) -> None:
