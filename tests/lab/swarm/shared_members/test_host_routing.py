@@ -51,7 +51,8 @@ def through_nginx(lab, path):
 
 class TestHostRouting:
     @pytest.fixture(scope="class")
-    def app(self, lab):
+    @classmethod
+    def app(cls, lab):
         docker = LocalDaemon(log=print).ensure()
         images = build(print, docker, [NGINX], public=False)
         registry.put(docker, LabNames(name=NAME), images, print)

@@ -16,12 +16,14 @@ SERVICES = "docker service ls --format {{.Name}} || true"
 
 class TestALostQuorum:
     @pytest.fixture(scope="class")
-    def last(self, lab):
+    @classmethod
+    def last(cls, lab):
         """The manager that stays. Only the leader answers for a moment without a quorum."""
         return members_lab.leader(lab)
 
     @pytest.fixture(scope="class")
-    def others(self, last):
+    @classmethod
+    def others(cls, last):
         return [phone for phone in MANAGERS if phone != last]
 
     def test_recover_is_refused_while_the_swarm_has_quorum(self, lab, last):

@@ -92,7 +92,8 @@ def move_web_off(lab, phones):
 @pytest.mark.promise("join-tokens")
 class TestTheFirstManagerAndTheWorkerDie:
     @pytest.fixture(scope="class")
-    def old_tokens(self, lab):
+    @classmethod
+    def old_tokens(cls, lab):
         return join_tokens(lab)
 
     def test_the_join_tokens_are_secret_outputs(self, lab, old_tokens):
@@ -131,7 +132,8 @@ class TestTheFirstManagerAndTheWorkerDie:
         assert "Traceback" not in refused.output
 
     @pytest.fixture(scope="class")
-    def removal(self, lab):
+    @classmethod
+    def removal(cls, lab):
         """One `up` removes the dead phones and a running manager, and rotates the tokens."""
         configure(lab, {KEEPER: "manager"}, tokenEpoch=1)
         return lab.up().ok().output

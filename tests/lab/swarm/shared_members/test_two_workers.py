@@ -76,7 +76,8 @@ def drained(lab, phone):
 
 class TestTwoManagersAndTwoWorkers:
     @pytest.fixture(scope="class")
-    def restarts(self):
+    @classmethod
+    def restarts(cls):
         """For each phone whose watchdog has restarted Docker: the new process, and the time."""
         return {}
 
