@@ -26,9 +26,9 @@ def _on(role):
     return {"deploy": {"placement": {"constraints": [f"node.role == {role}"]}}}
 
 
-def _app(title, **environment):
+def _app(title):
     """On the worker, so that it outlives every manager."""
-    environment["TITLE"] = title
+    environment = {"TITLE": title}
     return {"image": "named-app:1", "init": True, "environment": environment, **_on("worker")}
 
 
@@ -42,7 +42,7 @@ _FILES = {
     },
     "notes": {
         "services": {
-            "web": _app("notes", SINGLE_SIGN_ON=f"https://sso.{DOMAIN}"),
+            "web": _app("notes"),
             "files": {
                 "image": "busybox:1",
                 "init": True,

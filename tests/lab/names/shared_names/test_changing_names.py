@@ -7,7 +7,7 @@ import pytest
 
 from tests.lab.support import public_lab, rented_server
 from tests.lab.support.harness import PHONES, command_lines, wait_for
-from tests.lab.support.https import ADDRESS, configure, make_authority, reaches
+from tests.lab.support.https import ADDRESS, configure, container, make_authority, reaches
 from tests.lab.support.public_lab import DOMAIN, MANAGERS
 from tests.lab.support.shared_lab import change_settings
 
@@ -17,6 +17,15 @@ STACKS = ["wiki", "notes"]
 NAMES = {"wiki": "wiki_web:80", "notes": "notes_web"}
 WIKI, NOTES = "https://wiki-dev.local/", "https://notes-dev.local/"
 PROXY = "$(docker ps -q -f name=cloudlet-names_proxy)"
+READER = """
+services:
+  web:
+    image: busybox:1
+    init: true
+    command: httpd -f
+    environment: {FEED: "https://blog-dev.local/feed"}
+    deploy: {placement: {constraints: [node.role == worker]}}
+"""
 
 
 def preview(lab, *options):
@@ -37,7 +46,7 @@ class TestALabChangesItsNames:
     def test_without_names_and_tunnel_an_application_has_port_80_and_nothing_stays(self, lab):
         configure(lab, ["wiki"], authority=None)
         lab.on("phone-1", "docker service rm cloudlet-names_proxy")
-        lab.up().ok()
+        lab.pulumi("up", "--refresh", "--yes", "--skip-preview").ok()
         listed = lab.on("phone-1", "docker service ls; docker network ls; docker config ls")
         assert "cloudlet-names" not in listed
         assert "public" not in listed
@@ -45,8 +54,9 @@ class TestALabChangesItsNames:
             assert "names" not in lab.on(phone, "ls /var/lib/cloudlet").split()
         preview(lab, "--expect-no-changes").ok()
 
-    def test_the_lab_gets_names_while_the_application_has_port_80(self, lab):
+    def test_the_lab_gets_names_while_the_application_has_port_80(self, lab, own_stack):
         configure(lab, STACKS, names=NAMES)
+        own_stack.write(READER)
         assert "creates the lab's authority" in preview(lab).ok().output
         assert "authority: is missing" in lab.up().output
         make_authority(lab)
@@ -96,20 +106,26 @@ class TestALabChangesItsNames:
         assert "BEGIN" not in visitor.get("http://dev.local/../proxy.pem", "--path-as-is")
         assert "docker.sock" not in lab.on("phone-1", f"docker inspect {PROXY}")
 
-    def test_a_preview_names_changes_by_hand_and_a_new_name(self, lab):
+    def test_a_preview_names_changes_by_hand_and_a_new_name(self, lab, own_stack):
         lab.on("phone-1", "rc-service cloudlet-name-wiki-dev stop")
         lab.on("phone-3", "rm /var/lib/cloudlet/names/www/index.html")
         lab.pulumi("refresh", "--yes", "--skip-preview").ok()
         configure(lab, [*STACKS, "blog"], names=NAMES | {"blog": "blog_web:80"})
+        own_stack.write(READER)
         plan = preview(lab).ok().output
         assert "phone-1: wiki-dev.local is not announced" in plan
         assert "phone-3: somebody changed /var/lib/cloudlet/names/www/index.html" in plan
         assert "names: blog-dev.local none → blog_web:80" in plan
 
-    def test_up_repairs_them_and_adds_the_name_without_a_restart(self, lab, visitor):
-        before = set(lab.tasks())
+    def test_up_repairs_them_and_restarts_only_a_service_that_mentions_the_name(
+        self, lab, own_stack, visitor
+    ):
+        reader = f"{own_stack.name}_web"
+        before, its = set(lab.tasks()), lab.on("phone-1", f"docker service ps -q {reader}").split()
         lab.up().ok()
-        assert before < set(lab.tasks())
+        assert before - set(lab.tasks()) == set(its)
+        hosts = lab.on("phone-4", f"docker exec {container(reader)} cat /etc/hosts")
+        assert "blog-dev.local" in hosts
         assert wait_for(lambda: "<title>blog<" in visitor.get("https://blog-dev.local/"), 30)
         preview(lab, "--refresh", "--expect-no-changes").ok()
 

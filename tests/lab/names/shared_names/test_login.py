@@ -21,8 +21,6 @@ PROBE = (Path(__file__).parent / "probe.py").read_text()
 LOGINS = {
     "wiki": PUBLIC | {"login": True},
     "notes": {"service": "notes_web:80", "login": True},
-    # notes_web mentions this name.
-    "sso": "other_web:80",
 }
 PAGE_FAULT = f"""
 from dataclasses import replace
@@ -81,15 +79,13 @@ class TestALogin:
         plan = lab.pulumi("preview", "--expect-no-changes").ok().output
         assert "protection is gone; write login: true under names.wiki" in plan
 
-    def test_only_the_public_proxy_and_a_service_that_gains_a_name_restart(self, lab):
+    def test_it_restarts_only_the_proxy_for_public_names(self, lab):
         before = containers(lab)
         change_settings(lab, names=HOSTNAMES | LOGINS)
         assert "creates the password of wiki" in lab.pulumi("preview").ok().output
         make_authority(lab)
         assert "protection is gone" not in lab.up().ok().output
-        assert restarted(lab, before) == {"notes_web", "cloudlet-public_proxy"}
-        hosts = lab.on(WORKER, f"docker exec {container('notes_web')} cat /etc/hosts")
-        assert f"sso.{DOMAIN}" in hosts
+        assert restarted(lab, before) == {"cloudlet-public_proxy"}
         lab.pulumi("preview", "--expect-no-changes").ok()
 
     @pytest.mark.parametrize(
