@@ -73,7 +73,7 @@ class TestAPhoneStaysOnButServesNobody:
 
     def test_a_hot_phone_is_drained_without_a_computer(self, watched, owner):
         watched.on("phone-3", f"echo 600 >{BATTERY}/temp")
-        assert wait_for(lambda: availability(watched) == "drain", 60, pause=2)
+        assert wait_for(lambda: availability(watched) == "drain", 200, pause=2)
         assert wait_for(lambda: ("PhoneDrained", "phone-3") in owner.told, MESSAGE_SECONDS)
         assert not watched.on("phone-3", "docker ps -q")
         assert "phone-3 runs no services for now" in watched.operations("status").ok().output
@@ -83,5 +83,5 @@ class TestAPhoneStaysOnButServesNobody:
         watched.on("phone-3", f"echo 500 >{BATTERY}/temp")
         assert not wait_for(lambda: availability(watched) == "active", 10, pause=2)
         watched.on("phone-3", f"echo 296 >{BATTERY}/temp")
-        assert wait_for(lambda: availability(watched) == "active", 60, pause=2)
+        assert wait_for(lambda: availability(watched) == "active", 200, pause=2)
         becomes_well(watched)

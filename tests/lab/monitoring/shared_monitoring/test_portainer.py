@@ -67,6 +67,23 @@ def mine(lab, own_stack, portainer):
         lab.on("phone-1", f"docker stack rm {name}")
 
 
+@pytest.fixture(scope="class")
+def edited(lab, mine):
+    """One `up` after three edits: a new password, a demotion, and the stack from Portainer."""
+    session, new = Portainer(lab), "a phone's $econd job"
+    session.change_password(new)
+    assert f"make secret SET={SECRET}" in GUIDE
+    run(lab, "make", "secret", f"SET={SECRET}", given=new)
+    (home,) = small_swarm.running(lab)[f"{mine}_db"]
+    lab.on("phone-1", f"docker stack rm {mine}")
+    (lab.folder / f"{mine}.yml").write_text(ADOPTED)
+    stacks = lab.value("stacks") | {mine: {"file": str(lab.folder / f"{mine}.yml")}}
+    phones = lab.value("phones")
+    phones["phone-3"]["role"] = "worker"
+    change_settings(lab, stacks=stacks, phones=phones)
+    return SimpleNamespace(output=lab.up().ok().output, home=home, password=session.password)
+
+
 def run(lab, *command, given=""):
     done = subprocess.run(
         command,
@@ -140,22 +157,6 @@ class TestThePortainerGuide:
         follow(lab, "service-scaled-up", "web_spare")
         assert_only_the_password_of_the_labs_file_works(lab, portainer.password)
         assert f"{mine}_db" in small_swarm.running(lab)
-
-    @pytest.fixture(scope="class")
-    def edited(self, lab, mine):
-        """One `up` after three edits: a new password, a demotion, and the stack from Portainer."""
-        session, new = Portainer(lab), "a phone's $econd job"
-        session.change_password(new)
-        assert f"make secret SET={SECRET}" in GUIDE
-        run(lab, "make", "secret", f"SET={SECRET}", given=new)
-        (home,) = small_swarm.running(lab)[f"{mine}_db"]
-        lab.on("phone-1", f"docker stack rm {mine}")
-        (lab.folder / f"{mine}.yml").write_text(ADOPTED)
-        stacks = lab.value("stacks") | {mine: {"file": str(lab.folder / f"{mine}.yml")}}
-        phones = lab.value("phones")
-        phones["phone-3"]["role"] = "worker"
-        change_settings(lab, stacks=stacks, phones=phones)
-        return SimpleNamespace(output=lab.up().ok().output, home=home, password=session.password)
 
     def test_a_password_that_was_changed_in_portainer_outlasts_up(self, lab, edited):
         assert_only_the_password_of_the_labs_file_works(lab, edited.password)
