@@ -97,10 +97,15 @@ def test_the_engine_s_own_error_is_passed_on(engine: _Engine, client: Client) ->
     assert caught.value.status == 400
 
 
-def test_removing_what_is_gone_is_fine(engine: _Engine, client: Client) -> None:
-    engine.answers["/secrets/x"] = (404, {"message": "no such secret"})
-    client.delete("/secrets/x")
-    assert engine.asked[-1] == "DELETE /v1.45/secrets/x"
+def test_as_with_the_official_plugin_only_a_network_may_be_missing_at_its_removal(
+    engine: _Engine, client: Client
+) -> None:
+    for kind in ("secret", "network"):
+        engine.answers[f"/{kind}s/x"] = (404, {"message": f"{kind} x not found"})
+    with pytest.raises(ApiError, match="secret x not found"):
+        Secrets().delete(client, "x", {})
+    Networks().delete(client, "x", {})
+    assert "DELETE /v1.45/networks/x" in engine.asked
 
 
 def test_an_engine_that_is_not_there_is_named(tmp_path: Path) -> None:

@@ -51,11 +51,7 @@ class Client:
         return self.request("POST", path, body=body, query=query, **options)
 
     def delete(self, path: str) -> None:
-        try:
-            self.request("DELETE", path)
-        except ApiError as error:
-            if error.status != 404:
-                raise
+        self.request("DELETE", path)
 
     def request(
         self,

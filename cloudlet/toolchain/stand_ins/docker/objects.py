@@ -64,6 +64,9 @@ class Networks(Manager):
                 client.delete(path)
                 break
             except ApiError as error:
+                # The official plugin accepts a missing network, but no other missing object.
+                if error.status == 404:
+                    break
                 # A service may be deleted at the same time. The official plugin waits for two
                 # seconds before it tries.
                 waiting = "active endpoints" in str(error) or "in use by" in str(error)

@@ -39,3 +39,4 @@ def test_a_visitor_who_trusts_the_labs_root_opens_an_application_by_name(lab, ow
     assert closed.status == 1
     assert f"{page} is missing" in closed.output
     assert "does not answer at https://page-dev.local" in closed.output
+    lab.pulumi("refresh", "--yes", "--skip-preview").ok()
