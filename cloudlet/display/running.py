@@ -1,5 +1,6 @@
 """Runs Pulumi's `up`, `refresh` or `destroy` with live or plain output, and prints the result."""
 
+import re
 import sys
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
@@ -16,6 +17,9 @@ from .lines import Ending, Message
 _COMMAND_NAMES: Final = {"destroy": "down"}
 # A line of the program's error, which the question itself replaces (program/gates.py).
 _ANNOUNCEMENT: Final = "The question follows below."
+# Docker's error for an object that only Pulumi's state still has. The docker provider even fails to
+# delete such an object.
+_MISSING_OBJECT: Final = re.compile(r"\b(service|secret|config) \S+ not found")
 
 
 @dataclass(kw_only=True)
@@ -104,9 +108,12 @@ def closing_messages(board: Board, ending: Ending, stack: str) -> list[Message]:
                 f"`{hint('logs', service=service, stack=stack)}` shows its whole log."
                 for service in board.failed_services()[:1]
             ]
-            steps.append(
-                f"Fix the cause, and run {again} again.\n"
-                f"{option_hint('verbose')} shows each of Pulumi's steps."
-            )
+            if board.command == "up" and any(map(_MISSING_OBJECT.search, board.errors)):
+                steps.append(
+                    f"If somebody removed it by hand, run `{hint('refresh up', stack=stack)}`."
+                )
+            else:
+                steps.append(f"Fix the cause, and run {again} again.")
+            steps.append(f"{option_hint('verbose')} shows each of Pulumi's steps.")
             causes = [Message(text=error, severity="error") for error in board.errors]
             return [*causes, Message(text="\n".join(steps))]

@@ -106,6 +106,20 @@ def test_a_held_stack_waits_for_the_answer():
     ]
 
 
+@pytest.mark.parametrize(
+    ("error", "command"),
+    [
+        ("Error response from daemon: service sm1jpqpdqdtul6vtkmovhwc3v not found", "refresh up"),
+        ("phone-1: Docker says: secret notes_key not found", "refresh up"),
+        ("notes_web: sh: serve: not found", "up"),
+    ],
+)
+def test_after_a_removal_by_hand_the_next_step_is_a_refresh(error, command):
+    board = Board("up")
+    board.take({"diagnosticEvent": {"severity": "error", "message": error}}, 0)
+    assert f"`make {command}`" in closing_messages(board, Ending.FAILED, "dev")[-1].text
+
+
 def test_a_warning_appears_once_whoever_has_printed_it():
     board = Board("up")
     said = [("warning", "hot\n"), ("info", "warning: hot\n\n"), ("warning", "<{%fg 3%}>hot\n")]
