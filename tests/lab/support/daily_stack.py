@@ -10,8 +10,6 @@ import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-import yaml
-
 from tests.lab.support.harness import ROOT, Lab, wait_for
 
 # One `status` after the other would take a whole core from the phones.
@@ -45,23 +43,13 @@ SERVICES = {
         "volumes": ["data:/data"],
     },
     "clock": _on("phone-2", "echo clock is up", replicas=2),
-    "pad": _on("phone-4", "echo pad is up"),
+    "pad": _on("phone-1", "echo pad is up"),
     "setup": {
         "image": "busybox:1",
         "command": ["true"],
         "deploy": {"restart_policy": {"condition": "on-failure"}},
     },
 }
-
-
-def deploy(lab: Lab, **settings: object) -> Lab:
-    file = lab.folder / "notes.yml"
-    file.write_text(yaml.safe_dump({"services": SERVICES, "volumes": {"data": {}}}))
-    lab.configure(stacks={"notes": {"file": str(file)}}, **settings)
-    if "backup" in settings:
-        lab.pulumi("config", "set", "--secret", "cloudlet:backupPassword", "a-second-drawer").ok()
-    lab.up().ok()
-    return lab
 
 
 def problems(lab: Lab) -> dict[tuple[str, str], str]:
