@@ -52,7 +52,8 @@ def systems(lab):
 
 class TestLabWithNamesCopiesAndAFloatingAddress:
     @pytest.fixture(scope="class", autouse=True)
-    def before(self, lab, own_stack):
+    @classmethod
+    def before(cls, lab, own_stack):
         """Switches the features on. Returns the lab's file and the systems as they were."""
         found = lab.config.read_bytes(), systems(lab)
         own_stack.write(PAGE)

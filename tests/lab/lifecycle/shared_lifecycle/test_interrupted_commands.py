@@ -30,7 +30,8 @@ def make(lab, *goals):
 
 class TestOnlyManager:
     @pytest.fixture(scope="class")
-    def alone(self, spare):
+    @classmethod
+    def alone(cls, spare):
         own_name.give(spare, f"{NAME}-spare")
         file = spare.folder / "notes.yml"
         file.write_text(yaml.safe_dump({"services": SERVICES, "volumes": {"data": {}}}))

@@ -35,7 +35,8 @@ EDITED = (
 @pytest.mark.promise("second-computer", "down", "interrupted-run")
 class TestNewComputer:
     @pytest.fixture(scope="class")
-    def new(self, lab, tmp_path_factory):
+    @classmethod
+    def new(cls, lab, tmp_path_factory):
         admins.publish_new_image()
         return admins.new_computer(tmp_path_factory.mktemp("new computer"))
 

@@ -68,7 +68,8 @@ def start_docker(lab, phone):
 
 class TestSwarmMadeByHand:
     @pytest.fixture(scope="class")
-    def swarm(self, lab, spare):
+    @classmethod
+    def swarm(cls, lab, spare):
         spare_phones.start(lab, 2)
         deployments.tiny_images().push("shop/plain:latest")
         spare.configure(phones=described())

@@ -12,7 +12,8 @@ WIFI, VARIABLE, DOCKER_SECRET = "my-secure-password", "postgres-for-coffee", "co
 @pytest.mark.promise("secrets")
 class TestSecrets:
     @pytest.fixture(scope="class")
-    def secrets(self, lab):
+    @classmethod
+    def secrets(cls, lab):
         outputs = lab.outputs(secrets=True)
         tokens = outputs["workerJoinToken"], outputs["managerJoinToken"]
         assert all(token.startswith("SWMTKN-") for token in tokens)

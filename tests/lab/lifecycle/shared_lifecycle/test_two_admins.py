@@ -42,7 +42,8 @@ def without(mapping, key):
 
 class TestTwoRunsAtOnce:
     @pytest.fixture(scope="class")
-    def copy(self, lab, tmp_path_factory):
+    @classmethod
+    def copy(cls, lab, tmp_path_factory):
         made = admins.new_computer(tmp_path_factory.mktemp("copy"))
         admins.copy_state(lab, made)
         return made

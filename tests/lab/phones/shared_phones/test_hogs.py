@@ -104,7 +104,8 @@ def small_disks(lab):
 
 class TestGreedyServices:
     @pytest.fixture(scope="class", autouse=True)
-    def _services(self, lab, own_stack, small_disks):
+    @classmethod
+    def _services(cls, lab, own_stack, small_disks):
         hogs = {f"disk-{it}": service(FILL, it, volumes=[f"{it}:/data"]) for it in HOGGED}
         for phone in HOGGED:
             hogs[f"memory-{phone}"] = service(MANY_SMALL, phone)
@@ -155,7 +156,8 @@ class TestGreedyServices:
 
 class TestFullDisks:
     @pytest.fixture(scope="class", autouse=True)
-    def _leftovers(self, lab, small_disks):
+    @classmethod
+    def _leftovers(cls, lab, small_disks):
         for phone in HOGGED:
             # The images of earlier scenarios may be larger than a filler.
             lab.on(phone, "docker image prune --all --force")

@@ -23,7 +23,8 @@ services:
 @pytest.mark.promise("phone-off")
 class TestAPhoneThatIsOff:
     @pytest.fixture(scope="class", autouse=True)
-    def _off(self, lab):
+    @classmethod
+    def _off(cls, lab):
         lab.lab("kill", "phone-4").ok()
         yield
         lab.lab("start", "phone-4").ok()

@@ -116,11 +116,13 @@ class TestUpgradeUnderLoad:
     """The phones have apt or apk, and OpenRC or systemd."""
 
     @pytest.fixture(scope="class")
-    def booted(self, shop: Lab) -> dict[str, str]:
+    @classmethod
+    def booted(cls, shop: Lab) -> dict[str, str]:
         return {phone: boots(shop, phone) for phone in PHONES}
 
     @pytest.fixture(scope="class")
-    def broken(self, shop: Lab, booted: dict[str, str]) -> str:
+    @classmethod
+    def broken(cls, shop: Lab, booted: dict[str, str]) -> str:
         """The first manager in the order, whose Docker does not start with its new package."""
         # The leader is upgraded last.
         roles = shop.on("phone-3", "docker node ls --format '{{.Hostname}} {{.ManagerStatus}}'")

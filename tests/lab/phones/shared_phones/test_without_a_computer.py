@@ -39,7 +39,8 @@ def change_drain_interval(lab, old, new):
 @pytest.mark.promise("docker")
 class TestWithoutAComputer:
     @pytest.fixture(scope="class", autouse=True)
-    def _services(self, lab):
+    @classmethod
+    def _services(cls, lab):
         file = lab.folder / "power.yml"
         file.write_text(STACK)
         change_settings(lab, stacks={"power": {"file": str(file)}})
