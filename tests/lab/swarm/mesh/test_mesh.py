@@ -11,7 +11,7 @@ from tests.lab.support.harness import LOOPBACK, Lab, wait_for
 from tests.lab.support.https import make_authority
 from tests.lab.support.virtual_pair import PHONES, on
 
-pytestmark = [pytest.mark.slow, pytest.mark.promise("mesh")]
+pytestmark = pytest.mark.slow
 
 # An emulated phone is some twenty times slower than this computer.
 PATIENCE = 300
@@ -108,6 +108,7 @@ def in_load_balancers(phone, command):
     return on(phone, f"for ns in /run/docker/netns/lb_*; do nsenter --net=$ns {command}; done")
 
 
+@pytest.mark.promise("mesh")
 def test_a_published_port_answers_on_both_phones_from_a_task_on_the_other_one(lab):
     assert soon(lambda: all(through_nginx("vip", phone) for phone in PHONES))
     # Not over the cable, which the firewall trusts.
@@ -115,6 +116,7 @@ def test_a_published_port_answers_on_both_phones_from_a_task_on_the_other_one(la
     assert on("phone-1", visit).strip() == through_nginx("vip")
 
 
+@pytest.mark.promise("mesh")
 def test_a_name_leads_with_https_to_a_task_on_the_other_phone(lab):
     root = lab.folder / "root.crt"
     root.write_text(curl(f"http://{LOOPBACK}:{virtual_pair.port('phone-1', 80)}/root.crt"))
@@ -129,6 +131,7 @@ def test_a_name_leads_with_https_to_a_task_on_the_other_phone(lab):
     assert soon(lambda: curl(*visit, "https://page.school.internal") == web)
 
 
+@pytest.mark.promise("mesh")
 def test_a_phone_without_wget_and_curl_exchanges_names(lab):
     on("phone-2", "! command -v wget && ! command -v curl")
     joined = "journalctl --unit docker --output cat | grep -c 'url=.*nid=cloudlet-names' || true"
