@@ -43,7 +43,7 @@ SERVICES = {
         "volumes": ["data:/data"],
     },
     "clock": _on("phone-2", "echo clock is up", replicas=2),
-    "pad": _on("phone-1", "echo pad is up"),
+    "pad": _on("phone-4", "echo pad is up"),
     "setup": {
         "image": "busybox:1",
         "command": ["true"],

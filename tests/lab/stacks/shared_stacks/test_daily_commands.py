@@ -31,7 +31,7 @@ DATA = random.Random(0).randbytes(5_000_000)
 def notes(lab, own_stack):
     """The stack's name."""
     text = yaml.safe_dump({"services": daily_stack.SERVICES, "volumes": {"data": {}}})
-    own_stack.write(text)
+    own_stack.write(text.replace("phone-4", "phone-1"))
     lab.up().ok()
     return own_stack.name
 
