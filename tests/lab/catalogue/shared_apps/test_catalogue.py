@@ -64,11 +64,13 @@ class TestSeveralApplications:
     """Two applications from one template, whose page shows its password, and two folders."""
 
     @pytest.fixture(scope="class")
-    def greeters(self, own_stack):
+    @classmethod
+    def greeters(cls, own_stack):
         return [f"{own_stack.name}-one", f"{own_stack.name}-two"]
 
     @pytest.fixture(scope="class")
-    def printed(self, lab, own_stack, greeters, tmp_path_factory):
+    @classmethod
+    def printed(cls, lab, own_stack, greeters, tmp_path_factory):
         real_programs.provide([], tmp_path_factory.mktemp("images"))
         change_settings(lab, catalogue=str(CATALOGUE))
         for name in greeters:
@@ -79,7 +81,8 @@ class TestSeveralApplications:
         return up(lab)
 
     @pytest.fixture(scope="class")
-    def passwords(self, lab, greeters, printed):
+    @classmethod
+    def passwords(cls, lab, greeters, printed):
         return [secret(lab, f"{name}.ADMIN_PASSWORD") for name in greeters]
 
     def test_each_application_answers_by_https_with_its_own_password(
@@ -106,14 +109,16 @@ class TestSeveralApplications:
 
 class TestMiniflux:
     @pytest.fixture(scope="class")
-    def visitor(self, lab):
+    @classmethod
+    def visitor(cls, lab):
         made = Visitor()
         made.arrive()
         yield made
         made.leave()
 
     @pytest.fixture(scope="class")
-    def log_in(self, lab, own_stack, visitor, tmp_path_factory):
+    @classmethod
+    def log_in(cls, lab, own_stack, visitor, tmp_path_factory):
         """Returns a function that logs in as `up` has printed it, and returns the next page."""
         name = own_stack.name
         real_programs.provide(["miniflux"], tmp_path_factory.mktemp("images"))
