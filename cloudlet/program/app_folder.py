@@ -30,6 +30,10 @@ class AppFolder:
     def read(self, path: str) -> bytes:
         return user_files.read_bytes(self._at(path))
 
+    def read_start(self, path: str, size: int) -> bytes:
+        with self._at(path).open("rb") as stream:
+            return stream.read(size)
+
     def look(self, path: str) -> DiskEntry | None:
         try:
             entry = self._entry(path, self._at(path).stat())

@@ -37,7 +37,13 @@ class Disk(Protocol):
 
     def absolute(self, path: str) -> str: ...
 
-    def read(self, path: str) -> bytes: ...
+    def read(self, path: str) -> bytes:
+        """Returns a file that cloudlet parses, such as a compose file. Its size has a limit."""
+        ...
+
+    def read_start(self, path: str, size: int) -> bytes:
+        """Returns up to ``size`` bytes of a file that a service mounts, however large it is."""
+        ...
 
     def look(self, path: str) -> DiskEntry | None:
         """Returns the file or folder at ``path``, following symlinks; ``None`` if it is missing."""

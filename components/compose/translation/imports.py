@@ -26,7 +26,8 @@ def has_live_data(disk: Disk, files: Mapping[str, DiskEntry]) -> bool:
     """Guesses whether a running service wrote ``files``: one of them is an SQLite database, or
     belongs to neither root nor the current user."""
     return any(
-        entry.foreign_owner or (entry.size and disk.read(entry.path).startswith(SQLITE_HEADER))
+        entry.foreign_owner
+        or (entry.size and disk.read_start(entry.path, len(SQLITE_HEADER)) == SQLITE_HEADER)
         for entry in files.values()
     )
 

@@ -45,11 +45,12 @@ def imports(lab):
     "files",
     [
         {"data/film": LARGE},
+        {"data/film": LARGE * 5},
         {"data/app.db-wal": b"rows"},
         {"data/film": LARGE, "data/line\nbreak": b""},
         {f"data/{number}": b"" for number in range(2001)},
     ],
-    ids=["large", "journal", "odd name", "many"],
+    ids=["large", "above the limit of a compose file", "journal", "odd name", "many"],
 )
 def test_data_that_no_config_takes_is_imported(lab, files):
     printed = added(lab, ["./data:/data"], files)
@@ -77,6 +78,16 @@ def test_a_small_database_keeps_its_filler_unless_its_stack_moves_in(lab):
     write(lab.root / "notes", {"films/one": LARGE})
     assert [*lab.stacks().specs["notes"].configs] == ["dir-conf"]
     assert [*imports(lab)] == ["./db", "./films"]
+
+
+def test_the_size_limit_of_compose_files_does_not_apply_to_mounted_files(lab):
+    """The database and the log compress so well that they fit into a config."""
+    files = {"db/app.db": SQLITE + bytes(5_000_000), "log": bytes(5_000_000), "film": LARGE * 5}
+    added(lab, ["./db:/db", "./log:/log"], files)
+    assert not imports(lab)
+    services = {"web": {"image": "web:1", "volumes": ["./db:/db", "./film:/film"]}}
+    (lab.root / "notes/compose.yaml").write_text(yaml.safe_dump({"services": services}))
+    assert imports(lab).keys() == {"./db", "./film"}
 
 
 def test_a_folder_is_imported_without_the_volumes_inside_it(lab):
