@@ -17,9 +17,10 @@ from tests.lab.support.marker_stack import (
     markers,
     record,
     serving,
+    until,
     write,
 )
-from tests.lab.support.protected_stack import VOLUMES
+from tests.lab.support.protected_stack import VOLUMES, read
 from tests.lab.support.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
@@ -59,8 +60,9 @@ class TestCommandsAroundASwitchover:
         printed = lab.operations("up").ok().output
         assert f"{films.name}: copying ./data" in printed, printed
         films.old = await_standby(lab, films.name)
-        film = f"{in_snapshot(films.name, 'dir-data')}/film"
-        assert CHECKSUM in lab.on(films.old.standby, f"md5sum {film}")
+        # The import follows the first snapshot.
+        checksum = f"md5sum {in_snapshot(films.name, 'dir-data')}/film"
+        until(lab, lambda: CHECKSUM in read(lab, films.old.standby, checksum), stack=films.name)
 
     def test_restore_and_cp_write_on_the_primary(self, lab, films, tmp_path):
         file = str(tmp_path / "backup")
