@@ -54,6 +54,7 @@ def run(tmp_path, monkeypatch, capsys):
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text(text)
     monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(parts, "MOVED", {})
     subprocess.run(["git", "init", "-q"], check=True)
     python = tmp_path / ".cloudlet/python"
     python.chmod(0o755)
