@@ -98,10 +98,15 @@ class TestSeveralApplications:
     def test_up_prints_the_port_of_an_application_without_a_name(self, own_stack, printed):
         assert re.search(rf"{own_stack.name}-nosy +http://[0-9.]+:8000", printed)
 
-    def test_no_application_has_a_password_of_a_different_one(self, lab, own_stack, passwords):
+    def test_no_application_has_a_password_of_a_different_one(
+        self, lab, own_stack, greeters, passwords
+    ):
         spec = spec_of(lab, f"{own_stack.name}-nosy_web")
         assert '"SEEN="' in spec
         assert not [it for it in (*passwords, "of-the-vault") if it in spec]
+        for name, theirs in zip(greeters, reversed(passwords), strict=True):
+            spec = spec_of(lab, f"{name}_web")
+            assert not [it for it in (theirs, "of-the-vault") if it in spec]
 
     def test_no_file_has_a_password(self, lab, passwords):
         assert_in_no_file(lab, *passwords)

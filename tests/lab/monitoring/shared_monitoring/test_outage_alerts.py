@@ -75,7 +75,8 @@ class TestAPhoneStaysOnButServesNobody:
         watched.on("phone-3", f"echo 600 >{BATTERY}/temp")
         assert wait_for(lambda: availability(watched) == "drain", 200, pause=2)
         assert wait_for(lambda: ("PhoneDrained", "phone-3") in owner.told, MESSAGE_SECONDS)
-        assert not watched.on("phone-3", "docker ps -q")
+        # With short timers, the message can come within the tasks' stop_grace_period.
+        assert wait_for(lambda: not watched.on("phone-3", "docker ps -q"), 30)
         assert "phone-3 runs no services for now" in watched.operations("status").ok().output
         watched.pulumi("preview", "--refresh", "--expect-no-changes").ok()
 

@@ -22,6 +22,7 @@ LIFE_SECONDS = 90
 NAME_SERVER, RESOLVER = 53, 5353
 # With this variable, lego waits for cloudlet's default of three minutes. deSEC needs 80 s.
 DNS_DELAY = os.environ.get("CLOUDLET_DNS_DELAY")
+PEERS_NAMES = PEER.replace("serialNumber", "subjectAltName")
 
 
 @pytest.fixture(scope="class")
@@ -87,6 +88,7 @@ class TestACertificateFromAnAuthority:
         trust(visitor, SHORT)
         first = served(visitor)
         assert "" not in first
+        assert f"*.{DOMAIN}" in visitor.run(f"python3 - {ADDRESS} wiki.{DOMAIN}", PEERS_NAMES)
         with visitor.watching(WIKI, "a renewal") as answered:
             assert visitor.browse(NOTES) == [
                 {

@@ -5,9 +5,11 @@ from types import SimpleNamespace
 
 import pytest
 
-from cloudlet.cli import questions
+from cloudlet import lifecycle
+from cloudlet.cli import prepare, questions
+from cloudlet.cli.commands import down
 from cloudlet.operations import recorded
-from cloudlet.operations.lifecycle import take_over
+from cloudlet.operations.lifecycle import take_over, unfinished_down, unreachable_phones
 from cloudlet.operations.monitoring.service_problems import of_services
 from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.services import foreign, foreign_lookup, ps
@@ -132,3 +134,20 @@ def test_down_names_the_stacks_that_up_will_not_bring_back(monkeypatch, capsys, 
     printed = capsys.readouterr().out
     assert "`make up` will not bring them back" in printed
     assert "- the stack mine: mine_db\n- the service alone\n" in printed
+
+
+def test_down_with_yes_names_those_stacks_before_it_removes_anything(monkeypatch, capsys):
+    state = {"deployment": {"resources": [{"type": "cloudlet:index:Phone", "urn": "urn::p1"}]}}
+    stack = SimpleNamespace(name="school", export=lambda: state)
+    monkeypatch.setattr(foreign_lookup, "_query", lambda _: (running(mine()), UP))
+    monkeypatch.setattr(take_over, "refuse_old", lambda _: None)
+    monkeypatch.setattr(prepare, "stack", lambda *_, **__: stack)
+    monkeypatch.setattr(unfinished_down, "begin", lambda _: None)
+    monkeypatch.setattr(unreachable_phones, "warnings", lambda _: [])
+    monkeypatch.setattr(lifecycle, "has_state", lambda _: True)
+    monkeypatch.setattr(lifecycle, "down", lambda *_, **__: print("removed") or 0)
+    assert down.run.callback(yes=True, verbose=False, stack="school") == 0
+    printed = capsys.readouterr().out
+    assert "Save their compose files first" in printed
+    assert "- the stack mine: mine_db\n" in printed
+    assert printed.endswith("removed\n")
