@@ -126,6 +126,7 @@ def _fault(
     # A job may run fewer tasks at a time than its total.
     if service.running >= service.wanted or (service.job and service.running > service.ended):
         return None
+    error = service.error or (failures[-1].error if failures else "")
     # Swarm's error names only the guard port, which blocks a second writer of the volume.
     is_kept_off_volume = service.writes_volume and "already in use" in service.waiting
     if is_kept_off_volume and 0 < replicas < service.wanted:
@@ -138,11 +139,13 @@ def _fault(
             f"no phone can take a task: {service.waiting}; start the phone that it needs, or "
             f"change its placement or resources {apply}"
         )
-    elif error := service.error or (failures[-1].error if failures else ""):
-        why = f"its last task failed with: {error}; {logs if service.given_up else fix}"
-        if service.given_up:
-            again = hint("restart", service=service.name)
-            why += f". Swarm does not start it again, but `{again}` does"
+    elif service.given_up:
+        # A task that lost its phone has ended without an error.
+        end = f"failed with: {error}; {logs}" if error else "was stopped"
+        again = hint("restart", service=service.name)
+        why = f"its last task {end}. Swarm does not start it again, but `{again}` does"
+    elif error:
+        why = f"its last task failed with: {error}; {fix}"
     else:
         states = {task.state for task in running.of(service.name)} - {"running"}
         detail = f"a task is in the state {' or '.join(sorted(states))}; " if states else ""

@@ -100,6 +100,13 @@ def test_a_task_on_a_phone_that_is_down_does_not_count() -> None:
     assert line.startswith("service-lacks-tasks: shop_web runs 0 of 1 tasks")
 
 
+@pytest.mark.parametrize(("state", "error"), [("failed", EXIT), ("shutdown", "")])
+def test_a_task_that_swarm_has_given_up_gets_the_command_that_restarts_it(state, error) -> None:
+    once = service("shop_once", restart="none")
+    (line,) = named(swarm([once], [task(once, 1, state, desired="shutdown", error=error)]))
+    assert line.endswith("does not start it again, but `make restart SERVICE=shop_once` does")
+
+
 def test_the_last_error_comes_from_the_phone_after_swarm_has_forgotten_the_task() -> None:
     (line,) = named(swarm([WEB], [task(WEB, 1, "ready", desired="ready")]), [2])
     assert f"its last task failed with: {EXIT}; `make logs SERVICE=shop_web`" in line
