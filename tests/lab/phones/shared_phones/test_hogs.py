@@ -25,10 +25,13 @@ MANY_SMALL = """
 for i in $$(seq 60); do dd if=/dev/zero bs=40M count=1 | sleep 600 & sleep 0.2; done
 sleep 600
 """
-# When the file `go` exists, it takes at once whatever becomes free.
+# When the file `go` exists, it takes at once whatever becomes free. The first pause lets the other
+# tasks start after a restart of Docker. A disk of 9 GB or more is the computer's, so it waits.
 FILL = """
-exec 2>/dev/null; until [ -e /data/go ]; do sleep 1; done
-while :; do fallocate -l 100G /data/a; head -c 4000000 /dev/zero >>/data/b; sleep 1; done
+exec 2>/dev/null; sleep 20
+is_small() { [ $$(($$(stat -f -c '%b * %S' /data))) -lt 9000000000 ]; }
+until [ -e /data/go ] && is_small; do sleep 1; done
+while :; do fallocate -l 9G /data/a; head -c 4000000 /dev/zero >>/data/b; sleep 1; done
 """
 
 
