@@ -134,10 +134,10 @@ class TestUpgradeUnderLoad:
 
     def test_the_worker_comes_first_and_a_broken_package_stops_the_upgrade(self, shop, broken):
         with customers(shop):
-            done = shop.operations("upgrade", "--seconds", "45")
+            done = shop.operations("upgrade", "--seconds", "60")
         assert done.status == 1, done.output
         assert_one_after_the_other(done.output, ["phone-4", broken])
-        assert f"{broken} is not back in the swarm 45 s after its reboot" in done.output
+        assert f"{broken} is not back in the swarm 60 s after its reboot" in done.output
         assert f"{broken} stays drained, so the other phones run its services" in done.output
         shop.on("phone-3", f"test ! -e {INSTALLED}")
 
