@@ -3,51 +3,11 @@
 import pytest
 
 from components.failover.record import NOBODY, Record
-from tests.simulation import faults, mutants, search
-from tests.simulation.careless_owner import CarelessOwner
+from tests.simulation import faults, mutants
 from tests.simulation.disk import VOLUME
-from tests.simulation.lab import Lab
 from tests.simulation.loop import sleep
 from tests.simulation.rules import RuleError
-
-SEEDS = range(20)
-
-
-@pytest.fixture
-def protected():
-    """Makes labs with an armed standby, one after the other. Each has its owner."""
-
-    def labs():
-        for seed in SEEDS:
-            lab = Lab("abcd", seed)
-            lab.owner = CarelessOwner(lab)
-            wiring.computer = lab.owner.computer
-            assert lab.owner.run(lab.owner.up) == ""
-            lab.loop.run(60 + 3 * seed)
-            record = lab.swarm.record
-            yield lab, lab.phones[record.home], lab.phones[record.standby]
-            lab.close()
-
-    with search.wired() as wiring:
-        yield labs()
-
-
-def strike(lab, fault, phone):
-    end = fault(lab, phone)
-    lab.swarm.on_fault()
-    return lambda: (end(), lab.swarm.on_fault())
-
-
-def until(lab, condition, seconds):
-    for _ in range(seconds):
-        if condition():
-            return True
-        lab.loop.run(1)
-    return False
-
-
-def homes(lab):
-    return {record.home for record in lab.swarm.records[1:]}
+from tests.simulation.steps import homes, strike, until
 
 
 @pytest.mark.parametrize("with_leader", [False, True])
