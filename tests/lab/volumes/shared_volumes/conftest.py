@@ -1,4 +1,6 @@
-"""One manager and three workers, without a stack. Two of the workers have Docker 29."""
+"""One manager and three workers, without a stack."""
+
+import os
 
 from tests.lab.support import small_swarm
 from tests.lab.support.deployments import say_that_ip_vs_is_there
@@ -6,7 +8,8 @@ from tests.lab.support.harness import KINDS
 from tests.lab.support.shared_lab import shared
 from tests.lab.support.volume_data import ROLES
 
-NEWER = {phone: f"{KINDS[phone]},docker-29" for phone in ("phone-2", "phone-3")}
+# Only on request, because the first phone with Docker 29 compiles it for twenty minutes.
+NEWER = {it: f"{KINDS[it]},docker-29" for it in os.environ.get("CLOUDLET_DOCKER_29", "").split()}
 
 
 def deploy(lab):

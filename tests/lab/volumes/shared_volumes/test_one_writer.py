@@ -7,7 +7,7 @@ from tests.lab.support.harness import wait_for
 from tests.lab.support.shared_lab import change_settings
 from tests.lab.support.volume_data import assert_whole, pinned, reader, writer, writers
 
-DOCKER_29, PHONE = "phone-3", "phone-4"
+PHONE = "phone-4"
 GUARDED = ("plain", "folder", "global", "host", "internal")
 # It has switched its guard off, and shows that the drop would start a second writer.
 UNGUARDED = "off"
@@ -19,10 +19,10 @@ def folder(stack):
     return f"/srv/{stack.name}"
 
 
-def prepare_writers(lab, stack, phone, **keys_of_plain):
-    """Returns a service of each kind for this phone, and creates the folder that one mounts."""
-    lab.on(phone, f"mkdir -p {folder(stack)}")
-    there = pinned(phone)
+def prepare_writers(lab, stack, **keys_of_plain):
+    """Returns a service of each kind, and creates the folder that one mounts."""
+    lab.on(PHONE, f"mkdir -p {folder(stack)}")
+    there = pinned(PHONE)
     kinds = {
         "plain": keys_of_plain,
         "folder": {"volumes": [f"{folder(stack)}:/data"]},
@@ -33,21 +33,19 @@ def prepare_writers(lab, stack, phone, **keys_of_plain):
     }
     # An unguarded task must have time to start while the old one still writes.
     usual = {"stop_grace_period": "10s", "deploy": there}
-    return {
-        f"{kind}-{phone}": writer(f"{kind}-{phone}", **usual | keys) for kind, keys in kinds.items()
-    }
+    return {kind: writer(kind, **usual | keys) for kind, keys in kinds.items()}
 
 
-def overlaps(lab, stack, phone):
+def overlaps(lab, stack):
     """Waits until a new task has replaced each one. Returns the kinds that had two at one time."""
     kinds = (*GUARDED, UNGUARDED)
 
     def log(kind):
-        data = folder(stack) if kind == "folder" else f"{stack.name}_{kind}-{phone}"
-        return writers(lab, phone, data)
+        data = folder(stack) if kind == "folder" else f"{stack.name}_{kind}"
+        return writers(lab, PHONE, data)
 
     def are_replaced():
-        running = lab.on(phone, "docker ps --format {{.Names}}")
+        running = lab.on(PHONE, "docker ps --format {{.Names}}")
         return all(len(it) > 1 and it[0] not in running for it in map(log, kinds))
 
     assert wait_for(are_replaced, 120, pause=3), {kind: log(kind) for kind in kinds}
@@ -57,23 +55,22 @@ def overlaps(lab, stack, phone):
 @pytest.mark.promise("one-writer")
 class TestAWifiDrop:
     @pytest.fixture(scope="class")
-    def services(self, lab, own_stack):
-        """``db`` and ``reader`` have no constraint, and two phones stay free for them."""
+    @classmethod
+    def services(cls, lab, own_stack):
+        """``db`` and ``reader`` have no constraint, and the other phones stay free for them."""
         volume_data.plant(lab, PHONE, f"{own_stack.name}_data")
         services = {"db": writer("data"), "reader": reader("data"), "job": JOB}
-        for phone in (DOCKER_29, PHONE):
-            services |= prepare_writers(lab, own_stack, phone)
+        services |= prepare_writers(lab, own_stack)
         own_stack.write(volume_data.stack_text(services, NETWORKS))
         lab.up().ok()
-        with volume_data.wifi_dropped(lab, DOCKER_29, PHONE):
+        with volume_data.wifi_dropped(lab, PHONE):
             pass
         return services
 
-    @pytest.mark.parametrize("phone", [DOCKER_29, PHONE], ids=["docker-29", "docker-26"])
     def test_the_new_task_waits_for_the_old_one_unless_the_guard_is_off(
-        self, lab, own_stack, services, phone
+        self, lab, own_stack, services
     ):
-        assert overlaps(lab, own_stack, phone) == [UNGUARDED]
+        assert overlaps(lab, own_stack) == [UNGUARDED]
 
     def test_the_services_stay_with_their_data(self, lab, own_stack, services):
         volume = f"{own_stack.name}_data"
@@ -107,14 +104,14 @@ def elect_a_new_leader(lab):
 
 @pytest.mark.slow
 def test_the_guard_holds_with_the_routing_mesh_and_a_new_leader(lab, own_stack):
-    """The new leader has Docker 29, and must rebuild its list of used ports."""
+    """The new leader must rebuild its list of used ports."""
     phones = lab.value("phones")
     for phone in ("phone-2", "phone-3"):
         phones[phone]["role"] = "manager"
     change_settings(lab, phones=phones, routing="mesh")
-    services = prepare_writers(lab, own_stack, PHONE, ports=["8000:80"])
+    services = prepare_writers(lab, own_stack, ports=["8000:80"])
     own_stack.write(volume_data.stack_text(services, NETWORKS))
     lab.up().ok()
     with volume_data.wifi_dropped(lab, PHONE):
         elect_a_new_leader(lab)
-    assert overlaps(lab, own_stack, PHONE) == [UNGUARDED]
+    assert overlaps(lab, own_stack) == [UNGUARDED]

@@ -32,7 +32,8 @@ def refused(run):
 @pytest.mark.promise("newest-data")
 class TestAChangeAwayFromTheData:
     @pytest.fixture(scope="class")
-    def volume(self, lab, own_stack):
+    @classmethod
+    def volume(cls, lab, own_stack):
         name = f"{own_stack.name}_data"
         volume_data.plant(lab, OLD, name)
         own_stack.write(stack_text(pair()))
@@ -95,11 +96,12 @@ class TestAKilledMove:
     NAMES = ("early", "late", "last")
 
     @pytest.fixture(scope="class")
-    def volumes(self, lab, own_stack):
-        names = [f"{own_stack.name}_{name}" for name in self.NAMES]
+    @classmethod
+    def volumes(cls, lab, own_stack):
+        names = [f"{own_stack.name}_{name}" for name in cls.NAMES]
         for volume in names:
             volume_data.plant(lab, OLD, volume)
-        own_stack.write(stack_text({k: it for one in self.NAMES for k, it in pair(one).items()}))
+        own_stack.write(stack_text({k: it for one in cls.NAMES for k, it in pair(one).items()}))
         lab.up().ok()
         yield names
         for phone in lab.phones:
@@ -138,7 +140,8 @@ class TestTwoUnusedVolumesOfAnOlderLab:
     """An older release wrote no generation, so nothing shows which volume is newer."""
 
     @pytest.fixture(scope="class")
-    def volume(self, lab, own_stack):
+    @classmethod
+    def volume(cls, lab, own_stack):
         name = f"{own_stack.name}_data"
         volume_data.plant(lab, OLD, name)
         lab.on(NEW, f"docker volume create {name} && touch {VOLUMES}/{name}/_data/other")
