@@ -9,7 +9,7 @@ import file_trees
 import pytest
 
 from tests.lab.support import built_images, copies, lost_images, volume_data
-from tests.lab.support.copies import BESIDE, HOLDER, MOVED, VOLUME, note, write
+from tests.lab.support.copies import HOLDER, KEEPER, MOVED, VOLUME, note, write
 from tests.lab.support.harness import BACKUP_PASSPHRASE, command_lines, wait_for
 from tests.lab.support.orders import DATABASE, STORAGE, order, orders
 from tests.lab.support.shared_lab import change_settings
@@ -19,10 +19,14 @@ CHANGES = """for number in $(seq 1000); do
   echo "$number" | docker config create "change-$number" - >/dev/null
   sleep 0.1
 done"""
-FILL = f"""cd {BESIDE}/_data && mkdir -p 'a b/c' && head -c 20000000 /dev/urandom >'a b/c/big' &&
+FILL = """mkdir -p 'a b/c' && head -c 20000000 /dev/urandom >'a b/c/big' &&
 touch empty && ln -s empty link && chmod 640 empty && chown -R 70:71 'a b'"""
-# Of all files, with their names, owners, modes and times.
-CHECKSUM = f"tar --sort=name -c -C {BESIDE}/_data . | sha256sum"
+# Of all files, folders and links, with their names, owners, modes and times.
+CHECKSUM = "tar --sort=name -c . | sha256sum"
+# BusyBox's tar, which unpacks a backup on postmarketOS, sets the times of files only.
+CHECKSUM_WITH_BUSYBOX = (
+    "tar --sort=name --mtime=@0 -c . | sha256sum && find . -type f -printf '%Ts %p\\n' | sort"
+)
 
 
 def running(lab):
@@ -31,6 +35,17 @@ def running(lab):
     containers = "docker ps -q -f status=running | sort"
     ask = f"pidof dockerd && {containers} | xargs -r docker inspect -f '{task}'"
     return {phone: lab.on(phone, ask).splitlines() for phone in lab.value("phones")}
+
+
+def in_volume(lab, phone, volume, command):
+    return lab.on(phone, f"cd {volume_data.VOLUMES}/{volume}/_data && {command}")
+
+
+def checksums(lab, own_stack):
+    return (
+        in_volume(lab, HOLDER, VOLUME, CHECKSUM_WITH_BUSYBOX),
+        in_volume(lab, KEEPER, f"{own_stack.name}_data", CHECKSUM),
+    )
 
 
 def counts(processes):
@@ -74,13 +89,15 @@ def back_up(lab, folder):
 @pytest.mark.promise("backup-file")
 class TestARunningLab:
     @pytest.fixture(scope="class")
-    def music(self, lab, data, tmp_path_factory):
+    @classmethod
+    def music(cls, lab, data, tmp_path_factory):
         folder = file_trees.awkward(tmp_path_factory.mktemp("music"))
         lab.operations("cp", str(folder), f"{VOLUME}:/").ok()
         return folder
 
     @pytest.fixture(scope="class")
-    def backup(self, lab, music, tmp_path_factory):
+    @classmethod
+    def backup(cls, lab, music, tmp_path_factory):
         """Both volumes have changed since this backup."""
         lab.on(HOLDER, f"docker volume create {MOVED}")
         made = back_up(lab, tmp_path_factory.mktemp("backup"))
@@ -131,23 +148,25 @@ class TestBlankPhones:
     """Three managers are lost, with the state, the lab's file, and one image of the registry."""
 
     @pytest.fixture(scope="class")
-    def backup(self, lab, data, own_stack, images, tmp_path_factory):
+    @classmethod
+    def backup(cls, lab, data, own_stack, images, tmp_path_factory):
         built_images.ensure_builder()
-        there = {"deploy": volume_data.pinned(HOLDER)}
+        there = {"deploy": volume_data.pinned(KEEPER)}
         built = {"build": {"context": str(built_images.HELLO)}, "init": True, **there}
         own_stack.write(volume_data.stack_text(images.services(**there) | {"built": built}))
         phones = {name: it | {"role": "manager"} for name, it in lab.value("phones").items()}
-        change_settings(lab, phones=phones)
+        change_settings(lab, phones=phones, registry={"phone": HOLDER})
         lab.up().ok()
-        lab.on(HOLDER, FILL)
-        lab.on(HOLDER, f"printf saved >{volume_data.VOLUMES}/{own_stack.name}_data/_data/note")
+        in_volume(lab, HOLDER, VOLUME, FILL)
+        in_volume(lab, KEEPER, f"{own_stack.name}_data", FILL)
         made = back_up(lab, tmp_path_factory.mktemp("backup"))
-        made.checksum, made.swarm = lab.on(HOLDER, CHECKSUM), lab.outputs()["swarmId"]
+        made.checksums, made.swarm = checksums(lab, own_stack), lab.outputs()["swarmId"]
         made.config = lab.config.read_text()
         return made
 
     @pytest.fixture(scope="class")
-    def restored(self, lab, backup, images):
+    @classmethod
+    def restored(cls, lab, backup, images):
         images.renew()
         with ThreadPoolExecutor() as pool:
             list(pool.map(lambda phone: lab.lab("replace", phone).ok(), lab.value("phones")))
@@ -174,9 +193,9 @@ class TestBlankPhones:
         # What Swarm starts by itself on a phone that has just joined is no part of `up`.
         assert wait_for(lambda: counts(running(lab)) == counts(backup.before), 90), running(lab)
 
-    def test_every_order_and_every_file_is_back(self, lab, backup, restored):
+    def test_every_order_and_every_file_is_back(self, lab, own_stack, backup, restored):
         assert orders(lab) == backup.orders
-        assert lab.on(HOLDER, CHECKSUM) == backup.checksum
+        assert checksums(lab, own_stack) == backup.checksums
         assert note(lab) == "saved 70:71"
         order(lab, 1)
 
@@ -190,10 +209,8 @@ class TestBlankPhones:
         self, lab, own_stack, images, restored
     ):
         assert f"uses the tag's current version, {images.lost}@sha256:" in restored.said_by_up
-        found = lost_images.versions(lab, HOLDER, own_stack.name)
+        found = lost_images.versions(lab, KEEPER, own_stack.name)
         assert found == {"pad": "new", "plain": "new", "web": "old"}
-        file = f"{volume_data.VOLUMES}/{own_stack.name}_data/_data/note"
-        assert lab.on(HOLDER, f"cat {file}") == "saved"
 
     def test_the_labs_file_is_back_and_nothing_is_left_to_do(self, lab, backup, restored):
         assert lab.config.read_text().count("hostKey") == backup.config.count("hostKey")
@@ -201,4 +218,4 @@ class TestBlankPhones:
         assert "the lab still runs" in lab.operations("restore", backup.file, "--yes").output
 
     def test_the_phones_make_scheduled_copies_again(self, lab, own_stack, restored):
-        copies.copy(lab, [*copies.BOTH, (HOLDER, f"{own_stack.name}_data")])
+        copies.copy(lab, [*copies.BOTH, (KEEPER, f"{own_stack.name}_data")])

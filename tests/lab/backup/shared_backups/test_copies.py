@@ -11,7 +11,8 @@ from tests.lab.support.orders import CUSTOMER, DATABASE, STORAGE, order, orders
 @pytest.mark.promise("copies")
 class TestAScheduledCopy:
     @pytest.fixture(scope="class", autouse=True)
-    def copied(self, lab):
+    @classmethod
+    def copied(cls, lab):
         order(lab, 3)
         copies.copy(lab, [(STORAGE, DATABASE)])
 
@@ -56,7 +57,8 @@ def failure_in_status(lab):
 @pytest.mark.slow
 class TestTheStatus:
     @pytest.fixture(scope="class", autouse=True)
-    def copied_afterwards(self, lab):
+    @classmethod
+    def copied_afterwards(cls, lab):
         """The failures last until the next good copy."""
         yield
         copies.copy(lab, [(STORAGE, DATABASE)])

@@ -200,7 +200,8 @@ class TestABrokenConnection:
     database's command makes."""
 
     @pytest.fixture(scope="class")
-    def outage(self, notes):
+    @classmethod
+    def outage(cls, notes):
         """Closing it ends the outage."""
         with (
             with_one_keeper(notes, STORAGE),

@@ -13,7 +13,8 @@ pytestmark = pytest.mark.slow
 
 class TestADeadPhone:
     @pytest.fixture(scope="class")
-    def copied(self, lab):
+    @classmethod
+    def copied(cls, lab):
         """The orders in the last copy. Afterwards, the database returns to its phone."""
         phones = lab.value("phones")
         order(lab, 2)
