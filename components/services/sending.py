@@ -8,6 +8,8 @@ from components.remote.swarm_api import CONFLICT_PAUSES
 
 from . import disks
 from .docker_spec import Spec, constraints_of
+from .drift import changed_keys
+from .stopping import NOWHERE
 
 
 def update_service(manager: Engine, service: str, spec: Spec, login: str) -> None:
@@ -42,8 +44,12 @@ def _would_keep_old_ports(old: Spec, new: Spec) -> bool:
     Swarm keeps a task whose node meets changed constraints, without comparing its ports:
     https://github.com/moby/swarmkit/blob/master/manager/orchestrator/task.go (``IsTaskDirty``).
     Both change together with ``routing: host``, where publishing a first port adds a constraint.
+    Nothing is forced if the service has no task yet, or if other mounts replace its tasks anyway.
     """
-    return _host_ports(old) != _host_ports(new) and constraints_of(old) != constraints_of(new)
+    if _host_ports(old) == _host_ports(new) or constraints_of(old) == constraints_of(new):
+        return False
+    has_tasks = replicas_of({"Spec": old}) != 0 and NOWHERE not in constraints_of(old)
+    return has_tasks and "volumes" not in changed_keys(new, old)
 
 
 def _host_ports(spec: Spec) -> set[tuple[str, int, int]]:

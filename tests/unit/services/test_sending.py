@@ -3,15 +3,22 @@
 import pytest
 
 from components.services.sending import update_service
+from components.services.stopping import NOWHERE
 
 HOST_PORT = {"Protocol": "tcp", "TargetPort": 80, "PublishedPort": 8000, "PublishMode": "host"}
 MESH_PORT = HOST_PORT | {"PublishMode": "ingress"}
+VOLUME = {"Type": "volume", "Source": "app_data", "Target": "/data"}
 ON_ENTRY = ["node.labels.cloudlet.phone == phone-1"]
 
 
-def spec(ports=(), constraints=()):
-    task = {"ContainerSpec": {"Image": "web:1"}, "Placement": {"Constraints": [*constraints]}}
-    return {"Name": "app_web", "TaskTemplate": task, "EndpointSpec": {"Ports": [*ports]}}
+def spec(ports=(), constraints=(), replicas=1, mounts=()):
+    container = {"Image": "web:1", "Mounts": [*mounts]}
+    return {
+        "Name": "app_web",
+        "Mode": {"Replicated": {"Replicas": replicas}},
+        "TaskTemplate": {"ContainerSpec": container, "Placement": {"Constraints": [*constraints]}},
+        "EndpointSpec": {"Ports": [*ports]},
+    }
 
 
 class Manager:
@@ -53,3 +60,12 @@ def test_a_host_port_takes_effect_although_the_task_may_stay_on_its_phone(old, n
 )
 def test_swarm_alone_decides_about_every_other_change(old, new):
     assert not forces_a_restart(old, new)
+
+
+@pytest.mark.parametrize(
+    "old",
+    [spec(replicas=0), spec(constraints=[NOWHERE]), spec(mounts=[VOLUME])],
+    ids=["new service", "new global service", "other mounts"],
+)
+def test_the_spec_is_dockers_if_no_task_could_stay(old):
+    assert not forces_a_restart(old, spec([HOST_PORT], ON_ENTRY))
