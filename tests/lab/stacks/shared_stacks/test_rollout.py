@@ -52,7 +52,7 @@ def failed(lab, stack, before):
     stack.edit("web", 'VERSION: "1"', 'VERSION: "2", FAIL: no database')
     stack.edit("db", "/idle, health", "/idle, unwell")
     compose_runs.prepare(lab, {"notes": migrating(2, status=3)})
-    return stack.up("--continue-on-error")
+    return stack.up()
 
 
 @pytest.mark.promise("rollout", "compose", "depends-on")
@@ -78,7 +78,7 @@ class TestAFirstUpAndAFailedUpdate:
 
     def test_a_failed_update_is_reported_with_its_log(self, stack, failed):
         assert failed.status != 0
-        assert "Traceback" not in failed.output
+        assert "Traceback" not in failed.output, failed.output
         error = report(failed, f"{stack.name}_web")
         assert "tasks run the new version; " in error
         # On a busy machine, Swarm may delete every failed task between two polls.
