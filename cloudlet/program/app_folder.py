@@ -30,6 +30,9 @@ class AppFolder:
     def read(self, path: str) -> bytes:
         return user_files.read_bytes(self._at(path))
 
+    def read_mounted(self, path: str) -> bytes:
+        return self._at(path).read_bytes()
+
     def read_start(self, path: str, size: int) -> bytes:
         with self._at(path).open("rb") as stream:
             return stream.read(size)

@@ -49,6 +49,12 @@ class SandboxFolder(AppFolder):
         self._stack, self._variables = stack, variables
 
     def read(self, path: str) -> bytes:
+        return self._filled(path, super().read(path))
+
+    def read_mounted(self, path: str) -> bytes:
+        return self._filled(path, super().read_mounted(path))
+
+    def _filled(self, path: str, data: bytes) -> bytes:
         def value(found: re.Match[bytes]) -> bytes:
             name = found[1].decode()
             if name not in self._variables:
@@ -59,7 +65,6 @@ class SandboxFolder(AppFolder):
                 raise ComposeError((one_line(line),))
             return self._variables[name].encode()
 
-        data = super().read(path)
         return _PLACEHOLDER.sub(value, data) if path.startswith(f"{FILES}/") else data
 
     def check_builds(self, spec: StackSpec) -> None:

@@ -41,8 +41,12 @@ class Disk(Protocol):
         """Returns a file that cloudlet parses, such as a compose file. Its size has a limit."""
         ...
 
+    def read_mounted(self, path: str) -> bytes:
+        """Returns a file as the service that mounts it must see it. The caller limits its size."""
+        ...
+
     def read_start(self, path: str, size: int) -> bytes:
-        """Returns up to ``size`` bytes of a file that a service mounts, however large it is."""
+        """Returns up to ``size`` bytes of a file as they are stored, however large it is."""
         ...
 
     def look(self, path: str) -> DiskEntry | None:

@@ -73,7 +73,7 @@ def pack(disk: Disk, files: Mapping[str, DiskEntry]) -> bytes:
         tarfile.open(fileobj=zipped, mode="w", format=tarfile.GNU_FORMAT) as archive,
     ):
         for name, entry in sorted(files.items()):
-            data = disk.read_start(entry.path, entry.size) if entry.size else b""
+            data = disk.read_mounted(entry.path) if entry.size else b""
             member = tarfile.TarInfo(name)
             member.type, member.linkname, member.size = kinds[entry.kind], entry.link, len(data)
             member.mode = entry.sent_mode
