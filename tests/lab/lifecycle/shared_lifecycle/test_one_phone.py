@@ -31,6 +31,8 @@ def test_a_lab_of_one_phone_lives_without_a_warning(spare):
         printed = [run("new-lab", stack, "--phones=1", "--shop=none", "--gateway=none")]
         written, own = yaml.safe_load(file.read_text()), own_configuration(5)
         own["cloudlet:phones"] = {PHONE: own["cloudlet:phones"][PHONE] | {"role": "manager"}}
+        # That address leads to the shared lab's first phone.
+        del own["cloudlet:entryAddress"]
         written["config"] |= own | {"cloudlet:routing": "host"}
         file.write_text(yaml.safe_dump(written))
         backup = ("backup", "--file", str(spare.folder / "backup.age"), "--yes")
