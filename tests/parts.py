@@ -162,6 +162,7 @@ MOVED: dict[str, tuple[str, ...]] = {
     "releases/releases": (
         "tests/lab/lifecycle/shared_lifecycle/test_docker_context.py",
         "tests/lab/lifecycle/shared_lifecycle/test_plain_pulumi.py",
+        "tests/lab/lifecycle/shared_lifecycle/test_wheel.py",
     ),
     "stacks/as_compose": (
         "tests/lab/releases/releases/test_third_release.py",

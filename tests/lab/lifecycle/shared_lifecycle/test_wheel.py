@@ -1,4 +1,4 @@
-"""The wheel has all that a lab needs. test_installed.py also installs the wheel's dependencies."""
+"""The wheel has all that a lab needs. The part `releases` installs its dependencies, too."""
 
 import select
 import shutil
@@ -8,10 +8,11 @@ from functools import partial
 import pytest
 
 from tests.lab.support import small_swarm
-from tests.lab.support.harness import NAME, ROOT, http
+from tests.lab.support.harness import NAME, ROOT
 from tests.lab.support.installing import wheel, with_our_packages
+from tests.lab.support.spare_phones import FIRST as PHONE
 
-pytestmark = [pytest.mark.phones(1), pytest.mark.promise("wheel")]
+pytestmark = pytest.mark.promise("wheel")
 
 
 @pytest.fixture
@@ -26,18 +27,20 @@ def stand_ins(folder):
     return (folder / ".cloudlet" / "toolchain").read_text().partition("Stand-ins")[2]
 
 
-def test_a_lab_runs_from_the_wheel_whatever_the_folder_and_the_variables(lab, tmp_path, proxy):
+def test_a_lab_runs_from_the_wheel_whatever_the_folder_and_the_variables(
+    lab, spare, tmp_path, proxy
+):
     made = with_our_packages(tmp_path)
     made.run("python", "-m", "pip", "install", "--no-deps", "--no-index", wheel(tmp_path)).ok()
     made.cloudlet("init").ok()
     (made.folder / "page.yml").write_text(small_swarm.PAGE_IN_VOLUME)
-    ssh = lab.value("ssh")
+    ssh = spare.value("ssh")
     key = shutil.copy(ROOT / ssh["privateKeyFile"], made.folder / "Jürgen's 100% key")
     ssh["privateKeyFile"] = str(key)
-    small_swarm.configure(
-        lab, {"phone-1": "manager"}, stacks={"page": {"file": "page.yml"}}, ssh=ssh
-    )
-    (made.folder / f"Pulumi.{NAME}.yaml").write_text(lab.config.read_text())
+    stacks = {"page": {"file": "page.yml"}}
+    # The entry address leads to the shared lab's first phone.
+    small_swarm.configure(spare, {PHONE: "manager"}, stacks=stacks, ssh=ssh, entryAddress=None)
+    (made.folder / f"Pulumi.{NAME}.yaml").write_text(spare.config.read_text())
 
     (tmp_path / "uv.lock").touch()
     made.cloudlet("ready").ok()
@@ -53,9 +56,10 @@ def test_a_lab_runs_from_the_wheel_whatever_the_folder_and_the_variables(lab, tm
     )
 
     cloudlet("up", "--stack", NAME).ok()
-    assert http(8000, "/") == (200, "hello\n")
+    address = spare.value("phones")[PHONE]["address"]
+    assert lab.on("phone-1", f"curl -fsS --max-time 10 http://{address}:8000") == "hello\n"
     assert "page_www" in cloudlet("volumes", "--stack", NAME).ok().output
-    assert "phone-1" in cloudlet("shell", "phone-1", "--stack", NAME, "--", "hostname").ok().output
+    assert PHONE in cloudlet("shell", PHONE, "--stack", NAME, "--", "hostname").ok().output
     cloudlet("down", "--stack", NAME).ok()
     assert set(tmp_path.iterdir()) == beside
-    assert "dockerd" not in lab.on("phone-1", "cat /proc/[0-9]*/comm || true")
+    assert "dockerd" not in spare.on(PHONE, "cat /proc/[0-9]*/comm || true")
