@@ -5,14 +5,13 @@ The kernel is still this computer's. tests/lab/simulator/arm has a 32-bit kernel
 
 import shlex
 import shutil
-import subprocess
-import tempfile
 from pathlib import Path
 
 from fake_phone import FakePhone
 
-from cloudlet.simulator.base import KEYRING, SUITE, debian_mirror
+from cloudlet.simulator.base import SUITE
 from cloudlet.simulator.system import STATE, System
+from tests.unit import arm_packages
 
 _ROOT = STATE / "cache" / f"armhf-{SUITE}"
 _QEMU = "qemu-arm-static"
@@ -21,33 +20,13 @@ _QEMU = "qemu-arm-static"
 def command(program):
     """Returns the command that runs an ARM program. The first call downloads the packages."""
     if not _ROOT.exists():
-        _unpack_packages()
+        arm_packages.unpack(["busybox", "python3"], _ROOT)
     if not shutil.which(_QEMU):
         System().apt_install("qemu-user-static", log=print)
     # Not `-L`: QEMU would then look for each absolute path in that folder first.
     libraries = _ROOT / "usr/lib/arm-linux-gnueabihf"
     loader = [libraries / "ld-linux-armhf.so.3", "--library-path", libraries]
     return [shutil.which(_QEMU), *map(str, loader), str(_ROOT / "usr/bin" / program)]
-
-
-def _unpack_packages():
-    system = System()
-    if not shutil.which("mmdebstrap") or not system.exists(KEYRING):
-        system.apt_install("mmdebstrap", "debian-archive-keyring", log=print)
-    fields = "$(ORIGIN) $(SUITE) $(REPO_URI)"
-    targets = system.run(["apt-get", "indextargets", "--format", fields, "Created-By: Packages"])
-    mirror = debian_mirror(targets.out)
-    _ROOT.parent.mkdir(parents=True, exist_ok=True)
-    with tempfile.TemporaryDirectory(dir=_ROOT.parent) as scratch:
-        subprocess.run(
-            [
-                *("mmdebstrap", "--variant=extract", "--mode=chrootless", "--quiet"),
-                *("--architectures=armhf", "--skip=check/qemu", "--include=busybox,python3"),
-                *(SUITE, f"{scratch}/root", *([f"deb {mirror} {SUITE} main"] if mirror else [])),
-            ],
-            check=True,
-        )
-        Path(scratch, "root").rename(_ROOT)
 
 
 class ArmPhone(FakePhone):

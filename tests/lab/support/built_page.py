@@ -4,18 +4,16 @@ import io
 import json
 import re
 import shutil
-import subprocess
 import tarfile
-import tempfile
-from pathlib import Path
 
-from cloudlet.simulator.base import KEYRING, SUITE, debian_mirror
+from cloudlet.simulator.base import SUITE
 from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.images import IMAGES, build
-from cloudlet.simulator.system import STATE, System
+from cloudlet.simulator.system import STATE
 from tests.lab.support.built_images import HELLO
 from tests.lab.support.harness import NAME, LabNames
 from tests.lab.support.shared_lab import OwnStack
+from tests.unit import arm_packages
 
 HOLDER = "phone-3"
 # Everywhere at once, so that a change reaches all phones as soon as it can.
@@ -94,7 +92,7 @@ def push_busybox_for_two_platforms():
 
 def _arm_layer():
     if not _ARM_BUSYBOX.exists():
-        _download_arm_busybox()
+        arm_packages.unpack(["busybox-static"], _ARM_BUSYBOX, only="usr/bin/busybox")
     packed = io.BytesIO()
     with tarfile.open(fileobj=packed, mode="w") as tar:
         tar.add(_ARM_BUSYBOX, "bin/busybox")
@@ -103,20 +101,3 @@ def _arm_layer():
             link.type, link.linkname = tarfile.SYMTYPE, "busybox"
             tar.addfile(link)
     return packed.getvalue()
-
-
-def _download_arm_busybox():
-    system = System()
-    if not shutil.which("mmdebstrap") or not system.exists(KEYRING):
-        system.apt_install("mmdebstrap", "debian-archive-keyring", log=print)
-    fields = "$(ORIGIN) $(SUITE) $(REPO_URI)"
-    targets = system.run(["apt-get", "indextargets", "--format", fields, "Created-By: Packages"])
-    mirror = debian_mirror(targets.out)
-    with tempfile.TemporaryDirectory(dir=_ARM_BUSYBOX.parent) as scratch:
-        command = [
-            *("mmdebstrap", "--variant=extract", "--mode=chrootless", "--quiet"),
-            *("--architectures=armhf", "--skip=check/qemu", "--include=busybox-static"),
-            *(SUITE, f"{scratch}/root", *([f"deb {mirror} {SUITE} main"] if mirror else [])),
-        ]
-        subprocess.run(command, check=True)
-        Path(scratch, "root/usr/bin/busybox").rename(_ARM_BUSYBOX)
