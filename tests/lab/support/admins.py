@@ -130,18 +130,7 @@ def at_terminal(lab, *words, answer):
 def interrupt(lab, *words, at, later=0.0, by=signal.SIGKILL):
     """Runs a command of cloudlet, and signals its process group `later` seconds after it has
     printed the text `at`. Returns the command's output."""
-    with subprocess.Popen(
-        lab.command(*words),
-        cwd=ROOT,
-        env=lab.environment,
-        stdin=subprocess.DEVNULL,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
-        text=True,
-        start_new_session=True,
-        # A test run in the background ignores Ctrl-C, and so would its children.
-        preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL),  # noqa: PLW1509
-    ) as process:
+    with lab.start(lab.command(*words), stdin=subprocess.DEVNULL, ctrl_c=True) as process:
         with _time_limit(process):
             output = ""
             while at not in output:

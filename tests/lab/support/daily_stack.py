@@ -91,18 +91,7 @@ def end_of_up(lab: Lab) -> str:
 @contextmanager
 def until_ctrl_c(lab: Lab, *words: str) -> Iterator[Iterator[str]]:
     """The lines of a command, which must end well after the block."""
-    with subprocess.Popen(
-        lab.command(*words),
-        cwd=ROOT,
-        env=lab.environment,
-        stdin=subprocess.DEVNULL,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
-        text=True,
-        start_new_session=True,
-        # A test run in the background ignores Ctrl-C, and so would its children.
-        preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL),  # noqa: PLW1509
-    ) as process:
+    with lab.start(lab.command(*words), stdin=subprocess.DEVNULL, ctrl_c=True) as process:
         try:
             yield process.stdout
         finally:

@@ -160,20 +160,35 @@ class Lab:
         )
         return json.loads(done.stdout)
 
+    def start(
+        self,
+        command: list[str],
+        *,
+        stdin: int | None = None,
+        stderr: int | None = subprocess.STDOUT,
+        ctrl_c: bool = False,
+    ) -> subprocess.Popen[str]:
+        """Starts a command in its own process group, for ``os.killpg``, with its output in a pipe.
+
+        Set ``ctrl_c`` to send it SIGINT: a test run in the background ignores that signal, and so
+        would its children.
+        """
+        return subprocess.Popen(
+            command,
+            cwd=ROOT,
+            env=self.environment,
+            stdin=stdin,
+            stdout=subprocess.PIPE,
+            stderr=stderr,
+            text=True,
+            start_new_session=True,
+            preexec_fn=_reset_sigint if ctrl_c else None,  # noqa: PLW1509
+        )
+
     @contextmanager
     def running_up(self, text: str, command: str = "up") -> Iterator[subprocess.Popen[str]]:
         """An `up` that has printed ``text`` and goes on; afterwards it must have ended."""
-        process = subprocess.Popen(
-            self._pulumi(command, "--yes", "--skip-preview"),
-            cwd=ROOT,
-            env=self.environment,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT,
-            text=True,
-            start_new_session=True,
-            # A test run in the background ignores Ctrl-C, and so would its children.
-            preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL),  # noqa: PLW1509
-        )
+        process = self.start(self._pulumi(command, "--yes", "--skip-preview"), ctrl_c=True)
         assert process.stdout is not None
         seen = ""
         limit = threading.Timer(self.seconds, os.killpg, (process.pid, signal.SIGKILL))
@@ -252,6 +267,10 @@ class Lab:
         )
         took = time.monotonic() - started
         return Run(status=done.returncode, output=done.stdout, seconds=took)
+
+
+def _reset_sigint() -> None:
+    signal.signal(signal.SIGINT, signal.SIG_DFL)
 
 
 def cloudlet(*words: str) -> list[str]:

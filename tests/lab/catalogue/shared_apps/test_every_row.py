@@ -4,14 +4,13 @@ import os
 import re
 import shutil
 import signal
-import subprocess
 from types import SimpleNamespace
 
 import pytest
 import yaml
 
 from tests.lab.support import sqlite_app as app
-from tests.lab.support.harness import ROOT, wait_for
+from tests.lab.support.harness import wait_for
 from tests.lab.support.shared_lab import change_settings
 from tests.lab.support.versioned_app import VOLUMES, new_repository, set_aside
 
@@ -116,14 +115,7 @@ def put_back_as_advised(lab, printed):
 
 
 def kill_after(lab, text, *words):
-    with subprocess.Popen(
-        lab.command(*map(str, words)),
-        cwd=ROOT,
-        env=lab.environment,
-        stdout=subprocess.PIPE,
-        text=True,
-        start_new_session=True,
-    ) as process:
+    with lab.start(lab.command(*map(str, words)), stderr=None) as process:
         assert any(text in line for line in process.stdout)
         assert wait_for(lambda: app.version() is None, 60, pause=0.1)
         os.killpg(process.pid, signal.SIGKILL)

@@ -2,12 +2,11 @@
 
 import os
 import signal
-import subprocess
 
 import pytest
 
 from tests.lab.support import volume_data
-from tests.lab.support.harness import ROOT, wait_for
+from tests.lab.support.harness import wait_for
 from tests.lab.support.shared_lab import change_settings
 from tests.lab.support.volume_data import VOLUMES, assert_whole, pinned, reader, stack_text, writer
 
@@ -74,14 +73,7 @@ class TestAChangeAwayFromTheData:
 def kill_move(lab, volume, phone, when):
     """Kills the move when it has printed ``when``; for "copying", in the middle of the copy."""
     has_begun = f"find {VOLUMES}/{volume}/cloudlet.part.* -name large -size +0 || true"
-    with subprocess.Popen(
-        lab.command("move", volume, phone),
-        cwd=ROOT,
-        env=lab.environment,
-        stdout=subprocess.PIPE,
-        text=True,
-        start_new_session=True,
-    ) as process:
+    with lab.start(lab.command("move", volume, phone), stderr=None) as process:
         assert process.stdout
         try:
             assert any(when in line for line in process.stdout)
