@@ -131,6 +131,9 @@ def report(copied: Sequence[LastCopy], now: float) -> str:
 def problems(every: int, copied: Iterable[LastCopy], now: float) -> Iterator[Problem]:
     """Yields a problem for each scheduled backup that is overdue or has failed."""
     for one in copied:
+        if not one.used:
+            # The phone backs up only volumes in use, so no retry would ever end the problem.
+            continue
         if one.failed:
             what = "is missing on" if one.places else "failed:"
             yield Problem(
@@ -139,7 +142,7 @@ def problems(every: int, copied: Iterable[LastCopy], now: float) -> Iterator[Pro
                 message=f"{one.volume}: the backup from {ago(one.tried, now)} {what} {one.failed}; "
                 "remove the cause, and the phone retries automatically",
             )
-        if one.used and now - one.made > 2 * every:
+        if now - one.made > 2 * every:
             advice = (
                 f"unless {one.phone} is still backing up, "
                 f"`{hint('drill-reboot', phone=one.phone)}` restarts it with its backup program"

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from cloudlet.operations.volumes.copies import newest, parse, problems, report, shrink_warnings
 
 HOUR = 3600
@@ -51,6 +53,13 @@ def test_an_overdue_copy_and_a_failed_one_are_named() -> None:
 
 def test_a_volume_that_nothing_uses_needs_no_new_copy() -> None:
     assert len(shown(phone_1=made("a", 50, used="no"))) == 2
+
+
+@pytest.mark.parametrize("on", ["", "phone-3"], ids=["failed", "missing on one phone"])
+def test_a_failed_copy_is_no_problem_once_nothing_uses_the_volume(on: str) -> None:
+    """The phone never retries such a copy, so the user could not end the problem."""
+    failed = made("a", 50, on=on, failed="phone-2: its disk is full", used="no")
+    assert shown(phone_1=failed)[2:] == []
 
 
 def test_copies_of_a_phone_that_is_off_are_known_by_the_others() -> None:
