@@ -5,6 +5,7 @@ import pytest
 from tests.lab.support.built_page import HOLDER, STACK, Page, registry_on
 from tests.lab.support.harness import wait_for
 from tests.lab.support.shared_lab import change_settings
+from tests.lab.support.small_swarm import switch_off
 
 pytestmark = pytest.mark.slow
 
@@ -153,7 +154,7 @@ class TestTheRegistryMoves:
         bring_back(lab, page, HOLDER)
 
     def test_it_moves_off_a_dead_phone_that_is_taken_out_of_the_file(self, lab, page):
-        lab.lab("stop", "phone-2").ok()
+        switch_off(lab, "phone-2")
         move_off(lab, page, "phone-2", "phone-1", stays=False)
 
     def test_that_phone_joins_again_without_the_old_registry(self, lab, page):
