@@ -89,6 +89,11 @@ def copy_state(source, target):
     shutil.copytree(source.folder / "state", target.folder / "state")
 
 
+def remove_old_state(output):
+    """Removes the copy of the state that `take-over` has left in the checkout."""
+    Path(output.partition("Your old state is in ")[2].splitlines()[0]).unlink()
+
+
 def publish_new_image():
     """Moves the tag of the shop's image to an image that no service runs."""
     deployments.tiny_images().push("shop/plain:1", {"BUILD": secrets.token_hex(4)})

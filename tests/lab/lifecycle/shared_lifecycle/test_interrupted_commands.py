@@ -2,7 +2,6 @@
 
 import os
 import signal
-from pathlib import Path
 
 import pytest
 import yaml
@@ -62,7 +61,7 @@ class TestOnlyManager:
         assert alone.on(PHONE, "docker ps -q") == containers
 
         output = alone.operations("take-over", "--yes").ok().output
-        Path(output.partition("Your old state is in ")[2].splitlines()[0]).unlink()
+        admins.remove_old_state(output)
         assert all_run(alone)
         assert alone.on(PHONE, f"cat {MARKER}") == f"{moment}\n"
 
@@ -73,3 +72,14 @@ class TestOnlyManager:
         assert "no manager of the swarm answers" in failed.output
         make(alone, "refresh", "up").ok()
         assert wait_for(lambda: all_run(alone), 60)
+
+    def test_down_continues_after_ctrl_c_among_the_services_and_up_finds_the_data(self, alone):
+        alone.on(PHONE, f"echo precious >{MARKER}")
+        moment = "notes-compatibility deleting"
+        output = admins.interrupt(alone, "down", "--yes", at=moment, by=signal.SIGINT)
+        assert "`down` has not finished" in output
+        alone.operations("down", "--yes").ok()
+        assert "dockerd" not in alone.on(PHONE, "cat /proc/[0-9]*/comm || true")
+        alone.operations("up").ok()
+        assert all_run(alone)
+        assert alone.on(PHONE, f"cat {MARKER}") == "precious\n"

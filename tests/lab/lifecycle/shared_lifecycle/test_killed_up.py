@@ -48,3 +48,11 @@ class TestKilledChangesOfAMember:
         lab.kill_up_when("Membership swarm-phone-2 updating", later=later)
         lab.up().ok()
         assert_matches_its_file(lab)
+
+
+def test_a_removal_continues_that_was_killed_before_its_drain(lab):
+    give_role(lab, None)
+    # The drain is the first change of a removal, and no line announces it.
+    lab.kill_up_when("Membership swarm-phone-2 deleting")
+    lab.up().ok()
+    assert_matches_its_file(lab)

@@ -105,6 +105,7 @@ class TestSwarmMadeByHand:
         assert environment(swarm, "coffe_kitchen") == {"VERSION": "2"}
         assert "coffe_kitchen: differs from its file in environment" in output
         assert "so they stay as they are: other_web" in output
+        swarm.pulumi("preview", "--expect-no-changes").ok()
         admins.assert_empty_plan(swarm)
 
     def test_more_replicas_restart_no_task_and_another_stack_can_follow(self, swarm):

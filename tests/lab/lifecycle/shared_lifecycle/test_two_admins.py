@@ -4,7 +4,6 @@ import os
 import re
 import signal
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
 import pytest
 
@@ -110,12 +109,19 @@ class TestTakeOver:
         assert wait_for(lambda: lab.operations("status", "--check").status == 0, 120)
         assert "nothing was done" in at_terminal(lab, "take-over", answer="no").output
 
+    def test_it_replaces_the_outdated_state_and_restarts_no_task(self, lab):
+        before = tasks(lab)
+        admins.remove_old_state(lab.operations("take-over", "--yes").ok().output)
+        assert tasks(lab) == before
+        lab.pulumi("preview", "--expect-no-changes").ok()
+
     def test_the_next_up_continues_a_killed_take_over_and_restarts_no_task(self, lab):
         before = tasks(lab)
         output = admins.interrupt(lab, "take-over", "--yes", at="shop_default-network")
-        Path(output.partition("Your old state is in ")[2].splitlines()[0]).unlink()
+        admins.remove_old_state(output)
         assert "Type yes" not in at_terminal(lab, "up", answer="no").ok().output
         assert tasks(lab) == before
+        lab.pulumi("preview", "--expect-no-changes").ok()
         admins.assert_empty_plan(lab)
 
     def test_down_asks_first(self, lab):
