@@ -86,7 +86,6 @@ def back_up(lab, folder):
     )
 
 
-@pytest.mark.promise("backup-file")
 class TestARunningLab:
     @pytest.fixture(scope="class")
     @classmethod
@@ -143,6 +142,7 @@ class TestARunningLab:
 
 
 @pytest.mark.slow
+@pytest.mark.promise("backup-file")
 @pytest.mark.promise("blank-phones")
 class TestBlankPhones:
     """Three managers are lost, with the state, the lab's file, and one image of the registry."""

@@ -103,24 +103,30 @@ def photos(tmp_path_factory):
     return awkward(tmp_path_factory.mktemp("photos"))
 
 
-def add_and_await_copies(lab, photos, name):
-    """One more photo goes into each volume, and the phone copies it to both servers by itself."""
-    write(photos, {name: name.encode()})
-    for volume in VOLUMES:
-        lab.operations("cp", str(photos), f"{volume}:/").ok()
+def skip_to_the_next_copies(lab):
+    """As if the minute were over. Returns when the phone has tried to copy both volumes again."""
+    files = [f"{copies.COPIES_DIR}/status/{volume}" for volume in VOLUMES]
+    tried = f"grep -l '^tried=[1-9]' {' '.join(files)} || true"
+
+    def are_tried():
+        return lab.on(PHONE, tried).split() == files
+
+    # A first copy that is still under way would undo the edit.
+    assert wait_for(are_tried, 180, pause=1), lab.operations("status").output
+    lab.on(PHONE, f"sed -i 's/^tried=.*/tried=0/' {' '.join(files)}")
+    assert wait_for(are_tried, 180, pause=1), lab.operations("status").output
+
+
+def await_copy_on_both_servers(lab, photos, volume):
+    """The first copy is made right after `up`, and is empty. Only the count shows the right one."""
     files = [it for it in photos.rglob("*") if not it.is_symlink() and it.is_file()]
     wanted = [str(sum(it.stat().st_size > 0 for it in files)), "2"]
 
-    def is_copied(volume):
+    def is_copied():
         listed = lab.operations("restore", "--list", "--volumes", volume).ok().output.splitlines()
         return any(line.split()[-2:] == wanted for line in listed)
 
-    # As if the minute were over.
-    lab.on(PHONE, f"sed -i 's/^tried=.*/tried=0/' {copies.COPIES_DIR}/status/* || true")
-    # The first copy is made right after `up`, and is empty. So only the count shows the right one.
-    for volume in VOLUMES:
-        is_there = wait_for(lambda it=volume: is_copied(it), 180, pause=5)
-        assert is_there, lab.operations("status").output
+    assert wait_for(is_copied, 180, pause=5), lab.operations("status").output
 
 
 @pytest.mark.promise("off-site")
@@ -135,7 +141,12 @@ class TestANasAndABucket:
         album.up().ok()
 
     def test_both_servers_get_an_encrypted_copy_on_schedule(self, album, photos):
-        add_and_await_copies(album, photos, "first")
+        write(photos, {"first": b"first"})
+        for volume in VOLUMES:
+            album.operations("cp", str(photos), f"{volume}:/").ok()
+        skip_to_the_next_copies(album)
+        for volume in VOLUMES:
+            await_copy_on_both_servers(album, photos, volume)
         assert "is complete" in album.operations("backup-test").ok().output
         assert on_server("ls ~cloudlet/copies/app_photos/snapshots")
         assert not on_server("grep -rl Größe ~cloudlet/copies /data || true")
@@ -173,4 +184,5 @@ class TestANasAndABucket:
         assert album.on(PHONE, inside).strip() == ALBUM["user"]
 
     def test_the_new_phone_goes_on_copying_to_both_servers(self, album, photos):
-        add_and_await_copies(album, photos, "second")
+        """The bucket has lost the old copies of the photos, so only a new one can be on both."""
+        await_copy_on_both_servers(album, photos, "app_photos")
