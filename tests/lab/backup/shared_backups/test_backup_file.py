@@ -8,7 +8,7 @@ from types import SimpleNamespace
 import file_trees
 import pytest
 
-from tests.lab.support import built_images, copies, lost_images, volume_data
+from tests.lab.support import built_images, copies, lost_images, small_swarm, volume_data
 from tests.lab.support.copies import HOLDER, KEEPER, MOVED, VOLUME, note, write
 from tests.lab.support.harness import BACKUP_PASSPHRASE, command_lines, wait_for
 from tests.lab.support.orders import DATABASE, STORAGE, order, orders
@@ -84,6 +84,24 @@ def back_up(lab, folder):
     return SimpleNamespace(
         file=file, said=said, seen=seen, before=before, after=running(lab), orders=orders(lab)
     )
+
+
+def lose_all_and_restore(lab, file):
+    """All phones are replaced, and the state and the lab's file are lost, too."""
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(lambda phone: lab.lab("replace", phone).ok(), lab.value("phones")))
+    shutil.rmtree(lab.folder / "state" / ".pulumi")
+    lab.config.unlink()
+    asked = lab.operations("restore", file).output
+    with command_lines(lab) as seen:
+        said = lab.operations("restore", file, "--yes").ok().output
+    return SimpleNamespace(asked=asked, said=said, seen=seen, said_by_up=lab.up().ok().output)
+
+
+def assert_has_the_newest_changes(lab):
+    names = lab.on(HOLDER, "docker config ls -f name=change- --format {{.Name}}").split()
+    assert len(names) > 1
+    assert set(names) == {f"change-{it}" for it in ("before", *range(1, len(names)))}
 
 
 class TestARunningLab:
@@ -168,14 +186,7 @@ class TestBlankPhones:
     @classmethod
     def restored(cls, lab, backup, images):
         images.renew()
-        with ThreadPoolExecutor() as pool:
-            list(pool.map(lambda phone: lab.lab("replace", phone).ok(), lab.value("phones")))
-        shutil.rmtree(lab.folder / "state" / ".pulumi")
-        lab.config.unlink()
-        asked = lab.operations("restore", backup.file).output
-        with command_lines(lab) as seen:
-            said = lab.operations("restore", backup.file, "--yes").ok().output
-        return SimpleNamespace(asked=asked, said=said, seen=seen, said_by_up=lab.up().ok().output)
+        return lose_all_and_restore(lab, backup.file)
 
     def test_a_backup_of_three_managers_stops_neither_docker_nor_a_task(self, backup):
         assert backup.after == backup.before
@@ -201,9 +212,7 @@ class TestBlankPhones:
 
     def test_it_is_the_same_swarm_with_its_newest_changes(self, lab, backup, restored):
         assert lab.outputs()["swarmId"] == backup.swarm
-        names = lab.on(HOLDER, "docker config ls -f name=change- --format {{.Name}}").split()
-        assert len(names) > 1
-        assert set(names) == {f"change-{it}" for it in ("before", *range(1, len(names)))}
+        assert_has_the_newest_changes(lab)
 
     def test_the_present_version_runs_in_place_of_a_lost_one(
         self, lab, own_stack, images, restored
@@ -219,3 +228,50 @@ class TestBlankPhones:
 
     def test_the_phones_make_scheduled_copies_again(self, lab, own_stack, restored):
         copies.copy(lab, [*copies.BOTH, (KEEPER, f"{own_stack.name}_data")])
+
+
+@pytest.mark.slow
+class TestTheOnlyManagerAndItsWorkersAreLost:
+    """The manager was busy during the backup, and a worker had the database."""
+
+    @pytest.fixture(scope="class")
+    @classmethod
+    def backup(cls, lab, data, tmp_path_factory):
+        in_volume(lab, HOLDER, VOLUME, FILL)
+        made = back_up(lab, tmp_path_factory.mktemp("backup"))
+        made.checksum = in_volume(lab, HOLDER, VOLUME, CHECKSUM_WITH_BUSYBOX)
+        made.swarm = lab.outputs()["swarmId"]
+        return made
+
+    @pytest.fixture(scope="class")
+    @classmethod
+    def restored(cls, lab, backup):
+        return lose_all_and_restore(lab, backup.file)
+
+    def test_the_backup_stops_neither_docker_nor_a_task(self, backup):
+        assert backup.after == backup.before
+
+    def test_the_restore_asks_first_and_keeps_the_passphrase_secret(self, backup, restored):
+        assert "YES=1" in restored.asked
+        assert not [line for line in backup.seen | restored.seen if BACKUP_PASSPHRASE in line]
+
+    def test_each_phone_has_its_role_and_its_tasks_again(self, lab, backup, restored):
+        members = {phone: it.split()[:3] for phone, it in small_swarm.members(lab).items()}
+        phones = lab.value("phones")
+        assert members == {name: [it["role"], "active", "ready"] for name, it in phones.items()}
+        assert wait_for(lambda: counts(running(lab)) == counts(backup.before), 90), running(lab)
+
+    def test_every_order_and_every_file_is_back(self, lab, backup, restored):
+        assert f"restored {DATABASE} on {STORAGE}: " in restored.said
+        assert orders(lab) == backup.orders
+        assert in_volume(lab, HOLDER, VOLUME, CHECKSUM_WITH_BUSYBOX) == backup.checksum
+        assert note(lab) == "saved 70:71"
+        order(lab, 1)
+
+    def test_it_is_the_same_swarm_with_its_newest_changes(self, lab, backup, restored):
+        assert lab.outputs()["swarmId"] == backup.swarm
+        assert_has_the_newest_changes(lab)
+
+    def test_nothing_is_left_to_change_and_the_phones_make_copies_again(self, lab, restored):
+        lab.pulumi("preview", "--refresh", "--expect-no-changes").ok()
+        copies.copy(lab, copies.BOTH)
