@@ -1,5 +1,6 @@
 """The edits that a lab test compares with `docker stack deploy`. There, several share a service."""
 
+from dataclasses import replace
 from itertools import pairwise
 
 import pytest
@@ -52,3 +53,14 @@ def test_a_line_that_is_added_changed_or_removed_alone_updates_the_service(key):
         is_planned = (spec_digest(old, []), old.replicas) != (spec_digest(new, []), new.replicas)
         is_sent = changed_keys(*(service_spec(it, it.image, [], REFERENCES) for it in (new, old)))
         assert bool(is_planned and is_sent) == (step not in WITHOUT_EFFECT.get(key, ())), step
+
+
+@pytest.mark.parametrize("key", edits.EDITS)
+def test_scaling_keeps_what_defines_the_tasks_whatever_else_the_service_has(key):
+    old = service(key, "added")
+    new = replace(old, replicas=old.replicas + 1)
+    assert spec_digest(new, []) == spec_digest(old, [])
+    before, after = (service_spec(it, it.image, [], REFERENCES) for it in (old, new))
+    assert after["Mode"] != before["Mode"]
+    assert after["TaskTemplate"] == before["TaskTemplate"]
+    assert after["EndpointSpec"] == before["EndpointSpec"]

@@ -55,8 +55,9 @@ def test_a_host_port_takes_effect_although_the_task_may_stay_on_its_phone(old, n
         (spec([HOST_PORT]), spec([HOST_PORT], ON_ENTRY)),
         (spec(), spec([MESH_PORT], ON_ENTRY)),
         (spec(), spec([HOST_PORT])),
+        (spec([MESH_PORT]), spec([MESH_PORT], replicas=2)),
     ],
-    ids=["nothing", "constraint", "mesh port", "port alone"],
+    ids=["nothing", "constraint", "mesh port", "port alone", "replicas"],
 )
 def test_swarm_alone_decides_about_every_other_change(old, new):
     assert not forces_a_restart(old, new)

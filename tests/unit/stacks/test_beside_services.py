@@ -144,6 +144,7 @@ def test_what_the_swarm_lacks_is_named_by_its_key_with_the_command_that_makes_it
     with pytest.raises(PhoneError) as caught:
         external.ExternalProvider().create(given(kind, "gone"))
     assert str(caught.value).startswith(f"stacks.shop: {kind}.x is external, and the swarm has no")
+    assert f"has no {kind.removesuffix('s')} called gone; " in str(caught.value)
     assert f"docker {kind.removesuffix('s')} create" in str(caught.value)
 
 

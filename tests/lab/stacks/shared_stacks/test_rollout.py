@@ -91,6 +91,9 @@ class TestAFirstUpAndAFailedUpdate:
         assert stack.spec("web")["TaskTemplate"]["ContainerSpec"]["Env"] == ["VERSION=1"]
         assert wait_for(lambda: len(stack.tasks("web")["web"]) == len(before["web"]), 30)
         assert stack.tasks("after")["after"] == before["after"]
+        # By now, an application that Swarm starts again and again would have written more lines.
+        seen = compose_runs.seen(stack.lab)
+        assert {name: seen[name] for name in QUICK} == {name: QUICK[name].sees for name in QUICK}
 
     def test_a_failed_health_check_is_reported_with_what_it_printed_on_a_worker(self, failed):
         assert "what its health check printed:\n      no database at db:5432" in failed.output
