@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
+import os
 import time
-from collections.abc import Iterator
-from contextlib import contextmanager
 from dataclasses import dataclass, field
 from itertools import pairwise
 from threading import Event, Thread
@@ -12,7 +11,7 @@ from threading import Event, Thread
 import pytest
 
 from tests.lab.support.deployments import tiny_images
-from tests.lab.support.harness import PHONES, Lab, wait_for
+from tests.lab.support.harness import PHONES, Lab, Run, wait_for
 from tests.lab.support.newer_packages import offer
 from tests.lab.support.shared_lab import change_settings
 from tests.lab.support.small_swarm import ask
@@ -31,6 +30,20 @@ services:
     depends_on: [web]
     # One of them is always there, whichever phone reboots.
     deploy: {replicas: 2}
+  # Keeps each phone in the network. Otherwise the phone that has just rebooted joins it during the
+  # next drain, and Docker before version 29 then takes the stopping replica for a new one:
+  # https://github.com/moby/moby/issues/41896
+  resident:
+    image: shop/web:1
+    deploy: {mode: global}
+"""
+TASK = (
+    "{{.Status.Timestamp}} {{.Status.State}} created {{.CreatedAt}} task {{.ID}}"
+    "{{range .NetworksAttachments}} {{.Addresses}}{{end}}"
+)
+TASKS = f"""
+timeout 15 docker service ps shop_web shop_customer shop_resident
+timeout 15 docker inspect --format '{TASK}' $(timeout 15 docker service ps -q shop_web) || true
 """
 INSTALLED = "/var/lib/installed"
 
@@ -56,6 +69,8 @@ class Customers:
     lab: Lab
     asked: dict[str, int] = field(default_factory=dict[str, int])
     failed: set[str] = field(default_factory=set[str])
+    circumstances: str = ""
+    """The computer's load and the swarm's tasks just after the first failed request."""
 
     def look(self) -> None:
         log = "timeout 15 docker service logs --timestamps --tail 200 shop_customer 2>/dev/null"
@@ -65,15 +80,16 @@ class Customers:
                 self.asked[task.split()[1]] = int(told.split()[1])
             else:
                 self.failed.add(line)
+        if self.failed and not self.circumstances:
+            self.circumstances = f"load {os.getloadavg()}\n{ask(self.lab, TASKS)}"
 
     @property
     def requests(self) -> int:
         return sum(self.asked.values())
 
 
-@contextmanager
-def customers(lab: Lab) -> Iterator[Customers]:
-    """Nothing that they ask for meanwhile may fail."""
+def upgrade_under_load(lab: Lab, *options: str) -> Run:
+    """Nothing that the customers ask for meanwhile may fail."""
     before, now = Customers(lab), Customers(lab)
     assert wait_for(lambda: before.look() or before.requests > 100, 60)
     ended = Event()
@@ -85,15 +101,17 @@ def customers(lab: Lab) -> Iterator[Customers]:
     watcher = Thread(target=watch)
     watcher.start()
     try:
-        yield now
+        done = lab.operations("upgrade", *options)
         time.sleep(5)
     finally:
         ended.set()
         watcher.join()
     now.look()
     failed = now.failed - before.failed
-    print(f"{len(failed)} of {now.requests - before.requests} requests failed", *sorted(failed))
-    assert not failed
+    count = f"{len(failed)} of {now.requests - before.requests} requests failed"
+    print(count)
+    assert not failed, "\n".join([done.output, now.circumstances, count, *sorted(failed)])
+    return done
 
 
 def availability(lab: Lab) -> dict[str, str]:
@@ -133,8 +151,7 @@ class TestUpgradeUnderLoad:
         return first
 
     def test_the_worker_comes_first_and_a_broken_package_stops_the_upgrade(self, shop, broken):
-        with customers(shop):
-            done = shop.operations("upgrade", "--seconds", "60")
+        done = upgrade_under_load(shop, "--seconds", "60")
         assert done.status == 1, done.output
         assert_one_after_the_other(done.output, ["phone-4", broken])
         assert f"{broken} is not back in the swarm 60 s after its reboot" in done.output
@@ -150,8 +167,7 @@ class TestUpgradeUnderLoad:
         shop.on(broken, "mv /usr/sbin/dockerd.old /usr/sbin/dockerd")
         shop.on(broken, "rc-service docker restart 2>&1")
         assert wait_for(lambda: availability(shop)[broken] == "Ready Drain", 90)
-        with customers(shop):
-            done = shop.operations("upgrade").ok()
+        done = upgrade_under_load(shop).ok()
         assert f"{broken}: finishing an upgrade that was interrupted" in done.output
         upgraded = done.output.splitlines()[-1].removeprefix("upgraded ").split(", ")
         assert (upgraded[0], sorted(upgraded)) == (broken, list(PHONES[:3]))

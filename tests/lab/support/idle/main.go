@@ -9,9 +9,12 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"net/http/httptrace"
 	"os"
 	"os/signal"
 	"path/filepath"
+	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -63,18 +66,46 @@ func ask(address string) {
 		time.Sleep(20 * time.Millisecond)
 		go func() {
 			asked.Add(1)
-			answer, err := client.Get(address)
-			if err != nil {
+			if err := get(&client, address); err != nil {
 				failed.Add(1)
 				fmt.Println(err)
-				return
 			}
-			answer.Body.Close()
 		}()
 		if tick%100 == 0 {
 			fmt.Println("asked", asked.Load(), "failed", failed.Load())
 		}
 	}
+}
+
+// The error lists how far the request got, because a timeout has the same text for a slow name
+// server, an address that is gone, and a task that is too slow.
+func get(client *http.Client, address string) error {
+	var lock sync.Mutex
+	var steps []string
+	start := time.Now()
+	note := func(step ...any) {
+		lock.Lock()
+		defer lock.Unlock()
+		steps = append(steps, fmt.Sprintf("%d ms: %v", time.Since(start).Milliseconds(), step))
+	}
+	traced := httptrace.WithClientTrace(context.Background(), &httptrace.ClientTrace{
+		DNSDone:      func(found httptrace.DNSDoneInfo) { note("resolved", found.Addrs, found.Err) },
+		ConnectStart: func(_, to string) { note("connecting", to) },
+		GotConn:      func(httptrace.GotConnInfo) { note("connected") },
+	})
+	request, err := http.NewRequestWithContext(traced, http.MethodGet, address, nil)
+	if err != nil {
+		return err
+	}
+	answer, err := client.Do(request)
+	if err != nil {
+		note("failed")
+		lock.Lock()
+		defer lock.Unlock()
+		return fmt.Errorf("%w; %s", err, strings.Join(steps, ", "))
+	}
+	answer.Body.Close()
+	return nil
 }
 
 func value(name, otherwise string) string {
