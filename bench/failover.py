@@ -2,7 +2,8 @@
 
 import re
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass
 from math import ceil
 from statistics import median
 
@@ -17,7 +18,11 @@ from components.project.polling import poll
 PHONES = ("phone-1", "phone-2", "phone-3", "phone-4")
 # Each runs one PostgreSQL. Only the last one has no failover.
 BUSY, IDLE, PLAIN = "busy", "idle", "plain"
+PROTECTED = (BUSY, IDLE)
 COMMITS_A_SECOND = 6
+# The limits for each phone. The one for writes applies at rest, to its logs and stores together.
+MEMORY_LIMIT_MB = 25
+IDLE_WRITES_LIMIT_MB_A_DAY = 200
 _TIMED_COMMITS = 300
 _START_TIMEOUT_SECONDS = 120
 _DAY_SECONDS = 86400
@@ -34,12 +39,23 @@ _DATABASE = {
 }
 
 
+@dataclass(frozen=True, kw_only=True)
+class Costs:
+    """What failover uses on one phone. ``core`` is the share of one core. ``written_mb_a_day`` has
+    the logs first, and then the store of each stack."""
+
+    memory_mb: float
+    core: float
+    written_mb_a_day: tuple[float, ...]
+
+
 def measure(cluster: Cluster, seconds: float, warm_up: float, echo: Callable[[str], None]) -> None:
     """Deploys three databases on blank phones, and prints their costs at rest and under load. Each
-    of the two phases lasts ``seconds``, and the first begins after ``warm_up`` seconds."""
+    of the two phases lasts ``seconds``, and the first begins after ``warm_up`` seconds. Raises
+    RuntimeError at the end if a phone has exceeded a limit."""
     _deploy(cluster)
     phones = Faults(cluster.name)
-    records = {stack: _record(phones, stack) for stack in (BUSY, IDLE)}
+    records = {stack: _record(phones, stack) for stack in PROTECTED}
     for stack, record in records.items():
         echo(f"{stack}: {record.home} is its primary, and {record.standby} its standby")
     # A new PostgreSQL analyzes its catalogs, and writes the result with its next checkpoint.
@@ -48,13 +64,39 @@ def measure(cluster: Cluster, seconds: float, warm_up: float, echo: Callable[[st
     time.sleep(warm_up)
 
     echo("At rest:")
-    echo(_costs(phones, records, lambda: time.sleep(seconds)))
+    at_rest = _costs(phones, records, lambda: time.sleep(seconds))
+    echo(_table(at_rest))
     echo(f"With {COMMITS_A_SECOND} commits a second in the stack {BUSY}:")
     paced = f"{_COMMIT} select pg_sleep({1 / COMMITS_A_SECOND:.3f});"
     commits = ceil(seconds * COMMITS_A_SECOND)
-    echo(_costs(phones, records, lambda: _psql(phones, BUSY, paced, commits)))
+    under_load = _costs(phones, records, lambda: _psql(phones, BUSY, paced, commits))
+    echo(_table(under_load))
     protected, plain = (_commit_milliseconds(phones, stack) for stack in (BUSY, PLAIN))
     echo(f"A commit takes {protected:.1f} ms with failover, and {plain:.1f} ms without.")
+    echo(
+        f"The limits for each phone are {MEMORY_LIMIT_MB} MB of memory, and "
+        f"{IDLE_WRITES_LIMIT_MB_A_DAY} MB of writes a day at rest."
+    )
+    if exceeded := [*_exceeded_limits(at_rest, under_load)]:
+        raise RuntimeError("\n".join(exceeded))
+
+
+def _exceeded_limits(
+    at_rest: Mapping[str, Costs], under_load: Mapping[str, Costs]
+) -> Iterator[str]:
+    for phone, costs in at_rest.items():
+        if (written := sum(costs.written_mb_a_day)) >= IDLE_WRITES_LIMIT_MB_A_DAY:
+            yield (
+                f"{phone} writes {written:.0f} MB a day at rest; it must stay below "
+                f"{IDLE_WRITES_LIMIT_MB_A_DAY} MB"
+            )
+    for phase, phones in (("at rest", at_rest), ("under load", under_load)):
+        for phone, costs in phones.items():
+            if costs.memory_mb > MEMORY_LIMIT_MB:
+                yield (
+                    f"{phone} needs {costs.memory_mb:.1f} MB of memory {phase}; the limit is "
+                    f"{MEMORY_LIMIT_MB} MB"
+                )
 
 
 def memory_megabytes(phones: Faults, phone: str) -> float:
@@ -104,8 +146,10 @@ def _commit_milliseconds(phones: Faults, stack: str) -> float:
     return median(map(float, re.findall(r"Time: ([\d.]+) ms", printed)))
 
 
-def _costs(phones: Faults, records: Mapping[str, Record], work: Callable[[], object]) -> str:
-    """Returns a table of what each phone uses while ``work`` runs."""
+def _costs(
+    phones: Faults, records: Mapping[str, Record], work: Callable[[], object]
+) -> dict[str, Costs]:
+    """Returns what each phone uses while ``work`` runs."""
 
     def count(phone: str) -> list[float]:
         stores = (
@@ -117,13 +161,23 @@ def _costs(phones: Faults, records: Mapping[str, Record], work: Callable[[], obj
     before, began = {phone: count(phone) for phone in PHONES}, time.monotonic()
     work()
     seconds = time.monotonic() - began
-    rows = [["phone", "memory", "core", "logs a day", *(f"store {it} a day" for it in records)]]
+    found: dict[str, Costs] = {}
     for phone in PHONES:
         pairs = zip(before[phone], count(phone), strict=True)
         core, *written = ((new - old) / seconds for old, new in pairs)
-        memory = memory_megabytes(phones, phone)
-        a_day = (f"{it * _DAY_SECONDS / 1e6:.0f} MB" for it in written)
-        rows.append([phone, f"{memory:.0f} MB", f"{100 * core:.1f} %", *a_day])
+        found[phone] = Costs(
+            memory_mb=memory_megabytes(phones, phone),
+            core=core,
+            written_mb_a_day=tuple(it * _DAY_SECONDS / 1e6 for it in written),
+        )
+    return found
+
+
+def _table(phones: Mapping[str, Costs]) -> str:
+    rows = [["phone", "memory", "core", "logs a day", *(f"store {it} a day" for it in PROTECTED)]]
+    for phone, costs in phones.items():
+        a_day = (f"{it:.0f} MB" for it in costs.written_mb_a_day)
+        rows.append([phone, f"{costs.memory_mb:.0f} MB", f"{100 * costs.core:.1f} %", *a_day])
     return "\n".join(table(rows))
 
 
