@@ -23,7 +23,8 @@ pytestmark = pytest.mark.slow
 
 @pytest.fixture(scope="class")
 def backup(lab, own_stack, tmp_path_factory):
-    """In this backup, `app` may not run on the worker. It has dropped one volume before."""
+    """In this backup, `app` may not run on the worker. It has dropped one volume before.
+    `state` is Pulumi's state at that time."""
     if await_standby(lab).home == WORKER:
         lab.operations("failover", "app").ok()
     failover_lab.drop_volumes(lab, [own_stack.name], ON_MANAGERS)
@@ -31,7 +32,11 @@ def backup(lab, own_stack, tmp_path_factory):
     saved = {stack: write(lab, "saved", stack) for stack in ("app", "plain")}
     file = str(tmp_path_factory.mktemp("backup") / "backup")
     lab.operations("backup", "--file", file, "--yes").ok()
-    return SimpleNamespace(file=file, saved=saved, dropped=f"app_{own_stack.name}")
+    state = tmp_path_factory.mktemp("state") / "state.json"
+    lab.pulumi("stack", "export", "--file", str(state)).ok()
+    return SimpleNamespace(
+        file=file, state=str(state), saved=saved, dropped=f"app_{own_stack.name}"
+    )
 
 
 class TestALabMovesToBlankPhones:
@@ -43,7 +48,10 @@ class TestALabMovesToBlankPhones:
 
     def test_the_backup_comes_back_and_is_protected_again(self, lab, backup):
         lab.lab_up("--blank")
-        lab.operations("restore", backup.file, "--yes").ok()
+        # An owner who has lost all phones has not run `down`, so the state still has the stacks.
+        lab.pulumi("stack", "import", "--file", backup.state).ok()
+        printed = lab.operations("restore", backup.file, "--yes").ok().output
+        assert "Pulumi's state, replacing the present one" in printed
         lab.up().ok()
         for stack, marker in backup.saved.items():
             assert marker in markers(lab, stack)
