@@ -70,7 +70,10 @@ MOVED: dict[str, tuple[str, ...]] = {
         "tests/lab/failover/shared_failover/test_programs.py",
         "tests/lab/failover/shared_failover/test_stores.py",
     ),
-    "failover/standby_splits": ("tests/lab/failover/shared_failover/test_splits.py",),
+    "failover/standby_splits": (
+        "tests/lab/failover/shared_failover/test_splits.py",
+        "tests/lab/failover/shared_failover/test_stores.py",
+    ),
     "failover/standby_updates": ("tests/lab/failover/shared_failover/test_protected_updates.py",),
     "images/images": (
         "tests/lab/images/shared_images/test_builds.py",

@@ -1,12 +1,13 @@
-"""What a cut transfer, a store that is too large for the disk, and a full store leave."""
+"""What a cut transfer, a store that is too large for the disk, a full store and a partition leave
+of a database that is being written."""
 
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from types import SimpleNamespace
 
 import pytest
 
-from tests.lab.support import advice, daily_stack
-from tests.lab.support.failover_lab import STORES, only_on, set_protected
+from tests.lab.support import advice, busy_postgres, daily_stack
+from tests.lab.support.failover_lab import STORES, only_on, set_aside, set_protected
 from tests.lab.support.harness import wait_for
 from tests.lab.support.marker_stack import (
     WORKER,
@@ -15,7 +16,6 @@ from tests.lab.support.marker_stack import (
     in_snapshot,
     markers,
     refused,
-    service,
     serving,
     store,
     until,
@@ -27,7 +27,7 @@ from tests.lab.support.protected_stack import FAULTS, VOLUMES, read
 pytestmark = pytest.mark.slow
 
 PHONES = ("phone-2", WORKER)
-DB = service(*only_on(*PHONES))
+DB = busy_postgres.service(*only_on(*PHONES))
 # Unwritten blocks take no time. cat takes those that fallocate leaves.
 FILL = """for n in $(seq 30); do fallocate -l 10M filler.$n || break; done
 ! cat /dev/urandom >filler"""
@@ -49,7 +49,11 @@ def stack(lab, own_stack):
     set_protected(lab, own_stack.name, DB)
     lab.up().ok()
     pair = await_standby(lab, own_stack.name)
-    return SimpleNamespace(name=own_stack.name, home=pair.home, standby=pair.standby)
+    # The new database would take minutes in a slow transfer.
+    busy_postgres.await_write(lab, own_stack.name)
+    stack = SimpleNamespace(name=own_stack.name, home=pair.home, standby=pair.standby)
+    stack.markers = {write_to_both(lab, "first", stack.name)}
+    return stack
 
 
 def write_ballast(lab, stack, name):
@@ -100,14 +104,14 @@ class TestAStoreInTrouble:
         assert on_both(size) == sizes, printed
         assert f"stacks.{stack.name}.failoverSize" in printed
         # A standby lets its store grow before a transfer.
-        stack.marker = write_to_both(lab, "refused", stack.name)
+        stack.markers.add(write_to_both(lab, "refused", stack.name))
         assert on_both(size) == sizes
         assert on_both(free_megabytes) == pytest.approx(free, abs=50)
 
     def test_full_stores_are_reported_and_stay_consistent(self, lab, stack):
         fill = f"cd {store(stack.name)} || exit\n{FILL}"
         lab.on(stack.standby, fill)
-        stack.unsent = write(lab, "unsent", stack.name)
+        stack.markers.add(write(lab, "unsent", stack.name))
         stack.checksum = write_ballast(lab, stack, "ballast")
         lab.on(stack.home, fill)
         daily_stack.named(lab, "standby-late", stack.name, "the phones retry automatically", 240)
@@ -116,12 +120,28 @@ class TestAStoreInTrouble:
 
     def test_a_larger_store_ends_both_problems_and_loses_no_write(self, lab, stack):
         def enlarge():
-            set_protected(lab, stack.name, DB, failoverSize="300m")
+            set_protected(lab, stack.name, DB, failoverSize="400m")
 
         larger = {f"raise stacks.{stack.name}.failoverSize": enlarge}
         advice.fix(lab, "store-full", stack.name, by_hand=larger)
         assert await_standby(lab, stack.name).home == stack.home
+        rows = busy_postgres.await_write(lab, stack.name)
         lab.operations("failover", stack.name).ok()
         assert serving(lab, stack.name) == [stack.standby]
-        assert markers(lab, stack.name) == {stack.marker, stack.unsent}
+        assert markers(lab, stack.name) == stack.markers
         assert in_service(lab, "md5sum </data/ballast", stack.name) == stack.checksum
+        busy_postgres.assert_intact(lab, stack.name, rows)
+
+    def test_the_database_is_consistent_after_a_takeover_in_a_partition(self, lab, stack):
+        old = await_standby(lab, stack.name)
+        rows = busy_postgres.await_write(lab, stack.name)
+        write_to_both(lab, "replicated", stack.name)
+        copies = set_aside(lab, old.home, f"{stack.name}_postgres")
+        with ExitStack() as partition:
+            for other in {*lab.phones} - {old.home}:
+                partition.enter_context(FAULTS.split(old.home, other))
+            until(lab, lambda: serving(lab, stack.name) == [old.standby], stack=stack.name)
+            busy_postgres.assert_intact(lab, stack.name, rows)
+        assert await_standby(lab, stack.name)[1:3] == (old.standby, old.home)
+        assert len(set_aside(lab, old.home, f"{stack.name}_postgres")) == len(copies) + 1
+        daily_stack.becomes_well(lab)
