@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import time
+from functools import partial
 
 import pytest
 
@@ -29,6 +30,19 @@ AWAY_SECONDS = 10
 NAMES_SECONDS = 120
 
 
+def is_back(lab: Lab, phone: str) -> bool:
+    """Asks the phone, too, because the managers list its old tasks until it reports their end."""
+    try:
+        there = lab.on(phone, "docker ps -q -f name=still_").split()
+        if not has_leader(lab):
+            return False
+        listed = sum(phones.count(phone) for phones in running(lab).values())
+        return len(there) == listed and all_run(lab)
+    except AssertionError:
+        # Its Docker is still starting, or the managers elect a leader.
+        return False
+
+
 @pytest.mark.promise("docker-29")
 def test_tasks_run_on_every_phone_whose_docker_somebody_restarts(lab: Lab) -> None:
     shown = "docker version --format '{{.Server.Version}}'"
@@ -36,8 +50,7 @@ def test_tasks_run_on_every_phone_whose_docker_somebody_restarts(lab: Lab) -> No
     for _ in range(ROUNDS):
         for phone in PHONES:
             lab.on(phone, RESTART)
-            is_back = wait_for(lambda: has_leader(lab) and all_run(lab), 120)
-            assert is_back, running(lab)
+            assert wait_for(partial(is_back, lab, phone), 120), running(lab)
     for phone in PHONES:
         assert "vx-" not in lab.on(phone, "ls /sys/class/net")
     settle(lab)
@@ -64,3 +77,4 @@ def test_a_phone_that_was_off_the_wifi_finds_services_by_name_again(lab: Lab) ->
 @pytest.mark.parametrize("phone", ["phone-2", "phone-4"])
 def test_a_rebooted_phone_is_back_by_itself(lab: Lab, phone: str) -> None:
     assert f"{phone} was back in the swarm" in lab.operations("drill-reboot", phone).ok().output
+    assert wait_for(partial(is_back, lab, phone), 120), running(lab)
