@@ -211,9 +211,13 @@ now() {
 	local users volume name
 	release
 	users=$(in_use) || return 1
+	if [ -z "$users" ]; then
+		# Monitoring would take an empty line for a volume whose copy is late.
+		rm -f "$PLACE/in_use"
+		return 0
+	fi
 	put_file "$PLACE/in_use" 600 "$users" || true
 	while read -r volume name; do
-		[ -n "$volume" ] || continue
 		if [ "${1-}" != due ] || is_due "$name"; then
 			save "$volume" "$name" </dev/null
 		fi

@@ -283,3 +283,11 @@ def test_a_phone_that_has_stopped_its_copies_reports_those_that_it_keeps(phone: 
     shutil.rmtree(phone.root / HELD)
     assert phone.succeeds(SCRIPT, "report").split()[:2] == ["kept", DATABASE]
     assert advice.NO_SETTINGS in phone.fails(SCRIPT, "newest", DATABASE)
+
+
+def test_a_phone_whose_last_volume_has_left_lists_none_for_monitoring(phone: FakePhone) -> None:
+    phone.succeeds(PROGRAM, "now")
+    assert DATABASE in phone.read(f"{HELD}/in_use")
+    phone.program("docker", "")
+    phone.succeeds(PROGRAM, "now")
+    assert not (phone.root / HELD / "in_use").exists()
