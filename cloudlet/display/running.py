@@ -44,7 +44,7 @@ class PulumiRun:
         """Runs the complete command line ``command``, and returns its exit code. ``arguments``
         repeats Pulumi's arguments, so that the display knows which Pulumi command is running."""
         if not self.is_live:
-            return follow(command, self._record_failure if self.up_follows else None)
+            return self._run_plain(command, is_up=arguments[0] == "up")
         from .screen import Screen  # noqa: PLC0415  Rich loads slowly
 
         board = Board(arguments[0])
@@ -68,6 +68,21 @@ class PulumiRun:
         ending = self._ending(status, board)
         with suppress(OSError):
             screen.finish(ending, closing_messages(board, ending, self.stack))
+        return status
+
+    def _run_plain(self, command: Sequence[str], *, is_up: bool) -> int:
+        """Runs Pulumi with its own output, and adds advice if an object was removed by hand."""
+        missing: list[str] = []
+
+        def on_event(event: Mapping[str, Any]) -> None:
+            self._record_failure(event)
+            diagnostic: Mapping[str, Any] = event.get("diagnosticEvent") or {}
+            if is_up and diagnostic.get("severity") == "error":
+                missing.extend(_MISSING_OBJECT.findall(diagnostic["message"]))
+
+        status = follow(command, on_event if is_up or self.up_follows else None)
+        if missing and 0 < status < SIGNALLED and not self.read_failed:
+            print(_refresh_advice(f"the {missing[0]}", self.stack), file=sys.stderr)
         return status
 
     def _record_failure(self, event: Mapping[str, Any]) -> None:
@@ -109,11 +124,13 @@ def closing_messages(board: Board, ending: Ending, stack: str) -> list[Message]:
                 for service in board.failed_services()[:1]
             ]
             if board.command == "up" and any(map(_MISSING_OBJECT.search, board.errors)):
-                steps.append(
-                    f"If somebody removed it by hand, run `{hint('refresh up', stack=stack)}`."
-                )
+                steps.append(_refresh_advice("it", stack))
             else:
                 steps.append(f"Fix the cause, and run {again} again.")
             steps.append(f"{option_hint('verbose')} shows each of Pulumi's steps.")
             causes = [Message(text=error, severity="error") for error in board.errors]
             return [*causes, Message(text="\n".join(steps))]
+
+
+def _refresh_advice(what: str, stack: str) -> str:
+    return f"If somebody removed {what} by hand, run `{hint('refresh up', stack=stack)}`."

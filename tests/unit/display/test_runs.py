@@ -15,6 +15,7 @@ pytestmark = pytest.mark.integration
 
 STACK = "urn:pulumi:school::cloudlet::cloudlet:index:Stack::shop"
 ROLLOUT = "pulumi-python:dynamic/cloudlet:Rollout"
+MISSING = "Error response from daemon: service sm1jpqpdqdtul6vtkmovhwc3v not found"
 PULUMI = """
 import json, os, sys
 events, status, question = json.loads(sys.argv[1])
@@ -96,6 +97,27 @@ def test_a_failure_ends_with_its_cause_and_the_next_step(up, capsys):
         "Fix the cause, and run `make up STACK=school` again.",
         "VERBOSE=1 shows each of Pulumi's steps.",
     ]
+
+
+@pytest.mark.parametrize("options", [{}, {"verbose": True, "live": True}], ids=["piped", "verbose"])
+def test_pulumis_own_output_also_ends_with_the_advice_to_refresh(up, capsys, options):
+    assert up(failing("update", MISSING), **options) == (1, [False])
+    advice = "If somebody removed the service by hand, run `make refresh up STACK=school`."
+    assert advice in capsys.readouterr().err.splitlines()
+
+
+@pytest.mark.parametrize(
+    "outcomes",
+    [
+        [failing("update", "shop_web: sh: serve: not found")],
+        [(failing("update", MISSING)[0], 130, "")],
+        [failing("refresh", MISSING), SUCCEEDS],
+    ],
+    ids=["another error", "interrupted", "repaired by the second pass"],
+)
+def test_piped_output_advises_no_refresh_that_would_not_help(up, capsys, outcomes):
+    up(*outcomes, refresh_first=len(outcomes) > 1)
+    assert "by hand" not in "".join(capsys.readouterr())
 
 
 @pytest.mark.parametrize(("answer", "result"), [("yes", (0, [True, False])), ("no", (1, [True]))])
