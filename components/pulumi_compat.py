@@ -6,17 +6,18 @@ lists the effects on a user's own program. tests/unit/dynamic runs each patch ag
 """
 
 import asyncio
+import functools
 import inspect
 import re
 import sys
-from collections.abc import Generator, Iterator, Mapping
+from collections.abc import Callable, Generator, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from importlib import metadata
-from typing import Any
+from typing import Any, NoReturn
 
 import grpc
 import pulumi
-from pulumi.runtime import mocks, resource, rpc, settings
+from pulumi.runtime import mocks, resource, rpc, settings, stack
 from pulumi.runtime.proto import engine_pb2, engine_pb2_grpc, resource_pb2, source_pb2
 
 from components.project import run_log
@@ -63,6 +64,24 @@ async def _await_outputs() -> None:
 def _outputs() -> set[asyncio.Future[Any]]:
     """Returns the futures of all pending and failed Pulumi ``Output`` objects."""
     return getattr(_settings.SETTINGS, "outputs", set[asyncio.Future[Any]]())
+
+
+def on_failed_dependency(end: Callable[[], NoReturn]) -> None:
+    """Calls ``end`` where the SDK would end the program with a traceback because a resource depends
+    on one that has failed. That happens only with ``--continue-on-error``.
+
+    ``end`` must fail the program: otherwise Pulumi deletes the resources that were not registered.
+    """
+    wait = inspect.unwrap(stack.wait_for_rpcs)
+
+    @functools.wraps(wait)
+    async def wait_or_end(*arguments: Any, **options: Any) -> None:
+        try:
+            await wait(*arguments, **options)
+        except stack.ResourceRegistrationFailed:
+            end()
+
+    stack.wait_for_rpcs = wait_or_end
 
 
 def log_registrations() -> None:

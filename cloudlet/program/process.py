@@ -18,6 +18,7 @@ def prepared() -> Generator[None]:
     """Sets up logging, SIGINT and Pulumi's SDK; adds bug report advice to errors in the block."""
     pulumi.require_pulumi_version(">=3.230.0 <4.0.0")
     interruption.end_quietly()
+    pulumi_compat.on_failed_dependency(interruption.end_after_failed_step)
     pulumi_compat.speed_up_program()
     _start_log()
     try:

@@ -120,3 +120,62 @@ def test_an_interrupted_program_runs_its_finally_and_atexit(line) -> None:
         command, cwd=ROOT, capture_output=True, text=True, timeout=300, check=False
     )
     assert (done.returncode, done.stdout, done.stderr) == (32, "finally\natexit\n", "")
+
+
+# With --continue-on-error, the engine answers that a resource has failed, and does not interrupt.
+CONTINUING = """
+import asyncio, pulumi
+from pulumi.runtime import mocks, settings
+from pulumi.runtime.proto import engine_pb2, resource_pb2
+from cloudlet.program import process
+
+class Monitor(mocks.MockMonitor):
+    def RegisterResource(self, request):
+        result = resource_pb2.FAIL if request.name == "db" else resource_pb2.SUCCESS
+        return resource_pb2.RegisterResourceResponse(urn=request.name, result=result)
+
+class Engine(mocks.MockEngine):
+    def Log(self, request):
+        if request.severity == engine_pb2.ERROR:
+            print(request.message)
+
+def program():
+    with process.prepared():
+        db = pulumi.CustomResource("a:b:C", "db")
+    {}
+
+pulumi.require_pulumi_version = process._start_log = lambda *_: None
+loop = asyncio.new_event_loop()
+asyncio.set_event_loop(loop)
+settings.configure(mocks.MockSettings(
+    monitor=Monitor(None), engine=Engine(None), project="p", stack="s"
+))
+loop.run_until_complete(pulumi.runtime.run_in_stack(program))
+"""
+
+
+def continue_on_error(line: str) -> subprocess.CompletedProcess[str]:
+    command = [sys.executable, "-c", CONTINUING.format(line)]
+    return subprocess.run(
+        command, cwd=ROOT, capture_output=True, text=True, timeout=300, check=False
+    )
+
+
+def test_a_dependent_of_a_failed_resource_fails_the_program_without_a_traceback() -> None:
+    """After a successful program, Pulumi would delete the dependent, which was not registered."""
+    done = continue_on_error(
+        "pulumi.CustomResource('a:b:C', 'web', opts=pulumi.ResourceOptions(depends_on=[db]))"
+    )
+    assert "Traceback" not in done.stderr
+    assert done.returncode == interruption.ALREADY_REPORTED
+    assert done.stdout == "an earlier step has failed, so the steps that need it did not run\n"
+
+
+def test_a_failed_resource_without_dependents_does_not_fail_the_program() -> None:
+    done = continue_on_error("")
+    assert (done.returncode, done.stdout) == (0, "")
+
+
+def test_a_bug_in_the_program_keeps_its_traceback() -> None:
+    done = continue_on_error("pulumi.Output.from_input(0).apply(lambda it: 1 / it)")
+    assert "ZeroDivisionError" in done.stderr
