@@ -6,7 +6,8 @@ import pulumi
 from pulumi.runtime import config as given
 
 from components import config
-from components.services import stack_order
+from components.remote.ssh import PhoneError
+from components.services import stack_order, waiting
 
 from . import inputs, interruption
 
@@ -23,6 +24,10 @@ def read() -> tuple[inputs.LabArgs, stack_order.StackOrder]:
 
 
 def _read() -> tuple[inputs.LabArgs, stack_order.StackOrder]:
+    try:
+        waiting.rollout_timeout()
+    except PhoneError as error:
+        raise pulumi.RunError(str(error)) from None
     project = pulumi.get_project()
     values = {**given.get_config_env(), **given.CONFIG.get()}
     namespace = config.namespace(values, project)

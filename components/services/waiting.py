@@ -102,6 +102,15 @@ def _with_task_counts(manager: Engine, name: str) -> dict[str, Any]:
     return next(item for item in found if item["Spec"]["Name"] == name)
 
 
+def rollout_timeout() -> float:
+    """Returns a rollout's timeout in seconds. Raises PhoneError if its variable is invalid."""
+    text = os.environ.get(_TIMEOUT_VARIABLE)
+    with suppress(ValueError):
+        if (seconds := float(text or CONVERGE_TIMEOUT_SECONDS)) >= 0:
+            return seconds
+    raise PhoneError(f"{_TIMEOUT_VARIABLE} is {text!r}; write a number of seconds, or unset it")
+
+
 def wait_converged(
     manager: Engine,
     name: str,
@@ -128,7 +137,7 @@ def wait_converged(
     with busy() as work:
         observer = _Observer(manager, name, work, ignores_earlier_update=ignores_earlier_update)
         goal = Goal(
-            timeout_seconds=float(os.environ.get(_TIMEOUT_VARIABLE, CONVERGE_TIMEOUT_SECONDS)),
+            timeout_seconds=rollout_timeout(),
             health_seconds=max(start_seconds, healthy_after(observer.service)),
             monitor_seconds=first_start_seconds(observer.service),
             until_done=until_done,

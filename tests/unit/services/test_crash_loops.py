@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from typing import Any
 
+import pulumi
 import pytest
 import swarm_answers
 from fake_manager import Manager
 
+from cloudlet.program import checks
 from components.compose.model import ENDLESS
 from components.remote.ssh import PhoneError
 from components.services import waiting as converging
@@ -90,6 +92,23 @@ def test_two_that_fail_do_not_wait_for_each_other(clock: FakeClock) -> None:
     with busy() as other:
         other.stuck = True
         assert seconds_until_it_fails(clock, app(clock, error="exit (1)")) < 40
+
+
+@pytest.mark.parametrize("value", ["5m", "nan", "-1"])
+def test_a_timeout_that_is_no_number_of_seconds_is_named(clock, monkeypatch, value) -> None:
+    monkeypatch.setenv("CLOUDLET_ROLLOUT_TIMEOUT", value)
+    message = f"CLOUDLET_ROLLOUT_TIMEOUT is '{value}'; write a number of seconds"
+    with pytest.raises(PhoneError, match=message):
+        converging.wait_converged(app(clock, error="exit 1"), "app")
+    # `up` stops before it reads the lab, and so before it changes a service.
+    with pytest.raises(pulumi.RunError, match=message):
+        checks._read()
+
+
+@pytest.mark.parametrize(("value", "seconds"), [("20", 20), ("0.5", 0.5), ("", 300)])
+def test_a_timeout_is_in_seconds_and_an_empty_one_is_the_default(monkeypatch, value, seconds):
+    monkeypatch.setenv("CLOUDLET_ROLLOUT_TIMEOUT", value)
+    assert converging.rollout_timeout() == seconds
 
 
 def test_a_health_check_without_times_has_dockers(clock: FakeClock) -> None:
