@@ -168,6 +168,11 @@ class TestAWatchedLab:
             assert [phone for phone, _ in rows] == list(PHONES)
             assert [len(re.findall(graph, cells)) for _, cells in rows] == [6] * len(PHONES)
 
+    def test_the_page_has_each_phones_charge_even_if_its_root_is_private(self, watched):
+        assert watched.on("phone-1", "findmnt -n -o PROPAGATION /") == "private\n"
+        charges = re.findall(r"<th>(phone-\d)<td><svg.*?</svg> (\d+) %", http(PAGE_PORT, "/")[1])
+        assert dict(charges) == dict.fromkeys(PHONES, "87")
+
     def test_a_healthy_lab_sends_only_life_signs_and_needs_little_memory(self, watched, owner):
         print("MB with the code that only a start needs:", megabytes())
         # The kernel drops only what it has written to the disk.

@@ -7,6 +7,8 @@ from tests.lab.support.daily_stack import becomes_well, named
 from tests.lab.support.harness import PHONES, wait_for
 from tests.lab.support.monitoring import BATTERY, FLASH
 from tests.lab.support.power import FAULTS
+from tests.lab.support.self_repair import daemons
+from tests.lab.support.shared_lab import change_settings
 from tests.lab.support.watched_lab import MESSAGE_SECONDS
 
 GOSSIP = """
@@ -57,19 +59,33 @@ class TestAPhoneDies:
         fix(watched, "registry", "phone-4", by_hand=start, commands=False)
 
 
+@pytest.fixture(scope="class")
+def without_watchdog(lab):
+    """It would restart the Docker of a phone that finds nobody, just when the message is due."""
+    change_settings(lab, engine=lab.value("engine") | {"watchdog": False})
+
+
 @pytest.mark.slow
+@pytest.mark.usefixtures("without_watchdog")
 class TestAPhoneStaysOnButServesNobody:
-    def test_the_owner_hears_if_phones_do_not_find_the_services_of_one(self, watched, owner):
-        """That phone sends its heartbeats, so Swarm calls it ready and its tasks running.
+    def test_the_owner_hears_of_lost_names_which_return_without_a_reboot(
+        self, watched, own_stack, owner
+    ):
+        """The cut-off phone sends its heartbeats, so Swarm calls it ready and its tasks running.
 
         It finds nobody, and each of the others may find it again for moments. So the first message
         may come from any phone.
         """
+        before = daemons(watched)
         watched.on("phone-4", GOSSIP % "I")
-        wait_for(lambda: owner.told, MESSAGE_SECONDS)
-        watched.on("phone-4", GOSSIP % "D")
-        assert owner.told
+        try:
+            named(watched, "name-lost", f"{own_stack.name}_monitoring_prometheus", "phone-4")
+            assert wait_for(lambda: owner.told, MESSAGE_SECONDS)
+        finally:
+            watched.on("phone-4", GOSSIP % "D")
         assert owner.told <= {("NamesMissing", phone) for phone in PHONES}
+        becomes_well(watched)
+        assert daemons(watched) == before
 
     def test_a_hot_phone_is_drained_without_a_computer(self, watched, owner):
         watched.on("phone-3", f"echo 600 >{BATTERY}/temp")

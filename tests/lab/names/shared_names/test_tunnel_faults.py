@@ -8,9 +8,17 @@ import pytest
 from tests.lab.support import rented_server
 from tests.lab.support.daily_stack import becomes_well
 from tests.lab.support.harness import PHONES, wait_for
-from tests.lab.support.https import phones_of
+from tests.lab.support.https import ADDRESS, phones_of
 from tests.lab.support.power import FAULTS
-from tests.lab.support.public_lab import HOSTNAMES, PUBLIC, WIKI, go_outside, key_file, stacks
+from tests.lab.support.public_lab import (
+    DOMAIN,
+    HOSTNAMES,
+    PUBLIC,
+    WIKI,
+    go_outside,
+    key_file,
+    stacks,
+)
 from tests.lab.support.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
@@ -84,3 +92,14 @@ class TestTheOwnerEditsTheTunnel:
         failed = lab.up()
         assert failed.status != 0
         assert "Host key verification failed" in failed.output
+
+    def test_without_the_tunnel_nothing_public_stays_and_the_name_answers_on_the_wifi(
+        self, lab, visitor
+    ):
+        change_settings(lab, stacks={name: lab.value("stacks")[name] for name in HOSTNAMES})
+        lab.up().ok()
+        listed = lab.on("phone-1", "docker service ls; docker network ls; docker config ls")
+        assert "public" not in listed
+        assert "tunnel" not in listed
+        on_the_wifi = f"--insecure --resolve wiki.{DOMAIN}:443:{ADDRESS}"
+        assert "<title>wiki<" in visitor.get(WIKI, on_the_wifi)
