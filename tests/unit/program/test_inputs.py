@@ -7,8 +7,10 @@ from pathlib import Path
 
 import pulumi
 import pytest
+from recorder import run
 
 from cloudlet.program import inputs
+from components.phone import Phone
 from components.stack import in_dependency_order
 from tests.unit.keys import private_key
 
@@ -412,3 +414,21 @@ def test_file_keeps_its_meaning_and_warns_where_compose_has_a_different_one(root
 def test_a_wrong_value_of_compose_gets_one_line(value: object, root: Path) -> None:
     with pytest.raises(pulumi.RunError, match=r"\Astacks\.app\.(compose|file: is missing).*\Z"):
         read(root, stacks=json.dumps({"app": {"compose": value}}))
+
+
+@pytest.mark.parametrize(
+    ("engine", "wanted"),
+    [
+        ({}, {"exchange_names", "watchdog"}),
+        ({"watchdog": False}, {"exchange_names"}),
+        ({"exchangeNames": False}, set()),
+        ({"exchangeNames": False, "watchdog": True}, {"watchdog"}),
+    ],
+)
+def test_a_phone_gets_the_watchdog_only_if_the_labs_file_allows_it(
+    root: Path, engine: dict[str, bool], wanted: set[str]
+) -> None:
+    phone = read(root, engine=json.dumps(engine)).phones["phone-1"]
+    made, _ = run(lambda: Phone("phone-1", phone))
+    programs = made.one("phone-1-programs").inputs["script"]["programs"]
+    assert {*programs} & {"exchange_names", "watchdog"} == wanted
