@@ -152,6 +152,7 @@ class TestComposeFolders:
     def test_nothing_changes_by_itself_and_no_password_is_plain(self, lab):
         shown = ("--diff", "--show-sames", "--expect-no-changes")
         lab.pulumi("up", "--yes", "--skip-preview", "--refresh", *shown).ok()
+        lab.pulumi("preview", *shown).ok()
         assert PASSWORD not in lab.export() + lab.output
 
     def test_a_service_without_restart_that_ends_at_once_runs_once(self, lab, notes, first_up):

@@ -116,7 +116,7 @@ def corrected(lab, stack, failed):
     stack.edit("start-first", "shop/web:1", "shop/web:2")
     compose_runs.prepare(lab, {"notes": migrating(3)})
     counts = requests(stack, "start-first")
-    stack.up("--refresh").ok()
+    stack.up().ok()
     return counts
 
 
