@@ -8,7 +8,7 @@ import pytest
 from tests.lab.support import compose_apps, compose_runs
 from tests.lab.support.compose_runs import App, ends
 from tests.lab.support.deployments import tasks_of
-from tests.lab.support.harness import http
+from tests.lab.support.harness import ROOT, http
 from tests.lab.support.shared_lab import change_settings
 from tests.lab.support.small_apps import migrating
 
@@ -77,7 +77,8 @@ def notes(lab, own_stack):
     for name, text in FILES.items():
         (folder / name).write_text(text)
     lab.operations("add", str(folder)).ok()
-    assert lab.value("stacks") == {folder.name: {"compose": str(folder), "labSecrets": False}}
+    added = {"compose": str(folder.relative_to(ROOT)), "labSecrets": False}
+    assert lab.value("stacks") == {folder.name: added}
     return folder
 
 
