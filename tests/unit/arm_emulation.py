@@ -11,7 +11,7 @@ from fake_phone import FakePhone
 
 from cloudlet.simulator.base import SUITE
 from cloudlet.simulator.system import STATE, System
-from tests.unit import arm_packages
+from tests import arm_packages
 
 _ROOT = STATE / "cache" / f"armhf-{SUITE}"
 _QEMU = "qemu-arm-static"

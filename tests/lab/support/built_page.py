@@ -10,10 +10,10 @@ from cloudlet.simulator.base import SUITE
 from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.images import IMAGES, build
 from cloudlet.simulator.system import STATE
+from tests import arm_packages
 from tests.lab.support.built_images import HELLO
 from tests.lab.support.harness import NAME, LabNames
 from tests.lab.support.shared_lab import OwnStack
-from tests.unit import arm_packages
 
 HOLDER = "phone-3"
 # Everywhere at once, so that a change reaches all phones as soon as it can.
