@@ -160,8 +160,6 @@ class TestARunningLab:
 
 
 @pytest.mark.slow
-@pytest.mark.promise("backup-file")
-@pytest.mark.promise("blank-phones")
 class TestBlankPhones:
     """Three managers are lost, with the state, the lab's file, and one image of the registry."""
 
@@ -231,6 +229,8 @@ class TestBlankPhones:
 
 
 @pytest.mark.slow
+@pytest.mark.promise("backup-file")
+@pytest.mark.promise("blank-phones")
 class TestTheOnlyManagerAndItsWorkersAreLost:
     """The manager was busy during the backup, and a worker had the database."""
 
