@@ -11,6 +11,7 @@ needs only the standard library of Python 3.9, which macOS has.
 from __future__ import annotations
 
 import os
+import re
 import sys
 from collections.abc import Mapping, Sequence
 from fnmatch import fnmatchcase
@@ -234,6 +235,7 @@ def check(target: str, make: MakeCall) -> None:
     _check_names(target, make)
     if target.startswith("test"):
         _check_test_selection(target, make)
+        _check_test_lab(make)
     if make.bare_words and target in _BARE_WORD_ADVICE:
         word = make.bare_words[0]
         advice = "UNDO=1" if (target, word) == ("update", "undo") else _BARE_WORD_ADVICE[target]
@@ -315,6 +317,15 @@ def _check_test_selection(target: str, make: MakeCall) -> None:
             continue
         if name.upper() in ("PART", "PARTS") or {*make.value(name).split()} & {*parts, *subjects}:
             raise UsageError(f"`make {target}` has no variable `{name}`; write PART")
+
+
+def _check_test_lab(make: MakeCall) -> None:
+    name = make.value("CLOUDLET_TEST_LAB")
+    if name and not re.fullmatch("[a-z][a-z0-9-]{0,19}", name):
+        raise UsageError(
+            f"CLOUDLET_TEST_LAB={name} is no name of a simulated lab; "
+            "write 1 to 20 of a-z, 0-9 and -, and start with a letter"
+        )
 
 
 def main(target: str) -> int:

@@ -217,6 +217,19 @@ def _cells(result: Result | None) -> tuple[str, str, str]:
     return "passed" if result.passed else "failed", f"{result.seconds / 60:.0f}", "; ".join(notes)
 
 
+def _not_in_suite(suite: Suite, name: str) -> str:
+    own = suite.parts()
+    message = (
+        f"PART: `make test-{suite.name}` has no part or subject {name}; "
+        f"write one of these, or several with spaces in quotes: {' '.join(own)}"
+    )
+    if {*selected(f"{name}/")} & {*own}:
+        return f"{message}\nFor the subject, write PART={name}/"
+    if selected(name) or moved(name):
+        return f"{message}\n`make test-long PART={name}` runs it."
+    return message
+
+
 def main(arguments: Sequence[str]) -> int:
     """Fails if a named part failed. Without names, fails unless every part has passed and, in the
     release suite, every promise has a test."""
@@ -233,10 +246,7 @@ def main(arguments: Sequence[str]) -> int:
         here = [part for part in selected(name) if part in own]
         left = moved(name) if suite.name == "long" else []
         if not here and not left:
-            parser.error(
-                f"PART: `make test-{suite.name}` has no part or subject {name}; "
-                f"write one of these, or several with spaces in quotes: {' '.join(own)}"
-            )
+            parser.exit(2, f"{_not_in_suite(suite, name)}\n")
         named += here
         elsewhere += left
     # Several old parts may name one test, and a part that runs whole includes it.

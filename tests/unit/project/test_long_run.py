@@ -177,6 +177,20 @@ def test_a_part_that_the_suite_lacks_is_refused_before_any_part_runs(run, capsys
     assert not Path(".cloudlet/ran").read_text()
 
 
+@pytest.mark.parametrize(
+    ("name", "advice"),
+    [("unit", "`make test-long PART=unit` runs it"), ("swarm", "write PART=swarm/")],
+)
+@pytest.mark.integration
+def test_a_part_of_a_different_suite_gets_a_command_that_works(
+    run, capsys, monkeypatch, name, advice
+):
+    monkeypatch.setattr(long_run, "SOAK", ("power",))
+    with pytest.raises(SystemExit, match="2"):
+        run("--suite=soak", name)
+    assert advice in capsys.readouterr().err
+
+
 @pytest.mark.integration
 def test_the_soak_suite_runs_only_series_and_the_long_suite_keeps_their_results(run, monkeypatch):
     monkeypatch.setattr(long_run, "SOAK", ("power",))

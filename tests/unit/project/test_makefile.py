@@ -328,6 +328,7 @@ def test_a_value_keeps_its_spaces_quotes_and_dollars(checkout: Checkout) -> None
         (["test-long", "unit"], "takes no bare word; write PART=unit"),
         (["test-lab", "PART=unit"], "write `make test-long PART=unit`"),
         (["test", "MARKS=ci"], "write `make test-lab MARKS=ci`"),
+        (["test-release", "CLOUDLET_TEST_LAB=My_Lab"], "CLOUDLET_TEST_LAB=My_Lab is no name of a"),
     ],
 )
 def test_a_mistake_with_a_part_fails_before_anything_is_installed(
