@@ -30,6 +30,8 @@ PUBLIC, INVENTED, PASSPHRASE = "147147", "old: phone's $new job", "…"
 # make's own, for a command that failed.
 FAILED = 2
 QUESTION = f"Passphrase of the lab {STACK}: "
+# Pulumi warns of plugins that this computer has on its PATH. A reader's are downloaded.
+PLUGIN_ON_PATH = re.compile(r"warning:\S* using pulumi-\S+ from \$PATH")
 
 
 class Reader:
@@ -193,7 +195,7 @@ def test_on_a_system_that_is_too_old_up_installs_nothing(lab, reader, visitor, p
 
 def test_up_frees_the_memory_of_the_interface(lab, reader, visitor, printed):
     lab.on(PHONE, "test -s /run/greetd/memory")
-    assert "warning" not in keep(printed, reader.run(UP))
+    assert "warning" not in PLUGIN_ON_PATH.sub("", keep(printed, reader.run(UP)))
     assert interface(lab) == ["inactive", "disabled"]
     lab.on(PHONE, "test ! -e /run/greetd")
 
