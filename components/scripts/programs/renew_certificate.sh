@@ -126,6 +126,14 @@ run_lego() {
 	fi
 }
 
+# lego's container outlives a loop that is stopped, and still has the token. Docker may be down; then none runs.
+stop_lego() {
+	local container
+	for container in $(bounded "$SWARM_SECONDS" docker ps -aq --filter 'name=^cloudlet-acme-' || true); do
+		docker rm -f "$container" >/dev/null 2>&1 || true
+	done
+}
+
 # Gives the newest certificate to the proxy.
 deliver() {
 	local pem
@@ -149,6 +157,7 @@ loop() {
 	local retry="$FIRST_RETRY_SECONDS"
 	local pause
 	life=$ASSUMED_LIFE_SECONDS
+	stop_lego
 	while :; do
 		pause=$(smaller $((life / LOOKS_IN_A_LIFE + 1)) "$LOOK_SECONDS")
 		sleep "$pause" || return 0
@@ -200,6 +209,7 @@ $PROGRAM" ]; then
 
 remove() {
 	remove_program acme
+	stop_lego
 	rm -f "$FOLDER"/cloudlet-acme-*
 	if [ "$(docker info -f '{{.Swarm.LocalNodeState}} {{.Swarm.ControlAvailable}}')" = 'active false' ]; then
 		rm -rf "$KEPT"

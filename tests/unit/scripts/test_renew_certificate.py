@@ -31,6 +31,8 @@ case "$1 ${2-}" in
 'config rm') rm "$STATE/configs/$3" ;;
 'node inspect') cat "$STATE/leads" ;;
 'info -f') cat "$STATE/role" ;;
+'ps -aq') ls "$STATE/containers" | grep "${4#name=}" ;;
+'rm -f') rm "$STATE/containers/$3" ;;
 run*)
 	cat "$STATE/slept" >>"$STATE/runs"
 	token=$(cat "$root"/run/cloudlet-acme.*/token)
@@ -51,7 +53,8 @@ def manager(phone: FakePhone) -> FakePhone:
     phone.program("docker", DOCKER)
     phone.program("sync", "")
     phone.place_of("date").unlink()
-    (phone.state / "configs").mkdir()
+    for folder in ("configs", "containers"):
+        (phone.state / folder).mkdir()
     files = {"issued": ISSUED.chain + ISSUED.key, "slept": "0\n", "runs": "", "leads": "true"}
     for name, text in files.items():
         (phone.state / name).write_text(text)
@@ -132,3 +135,14 @@ def test_removal_takes_the_token_and_from_a_worker_also_the_key(manager, role, k
     left = {name: text for name, (_, text) in manager.files().items() if name.startswith(OWN)}
     assert not any("ken*" in text for text in left.values())
     assert bool(left) == keeps
+
+
+@pytest.mark.parametrize("end", [lambda it: it.succeeds(SCRIPT, "remove"), lambda it: loop(it, 0)])
+def test_a_removal_or_a_restart_ends_an_order_that_is_under_way(manager, end) -> None:
+    manager.succeeds(SCRIPT, "serve", **GIVEN)
+    (manager.state / "role").write_text("active true")
+    containers = manager.state / "containers"
+    for name in (ID, "cloudlet-acme-of-an-earlier-domain", "shop_web.1"):
+        (containers / name).touch()
+    end(manager)
+    assert [it.name for it in containers.iterdir()] == ["shop_web.1"]
