@@ -1,5 +1,5 @@
 # `make up` starts a lab; `make help` lists the other targets. A target runs the command of cloudlet
-# with the same name. cloudlet/make.py lists each target's variables, and checks them.
+# with the same name. cloudlet/make/ lists each target's variables, and checks them.
 SHELL := /bin/sh
 .DEFAULT_GOAL := help
 # The user's PYTHON only creates .venv. Every recipe uses the Python in .venv.
@@ -156,7 +156,7 @@ ifeq ($(origin DEBUG),command line)
 export CLOUDLET_DEBUG := $(DEBUG)
 endif
 
-# make puts the variables' values into the environment. cloudlet/make.py also needs these.
+# make puts the variables' values into the environment. cloudlet/make/ also needs these.
 export FROM_MAKE_STACK = $(STACK)
 export FROM_MAKE_GOALS := $(filter $(TARGETS),$(MAKECMDGOALS))
 export FROM_MAKE_BARE_WORDS := $(filter-out $(TARGETS),$(MAKECMDGOALS))

@@ -8,6 +8,7 @@ import re
 import zlib
 from dataclasses import dataclass
 
+from cloudlet.simulator import lab_name
 from cloudlet.simulator.errors import LabError
 
 # The default number of phones.
@@ -27,7 +28,6 @@ ENTRY_PORTS = (5000, 8888, 9000, 8000, 9091, 9190, 15672)
 _FIRST_SSH_PORT = 2200
 _FIRST_PHONE_HOST = 10
 _WELL_KNOWN = {"dev": 1, "test": 2}
-_NAME = re.compile(r"[a-z][a-z0-9-]{0,19}")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -53,10 +53,8 @@ class SimulatedLab:
     name: str
 
     def __post_init__(self) -> None:
-        if not _NAME.fullmatch(self.name):
-            raise LabError(
-                f"lab name {self.name!r}: use 1 to 20 of a-z, 0-9 and -, and start with a letter"
-            )
+        if not lab_name.PATTERN.fullmatch(self.name):
+            raise LabError(f"lab name {self.name!r}: use {lab_name.RULE}")
 
     @property
     def index(self) -> int:

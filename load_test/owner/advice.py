@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import NamedTuple, Protocol
 
-from cloudlet.make import TARGETS, MakeCall
+from cloudlet.make.targets import TARGETS, MakeCall
 
 Words = tuple[str, ...]
 UP: Words = ("up",)

@@ -6,7 +6,7 @@ from pathlib import Path
 import click
 
 from cloudlet.cli.root import _SECTIONS, HELP, Section, cloudlet
-from cloudlet.make import TARGETS, WITH_SHELL_LINE
+from cloudlet.make.targets import TARGETS, WITH_SHELL_LINE
 
 ROOT = Path(__file__).parents[2]
 PAGE = ROOT / "docs" / "reference" / "commands.md"

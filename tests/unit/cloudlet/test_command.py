@@ -12,7 +12,7 @@ import yaml
 
 from cloudlet import cli, first_up, lifecycle, project
 from cloudlet.cli import prepare
-from cloudlet.make import TARGETS
+from cloudlet.make.targets import TARGETS
 from components.project import folder
 from tests.unit import command_reference
 from tests.unit.command_reference import WORDS

@@ -12,7 +12,8 @@ from unittest.mock import patch
 import click
 import pytest
 
-from cloudlet import cli, make
+from cloudlet import cli
+from cloudlet.make import checks, targets
 from components.project import hints
 from tests.unit.command_reference import PAGE, ROOT, WORDS
 
@@ -59,11 +60,11 @@ def forwarded(*words):
         ["make", *skipped, *words], cwd=ROOT, env={"PATH": os.environ["PATH"]}, text=True
     )
     pairs = [line.partition("=")[::2] for line in printed.split("\0")]
-    invocation = make.MakeCall(dict(pairs))
-    targets = [value for name, value in pairs if name == "TARGET"]
-    for target in targets:
-        make.check(target, invocation)
-    return [command for target in targets if (command := make.command(target, invocation))]
+    invocation = targets.MakeCall(dict(pairs))
+    goals = [value for name, value in pairs if name == "TARGET"]
+    for goal in goals:
+        checks.check(goal, invocation)
+    return [command for goal in goals if (command := targets.command(goal, invocation))]
 
 
 def read(line):
@@ -152,11 +153,11 @@ def test_a_flag_is_spelled_for_its_reader(program):
 
 
 def test_no_message_spells_a_variable_of_make_by_itself():
-    variables = {"DEBUG", *(it.name for target in make.TARGETS.values() for it in target)}
+    variables = {"DEBUG", *(it.name for target in targets.TARGETS.values() for it in target)}
     spelled = re.compile(rf"[ (`\"]({'|'.join(variables - {'NAME', 'KEY'})})=")
     found = {file.name for file in SOURCES if spelled.search(file.read_text())}
-    # dial.py runs alone, and has both spellings. Only users of make see the errors of make.py.
-    assert found == {"hints.py", "dial.py", "make.py"}
+    # dial.py runs alone, and has both spellings. Only users of make see cloudlet.make's errors.
+    assert found == {"hints.py", "dial.py", "checks.py", "targets.py"}
 
 
 def advised_by(page):
@@ -182,7 +183,7 @@ def test_each_command_in_the_manual_is_understood():
     for line in sorted(lines):
         try:
             read(line.replace("$STACK", "school"))
-        except (AssertionError, KeyError, make.UsageError, subprocess.CalledProcessError):
+        except (AssertionError, KeyError, targets.UsageError, subprocess.CalledProcessError):
             wrong.append(line)
     assert wrong == []
 

@@ -19,7 +19,8 @@ COPIED = (
     "tests/rules.mk",
     "tests/parts.py",
     "cloudlet/__init__.py",
-    "cloudlet/make.py",
+    "cloudlet/simulator/__init__.py",
+    "cloudlet/simulator/lab_name.py",
 )
 # Starts a fake Python: the adapter and the check of the version run in the real one.
 REAL = f'#!/bin/sh\ncase "$1 $2" in -c*|*.make|*.parts) exec "{sys.executable}" -S "$@" ;; esac\n'
@@ -39,7 +40,9 @@ class Checkout:
         self.folder = folder
         self.fails: tuple[str, int] = ("", 0)
         (folder / "cloudlet/toolchain").mkdir(parents=True)
+        (folder / "cloudlet/simulator").mkdir()
         (folder / "tests").mkdir()
+        shutil.copytree(ROOT / "cloudlet/make", folder / "cloudlet/make")
         for file in COPIED:
             shutil.copy(ROOT / file, folder / file)
         (folder / "cloudlet/cli.py").write_text(CLI)

@@ -1,0 +1,33 @@
+"""Runs the command of ``cloudlet`` for a make target."""
+
+import os
+import sys
+
+from cloudlet.make.checks import check
+from cloudlet.make.targets import MakeCall, UsageError, command
+
+
+def main(target: str) -> int:
+    """Runs a make target's cloudlet command. ``--check`` only validates make's command line."""
+    make = MakeCall(os.environ)
+    try:
+        for goal in make.goals if target == "--check" else [target]:
+            check(goal, make)
+    except UsageError as error:
+        print(error, file=sys.stderr)
+        return 2
+    if target == "--check" or not (words := command(target, make)):
+        return 0
+    if "DEBUG" in make.given:
+        os.environ["CLOUDLET_DEBUG"] = "1" if make.is_yes("DEBUG") else ""
+    if target in ("up", "preview", "refresh"):
+        # bootstrap.sh leaves Pulumi's installation to these commands, to save a start of Python.
+        os.environ["CLOUDLET_INSTALL"] = "1"
+    from cloudlet import cli  # noqa: PLC0415  `--check` runs without the packages that it needs
+
+    sys.argv[1:] = words
+    return cli.main()
+
+
+if __name__ == "__main__":
+    raise SystemExit(main(sys.argv[1]))

@@ -1,0 +1,158 @@
+"""Refuses mistakes on make's command line.
+
+make ignores a misspelled variable, and runs a target before it complains of an unknown word after
+it. Either mistake could target all volumes, all phones or the wrong lab.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from fnmatch import fnmatchcase
+from pathlib import Path
+from typing import Final
+
+from cloudlet.make.targets import TARGETS, WITH_SHELL_LINE, MakeCall, UsageError, command
+from cloudlet.simulator import lab_name
+
+# These targets refuse each unknown variable, because a typo would make them do the opposite.
+_STRICT: Final = ("use", "passphrase", "update", "cp")
+# Even a strict target accepts these variables.
+_COMMON: Final = "STACK DEBUG PYTHON MADE CLOUDLET* PULUMI_* DOCKER_* SSH_* AWS_* *_proxy *_PROXY"
+# For each target and variable, the wrong names that users write instead.
+_TYPOS: Final[Mapping[str, Mapping[str, str]]] = {
+    "up": {"FORCE": "force"},
+    "preview": {"JSON": "json", "MARKDOWN": "markdown"},
+    "search": {"WORD": "APP word"},
+    "add": {"NAME": "name"},
+    "update": {"APP": "app SERVICE NAME", "UNDO": "undo"},
+    "upgrade": {"PHONE": "phone phones PHONES"},
+    "delete-volume": {"PHONE": "phone phones PHONES"},
+    "backup": {"VOLUMES": "VOLUME volume volumes APP"},
+    "restore": {
+        "VOLUMES": "VOLUME volume volumes APP",
+        "AT": "at",
+        "PHONE": "phone PHONES",
+        "LIST": "list",
+        "IMAGES": "IMAGE images",
+    },
+    "campaign": {"OWNER": "owner", "SEED": "seed SEEDS"},
+    "bench": {"PHONES": "PHONE phone phones", "RUNS": "RUN runs"},
+}
+# What to write instead of a bare word, which is a word that is neither a target nor a variable.
+_BARE_WORD_ADVICE: Final = {
+    "new-lab": "NAME={}",
+    "use": "NAME={}",
+    "passphrase": "FORGET=1 or nothing; cloudlet asks for the passphrase",
+    "search": "WORD={}",
+    "add": "APP={}",
+    "remove": "APP={}",
+    "update": "APP={}",
+    "secret": "the value when cloudlet asks for it; the command line stays in your shell's history",
+    "upgrade": "PHONE={}",
+    "cp": "one file or folder after FROM=",
+    "delete-volume": "VOLUME=... and PHONE=...",
+    "backup": '{} after FILE= or inside VOLUMES="..."',
+    "restore": '{} after FILE= or inside VOLUMES="..."',
+    "bench": "PHONES={}",
+    "test-long": "PART={}",
+    "test-release": "PART={}",
+    "test-soak": "PART={}",
+}
+
+
+def check(target: str, make: MakeCall) -> None:
+    """Raises :class:`UsageError` for the first mistake in a make target's command line."""
+    _check_lab(target, make)
+    _check_names(target, make)
+    if target.startswith("test"):
+        _check_test_selection(target, make)
+        _check_test_lab(make)
+    if make.bare_words and target in _BARE_WORD_ADVICE:
+        word = make.bare_words[0]
+        advice = "UNDO=1" if (target, word) == ("update", "undo") else _BARE_WORD_ADVICE[target]
+        quoting = ". A value with spaces needs quotes" if make.typed else ""
+        raise UsageError(
+            f"`make {target}` takes no bare word; write {advice.format(word)}{quoting}"
+        )
+    if "DEBUG" in make.given:
+        make.is_yes("DEBUG")
+    if target in TARGETS:
+        command(target, make)
+
+
+def _check_lab(target: str, make: MakeCall) -> None:
+    """Refuses a make call that names its lab wrongly, or tries to limit `down` or `clean` to a part
+    of the lab: these targets always remove the whole lab."""
+    if not make.stack:
+        raise UsageError(
+            "STACK is empty; write the name of a lab, as in Pulumi.<lab>.yaml, or leave STACK out"
+        )
+    if fnmatchcase(make.stack, "Pulumi.*.yaml"):
+        name = make.stack.removeprefix("Pulumi.").removesuffix(".yaml")
+        raise UsageError(f"STACK is a lab's name, not its file; write STACK={name}")
+    if target in TARGETS and target not in ("new-lab", "use"):
+        _refuse_lab_names(target, make.bare_words)
+    if target in ("down", "clean"):
+        if make.bare_words or {"APP", "PHONE", "SERVICE", "VOLUME"} & {*make.typed}:
+            raise UsageError(
+                f"`make {target}` removes the whole lab; "
+                "for one application, run `make remove APP=...` and `make up`"
+            )
+        if "STACK" not in make.typed:
+            values = [word for name in make.typed for word in make.value(name).split()]
+            _refuse_lab_names(target, [word for word in values if word != make.stack])
+
+
+def _refuse_lab_names(target: str, words: Sequence[str]) -> None:
+    """Refuses `make up school` and `make down LAB=school`, which would act on the default lab."""
+    files = {file.name for file in Path().glob("Pulumi.*.yaml")}
+    for word in words:
+        if f"Pulumi.{word}.yaml" in files:
+            raise UsageError(f"to choose the lab, write `make {target} STACK={word}`")
+
+
+def _check_names(target: str, make: MakeCall) -> None:
+    """Refuses make variables that the make target would ignore."""
+    has_no = f"`make {target}` has no"
+    typos = {"STACK": "stack", **_TYPOS.get(target, {})}
+    for right, wrong_names in typos.items():
+        for wrong in wrong_names.split():
+            if wrong in make.given:
+                raise UsageError(f"{has_no} {wrong}; write {right}={make.value(wrong)}")
+    if target in WITH_SHELL_LINE and "COMMAND" in make.given:
+        raise UsageError(f"{has_no} COMMAND; write CMD")
+    if target == "failover" and "PHONE" in make.typed:
+        move = f"make move VOLUME=... PHONE={make.value('PHONE')}"
+        raise UsageError(f"{has_no} PHONE; to choose the phone, write `{move}`")
+    if target in _STRICT:
+        known = [variable.name for variable in TARGETS[target]]
+        for name in make.typed:
+            if not any(fnmatchcase(name, pattern) for pattern in known + _COMMON.split()):
+                raise UsageError(f"{has_no} {name}; it has {' '.join(known)}")
+
+
+def _check_test_selection(target: str, make: MakeCall) -> None:
+    """Refuses a test filter (PART or MARKS) that would be ignored: the wrong tests take hours."""
+    suites = ("test-long", "test-release", "test-soak")
+    for name, owners in (("PART", suites), ("MARKS", ("test-lab",))):
+        if name in make.given and not {*owners} & {*make.goals}:
+            right = f"make {owners[0]} {name}={make.value(name)}"
+            raise UsageError(f"{name} is only for {', '.join(owners)}; write `{right}`")
+    if target not in suites:
+        return
+    folders = {file.parent for file in Path("tests/lab").glob("*/*/test_*.py")}
+    parts = ["unit", "simulation", *sorted({folder.name for folder in folders})]
+    subjects = sorted({f"{folder.parent.name}/" for folder in folders})
+    for name in make.typed:
+        if name in ("PART", "STACK") or name.startswith("CLOUDLET"):
+            continue
+        if name.upper() in ("PART", "PARTS") or {*make.value(name).split()} & {*parts, *subjects}:
+            raise UsageError(f"`make {target}` has no variable `{name}`; write PART")
+
+
+def _check_test_lab(make: MakeCall) -> None:
+    name = make.value("CLOUDLET_TEST_LAB")
+    if name and not lab_name.PATTERN.fullmatch(name):
+        raise UsageError(
+            f"CLOUDLET_TEST_LAB={name} is no name of a simulated lab; write {lab_name.RULE}"
+        )

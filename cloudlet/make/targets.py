@@ -1,0 +1,172 @@
+"""Translates a make target and its ``NAME=value`` arguments into a command of ``cloudlet``."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Final, Literal, NamedTuple
+
+_YES_WORDS: Final = ("1", "y", "yes", "t", "true", "on", "ok")
+_NO_WORDS: Final = ("", "0", "n", "no", "f", "false", "off")
+
+
+class UsageError(Exception):
+    """A mistake on make's command line."""
+
+
+class MakeCall:
+    """One run of make, as the Makefile describes it in the environment."""
+
+    def __init__(self, environment: Mapping[str, str]) -> None:
+        self._environment = environment
+        self.stack = self.value("FROM_MAKE_STACK").strip()
+        self.goals = self.value("FROM_MAKE_GOALS").split()
+        self.bare_words = self.value("FROM_MAKE_BARE_WORDS").split()
+        # The names of the variables on the command line, as opposed to those in the environment.
+        self.given = self.value("FROM_MAKE_VARIABLES").split()
+        # A nested make inherits the command line of the outer one, whose variables are no typos.
+        self.typed = self.given if self.value("MAKELEVEL") in ("", "1") else []
+
+    def value(self, name: str) -> str:
+        return self._environment.get(name, "")
+
+    def is_yes(self, name: str) -> bool:
+        """Reads a yes/no make variable. Refuses other values, as a guess could delete data."""
+        value = self.value(name)
+        if value.strip().lower() not in _YES_WORDS + _NO_WORDS:
+            raise UsageError(f"{name}={value} is neither yes nor no; write {name}=1 or {name}=0")
+        return value.strip().lower() in _YES_WORDS
+
+
+class Variable(NamedTuple):
+    """A variable of make, and the argument, option or flag of ``cloudlet`` that it becomes.
+
+    An "argument" is passed even if it is empty, so that the command can explain what is missing.
+    """
+
+    name: str
+    kind: Literal["argument", "optional argument", "option", "flag"]
+    option: str = ""
+    # False for a name that other programs set in the environment for their own purposes.
+    from_environment: bool = True
+
+    def words(self, make: MakeCall) -> list[str]:
+        if not self.from_environment and self.name not in make.given:
+            return []
+        if self.kind == "flag":
+            return [self.option] if make.is_yes(self.name) else []
+        value = make.value(self.name)
+        if self.kind == "option":
+            return [self.option, value] if value else []
+        return [value] if value or self.kind == "argument" else []
+
+
+def _argument(name: str, *, optional: bool = False) -> Variable:
+    return Variable(name, "optional argument" if optional else "argument")
+
+
+def _option(name: str, option: str = "", *, from_environment: bool = True) -> Variable:
+    return Variable(name, "option", option or _option_name(name), from_environment)
+
+
+def _flag(name: str, *, from_environment: bool = True) -> Variable:
+    return Variable(name, "flag", _option_name(name), from_environment)
+
+
+def _option_name(variable: str) -> str:
+    return f"--{variable.lower().replace('_', '-')}"
+
+
+_YES: Final = _flag("YES")
+_VERBOSE: Final = _flag("VERBOSE", from_environment=False)
+_SECONDS: Final = _option("TIME", "--seconds")
+_PHONE: Final = _argument("PHONE")
+_SERVICE: Final = _argument("SERVICE")
+
+# The targets that run the command with the same name. `command` has the few special cases.
+TARGETS: Final[Mapping[str, Sequence[Variable]]] = {
+    "up": [_option("FORCE", from_environment=False), _YES, _VERBOSE],
+    "preview": [
+        _flag("JSON", from_environment=False),
+        _flag("MARKDOWN", from_environment=False),
+        _VERBOSE,
+    ],
+    "refresh": [_VERBOSE],
+    "take-over": [_YES],
+    "down": [_YES, _VERBOSE],
+    "clean": [],
+    "new-lab": [
+        _argument("NAME"),
+        *map(_option, ("PHONES", "ADDRESS", "GATEWAY", "SSID", "FORGET")),
+        _option("PHONE_USER", "--user"),
+        *map(_option, ("KEY_FILE", "SHOP")),
+    ],
+    "use": [Variable("NAME", "argument", from_environment=False)],
+    "passphrase": [_flag("FORGET")],
+    "search": [_argument("WORD", optional=True)],
+    "add": [_argument("APP"), _option("NAME", from_environment=False), _YES],
+    "remove": [_argument("APP")],
+    "update": [_argument("APP"), _flag("UNDO"), _flag("KEEP"), _SECONDS, _YES, _VERBOSE],
+    "status": [_flag("CHECK"), _flag("JSON"), _option("HTML")],
+    "report": [_flag("SELF_TEST"), _option("FILE")],
+    "ps": [_argument("SERVICE", optional=True), _flag("JSON")],
+    "logs": [_SERVICE, _option("SINCE"), _option("TAIL"), _flag("NO_FOLLOW"), _flag("TIMESTAMPS")],
+    "exec": [_SERVICE, _option("PHONE"), _option("TASK_USER", "--user"), _flag("NO_TTY")],
+    "restart": [_SERVICE],
+    "forward": [_SERVICE, _argument("PORT"), _option("PHONE")],
+    "secret": [_option("GET", "get", from_environment=False), _option("SET", "set")],
+    "shell": [_PHONE],
+    "env": [],
+    "adopt": [_PHONE, _flag("ALL"), _option("USB", "--cable"), _YES],
+    "identify": [_PHONE],
+    "upgrade": [_argument("PHONE", optional=True), _SECONDS, _YES],
+    "drill-reboot": [_PHONE, _SECONDS],
+    "lock": [],
+    "recover": [_PHONE, _YES],
+    "volumes": [],
+    "cp": [_argument("FROM"), _argument("TO"), _option("PHONE"), _YES],
+    "delete-volume": [_argument("VOLUME"), _argument("PHONE", optional=True), _YES],
+    "move": [_argument("VOLUME"), _PHONE, _flag("NO_COPY"), _YES],
+    "failover": [_argument("APP"), _YES],
+    "backup": [_option("FILE"), _option("VOLUMES"), _YES],
+    "backup-test": [],
+    "restore": [
+        _argument("FILE"),
+        *map(_option, ("VOLUMES", "PHONE", "AT")),
+        *map(_flag, ("LIST", "IMAGES", "YES")),
+    ],
+    "load": [*map(_option, ("USERS", "CLIMB", "TIME", "TAGS"))],
+    "load-ui": [],
+    "drill": [*map(_option, ("USERS", "TAGS", "PHONE"))],
+    "campaign": [*map(_option, ("SEED", "ROUNDS", "ROUND")), _flag("OWNER"), _flag("KEEP_GOING")],
+    "lab": [],
+}
+# These targets also take CMD, a line for a shell.
+WITH_SHELL_LINE: Final = ("exec", "shell")
+
+
+def command(target: str, make: MakeCall) -> list[str]:
+    """Returns the arguments of ``cloudlet`` for a target; none if the target has nothing to do."""
+    words = [word for variable in TARGETS[target] for word in variable.words(make)]
+    # In `make refresh up`, the target `up` does both with one run of Pulumi.
+    is_refresh_up = " refresh up " in f" {' '.join(make.goals)} "
+    if target == "up" and is_refresh_up:
+        words.append("--refresh")
+    elif target == "refresh" and "up" in make.goals:
+        if is_refresh_up:
+            return []
+        words.insert(0, "--before-up")
+    elif target == "lab":
+        return ["lab", "up"] if make.stack == "dev" else []
+    elif target == "use" and not words and "STACK" in make.given:
+        words = [make.stack]
+    elif target == "cp":
+        # A path may begin with a dash.
+        words = [*words[2:], "--", *words[:2]]
+    elif target == "secret":
+        if len(words) != 2:
+            raise UsageError("write `make secret GET=NAME` or `make secret SET=NAME`")
+        return [target, *words, "--stack", make.stack]
+    elif target in WITH_SHELL_LINE and (line := make.value("FROM_MAKE_CMD")):
+        words += ["--", "sh", "-c", line]
+    lab = [] if target in ("clean", "new-lab", "use") else ["--stack", make.stack]
+    return [target, *lab, *words]
