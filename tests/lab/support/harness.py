@@ -5,6 +5,7 @@ from __future__ import annotations
 import io
 import json
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -43,6 +44,8 @@ SECONDS = 600
 # The first lab on a computer builds the phones' images, and another one waits for them.
 BUILD_SECONDS = 3600
 BACKUP_PASSPHRASE = "drawer-of-old-phones"
+# Pulumi warns of plugins that this computer has on its PATH. A user's are downloaded.
+PLUGIN_ON_PATH = re.compile(r"warning:\S* using pulumi-\S+ from \$PATH")
 # As the field's phones differ: how one becomes root, which init, a firewall or none. Each with all
 # that its kind implies.
 KINDS = {

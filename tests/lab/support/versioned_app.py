@@ -4,7 +4,6 @@ import json
 import os
 import secrets
 import signal
-import subprocess
 import time
 from contextlib import contextmanager
 
@@ -12,7 +11,6 @@ import yaml
 
 from cloudlet.simulator.topology import SimulatedLab
 from load_test.owner.releases import publish
-from tests.lab.support import harness
 from tests.lab.support.harness import NAME, http, wait_for
 
 PORT = 8888
@@ -145,15 +143,7 @@ def assert_old_version_with_every_row(lab):
 @contextmanager
 def update_until(lab, text, stack="notes"):
     """Kills an update with -9, and all that it has started, when it has printed ``text``."""
-    with subprocess.Popen(
-        lab.command("update", stack, "--yes"),
-        cwd=harness.ROOT,
-        env=lab.environment,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
-        text=True,
-        start_new_session=True,
-    ) as process:
+    with lab.start(lab.command("update", stack, "--yes")) as process:
         seen = ""
         for line in process.stdout:
             seen += line

@@ -5,13 +5,13 @@ import re
 import pytest
 import yaml
 
-from tests.lab.support.harness import NAME, ROOT, cloudlet, own_configuration
+from tests.lab.support.harness import NAME, PLUGIN_ON_PATH, ROOT, cloudlet, own_configuration
 from tests.lab.support.spare_phones import FIRST as PHONE
 
 pytestmark = pytest.mark.slow
 
-# Pulumi warns of plugins that this computer has on its PATH, and counts these warnings.
-PLUGINS_ON_PATH = re.compile(r"warning: using pulumi-\S+ from \$PATH|\d+ warnings?\b")
+# Pulumi's summary also counts its warnings of plugins on the PATH.
+COUNT = re.compile(r"\d+ warnings?\b")
 
 
 def test_a_lab_of_one_phone_lives_without_a_warning(spare):
@@ -42,6 +42,6 @@ def test_a_lab_of_one_phone_lives_without_a_warning(spare):
         for made in (file, ROOT / ".cloudlet" / "logs" / f"{stack}.log"):
             made.unlink(missing_ok=True)
     print(*printed, sep="\n=====\n")
-    text = PLUGINS_ON_PATH.sub("", "\n".join(printed))
+    text = COUNT.sub("", PLUGIN_ON_PATH.sub("", "\n".join(printed)))
     odd = r"(?i).*(warning|\b1 phones|other phone|each phone|majority|coffee).*"
     assert [found[0] for found in re.finditer(odd, text)] == []

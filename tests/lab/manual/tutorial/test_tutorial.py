@@ -14,7 +14,14 @@ import pytest
 import yaml
 
 from tests.lab.support import real_programs, recipes
-from tests.lab.support.harness import NAME, ROOT, cloudlet, own_configuration, wait_for
+from tests.lab.support.harness import (
+    NAME,
+    PLUGIN_ON_PATH,
+    ROOT,
+    cloudlet,
+    own_configuration,
+    wait_for,
+)
 from tests.lab.support.https import CATALOGUE, NAMES, Visitor
 from tests.lab.support.terminal import running
 
@@ -30,8 +37,6 @@ PUBLIC, INVENTED, PASSPHRASE = "147147", "old: phone's $new job", "…"
 # make's own, for a command that failed.
 FAILED = 2
 QUESTION = f"Passphrase of the lab {STACK}: "
-# Pulumi warns of plugins that this computer has on its PATH. A reader's are downloaded.
-PLUGIN_ON_PATH = re.compile(r"warning:\S* using pulumi-\S+ from \$PATH")
 
 
 class Reader:
