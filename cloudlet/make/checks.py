@@ -146,7 +146,8 @@ def _check_test_selection(target: str, make: MakeCall) -> None:
     for name in make.typed:
         if name in ("PART", "STACK") or name.startswith("CLOUDLET"):
             continue
-        if name.upper() in ("PART", "PARTS") or {*make.value(name).split()} & {*parts, *subjects}:
+        is_misspelled = sorted(name.upper().removesuffix("S")) == sorted("PART")
+        if is_misspelled or {*make.value(name).split()} & {*parts, *subjects}:
             raise UsageError(f"`make {target}` has no variable `{name}`; write PART")
 
 

@@ -328,6 +328,7 @@ def test_a_value_keeps_its_spaces_quotes_and_dollars(checkout: Checkout) -> None
         (["test-long", "part=unit"], "has no variable `part`; write PART"),
         (["test-long", "PARTS=unit"], "has no variable `PARTS`; write PART"),
         (["test-long", "PATR=unit"], "has no variable `PATR`; write PART"),
+        (["test-long", "PRAT=pwoer"], "has no variable `PRAT`; write PART"),
         (["test-long", "unit"], "takes no bare word; write PART=unit"),
         (["test-lab", "PART=unit"], "write `make test-long PART=unit`"),
         (["test", "MARKS=ci"], "write `make test-lab MARKS=ci`"),
