@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import argparse
 import json
+import math
 import os
 import shlex
 import subprocess
@@ -20,7 +21,6 @@ from cloudlet.toolchain.tables import table
 from tests import promises
 from tests.parts import (
     ALONE,
-    SIMULATION,
     SOAK,
     UNIT,
     UNIT_TESTS,
@@ -71,16 +71,24 @@ class Suite:
 
     def parts(self) -> list[str]:
         if self.is_release:
-            found = folders().items()
-            return [UNIT, *(part for part, it in found if it == SIMULATION or promises.marked(it))]
+            return [UNIT, *(part for part, it in folders().items() if promises.marked(it))]
         return [part for part in parts() if self.name == "long" or part in SOAK]
 
     def command(self, part: str) -> list[str]:
         if part == UNIT:
             return shlex.split(self.unit_command)
-        folder = folders()[part]
-        marks = ["-m", "not slow" if folder == SIMULATION else "promise"] if self.is_release else []
-        return [sys.executable, "-m", "pytest", "-v", *marks, str(folder)]
+        marks = ["-m", "promise"] if self.is_release else []
+        return [sys.executable, "-m", "pytest", "-v", *marks, str(folders()[part])]
+
+    def in_order(self, chosen: Sequence[str]) -> list[str]:
+        """The release suite keeps both labs busy: it begins with the parts that run alone, and ends
+        with those that were shortest in their last run."""
+        if not self.is_release:
+            return [*chosen]
+        seconds = {part: it.seconds for part, it in self.recorded().items()}
+        alone = [part for part in chosen if part in ALONE]
+        others = [part for part in chosen if part not in ALONE]
+        return alone + sorted(others, key=lambda part: -seconds.get(part, math.inf))
 
     def recorded(self) -> dict[str, Result]:
         """The newest result of each part, for whichever source. A damaged record has none."""
@@ -148,8 +156,7 @@ def run(suite: Suite, chosen: Sequence[str]) -> bool:
     """Runs the parts, two at a time in the release suite, and returns whether all passed."""
     first = os.environ.get("CLOUDLET_TEST_LAB", "test")
     labs = [first, f"{first}-1"] if suite.is_release else [first]
-    # Between two other parts, a part that runs alone would leave one lab idle twice.
-    waiting = sorted(chosen, key=lambda part: suite.is_release and part not in ALONE)
+    waiting = suite.in_order(chosen)
     running: dict[str, Job] = {}
     left_running: set[str] = set()
     passed: list[bool] = []
@@ -158,7 +165,7 @@ def run(suite: Suite, chosen: Sequence[str]) -> bool:
             free = [lab for lab in labs if lab not in running]
             together = [*waiting[:1], *(job.part for job in running.values())]
             if waiting and free and not (running and {*together} & {*ALONE}):
-                if suite.is_release and waiting[0] not in (*ALONE, SIMULATION.name):
+                if suite.is_release and waiting[0] not in ALONE:
                     left_running.add(free[0])
                 running[free[0]] = start(suite, waiting.pop(0), free[0])
                 continue

@@ -44,6 +44,7 @@ SIDE_BY_SIDE = --numprocesses logical --maxprocesses 4 --dist loadfile --no-load
 
 SUBMAKE = $(MAKE) --no-print-directory
 FAST = -m "not slow and not integration"
+FAST_OR_PROMISE = -m "promise or not (slow or integration)"
 
 # CI sets CLOUDLET_AS_USER to a command that gives up root.
 test: ruff #@ ruff, the fast tests, and one lab if this computer can run it
@@ -81,8 +82,8 @@ test-lab: ready-packages ready #@ the real Pulumi engine against simulated phone
 test-long: ready-tests #@ all tests, slow ones included; PART=power runs one part, PART=phones/ a subject
 	@exec $(PYTHON) -m tests.long_run --unit '$(UNIT_TESTS)' $(PART)
 
-test-release: ready-tests #@ the tests without a lab, and the labs that prove cloudlet's promises, two at a time
-	@exec $(PYTHON) -m tests.long_run --suite release --unit '$(UNIT_TESTS)' $(PART)
+test-release: ready-tests #@ the fast tests, and the labs that prove cloudlet's promises, two at a time
+	@exec $(PYTHON) -m tests.long_run --suite release --unit '$(UNIT_TESTS) $(FAST_OR_PROMISE)' $(PART)
 
 test-soak: ready-tests #@ series and campaigns of faults, which no release waits for
 	@exec $(PYTHON) -m tests.long_run --suite soak --unit '$(UNIT_TESTS)' $(PART)

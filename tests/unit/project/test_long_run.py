@@ -224,6 +224,14 @@ def test_two_release_labs_run_at_once_each_with_its_own_name_and_log(release):
 
 
 @pytest.mark.integration
+def test_the_release_suite_begins_with_the_lab_that_took_longest(release):
+    Path(".cloudlet/on-swarm").write_text("sleep 0.5")
+    assert release()[0] == 0
+    suite = long_run.Suite(name="release", unit_command="")
+    assert suite.in_order(["power", "swarm", "new", "unit"]) == ["unit", "new", "swarm", "power"]
+
+
+@pytest.mark.integration
 def test_no_release_lab_runs_beside_emulated_phones(release, monkeypatch):
     monkeypatch.setattr(long_run, "ALONE", ("unit", "swarm"))
     Path(".cloudlet/on-swarm").write_text("sleep 0.5; echo ended >>.cloudlet/ran")
