@@ -14,7 +14,7 @@ import contract
 from failover.interfaces import FailoverError
 from failover.linux import volumes
 from failover.linux.btrfs import BtrfsStore
-from failover.state import Settings, Timers
+from failover.state import StackSettings, Timers
 
 ROOT = Path("/var/lib/docker")
 VOLUME = ROOT / "volumes" / contract.VOLUME
@@ -29,7 +29,9 @@ def shell(line):
 
 def store_of(stack, megabytes=32):
     names = {"volumes": [contract.VOLUME], "fitting": [], "managers": []}
-    settings = Settings(phone="a", stack=stack, megabytes=megabytes, timers=Timers(10), **names)
+    settings = StackSettings(
+        phone="a", stack=stack, megabytes=megabytes, timers=Timers(10), **names
+    )
     run = Path("/run/cloudlet-failover", stack)
     run.mkdir(parents=True, exist_ok=True)
     return settings, BtrfsStore(settings, ROOT / "cloudlet-failover" / f"{stack}.btrfs", run)
