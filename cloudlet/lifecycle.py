@@ -9,6 +9,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from cloudlet.display.running import PulumiRun
+from cloudlet.operations import recorded
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.lifecycle import old_definitions
 from cloudlet.operations.prompts import confirm
@@ -58,8 +59,9 @@ def up(
         return status
     from cloudlet.operations.lifecycle import after_up  # noqa: PLC0415  loaded above
 
-    old_definitions.remove(lab)
-    after_up.show(lab)
+    saved = recorded.resources_of(lab)
+    old_definitions.remove(lab, saved)
+    after_up.show(lab, recorded.parse(saved))
     return 0
 
 

@@ -61,15 +61,15 @@ def open_lab(stack: PulumiStack) -> DeployedLab:
     return _lab(stack, lab, stack.outputs())
 
 
-def open_without_secrets(stack: PulumiStack) -> RecordedLab:
+def open_without_secrets(stack: PulumiStack, known: RecordedState | None = None) -> RecordedLab:
     """Loads the lab for read-only commands; secrets may be replaced by :data:`plain_file.HIDDEN`.
 
     It usually needs no passphrase, because it runs Pulumi only if the lab config or Pulumi's state
-    cannot be read directly, or is invalid.
+    cannot be read directly, or is invalid. ``known`` is the state, if the caller has read it.
     """
     lab = _configured_without_secrets(stack) or configured(stack)
     check_simulator_runs(stack, lab.ssh.private_key_file)
-    known = recorded.read(stack)
+    known = known or recorded.read(stack)
     return RecordedLab(**vars(_lab(stack, lab, known.outputs)), recorded=known)
 
 

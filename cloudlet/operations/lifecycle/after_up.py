@@ -11,11 +11,12 @@ from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
 
-from cloudlet.operations import labs, recorded
+from cloudlet.operations import labs
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.labs import open_without_secrets
+from cloudlet.operations.labs import RecordedLab, open_without_secrets
 from cloudlet.operations.monitoring import service_problems, task_reports
 from cloudlet.operations.pulumi_cli import PulumiStack
+from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.services import running
 from cloudlet.toolchain import terminal
 from cloudlet.toolchain.layout import current_layout
@@ -45,19 +46,25 @@ def _connect(host: Host) -> None:
         client.ping()
 
 
-def show(stack: PulumiStack) -> None:
+def show(stack: PulumiStack, state: RecordedState) -> None:
     """Prints the lab's URLs and phones. Warnings come last, so that they stay on the screen."""
-    refuse_replaced_phones(stack)
-    outputs = recorded.read(stack).outputs
+    try:
+        lab = open_without_secrets(stack, state)
+    except OperationError as error:
+        check = partial(_unchecked, error)
+    else:
+        refuse_replaced_phones(lab)
+        check = partial(warnings, lab)
+    outputs = state.outputs
     whole = summary.of(outputs, stack.name)
     replaced = stand_ins.summary(current_layout(), stack.name)
     known = _remember(stack, str(outputs.get("swarmId")), last_screen.facts(whole, replaced))
     if terminal.is_live(sys.stdout):
         screen = shutil.get_terminal_size()
-        lines = last_screen.lines(whole, replaced, warnings(stack), known, screen)
+        lines = last_screen.lines(whole, replaced, check(), known, screen)
     else:
         summary.show(outputs, stack.name)
-        lines = [*replaced, *warnings(stack)]
+        lines = [*replaced, *check()]
     for line in lines:
         print(line)
 
@@ -76,18 +83,13 @@ def _remember(stack: PulumiStack, swarm: str, facts: Sequence[Row]) -> list[Row]
     return known
 
 
-def refuse_replaced_phones(stack: PulumiStack) -> None:
+def refuse_replaced_phones(lab: RecordedLab) -> None:
     """Raises OperationError if a phone has a different host key, as after it was flashed again.
 
     Pulumi contacts only phones that need a change. Unlike a phone that is off, a blank one never
     returns to the swarm by itself.
     """
-    try:
-        hosts = open_without_secrets(stack).hosts
-    except OperationError:
-        # `warnings` reports this error.
-        return
-    answers = query_all(_log_in, hosts, _LOGIN_TIMEOUT_SECONDS).values()
+    answers = query_all(_log_in, lab.hosts, _LOGIN_TIMEOUT_SECONDS).values()
     if replaced := [str(it) for it in answers if isinstance(it, HostKeyError)]:
         raise OperationError("\n".join(replaced))
 
@@ -98,12 +100,11 @@ def _log_in(host: Host) -> None:
         pass
 
 
-def warnings(stack: PulumiStack) -> list[str]:
+def warnings(lab: RecordedLab) -> list[str]:
     """Returns warnings about services that do not run. A failed query is only a warning, too."""
+    if not lab.recorded.stacks:
+        return []
     try:
-        lab = open_without_secrets(stack)
-        if not lab.recorded.stacks:
-            return []
         _, found = running.ask_manager(lab.managers, TIMEOUT_SECONDS)
         if not any(service_problems.of_services(found, lab.recorded)):
             return []
@@ -111,6 +112,14 @@ def warnings(stack: PulumiStack) -> list[str]:
         failures = task_reports.failures(task_reports.collect(lab.hosts, found))
         lines = [it.message for it in service_problems.of_services(found, lab.recorded, failures)]
     except OperationError as error:
-        lines = [f"cloudlet cannot check the services: {error}"]
+        return _unchecked(error)
+    return _as_warnings(*lines)
+
+
+def _unchecked(error: OperationError) -> list[str]:
+    return _as_warnings(f"cloudlet cannot check the services: {error}")
+
+
+def _as_warnings(*lines: str) -> list[str]:
     more = f"`{hint('status')}` checks the whole lab."
     return ["", *(f"warning: {line}" for line in lines), more]

@@ -4,7 +4,6 @@
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from cloudlet.operations import recorded
 from cloudlet.operations.pulumi_cli import PulumiStack
 from components.compose.identifiers import NAMESPACE_LABEL
 from components.project.saved_state import of_type
@@ -13,10 +12,10 @@ from components.project.saved_state import of_type
 _DEFINED = ("env", "args", "commands", "healthcheck", "labels")
 
 
-def remove(stack: PulumiStack) -> None:
+def remove(stack: PulumiStack, saved: Sequence[Mapping[str, Any]]) -> None:
     """Edits the state if it has such inputs. Call it after `up`, which reads them to say which
     secrets to rotate."""
-    if not any(_with_definition(recorded.saved_resources(stack.name))):
+    if not any(_with_definition(saved)):
         return
     state = stack.export()
     for inputs in _with_definition(state["deployment"]["resources"]):

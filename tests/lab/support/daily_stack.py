@@ -82,7 +82,9 @@ def end_of_up(lab: Lab) -> str:
     """What `cloudlet up` prints after Pulumi. That command itself would start the lab dev."""
     code = (
         "import pathlib, sys; from cloudlet.operations.lifecycle import after_up; "
-        "after_up.show(after_up.PulumiStack(name='dev', config_file=pathlib.Path(sys.argv[1])))"
+        "from cloudlet.operations import recorded; "
+        "stack = after_up.PulumiStack(name='dev', config_file=pathlib.Path(sys.argv[1])); "
+        "after_up.show(stack, recorded.read(stack))"
     )
     command = [sys.executable, "-c", code, str(lab.config)]
     return subprocess.check_output(command, cwd=ROOT, env=lab.environment, text=True)

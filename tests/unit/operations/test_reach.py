@@ -7,11 +7,15 @@ import subprocess
 import sys
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
+from cloudlet import lifecycle
 from cloudlet.operations import labs, recorded
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
+from components.remote import logins
+from components.remote.ssh import UnreachableError
 
 HOST_KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI" + 43 * "A"
 FILE = f"""
@@ -59,6 +63,17 @@ def test_the_phones_are_found_without_pulumi(stack: PulumiStack) -> None:
         ("192.168.8.11", 22, HOST_KEY),
         ("lab.example", 2202, "a b"),
     ]
+
+
+def test_the_end_of_up_asks_a_remote_backend_for_the_state_once(stack, monkeypatch):
+    monkeypatch.setenv("PULUMI_BACKEND_URL", "s3://bucket")
+    monkeypatch.setenv("PULUMI_OPTION_CONFIG_FILE", str(stack.file))
+    monkeypatch.setattr(lifecycle, "pulumi", lambda *_, **__: 0)
+    monkeypatch.setattr(logins, "connect", Mock(side_effect=UnreachableError("off")))
+    export = Mock(return_value={"deployment": {"resources": RESOURCES[2:]}})
+    monkeypatch.setattr(PulumiStack, "export", export)
+    assert lifecycle.up("school") == 0
+    export.assert_called_once()
 
 
 def test_only_a_prepared_phone_gets_a_login_before_up_has_ended(stack, monkeypatch) -> None:

@@ -1,6 +1,7 @@
 """What stays on a terminal of 80 by 24 after `up`."""
 
 import textwrap
+from unittest.mock import Mock
 
 import pytest
 
@@ -27,11 +28,12 @@ def up(tmp_path, monkeypatch, capsys):
             "applications": {it: {"user": "admin", "secret": f"{it}.PASSWORD"} for it in apps},
             "phones": {f"phone-{number + 1}": phone for number in range(phones)},
         }
-        monkeypatch.setattr(after_up.recorded, "read", lambda _: RecordedState(outputs=outputs))
+        monkeypatch.setattr(after_up, "open_without_secrets", lambda *_: Mock(hosts={}))
         monkeypatch.setattr(after_up.stand_ins, "summary", lambda *_: stand_ins)
         monkeypatch.setattr(after_up, "warnings", lambda _: warnings)
         monkeypatch.setattr(terminal, "is_live", lambda _: live)
-        after_up.show(PulumiStack(name="school", config_file=tmp_path / "Pulumi.school.yaml"))
+        stack = PulumiStack(name="school", config_file=tmp_path / "Pulumi.school.yaml")
+        after_up.show(stack, RecordedState(outputs=outputs))
         return capsys.readouterr().out
 
     return run

@@ -14,16 +14,15 @@ from tests.lab.support.released import RECORDED
 pytestmark = pytest.mark.integration
 
 
-def test_only_cloudlets_services_lose_their_definition_and_only_once(monkeypatch):
+def test_only_cloudlets_services_lose_their_definition_and_only_once():
     state = archive.read(RECORDED / "backup.tar.gz.age", lambda: BACKUP_PASSPHRASE).state
     saved = state["deployment"]["resources"]
     services = [it for it in saved if it["type"] == "docker:index/service:Service"]
     greeting = next(it for it in services if "GREETING" in json.dumps(it["inputs"]))
     saved.append(users_own := copy.deepcopy(greeting) | {"id": "of-the-user"})
-    monkeypatch.setattr(old_definitions.recorded, "saved_resources", lambda _: saved)
     stack = Mock(export=lambda: state)
-    old_definitions.remove(stack)
-    old_definitions.remove(stack)
+    old_definitions.remove(stack, saved)
+    old_definitions.remove(stack, saved)
     stack.replace_state.assert_called_once_with(state)
     assert {key for it in services for key in it["inputs"]["taskSpec"]["containerSpec"]} == {
         "image"

@@ -55,7 +55,6 @@ def sent(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> list[Any]:
     reach = RecordedLab(**vars(made), recorded=recorded)
     commands: list[Any] = []
     monkeypatch.setattr(prepare, "reach", lambda _name, **_: reach)
-    monkeypatch.setattr(after_up, "open_without_secrets", lambda _: reach)
     monkeypatch.setattr(running, "read_from", lambda *_: SWARM)
     monkeypatch.setattr(memory, "collect", lambda *_: {"2-shop_db-task": 30 << 20})
     monkeypatch.setattr(logs.os, "dup2", lambda *_: None)
@@ -161,7 +160,7 @@ def test_up_warns_of_each_service_that_does_not_run_with_its_error(monkeypatch) 
     log = f'now {NOW:.0f}\ntime="{time(3)}" error="exit (7)" service.id=id-shop_web'
     reports = {"phone-1": task_reports.parse("phone-1", log)}
     monkeypatch.setattr(task_reports, "collect", lambda *_: reports)
-    lines = after_up.warnings(PulumiStack(name="lab"))
+    lines = after_up.warnings(prepare.reach("lab"))
     warned = [line.split()[1] for line in lines if line.startswith("warning: ")]
     assert warned == ["shop_cache", "shop_web", "wiki_web"]
     assert "its last task failed with: exit (7)" in lines[2]
