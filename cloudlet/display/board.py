@@ -7,8 +7,17 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any, Final
 
-from cloudlet.pulumi_run.events import Diagnostic, EngineStep, Event, Phase, RunNews, name_of
+from cloudlet.pulumi_run.events import (
+    Diagnostic,
+    EngineStep,
+    Event,
+    Phase,
+    RunNews,
+    name_of,
+    section,
+)
 from cloudlet.toolchain.terminal import plain
+from components.compose.identifiers import OWNER_STOPPED_LABEL
 
 from .lines import DisplayLine, Ending, Message, RowKind, RowState
 from .steps import PHONE, STACK, SWARM, describe, short_name
@@ -44,6 +53,7 @@ class _Row:
     is_changed: bool = False
     is_removed: bool = False
     is_member: bool = False
+    is_stopped: bool = False
     is_unreachable: bool = False
     # A stack's services: all (None until known), the running ones, and the changed ones.
     services: set[str] | None = None
@@ -156,6 +166,7 @@ class Board:
             row.is_member = row.is_member or step.kind == "Membership"
             if step.kind == "Rollout":
                 row.running.add(short_name(step, row.name))
+                row.is_stopped |= OWNER_STOPPED_LABEL in section(step.inputs, "spec", "Labels")
                 if step.op != "same":
                     row.deployed.add(short_name(step, row.name))
 
@@ -284,6 +295,8 @@ class Board:
             return ""
         if not row.is_changed:
             return "unchanged"
+        if row.is_stopped:
+            return "stopped"
         if row.part is RowKind.STACK:
             count, total = len(row.deployed), len(row.running)
             part = "" if count == total else f"{count} of "

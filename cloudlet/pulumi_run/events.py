@@ -7,7 +7,7 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import Enum
-from typing import Any, Final
+from typing import Any, Final, cast
 
 Props = Mapping[str, Any]
 
@@ -118,6 +118,14 @@ def parse(event: Props) -> Event:
 def without_colours(text: str) -> str:
     """Removes Pulumi's colour directives, and those of terminals."""
     return _COLOUR.sub("", text)
+
+
+def section(props: Props, *keys: str) -> Props:
+    """Returns the map at the path ``keys`` in Pulumi properties; empty if secret or absent."""
+    for key in keys:
+        inner = props.get(key)
+        props = cast("Props", inner) if isinstance(inner, Mapping) else {}
+    return props
 
 
 def name_of(urn: str) -> str:

@@ -141,14 +141,6 @@ def messages(events: Iterable[Event], printed: str) -> Messages:
     return result
 
 
-def section(props: Props, *keys: str) -> Props:
-    """Returns the map at the path ``keys`` in Pulumi properties; empty if secret or absent."""
-    for key in keys:
-        inner = props.get(key)
-        props = cast("Props", inner) if isinstance(inner, Mapping) else {}
-    return props
-
-
 def as_text(value: object) -> str | None:
     """Formats a Pulumi property's value as it is written in the lab config; None if it is empty."""
     if isinstance(value, bool):

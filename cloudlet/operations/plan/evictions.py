@@ -3,11 +3,12 @@
 from dataclasses import replace
 from typing import Any
 
+from cloudlet.pulumi_run.events import section
 from components.compose import Placement
 from components.placement.constraints import Node, candidates
 from components.services.spec_changes import NOT_KNOWN_YET
 
-from .events import PreviewStep, Props, natural, section
+from .events import PreviewStep, Props, natural
 
 
 def lost_phones(compatibility: PreviewStep, service: str) -> list[str]:

@@ -3,12 +3,13 @@
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
+from cloudlet.pulumi_run.events import section
 from components.compose.units import SECOND, format_exact_duration
 from components.project import typed_passwords
 from components.project.redaction import SECRET
 
 from . import resource_changes
-from .events import PreviewStep, Props, as_text, natural, section
+from .events import PreviewStep, Props, as_text, natural
 from .model import Effect, Item, ItemKind, PlanAction, ValueChange, compare
 
 # Duplicated from phones/copy_places.py, which is slow to import.

@@ -3,12 +3,13 @@
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
+from cloudlet.pulumi_run.events import section
 from components.compose.identifiers import ARCHITECTURE_LABEL, PHONE_LABEL
 from components.phones import daemon_json
 from components.project.redaction import SECRET
 from components.services.spec_changes import NEW_SECRET, NOT_KNOWN_YET
 
-from .events import PreviewStep, Props, as_text, section
+from .events import PreviewStep, Props, as_text
 from .model import Effect, Item, ItemKind, PlanAction, ValueChange, compare
 
 # Maps each property of an SSH host to its key in the lab's config file.

@@ -4,11 +4,12 @@ from collections.abc import Iterator, Mapping
 from itertools import pairwise
 from typing import cast
 
+from cloudlet.pulumi_run.events import section
 from components.project import typed_passwords
 from components.project.redaction import SECRET
 from components.services.spec_changes import NEW_SECRET
 
-from .events import Props, as_text, section
+from .events import Props, as_text
 from .model import ValueChange
 
 

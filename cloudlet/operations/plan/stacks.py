@@ -4,6 +4,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Final, cast
 
+from cloudlet.pulumi_run.events import section
 from components.compose.identifiers import OWNER_STOPPED_LABEL
 from components.project.plan_data import SERVICE_PLAN, ServicePlan
 from components.project.redaction import SECRET
@@ -11,7 +12,7 @@ from components.services.drift import touches
 from components.services.spec_changes import NEW_SECRET, hides_replicas
 
 from . import evictions
-from .events import PreviewStep, Props, as_text, natural, section
+from .events import PreviewStep, Props, as_text, natural
 from .model import Effect, Item, ItemKind, PlanAction, ValueChange
 
 _NO_PLAN: Final = ServicePlan(changes=[], remarks=[], edited=[])

@@ -18,6 +18,7 @@ from cloudlet.display.running import closing_messages
 from cloudlet.display.screen import Screen
 from cloudlet.pulumi_run.events import parse
 from cloudlet.toolchain import terminal
+from components.compose.identifiers import OWNER_STOPPED_LABEL
 
 ROOT = Path(__file__).parents[3]
 
@@ -62,6 +63,16 @@ def test_a_first_up_names_each_step_and_is_done_only_after_the_last():
         "portainer": "2 services deployed",
     }
     assert [it for it in texts["go_coffee"] if "deployed" in it] == ["8 services deployed"]
+
+
+def test_a_stopped_stack_is_not_called_deployed():
+    board = Board("up")
+    for event in map(parse, recorded("up")):
+        if getattr(event, "kind", "") == "Rollout" and "portainer" in event.urn:
+            event.new["inputs"] = {"spec": {"Labels": {OWNER_STOPPED_LABEL: "true"}}}
+        board.take(event, 0)
+    assert results(board)["portainer"] == "stopped"
+    assert results(board)["go_coffee"] == "8 services deployed"
 
 
 def test_refresh_up_says_what_it_has_found_and_repaired():
