@@ -77,11 +77,11 @@ def prepare(cli: PulumiCli, state: Path) -> list[str]:
     if about.command not in CHANGING:
         return []
     _remove_stale_locks(cli, stack, locks.read(state, about.project, stack))
-    half_changed = _unfinished(state, about.project, stack, _CHANGING)
+    deployment = latest(state, about.project, stack)
     # `destroy` also retries unfinished updates and deletions.
     done_again = (*_CREATING, *_CHANGING) if about.command == "destroy" else _CREATING
-    _clear_pending(cli, stack, _unfinished(state, about.project, stack, done_again))
-    return half_changed
+    _clear_pending(cli, stack, _unfinished(deployment, done_again))
+    return _unfinished(deployment, _CHANGING)
 
 
 def _init_stack(cli: PulumiCli, stack: str) -> None:
@@ -137,8 +137,7 @@ def latest(state: Path, project: str, stack: str) -> dict[str, Any]:
     return saved_state.read_file(plain_state_file(state, project, stack)) or {}
 
 
-def _unfinished(state: Path, project: str, stack: str, kinds: Collection[str]) -> list[str]:
-    deployment = latest(state, project, stack)
+def _unfinished(deployment: dict[str, Any], kinds: Collection[str]) -> list[str]:
     return [
         name_of(operation["resource"]["urn"])
         for operation in deployment.get("pending_operations") or []
