@@ -32,7 +32,7 @@ def describe(lab: config.LabConfig, stacks: LabStacks) -> dict[str, dict[str, An
     A stack's dict has the key ``ports`` if the stack has no hostname and no label that declares a
     web UI. It has ``user`` and ``secret`` (an argument for `cloudlet secret`) if the stack seems to
     have a login; both are empty for an application from cloudlet's catalogue that has no login.
-    A stopped stack has only the key ``stopped``.
+    A stopped stack has only the key ``stopped``, and one of scheduled jobs has no ``ports``.
     """
     found: dict[str, dict[str, Any]] = {}
     for name, stack in lab.stacks.items():
@@ -44,7 +44,8 @@ def describe(lab: config.LabConfig, stacks: LabStacks) -> dict[str, dict[str, An
         if stack.stopped:
             found[name] = {"stopped": True}
             continue
-        if not has_page and (keeps_port or not stack_variables.hosts(lab, name)):
+        only_jobs = {bool(it.schedule) for it in spec.services.values()} == {True}
+        if not (has_page or only_jobs) and (keeps_port or not stack_variables.hosts(lab, name)):
             entry["ports"] = [
                 address
                 for key, service in spec.services.items()

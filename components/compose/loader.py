@@ -263,8 +263,7 @@ def _top(file: ComposeFile, report: Report) -> dict[str, Value]:
     document = parse(file.text, source=file.source)
     root = YamlNode(value=document, path="", report=report)
     known = root.fields(TOP_KEYS, refused=TOP_REFUSED, ignored=TOP_IGNORED)
-    for section in known.values():
-        warn_of_ignored_extensions(section)
+    warn_of_ignored_extensions(root, known)
     return {key: without_extensions(document[key]) for key in known}
 
 

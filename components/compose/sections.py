@@ -55,12 +55,24 @@ def without_extensions(value: Value) -> Value:
     }
 
 
-def warn_of_ignored_extensions(section: YamlNode) -> None:
+def warn_of_ignored_extensions(root: YamlNode, sections: Part) -> None:
     """Warns of misspelt ``x-cloudlet-*`` keys, and of misplaced ones.
 
     Compose allows any ``x-`` key anywhere, so no other check finds them. A volume whose import key
     is ignored would start empty, and its data would then never be imported.
     """
+    used = {
+        key for it in sections.values() for one in _children(it).values() for key in _children(one)
+    }
+    for key, node in _children(root).items():
+        # A key that is used further down may only hold an anchor here.
+        if key in _EXTENSIONS and key not in used:
+            node.warn("cloudlet ignores this key here; indent it under the entry that it is for")
+    for section in sections.values():
+        _warn_in_section(section)
+
+
+def _warn_in_section(section: YamlNode) -> None:
     for entry in section.entries().values() if section.is_mapping else ():
         keys = entry.entries() if entry.is_mapping else {}
         mounts = keys.get("volumes")

@@ -130,8 +130,7 @@ class Project:
         document = {} if content is None else parse(content, source=report.source, tagged=tagged)
         root = YamlNode(value=document, path="", report=report)
         sections = root.fields({*TOP_KEYS, "include", "name"}, refused=TOP_REFUSED)
-        for section in sections.values():
-            warn_of_ignored_extensions(section)
+        warn_of_ignored_extensions(root, sections)
         part = {
             key: node_like(
                 node, fill(without_extensions(document[key]), scope.variables, key, report)

@@ -122,6 +122,22 @@ def test_a_schedule_that_is_indented_too_far_is_a_warning(tmp_path, key, web):
     assert "write it beside image" in warned(read(tmp_path, web, key=key))
 
 
+@pytest.mark.parametrize("key", ["compose", "file"])
+def test_a_schedule_that_is_not_indented_is_a_warning(tmp_path, key):
+    assert "indent it" in warned(read(tmp_path, more=HOURLY, key=key))
+
+
+def test_a_schedule_may_come_from_an_anchor_of_the_same_name(tmp_path):
+    text = "x-cloudlet-schedule: &at '@daily'\nservices: {a: {image: a, x-cloudlet-schedule: *at}}"
+    (tmp_path / "own.yml").write_text(text)
+    assert not warned(read(tmp_path, stack={"compose": "own.yml"}))
+
+
+def test_a_stack_of_jobs_is_not_listed_as_lacking_a_port(tmp_path):
+    assert read(tmp_path).applications == {"app": {"ports": []}}
+    assert read(tmp_path, HOURLY).applications == {}
+
+
 @pytest.mark.parametrize("key", ["x-schedule", "x-cron", "x-cloudlet-cron"])
 def test_a_schedule_under_a_similar_key_is_a_warning(tmp_path, key):
     assert "write x-cloudlet-schedule" in warned(read(tmp_path, f"{key}: '@daily'"))
