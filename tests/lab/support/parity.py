@@ -50,6 +50,12 @@ REASONS = (
         ours="yes",
         why="a hot phone may be drained, because the service's volumes are not on it",
     ),
+    Reason(
+        path=r"service\.Spec\.Labels\.cloudlet\.periodic",
+        docker=ABSENT,
+        ours="true",
+        why="Prometheus sees no restart delay, and must not alert while such a service rests",
+    ),
     Reason(path=rf"{_POLICY}\.Parallelism", docker=ABSENT, ours=1, why=_SPELT_OUT),
     Reason(path=rf"{_POLICY}\.FailureAction", docker=ABSENT, ours="pause", why=_SPELT_OUT),
     Reason(path=rf"{_POLICY}\.Monitor", docker=ABSENT, ours=5_000_000_000, why=_SPELT_OUT),
