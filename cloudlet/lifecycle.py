@@ -4,7 +4,6 @@ import os
 import shutil
 import sys
 import tempfile
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from pathlib import Path
 
@@ -48,29 +47,19 @@ def up(
         from cloudlet.operations.lifecycle import unfinished_down  # noqa: PLC0415  loads slowly
 
         unfinished_down.check(lab)
-    with ThreadPoolExecutor(1) as background:
-        background.submit(_preload_final_check, lab)
-        status = _deploy(PulumiRun(stack=stack, verbose=verbose, up_follows=refresh_first), yes=yes)
+    status = _deploy(PulumiRun(stack=stack, verbose=verbose, up_follows=refresh_first), yes=yes)
     if status is None:
         return 1
     if status:
         if status < SIGNALLED:
             print(f"Is the cause unclear? {run_log.advice()}", file=sys.stderr)
         return status
-    from cloudlet.operations.lifecycle import after_up  # noqa: PLC0415  loaded above
+    from cloudlet.operations.lifecycle import after_up  # noqa: PLC0415  loads slowly
 
     saved = recorded.resources_of(lab)
     old_definitions.remove(lab, saved)
     after_up.show(lab, recorded.parse(saved))
     return 0
-
-
-def _preload_final_check(lab: PulumiStack) -> None:
-    """Imports the slow modules for the health check that follows `up`, and connects to the phones,
-    while this process waits for Pulumi. Errors are left for the health check to report."""
-    from cloudlet.operations.lifecycle import after_up  # noqa: PLC0415
-
-    after_up.connect_early(lab)
 
 
 def deploy(stack: str, updating: str = "", *, yes: bool = False, verbose: bool = False) -> int:

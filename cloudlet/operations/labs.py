@@ -73,18 +73,6 @@ def open_without_secrets(stack: PulumiStack, known: RecordedState | None = None)
     return RecordedLab(**vars(_lab(stack, lab, known.outputs)), recorded=known)
 
 
-def known_phones(stack: PulumiStack) -> dict[Host, bool]:
-    """Returns the phones that `up` has set up, and whether each is a manager; empty if only the
-    Pulumi CLI could list them."""
-    known = recorded.read_file(stack)
-    lab = _configured_without_secrets(stack) if known and known.stacks else None
-    if known is None or lab is None:
-        return {}
-    prepared: Mapping[str, Any] = known.outputs.get("phones") or {}
-    found = _lab(stack, lab, known.outputs)
-    return {it: it in found.managers for name, it in found.hosts.items() if name in prepared}
-
-
 def _configured_without_secrets(stack: PulumiStack) -> Configured | None:
     written = plain_file.settings(stack.file)
     if written is None:

@@ -61,12 +61,6 @@ def read(stack: PulumiStack) -> RecordedState:
     return parse(resources_of(stack))
 
 
-def read_file(stack: PulumiStack) -> RecordedState | None:
-    """Reads Pulumi's state from its local file; None if that would need the Pulumi CLI."""
-    state = _from_file(stack.name)
-    return None if state is None else parse(state.get("resources") or ())
-
-
 def resources_of(stack: PulumiStack) -> Sequence[Mapping[str, Any]]:
     """Returns the resources in Pulumi's state, as Pulumi stores them."""
     state = _from_file(stack.name) or stack.export().get("deployment") or {}

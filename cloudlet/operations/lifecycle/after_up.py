@@ -11,7 +11,6 @@ from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
 
-from cloudlet.operations import labs
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import RecordedLab, open_without_secrets
 from cloudlet.operations.monitoring import service_problems, task_reports
@@ -22,8 +21,7 @@ from cloudlet.toolchain import terminal
 from cloudlet.toolchain.layout import current_layout
 from components.project.hints import hint
 from components.remote import logins
-from components.remote.engine_api import engine
-from components.remote.parallel import in_background, query_all
+from components.remote.parallel import query_all
 from components.remote.ssh import Host, HostKeyError
 
 from . import last_screen, stand_ins, summary
@@ -32,18 +30,6 @@ from .summary import Row
 TIMEOUT_SECONDS = 5.0
 # Each `up` waits this long for a phone that is off.
 _LOGIN_TIMEOUT_SECONDS = 3.0
-
-
-def connect_early(stack: PulumiStack) -> None:
-    """Opens SSH connections to the phones in the background while Pulumi works, to speed up the
-    summary of `up`. Errors are ignored here, because that summary reports them."""
-    for host, is_manager in labs.known_phones(stack).items():
-        in_background(partial(_connect if is_manager else _log_in, host))
-
-
-def _connect(host: Host) -> None:
-    with engine(host, TIMEOUT_SECONDS) as client:
-        client.ping()
 
 
 def show(stack: PulumiStack, state: RecordedState) -> None:

@@ -32,7 +32,6 @@ def commands(monkeypatch: pytest.MonkeyPatch) -> Commands:
     monkeypatch.setattr(lifecycle, "pulumi", made.pulumi)
     monkeypatch.setattr(lifecycle.simulator, "up", lambda *_: made.run.append("lab up"))
     monkeypatch.setattr(lifecycle.simulator, "down", lambda *_, **__: made.run.append("lab down"))
-    monkeypatch.setattr(after_up, "connect_early", lambda _: None)
     monkeypatch.setattr(after_up, "show", lambda *_: print(OUTPUTS))
     monkeypatch.setattr(lifecycle.recorded, "resources_of", lambda _: [])
     monkeypatch.delenv("PULUMI_BACKEND_URL", raising=False)

@@ -53,7 +53,6 @@ SUCCEEDS = [step("resourcePreEvent", "update"), step("resOutputsEvent", "update"
 @pytest.fixture
 def up(tmp_path, monkeypatch):
     scripted_pulumi.install(tmp_path, monkeypatch, f"#!{sys.executable}{PULUMI}")
-    monkeypatch.setattr(after_up, "connect_early", lambda _: None)
     monkeypatch.setattr(after_up, "show", lambda *_: None)
     monkeypatch.setattr(lifecycle.recorded, "resources_of", lambda _: [])
 

@@ -76,14 +76,6 @@ def test_the_end_of_up_asks_a_remote_backend_for_the_state_once(stack, monkeypat
     export.assert_called_once()
 
 
-def test_only_a_prepared_phone_gets_a_login_before_up_has_ended(stack, monkeypatch) -> None:
-    assert {host.name: it for host, it in labs.known_phones(stack).items()} == {"phone-2": False}
-    stack.file.write_text(FILE.replace("role: worker", "role: manager"))
-    assert [*labs.known_phones(stack).values()] == [True]
-    monkeypatch.setenv("PULUMI_BACKEND_URL", "s3://bucket")
-    assert labs.known_phones(stack) == {}
-
-
 def test_a_service_is_expected_even_after_a_refresh_has_forgotten_it(stack: PulumiStack) -> None:
     known = recorded.read(stack)
     assert known.stacks == {"shop_web": "shop", "shop_agent": "shop", "shop_db": "shop"}
