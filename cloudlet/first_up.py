@@ -11,7 +11,7 @@ from subprocess import PIPE, STDOUT, Popen
 from threading import Thread
 from typing import Any
 
-from cloudlet.simulator import commands, engine, errors, system, topology
+from cloudlet.simulator import engine, errors, system, topology
 from cloudlet.toolchain import build, download, progress
 from cloudlet.toolchain.layout import Layout
 from components.project import folder, hints
@@ -27,6 +27,8 @@ def install(layout: Layout, simulated: Path | None) -> bool:
 
     `simulated` is a lab's configuration file. If given, its simulated phones start meanwhile.
     """
+    from cloudlet.simulator import commands  # noqa: PLC0415  would delay each later `up`
+
     may_sudo = simulated and os.geteuid() and shutil.which("sudo")
     if may_sudo and _needs_root(layout):
         system.ask_for_password("the simulator")

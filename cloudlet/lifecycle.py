@@ -14,7 +14,6 @@ from cloudlet.operations.lifecycle import old_definitions
 from cloudlet.operations.prompts import confirm
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.pulumi_run.process import INTERRUPTED, SIGNALLED
-from cloudlet.simulator import commands as simulator
 from cloudlet.simulator import configuration
 from cloudlet.simulator.topology import SimulatedLab
 from cloudlet.toolchain.errors import ToolchainError
@@ -42,6 +41,8 @@ def up(
     """Creates or updates the lab, and prints its web addresses. Returns the exit code."""
     lab = PulumiStack(name=stack, config_file=_lab_file(stack))
     if stack == DEFAULT_STACK and not phones_run:
+        from cloudlet.simulator import commands as simulator  # noqa: PLC0415  loads slowly
+
         simulator.up(SimulatedLab(name=stack), _lab_file(stack))
     if current_layout().down_marker(stack).exists():
         from cloudlet.operations.lifecycle import unfinished_down  # noqa: PLC0415  loads slowly
@@ -126,6 +127,8 @@ def has_state(layout: Layout) -> bool:
 
 def down(layout: Layout, stack: str, *, verbose: bool = False) -> int:
     """Destroys the lab, including simulated phones. Returns the exit code."""
+    from cloudlet.simulator import commands as simulator  # noqa: PLC0415  loads slowly
+
     if not has_state(layout):
         # The first `up` starts simulated phones before Pulumi is installed.
         if stack == DEFAULT_STACK and (layout.generated / "labs" / stack).exists():

@@ -3,7 +3,6 @@ import click
 from cloudlet import first_up, lifecycle
 from cloudlet.cli import options, prepare, questions
 from cloudlet.cli.root import Section, command
-from cloudlet.simulator import commands as simulator
 from cloudlet.simulator.topology import SimulatedLab
 from cloudlet.toolchain import lab_files
 from cloudlet.toolchain.layout import current_layout
@@ -24,6 +23,8 @@ def run(refresh: bool, force: str, yes: bool, verbose: bool, stack: str) -> int:
     # authority: `prepare.authority` validates the whole file, and no phone may start before that.
     early = is_first and stack == DEFAULT_STACK and not lab_files.lacks_authority(prepared.file)
     if is_first and stack == DEFAULT_STACK and not early:
+        from cloudlet.simulator import commands as simulator
+
         simulator.check(SimulatedLab(name=stack))
     if is_first and not first_up.install(current_layout(), prepared.file if early else None):
         return 1

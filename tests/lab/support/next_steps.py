@@ -21,8 +21,9 @@ OPTIONS = {
 # `cloudlet`, except that `up` does not start the phones of the lab dev.
 CLOUDLET = """
 import runpy
-from cloudlet import first_up, lifecycle
-lifecycle.simulator.up = first_up.install = lambda *_: True
+from cloudlet import first_up
+from cloudlet.simulator import commands
+commands.up = first_up.install = lambda *_: True
 runpy.run_module("cloudlet", run_name="__main__")
 """
 

@@ -8,6 +8,7 @@ import pytest
 
 from cloudlet import lifecycle
 from cloudlet.operations.lifecycle import after_up
+from cloudlet.simulator import commands as simulator
 from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.layout import Layout
 
@@ -30,8 +31,8 @@ class Commands:
 def commands(monkeypatch: pytest.MonkeyPatch) -> Commands:
     made = Commands()
     monkeypatch.setattr(lifecycle, "pulumi", made.pulumi)
-    monkeypatch.setattr(lifecycle.simulator, "up", lambda *_: made.run.append("lab up"))
-    monkeypatch.setattr(lifecycle.simulator, "down", lambda *_, **__: made.run.append("lab down"))
+    monkeypatch.setattr(simulator, "up", lambda *_: made.run.append("lab up"))
+    monkeypatch.setattr(simulator, "down", lambda *_, **__: made.run.append("lab down"))
     monkeypatch.setattr(after_up, "show", lambda *_: print(OUTPUTS))
     monkeypatch.setattr(lifecycle.recorded, "resources_of", lambda _: [])
     monkeypatch.delenv("PULUMI_BACKEND_URL", raising=False)

@@ -108,6 +108,13 @@ def test_pulumi_reads_a_file_that_is_unusual_or_wrong(stack: PulumiStack, change
         labs.open_without_secrets(stack)
 
 
+@pytest.mark.integration
+def test_up_starts_pulumi_before_it_loads_ssh_or_the_simulator():
+    code = "import sys, cloudlet.cli.commands.up; print(*sys.modules)"
+    printed = subprocess.check_output([sys.executable, "-c", code], cwd=ROOT, text=True)
+    assert not {"paramiko", "pydantic", "cloudlet.simulator.commands"} & set(printed.split())
+
+
 @pytest.mark.parametrize(
     ("modules", "slow"),
     [
