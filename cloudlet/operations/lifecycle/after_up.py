@@ -49,7 +49,7 @@ def show(stack: PulumiStack, state: RecordedState) -> None:
         screen = shutil.get_terminal_size()
         lines = last_screen.lines(whole, replaced, check(), known, screen)
     else:
-        summary.show(outputs, stack.name)
+        print(*summary.summary(outputs, stack.name), sep="\n")
         lines = [*replaced, *check()]
     for line in lines:
         print(line)

@@ -101,12 +101,7 @@ def _row(name: str, phone: Mapping[str, Any]) -> tuple[str, ...]:
     )
 
 
-def show(outputs: Mapping[str, Any], stack: str) -> None:
-    """Prints `up`'s final summary, and exits quietly if the pipe closes early, as with `head`."""
-    lines = summary(outputs, stack)
-    signal.signal(signal.SIGPIPE, signal.SIG_DFL)
-    print("\n".join(lines))
-
-
 if __name__ == "__main__":
-    show(json.load(sys.stdin), sys.argv[1])
+    # Exits quietly if the pipe closes early, as with `head`.
+    signal.signal(signal.SIGPIPE, signal.SIG_DFL)
+    print(*summary(json.load(sys.stdin), sys.argv[1]), sep="\n")

@@ -1,5 +1,6 @@
 """What stays on a terminal of 80 by 24 after `up`."""
 
+import signal
 import textwrap
 from unittest.mock import Mock
 
@@ -18,7 +19,6 @@ STAND_INS = ["", "Stand-ins", "  Images that could not be pulled: postgres:14"]
 def up(tmp_path, monkeypatch, capsys):
     monkeypatch.setenv("COLUMNS", "80")
     monkeypatch.setenv("LINES", "24")
-    monkeypatch.setattr("signal.signal", lambda *_: None)
 
     def run(*apps, phones=30, battery=80, swarm="one", live=True, stand_ins=STAND_INS, warnings=()):
         phone = {"address": "10.0.0.1", "facts": FACTS | {"batteryPercent": battery}}
@@ -93,3 +93,8 @@ def test_a_script_always_reads_everything_in_the_same_order(up):
     printed = up("miniflux", live=False)
     assert printed.index("Where to look") < printed.index("phone-30") < printed.index("Stand-ins")
     assert up("miniflux", live=False) == printed
+
+
+def test_a_phone_that_closes_its_connection_cannot_kill_a_piped_up(up):
+    up(live=False)
+    assert signal.signal(signal.SIGPIPE, signal.SIG_IGN) == signal.SIG_IGN
