@@ -140,6 +140,8 @@ def run(group: click.Command, words: Sequence[str]) -> int:
     try:
         with group.make_context(group.name, [*words], help_option_names=HELP) as context:
             began, status = time.monotonic(), group.invoke(context) or 0
+            # At its exit, Python would report a closed pipe as an error of its own.
+            print(end="", flush=True)
             run_log.write(name, f"{time.monotonic() - began:.3f} s  exit {status}")
             return status
     except click.exceptions.Exit as end:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 import subprocess
 import sys
@@ -253,3 +254,19 @@ def test_a_clone_whose_links_are_text_files_writes_no_project(installed, monkeyp
     assert cli.main(["init"]) == 1
     assert "clone cloudlet again" in capsys.readouterr().err
     assert list(installed.iterdir()) == []
+
+
+@pytest.mark.integration
+def test_a_command_whose_reader_has_gone_ends_without_a_python_error():
+    """As in `cloudlet up | head`. Python writes a short output only at its exit."""
+    code = (
+        "import click; from cloudlet.cli.root import run; group = click.Group('cloudlet'); "
+        "group.command('up')(lambda: print('Phones')); run(group, ['up'])"
+    )
+    reader, writer = os.pipe()
+    os.close(reader)
+    with os.fdopen(writer, "wb") as closed:
+        done = subprocess.run(
+            [sys.executable, "-Ec", code], stdout=closed, stderr=subprocess.PIPE, check=False
+        )
+    assert done.stderr == b""
