@@ -6,6 +6,7 @@ Each container appends what it observes to a file of its phone, and the tests co
 from __future__ import annotations
 
 import json
+import os
 import subprocess
 import urllib.request
 from collections.abc import Iterable, Mapping
@@ -74,6 +75,9 @@ def write(app: App, folder: Path) -> None:
         else:
             path.write_text(content)
         path.chmod(mode or (0o755 if content is None else 0o644))
+        if os.geteuid() == 0:
+            # Root's files would stay root's, but Compose's copy belongs to the first user.
+            os.chown(path, 1000, 1000)
     services = {
         name: {"image": "busybox:1", "init": True, **keys}
         | {
