@@ -51,7 +51,7 @@ def problems(lab):
 @pytest.mark.promise("scheduled-jobs")
 class TestJobs:
     def test_up_deploys_a_job_without_running_it(self, lab, own_stack):
-        own_stack.write(STACK, "compose", variables={"WORD": "sesame"})
+        own_stack.write(STACK, "compose", variables={"WORD": "tock"})
         lab.lab_up()
         lab.up().ok()
         assert lines(lab, own_stack, "rare") == []
@@ -77,7 +77,7 @@ class TestJobs:
 
     def test_the_phone_starts_runs_and_they_are_no_drift(self, lab, own_stack):
         assert wait_for(lambda: lines(lab, own_stack, "ticks"), MINUTE_AND_START)
-        assert lines(lab, own_stack, "ticks")[0].endswith(" sesame")
+        assert lines(lab, own_stack, "ticks")[0].endswith(" tock")
         lab.pulumi("preview", "--refresh", "--expect-no-changes").ok()
 
     def test_the_idle_scheduler_needs_less_than_5_mb(self, lab):
