@@ -93,6 +93,7 @@ class Engine:
 
     def __init__(self, session: Session, seconds: float = REQUEST_TIMEOUT_SECONDS) -> None:
         self.phone = session.host.name
+        self._session = session
         self._http = _HttpOverSsh(session, seconds)
         self._version = ""
 
@@ -144,6 +145,23 @@ class Engine:
         headers = {"Content-Type": "application/x-tar", "Content-Length": str(size)}
         target = self._target("/images/load")
         return failure_in(self._send("POST", target, archive, headers)[1])
+
+    @contextmanager
+    def stream(self, path: str, **query: Any) -> Generator[http.client.HTTPResponse]:
+        """Yields an endless response on a connection of its own. The block's end makes a waiting
+        ``read`` fail. Raises PhoneError if Docker does not send it."""
+        connection = _HttpOverSsh(self._session, REQUEST_TIMEOUT_SECONDS)
+        connection.connect()
+        with connection.sock as channel:
+            try:
+                connection.request("GET", f"{self._target(path)}?{urlencode(query)}")
+                response = connection.getresponse()
+                if response.status >= 400:
+                    raise EngineError(self.phone, response.status, _message(response.read()))
+            except (OSError, http.client.HTTPException) as error:
+                raise PhoneError(f"{self.phone}: Docker did not answer ({reason(error)})") from None
+            channel.settimeout(None)
+            yield response
 
     def _target(self, path: str) -> str:
         self._version = self._version or self._negotiate()

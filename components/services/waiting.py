@@ -6,8 +6,9 @@ This module polls Docker. ``verdict.py`` decides when a rollout has succeeded or
 from __future__ import annotations
 
 import os
+from collections import deque
 from collections.abc import Callable
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import cached_property
@@ -39,7 +40,7 @@ from .health_checks import (
     last_failed_check,
 )
 from .log_excerpt import SEARCHED_LINES, excerpt
-from .log_stream import read_log
+from .log_stream import follow_log, read_log
 from .one_time import has_ended_well, keep_ended
 from .status_line import StatusLine
 from .task_records import is_given_up, last_of_each
@@ -257,6 +258,7 @@ class FailureRecord:
     errors: dict[str, str] = field(default_factory=dict[str, str])
     unhealthy: int = 0
     _log: list[str] = field(default_factory=list[str])
+    _followed: deque[str] | None = None
     _check: FailedCheck | None = None
     _has_polled: bool = False
     _is_failing: bool = False
@@ -288,6 +290,14 @@ class FailureRecord:
         self._starting = progress.starting_tasks
         self.errors = {**vanished, **self.errors, **progress.failed}
 
+    def follow(self, until: ExitStack) -> None:
+        """Keeps the last lines even of a task that fails and is deleted between two polls."""
+        if self._followed is None:
+            self._followed = deque()
+            with suppress(PhoneError):
+                log = follow_log(self.manager, f"/services/{self.name}", SEARCHED_LINES)
+                self._followed = until.enter_context(log)
+
     def summary(self) -> Failures:
         return Failures(
             errors=tuple(self.errors.values()),
@@ -311,7 +321,8 @@ class FailureRecord:
         if (self.errors or progress.stop_message) and not check:
             # A task without a health check is "starting" for a moment, too.
             with_errors = replace(with_errors, starting_tasks=frozenset())
-        log = (check and check.log) or self._log
+        followed = excerpt(list(self._followed or ()), _LOG_LINES)
+        log = (check and check.log) or followed or self._log
         text = explain(self.name, with_errors, log, check.lines() if check else ())
         return f"{text}\n{_HEALTH_ADVICE}" if check else text
 

@@ -1,6 +1,7 @@
 """Polls a stack's Swarm tasks and web UIs, until ``trial.py`` finds it healthy or failed."""
 
 from collections.abc import Callable, Collection
+from contextlib import ExitStack
 from dataclasses import replace
 
 from cloudlet.operations.labs import DeployedLab
@@ -60,7 +61,7 @@ def watch(
     trial, probed, faults = Trial(), float("-inf"), dict[str, str]()
     while True:
         try:
-            with any_manager(lab.managers, lab.swarm_id) as manager:
+            with any_manager(lab.managers, lab.swarm_id) as manager, ExitStack() as logs:
                 failures = {name: FailureRecord(manager=manager, name=name) for name in services}
                 while not trial.has_passed:
                     if clock.now() - probed > PAGE_POLL_SECONDS:
@@ -75,6 +76,8 @@ def watch(
                         return f"{trial.fault}\n{failures[name].explain(found[name])}"
                     if trial.fault:
                         return trial.fault
+                    for name in trial.ends:
+                        failures[name].follow(logs)
                     if trial.awaited and reminder.expired:
                         remind(trial.awaited)
                         reminder.restart()
