@@ -170,6 +170,8 @@ def _owner(file: Path) -> str | None:
 def sources() -> dict[str, str]:
     """For each part, a digest of the files that it depends on, also of uncommitted ones."""
     command = ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"]
+    # Some parts write a lab here while others run. No test sees a lab that it has not written.
+    command += ["--exclude=/Pulumi.*.yaml", "--exclude=/stacks", "--exclude=/apps"]
     names = os.fsdecode(subprocess.check_output(command)).split("\0")
     digests = {part: hashlib.sha256() for part in parts()}
     readers = [part for part in digests if reads_docs(part)]

@@ -295,6 +295,14 @@ def test_a_part_during_which_the_source_changed_has_no_result(run):
     assert (code, words(rows)) == (1, ["not run"] * 4)
 
 
+@pytest.mark.integration
+def test_the_lab_that_another_part_writes_into_the_checkout_discards_no_result(run):
+    written = "mkdir -p stacks; touch Pulumi.test.yaml stacks/test.lock.yml"
+    Path(".cloudlet/on-swarm").write_text(written)
+    code, _, rows = run()
+    assert (code, words(rows)) == (0, ["passed"] * 4)
+
+
 def test_in_this_checkout_the_manuals_parts_read_docs_and_the_swarms_part_does_not(monkeypatch):
     monkeypatch.chdir(ROOT)
     assert all(map(parts.reads_docs, ("manual", "releases", "shared_names")))
