@@ -6,10 +6,9 @@ This module polls Docker. ``verdict.py`` decides when a rollout has succeeded or
 from __future__ import annotations
 
 import os
-from collections import deque
 from collections.abc import Callable
-from contextlib import ExitStack, suppress
-from dataclasses import dataclass, field, replace
+from contextlib import suppress
+from dataclasses import replace
 from datetime import datetime
 from functools import cached_property
 
@@ -31,26 +30,19 @@ from .activity import Work, busy, idle_seconds
 from .convergence import Progress, assess, first_start_seconds, retry_hint
 from .convergence import start_seconds as healthy_after
 from .explanation import explain
+from .failure_record import FailureRecord
 from .health_checks import (
-    UNHEALTHY,
-    FailedCheck,
-    Prober,
     has_health_check,
     hidden_test,
-    last_failed_check,
 )
-from .log_excerpt import SEARCHED_LINES, excerpt
-from .log_stream import follow_log, read_log
 from .one_time import has_ended_well, keep_ended
 from .status_line import StatusLine
 from .task_records import is_given_up, last_of_each
 from .verdict import (
     CONVERGE_TIMEOUT_SECONDS,
-    ENDED_EARLY,
     FAILED,
     ROLLOUT_POLL_SECONDS,
     STEADY_AFTER_FAILURE_SECONDS,
-    Failures,
     Goal,
     RolloutSample,
     RolloutState,
@@ -60,20 +52,9 @@ from .verdict import (
     is_overdue,
     is_stuck,
     judge,
-    never_ran,
 )
 from .volume_data import restore_advice
 
-# When Swarm removes a task, the output of its health check is lost, so it is read this often.
-HEALTH_POLL_SECONDS = 3.0
-_HEALTH_ADVICE = (
-    "if the service needs more time, write a longer healthcheck.start_period; if the check is "
-    "wrong, correct it, or write healthcheck: {disable: true}"
-)
-# Swarm deletes a failed task and its log after a quarter of a second, often before the log is read.
-# The next task fails within seconds, so polling catches its log.
-LOG_TIMEOUT_SECONDS = 15.0
-_LOG_LINES = 8
 _FAILED_RUN = "its run has failed, and Swarm repeats it only after deploy.restart_policy.delay"
 # A service that changed within this time was changed by this run.
 FRESH_SECONDS = 20.0
@@ -243,94 +224,6 @@ class _Observer:
         suspects = self._placed if is_last_poll else self._placed - seen.progress.placed
         self._placed = seen.progress.placed
         return any(has_ended_well(self.manager, *task) for task in suspects)
-
-
-@dataclass(kw_only=True)
-class FailureRecord:
-    """Collects a service's task failures. Swarm soon deletes failed tasks with their logs and
-    health check output, so these are read as soon as a task fails.
-
-    ``errors`` are by task id. ``unhealthy`` counts failed health checks since the first poll.
-    """
-
-    manager: Engine
-    name: str
-    errors: dict[str, str] = field(default_factory=dict[str, str])
-    unhealthy: int = 0
-    _log: list[str] = field(default_factory=list[str])
-    _followed: deque[str] | None = None
-    _check: FailedCheck | None = None
-    _has_polled: bool = False
-    _is_failing: bool = False
-    _check_read_at: float = float("-inf")
-    _starting: frozenset[str] = frozenset()
-    _prober: Prober = field(default_factory=Prober)
-
-    def probe(self, progress: Progress) -> Progress:
-        """Runs a health check that Swarm ignores. The result counts failing tasks as starting."""
-        tasks = self._prober.not_healthy(self.manager, self.name)
-        return replace(progress, running=progress.running - len(tasks), starting_tasks=tasks)
-
-    def add(self, progress: Progress) -> None:
-        now = clock.now()
-        # Swarm lists a failed task only briefly.
-        vanished = dict.fromkeys(self._starting - progress.listed, ENDED_EARLY)
-        failed = {**vanished, **progress.failed}
-        new = [error for task, error in failed.items() if task not in self.errors]
-        if new:
-            self._read_log()
-        unhealthy = [error for error in new if UNHEALTHY in error or error == ENDED_EARLY]
-        if unhealthy or (progress.starting and now - self._check_read_at >= HEALTH_POLL_SECONDS):
-            self._check_read_at = now
-            self._check = last_failed_check(self.manager, self.name) or self._check
-        if self._check and self._has_polled:
-            self.unhealthy += len(unhealthy)
-        self._has_polled = True
-        self._is_failing = bool(new) or not (progress.starting or progress.running)
-        self._starting = progress.starting_tasks
-        self.errors = {**vanished, **self.errors, **progress.failed}
-
-    def follow(self, until: ExitStack) -> None:
-        """Keeps the last lines even of a task that fails and is deleted between two polls."""
-        if self._followed is None:
-            self._followed = deque()
-            with suppress(PhoneError):
-                log = follow_log(self.manager, f"/services/{self.name}", SEARCHED_LINES)
-                self._followed = until.enter_context(log)
-
-    def summary(self) -> Failures:
-        return Failures(
-            errors=tuple(self.errors.values()),
-            unhealthy=self.unhealthy,
-            check_failed=self._check is not None,
-            check_lacks_program=self._check is not None and self._check.lacks_its_program,
-            is_failing=self._is_failing,
-        )
-
-    def explain(self, progress: Progress) -> str:
-        # Swarm stops an update at its first failure, and may have deleted that task between two
-        # polls. In all other cases, several logs have been read already.
-        ran = not self.errors or not all(map(never_ran, self.errors.values()))
-        timeout = LOG_TIMEOUT_SECONDS if progress.stop_message and ran else 0
-        wait_until(self._read_log, timeout, every=0.1)
-        check = self._check
-        if progress.starting:
-            found = self._prober.failure(self.manager) or last_failed_check(self.manager, self.name)
-            check = found or check
-        with_errors = replace(progress, failed=self.errors)
-        if (self.errors or progress.stop_message) and not check:
-            # A task without a health check is "starting" for a moment, too.
-            with_errors = replace(with_errors, starting_tasks=frozenset())
-        followed = excerpt(list(self._followed or ()), _LOG_LINES)
-        log = (check and check.log) or followed or self._log
-        text = explain(self.name, with_errors, log, check.lines() if check else ())
-        return f"{text}\n{_HEALTH_ADVICE}" if check else text
-
-    def _read_log(self) -> bool:
-        with suppress(PhoneError):
-            lines = read_log(self.manager, f"/services/{self.name}", SEARCHED_LINES)
-            self._log = excerpt(lines, _LOG_LINES) or self._log
-        return bool(self._log)
 
 
 def resume(manager: Engine, name: str, *, as_seen: bool, rolls_back: bool) -> None:

@@ -14,8 +14,9 @@ from components.names import proxy
 from components.project.polling import Deadline, clock
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import any_manager
+from components.services.failure_record import FailureRecord
 from components.services.verdict import ROLLOUT_POLL_SECONDS
-from components.services.waiting import FailureRecord, progress_of
+from components.services.waiting import progress_of
 
 from .trial import HealthSample, Rules, Trial, judge
 

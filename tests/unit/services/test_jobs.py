@@ -13,7 +13,7 @@ from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.services import ps, run_job
 from cloudlet.operations.swarm import carry_over
 from cloudlet.operations.volumes import mounted
-from components.services import jobs, sending, updating, waiting
+from components.services import failure_record, jobs, sending, updating, waiting
 from components.services.convergence import assess
 from components.services.drift import changed_keys
 from components.services.spec_settings import settings
@@ -289,7 +289,7 @@ def test_up_reports_the_result_of_the_run_before_a_long_restart_delay(
     monkeypatch.setattr(waiting, "progress_of", lambda *_, **__: next(polls, rest))
     monkeypatch.setattr(waiting, "has_ended_well", lambda *_: has_ended_well)
     monkeypatch.setattr(waiting, "has_health_check", lambda *_: False)
-    monkeypatch.setattr(waiting, "read_log", lambda *_: [])
+    monkeypatch.setattr(failure_record, "read_log", lambda *_: [])
     fails = pytest.raises(waiting.ServiceFailedError, match="its run has failed")
     with nullcontext() if has_ended_well else fails:
         waiting.wait_converged(manager_with(edited), "app_web")
