@@ -61,12 +61,10 @@ def warn_of_ignored_extensions(root: YamlNode, sections: Part) -> None:
     Compose allows any ``x-`` key anywhere, so no other check finds them. A volume whose import key
     is ignored would start empty, and its data would then never be imported.
     """
-    used = {
-        key for it in sections.values() for one in _children(it).values() for key in _children(one)
-    }
+    entries = [_children(one) for it in sections.values() for one in _children(it).values()]
     for key, node in _children(root).items():
-        # A key that is used further down may only hold an anchor here.
-        if key in _EXTENSIONS and key not in used:
+        # The key may only hold an anchor here, for an entry that has the same value.
+        if key in _EXTENSIONS and node.value not in [it[key].value for it in entries if key in it]:
             node.warn("cloudlet ignores this key here; indent it under the entry that it is for")
     for section in sections.values():
         _warn_in_section(section)

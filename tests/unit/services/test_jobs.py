@@ -123,8 +123,9 @@ def test_a_schedule_that_is_indented_too_far_is_a_warning(tmp_path, key, web):
 
 
 @pytest.mark.parametrize("key", ["compose", "file"])
-def test_a_schedule_that_is_not_indented_is_a_warning(tmp_path, key):
-    assert "indent it" in warned(read(tmp_path, more=HOURLY, key=key))
+@pytest.mark.parametrize("web", ["", "x-cloudlet-schedule: '@daily'"])
+def test_a_schedule_that_is_not_indented_is_a_warning(tmp_path, key, web):
+    assert "indent it" in warned(read(tmp_path, web, more=HOURLY, key=key))
 
 
 def test_a_schedule_may_come_from_an_anchor_of_the_same_name(tmp_path):
