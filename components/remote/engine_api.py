@@ -157,9 +157,9 @@ class Engine:
                 connection.request("GET", f"{self._target(path)}?{urlencode(query)}")
                 response = connection.getresponse()
                 if response.status >= 400:
-                    raise EngineError(self.phone, response.status, _message(response.read()))
+                    raise self._refusal(response.status, response.read())
             except (OSError, http.client.HTTPException) as error:
-                raise PhoneError(f"{self.phone}: Docker did not answer ({reason(error)})") from None
+                raise self._no_answer(error) from None
             channel.settimeout(None)
             yield response
 
@@ -188,17 +188,23 @@ class Engine:
                 span.result = f"HTTP {response.status}"
         except (OSError, http.client.HTTPException) as error:
             self._http.close()
-            slow = ". The phone may also just be slow" if isinstance(error, TimeoutError) else ""
-            raise PhoneError(
-                f"{self.phone}: Docker did not answer ({reason(error)}); check that Docker runs "
-                f"on the phone, and that the phone's user is in the group docker{slow}"
-            ) from None
+            raise self._no_answer(error) from None
         if response.status >= 400:
-            message = _message(payload)
-            kind = NotManagerError if _NOT_MANAGER in message else EngineError
-            kind = NoLeaderError if _NO_LEADER.search(message) else kind
-            raise kind(self.phone, response.status, message)
+            raise self._refusal(response.status, payload)
         return response.headers, payload
+
+    def _no_answer(self, error: Exception) -> PhoneError:
+        slow = ". The phone may also just be slow" if isinstance(error, TimeoutError) else ""
+        return PhoneError(
+            f"{self.phone}: Docker did not answer ({reason(error)}); check that Docker runs "
+            f"on the phone, and that the phone's user is in the group docker{slow}"
+        )
+
+    def _refusal(self, status: int, payload: bytes) -> EngineError:
+        message = _message(payload)
+        kind = NotManagerError if _NOT_MANAGER in message else EngineError
+        kind = NoLeaderError if _NO_LEADER.search(message) else kind
+        return kind(self.phone, status, message)
 
     def ping(self) -> None:
         """Raises PhoneError unless Docker responds within a few seconds."""
