@@ -82,7 +82,10 @@ class FailureRecord:
         self.errors = {**vanished, **self.errors, **progress.failed}
 
     def follow(self, until: ExitStack) -> None:
-        """Keeps the last lines even of a task that fails and is deleted between two polls."""
+        """Keeps the last lines even of a task that fails and is deleted between two polls.
+
+        Only the polls read the log if the service has a terminal, or sshd refuses a session.
+        """
         if self._followed is None:
             self._followed = deque()
             with suppress(PhoneError):
@@ -121,4 +124,4 @@ class FailureRecord:
         with suppress(PhoneError):
             lines = read_log(self.manager, f"/services/{self.name}", SEARCHED_LINES)
             self._log = excerpt(lines, _LOG_LINES) or self._log
-        return bool(self._log)
+        return bool(self._log or self._followed)

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from dataclasses import replace
 from datetime import datetime
 from functools import cached_property
@@ -126,8 +126,10 @@ def wait_converged(
             last lines of the log.
         PhoneError: the manager is unreachable.
     """
-    with busy() as work:
-        observer = _Observer(manager, name, work, ignores_earlier_update=ignores_earlier_update)
+    with busy() as work, ExitStack() as logs:
+        observer = _Observer(
+            manager, name, work, logs, ignores_earlier_update=ignores_earlier_update
+        )
         goal = Goal(
             timeout_seconds=rollout_timeout(),
             health_seconds=max(start_seconds, healthy_after(observer.service)),
@@ -177,7 +179,13 @@ def _describe_down_phones(manager: Engine, progress: Progress) -> str:
 
 class _Observer:
     def __init__(
-        self, manager: Engine, name: str, work: Work, *, ignores_earlier_update: bool
+        self,
+        manager: Engine,
+        name: str,
+        work: Work,
+        logs: ExitStack,
+        *,
+        ignores_earlier_update: bool,
     ) -> None:
         self._started = clock.now()
         self.manager = manager
@@ -185,6 +193,7 @@ class _Observer:
         self.service = inspect_service(manager, name)
         self.failures = FailureRecord(manager=manager, name=name)
         self._work = work
+        self._logs = logs
         has_stopped = _update_state(self.service) in ("paused", *_ROLLED_BACK)
         self._ignores_update = ignores_earlier_update and has_stopped
         self._placed: frozenset[tuple[str, str]] = frozenset()
@@ -194,6 +203,8 @@ class _Observer:
         """Polls the service once, and tells the run's other rollouts whether it keeps failing."""
         progress = progress_of(self.manager, self.name, ignores_update=self._ignores_update)
         self.failures.add(progress)
+        if self.failures.errors:
+            self.failures.follow(self._logs)
         self._ever_placed |= progress.placed
         if progress.converged and hidden_test(self.service["Spec"]["TaskTemplate"]):
             progress = self.failures.probe(progress)

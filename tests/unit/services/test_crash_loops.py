@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
 from typing import Any
 
 import pulumi
@@ -13,6 +14,7 @@ from cloudlet.program import checks
 from components.compose.model import ENDLESS
 from components.project.errors import CloudletError
 from components.remote.ssh import PhoneError
+from components.services import failure_record
 from components.services import waiting as converging
 from components.services.activity import busy, idle_seconds
 from components.services.verdict import REASON_TIMEOUT_SECONDS, STEADY_SECONDS
@@ -356,6 +358,12 @@ def test_a_paused_update_shows_the_log_even_if_swarm_never_listed_the_failed_tas
     with pytest.raises(PhoneError, match="the last lines of the log:\n  wrong key") as raised:
         converging.wait_converged(manager, "app")
     assert "health check" not in str(raised.value)
+
+
+def test_the_error_has_the_log_of_tasks_that_swarm_deletes_before_each_poll(clock, monkeypatch):
+    monkeypatch.setattr(failure_record, "follow_log", lambda *_: nullcontext(["wrong key"]))
+    with pytest.raises(PhoneError, match="the last lines of the log:\n  wrong key"):
+        converging.wait_converged(app(clock, error="exit (1)"), "app")
 
 
 def test_the_log_of_an_unhealthy_task_has_the_line_with_the_error(clock):
