@@ -71,13 +71,11 @@ def _reason(verdict: VolumeVerdict, scan: VolumeScan) -> str:
         phones = {*(copy.phone for copy in verdict.copies if not copy.is_empty), *verdict.silent}
         places = " and ".join(sorted(phones or {copy.phone for copy in verdict.copies}))
         return f"{volume} is on {places}, and cloudlet cannot know which data is right"
-    if volume in scan.unreadable and verdict.outcome is DataState.UNSURE:
-        return (
-            f"{scan.unreadable[volume]}. No phone has {volume}, and it must not start empty if a "
-            "backup exists"
-        )
     if verdict.outcome is DataState.UNSURE:
-        return f"The newest data of {volume} may be on {silent}"
+        error = scan.unreadable.get(volume)
+        if error and not silent:
+            return f"{error}. No phone has {volume}, and it must not start empty if a backup exists"
+        return f"The newest data of {volume} may be on {silent}" + (f". {error}" if error else "")
     if verdict.silent:
         verb = "is" if verdict.lost_on else "may be"
         return (

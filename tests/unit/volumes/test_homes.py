@@ -257,6 +257,14 @@ def test_copies_that_cannot_be_read_start_no_empty_database(running, away):
     assert not any(running.volumes.values())
 
 
+def test_a_phone_that_may_have_the_data_is_named_before_unreadable_backups(running):
+    running.unreadable, running.off = True, {"b"}
+    said = running.doubt(names="ac", away=True)
+    assert f"{DATA} may be on b" in said
+    assert "No phone has" not in said
+    assert "repair the backup destination" in said
+
+
 @pytest.mark.parametrize(("away", "off"), [(True, ""), (False, "a")])
 def test_nobody_hears_that_there_is_no_copy_while_no_phone_can_look(phones, away, off):
     """As in `adopt`: the new phone has neither Docker nor the places of the copies yet."""
