@@ -26,17 +26,21 @@ services:
       restart_policy: {delay: 1h}
       placement: {constraints: [node.labels.cloudlet.phone == phone-1]}
 """
+_RESEND_DELAY = f"--rules.alert.resend-delay={MINUTE}s"
 _SHORT_TIMERS = (
     ("prometheus.yml", r"_interval: 30s", "_interval: 5s"),
     ("measure.sh", r"sleep 60", f"sleep {MINUTE}"),
     ("rules.yml", r"(?<=for: )\dm|(?<=\[)5m", lambda it: f"{int(it[0][0]) * MINUTE}s"),
     ("alertmanager.sh", r"1m, repeat_interval: 4m", "5s, repeat_interval: 10s"),
     ("alertmanager.sh", r"\nroute:\n", "\nroute:\n  group_wait: 1s\n  group_interval: 5s\n"),
+    # Prometheus may raise its first alert before it has found Alertmanager.
+    ("../monitoring.yml", r"( +- )--config.file=/etc/prom", rf"\1{_RESEND_DELAY}\n\g<0>"),
 )
 
 
 def _copy_stack(folder):
     configs = shutil.copytree(ROOT / "stacks/monitoring", folder / "monitoring")
+    stack = shutil.copy(ROOT / "stacks/monitoring.yml", folder)
     for name, usual, short in () if CALM_SECONDS else _SHORT_TIMERS:
         text, count = re.subn(usual, short, (configs / name).read_text())
         assert count, usual
@@ -45,7 +49,7 @@ def _copy_stack(folder):
     placed = {"deploy": {"placement": {"constraints": ["node.labels.cloudlet.phone == phone-1"]}}}
     together = folder / "together.yml"
     together.write_text(json.dumps({"services": {"prometheus": placed, "alertmanager": placed}}))
-    return [str(shutil.copy(ROOT / "stacks/monitoring.yml", folder)), str(together)]
+    return [str(stack), str(together)]
 
 
 @contextmanager
