@@ -193,11 +193,12 @@ class TestEveryRow:
         later = app.rows("later")
         restore = ("restore", tmp_path / "backup", "--volumes", both, "--yes")
 
-        # This container keeps the restore waiting between the stop and the rename.
+        # This container keeps the restore waiting between the stop and the rename. It looks like a
+        # task, because the restore refuses any other container before the stop.
         shown = "{{.Spec.TaskTemplate.ContainerSpec.Image}}"
         image = f"$(docker service inspect -f '{shown}' {stacks.each}_agent)"
         reader = f"--name reader --network none -v {volume}:/d:ro {image} sleep 600"
-        lab.on(PHONE, f"docker run -d {reader}")
+        lab.on(PHONE, f"docker run -d --label com.docker.swarm.service.name=reader {reader}")
         try:
             kill_after(lab, f"stopping {stacks.notes}_web", *restore)
         finally:
