@@ -1,6 +1,7 @@
 # As root. Looks at Swarm's tasks on this phone, and changes nothing. It brings the phone's own programs into a task's
 # network, because many images have no shell.
-#   report [PID,CONTAINER,NAME]...   prints `now SECONDS`, Docker's log lines about failed tasks, `unhealthy SERVICE`, and
+#   report [PID,CONTAINER,NAME]...   prints `now SECONDS`, Docker's log lines about failed tasks, `unhealthy SERVICE`,
+#                                    `stopped TASK...` for those that failover has stopped, and
 #                                    `name NAME ADDRESS...` with what each name means to the task with that process
 #   unnamed                          prints `unnamed SERVICE IMAGE VOLUME PATH` for each anonymous volume with files.
 #                                    So does report
@@ -68,6 +69,7 @@ report() {
 	local containers question rest process
 	printf 'now %s\n' "$(date -u +%s)"
 	failures
+	find /var/lib/cloudlet-failover/stacks -name stopped -type f -exec sed 's/^/stopped /' {} + 2>/dev/null || true
 	containers=$(bounded "$DOCKER_ANSWER_SECONDS" docker ps -q -f health=healthy) || true
 	# shellcheck disable=SC2086 # a list of containers
 	bounded "$DOCKER_ANSWER_SECONDS" docker inspect --format "$UNHEALTHY" $containers 2>/dev/null || true

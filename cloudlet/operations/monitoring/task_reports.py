@@ -94,12 +94,15 @@ def parse(phone: str, text: str) -> TaskReport:
     now = 0.0
     failed: list[TaskFailure] = []
     found: dict[str, set[str]] = {}
+    stopped = " ".join(re.findall(r"^stopped (.*)", text, re.MULTILINE)).split()
     for line in text.splitlines():
         match line.split():
             case ["now", seconds]:
                 now = float(seconds)
             case ["name", name, *addresses]:
                 found[name] = set(addresses)
+            case words if any(f"task.id={task}" in words for task in stopped):
+                continue
             case _:
                 # The owner may have given Docker's log a different format.
                 with suppress(KeyError, ValueError):

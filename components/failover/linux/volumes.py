@@ -13,7 +13,7 @@ from pathlib import Path
 
 from ..interfaces import LIVE, FailoverError
 from ..state import StackSettings
-from . import docker
+from . import PLACE, docker
 from .blocking import Commands, ProcessError, entries, in_thread, read_line, replace_text
 from .btrfs import GENERATION, MB, BtrfsStore, free_bytes
 
@@ -34,6 +34,8 @@ PROTECTED = "cloudlet.protected"
 _SEAL = "sealed by cloudlet's failover"
 # A task that found its volume a moment ago may still be starting.
 START_SECONDS = 2
+# scripts/tasks.sh reads no more failures than this.
+_NOTED_TASKS = 200
 
 
 class DockerVolumes:
@@ -54,7 +56,7 @@ class DockerVolumes:
 
     @in_thread
     def containers(self) -> list[str]:
-        return _users(self._settings.volumes)
+        return list(_users(self._settings.volumes))
 
     @in_thread
     def open(self, volume: str) -> None:
@@ -71,8 +73,20 @@ class DockerVolumes:
     def _stop_users(self, volumes: Sequence[str]) -> None:
         if volumes:
             time.sleep(START_SECONDS)
+            tasks: list[str] = []
             while running := _users(volumes):
                 self._run("docker", "stop", *running)
+                tasks += filter(None, running.values())
+            if tasks:
+                self._note_stopped(tasks)
+
+    def _note_stopped(self, tasks: Sequence[str]) -> None:
+        """Docker logs these tasks as failed, so `status` would take them for a crash loop."""
+        file = Path(PLACE, "stacks", self._settings.stack, "stopped")
+        noted = [*read_line(file).split(), *tasks][-_NOTED_TASKS:]
+        # A full disk must not block a takeover.
+        with suppress(OSError):
+            replace_text(file, " ".join(noted), durable=False)
 
     def _seal(self, volume: str) -> None:
         own, stored = self._root / volume, self._live / volume
@@ -239,9 +253,11 @@ class DockerVolumes:
             self._run("rm", "-rf", *paths)
 
 
-def _users(volumes: Sequence[str]) -> list[str]:
+def _users(volumes: Sequence[str]) -> dict[str, str]:
+    """Maps the containers that run with the volumes to their task's ID, or an empty string."""
     running = docker.request("GET", "/containers/json", filters={"volume": volumes})
-    return [container["Id"] for container in running]
+    labels: dict[str, dict[str, str]] = {it["Id"]: it["Labels"] or {} for it in running}
+    return {container: own.get("com.docker.swarm.task.id", "") for container, own in labels.items()}
 
 
 def _carry_images(source: Path, target: Path) -> None:

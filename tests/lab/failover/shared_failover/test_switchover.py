@@ -10,6 +10,7 @@ import pytest
 import yaml
 from file_trees import awkward, facts
 
+from tests.lab.support.daily_stack import problems
 from tests.lab.support.failover_lab import MANAGERS, PROTECTED, set_aside
 from tests.lab.support.marker_stack import (
     await_standby,
@@ -138,3 +139,12 @@ class TestAVolumeWithoutFailoverMoves:
         assert moved.copy in printed
         assert moved.copy not in set_aside(lab, moved.old, "plain_data")
         assert markers(lab, "plain") == moved.before
+
+
+def test_status_takes_three_switchovers_for_no_crash_loop(lab):
+    for _ in range(3):
+        await_standby(lab, "app")
+        lab.operations("failover", "app").ok()
+    found = problems(lab)
+    await_standby(lab, "app")
+    assert ("service-restarts", "app_db") not in found

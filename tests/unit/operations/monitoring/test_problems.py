@@ -181,6 +181,14 @@ def test_tasks_that_ended_with_their_docker_are_no_failures_of_the_service() -> 
     assert round(failure.ago) == 100
 
 
+def test_tasks_that_failover_has_stopped_are_no_failures_of_the_service() -> None:
+    failed = 'time="{}" msg="fatal task error" error="exit (143)" service.id=s1 task.id=t{}'
+    lines = [failed.format(time(ago), ago) for ago in (900, 600, 300, 100)]
+    lines += ["stopped t900 t600", "stopped t100"]
+    (failure,) = task_reports.parse("phone-2", "\n".join([f"now {NOW:.0f}", *lines])).failures
+    assert round(failure.ago) == 300
+
+
 def test_a_phone_is_asked_only_for_names_that_its_tasks_can_know() -> None:
     apart = service("wiki_web")
     found = swarm([WEB, DB, apart], [task(WEB), task(DB, 2), task(apart, 2, network="wiki")])
