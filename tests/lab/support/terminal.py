@@ -5,7 +5,7 @@ import pty
 import select
 import subprocess
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 
 from tests.lab.support.harness import ROOT, SECONDS
@@ -26,6 +26,15 @@ class Terminal:
             assert self._read(deadline), f"it ended without {text!r}:\n{self.screen}"
         seen, _, self._unread = self._unread.partition(text)
         return seen
+
+    def until_true(self, condition: Callable[[], object], seconds: float) -> None:
+        """Keeps reading meanwhile, because a full terminal blocks the command."""
+        deadline = time.monotonic() + seconds
+        while not condition():
+            assert time.monotonic() < deadline, self.screen
+            while select.select([self._side], [], [], 0)[0]:
+                assert self._read(deadline), self.screen
+            time.sleep(0.2)
 
     def until_the_end(self) -> None:
         deadline = time.monotonic() + SECONDS

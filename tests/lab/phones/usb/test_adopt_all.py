@@ -23,6 +23,8 @@ NETWORK = LabNames(name=NAME).subnet.removesuffix(".0/24")
 # The simulator's names. The lab's names differ, because the file begins with two of its own.
 MACHINES = [f"phone-{number}" for number in range(1, 11)]
 WRONG_PASSWORD, PULLED = "phone-5", "phone-6"
+# The simulator leaves this one to root, for OpenSSH.
+CAP_SETGID = 1 << 6
 STATIC = {"ssid": "cloudlet", "forget": ["ut-public"], "static": {"gateway": f"{NETWORK}.1"}}
 
 
@@ -92,7 +94,7 @@ def set_on_computer(setting: str, value: int) -> None:
 def test_the_simulated_computer_has_no_privileges_and_no_way_out(hub: Lab) -> None:
     seen = hub.lab("usb", "run", "sh", "-c", "grep CapEff /proc/self/status; ip -4 route").ok()
     capabilities, *routes = seen.output.splitlines()
-    assert int(capabilities.split()[1], 16) == 0
+    assert int(capabilities.split()[1], 16) == (0 if os.getuid() else CAP_SETGID)
     assert {route.split()[0] for route in routes} == {"172.16.42.0/24", f"{NETWORK}.0/24"}
 
 
@@ -115,7 +117,7 @@ def test_with_a_wrong_password_and_a_pulled_cable_the_other_eight_finish(hub: La
     with command_lines(hub) as lines, adopting(hub, status=1) as terminal:
         assert "to 10 phones" in terminal.until("Type yes")
         terminal.type("yes")
-        hub.on(PULLED, "until [ -e /tmp/asked ]; do sleep 0.2; done")
+        terminal.until_true(lambda: hub.on(PULLED, "find /tmp -maxdepth 1 -name asked"), 60)
         hub.lab("usb", "pull", PULLED).ok()
         seen = terminal.until("Connect the next phones")
         terminal.type("")
