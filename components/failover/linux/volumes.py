@@ -83,9 +83,9 @@ class DockerVolumes:
     def _note_stopped(self, tasks: Sequence[str]) -> None:
         """Docker logs these tasks as failed, so `status` would take them for a crash loop."""
         file = Path(PLACE, "stacks", self._settings.stack, "stopped")
-        noted = [*read_line(file).split(), *tasks][-_NOTED_TASKS:]
-        # A full disk must not block a takeover.
-        with suppress(OSError):
+        # Neither a full disk nor a damaged file may block a takeover.
+        with suppress(OSError, UnicodeError):
+            noted = [*read_line(file).split(), *tasks][-_NOTED_TASKS:]
             replace_text(file, " ".join(noted), durable=False)
 
     def _seal(self, volume: str) -> None:
