@@ -83,10 +83,11 @@ class DockerVolumes:
     def _note_stopped(self, tasks: Sequence[str]) -> None:
         """Docker logs these tasks as failed, so `status` would take them for a crash loop."""
         file = Path(PLACE, "stacks", self._settings.stack, "stopped")
-        # Neither a full disk nor a damaged file may block a takeover.
-        with suppress(OSError, UnicodeError):
-            noted = [*read_line(file).split(), *tasks][-_NOTED_TASKS:]
-            replace_text(file, " ".join(noted), durable=False)
+        # Neither a damaged file nor a full disk may block a takeover.
+        with suppress(UnicodeError):
+            tasks = [*read_line(file).split(), *tasks]
+        with suppress(OSError):
+            replace_text(file, " ".join(tasks[-_NOTED_TASKS:]), durable=False)
 
     def _seal(self, volume: str) -> None:
         own, stored = self._root / volume, self._live / volume

@@ -166,9 +166,12 @@ def test_a_volume_that_docker_has_removed_leaves_the_store(store, tmp_path, monk
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize("is_writable", [True, False])
+@pytest.mark.parametrize(
+    ("is_writable", "before", "after"),
+    [(True, b"old", b"old new"), (False, b"old", b"old"), (True, b"\xff", b"new")],
+)
 def test_tasks_stop_even_if_they_cannot_be_noted_for_status(
-    store, program, tmp_path, monkeypatch, is_writable
+    store, program, tmp_path, monkeypatch, is_writable, before, after
 ):
     task = {"Id": "a", "Labels": {"com.docker.swarm.task.id": "new"}}
     answers = iter([[task, {"Id": "by-hand", "Labels": None}], []])
@@ -176,10 +179,11 @@ def test_tasks_stop_even_if_they_cannot_be_noted_for_status(
     monkeypatch.setattr(volumes, "START_SECONDS", 0)
     monkeypatch.setattr(volumes, "PLACE", tmp_path if is_writable else tmp_path / "missing")
     program("docker", f'echo "$@" >{tmp_path}/asked')
-    write(tmp_path, **{"store/live/s_data/_data/f": "", "stacks/s/stopped": "old"})
+    write(tmp_path, **{"store/live/s_data/_data/f": "", "stacks/s/stopped": ""})
+    (tmp_path / "stacks/s/stopped").write_bytes(before)
     run(volumes.DockerVolumes(settings(), tmp_path, store(8)).close())
     assert (tmp_path / "asked").read_text() == "stop a by-hand\n"
-    assert (tmp_path / "stacks/s/stopped").read_text().split() == ["old", *["new"] * is_writable]
+    assert (tmp_path / "stacks/s/stopped").read_bytes().strip() == after
 
 
 @pytest.mark.integration
