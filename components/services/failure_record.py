@@ -31,7 +31,7 @@ _HEALTH_ADVICE = (
     "wrong, correct it, or write healthcheck: {disable: true}"
 )
 # Swarm deletes a failed task and its log after a quarter of a second, often before the log is read.
-# The next task fails within seconds, so polling catches its log.
+# The next task fails within seconds, so the explanation waits this long for a log.
 LOG_TIMEOUT_SECONDS = 15.0
 _LOG_LINES = 8
 
@@ -42,10 +42,12 @@ class FailureRecord:
     health check output, so these are read as soon as a task fails.
 
     ``errors`` are by task id. ``unhealthy`` counts failed health checks since the first poll.
+    Once a task has ended, the log is followed until ``streams`` closes.
     """
 
     manager: Engine
     name: str
+    streams: ExitStack
     errors: dict[str, str] = field(default_factory=dict[str, str])
     unhealthy: int = 0
     _log: list[str] = field(default_factory=list[str])
@@ -55,6 +57,7 @@ class FailureRecord:
     _is_failing: bool = False
     _check_read_at: float = float("-inf")
     _starting: frozenset[str] = frozenset()
+    _placed: frozenset[tuple[str, str]] = frozenset()
     _prober: Prober = field(default_factory=Prober)
 
     def probe(self, progress: Progress) -> Progress:
@@ -76,21 +79,13 @@ class FailureRecord:
             self._check = last_failed_check(self.manager, self.name) or self._check
         if self._check and self._has_polled:
             self.unhealthy += len(unhealthy)
+        if self._followed is None and (new or self._placed - progress.placed):
+            self._follow_log()
         self._has_polled = True
+        self._placed = progress.placed
         self._is_failing = bool(new) or not (progress.starting or progress.running)
         self._starting = progress.starting_tasks
         self.errors = {**vanished, **self.errors, **progress.failed}
-
-    def follow(self, until: ExitStack) -> None:
-        """Keeps the last lines even of a task that fails and is deleted between two polls.
-
-        Only the polls read the log if the service has a terminal, or sshd refuses a session.
-        """
-        if self._followed is None:
-            self._followed = deque()
-            with suppress(PhoneError):
-                log = follow_log(self.manager, f"/services/{self.name}", SEARCHED_LINES)
-                self._followed = until.enter_context(log)
 
     def summary(self) -> Failures:
         return Failures(
@@ -120,8 +115,18 @@ class FailureRecord:
         text = explain(self.name, with_errors, log, check.lines() if check else ())
         return f"{text}\n{_HEALTH_ADVICE}" if check else text
 
+    def _follow_log(self) -> None:
+        self._followed = deque()
+        with suppress(PhoneError):
+            log = follow_log(self.manager, f"/services/{self.name}", SEARCHED_LINES)
+            self._followed = self.streams.enter_context(log)
+
     def _read_log(self) -> bool:
+        """Polls the log unless its stream has lines. The stream stays empty if the service has
+        a terminal, or sshd refuses a session."""
+        if self._followed:
+            return True
         with suppress(PhoneError):
             lines = read_log(self.manager, f"/services/{self.name}", SEARCHED_LINES)
             self._log = excerpt(lines, _LOG_LINES) or self._log
-        return bool(self._log or self._followed)
+        return bool(self._log)

@@ -191,9 +191,8 @@ class _Observer:
         self.manager = manager
         self.name = name
         self.service = inspect_service(manager, name)
-        self.failures = FailureRecord(manager=manager, name=name)
+        self.failures = FailureRecord(manager=manager, name=name, streams=logs)
         self._work = work
-        self._logs = logs
         has_stopped = _update_state(self.service) in ("paused", *_ROLLED_BACK)
         self._ignores_update = ignores_earlier_update and has_stopped
         self._placed: frozenset[tuple[str, str]] = frozenset()
@@ -203,8 +202,6 @@ class _Observer:
         """Polls the service once, and tells the run's other rollouts whether it keeps failing."""
         progress = progress_of(self.manager, self.name, ignores_update=self._ignores_update)
         self.failures.add(progress)
-        if self.failures.errors:
-            self.failures.follow(self._logs)
         self._ever_placed |= progress.placed
         if progress.converged and hidden_test(self.service["Spec"]["TaskTemplate"]):
             progress = self.failures.probe(progress)
@@ -301,17 +298,19 @@ def roll_back(manager: Engine, name: str) -> str:
     state = _update_state(service)
     if state not in (*_ROLLED_BACK, "rollback_started"):
         return ""
-    if state != "rollback_completed" and (reason := _explain_old_version(manager, name, state)):
-        return f"{reason}\n{restore_advice(service['Spec'])}"
+    if state != "rollback_completed":
+        with ExitStack() as logs:
+            if reason := _explain_old_version(manager, name, state, logs):
+                return f"{reason}\n{restore_advice(service['Spec'])}"
     return f"the old version runs again; {retry_hint()}"
 
 
-def _explain_old_version(manager: Engine, name: str, state: str) -> str:
+def _explain_old_version(manager: Engine, name: str, state: str, logs: ExitStack) -> str:
     """Returns why a service's old version fails after a rollback that Swarm has not completed.
 
     The result is empty if that version runs on a retry: Swarm restarts tasks in a paused rollback.
     """
-    failures = FailureRecord(manager=manager, name=name)
+    failures = FailureRecord(manager=manager, name=name, streams=logs)
     progress = progress_of(manager, name, ignores_update=True)
     failures.add(progress)
     deadline = Deadline(STEADY_AFTER_FAILURE_SECONDS)

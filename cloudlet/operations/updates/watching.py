@@ -63,7 +63,10 @@ def watch(
     while True:
         try:
             with any_manager(lab.managers, lab.swarm_id) as manager, ExitStack() as logs:
-                failures = {name: FailureRecord(manager=manager, name=name) for name in services}
+                failures = {
+                    name: FailureRecord(manager=manager, name=name, streams=logs)
+                    for name in services
+                }
                 while not trial.has_passed:
                     if clock.now() - probed > PAGE_POLL_SECONDS:
                         faults, probed = _probe(lab, pages), clock.now()
@@ -77,8 +80,6 @@ def watch(
                         return f"{trial.fault}\n{failures[name].explain(found[name])}"
                     if trial.fault:
                         return trial.fault
-                    for name in trial.ends:
-                        failures[name].follow(logs)
                     if trial.awaited and reminder.expired:
                         remind(trial.awaited)
                         reminder.restart()

@@ -6,6 +6,7 @@ from unittest.mock import Mock
 
 import pulumi
 import pytest
+from fake_manager import Manager
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.monitoring import job_problems, service_problems, task_reports
@@ -45,7 +46,7 @@ def manager_with(job, *tasks, nodes=()):
         "/tasks": tasks,
         "/nodes": nodes,
     }
-    return Mock(get=lambda path, **_: answers.get(path, job))
+    return Mock(get=lambda path, **_: answers.get(path, job), stream=Manager().stream)
 
 
 @pytest.mark.parametrize("key", ["file", "compose"])

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import nullcontext
 from typing import Any
 
 import pytest
@@ -11,7 +12,7 @@ from fake_manager import ACCESS, Manager, talking
 from cloudlet.operations.lifecycle import state_edits
 from components.compose.model import ENDLESS
 from components.remote.ssh import PhoneError
-from components.services import health_checks, one_time, verdict
+from components.services import failure_record, health_checks, one_time, verdict
 from components.services import waiting as converging
 from components.stacks import rollout
 
@@ -293,6 +294,12 @@ def test_a_failed_rollback_is_reported_with_the_error_of_the_old_version(talk: A
         "data does not roll back, and the new version may have changed it; if you have a backup "
         "from before the update, `make restore FILE=<file> VOLUMES=wiki` brings the old data back",
     ]
+
+
+def test_a_failed_rollback_shows_a_log_that_swarm_deletes_between_two_polls(talk, monkeypatch):
+    logs = iter([["migration failed"], ["wrong key"]])
+    monkeypatch.setattr(failure_record, "follow_log", lambda *_: nullcontext(next(logs)))
+    assert "log:\n  wrong key" in rolling_back(talk, "rollback_paused", [], [OLD_FAILS])
 
 
 def test_an_old_version_that_runs_only_for_a_moment_does_not_count(talk: Any) -> None:
