@@ -36,7 +36,8 @@ def make(
     common = {"phones": swarm.hosts, **swarm.access.to_inputs()}
     inputs = {
         "places": dict(ssh_places),
-        "nodes": swarm.nodes,
+        # Failover does not depend on this fact, so a refresh that finds it must plan no update.
+        "nodes": [{key: it[key] for key in it if key != "can_encrypt"} for it in swarm.nodes],
         "stacks": stacks,
         # This token already lets its holder become a manager, so deriving keys from it adds no
         # risk.
