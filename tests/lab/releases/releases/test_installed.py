@@ -119,9 +119,8 @@ def test_pulumi_works_by_hand_with_resources_of_ones_own(installed: Installed) -
     hand = f'eval "$(cloudlet env --stack {NAME})" && pulumi'
     installed.run("sh", "-c", f"{hand} up --stack {NAME} --yes --skip-preview").ok()
     told = installed.run("sh", "-c", f"{hand} stack output --stack {NAME} first").ok()
-    assert (
-        told.output.strip() == harness.own_configuration(1)["cloudlet:phones"]["phone-1"]["address"]
-    )
+    address = harness.own_configuration(1)["cloudlet:phones"]["phone-1"]["address"]
+    assert told.output.splitlines() == [f"Using the lab {NAME}", address]
     listed = installed.cloudlet(
         "shell", "phone-1", "--stack", NAME, "--", "docker", "network", "ls"
     ).ok()
