@@ -9,6 +9,7 @@ import json
 import os
 import subprocess
 import urllib.request
+import zlib
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -123,8 +124,11 @@ def compose_up(lab: Lab, names: Iterable[str]) -> None:
         subprocess.run(["docker", "cp", "-q", source, f"{phone}:{target}"], check=True)
     lab.on("phone-1", "chown -R 1000:1000 /apps")
     for name in names:
+        # postmarketOS's firewall drops the traffic of a bridge with Docker's usual name, br-ID.
+        bridge = {"com.docker.network.bridge.name": f"docker{zlib.crc32(name.encode()):x}"}
+        override = json.dumps({"networks": {"default": {"driver_opts": bridge}}})
         up = f"SIDE=compose PORT=7001 docker-compose -p c-{name} up -d"
-        lab.on("phone-1", f"cd /apps/{name}; {up}")
+        lab.on("phone-1", f"cd /apps/{name}; echo '{override}' >compose.override.yaml; {up}")
 
 
 def _compose() -> Path:
