@@ -124,11 +124,18 @@ def compose_up(lab: Lab, names: Iterable[str]) -> None:
         subprocess.run(["docker", "cp", "-q", source, f"{phone}:{target}"], check=True)
     lab.on("phone-1", "chown -R 1000:1000 /apps")
     for name in names:
-        # postmarketOS's firewall drops the traffic of a bridge with Docker's usual name, br-ID.
-        bridge = {"com.docker.network.bridge.name": f"docker{zlib.crc32(name.encode()):x}"}
-        override = json.dumps({"networks": {"default": {"driver_opts": bridge}}})
+        override = _bridge_names(lab.folder / "apps" / name)
         up = f"SIDE=compose PORT=7001 docker-compose -p c-{name} up -d"
         lab.on("phone-1", f"cd /apps/{name}; echo '{override}' >compose.override.yaml; {up}")
+
+
+def _bridge_names(app: Path) -> str:
+    """postmarketOS's firewall drops the traffic of a bridge with Docker's usual name, br-ID."""
+    networks = {}
+    for name in yaml.safe_load((app / "compose.yaml").read_text()).get("networks", ["default"]):
+        bridge = f"docker{zlib.crc32(bytes(app / name)):x}"
+        networks[name] = {"driver_opts": {"com.docker.network.bridge.name": bridge}}
+    return json.dumps({"networks": networks})
 
 
 def _compose() -> Path:
