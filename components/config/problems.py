@@ -19,6 +19,7 @@ _KEY_MARKER = "[key]"  # pydantic's mark for an error in a map's key instead of 
 
 # A placeholder for a user-defined key, such as a phone's name.
 _ANY = "NAME"
+_NO_SEPARATOR = "has no value; write NAME: value, with a colon and a space"
 # Spellings of true and false in YAML 1.1.
 _SWITCHES = {"true": "true", "yes": "true", "on": "true", "false": "false", "no": "false"} | {
     "off": "false"
@@ -79,10 +80,19 @@ def kind(value: object) -> str:
 def describe(error: ValidationError, model: type[BaseModel]) -> list[ConfigProblem]:
     """Converts pydantic's errors for ``model`` into ``ConfigProblem`` objects."""
     problems: list[ConfigProblem] = []
-    for found in error.errors(include_url=False):
+    errors = error.errors(include_url=False)
+    # YAML reads {a:b} and {a=b} as a key without a value.
+    joined = {
+        it["loc"] for it in errors if it["input"] is None and re.search("[:=]", str(it["loc"][-1:]))
+    }
+    for found in errors:
         path = found["loc"]
         named = path[-1:] == (_KEY_MARKER,)
         path = path[:-1] if named else path
+        if path in joined:
+            if not named:
+                problems.append(ConfigProblem(path=path, text=_NO_SEPARATOR))
+            continue
         text = _text(found["type"], path, found.get("ctx", {}), found["input"], model)
         if found["type"].endswith("_than_equal") or isinstance(found["input"], float):
             text += _meaning(_field(path, model))

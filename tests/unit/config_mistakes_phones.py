@@ -122,6 +122,11 @@ PHONES: dict[str, tuple[dict[str, Any], str]] = {
         {"phones/phone-1/labels": {"top shelf": "x"}},
         f"phones.phone-1.labels.'top shelf': {NAME_OF_LABEL}",
     ),
+    "label without a space after its colon": (
+        {"phones/phone-1/labels": {"shelf:top": None}},
+        "phones.phone-1.labels.'shelf:top': has no value; write NAME: value, with a colon and a "
+        "space",
+    ),
     "label that no constraint can name": (
         {"phones/phone-1/labels": {"shelf": "töp"}},
         "phones.phone-1.labels.shelf: a placement constraint cannot match 'töp'; use at most 63 "
