@@ -20,7 +20,8 @@ _ENDPOINT_MODES: tuple[EndpointMode, ...] = ("vip", "dnsrr")
 _MODES: tuple[Mode, ...] = ("replicated", "global", "replicated-job", "global-job")
 _POLICY = {"parallelism", "delay", "failure_action", "monitor", "max_failure_ratio", "order"}
 _SMALLEST_CPUS = MILLISECOND  # Swarm refuses less than a thousandth of a CPU …
-_SMALLEST_MEMORY = 4 * 1024**2  # … and less than 4 MiB of memory.
+_SMALLEST_MEGABYTES = 4  # … and less than 4 MiB of memory.
+_SMALLEST_LIMIT_MEGABYTES = 6  # Swarm accepts less, but Docker then starts no container.
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -144,7 +145,7 @@ def _resources(node: YamlNode) -> Resources:
         reserved = side.fields(known, refused={"devices": NO_GPU}, optional={"cpus"})
     return Resources(
         limit_nano_cpus=limits.read("cpus", _cpus, None),
-        limit_memory=limits.read("memory", _memory, None),
+        limit_memory=limits.read("memory", lambda it: _memory(it, _SMALLEST_LIMIT_MEGABYTES), None),
         limit_pids=limits.read("pids", YamlNode.integer, 0),
         reserve_nano_cpus=reserved.read("cpus", _cpus, None),
         reserve_memory=reserved.read("memory", _memory, None),
@@ -159,10 +160,11 @@ def _cpus(node: YamlNode) -> int:
     return nano
 
 
-def _memory(node: YamlNode) -> int:
+def _memory(node: YamlNode, megabytes: int = _SMALLEST_MEGABYTES) -> int:
     size = node.parsed(parse_size)
-    if 0 < size < _SMALLEST_MEMORY:
-        node.problem(f"{node.shown} is too small for Swarm; write at least 4M")
+    if 0 < size < megabytes * 1024**2:
+        unit = " (a number without a unit means bytes)" if str(node.value).isdigit() else ""
+        node.problem(f"{node.shown} is too small for Swarm; write at least {megabytes}M{unit}")
     return size
 
 

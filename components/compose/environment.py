@@ -72,7 +72,9 @@ def _written(
             node.report.mark_variable(node.path, name, value)
         if value is not None:
             found[name] = (value, node)
-        elif ": " in name:
+            if name.endswith(" "):
+                node.warn("has a space in its name; write NAME=value without spaces around =")
+        elif ":" in name:
             node.warn("has no value, so cloudlet leaves it out; in a list, write NAME=value")
         elif name not in before and name in shown:
             node.report.without_value(name)

@@ -22,6 +22,8 @@ Scalar: TypeAlias = "bool | int | float | str | None"
 Value: TypeAlias = "Scalar | list[Value] | dict[str, Value]"
 
 _TAG = "tag:yaml.org,2002:"
+_NO_TEXT = "a key must be text; write it in quotes"
+_PORT_AS_KEY = 'write each port as a list item without spaces, as in - "8000:80"'
 _REPLACING = ("!override", "!reset")
 
 
@@ -122,7 +124,7 @@ class _Builder:
                     node, 'a value that begins with { must be in quotes, as in "{{.Node.ID}}"'
                 )
             if not isinstance(key_node, yaml.ScalarNode) or key_node.tag != _TAG + "str":
-                raise _invalid(key_node, "a key must be text; write it in quotes")
+                raise _invalid(key_node, _PORT_AS_KEY if self._path[2:] == ["ports"] else _NO_TEXT)
             key = _valid_unicode(key_node)
             if key_node.style is None and has_odd_blank(key):
                 raise _invalid(key_node, ODD_BLANK)

@@ -21,6 +21,7 @@ from components.config.fields import compose_files
 from components.config.paths import portable
 from components.images import lab_images
 from components.project.hints import hint, option_hint
+from components.services import stack_order
 
 from . import libraries, name_logins, removed_stacks, stack_secrets
 from .lab_edit import LabEdit
@@ -152,6 +153,7 @@ def check(
         edit.set(("stacks", name, "allow"), [*allowed])
     lab = edit.lab()
     specs, warnings = stack_files.stacks(lab, root)
+    warnings += stack_order.arrange(specs).warnings
     lab_images.contexts({name: lab.stacks[name].files[0]}, {name: specs[name]}, root)
     own = secret_places.masked(spec.warnings, specs.values())
     mine = (f"stacks.{name}:", f"stacks.{name}.")

@@ -37,8 +37,8 @@ def read_env_files(service: Keys, place: YamlNode, scope: Scope, project: Projec
     environment = {
         name: each if each.value is None else node_like(each, literal(each.scalar()))
         for name, each in (found | written).items()
-        # The loader warns of `- NAME: value` in quotes.
-        if each.value is not None or ": " in name
+        # The loader warns of a list item with a colon in place of =.
+        if each.value is not None or ":" in name
     }
     service["environment"] = node_like(service.get("environment", place), environment)
     if labels := _from_files(items(service, "label_file"), {}, scope, project):

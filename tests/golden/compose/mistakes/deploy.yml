@@ -86,7 +86,25 @@
         image: shop
         deploy: {resources: {limits: {memory: 1M}}}
   problems:
-    - "services.web.deploy.resources.limits.memory: \"1M\" is too small for Swarm; write at least 4M"
+    - "services.web.deploy.resources.limits.memory: \"1M\" is too small for Swarm; write at least 6M"
+
+- about: a limit that Swarm takes and the phone's Docker refuses
+  file: |
+    services:
+      web:
+        image: shop
+        deploy: {resources: {limits: {memory: 5M}, reservations: {memory: 4M}}}
+  problems:
+    - "services.web.deploy.resources.limits.memory: \"5M\" is too small for Swarm; write at least 6M"
+
+- about: memory without a unit
+  file: |
+    services:
+      web:
+        image: shop
+        deploy: {resources: {limits: {memory: 512}}}
+  problems:
+    - "services.web.deploy.resources.limits.memory: 512 is too small for Swarm; write at least 6M (a number without a unit means bytes)"
 
 - about: CPUs that are too precise
   file: |

@@ -103,7 +103,17 @@
         image: shop
         ports: {80: 80}
   problems:
-    - "line 4, column 13: not valid YAML: a key must be text; write it in quotes"
+    - "line 4, column 13: not valid YAML: write each port as a list item without spaces, as in - \"8000:80\""
+
+- about: a space after the colon of a port
+  file: |
+    services:
+      web:
+        image: shop
+        ports:
+          - 8000: 80
+  problems:
+    - "line 5, column 9: not valid YAML: write each port as a list item without spaces, as in - \"8000:80\""
 
 - about: ports as a mapping of text
   file: |

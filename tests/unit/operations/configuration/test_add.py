@@ -49,6 +49,18 @@ def test_a_folder_with_a_library_gets_the_command_that_fills_it(lab, mount, volu
     assert printed.count(f"`make cp FROM=<folder> TO=my-notes_{volume}:/`") == 1
 
 
+@pytest.mark.parametrize(
+    ("typo", "warning"),
+    [
+        ("depends_on: [dbb]", "cloudlet does not wait for dbb"),
+        ("environment: ['TZ = UTC']", "write NAME=value without spaces"),
+        ("environment: ['MODE:prod']", "in a list, write NAME=value"),
+    ],
+)
+def test_a_likely_typo_gets_one_warning(lab, typo, warning):
+    assert run(lab, f"image: web, {typo}").count(warning) == 1
+
+
 def test_an_application_that_builds_gets_a_registry(lab):
     run(lab, "build: .")
     assert lab.written["registry"] == {"phone": "phone-1"}
