@@ -103,3 +103,4 @@ def _install(props: _Props) -> None:
         settings={"NEEDS_PROXY": "yes" if props.get(PROXY) else ""},
         seconds=INSTALL_TIMEOUT_SECONDS,
     )
+    installed.run(props, SCRIPT, "await_holder", props["address"])

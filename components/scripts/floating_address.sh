@@ -1,5 +1,6 @@
 # floating_address.sh hold ADDRESS OWN_ADDRESS PRIORITY SWARM [PEER...]; floating_address.sh state;
-# floating_address.sh remove; as root. The managers watch each other with keepalived, and the healthy one with
+# floating_address.sh await_holder ADDRESS; floating_address.sh remove; as root.
+# The managers watch each other with keepalived, and the healthy one with
 # the highest PRIORITY has ADDRESS. It is a service of our own, so that the owner's keepalived stays as it is.
 # shellcheck shell=sh
 . include/services.sh
@@ -124,6 +125,15 @@ esac$(proxy_check "$@")"; then
 		kill -HUP "$(cat "/run/$NAME.pid")"
 	fi
 	start_service address
+}
+
+# await_holder ADDRESS: an election takes about four seconds. Silence is no error, because a firewall may drop pings.
+await_holder() {
+	local tries=10
+	until busybox ping -c 1 -W 1 "$1" >/dev/null 2>&1; do
+		tries=$((tries - 1))
+		[ "$tries" -gt 0 ] || return 0
+	done
 }
 
 # Prints what is wrong, or nothing.

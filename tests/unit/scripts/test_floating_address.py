@@ -77,6 +77,14 @@ def test_the_address_leaves_a_phone_whose_docker_has_lost_its_rules(manager: Fak
     assert manager.sh(check).returncode == 1
 
 
+@pytest.mark.parametrize(("answered", "sent"), [(1, 1), (4, 4), (99, 10)])
+def test_up_waits_until_the_address_answers_but_not_forever(manager, answered, sent):
+    pings = manager.state / "pings"
+    manager.program("busybox", f'echo "$*" >>{pings}; [ $(wc -l <{pings}) -ge {answered} ]\n')
+    manager.succeeds(SCRIPT, "await_holder", "127.0.0.1")
+    assert pings.read_text().splitlines() == ["ping -c 1 -W 1 127.0.0.1"] * sent
+
+
 def test_the_firewall_lets_managers_ask_each_other(manager: FakePhone) -> None:
     manager.with_firewall()
     manager.is_right_for_good(*HOLD)

@@ -17,7 +17,7 @@ class TestAFloatingAddress:
         own_stack.write(PAGE)
         change_settings(lab, floatingAddress=ADDRESS)
         lab.up().ok()
-        assert wait_for(lambda: holders(lab) == ["phone-1"], 60), holders(lab)
+        assert holders(lab) == ["phone-1"]
         assert wait_for(lambda: answers(lab), 30)
         lab.pulumi("preview", "--expect-no-changes").ok()
 
