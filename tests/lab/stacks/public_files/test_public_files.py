@@ -127,6 +127,16 @@ def by_docker(lab: Lab, corpus: Corpus, specs: Mapping[str, StackSpec]) -> Objec
     return found
 
 
+def rename_images(corpus, names):
+    """All labs of a checkout share the mirror's storage, so a tiny image under a real name, such
+    as registry:3, would break them."""
+    before_name = re.compile(r"""^ +image: +(&\S+ +)?["']?(?=[\w$])""", re.MULTILINE)
+    for file in {file for name in names for file in corpus.files()[name]}:
+        file.write_text(before_name.sub(r"\g<0>tiny/", file.read_text()))
+    for name in names:
+        assert all(it.image.startswith("tiny/") for it in corpus.spec(name).services.values()), name
+
+
 @pytest.fixture(scope="module")
 def outcomes(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> dict[str, Outcome]:
     assert FOLDER
@@ -145,6 +155,7 @@ def outcomes(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> dict[str, Ou
         if name not in specs:
             lab.configure(stacks=corpus.configured([name]), routing="mesh")
             found[name] = Outcome(preview=lab.pulumi("preview"))
+    rename_images(corpus, specs)
     corpus.push_images(deployments.tiny_images(), specs, programs=True)
     labels = make_what_owners_have(lab, specs)
     phones = lab.value("phones")
