@@ -13,7 +13,8 @@ from components.dynamic import changed_keys, echo_once, plan_words
 from components.phones import installed
 from components.phones.installed import INSTALL_TIMEOUT_SECONDS
 from components.project.hints import hint
-from components.remote.ssh import UnreachableError
+from components.remote.scripts import run_script
+from components.remote.ssh import Host, UnreachableError, connect
 
 SCRIPT = "floating_address.sh"
 # This input is missing in a lab without names, as in older states.
@@ -94,13 +95,14 @@ class FloatingAddress(Resource, module="cloudlet", name="FloatingAddress"):
 
 
 def _install(props: _Props) -> None:
-    installed.run(
-        props,
-        SCRIPT,
-        "hold",
-        *(props["address"], props["own_address"], str(int(props["priority"]))),
-        *(props["swarm_id"], *props["others"]),
-        settings={"NEEDS_PROXY": "yes" if props.get(PROXY) else ""},
-        seconds=INSTALL_TIMEOUT_SECONDS,
-    )
-    installed.run(props, SCRIPT, "await_holder", props["address"])
+    with connect(Host.from_inputs(props["phone"])) as session:
+        run_script(
+            session,
+            SCRIPT,
+            "hold",
+            *(props["address"], props["own_address"], str(int(props["priority"]))),
+            *(props["swarm_id"], *props["others"]),
+            settings={"NEEDS_PROXY": "yes" if props.get(PROXY) else ""},
+            seconds=INSTALL_TIMEOUT_SECONDS,
+        )
+        run_script(session, SCRIPT, "await_holder", props["address"])
