@@ -17,6 +17,7 @@ from cloudlet.pulumi_run import recovery
 from cloudlet.toolchain.environment import PASSPHRASES, pulumi_environment
 from cloudlet.toolchain.layout import current_layout
 from cloudlet.toolchain.project import PROJECT, file_backend
+from components.project import public_passphrase
 from components.project.hints import DEFAULT_STACK, hint
 
 from . import prompts, system_keyring
@@ -38,6 +39,7 @@ def provide(stack: PulumiStack, *, optional: bool = False) -> None:
     Raises:
         OperationError: the user typed nothing, or a wrong passphrase three times.
     """
+    ignore_public(stack)
     if _is_missing(stack) and (salt := _salt(stack)):
         found = _find(stack.name, stack.file, salt, optional)
         if found is not None:
@@ -49,8 +51,30 @@ def provide_new(stack: PulumiStack) -> None:
     has_key = _top_level(stack, "encryptionsalt") or _top_level(stack, "secretsprovider")
     needs_one = stack.file.is_file() and not has_key and _state_folder(stack)
     if _is_missing(stack) and needs_one and _has_terminal():
-        what = f"a new passphrase for the lab {stack.name}"
-        os.environ[PASSPHRASES[0]] = prompts.typed_secret(what, twice=True)
+        ask_new(f"a new passphrase for the lab {stack.name}")
+
+
+def ask_new(what: str) -> None:
+    """Asks the user to invent a passphrase, and puts it into the environment."""
+    os.environ[PASSPHRASES[0]] = prompts.ask_until_valid(
+        lambda: prompts.typed_secret(what, twice=True), _private
+    )
+
+
+def _private(new: str) -> str:
+    if new.strip() == public_passphrase.PHRASE:
+        raise OperationError("the simulated lab's passphrase is public; choose another")
+    return new
+
+
+def ignore_public(stack: PulumiStack) -> None:
+    """Removes the simulated lab's passphrase, which `env` exports, from the environment, unless
+    this lab is encrypted with it."""
+    if stack.name != DEFAULT_STACK and public_passphrase.is_in(os.environ) and stack.file.is_file():
+        salt = _salt(stack)
+        if not salt or not is_correct(public_passphrase.PHRASE, salt):
+            for name in PASSPHRASES:
+                os.environ.pop(name, None)
 
 
 def is_lacking(stack: PulumiStack) -> bool:
@@ -138,7 +162,7 @@ def change(stack: PulumiStack) -> str:
     # Pulumi would accept an empty line, and silently drop spaces and further lines.
     if not new or new != new.strip() or "\n" in new:
         raise OperationError(f"{what} must be one line of text, without spaces at its ends")
-    if is_correct(new, salt):
+    if is_correct(_private(new), salt):
         raise OperationError(f"{what} is its old one; choose another")
     was_kept = _stored(stack, salt)
     stack.change_passphrase(new)
@@ -170,6 +194,7 @@ def is_correct(passphrase: str, salt: str) -> bool:
     return True
 
 
+@cache
 def key_of(passphrase: str, salt: bytes) -> bytes:
     """Derives the AES key from a passphrase, as Pulumi does."""
     return hashlib.pbkdf2_hmac("sha256", os.fsencode(passphrase), salt, _ROUNDS)

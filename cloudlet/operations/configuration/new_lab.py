@@ -25,7 +25,7 @@ from cloudlet.operations.phones import stock_image
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from cloudlet.toolchain.environment import PASSPHRASES
 from components import config
-from components.project import user_files
+from components.project import public_passphrase, user_files
 from components.project.hints import hint
 
 from . import lab_file, use, wifi_password
@@ -78,11 +78,7 @@ def new_lab(stack: PulumiStack, given: Mapping[str, str], echo: Callable[[str], 
         )
     known = _secrets(answers)
     _check(text, known)
-    invents_passphrase = not any(os.environ.get(name) for name in PASSPHRASES)
-    if invents_passphrase:
-        os.environ[PASSPHRASES[0]] = prompts.secret(
-            PASSPHRASES[0], "a passphrase for the lab's secrets", twice=True
-        )
+    invents_passphrase = _ask_for_passphrase()
     stack.file.write_text(text, encoding="utf-8")
     try:
         if size is not None:
@@ -126,6 +122,21 @@ def new_lab(stack: PulumiStack, given: Mapping[str, str], echo: Callable[[str], 
         f"{'the' if one else 'each'} phone by cable and run "
         f"`{hint('adopt', phone='phone-1', stack=lab)}`. At the end, run `{hint('up', stack=lab)}`"
     )
+
+
+def _ask_for_passphrase() -> bool:
+    """Asks for a passphrase, unless the environment has a private one. Returns whether it asked."""
+    is_public = public_passphrase.is_in(os.environ)
+    if not is_public and any(os.environ.get(name) for name in PASSPHRASES):
+        return False
+    what = "a passphrase for the lab's secrets"
+    if not sys.stdin.isatty():
+        other = ", other than the simulated lab's public one" if is_public else ""
+        raise OperationError(
+            f"cloudlet needs {what}{other}: set {PASSPHRASES[0]}, or run this on a terminal"
+        )
+    passphrase.ask_new(what)
+    return True
 
 
 def _offer_selection(name: str, echo: Callable[[str], None]) -> bool:

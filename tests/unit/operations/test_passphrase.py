@@ -265,3 +265,29 @@ def test_gnome_keyring_keeps_the_passphrase_and_a_locked_one_blocks_no_script(
     on_bus("org.freedesktop.secrets", "org.freedesktop.Secret.Service", "Lock", login)
     assert script() is None
     assert "warning: the keyring" in capsys.readouterr().err
+
+
+def test_a_shell_that_was_set_up_for_the_simulated_lab_opens_a_real_one(computer, monkeypatch):
+    monkeypatch.setenv(PASSPHRASES[1], str(ROOT / "lab/passphrase"))
+    assert computer.command("right", "no") == "right"
+
+
+def test_a_file_written_by_hand_never_gets_the_public_passphrase(computer, monkeypatch):
+    monkeypatch.setenv(PASSPHRASES[1], str(ROOT / "lab/passphrase"))
+    computer.stack.file.write_text("config: {}")
+    assert computer.command("my own", "my own") == "my own"
+
+
+@pytest.mark.integration
+def test_a_lab_that_has_the_public_passphrase_still_opens(school, monkeypatch):
+    monkeypatch.setenv(PASSPHRASES[0], RIGHT)
+    passphrase.provide(school)
+    assert os.environ[PASSPHRASES[0]] == RIGHT
+
+
+def test_no_passphrase_is_changed_to_the_public_one(computer, monkeypatch, tmp_path):
+    monkeypatch.setattr("cloudlet.operations.pulumi_cli.ROOT", tmp_path)
+    monkeypatch.setattr(PulumiStack, "refuse_running", lambda _: None)
+    monkeypatch.setattr(sys, "stdin", io.StringIO(RIGHT))
+    with pytest.raises(OperationError, match="is public"):
+        passphrase.change(computer.stack)

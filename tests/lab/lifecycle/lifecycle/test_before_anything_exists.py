@@ -40,6 +40,7 @@ def test_a_new_lab_is_written_and_can_be_previewed(empty: Lab) -> None:
     passwords = {
         "CLOUDLET_PHONE_PASSWORD": "drawer-1234",
         "CLOUDLET_WIFI_PASSWORD": "attic-wifi-5678",
+        "PULUMI_CONFIG_PASSPHRASE": "not the public one",
         "PHONES": "3",
     }
     try:

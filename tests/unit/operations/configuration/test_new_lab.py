@@ -349,3 +349,18 @@ def test_an_unknown_shop_is_refused_with_the_choices(stack: Stack, shop: str) ->
 def test_a_lab_with_three_managers_is_offered_a_floating_address(answers, proposed):
     text = lab_file.text(answers).replace("# cloudlet:floatingAddress", "cloudlet:floatingAddress")
     assert config.load(values(text) | SECRETS, root=ROOT).floating_address == proposed
+
+
+@pytest.mark.parametrize("as_file", [True, False], ids=["after eval", "copied by hand"])
+def test_a_new_lab_never_gets_the_simulated_labs_passphrase(stack, monkeypatch, as_file):
+    public = ROOT / "lab/passphrase"
+    monkeypatch.setenv("PULUMI_CONFIG_PASSPHRASE_FILE", str(public))
+    monkeypatch.setenv("PULUMI_CONFIG_PASSPHRASE", "" if as_file else public.read_text())
+    with pytest.raises(OperationError, match="needs a passphrase"):
+        make(stack)
+    assert not stack.file.exists()
+    press_enter(monkeypatch)
+    typed = iter([public.read_text()] * 2 + ["my own"] * 2)
+    monkeypatch.setattr(prompts.getpass, "getpass", lambda _: next(typed))
+    make(stack)
+    assert new_lab.os.environ["PULUMI_CONFIG_PASSPHRASE"] == "my own"
