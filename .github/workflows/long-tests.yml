@@ -12,6 +12,7 @@ permissions: {}
 
 jobs:
   parts:
+    if: vars.CLOUDLET_DEVELOPMENT == 'true'
     runs-on: ubuntu-24.04
     timeout-minutes: 5
     permissions:
@@ -82,6 +83,7 @@ jobs:
           CLOUDLET_ORIGINAL_IMAGES: docker.io/juangonzalout/go-coffeeshop-{}:latest
 
   mutation:
+    if: vars.CLOUDLET_DEVELOPMENT == 'true'
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:

@@ -15,6 +15,7 @@ concurrency:
 
 jobs:
   preview:
+    if: vars.CLOUDLET_DEVELOPMENT == 'true'
     strategy:
       fail-fast: false
       matrix:

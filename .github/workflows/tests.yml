@@ -14,8 +14,9 @@ concurrency:
 jobs:
   test:
     if: >-
-      github.event_name == 'push' ||
-      github.event.pull_request.head.repo.full_name != github.repository
+      vars.CLOUDLET_DEVELOPMENT == 'true' &&
+      (github.event_name == 'push' ||
+      github.event.pull_request.head.repo.full_name != github.repository)
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     permissions:

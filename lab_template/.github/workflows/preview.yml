@@ -6,6 +6,7 @@
 #   secret   PULUMI_CONFIG_PASSPHRASE_<LAB> one lab's passphrase, as in PULUMI_CONFIG_PASSPHRASE_ROOM_2
 #   secret   PULUMI_CONFIG_PASSPHRASE       the passphrase of all other labs
 #   secrets  AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY   for s3:// and KMS; others have other names
+#   secret   PULUMI_ACCESS_TOKEN            for Pulumi Cloud, whose URL is https://api.pulumi.com
 # If git ignores a stack's env files or secret files, add a step that writes them from secrets.
 #
 # A plan runs the code of the pull request. So this workflow uses `pull_request`, not
@@ -94,6 +95,7 @@ jobs:
           LAB: ${{ matrix.lab }}
           BACKEND: ${{ matrix.lab != 'dev' && github.secret_source == 'Actions' && vars.PULUMI_BACKEND_URL || '' }}
           PASSPHRASE: ${{ matrix.lab != 'dev' && (secrets[fromJSON(needs.labs.outputs.passphrases)[matrix.lab]] || secrets.PULUMI_CONFIG_PASSPHRASE) || '' }}
+          PULUMI_ACCESS_TOKEN: ${{ matrix.lab != 'dev' && secrets.PULUMI_ACCESS_TOKEN || '' }}
           AWS_ACCESS_KEY_ID: ${{ matrix.lab != 'dev' && secrets.AWS_ACCESS_KEY_ID || '' }}
           AWS_SECRET_ACCESS_KEY: ${{ matrix.lab != 'dev' && secrets.AWS_SECRET_ACCESS_KEY || '' }}
         run: |

@@ -50,6 +50,14 @@ def test_tests_run_on_every_push_and_previews_on_pull_requests() -> None:
     assert list(named("preview")[True]) == ["pull_request"]
 
 
+def test_a_users_repository_runs_only_the_preview(workflow: Path) -> None:
+    for job in load(workflow)["jobs"].values():
+        opt_in = r"vars.CLOUDLET_DEVELOPMENT == 'true'( && \([^()]*\))?"
+        # GitHub skips a job that needs a skipped one.
+        if "needs" not in job:
+            assert bool(re.fullmatch(opt_in, job.get("if", ""))) == (workflow.stem != "preview")
+
+
 def test_a_mac_of_each_processor_installs_and_previews() -> None:
     job = named("macos")["jobs"]["preview"]
     assert ["intel" in name for name in job["strategy"]["matrix"]["runner"]] == [False, True]
