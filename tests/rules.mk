@@ -36,7 +36,6 @@ ruff: ready-packages
 	@.venv/bin/ruff check $(OUR_PYTHON)
 
 lint: ruff #@ formatting, lint, types and the shell scripts
-	@$(PYTHON) -m tests.clone.examples --check
 	@.venv/bin/lint-imports --no-cache --no-logo
 	@.venv/bin/pyright -p .
 	@PATH="$$PWD/.venv/bin:$$PATH" shellcheck components/scripts/*.sh components/scripts/*/*.sh bench/*.sh load_test/*.sh load_test/*/*.sh cloudlet/toolchain/*.sh \
@@ -77,6 +76,9 @@ test-integration: ready-tools #@ the slower tests without a lab, and the 2,000 l
 
 test-simulation: ready-packages #@ failover's real code in 2,000 imitated lives of a lab
 	@$(PYTEST) -q -m "not slow" tests/simulation
+
+test-examples: ready-packages #@ the examples equal their shipped copies; fails in a clone with own labs
+	@$(PYTHON) -m tests.clone.examples --check
 
 test-go: ready-packages #@ the tests of the Go programs
 	@$(PYTHON) -m tests.go_tests

@@ -85,7 +85,8 @@ class Gathering(Provider):
 def stub():
     """The SDK's own provider process."""
     process = subprocess.Popen(
-        [sys.executable, "-m", "pulumi.dynamic"],
+        # The SDK does not flush the line with its port.
+        [sys.executable, "-u", "-m", "pulumi.dynamic"],
         env={**os.environ, "PYTHONPATH": os.pathsep.join([str(ROOT), str(Path(__file__).parent)])},
         stdout=subprocess.PIPE,
         text=True,

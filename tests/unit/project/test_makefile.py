@@ -445,3 +445,14 @@ def test_ci_fails_with_any_check(checkout, check):
     shutil.copytree(ROOT / ".ci", folder / ".ci")
     done = subprocess.run([folder / ".ci/run"], env={"PATH": os.environ["PATH"]}, check=False)
     assert (done.returncode == 0) == (check == "nothing")
+
+
+@pytest.mark.parametrize("shell", ["sh", "bash"])
+def test_ci_passes_on_only_variables_for_paths_certificates_and_packages(tmp_path, shell):
+    shutil.copytree(ROOT / ".ci", tmp_path / ".ci")
+    (tmp_path / "Makefile").write_text("test:\n\t@env >seen; false\n")
+    kept = {"PATH": os.environ["PATH"], "PIP_CERT": "/a b", "GOPROXY": "off"}
+    others = {"PYTHONUNBUFFERED": "1", "STACK": "school", "TWO_LINES": "a\nPATH=b"}
+    subprocess.run([shell, tmp_path / ".ci/run"], env=kept | others, check=False)
+    seen = dict(line.split("=", 1) for line in (tmp_path / "seen").read_text().splitlines())
+    assert {name: seen[name] for name in kept | others if name in seen} == kept
