@@ -9,6 +9,7 @@ import os
 import tempfile
 from collections import Counter
 from collections.abc import Generator
+from importlib.util import find_spec
 from pathlib import Path
 from typing import TypeVar
 
@@ -20,6 +21,14 @@ Report = TypeVar("Report", pytest.TestReport, pytest.CollectReport)
 
 TESTS = Path(__file__).resolve().parent
 MARKS_OF_FOLDERS = {TESTS / "lab": "lab", TESTS / "unit/scripts": "integration"}
+INSTALL = "pip install -r requirements.txt -r tests/requirements.txt -r load_test/requirements.txt"
+NEEDED_MODULES = (
+    *("pulumi", "hypothesis", "importlinter", "playwright", "pyrage", "pytest_timeout"),
+    *("locust", "matplotlib", "pg8000"),
+)
+# These limits end a test that hangs, and include its fixtures. The first mark that it has counts.
+TIMEOUT_MINUTES = {"slow": 150, "lab": 45, "integration": 15}
+FAST_TIMEOUT_MINUTES = 2
 # How each reason begins.
 ALLOWED_SKIPS = (
     # Tests that run only on request.
@@ -40,6 +49,8 @@ ALLOWED_SKIPS = (
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_cmdline_main(config: pytest.Config) -> None:
+    if not all(map(find_spec, NEEDED_MODULES)):
+        raise pytest.UsageError(f"the tests need more packages; run: {INSTALL}")
     clean_copy.restart_if_used(config)
 
 
@@ -67,6 +78,9 @@ def pytest_itemcollected(item: pytest.Item) -> None:
     for folder, mark in MARKS_OF_FOLDERS.items():
         if item.path.is_relative_to(folder):
             item.add_marker(mark)
+    if item.config.getoption("timeout") is None and "PYTEST_TIMEOUT" not in os.environ:
+        limits = (it for mark, it in TIMEOUT_MINUTES.items() if item.get_closest_marker(mark))
+        item.add_marker(pytest.mark.timeout(60 * next(limits, FAST_TIMEOUT_MINUTES)))
 
 
 def pytest_collection_finish() -> None:

@@ -28,7 +28,7 @@ def test_a_skip_that_is_not_listed_fails_the_run(tmp_path: Path, test: str, *, g
     shutil.copy(Path(__file__).parents[2] / "conftest.py", tmp_path)
     (tmp_path / "test_one.py").write_text(f"import pytest\n{test}\n")
     done = subprocess.run(
-        [sys.executable, "-m", "pytest"],
+        [sys.executable, "-m", "pytest", "-p", "pytest_timeout"],
         cwd=tmp_path,
         env={
             "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",

@@ -9,6 +9,7 @@ import pytest
 
 from cloudlet.simulator import commands
 from cloudlet.simulator.preflight import UnsupportedError
+from components.project.processes import capture
 from tests import with_phones
 from tests.clone.clean_copy import IN_PLACE
 
@@ -34,10 +35,32 @@ def test_pytest_runs_only_fast_tests_unless_others_are_named(tmp_path, words, ex
     for file in ("pyproject.toml", "tests/conftest.py"):
         shutil.copy(ROOT / file, tmp_path / file)
     (tmp_path / "tests/clone").symlink_to(ROOT / "tests/clone")
-    command = [sys.executable, "-m", "pytest", "--collect-only", "-q", *words.split()]
+    command = [sys.executable, "-m", "pytest", "-p", "pytest_timeout", "--collect-only", "-q"]
+    command += words.split()
     environment = {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", IN_PLACE: "1"}
     listed = subprocess.check_output(command, cwd=tmp_path, env=environment, text=True)
     assert {Path(word).parent.name for word in listed.split() if "::" in word} == expected
+
+
+@pytest.mark.integration
+def test_a_test_that_hangs_fails(tmp_path):
+    rules = (ROOT / "tests/conftest.py").read_text()
+    (tmp_path / "conftest.py").write_text(f"{rules}\nFAST_TIMEOUT_MINUTES = 0.001\n")
+    (tmp_path / "test_it.py").write_text("import time\ndef test(): time.sleep(60)")
+    environment = {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", IN_PLACE: "1", "PYTHONPATH": str(ROOT)}
+    command = [sys.executable, "-m", "pytest", "-p", "pytest_timeout", tmp_path]
+    assert "Failed: Timeout" in capture(command, env=environment).stdout
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("missing", ["hypothesis", "locust"])
+def test_pytest_without_a_package_prints_only_the_readmes_line_that_installs_it(missing):
+    hidden = f"import sys, pytest; sys.modules['{missing}'] = None; sys.exit(pytest.main())"
+    environment = {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+    done = capture([sys.executable, "-c", hidden, ROOT / "tests/unit"], env=environment)
+    (line,) = (done.stdout + done.stderr).strip().splitlines()
+    assert done.returncode
+    assert line.split("run: ")[1] in (ROOT / "tests/README.md").read_text().splitlines()
 
 
 @pytest.fixture
