@@ -11,6 +11,7 @@ from pulumi_command import remote
 
 from .compose import StackSpec
 from .config.model import Cleanup, Routing
+from .images.registry_place import RegistryPlace
 from .phones import battery, wifi
 from .phones.admission import Admission
 from .phones.commands import PhoneCommands
@@ -19,7 +20,7 @@ from .phones.contact import Contact
 from .phones.docker_config import DockerConfig
 from .phones.facts import Facts
 from .phones.graphical_interface import GraphicalInterface
-from .phones.keywords import PhoneKeywords, phone_fields
+from .phones.keywords import PhoneKeywords, read_keywords
 from .phones.open_ports import FirewallPorts, OpenPorts
 from .phones.programs import Programs
 from .phones.scheduler import Scheduler
@@ -95,6 +96,8 @@ class PhoneArgs:
     """``False`` disables the phone's graphical interface. ``True`` leaves it unchanged."""
     open_ports: FirewallPorts = field(default_factory=FirewallPorts)
     """What the firewall lets in, besides the ports of services with ``network_mode: host``."""
+    registry: RegistryPlace | None = None
+    """The registry that ``docker_config`` names. No stack may publish its ports."""
 
     def __post_init__(self) -> None:
         check_plain("PhoneArgs", vars(self), "address", "password", "private_key")
@@ -155,7 +158,7 @@ class Phone(pulumi.ComponentResource):
     ) -> None:
         begin_program()
         check_one_form(args, PhoneArgs, keywords)
-        args = args or PhoneArgs(**phone_fields(name, keywords))
+        args = args or PhoneArgs(**read_keywords(name, keywords))
         super().__init__("cloudlet:index:Phone", name, None, opts)
         self.name = name
         self.args = args

@@ -15,16 +15,14 @@ from .config.model import Availability, Role
 from .images.image_facts import Registries
 from .members.docker_host import provider
 from .members.known_managers import KnownManagers
-from .members.layout import SwarmLayout
+from .members.layout import Endpoint, SwarmLayout
 from .members.membership import Membership, MembershipArgs
 from .members.swarm_end import SwarmEnd
 from .members.swarm_init import SwarmInit, SwarmSettings
 from .phone import Phone, PhoneArgs
 from .placement.constraints import Node
-from .placement.pipeline import Ingress
 from .project.arguments import check_choice, check_keywords, check_one_form, check_plain, check_type
 from .remote.swarm_api import Access
-from .services.reserved import Reserved
 from .storage.cluster import Cluster
 from .storage.declared_stacks import DeclaredStacks
 from .storage.swarm_storage import Storage, StorageArgs
@@ -77,6 +75,13 @@ class SwarmArgs:
             check_type(f"SwarmArgs.members[{name!r}]", member, Member)
         if not any(member.role == "manager" for member in self.members.values()):
             raise ValueError("SwarmArgs.members has no manager; write role='manager' for one")
+        port = self.settings.data_path_port
+        for name, member in self.members.items():
+            if (opened := member.phone.args.data_path_port) != port:
+                raise ValueError(
+                    f"Swarm: its data_path_port is {port}, but the firewall of {name} opens "
+                    f"{opened}; write data_path_port={port} for each Phone"
+                )
 
 
 class SwarmKeywords(TypedDict, total=False):
@@ -196,24 +201,15 @@ class Swarm(pulumi.ComponentResource):
         """The nodes, the routing and the reserved ports, which a stack must fit."""
         members = self.args.members
         phones = {name: it.phone.args for name, it in members.items()}
-        return SwarmLayout(
-            nodes=[
+        return SwarmLayout.of(
+            [
                 Node(name=name, role=it.role, labels=it.labels, availability=it.availability)
                 for name, it in members.items()
             ],
-            ingress=Ingress(
-                routing="host" if any(it.routing == "host" for it in phones.values()) else "mesh",
-                entry_phone=self._managers[0],
-            ),
-            reserved=Reserved(
-                addresses={
-                    name: it.address for name, it in phones.items() if isinstance(it.address, str)
-                },
-                ssh_ports={
-                    it.host.port if it.host.host == it.address else 22 for it in phones.values()
-                },
-                data_path_port=self.args.settings.data_path_port,
-            ),
+            {name: Endpoint(it.address, it.host.host, it.host.port) for name, it in phones.items()},
+            routing="host" if any(it.routing == "host" for it in phones.values()) else "mesh",
+            data_path_port=self.args.settings.data_path_port,
+            registry=phones[self._managers[0]].registry,
         )
 
     def _known_managers(self, workers: Sequence[str]) -> KnownManagers:

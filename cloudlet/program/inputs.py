@@ -26,22 +26,24 @@ from components.members.swarm_init import SwarmSettings
 from components.moving_in.image_mounts import ImageMounts
 from components.names import host_routes, public
 from components.phone import FirewallPorts, PhoneArgs, Wifi
-from components.phones import copy_places
+from components.phones import copy_places, ssh_login
+from components.phones.admission import Admission
 from components.phones.copy_places import ssh_place
-from components.phones.keywords import engine_fields
+from components.phones.keywords import phone_fields
 from components.phones.wifi import Static
 from components.placement import dns_port
 from components.project import run_options
 from components.project.errors import CloudletError
-from components.remote.ssh import Host
 from components.storage import planning
 from components.volumes.copies import CopiesArgs
 
-from . import applications, host_names, ssh_login
+from . import applications, host_names
 from .stack_files import LabStacks, read_stacks, text_of
 
 # Secrets with this prefix are credentials for an S3 bucket that stores volume backups.
 _BUCKET_SECRET_PREFIX = "AWS_"
+# These settings of a phone go to the swarm. Each other one is an argument of the Phone.
+_OF_MEMBER = ("name", "role", "labels", "availability")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -166,39 +168,34 @@ def _lab(
 
 
 def _phones(lab: config.LabConfig, root: Path, stacks: LabStacks) -> dict[str, PhoneArgs]:
-    specs = stacks.specs
-    has_name_server = dns_port.is_wanted(specs.values())
-    closed_to_tunnels = public.closed_to_tunnels(lab, specs)
-    key_file = lab.ssh.private_key_file
-    login = ssh_login.read(lab.ssh)
-    engine = engine_fields(lab.engine, lab.battery, registry_place(lab))
-    return {
-        name: PhoneArgs(
-            host=Host(
-                name=name,
-                host=phone.ssh_host,
-                port=phone.ssh_port,
-                user=phone.user,
-                key_file=portable(key_file, root),
-                host_key=phone.host_key or "",
-            ),
-            address=phone.address,
-            password=_password(phone.password),
-            private_key=login.private_key,
-            key_in_agent=login.key_in_agent,
-            admission=login.admission,
-            **engine,
-            routing=lab.routing,
-            dns_port=dns_port.SPARE_PORT if has_name_server else 0,
-            closed_to_tunnels=closed_to_tunnels,
-            wifi=_wifi(phone.wifi, phone.address),
-            cleanup=tuple(sorted(lab.cleanup)),
-            graphical_interface=phone.graphical_interface,
-            open_ports=FirewallPorts(
+    specs, ssh = stacks.specs, lab.ssh
+    admission = Admission(cable_only=ssh.allow_passwords == "cable", admins=ssh.admins)
+    login = ssh_login.read(ssh.private_key_file, admission, is_chosen=bool(ssh.allow_passwords))
+    common: dict[str, Any] = {
+        **dict(lab.engine),
+        **dict(lab.battery),
+        "key_file": portable(ssh.private_key_file, root),
+        "routing": lab.routing,
+        "registry": registry_place(lab),
+        "data_path_port": lab.swarm.data_path_port,
+        "cleanup": tuple(sorted(lab.cleanup)),
+        "dns_port": dns_port.SPARE_PORT if dns_port.is_wanted(specs.values()) else 0,
+        "closed_to_tunnels": public.closed_to_tunnels(lab, specs),
+    }
+
+    def keywords(phone: config.PhoneConfig) -> dict[str, Any]:
+        return {key: it for key, it in vars(phone).items() if key not in _OF_MEMBER} | {
+            "host_key": phone.host_key or "",
+            "password": _password(phone.password),
+            "wifi": _wifi(phone.wifi, phone.address),
+            "open_ports": FirewallPorts(
                 proxied=host_routes.proxied_ports(stacks.routes, phone.address),
                 proxies=tuple(manager.address for manager in lab.managers),
             ),
-        )
+        }
+
+    return {
+        name: PhoneArgs(**phone_fields(name, login, **common, **keywords(phone)))
         for name, phone in lab.phones.items()
     }
 

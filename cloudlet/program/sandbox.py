@@ -15,8 +15,7 @@ from components.compose.files import LARGEST
 from components.compose.report import one_line
 from components.compose.translation.disk import DiskEntry
 from components.moving_in.app_folder import AppFolder
-
-from .stack_variables import owner
+from components.names.hostnames import owner
 
 # Files in this folder may have placeholders for variables, so that they need contain no secret.
 FILES = "files"

@@ -1,11 +1,11 @@
 """Collects the values for ``${NAME}`` references in a Docker stack's compose files. No I/O."""
 
 import re
-from collections.abc import Iterable
 
 from components import config
 from components.compose import Origin
 from components.names import site
+from components.names.hostnames import hosts
 from components.project import localhost
 from components.project.hints import set_secret
 
@@ -40,20 +40,6 @@ def host_variable(name: str) -> str:
     """Returns the name of the compose variable that holds the full hostname for ``name``, a short
     hostname from the setting ``cloudlet:names``."""
     return f"{HOST}_{name.upper().replace('-', '_')}"
-
-
-def owner(name: str, stacks: Iterable[str]) -> str:
-    """Returns the stack that a Swarm ``name`` such as STACK_volume belongs to; empty if none."""
-    return max((each for each in stacks if name.startswith(f"{each}_")), key=len, default="")
-
-
-def hosts(lab: config.LabConfig, stack: str) -> dict[str, str]:
-    """Returns a Docker stack's hostnames by their keys in the setting ``cloudlet:names``."""
-    if lab.names is None:
-        return {}
-    own = [name for name, it in lab.names.targets.items() if owner(it.service, lab.stacks) == stack]
-    own.sort(key=lambda name: name != stack.lower().replace("_", "-"))
-    return {name: lab.names.host(name, lab.name) for name in own}
 
 
 def is_at_localhost(lab: config.LabConfig) -> bool:

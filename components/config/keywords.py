@@ -5,10 +5,10 @@ from typing import Any
 from pydantic import TypeAdapter, ValidationError
 
 
-def check_setting(name: str, value: object, setting: Any) -> None:
-    """Raises ValueError unless ``value`` is valid for ``setting``, a type of the config's model."""
+def check_setting(name: str, value: object, setting: Any) -> Any:
+    """Returns ``value`` as ``setting``, a type of the config's model. Raises ValueError."""
     try:
-        TypeAdapter[Any](setting).validate_python(value, strict=True)
+        return TypeAdapter[Any](setting).validate_python(value, strict=True)
     except ValidationError as error:
         reason = error.errors()[0]["msg"].removeprefix("Value error, ")
         raise ValueError(f"{name}: {reason}") from None

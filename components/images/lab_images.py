@@ -10,7 +10,7 @@ from components.config.paths import portable
 
 from . import build_context
 from .build_context import Context
-from .registry_place import PORTS, RegistryPlace
+from .registry_place import RegistryPlace
 
 
 def registry_place(lab: config.LabConfig) -> RegistryPlace | None:
@@ -19,11 +19,6 @@ def registry_place(lab: config.LabConfig) -> RegistryPlace | None:
         return None
     address = lab.phones[lab.registry.phone].address
     return RegistryPlace(phone=lab.registry.phone, address=address, port=lab.registry.port)
-
-
-def ports(lab: config.LabConfig) -> range:
-    """Returns the ports of the lab's registry; empty if the lab has none."""
-    return range(lab.registry.port, lab.registry.port + PORTS) if lab.registry else range(0)
 
 
 def port_conflicts(reserved: range, spec: StackSpec) -> list[str]:

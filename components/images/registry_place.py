@@ -32,6 +32,10 @@ class RegistryPlace:
         return {"name": self.phone, "address": self.address, "port": self.port}
 
     @property
+    def ports(self) -> range:
+        return range(self.port, self.port + PORTS)
+
+    @property
     def images(self) -> str:
         """The read-only ``ADDRESS:PORT`` from which phones pull built images."""
         return f"{self.address}:{self.port}"

@@ -2,15 +2,26 @@
 
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from typing import NamedTuple, Self
 
 from components import compose
 from components.compose import StackSpec
 from components.compose.shared_folders import unshared_folders
-from components.images import build_secrets
+from components.config.model import Routing
+from components.images import build_secrets, lab_images
+from components.images.registry_place import RegistryPlace
 from components.placement import diagnostics, host_network
 from components.placement.constraints import Node
 from components.placement.pipeline import Ingress, place
 from components.services.reserved import Reserved
+
+
+class Endpoint(NamedTuple):
+    """A phone's address, and where this computer logs in to it. Both may be Pulumi Outputs."""
+
+    address: object
+    ssh_host: object
+    ssh_port: int
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -20,6 +31,33 @@ class SwarmLayout:
     nodes: Sequence[Node]
     ingress: Ingress
     reserved: Reserved
+    registry: RegistryPlace | None = None
+    gateway: str | None = None
+    """The address at which all ports are published, if only one phone has them."""
+
+    @classmethod
+    def of(
+        cls,
+        nodes: Sequence[Node],
+        phones: Mapping[str, Endpoint],
+        *,
+        routing: Routing,
+        data_path_port: int,
+        registry: RegistryPlace | None,
+        floating_address: str | None = None,
+    ) -> Self:
+        """Returns the layout in which the first manager of ``nodes`` is the ingress phone."""
+        entry = next(it.name for it in nodes if it.role == "manager")
+        addresses = {name: it.address for name, it in phones.items() if isinstance(it.address, str)}
+        # This computer may use a forwarded port, but the phone's sshd then listens on port 22.
+        ssh = {it.ssh_port if it.ssh_host == it.address else 22 for it in phones.values()}
+        return cls(
+            nodes=nodes,
+            ingress=Ingress(routing=routing, entry_phone=entry, entry_moves=bool(floating_address)),
+            reserved=Reserved(addresses=addresses, ssh_ports=ssh, data_path_port=data_path_port),
+            registry=registry,
+            gateway=(floating_address or addresses.get(entry)) if routing == "host" else None,
+        )
 
     def place(
         self,
@@ -38,6 +76,10 @@ class SwarmLayout:
         for spec in specs.values():
             yield from self.reserved.taken_by(spec)
             yield from build_secrets.problems(spec, secrets | spec.secret_values)
+        if self.registry:
+            yield from self.reserved.taken_by_registry(self.registry.ports)
+            for spec in specs.values():
+                yield from lab_images.port_conflicts(self.registry.ports, spec)
 
     def errors(self, placed: Mapping[str, StackSpec]) -> Iterator[str]:
         yield from diagnostics.errors(placed.values(), self.ingress, self.nodes)

@@ -2,11 +2,12 @@
 
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any, Required, TypedDict
+from typing import Any, Literal, Required, TypedDict
 
 import pulumi
 
 from components.config import addresses, fields
+from components.config.admins import AdminName, PublicKey
 from components.config.keywords import check_setting
 from components.config.model import Battery, Cleanup, Routing, WrittenEngine
 from components.images.registry_place import RegistryPlace
@@ -14,10 +15,13 @@ from components.project.arguments import check_keywords, check_plain, is_output
 from components.pulumi_compat import is_mocked
 from components.remote.ssh import Host
 
-from . import daemon_json, ssh_key
+from . import daemon_json, ssh_login
 from .admission import Admission
 from .battery import drains
+from .ssh_login import SshCredentials
 from .wifi import Wifi
+
+AllowPasswords = Literal["cable", "anywhere"]
 
 
 class PhoneKeywords(TypedDict, total=False):
@@ -38,6 +42,11 @@ class PhoneKeywords(TypedDict, total=False):
     """By default, 22."""
     host_key: str
     """The phone's ``ssh-ed25519`` key. Without it, the key of the first login is recorded."""
+    allow_passwords: AllowPasswords
+    """``cable`` lets the password log in over the USB cable only. Without this argument, it logs in
+    anywhere, and cloudlet warns."""
+    admins: Mapping[str, str]
+    """The public keys that log in, by name. Yours must be among them."""
     routing: Routing
     """``mesh`` by default. If one phone has ``host``, no stack of its swarm needs ip_vs."""
     registry_mirror: str
@@ -60,63 +69,55 @@ class PhoneKeywords(TypedDict, total=False):
     graphical_interface: bool
 
 
-def phone_fields(name: str, given: Mapping[str, Any]) -> dict[str, Any]:
-    """Returns the fields of ``PhoneArgs`` for the keyword arguments of the phone ``name``."""
+def read_keywords(name: str, given: Mapping[str, Any]) -> dict[str, Any]:
+    """Checks a program's keyword arguments, and returns the fields of ``PhoneArgs``."""
     _check(name, given)
     # A coroutine can be awaited only once.
     rest: dict[str, Any] = {
         key: pulumi.Output.from_input(it) if is_output(it) else it for key, it in given.items()
     }
+    admins = check_setting("Phone.admins", {**rest.pop("admins", {})}, dict[AdminName, PublicKey])
+    admission = Admission(cable_only=rest.pop("allow_passwords", "") == "cable", admins=admins)
+    file = Path(rest.setdefault("key_file", "~/.ssh/id_ed25519")).expanduser()
+    login = ssh_login.read(
+        # A test must not depend on the developer's own key, or record it.
+        None if is_mocked() else file,
+        rest.pop("admission", admission),
+        is_chosen="allow_passwords" in given or "admission" in given,
+    )
+    return phone_fields(name, login, **rest)
+
+
+def phone_fields(name: str, login: SshCredentials, **given: Any) -> dict[str, Any]:
+    """Returns the fields of ``PhoneArgs``, for a lab's file and for a program alike. ``given``
+    has valid keyword arguments. Those that are fields of ``PhoneArgs`` pass unchanged."""
+    rest: dict[str, Any] = {"routing": "mesh", **dict(WrittenEngine()), **dict(Battery()), **given}
     host = Host(
         name=name,
         host=rest.pop("ssh_host", rest["address"]),
         port=rest.pop("ssh_port", 22),
         user=rest.pop("user", "user"),
-        key_file=str(rest.pop("key_file", "~/.ssh/id_ed25519")),
+        key_file=str(rest.pop("key_file")),
         host_key=" ".join(rest.pop("host_key", "").split()[:2]),
     )
-    file = Path(host.key_file).expanduser()
-    # A test must not depend on the developer's own key, or record it.
-    key = ssh_key.SshKey() if is_mocked() else ssh_key.read(file, "Phone.key_file")
-    engine = WrittenEngine().model_copy(
-        update={"registry_mirror": rest.pop("registry_mirror", None)}
+    is_drained = drains(rest["drain_below"], rest["drain_above"])
+    daemon = daemon_json.wanted(
+        registry_mirror=rest.pop("registry_mirror"),
+        log_max_size=rest.pop("log_max_size"),
+        log_max_files=rest.pop("log_max_files"),
+        registry=rest.get("registry"),
+        diagnostic_port=rest["exchange_names"] or rest["watchdog"] or is_drained,
     )
-    usual = engine_fields(engine, Battery(), rest.pop("registry", None))
-    daemon: Mapping[str, Any] = rest.pop("docker_config", {})
-    if daemon.get("log-driver", "local") not in ("local", "json-file"):
+    own: Mapping[str, Any] = rest.get("docker_config", {})
+    if own.get("log-driver", "local") not in ("local", "json-file"):
         # Docker does not start if its log driver gets an option that it does not know.
-        del usual["docker_config"]["log-opts"]
-    usual["docker_config"] |= daemon
+        del daemon["log-opts"]
     return {
-        **usual,
-        "routing": "mesh",
         **rest,
+        **vars(login),
         "host": host,
         "password": pulumi.Output.secret(rest.get("password", "")),
-        "private_key": key.text,
-        "key_in_agent": key.in_agent,
-    }
-
-
-def engine_fields(
-    engine: WrittenEngine, battery: Battery, registry: RegistryPlace | None
-) -> dict[str, Any]:
-    """Returns the fields of ``PhoneArgs`` for a lab's settings ``engine`` and ``battery``."""
-    is_drained = drains(battery.drain_below, battery.drain_above)
-    return {
-        "docker_config": daemon_json.wanted(
-            registry_mirror=engine.registry_mirror,
-            log_max_size=engine.log_max_size,
-            log_max_files=engine.log_max_files,
-            registry=registry,
-            diagnostic_port=engine.exchange_names or engine.watchdog or is_drained,
-        ),
-        "exchange_names": engine.exchange_names,
-        "watchdog": engine.watchdog,
-        "ceiling": battery.ceiling,
-        "untried_switches": battery.untried_switches,
-        "drain_below": battery.drain_below,
-        "drain_above": battery.drain_above,
+        "docker_config": {**daemon, **own},
     }
 
 
@@ -125,7 +126,10 @@ def _check(name: str, given: Mapping[str, Any]) -> None:
     check_plain("Phone", {"name": name, **given}, "address", "password", "ssh_host")
     check_setting(f"Phone({name!r})", name, fields.PhoneName)
     check_setting("Phone.key_file", str(given.get("key_file", "~")), fields.KeyFile)
+    if "admission" in given and given.keys() & {"allow_passwords", "admins"}:
+        raise TypeError("Phone: write either admission, or allow_passwords and admins")
     settings = {
+        "allow_passwords": AllowPasswords,
         "address": addresses.PhoneAddress,
         "ssh_host": addresses.Host,
         "user": fields.User,

@@ -2,28 +2,26 @@
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any, Required, TypedDict
 
 import pulumi
 
-from components.compose import ComposeError, Origin, Service, StackSpec, secret_places
+from components.compose import ComposeError, Origin, Service, StackSpec
 from components.config import fields
 from components.config.keywords import check_setting
 from components.images import lab_images, registry_login
 from components.images.registry import Registry
-from components.members.layout import SwarmLayout
 from components.moving_in.app_folder import AppFolder
 from components.moving_in.image_mounts import ImageMounts
-from components.moving_in.review import review
 from components.moving_in.stack_source import StackSource
-from components.names import one_machine
-from components.placement import host_network
 from components.project.arguments import check_keywords, check_plain, check_type, is_output
 from components.storage import planning
 from components.storage.swarm_storage import StorageArgs
 from components.swarm import Swarm
 
+from .loading import Surroundings, WantedStack, load_stacks
 from .placeholders import Placeholders, as_text
 
 Paths = str | Path | Sequence[str | Path]
@@ -77,18 +75,25 @@ def _fields(component: str, swarm: Swarm, given: Mapping[str, Any]) -> dict[str,
         name, given, swarm.phones[layout.ingress.entry_phone].args.address, placeholders
     )
     mounts = _image_mounts(component, given, placeholders)
+    if registry := given.get("registry"):
+        check_type("Stack.registry", registry, Registry)
+        layout = replace(layout, registry=registry.place)
+    wanted = WantedStack(
+        source=source,
+        variables=given.get("variables", ()),
+        load=partial(_load, replace(source, last=mounts.last), given, placeholders),
+    )
+    secrets = frozenset(source.variables[key] for key in given.get("secrets", ()))
+    around = Surroundings(
+        root=source.root, layout=layout, mounts=mounts, earlier=swarm.stacks.specs, secrets=secrets
+    )
     try:
-        spec = replace(source, last=mounts.last).load(builds="registry" in given)
-        if transform := given.get("transform_service"):
-            spec = replace(spec, services={key: transform(it) for key, it in spec.services.items()})
-        if problems := [*placeholders.problems(spec)]:
-            raise pulumi.RunError(placeholders.in_words("\n".join(problems)))
-        spec = mounts.add(spec, {}, source.files[0].parent)
-        spec, warnings = _place(spec, layout, swarm.stacks.specs, source.root)
+        found = load_stacks([wanted], around)
+        spec = found.specs[name]
         contexts = lab_images.contexts({name: source.files[0]}, {name: spec}, source.root)
     except ComposeError as error:
         raise pulumi.RunError("\n".join(placeholders.explain(error.problems))) from None
-    for line in (*source.unused(given.get("variables", ())), *warnings):
+    for line in found.warnings:
         pulumi.warn(placeholders.in_words(line))
     for line in spec.notes:
         pulumi.info(placeholders.in_words(line))
@@ -97,11 +102,37 @@ def _fields(component: str, swarm: Swarm, given: Mapping[str, Any]) -> dict[str,
         "swarm": swarm,
         "guard_data": True,
         "placeholders": placeholders,
-        "secret_values": frozenset(source.variables[key] for key in given.get("secrets", ())),
-        "registry": given.get("registry"),
+        "secret_values": secrets,
+        "registry": registry,
         "contexts": contexts.get(name, {}),
         "registry_auth": {host: _header(host, *it) for host, it in given.get("logins", {}).items()},
     }
+
+
+def _load(source: StackSource, given: Mapping[str, Any], placeholders: Placeholders) -> StackSpec:
+    registry: Registry | None = given.get("registry")
+    spec = source.load(builds=registry is not None)
+    if transform := given.get("transform_service"):
+        spec = replace(spec, services={key: transform(it) for key, it in spec.services.items()})
+    if problems := [*placeholders.problems(spec)]:
+        raise pulumi.RunError(placeholders.in_words("\n".join(problems)))
+    if registry and any(it.build for it in spec.services.values()):
+        _check_pulls(spec.name, given["swarm"], registry)
+    return spec
+
+
+def _check_pulls(stack: str, swarm: Swarm, registry: Registry) -> None:
+    """Raises unless each phone's Docker may pull from the registry, which speaks plain HTTP."""
+    lacking = [
+        name
+        for name, it in swarm.phones.items()
+        if registry.place.images not in it.args.docker_config.get("insecure-registries", ())
+    ]
+    if lacking:
+        raise pulumi.RunError(
+            f"stacks.{stack}: {', '.join(lacking)} could not pull the built images; write "
+            f"registry={registry.place} for each Phone"
+        )
 
 
 def _source(
@@ -167,29 +198,6 @@ def _files(given: Mapping[str, Any]) -> list[Path]:
             )
         files += found
     return files
-
-
-def _place(
-    spec: StackSpec, layout: SwarmLayout, others: Mapping[str, StackSpec], root: Path
-) -> tuple[StackSpec, list[str]]:
-    """Returns the placed stack and its warnings. ``others`` are the swarm's earlier stacks."""
-    ingress, secrets = layout.ingress, spec.secret_values
-    gateway = (
-        layout.reserved.addresses.get(ingress.entry_phone) if ingress.routing == "host" else None
-    )
-    own = {spec.name: one_machine.adapted(spec, (), gateway)}
-    placed = layout.place(own, beside=others.values())
-    imports = review(placed, root)
-    conflicts = layout.conflicts({**others, **own}, secrets)
-    if errors := (*conflicts, *layout.errors(placed), *imports.problems):
-        raise ComposeError(secret_places.masked(errors, [spec]))
-    warnings = [
-        *one_machine.warnings(spec, ()),
-        *imports.warnings,
-        *layout.warnings(placed, secrets),
-    ]
-    noted = secret_places.with_masked_notes(host_network.with_notes(placed))
-    return noted[spec.name], [*secret_places.masked(warnings, [spec])]
 
 
 def _header(host: str, user: pulumi.Input[str], password: pulumi.Input[str]) -> pulumi.Output[str]:

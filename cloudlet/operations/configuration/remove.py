@@ -5,7 +5,7 @@ from pathlib import Path
 
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.program import stack_files
-from cloudlet.program.stack_variables import owner
+from components.names.hostnames import owner
 from components.project.errors import CloudletError
 from components.project.hints import hint
 

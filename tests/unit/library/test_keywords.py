@@ -15,6 +15,8 @@ from recorder import run
 from cloudlet.program import deploy
 from components import Phone, Stack, Swarm, Wifi, compose
 from components.images import registry_login
+from components.images.registry import Registry, RegistryArgs
+from components.images.registry_place import RegistryPlace
 from components.members.swarm_init import SwarmSettings
 from components.mocks import Mocks
 from components.moving_in.image_mounts import ImageMounts
@@ -309,3 +311,40 @@ def test_a_mocked_test_that_returns_an_output_waits_for_no_timeout(monkeypatch):
     pulumi.runtime.set_mocks(Mocks(), preview=False)
     pulumi.runtime.test(lambda: stack("services: {web: {image: web}}").service_ids)()
     assert not deadline.expired
+
+
+def with_registry(text, **more):
+    place = RegistryPlace(phone="one", address="10.0.0.1", port=5080)
+    own = swarm(**{"registry": place, **more})
+    registry = Registry("r", RegistryArgs(place=place, phone=own.hosts["one"], cache_mb=100))
+    return stack(text, on=own, registry=registry)
+
+
+def test_no_stack_publishes_a_port_of_the_registry():
+    with pytest.raises(pulumi.RunError, match="registry uses port 5080"):
+        run(lambda: with_registry("services: {web: {image: web, ports: ['5080:80']}}"))
+
+
+def test_a_preview_refuses_a_build_that_the_phones_could_not_pull():
+    Path("Dockerfile").write_text("FROM scratch")
+    text = "services: {web: {build: .}}"
+    with pytest.raises(pulumi.RunError, match=r"one could not pull.*registry=RegistryPlace\("):
+        run(lambda: with_registry(text, registry=None), preview=True)
+    assert run(lambda: with_registry(text), preview=True)[0].of("BuiltImage")
+
+
+def test_a_swarm_refuses_a_port_that_the_firewalls_do_not_open():
+    settings = SwarmSettings(data_path_port=7789)
+    with pytest.raises(ValueError, match="write data_path_port=7789 for each Phone"):
+        run(lambda: Swarm("s", managers=[phone()], settings=settings))
+    run(lambda: Swarm("s", managers=[phone(data_path_port=7789)], settings=settings))
+
+
+def test_a_program_warns_once_of_passwords_on_the_wifi_until_it_chooses(monkeypatch):
+    monkeypatch.setattr(pulumi, "warn", (warned := []).append)
+    made, _ = run(lambda: phone(allow_passwords="cable"))
+    assert made.one("one-contact").inputs["admission"]["passwords"] == "cable"
+    assert not warned
+    run(lambda: [phone(), phone("two")])
+    (warning,) = warned
+    assert "can become root" in warning

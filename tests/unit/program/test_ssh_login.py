@@ -11,8 +11,9 @@ import pulumi
 import pytest
 from keys import agent, private_key, public_key
 
-from cloudlet.program import inputs, ssh_login
+from cloudlet.program import inputs
 from components.phone import PhoneArgs
+from components.phones import ssh_login
 from components.phones.admission import Admission
 
 

@@ -1,0 +1,137 @@
+"""Loads, places and checks stacks: those of a lab's file, and each ``Stack`` of a program."""
+
+from collections.abc import Callable, Collection, Mapping, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from components.compose import ComposeError, StackSpec, secret_places
+from components.compose.model import services_by_name
+from components.images.lock_file import LockFile
+from components.members.layout import SwarmLayout
+from components.moving_in.image_mounts import ImageMounts
+from components.moving_in.review import Review, review
+from components.moving_in.stack_source import StackSource
+from components.names import login, one_machine
+from components.names.hostnames import Hostnames, Routed, Specs, adapted
+from components.names.proxy import Route
+from components.placement import dns_port, host_network, protection
+
+
+@dataclass(frozen=True, kw_only=True)
+class WantedStack:
+    """A stack to load. ``variables`` names those that the user wrote for this stack. ``load``
+    reads ``source`` and applies the stack's own settings; it raises ComposeError."""
+
+    source: StackSource
+    variables: Collection[str]
+    load: Callable[[], StackSpec]
+
+
+@dataclass(frozen=True, kw_only=True)
+class Surroundings:
+    """What stacks must fit. ``root`` is the project's folder."""
+
+    root: Path
+    layout: SwarmLayout
+    mounts: ImageMounts
+    earlier: Specs = field(default_factory=dict[str, StackSpec])
+    """The swarm's stacks that are placed already."""
+    lock: LockFile = field(default_factory=LockFile)
+    secrets: frozenset[str] = frozenset()
+    stores: Mapping[str, int] = field(default_factory=dict[str, int])
+    """The size in MB of each failover stack's store."""
+    hostnames: Hostnames | None = None
+    shares_dns_port: bool = False
+    """Whether the phones redirect port 53, which they must know before they are set up."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class LabStacks:
+    """Docker stacks, ready to deploy; ``specs`` include the HTTPS proxy's. ``unprotected``
+    lists the proxy's routes that have no basic auth, although their service expects another proxy,
+    such as Traefik, to control access."""
+
+    specs: dict[str, StackSpec]
+    routes: list[Route]
+    warnings: list[str]
+    unprotected: list[login.Unprotected]
+
+
+def load_stacks(
+    wanted: Sequence[WantedStack],
+    around: Surroundings,
+    check: Callable[[Specs], Review] = lambda _: Review(),
+) -> LabStacks:
+    """Loads the stacks, adds the HTTPS proxy and placement constraints, and checks the result.
+    ``check`` has the caller's own messages about the stacks as they are written.
+
+    Raises:
+        ComposeError: with one line for each mistake in the compose files.
+    """
+    layout, secrets, hostnames = around.layout, around.secrets, around.hostnames
+    names = hostnames and hostnames.names
+    loaded, read = _load(wanted, around, check)
+    routed = (
+        hostnames.route(loaded, layout) if hostnames else Routed(specs=adapted(loaded, (), layout))
+    )
+    proxied = _with_ports(loaded) - _with_ports(routed.specs)
+    placed = layout.place(routed.specs, proxied, around.earlier.values())
+    imports = review(placed, around.root)
+
+    errors = [
+        *read.problems,
+        *routed.errors,
+        *layout.conflicts({**around.earlier, **routed.specs}, secrets),
+        *layout.errors(placed),
+        *protection.errors(placed, around.stores, layout.nodes),
+        *(dns_port.problems(placed) if around.shares_dns_port else ()),
+        *imports.problems,
+    ]
+    if errors:
+        # A variable may have no value because its name is misspelt.
+        raise ComposeError(secret_places.masked((*read.warnings, *errors), loaded.values()))
+    warnings = [
+        *read.warnings,
+        *(line for it in loaded.values() for line in one_machine.warnings(it, routed.routes)),
+        *login.lost_protection(names, routed.routes, loaded),
+        *routed.warnings,
+        *imports.warnings,
+        *protection.warnings(placed, around.stores),
+        *layout.warnings(placed, secrets),
+    ]
+    specs = host_network.with_notes(placed)
+    if around.shares_dns_port:
+        specs = dns_port.on_spare_port(specs)
+    if hostnames:
+        specs = {name: hostnames.with_hosts(it) for name, it in specs.items()}
+    return LabStacks(
+        specs=secret_places.with_masked_notes(specs),
+        routes=[*routed.routes],
+        warnings=[*secret_places.masked(warnings, loaded.values())],
+        unprotected=login.unprotected(names, routed.routes, loaded),
+    )
+
+
+def _load(
+    wanted: Sequence[WantedStack], around: Surroundings, check: Callable[[Specs], Review]
+) -> tuple[Specs, Review]:
+    """Returns the valid stacks with their images' volumes, and the messages about all stacks."""
+    written: dict[str, StackSpec] = {}
+    loaded: dict[str, StackSpec] = {}
+    found = Review()
+    for stack in wanted:
+        name, folder = stack.source.name, stack.source.files[0].parent
+        try:
+            found.warnings += stack.source.unused(stack.variables)
+            written[name] = stack.load()
+            loaded[name] = around.mounts.add(written[name], around.lock.of(name), folder)
+        except ComposeError as error:
+            found.problems += error.problems
+    own = check(written)
+    found.problems += own.problems
+    found.warnings += own.warnings
+    return loaded, found
+
+
+def _with_ports(specs: Specs) -> set[str]:
+    return {name for name, (_, service) in services_by_name(specs).items() if service.ports}
