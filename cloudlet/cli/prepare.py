@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Generator, Mapping, Sequence
+from collections.abc import Generator, Mapping
 from contextlib import contextmanager
 from importlib import import_module
 from pathlib import Path
@@ -23,7 +23,6 @@ from cloudlet.toolchain.project import parse_invocation
 from components.project import ownership, run_log
 from components.project.folder import PROJECT_FILE, SOURCE, is_checkout, lab_folder, project_folder
 from components.project.hints import hint
-from components.project.saved_state import SavedResource
 
 if TYPE_CHECKING:
     from cloudlet.operations.labs import DeployedLab, RecordedLab
@@ -85,13 +84,8 @@ def stack(
 
 
 def _refuse_other_labs(chosen: PulumiStack) -> None:
-    def read_state() -> Sequence[SavedResource]:
-        from cloudlet.operations.recorded import resources_of
-
-        return resources_of(chosen)
-
     about = parse_invocation(("up", "--stack", chosen.name), lab_folder())
-    ownership.work_for(about.project, chosen.name.rpartition("/")[2], read_state)
+    ownership.work_for(about.project, chosen.name.rpartition("/")[2], chosen.resources)
 
 
 def authority(stack: PulumiStack) -> None:

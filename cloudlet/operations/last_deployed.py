@@ -3,9 +3,10 @@
 from components.config import LabConfig
 from components.moving_in import last_deployment
 
-from . import recorded
+from .pulumi_cli import PulumiStack
 
 
 def read(lab: LabConfig) -> last_deployment.LastDeployment:
     """Returns what the last `up` has recorded in Pulumi's state."""
-    return last_deployment.parse(recorded.saved_resources(lab.name) if lab.compose_stacks else ())
+    saved = PulumiStack.named(lab.name).resources() if lab.compose_stacks else ()
+    return last_deployment.parse(saved)

@@ -13,12 +13,12 @@ from functools import cache
 from pathlib import Path
 from typing import Final
 
-from cloudlet.pulumi_run import recovery
 from cloudlet.toolchain.environment import PASSPHRASES, pulumi_environment
 from cloudlet.toolchain.layout import current_layout
-from cloudlet.toolchain.project import PROJECT, file_backend
+from cloudlet.toolchain.project import file_backend
 from components.project import public_passphrase
 from components.project.hints import DEFAULT_STACK, hint
+from components.project.saved_state import UnreadableStateError
 
 from . import prompts, system_keyring
 from .errors import OperationError
@@ -278,10 +278,10 @@ def _own_salt(stack: PulumiStack) -> str:
 
 def _salt(stack: PulumiStack) -> str:
     written = _top_level(stack, "encryptionsalt")
-    if not written and (state := _state_folder(stack)):
-        # Pulumi has the better message for a damaged state.
-        with suppress(OSError, ValueError, LookupError):
-            provider = recovery.latest(state, PROJECT, stack.name)["secrets_providers"]
+    if not written and _state_folder(stack):
+        # The command's own read reports a damaged state.
+        with suppress(UnreadableStateError, LookupError):
+            provider = stack.read_state()["deployment"]["secrets_providers"]
             written = provider["state"]["salt"]
     found = _SALT.search(written)
     return found[0] if found else ""

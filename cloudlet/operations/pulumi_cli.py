@@ -4,17 +4,18 @@ import json
 import os
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
+from subprocess import CompletedProcess
 from typing import Any, Self
 
-from cloudlet.pulumi_run import locks, process
+from cloudlet.pulumi_run import exports, locks, process
 from cloudlet.pulumi_run.launch import Launch
 from cloudlet.toolchain import lab_writes
-from cloudlet.toolchain.environment import pulumi_environment
 from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.layout import current_layout
-from cloudlet.toolchain.project import file_backend, missing_file, parse_invocation
-from components.project import run_log
+from cloudlet.toolchain.project import file_backend, missing_file, parse_invocation, state_file
+from components.project import run_log, saved_state
 from components.project.folder import lab_folder
 
 from .errors import OperationError
@@ -111,15 +112,47 @@ class PulumiStack:
         self._call("stack", "rm", "--yes", "--preserve-config")
 
     def outputs(self) -> dict[str, Any]:
-        """Returns the Pulumi stack's outputs, with secrets hidden; empty before the first `up`."""
-        return json.loads(self._call("stack", "output", "--json"))
+        """Returns the Pulumi stack's outputs, secrets encrypted; empty before the first `up`."""
+        roots = (it for it in self.resources() if it["type"] == "pulumi:pulumi:Stack")
+        return next((it["outputs"] for it in roots if "outputs" in it), {})
 
-    def export(self) -> dict[str, Any]:
-        """Returns the Pulumi state from its backend, with encrypted secrets."""
-        return json.loads(self._call("stack", "export"))
+    def resources(self) -> list[saved_state.SavedResource]:
+        """Returns the resources of :meth:`read_state`."""
+        return self.read_state()["deployment"].get("resources") or []
 
-    def replace_state(self, state: dict[str, Any]) -> None:
-        self._call("stack", "import", given=json.dumps(state))
+    def read_state(self) -> saved_state.State:
+        """Returns a copy of the Pulumi state, with encrypted secrets. A lab that has none gets an
+        empty one. A remote backend is asked once, and again after each write of this command.
+
+        Raises:
+            UnreadableStateError: the state may exist, but could not be read.
+        """
+        export = partial(self._capture, "stack", "export")
+        found = None
+        if (folder := self._state_folder()) is None:
+            read = partial(saved_state.read, self.name, None, export)
+            found = exports.once(self._backend(), self.name, read)
+        # A killed run may leave only its lock and a copy of the state, which the export repairs.
+        elif (file := state_file(folder, self._project(), self.name)) or self._locks():
+            found = saved_state.read(self.name, file, export)
+        return found or {"version": 3, "deployment": {}}
+
+    def export(self) -> saved_state.State:
+        return self.read_state()
+
+    def replace_state(self, state: saved_state.State) -> None:
+        """Raises OperationError if somebody else has changed a remote state since it was read."""
+        if exports.is_kept(self._backend(), self.name):
+            known = self.read_state()
+            exports.forget()
+            if self.read_state() != known:
+                raise OperationError(
+                    f"another command has just changed the lab {self.name}; run yours again"
+                )
+        try:
+            self._call("stack", "import", given=json.dumps(state))
+        finally:
+            exports.forget()
 
     def refresh(self) -> None:
         self._call("refresh", "--yes", "--skip-preview", *self._from_file())
@@ -127,14 +160,27 @@ class PulumiStack:
     def refuse_running(self) -> None:
         """Raises OperationError if another Pulumi process holds this stack's lock, as one may after
         its parent was killed. Works only for a local state."""
-        backend = file_backend(pulumi_environment(current_layout(), stack=self.name))
-        project = parse_invocation(("up", "--stack", self.name), ROOT).project
-        for lock in locks.read(ROOT / backend, project, self.name) if backend else ():
+        for lock in self._locks():
             if locks.lock_status(lock) is locks.LockStatus.HELD:
                 raise OperationError(
                     f"another command is changing the lab {self.name} (process {lock.pid}). Wait "
                     "until that command ends, then run yours again"
                 )
+
+    def _backend(self) -> str:
+        return os.environ.get("PULUMI_BACKEND_URL", current_layout().state.as_uri())
+
+    def _state_folder(self) -> Path | None:
+        folder = file_backend({"PULUMI_BACKEND_URL": self._backend()})
+        # A relative backend path starts in the lab's folder, where Pulumi runs.
+        return folder and ROOT / folder
+
+    def _project(self) -> str:
+        return parse_invocation(("up", "--stack", self.name), ROOT).project
+
+    def _locks(self) -> list[locks.Lock]:
+        folder = self._state_folder()
+        return locks.read(folder, self._project(), self.name) if folder else []
 
     def _from_file(self) -> list[str]:
         return [] if self.config_file is None else ["--config-file", str(self.config_file)]
@@ -151,19 +197,20 @@ class PulumiStack:
         except ToolchainError as error:
             raise OperationError(str(error)) from None
 
-    def _call(self, *arguments: str, given: str = "") -> str:
+    def _capture(self, *arguments: str, given: str = "") -> CompletedProcess[str]:
         words = (*arguments, "--stack", self.name, "--non-interactive")
         try:
-            done = process.capture(Launch(words, ROOT), given=given)
+            return process.capture(Launch(words, ROOT), given=given)
         except ToolchainError as error:
-            errors = str(error)
-        else:
-            if done.returncode == 0:
-                return done.stdout
-            errors = done.stderr
+            return CompletedProcess(words, 1, "", str(error))
+
+    def _call(self, *arguments: str, given: str = "") -> str:
+        done = self._capture(*arguments, given=given)
+        if done.returncode == 0:
+            return done.stdout
         raise OperationError(
-            passphrase_advice(self.name, errors)
-            or _last_error(errors)
+            passphrase_advice(self.name, done.stderr)
+            or _last_error(done.stderr)
             or f"pulumi {arguments[0]} failed"
         )
 

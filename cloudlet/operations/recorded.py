@@ -5,15 +5,12 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, cast
 
-from cloudlet.toolchain.environment import pulumi_environment
 from cloudlet.toolchain.layout import current_layout
-from cloudlet.toolchain.project import file_backend, parse_invocation, plain_state_file
 from components.images.image_lock import Locked
-from components.project import saved_state
 from components.project.hints import DEFAULT_STACK, hint
 
-from .errors import OperationError, SimulatorStoppedError
-from .pulumi_cli import ROOT, PulumiStack
+from .errors import SimulatorStoppedError
+from .pulumi_cli import PulumiStack
 
 _DYNAMIC = "pulumi-python:dynamic/cloudlet:"
 
@@ -58,32 +55,12 @@ def check_simulator_runs(stack: PulumiStack, key: Path) -> None:
 
 def read(stack: PulumiStack) -> RecordedState:
     """Reads what the last `up` deployed. Starts Pulumi only if its state is not a local file."""
-    return parse(resources_of(stack))
+    return parse(stack.resources())
 
 
 def resources_of(stack: PulumiStack) -> Sequence[Mapping[str, Any]]:
-    """Returns the resources in Pulumi's state, as Pulumi stores them."""
-    state = _from_file(stack.name) or stack.export().get("deployment") or {}
-    return state.get("resources") or ()
-
-
-def saved_resources(lab: str) -> Sequence[Mapping[str, Any]]:
-    """Like :func:`resources_of`, but a lab need not have a state yet."""
-    if file_backend(pulumi_environment(current_layout(), stack=lab)):
-        return (_from_file(lab) or {}).get("resources") or ()
-    try:
-        return resources_of(PulumiStack.named(lab))
-    except OperationError:
-        return ()
-
-
-def _from_file(lab: str) -> dict[str, Any] | None:
-    backend = file_backend(pulumi_environment(current_layout(), stack=lab))
-    if backend is None:
-        return None
-    about = parse_invocation(("stack", "export", "--stack", lab), ROOT)
-    # A relative backend path starts in the lab's folder, where Pulumi runs.
-    return saved_state.read_file(plain_state_file(ROOT / backend, about.project, lab))
+    """Returns the resources in Pulumi's state."""
+    return stack.resources()
 
 
 def parse(resources: Sequence[Mapping[str, Any]]) -> RecordedState:

@@ -1,17 +1,17 @@
 """Reads from the Pulumi state which hostnames are already public."""
 
-import pulumi
-
+from components.dynamic import program_state
 from components.project import saved_state
 
 
 def routes() -> set[tuple[str, str]]:
-    """Returns the HTTPS proxy's deployed routes as (host and path, target); empty on an error.
+    """Returns the HTTPS proxy's deployed routes as (host and path, target).
 
     A resource's ``check`` method sees them only after other resources have changed,
     and not for a newly added manager phone.
     """
-    saved = saved_state.resources(pulumi.get_stack(), pulumi.get_organization())
+    # An unknown route counts as private, which is the stricter case.
+    saved = program_state.if_readable() or ()
     return {
         (place, target)
         for resource in saved_state.of_type(saved, "ProxySite")

@@ -102,7 +102,7 @@ class Launch:
             turn.enter_context(file_lock.exclusive(state / f"{about.project}-{about.stack}.start"))
         half_changed = recovery.prepare(self.cli, state)
         if half_changed or _FROM_STATE.intersection(it.split("=")[0] for it in self.arguments):
-            recorded = recovery.latest(state, about.project, about.stack).get("resources") or []
+            recorded = recovery.latest(self.cli, state).get("resources") or []
             environment = docker_variables.filter_environment(self.cli.environment, recorded)
             self.cli = replace(self.cli, environment=environment)
         if half_changed and about.command == "up":

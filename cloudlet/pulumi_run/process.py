@@ -17,7 +17,7 @@ from typing import IO, Final
 from cloudlet.toolchain.project import value_of
 from components.project.run_options import RunOptions
 
-from . import events, orphans
+from . import events, exports, orphans
 from .event_log import EventLog
 from .launch import Launch
 from .watcher import Collector, Watcher
@@ -57,6 +57,7 @@ def run(launch: Launch, watcher: Watcher, options: RunOptions | None = None) -> 
             launch.admit_others()
             new_events.read()
             watcher.tick()
+    exports.forget()
     if process.returncode:
         # Even a wrong passphrase makes Pulumi leave its language plugin running.
         orphans.end(launch.cli.environment)

@@ -19,7 +19,7 @@ from cloudlet.toolchain.project import (
 from components.project import saved_state
 from components.project.hints import hint
 
-from . import checkpoint, locks
+from . import checkpoint, exports, locks
 from .events import name_of
 
 _CREATING: Final = ("creating",)
@@ -35,6 +35,8 @@ class PulumiCli:
     about: Invocation
 
     def run(self, *arguments: str, given: str = "") -> subprocess.CompletedProcess[bytes]:
+        if "export" not in arguments and "config" not in arguments:
+            exports.forget()
         return subprocess.run(
             [self.program, *arguments],
             cwd=self.about.directory,
@@ -44,6 +46,17 @@ class PulumiCli:
             capture_output=True,
             check=False,
         )
+
+    def read_state(self, file: Path | None) -> saved_state.State | None:
+        """Works like :func:`saved_state.read`. ``file`` is the state, if it is local."""
+        stack = self.about.stack or DEFAULT_STACK
+
+        def export() -> subprocess.CompletedProcess[str]:
+            done = self.run("stack", "export", "--non-interactive", "--stack", stack)
+            texts = (it.decode(errors="replace") for it in (done.stdout, done.stderr))
+            return subprocess.CompletedProcess(done.args, done.returncode, *texts)
+
+        return saved_state.read(stack, file, export)
 
     def call(self, *arguments: str, given: str = "") -> str:
         """Returns the command's output. Raises ToolchainError if it fails."""
@@ -77,7 +90,7 @@ def prepare(cli: PulumiCli, state: Path) -> list[str]:
     if about.command not in CHANGING:
         return []
     _remove_stale_locks(cli, stack, locks.read(state, about.project, stack))
-    deployment = latest(state, about.project, stack)
+    deployment = latest(cli, state)
     # `destroy` also retries unfinished updates and deletions.
     done_again = (*_CREATING, *_CHANGING) if about.command == "destroy" else _CREATING
     _clear_pending(cli, stack, _unfinished(deployment, done_again))
@@ -132,9 +145,10 @@ def _clear_pending(cli: PulumiCli, stack: str, unfinished: Sequence[str]) -> Non
     cli.call("stack", "import", "--stack", stack, given=exported)
 
 
-def latest(state: Path, project: str, stack: str) -> dict[str, Any]:
-    """Returns the latest deployment in a Pulumi state file; empty if missing or compressed."""
-    return saved_state.read_file(plain_state_file(state, project, stack)) or {}
+def latest(cli: PulumiCli, state: Path) -> dict[str, Any]:
+    """Returns the latest deployment of the command's Pulumi stack; empty if it has none."""
+    found = cli.read_state(state_file(state, cli.about.project, cli.about.stack or DEFAULT_STACK))
+    return found["deployment"] if found else {}
 
 
 def _unfinished(deployment: dict[str, Any], kinds: Collection[str]) -> list[str]:

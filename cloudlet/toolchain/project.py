@@ -11,6 +11,7 @@ from urllib.parse import unquote
 from components.project import user_files
 from components.project.folder import PROJECT_FILE, project_folder
 from components.project.hints import DEFAULT_STACK, hint
+from components.project.saved_state import UnreadableStateError
 from components.project.selection import selected_lab
 
 from .errors import ToolchainError
@@ -146,7 +147,16 @@ def state_file(state: Path, project: str, stack: str) -> Path | None:
     """Returns the path of a Pulumi stack's state file, compressed or not; None if there is none."""
     plain = plain_state_file(state, project, stack)
     candidates = (plain, *(plain.with_name(plain.name + end) for end in _COMPRESSED))
-    return next((path for path in candidates if path.is_file()), None)
+    times: dict[Path, int] = {}
+    for path in candidates:
+        try:
+            times[path] = path.stat().st_mtime_ns
+        except (FileNotFoundError, NotADirectoryError):
+            continue
+        except OSError as error:
+            raise UnreadableStateError(stack, f"{path}: {error.strerror}") from None
+    # After a change of the compression, Pulumi reads the newest file.
+    return max(times, key=times.__getitem__, default=None)
 
 
 def state_files(state: Path) -> list[Path]:

@@ -1,24 +1,52 @@
 """Gives the Pulumi program the saved state of its own Pulumi stack."""
 
+import os
 from collections.abc import Callable, Sequence
 from functools import partial
 
 import pulumi
 
 from components.project import saved_state
-from components.pulumi_compat import is_mocked
+from components.project.saved_state import SavedResource, UnreadableStateError
+from components.pulumi_compat import is_inline, is_mocked
+from components.run import shared
 
 
-def reader(*, decrypt: bool = False) -> Callable[[], Sequence[saved_state.SavedResource]]:
-    """Returns :func:`saved_state.resources` for this program, which any thread may then call."""
+class _Warned(set[str]):
+    """The Pulumi stacks whose inline program has warned that it lacks the state."""
+
+
+def reader() -> Callable[[], Sequence[SavedResource]]:
+    """Returns :func:`saved_state.resources` for this program, which any thread may then call. It
+    raises pulumi.RunError if the state cannot be read."""
     if is_mocked():
         return tuple
-    stack, organization = pulumi.get_stack(), pulumi.get_organization()
-    return partial(saved_state.resources, stack, organization, decrypt=decrypt)
+    stack = pulumi.get_stack()
+    # The Automation API passes a workspace's variables to the engine, but not to an inline program.
+    if is_inline() and "PULUMI_BACKEND_URL" not in os.environ and if_readable() is None:
+        if stack not in shared(_Warned):
+            shared(_Warned).add(stack)
+            pulumi.warn(
+                "this inline program cannot read its Pulumi state, so it plans as on a new "
+                "computer; set PULUMI_BACKEND_URL in os.environ, and run it in its work_dir"
+            )
+        return tuple
+    return partial(_read, stack, pulumi.get_organization())
 
 
-def is_empty() -> bool:
-    """Returns whether the state can be read, and has no resources."""
-    return (
-        not is_mocked() and saved_state.export(pulumi.get_stack(), pulumi.get_organization()) == []
-    )
+def _read(stack: str, organization: str) -> Sequence[SavedResource]:
+    try:
+        return saved_state.resources(stack, organization)
+    except UnreadableStateError as error:
+        raise pulumi.RunError(str(error)) from None
+
+
+def if_readable(*, decrypt: bool = False) -> Sequence[SavedResource] | None:
+    """Returns the state's resources; None if they are unknown. Decryption fails, for example, if
+    the user typed the passphrase at Pulumi's own prompt."""
+    if is_mocked():
+        return None
+    try:
+        return saved_state.resources(pulumi.get_stack(), pulumi.get_organization(), decrypt=decrypt)
+    except UnreadableStateError:
+        return None

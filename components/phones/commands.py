@@ -55,10 +55,10 @@ class PhoneCommands:
         if not key_in_agent and not private_key:
             # A preview without the key must not plan to remove the key. Ignoring the key is the
             # last resort, because `up --plan` refuses a plan with different resource options.
-            if program_state.reader(decrypt=True)():
+            if program_state.if_readable(decrypt=True):
                 key = saved_keys(only=host.name).get(host.name)
                 private_key = pulumi.Output.secret(key) if key else None
-            elif not program_state.is_empty():
+            elif program_state.if_readable() != []:
                 self._ignored = ["connection.privateKey"]
         self._connection = remote.ConnectionArgs(
             host=host.host,
@@ -134,7 +134,7 @@ class PhoneCommands:
 def saved_keys(*, only: str = "") -> dict[str, str]:
     """Returns the private key of each phone's commands in the Pulumi state; empty for ssh-agent.
     With ``only``, it parses the commands of that phone alone."""
-    saved = program_state.reader(decrypt=True)()
+    saved = program_state.if_readable(decrypt=True) or ()
     contacts = saved_state.of_type(saved, "Contact")
     phones = {it.get("parent"): it["id"] for it in contacts if only in ("", it["id"])}
     keys: dict[str, str] = {}

@@ -1,13 +1,20 @@
-"""Reads the state of the running Pulumi stack, which Pulumi shows to neither program nor provider.
+"""The reader of Pulumi's state, for commands, the program and the providers.
+
+A state exists, is missing, or cannot be read. The last case is always an error, because without
+its records a running lab looks like a new one.
 
 The engine's function ``readStackResourceOutputs`` would not do: it returns no inputs, and a
 provider cannot call it.
 """
 
+import gzip
 import json
 import os
 import subprocess
-from collections.abc import Iterable, Mapping, Sequence
+import zlib
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from threading import Lock
 from typing import Any
@@ -15,53 +22,109 @@ from typing import Any
 from components.run import shared
 
 from . import run_options
+from .errors import CloudletError
 from .processes import capture
 
+# What `pulumi stack export` prints. Its key `deployment` always has a dictionary.
+State = dict[str, Any]
 SavedResource = Mapping[str, Any]
 
-_TIMEOUT_SECONDS = 120
 # The organization of every stack outside of Pulumi Cloud. Older backends refuse it in a name.
-_NO_ORGANIZATION = "organization"
+NO_ORGANIZATION = "organization"
+_TIMEOUT_SECONDS = 120
+# During a run, the engine may be replacing the state just when it is read.
+_ATTEMPTS_IN_RUN = 3
 
 
-class _Exports:
+class UnreadableStateError(CloudletError):
+    """Pulumi's state may exist, but could not be read."""
+
+    def __init__(self, stack: str, reason: object) -> None:
+        super().__init__(
+            f"cannot read the Pulumi state of the lab {stack}: {str(reason).rstrip('.')}. Repeat "
+            "the command when `pulumi stack export` works"
+        )
+
+
+def read(
+    stack: str, file: Path | None, export: Callable[[], subprocess.CompletedProcess[str]]
+) -> State | None:
+    """Returns a Pulumi stack's state; None only if the backend says that it has no such stack.
+
+    ``export`` runs `pulumi stack export`. That takes 0.4 s, so a local ``file`` is tried first.
+
+    Raises:
+        UnreadableStateError: the state could not be read.
+    """
+    if file and (found := _from_file(file)):
+        return found
+    try:
+        done = export()
+        if not done.returncode:
+            exported = json.loads(done.stdout)
+            return exported | {"deployment": exported["deployment"] or {}}
+    except (OSError, subprocess.SubprocessError, ValueError, KeyError, TypeError) as error:
+        raise UnreadableStateError(stack, error) from None
+    if "no stack named" in done.stderr and not file:
+        return None
+    reason = " ".join(done.stderr.split()).split("error: ", 1)[-1]
+    raise UnreadableStateError(stack, reason or f"pulumi ended with status {done.returncode}")
+
+
+def _from_file(file: Path) -> State | None:
+    with suppress(OSError, EOFError, zlib.error, ValueError, KeyError, TypeError, AttributeError):
+        content = file.read_bytes()
+        saved = json.loads(gzip.decompress(content) if file.suffix == ".gz" else content)
+        saved["deployment"] = saved.pop("checkpoint").get("latest") or {}
+        return saved
+    return None
+
+
+class _FirstReads:
     def __init__(self) -> None:
-        self.by_command: dict[tuple[str, ...], list[SavedResource] | None] = {}
+        self.results: dict[tuple[str, bool], list[SavedResource] | UnreadableStateError] = {}
         self.mutex = Lock()
 
 
 def resources(
     stack: str, organization: str = "", *, decrypt: bool = False
 ) -> Sequence[SavedResource]:
-    """Returns the resources of the Pulumi stack, as of this run's first call.
+    """Returns the resources of the Pulumi stack whose run this is, as of the first call. So all
+    resources decide on the same facts, while the run changes the state.
 
-    The result is also empty if the state is out of reach, as it may be for an inline program of the
-    Automation API. So a caller must not conclude from an empty result that it may delete something.
+    Raises:
+        UnreadableStateError: the state could not be read.
     """
-    return export(stack, organization, decrypt=decrypt) or ()
+    name = stack if organization in ("", NO_ORGANIZATION) else f"{organization}/{stack}"
+    first = shared(_FirstReads)
+    with first.mutex:
+        if (name, decrypt) not in first.results:
+            first.results[name, decrypt] = _read_in_run(name, decrypt=decrypt)
+        result = first.results[name, decrypt]
+    if isinstance(result, UnreadableStateError):
+        raise result
+    return result
 
 
-def export(stack: str, organization: str, *, decrypt: bool = False) -> list[SavedResource] | None:
-    """Works like :func:`resources`, but returns ``None`` if the state is out of reach."""
-    name = stack if organization in ("", _NO_ORGANIZATION) else f"{organization}/{stack}"
-    command = ("pulumi", "stack", "export", "--non-interactive", "--stack", name)
+def _read_in_run(stack: str, *, decrypt: bool) -> list[SavedResource] | UnreadableStateError:
+    file = Path(run_options.current().state_file)
+    # A program may start Pulumi for a second stack.
+    is_usable = file.name.rpartition(".json")[0] == stack and not decrypt
+    command = ("pulumi", "stack", "export", "--non-interactive", "--stack", stack)
     command += ("--show-secrets",) * decrypt
-    exports = shared(_Exports)
-    with exports.mutex:
-        if command not in exports.by_command:
-            file = Path(run_options.current().state_file)
-            # An export takes 0.4 s. A program may start Pulumi for a second stack.
-            found = read_file(file) if file.stem == stack and not decrypt else None
-            exports.by_command[command] = _living(found or _run(command))
-        return exports.by_command[command]
-
-
-def read_file(file: Path) -> dict[str, Any] | None:
-    """Returns the deployment in a state file; None if that is missing, compressed or incomplete."""
-    try:
-        return json.loads(file.read_bytes())["checkpoint"].get("latest") or {"resources": []}
-    except (OSError, ValueError, KeyError):
-        return None
+    # The user may have started Pulumi by its full path.
+    path = [*os.get_exec_path(), f"{Path.home()}/.pulumi/bin"]
+    environment = os.environ | {"PULUMI_SKIP_UPDATE_CHECK": "true", "PATH": os.pathsep.join(path)}
+    export = partial(capture, command, env=environment, timeout=_TIMEOUT_SECONDS)
+    failure = UnreadableStateError(stack, "the backend in PULUMI_BACKEND_URL has no such stack")
+    for _ in range(_ATTEMPTS_IN_RUN):
+        try:
+            if state := read(stack, file if is_usable else None, export):
+                saved = state["deployment"].get("resources") or ()
+                return [it for it in saved if not it.get("delete")]
+        except UnreadableStateError as error:
+            failure = error
+    return failure
 
 
 def of_type(saved: Iterable[SavedResource], noun: str) -> list[SavedResource]:
@@ -76,18 +139,3 @@ def plain(value: Any) -> Any:
             return plain(json.loads(text))
         case _:
             return value
-
-
-def _run(command: Sequence[str]) -> dict[str, Any] | None:
-    environment = os.environ | {"PULUMI_SKIP_UPDATE_CHECK": "true"}
-    try:
-        done = capture(command, env=environment, timeout=_TIMEOUT_SECONDS)
-        return json.loads(done.stdout)["deployment"] or {}
-    except (OSError, subprocess.SubprocessError, ValueError, KeyError, TypeError):
-        return None
-
-
-def _living(deployment: Mapping[str, Any] | None) -> list[SavedResource] | None:
-    if deployment is None:
-        return None
-    return [it for it in deployment.get("resources") or () if not it.get("delete")]

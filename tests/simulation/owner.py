@@ -52,7 +52,7 @@ class State:
         self._computer = computer
         self.resources = {}
 
-    def export(self):
+    def read_state(self):
         return {"deployment": {"resources": [*self.resources.values()]}}
 
     def replace_state(self, state):
@@ -145,7 +145,7 @@ class Owner:
             groups=self._groups(),
         )
         file.managers = [phones[name] for name in self.lab.swarm.managers]
-        swarm_id = state_edits.swarm_id(self.state.export())
+        swarm_id = state_edits.swarm_id(self.state.read_state())
         return DeployedLab(stack=self.state, configured=file, hosts=self.hosts, swarm_id=swarm_id)
 
     # Pulumi.
@@ -320,7 +320,7 @@ class Owner:
         self.is_settled = False
         self._blank(name)
         key = self.lab.phones[name].host_key
-        self.state.replace_state(state_edits.replace_phone(self.state.export(), name, key))
+        self.state.replace_state(state_edits.replace_phone(self.state.read_state(), name, key))
 
     def _blank(self, name):
         self.lab.phones[name].cut_power()
@@ -345,7 +345,7 @@ class Owner:
         lab, swarm = self.lab, self.lab.swarm
         self.is_settled, lab.rules.has_agreed, lab.rules.has_chosen = False, True, True
         self.state.resources = dict(resources)
-        state = self.state.export()
+        state = self.state.read_state()
         swarm.end()
         swarm.id, swarm.records, swarm.service = swarm_id, records[:], service
         for name in lab.phones:

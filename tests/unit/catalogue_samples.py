@@ -62,7 +62,7 @@ class FileLab(PulumiStack):
             for key, value in self.written.items()
         }
 
-    def export(self):
+    def read_state(self):
         phones = {name: {"facts": {"architecture": it}} for name, it in self.processors.items()}
         stack = {"type": "pulumi:pulumi:Stack", "outputs": {"phones": phones}}
         return {"deployment": {"resources": [stack]}}

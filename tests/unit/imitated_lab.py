@@ -349,7 +349,7 @@ class ImitatedLab:
         stack = SimpleNamespace(
             name="lab",
             file=self.folder / "Pulumi.lab.yaml",
-            export=self._export,
+            read_state=self._export,
             replace_state=lambda _: self.lose_state(),
             refuse_running=lambda: None,
         )

@@ -54,7 +54,7 @@ def back_up(
             saved = tuple(_save(lab, each, writer, echo) for each in held)
             swarm = swarm_folder.download(host)
             echo(f"saved the swarm's data of {host.name}")
-            state = lab.stack.export()
+            state = lab.stack.read_state()
             last = last_deployment.parse(state.get("deployment", {}).get("resources") or ())
             project = project_files.collect(lab.configured, ROOT, last)
             with engine(host) as client:

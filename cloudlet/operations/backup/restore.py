@@ -235,7 +235,7 @@ def inspect_lab(lab: DeployedLab, backup: Backup) -> LabBeforeRestore:
     # Replaced phones count, too: since the backup they may have joined a lab that still runs.
     hosts = {name: lab.hosts[name].with_host_key(key) for name, key in shown.items()}
     swarms = query_all(_swarm_of, hosts, SWARM_TIMEOUT_SECONDS)
-    state = lab.stack.export()
+    state = lab.stack.read_state()
     # After `down` and `up`, the lab runs with a different swarm.
     alive = bool({backup.swarm_id, state_edits.swarm_id(state)} - {""} & {*swarms.values()})
     for name, swarm in swarms.items():

@@ -17,7 +17,7 @@ def remove(stack: PulumiStack, saved: Sequence[Mapping[str, Any]]) -> None:
     secrets to rotate."""
     if not any(_with_definition(saved)):
         return
-    state = stack.export()
+    state = stack.read_state()
     for inputs in _with_definition(state["deployment"]["resources"]):
         image = inputs["taskSpec"]["containerSpec"]["image"]
         inputs["taskSpec"] = {"containerSpec": {"image": image}}

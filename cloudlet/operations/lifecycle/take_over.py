@@ -67,7 +67,7 @@ def forget_state(lab: DeployedLab, echo: Callable[[str], None], *, yes: bool) ->
     Raises:
         OperationError: a phone is off or shows a different host key, or the user declined.
     """
-    state = lab.stack.export()
+    state = lab.stack.read_state()
     has_state = bool(state["deployment"].get("resources"))
     if has_state:
         _check_phones(lab)

@@ -9,7 +9,6 @@ import hashlib
 import json
 from pathlib import Path
 
-from cloudlet.operations import recorded
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.toolchain.layout import current_layout
@@ -61,7 +60,7 @@ def _marked(stack: PulumiStack) -> tuple[str, int]:
 def _swarm_in_state(stack: PulumiStack) -> tuple[str, int]:
     """Returns a hash that identifies the last `up` or `restore` (empty if Pulumi's state has no
     swarm), and the number of resources that have Pulumi's option ``deleted_with``."""
-    resources = recorded.resources_of(stack)
+    resources = stack.resources()
     if not any(it["type"].endswith("cloudlet:SwarmInit") for it in resources):
         return "", 0
     revisions = [

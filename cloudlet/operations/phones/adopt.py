@@ -61,7 +61,7 @@ def adopt(
     echo(f"reading the phone at {cable}")
     host, password = _find_login(host, settings.phone_password)
     shown = host.host_key
-    state = stack.export()
+    state = stack.read_state()
     _accept(settings, phone, shown, state_edits.host_keys(state), yes=yes)
 
     echo(f"{phone}: installing your SSH key")

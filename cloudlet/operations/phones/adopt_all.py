@@ -140,7 +140,7 @@ class _AdoptAll:
             )
         load_key(adopt.host_on_cable(settings, "", cables.PHONE).key_file)
         adopt.require_usable_key(settings)
-        state = self._stack.export()
+        state = self._stack.read_state()
         contacted = state_edits.contacted_host_keys(state)
         self._keys = contacted | state_edits.host_keys(state) | settings.host_keys
 
@@ -204,7 +204,7 @@ class _AdoptAll:
             self._echo(f"not yet adopted, but in {self._stack.file.name}: {', '.join(free)}")
         else:
             addresses = adopt.addresses_of(contact_settings.read(own_values(self._stack)))
-            next_step = adopt.advise(self._stack, self._stack.export(), addresses)
+            next_step = adopt.advise(self._stack, self._stack.read_state(), addresses)
             self._echo(f"You can remove the cables. {next_step}")
 
     def _probe(self, batch: Sequence[Cable]) -> tuple[dict[Cable, CabledPhone], dict[Cable, str]]:

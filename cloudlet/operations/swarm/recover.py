@@ -45,7 +45,7 @@ def recover(lab: DeployedLab, phone: str, echo: Callable[[str], None], *, yes: b
         carry_over.after_recovery(lab, host, found, ran, echo)
     except PhoneError as error:
         echo(f"warning: {error}. `{hint('refresh up')}` repeats the changes that {phone} missed")
-    state = state_edits.with_volumes_to_check(lab.stack.export())
+    state = state_edits.with_volumes_to_check(lab.stack.read_state())
     state = state_edits.with_known_manager(state, phone)
     lab.stack.replace_state(state_edits.as_workers(state, others))
     echo(

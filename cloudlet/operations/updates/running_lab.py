@@ -159,7 +159,7 @@ class RunningLab:
         if status >= SIGNALLED:
             raise KeyboardInterrupt
         # `up` has taken over the lab's lock and released it, so acquire it again.
-        take_over.refuse_old(self.lab.stack.export())
+        take_over.refuse_old(self.lab.stack.read_state())
         if status and self._is_deployed():
             self.echo(
                 f"warning: `up` has failed, but {self.stack} is deployed. Remove the cause above, "
@@ -261,5 +261,5 @@ def locked(
     mutex = current_layout().generated / f"update-{lab.swarm_id}.lock"
     with exclusive(mutex, lambda: echo("waiting until a different update has ended")):
         lab.stack.refuse_running()
-        take_over.refuse_old(lab.stack.export())
+        take_over.refuse_old(lab.stack.read_state())
         yield RunningLab(lab=lab, spec=specs[stack], specs=specs, deploy=deploy, echo=echo)

@@ -197,7 +197,7 @@ def _stage(lab: DeployedLab, chosen: Mapping[PhoneVolume, ScheduledCopy]) -> Non
 def _find(lab: DeployedLab, wanted: str) -> tuple[VolumeInventory, set[str]]:
     found = mounted.find(lab)
     # A new stack has no services while the user must still choose a copy of its data.
-    groups = doubts.groups_of(homes.stored_outputs(lab.stack.export()))
+    groups = doubts.groups_of(homes.stored_outputs(lab.stack.read_state()))
     known = {name: group.stack for group in groups for name in group.volumes}
     known |= {name: each.stack for name, each in found.used.items()}
     return found, mounted.select_volumes(wanted, known)

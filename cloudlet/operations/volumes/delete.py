@@ -163,7 +163,7 @@ def _mounted_in_swarm(lab: DeployedLab, found: homes.Homes) -> set[str]:
 def _forget_home(lab: DeployedLab, found: homes.Homes, volume: str) -> None:
     """Forgets which phone had the volume, so that a later `up` can recreate it without a prompt."""
     generation = on_phones.next_generation(found.scan.generation(volume))
-    lab.stack.replace_state(state_edits.without_volume(lab.stack.export(), volume, generation))
+    lab.stack.replace_state(state_edits.without_volume(lab.stack.read_state(), volume, generation))
     if found.swarm_id:
         with suppress(NoManagerError), found.manager() as manager:
             in_swarm.label(manager, {volume: []})

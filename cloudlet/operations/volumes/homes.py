@@ -75,7 +75,7 @@ def find_deployed_homes(lab: DeployedLab, blank: str = "") -> Homes:
 
 def warnings(lab: DeployedLab, blank: str = "") -> list[str]:
     """Returns warnings about volumes whose current data is unreachable or cannot be identified."""
-    if not doubts.groups_of(stored_outputs(lab.stack.export())):
+    if not doubts.groups_of(stored_outputs(lab.stack.read_state())):
         return []
     found = find_deployed_homes(lab, blank)
     explanations = (choosing.explain(group, found.scan) for group in found.groups)
@@ -89,7 +89,7 @@ def warnings(lab: DeployedLab, blank: str = "") -> list[str]:
 def unreadable(lab: DeployedLab) -> dict[str, str]:
     """Returns the volumes whose newest data Docker cannot read now, each with the reason. The
     reason is empty if the primary phone is unreachable."""
-    if not doubts.groups_of(stored_outputs(lab.stack.export())):
+    if not doubts.groups_of(stored_outputs(lab.stack.read_state())):
         return {}
     found = find_deployed_homes(lab)
     reasons: dict[str, str] = {}
@@ -111,7 +111,7 @@ def _find(
     measured: Collection[str],
     blank: str = "",
 ) -> Homes:
-    state = lab.stack.export()
+    state = lab.stack.read_state()
     stored = stored_outputs(state)
     if groups is None:
         groups = doubts.groups_of(stored)

@@ -150,7 +150,7 @@ class _VolumeServices:
 
     def stop(self) -> None:
         stack = self.lab.stack
-        stack.replace_state(state_edits.begin_move(stack.export(), self.holders))
+        stack.replace_state(state_edits.begin_move(stack.read_state(), self.holders))
         self.may_be_stopped = True
         downtime.stop(self.found, self.holders, self.echo)
 
@@ -164,7 +164,7 @@ class _VolumeServices:
         started = downtime.resume(self.found, self.holders)
         for service in started:
             self.echo(f"restarting {service}")
-        state = state_edits.without_move(self.lab.stack.export(), self.holders)
+        state = state_edits.without_move(self.lab.stack.read_state(), self.holders)
         for volume, (phone,) in new_homes.items():
             state = state_edits.end_move(state, [volume], phone, self.generations[volume])
         self.lab.stack.replace_state(state)

@@ -105,7 +105,7 @@ class _Handover(Move):
 
     def stop(self) -> None:
         stack = self.lab.stack
-        stack.replace_state(state_edits.begin_move(stack.export(), self.group.volumes))
+        stack.replace_state(state_edits.begin_move(stack.read_state(), self.group.volumes))
         if not self._is_in_place():
             self._keep_sources()
             downtime.stop(self.found, self._holders(), self.echo)
@@ -130,7 +130,7 @@ class _Handover(Move):
                 if copy.phone != self.target or self._is_in_place()
             }
         )
-        moved = state_edits.end_move(stack.export(), volumes, self.target, self.generation)
+        moved = state_edits.end_move(stack.read_state(), volumes, self.target, self.generation)
         stack.replace_state(moved)
         self.echo(f"{self.target} has {self.group.label}")
         self._await(started)

@@ -34,7 +34,7 @@ def commands(monkeypatch: pytest.MonkeyPatch) -> Commands:
     monkeypatch.setattr(simulator, "up", lambda *_: made.run.append("lab up"))
     monkeypatch.setattr(simulator, "down", lambda *_, **__: made.run.append("lab down"))
     monkeypatch.setattr(after_up, "show", lambda *_: print(OUTPUTS))
-    monkeypatch.setattr(lifecycle.recorded, "resources_of", lambda _: [])
+    monkeypatch.setattr(lifecycle.PulumiStack, "resources", lambda _: [])
     monkeypatch.delenv("PULUMI_BACKEND_URL", raising=False)
     return made
 

@@ -54,7 +54,7 @@ SUCCEEDS = [step("resourcePreEvent", "update"), step("resOutputsEvent", "update"
 def up(tmp_path, monkeypatch):
     scripted_pulumi.install(tmp_path, monkeypatch, f"#!{sys.executable}{PULUMI}")
     monkeypatch.setattr(after_up, "show", lambda *_: None)
-    monkeypatch.setattr(lifecycle.recorded, "resources_of", lambda _: [])
+    monkeypatch.setattr(lifecycle.PulumiStack, "resources", lambda _: [])
 
     def run(*outcomes, live=False, **options):
         """Returns the exit code, and whether each run of Pulumi has refreshed."""

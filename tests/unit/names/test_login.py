@@ -36,7 +36,9 @@ def hashes(caddyfile):
 def state(monkeypatch, routes):
     begin_run()
     site = {"type": "pulumi-python:dynamic/cloudlet:ProxySite", "inputs": {"routes": routes}}
-    printed = SimpleNamespace(stdout=json.dumps({"deployment": {"resources": [site]}}))
+    printed = SimpleNamespace(
+        returncode=0, stdout=json.dumps({"deployment": {"resources": [site]}})
+    )
     monkeypatch.setattr(subprocess, "run", lambda *_, **__: printed)
 
 

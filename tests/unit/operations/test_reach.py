@@ -71,7 +71,7 @@ def test_the_end_of_up_asks_a_remote_backend_for_the_state_once(stack, monkeypat
     monkeypatch.setattr(lifecycle, "pulumi", lambda *_, **__: 0)
     monkeypatch.setattr(logins, "connect", Mock(side_effect=UnreachableError("off")))
     export = Mock(return_value={"deployment": {"resources": RESOURCES[2:]}})
-    monkeypatch.setattr(PulumiStack, "export", export)
+    monkeypatch.setattr(PulumiStack, "read_state", export)
     assert lifecycle.up("school") == 0
     export.assert_called_once()
 
@@ -85,7 +85,9 @@ def test_a_service_is_expected_even_after_a_refresh_has_forgotten_it(stack: Pulu
 @pytest.mark.parametrize("backend", ["s3://bucket", "file:///no/such/folder"])
 def test_pulumi_reads_a_state_that_is_no_plain_file(stack, monkeypatch, backend: str) -> None:
     monkeypatch.setenv("PULUMI_BACKEND_URL", backend)
-    monkeypatch.setattr(PulumiStack, "export", lambda _: {"deployment": {"resources": RESOURCES}})
+    monkeypatch.setattr(
+        PulumiStack, "read_state", lambda _: {"deployment": {"resources": RESOURCES}}
+    )
     assert recorded.read(stack).replicas == {"shop_web": 2}
 
 

@@ -1,10 +1,16 @@
-"""The program reads a local state from its file, and any other through Pulumi."""
+"""A local state is read from its file, any other through Pulumi, and a failure is an error."""
 
+import gzip
 import json
+from subprocess import CompletedProcess, TimeoutExpired
 from unittest.mock import Mock
 
+import pulumi
 import pytest
 
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.pulumi_cli import PulumiStack
+from components.dynamic import program_state
 from components.project import run_options, saved_state
 
 IN_FILE = json.dumps({"checkpoint": {"latest": {"resources": [{"id": "file"}, {"delete": True}]}}})
@@ -27,5 +33,66 @@ def test_pulumi_exports_what_the_file_cannot_give(
 ):
     (tmp_path / name).write_text(text)
     monkeypatch.setenv(run_options.VARIABLE, json.dumps({"state_file": str(tmp_path / name)}))
-    monkeypatch.setattr(saved_state, "capture", lambda *_, **__: Mock(stdout=EXPORTED))
+    monkeypatch.setattr(
+        saved_state, "capture", lambda *_, **__: Mock(returncode=0, stdout=EXPORTED)
+    )
     assert saved_state.resources("school", decrypt=decrypt) == [{"id": source}]
+
+
+REFUSED = CompletedProcess([], 255, "", "error: 503 Slow Down")
+MISSING = CompletedProcess([], 6, "", "error: no stack named 'school' found")
+FAILURES = [REFUSED, CompletedProcess([], 0, EXPORTED[:20], ""), TimeoutExpired("pulumi", 1)]
+
+
+@pytest.mark.parametrize("answer", [*FAILURES, MISSING])
+def test_a_program_that_cannot_read_its_state_stops(monkeypatch, answer):
+    monkeypatch.setattr(program_state, "is_mocked", lambda: False)
+    monkeypatch.setattr(saved_state, "capture", Mock(side_effect=[answer] * 9))
+    with pytest.raises(pulumi.RunError, match="cannot read the Pulumi state"):
+        program_state.reader()()
+
+
+def remote(monkeypatch, *answers):
+    """Returns a lab whose backend gives these answers, and no more."""
+    monkeypatch.setenv("PULUMI_BACKEND_URL", "mem://")
+    monkeypatch.setattr(PulumiStack, "_capture", Mock(side_effect=answers))
+    return PulumiStack(name="school")
+
+
+def having(name):
+    return CompletedProcess([], 0, EXPORTED.replace("export", name), "")
+
+
+@pytest.mark.parametrize("answer", FAILURES)
+def test_a_command_tells_a_missing_state_from_an_unreadable_one(monkeypatch, answer):
+    lab = remote(monkeypatch, answer, MISSING)
+    with pytest.raises(saved_state.UnreadableStateError):
+        lab.resources()
+    assert lab.resources() == []
+
+
+def test_a_remote_state_is_read_once_and_again_after_a_write(monkeypatch):
+    lab = remote(monkeypatch, *map(having, ("old", "old", "the import", "new")))
+    lab.resources().clear()
+    assert lab.resources() == [{"id": "old"}]
+    lab.replace_state({})
+    assert lab.resources() == lab.resources() == [{"id": "new"}]
+
+
+def test_an_edit_does_not_overwrite_what_another_admin_wrote_meanwhile(monkeypatch):
+    lab = remote(monkeypatch, having("old"), having("theirs"))
+    with pytest.raises(OperationError, match="has just changed"):
+        lab.replace_state(lab.read_state())
+
+
+def test_a_local_state_may_be_missing_or_compressed_but_not_damaged(monkeypatch, tmp_path):
+    lab = remote(monkeypatch, REFUSED)
+    monkeypatch.setenv("PULUMI_BACKEND_URL", tmp_path.as_uri())
+    assert lab.resources() == []
+    file = tmp_path / ".pulumi/stacks/cloudlet/school.json.gz"
+    file.parent.mkdir(parents=True)
+    file.write_bytes(gzip.compress(IN_FILE.encode()))
+    assert lab.resources()[0] == {"id": "file"}
+    file.write_bytes(file.read_bytes()[:30])
+    with pytest.raises(saved_state.UnreadableStateError):
+        lab.resources()

@@ -30,7 +30,7 @@ def pulumi(tmp_path, monkeypatch):
         scripted_pulumi.install(tmp_path, monkeypatch, f"#!/bin/sh\n{script}")
         state = plain_state_file(tmp_path / "state", "cloudlet", "dev")
         state.parent.mkdir(parents=True)
-        state.write_text("{}")
+        state.write_text('{"checkpoint": {}}')
         monkeypatch.setenv("PULUMI_BACKEND_URL", (tmp_path / "state").as_uri())
 
     return install

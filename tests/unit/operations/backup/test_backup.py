@@ -92,7 +92,7 @@ def test_a_backup_holds_the_labs_file_its_state_and_the_swarm(
     phones = Phones(monkeypatch, THREE)
     made = lab(tmp_path, dict.fromkeys(("phone-1", "phone-2", "phone-3"), "manager"))
     made.stack.file.write_text("config: {}\n")
-    monkeypatch.setattr(type(made.stack), "export", lambda _: {"deployment": {}})
+    monkeypatch.setattr(type(made.stack), "read_state", lambda _: {"deployment": {}})
     (tmp_path / "__main__.py").write_text("own")
     monkeypatch.setattr(backup, "ROOT", tmp_path)
     file = backup.back_up(made, tmp_path / "backup", lambda _: None, yes=False)
@@ -124,7 +124,7 @@ def test_the_only_manager_is_copied_without_a_question(
     monkeypatch.setattr(prompts.sys.stdin, "isatty", lambda: False, raising=False)
     made = lab(tmp_path, {"phone-1": "manager"})
     made.stack.file.write_text("config: {}\n")
-    monkeypatch.setattr(type(made.stack), "export", lambda _: {"deployment": {}})
+    monkeypatch.setattr(type(made.stack), "read_state", lambda _: {"deployment": {}})
     backup.back_up(made, tmp_path / "backup", lambda _: None, yes=False)
     assert phones.taken == ["phone-1"]
     assert capsys.readouterr().out == ""
@@ -166,7 +166,7 @@ def saving(monkeypatch: pytest.MonkeyPatch, folder: Path, silent: dict[str, str]
     )
     made = lab(folder, dict.fromkeys(("phone-1", "phone-2", "phone-3"), "manager"))
     made.stack.file.write_text("config: {}\n")
-    monkeypatch.setattr(type(made.stack), "export", lambda _: {"deployment": {}})
+    monkeypatch.setattr(type(made.stack), "read_state", lambda _: {"deployment": {}})
     return made
 
 

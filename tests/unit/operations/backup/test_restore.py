@@ -49,7 +49,7 @@ class World:
         monkeypatch.setattr(
             restore, "_remove_replaced", lambda _, names, __: self.removed.extend(sorted(names))
         )
-        monkeypatch.setattr(PulumiStack, "export", self._export)
+        monkeypatch.setattr(PulumiStack, "read_state", self._export)
         monkeypatch.setattr(PulumiStack, "refresh", self._refresh)
         monkeypatch.setattr(PulumiStack, "replace_state", lambda _, state: self.state.update(state))
         monkeypatch.setattr(

@@ -20,7 +20,7 @@ def test_only_cloudlets_services_lose_their_definition_and_only_once():
     services = [it for it in saved if it["type"] == "docker:index/service:Service"]
     greeting = next(it for it in services if "GREETING" in json.dumps(it["inputs"]))
     saved.append(users_own := copy.deepcopy(greeting) | {"id": "of-the-user"})
-    stack = Mock(export=lambda: state)
+    stack = Mock(read_state=lambda: state)
     old_definitions.remove(stack, saved)
     old_definitions.remove(stack, saved)
     stack.replace_state.assert_called_once_with(state)

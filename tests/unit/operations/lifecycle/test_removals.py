@@ -72,7 +72,7 @@ def test_only_a_possible_removal_starts_pulumi_before_up(
     file.write_text(f"config:\n  cloudlet:phones: {phones}\n  cloudlet:stacks: {stacks}\n")
     preview = Mock(return_value=(Plan(lab="school"), 0))
     monkeypatch.setattr("cloudlet.operations.plan.preview.run", preview)
-    monkeypatch.setattr(questions.recorded, "_from_file", lambda _: state()["deployment"])
+    monkeypatch.setattr(PulumiStack, "read_state", lambda _: state())
     monkeypatch.setattr(PulumiStack, "_call", lambda *words: pytest.fail(f"started {words}"))
     monkeypatch.setattr("sys.stdin.isatty", lambda: True)
     questions.before_up(PulumiStack(name="school", config_file=file), yes=False)

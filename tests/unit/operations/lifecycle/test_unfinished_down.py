@@ -17,7 +17,7 @@ SERVICE = {"type": "docker:index/service:Service", "deletedWith": "swarm"}
 def state(monkeypatch, tmp_path):
     resources = [ROLL_CALL, SWARM, SERVICE]
     monkeypatch.setattr(unfinished_down, "current_layout", lambda: Layout(root=tmp_path))
-    monkeypatch.setattr(unfinished_down.recorded, "resources_of", lambda _: resources)
+    monkeypatch.setattr(unfinished_down.PulumiStack, "resources", lambda _: resources)
     unfinished_down.begin(STACK)
     return resources
 

@@ -57,7 +57,7 @@ class Cable:
         monkeypatch.setattr(adopt, "run_script", lambda *_, **__: "192.168.8.13\n")
         monkeypatch.setattr(adopt.wifi, "switch", self.join)
         monkeypatch.setattr(PulumiStack, "configuration", self.configuration)
-        monkeypatch.setattr(PulumiStack, "export", self.export)
+        monkeypatch.setattr(PulumiStack, "read_state", self.read_state)
         monkeypatch.setattr(PulumiStack, "replace_state", lambda _, state: self.state.update(state))
         monkeypatch.setattr(PulumiStack, "set_all", lambda _, values: self.written.update(values))
         monkeypatch.setattr(
@@ -101,7 +101,7 @@ class Cable:
             for key, value in values.items()
         }
 
-    def export(self) -> dict[str, Any]:
+    def read_state(self) -> dict[str, Any]:
         return {"deployment": {"resources": state_of(*self.known)}}
 
     def adopt(self, phone: str = "phone-3", cable: str = adopt.CABLE, *, yes: bool = False) -> str:
@@ -208,7 +208,9 @@ def test_the_successor_of_the_only_manager_needs_a_new_swarm(
     resources = state_of("phone-1", "phone-3")
     swarm = next(each for each in resources if each["type"].endswith("SwarmInit"))
     swarm["inputs"] = {"leaders": managers}
-    monkeypatch.setattr(PulumiStack, "export", lambda _: {"deployment": {"resources": resources}})
+    monkeypatch.setattr(
+        PulumiStack, "read_state", lambda _: {"deployment": {"resources": resources}}
+    )
     assert advice in cable.adopt(yes=True).splitlines()[-1]
 
 

@@ -57,7 +57,7 @@ class Desk:
         monkeypatch.setattr(PulumiStack, "configuration", self.configuration)
         monkeypatch.setattr(PulumiStack, "set_all", self.set_all)
         state = {"deployment": {"resources": self.resources}}
-        monkeypatch.setattr(PulumiStack, "export", lambda _: state)
+        monkeypatch.setattr(PulumiStack, "read_state", lambda _: state)
 
     def plug(self, *letters: str) -> None:
         for letter in letters:

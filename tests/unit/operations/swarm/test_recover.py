@@ -61,7 +61,7 @@ class Swarm:
         monkeypatch.setattr(recover.homes, "find_deployed_homes", Mock())
         monkeypatch.setattr(recover, "carry_over", Mock())
         exported = {"deployment": {"resources": state_of("phone-1", "phone-2")}}
-        monkeypatch.setattr(PulumiStack, "export", lambda _: exported)
+        monkeypatch.setattr(PulumiStack, "read_state", lambda _: exported)
         monkeypatch.setattr(PulumiStack, "replace_state", lambda _, state: self.state_now(state))
         made = lab(folder, {"phone-1": "manager", "phone-2": "manager"}, swarm_id="ours")
         recover.recover(made, "phone-1", self.told.append, yes=yes)

@@ -58,7 +58,7 @@ class Lab:
         self.updated, self.awaited = [], []
         self.configured = SimpleNamespace(compose_stacks=())
 
-    def export(self):
+    def read_state(self):
         return self.state
 
     def replace_state(self, state):
