@@ -42,6 +42,11 @@ _WITH_MESSAGE: Final = re.compile(
     % {b"type": _TYPE, b"status": _STATUS}
 )
 _RESOURCE: Final = re.compile(rb"  %(type)s \(.+\):\n" % {b"type": _TYPE})
+# Pulumi ends a `destroy` with the advice to run `pulumi stack rm`, which deletes the lab's file.
+_REMOVAL_ADVICE: Final = (
+    b"The resources in the stack have been deleted, but the history",
+    b"If you want to remove the stack completely",
+)
 
 
 class OutputFilter(Watcher):
@@ -61,6 +66,8 @@ class OutputFilter(Watcher):
         self._in_diagnostics = False
 
     def stdout(self, line: bytes) -> None:
+        if line.startswith(_REMOVAL_ADVICE):
+            return
         if row := _WITH_MESSAGE.fullmatch(line):
             self._row(row)
         elif not self._diagnostic(line) and not _UNCHANGED_ROW.fullmatch(line):

@@ -9,6 +9,8 @@ import sys
 import pytest
 import scripted_pulumi
 
+from cloudlet.pulumi_run.output_filter import OutputFilter
+
 pytestmark = pytest.mark.integration
 
 
@@ -166,3 +168,14 @@ def test_ending_the_filter_ends_the_program() -> None:
     )
     assert done.stdout == "Begun\nEnds in order\n"
     assert done.returncode == 8
+
+
+def test_down_does_not_advise_a_command_that_deletes_the_labs_file(capsys):
+    for line in (
+        b"Duration: 2s\n",
+        b"The resources in the stack have been deleted, but the history and configuration "
+        b"associated with the stack are still maintained. \n",
+        b"If you want to remove the stack completely, run `pulumi stack rm dev`.\n",
+    ):
+        OutputFilter("destroy").stdout(line)
+    assert capsys.readouterr().out == "Duration: 2s\n"
