@@ -76,5 +76,6 @@ def ports(text: str) -> str:
     return text
 
 
+wide = click.option("--wide", is_flag=True, help="Show all columns, and wrap no line.")
 as_json = click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
 phone = options.phone_option("Use the task on this phone.")

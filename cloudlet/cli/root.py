@@ -7,13 +7,13 @@ import sys
 import time
 from collections.abc import Callable, Sequence
 from enum import Enum
-from functools import partial
 from textwrap import indent
 from typing import Any, Final
 
 import click
 
 from cloudlet.simulator.errors import LabError
+from cloudlet.toolchain.terminal import say
 from components.project import run_log
 from components.project.errors import CloudletError
 from components.project.folder import SOURCE, is_checkout
@@ -23,7 +23,7 @@ from . import commands
 # A shell sets this variable when the user presses TAB.
 COMPLETE: Final = "_CLOUDLET_COMPLETE"
 HELP: Final = ["-h", "--help"]
-echo: Callable[[str], None] = partial(print, flush=True)
+echo: Callable[[str], None] = say
 
 
 class Section(Enum):
@@ -126,7 +126,7 @@ def cloudlet(context: click.Context) -> None:
     one application. Only `--stack LAB` uses Pulumi's word, and chooses a lab.
     """
     if context.invoked_subcommand is None:
-        echo(context.get_help())
+        print(context.get_help())
 
 
 def run(group: click.Command, words: Sequence[str]) -> int:
@@ -156,10 +156,10 @@ def run(group: click.Command, words: Sequence[str]) -> int:
         # Without this, Python would fail again when it closes the output.
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
     except LabError as error:
-        print(indent(str(error), "lab: "), file=sys.stderr)
+        say(indent(str(error), "lab: "), file=sys.stderr)
         run_log.failure(name, error)
     except CloudletError as error:
-        print(error, file=sys.stderr)
+        say(error, file=sys.stderr)
         run_log.failure(name, error)
     except Exception as error:
         error.add_note(run_log.crash(name, error))

@@ -11,7 +11,7 @@ from rich.spinner import Spinner
 from rich.text import Text
 
 from cloudlet.pulumi_run.events import Event
-from cloudlet.toolchain.terminal import clock, plain
+from cloudlet.toolchain.terminal import clock, plain, wrapped
 
 from .board import Board
 from .folding import fit
@@ -59,10 +59,10 @@ class Screen:
 
     def event(self, event: Event) -> None:
         if message := self.board.take(event, time.monotonic()):
-            self._messages.append(_styled(message))
+            self._messages.append(_styled(message, self._console.width))
 
     def output(self, line: str) -> None:
-        self._messages.append(Text(plain(line)))
+        self._messages.append(Text(wrapped(plain(line), self._console.width)))
 
     def interrupted(self) -> None:
         self._is_stopping = True
@@ -87,11 +87,11 @@ class Screen:
             self._console.print(line, soft_wrap=True)
         for cause in causes:
             self._console.print()
-            self._console.print(_styled(cause), soft_wrap=True)
+            self._console.print(_styled(cause, self._console.width), soft_wrap=True)
 
     def _print_messages(self) -> None:
         if self._messages:
-            # The terminal wraps them, so that a command in a message can be copied.
+            # Rich would also break a command, which then could not be copied.
             self._console.print(Text("\n").join(self._messages), soft_wrap=True)
             self._messages = []
 
@@ -134,8 +134,10 @@ class Screen:
         return text
 
 
-def _styled(message: Message) -> Text:
+def _styled(message: Message, width: int) -> Text:
     if not message.severity:
-        return Text(message.text)
+        return Text(wrapped(message.text, width))
     style = "bold red" if message.severity == "error" else "yellow"
-    return Text.assemble((f"{message.severity}:", style), " ", message.text)
+    text = Text(wrapped(f"{message.severity}: {message.text}", width))
+    text.stylize(style, 0, len(message.severity) + 1)
+    return text

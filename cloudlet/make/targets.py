@@ -78,6 +78,7 @@ def _option_name(variable: str) -> str:
 
 _YES: Final = _flag("YES")
 _VERBOSE: Final = _flag("VERBOSE", from_environment=False)
+_WIDE: Final = _flag("WIDE", from_environment=False)
 _SECONDS: Final = _option("TIME", "--seconds")
 _PHONE: Final = _argument("PHONE")
 _SERVICE: Final = _argument("SERVICE")
@@ -109,9 +110,9 @@ TARGETS: Final[Mapping[str, Sequence[Variable]]] = {
     "stop": [_argument("APP"), _YES, _VERBOSE],
     "start": [_argument("APP"), _YES, _VERBOSE],
     "update": [_argument("APP"), _flag("UNDO"), _flag("KEEP"), _SECONDS, _YES, _VERBOSE],
-    "status": [_flag("CHECK"), _flag("JSON"), _option("HTML")],
+    "status": [_flag("CHECK"), _flag("JSON"), _WIDE, _option("HTML")],
     "report": [_flag("SELF_TEST"), _option("FILE")],
-    "ps": [_argument("SERVICE", optional=True), _flag("JSON")],
+    "ps": [_argument("SERVICE", optional=True), _flag("JSON"), _WIDE],
     "logs": [_SERVICE, _option("SINCE"), _option("TAIL"), _flag("NO_FOLLOW"), _flag("TIMESTAMPS")],
     "exec": [_SERVICE, _option("PHONE"), _option("TASK_USER", "--user"), _flag("NO_TTY")],
     "restart": [_SERVICE],

@@ -9,6 +9,7 @@ import sys
 from collections.abc import Callable
 from typing import TypeVar
 
+from cloudlet.toolchain.terminal import say
 from components.project.hints import option_hint
 
 from .errors import OperationError
@@ -24,7 +25,7 @@ def confirm(question: str, *, yes: bool) -> None:
     Raises:
         OperationError: the user declined, or there is no terminal.
     """
-    print(question, flush=True)
+    say(question)
     if yes:
         print(f"Yes ({option_hint('yes')}).", flush=True)
         return
@@ -96,7 +97,7 @@ def ask_until_valid(ask: Callable[[], str], read: Callable[[str], Value]) -> Val
         except OperationError as error:
             if not sys.stdin.isatty():
                 raise
-            print(error, flush=True)
+            say(error)
 
 
 def ask(question: str, default: str) -> str:

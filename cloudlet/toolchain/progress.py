@@ -58,9 +58,7 @@ class ByteCounter(ProgressCounter):
 
 def print_stderr(text: str) -> None:
     """Prints a line for the user on stderr, because a program may parse stdout."""
-    # One write, because other threads print, too.
-    sys.stderr.write(f"{text}\n")
-    sys.stderr.flush()
+    terminal.say(text, sys.stderr)
 
 
 def has_bars() -> bool:

@@ -5,6 +5,8 @@ import sys
 from collections.abc import Sequence
 from typing import Final
 
+from components.project.hints import option_hint
+
 from . import terminal
 
 _GAP: Final = "  "
@@ -14,17 +16,20 @@ _SHORT: Final = 15
 Rows = Sequence[Sequence[str]]
 
 
-def table(rows: Rows, *, optional: Sequence[str] = (), indent: str = "") -> list[str]:
+def table(
+    rows: Rows, *, optional: Sequence[str] = (), indent: str = "", wide: bool = False
+) -> list[str]:
     """Formats the rows as lines. Each column is as wide as its widest cell.
 
     If the table is too wide for the terminal, the columns whose headings are listed in ``optional``
-    are dropped in that order, until it fits. If it is still too wide, cells wrap.
+    are dropped in that order, until it fits. If it is still too wide, cells wrap. A command with
+    such columns must offer ``--wide``, which sets ``wide`` and keeps each row whole.
     """
     if not sys.stdout.isatty():
         return [indent + line for line in whole(rows)]
     width = shutil.get_terminal_size().columns - len(indent)
     rows = [[terminal.plain(cell) for cell in row] for row in rows]
-    return [indent + line for line in fitted(rows, width, optional)]
+    return [indent + line for line in (whole(rows) if wide else fitted(rows, width, optional))]
 
 
 def fitted(rows: Rows, width: int, optional: Sequence[str] = ()) -> list[str]:
@@ -39,7 +44,7 @@ def fitted(rows: Rows, width: int, optional: Sequence[str] = ()) -> list[str]:
     is_simple = all(cell.isascii() and "\n" not in cell for row in rows for cell in row)
     lines = whole(rows) if is_simple and _width(rows) <= width else _wrapped(rows, width)
     if hidden:
-        lines.append(f"`| cat` also shows: {', '.join(hidden)}")
+        lines.append(terminal.wrapped(f"{option_hint('wide')} adds: {', '.join(hidden)}", width))
     return lines
 
 

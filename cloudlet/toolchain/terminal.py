@@ -1,4 +1,4 @@
-"""Detects an interactive terminal, and makes text safe to print on one.
+"""Detects an interactive terminal, and makes text safe and readable on one.
 
 Rich loads slowly, so only :func:`console` imports it.
 """
@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import os
 import re
+import sys
 from typing import TYPE_CHECKING, Final, TextIO
 
 if TYPE_CHECKING:
@@ -15,6 +16,9 @@ if TYPE_CHECKING:
 _ESCAPES: Final = re.compile(r"\x1b\[[0-?]*[ -/]*[@-~]|\x1b\][^\x07\x1b\n]*(?:\x07|\x1b\\)")
 # Includes Unicode's bidirectional control characters.
 _CONTROLS: Final = re.compile(r"[\x00-\x09\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]")
+# A command in backticks counts as one word.
+_WORD: Final = re.compile(r" *(?:`[^`]*`|[^ ])+")
+_INDENT: Final = re.compile(r" *(?:- )?")
 
 
 def is_live(stream: TextIO) -> bool:
@@ -33,6 +37,35 @@ def console(stream: TextIO) -> Console:
 def plain(text: str) -> str:
     """Returns the text without escape sequences and control characters, except for newlines."""
     return _CONTROLS.sub("", _ESCAPES.sub("", text).expandtabs(4))
+
+
+def wrapped(text: str, width: int) -> str:
+    """Breaks long lines between words, and keeps their indentation.
+
+    Unlike with ``textwrap``, a command in backticks stays on one line, so that it can be copied.
+    """
+    lines: list[str] = []
+    for line in text.split("\n"):
+        indent = " " * len(_INDENT.findall(line)[0])
+        lines.append("")
+        for word in _WORD.findall(line):
+            if len(lines[-1]) > len(indent) and len(lines[-1] + word) > width:
+                lines.append(indent + word.lstrip())
+            else:
+                lines[-1] += word
+    return "\n".join(lines)
+
+
+def say(message: object, file: TextIO | None = None) -> None:
+    """Prints a message for people, wrapped if it goes to a terminal. Use ``print`` for data."""
+    stream, text = file or sys.stdout, str(message)
+    try:
+        columns = os.get_terminal_size(stream.fileno()).columns
+    except (OSError, ValueError):
+        columns = 0
+    # One write, because other threads print, too.
+    stream.write(f"{wrapped(text, columns) if columns else text}\n")
+    stream.flush()
 
 
 def clock(seconds: float) -> str:

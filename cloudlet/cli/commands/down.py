@@ -2,6 +2,7 @@ from cloudlet import lifecycle
 from cloudlet.cli import options, prepare, questions
 from cloudlet.cli.root import Section, command
 from cloudlet.toolchain.layout import current_layout
+from cloudlet.toolchain.terminal import say
 from components.project.hints import DEFAULT_STACK
 
 
@@ -26,5 +27,5 @@ def run(yes: bool, verbose: bool, stack: str) -> int:
         warnings = unreachable_phones.warnings(prepared)
     status = lifecycle.down(current_layout(), stack, verbose=verbose)
     for line in () if status else warnings:
-        print(line)
+        say(line)
     return status

@@ -4,6 +4,7 @@ from cloudlet.cli import options, prepare
 from cloudlet.cli.root import Section, command
 from cloudlet.operations import passphrase
 from cloudlet.operations.errors import OperationError
+from cloudlet.toolchain.terminal import say
 from components.project.hints import option_hint
 
 
@@ -16,7 +17,7 @@ def run(forget: bool, change: bool, stack: str) -> None:
     if forget and change:
         raise OperationError(f"choose either {option_hint('forget')} or {option_hint('change')}")
     if change:
-        print(passphrase.change(prepare.stack(stack)))
+        say(passphrase.change(prepare.stack(stack)))
         return
     lab = prepare.stack(stack, install=False, secrets=False)
-    print(passphrase.forget(lab) if forget else passphrase.keep(lab))
+    say(passphrase.forget(lab) if forget else passphrase.keep(lab))

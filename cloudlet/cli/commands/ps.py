@@ -4,14 +4,15 @@ import time
 import click
 
 from cloudlet.cli import daily_options, options, prepare
-from cloudlet.cli.root import Section, command
+from cloudlet.cli.root import Section, command, echo
 
 
 @command(Section.APPLICATIONS)
 @click.argument("service", required=False, shell_complete=daily_options.services_and_stacks)
 @daily_options.as_json
+@daily_options.wide
 @options.stack
-def run(service: str | None, as_json: bool, stack: str) -> None:
+def run(service: str | None, as_json: bool, wide: bool, stack: str) -> None:
     """List the services, or the tasks of one service or stack."""
     from cloudlet.operations.services import foreign, memory, ps, running, service_lookup
 
@@ -28,8 +29,12 @@ def run(service: str | None, as_json: bool, stack: str) -> None:
     if as_json:
         print(json.dumps(records, indent=2))
     else:
-        print(ps.tasks_table(records, time.time()) if service else ps.services_table(records))
-        if jobs := ps.jobs_table(records):
+        print(
+            ps.tasks_table(records, time.time(), wide=wide)
+            if service
+            else ps.services_table(records, wide=wide)
+        )
+        if jobs := ps.jobs_table(records, wide=wide):
             print("", *jobs, sep="\n")
         for line in foreign.note(it["name"] for it in records if it["foreign"]):
-            print(line)
+            echo(line)

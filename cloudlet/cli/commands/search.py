@@ -3,6 +3,7 @@ import click
 from cloudlet.cli import options, prepare
 from cloudlet.cli.root import Section, command
 from cloudlet.toolchain.layout import current_layout
+from cloudlet.toolchain.terminal import say
 from components.project.hints import DEFAULT_STACK
 
 
@@ -18,4 +19,4 @@ def run(word: tuple[str, ...], stack: str) -> None:
 
     # A search needs no lab, but a misspelled lab must not fall back to the default catalogue.
     lab = prepare.stack(stack, check=stack != DEFAULT_STACK, install=False, secrets=False)
-    print("\n".join(search(lab, " ".join(word), current_layout().root)))
+    say("\n".join(search(lab, " ".join(word), current_layout().root)))

@@ -5,6 +5,7 @@ import click
 from cloudlet.cli import completers, prepare
 from cloudlet.cli.root import Section, command
 from cloudlet.operations.configuration import use
+from cloudlet.toolchain.terminal import say
 
 
 @command(Section.LAB)
@@ -15,6 +16,6 @@ def run(name: str) -> None:
     Without NAME, it lists the labs. The name `dev` ends the selection.
     """
     prepare.folder()
-    print(use.select(name) if name else "\n".join(use.listing()))
+    say(use.select(name) if name else "\n".join(use.listing()))
     if warning := use.override_warning():
-        print(warning, file=sys.stderr)
+        say(warning, file=sys.stderr)

@@ -1,5 +1,6 @@
 from cloudlet.cli import options, prepare
 from cloudlet.cli.root import Section, command
+from cloudlet.toolchain.terminal import say
 
 
 @command(Section.DATA)
@@ -13,4 +14,4 @@ def run(stack: str) -> None:
     lab = prepare.lab(stack)
     # Runs in parallel, so that an unreachable manager's timeout does not add to the phones'.
     warnings = in_background(lambda: foreign_lookup.warnings(lab.stack))
-    print(listing(lab), *warnings(), sep="\n")
+    say("\n".join([listing(lab), *warnings()]))

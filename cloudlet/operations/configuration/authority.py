@@ -4,6 +4,7 @@ from datetime import UTC, datetime
 
 from cloudlet.operations.labs import configured
 from cloudlet.operations.pulumi_cli import PulumiStack
+from cloudlet.toolchain.terminal import say
 from components.names import certificates
 from components.project.hints import DEFAULT_STACK
 
@@ -27,4 +28,4 @@ def ensure(stack: PulumiStack) -> None:
         else "Commit this file: with a different authority, every visitor must install a new root "
         "certificate"
     )
-    print(f"wrote cloudlet:authority into {stack.file.name}. {advice}", flush=True)
+    say(f"wrote cloudlet:authority into {stack.file.name}. {advice}")

@@ -6,6 +6,7 @@ from dataclasses import replace
 
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from cloudlet.program import stack_files
+from cloudlet.toolchain.terminal import say
 from components import config
 from components.compose import Service, StackSpec
 from components.config.names import FRONT_PAGE, Names, Target
@@ -27,9 +28,7 @@ def ensure_passwords(stack: PulumiStack) -> None:
         return
     edit.save()
     for name in made:
-        print(
-            f"wrote {login.secret_name(name)} into {stack.file.name}. Commit this file", flush=True
-        )
+        say(f"wrote {login.secret_name(name)} into {stack.file.name}. Commit this file")
 
 
 def protect(edit: LabEdit, spec: StackSpec) -> list[str]:

@@ -52,7 +52,7 @@ def show(stack: PulumiStack, state: RecordedState) -> None:
         print(*summary.summary(outputs, stack.name), sep="\n")
         lines = [*replaced, *check()]
     for line in lines:
-        print(line)
+        terminal.say(line)
 
 
 def _remember(stack: PulumiStack, swarm: str, facts: Sequence[Row]) -> list[Row]:

@@ -5,6 +5,7 @@ import os
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 
+from cloudlet.toolchain.terminal import wrapped
 from components.project.hints import hint
 
 from . import summary
@@ -53,4 +54,5 @@ def _without_battery(phone: Row) -> Row:
 
 
 def _height(printed: Sequence[str], columns: int) -> int:
-    return sum(math.ceil(len(line) / columns) or 1 for line in printed)
+    shown = wrapped("\n".join(printed), columns).split("\n")
+    return sum(math.ceil(len(line) / columns) or 1 for line in shown)

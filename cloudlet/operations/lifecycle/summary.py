@@ -74,7 +74,7 @@ def addresses(rows: Summary) -> list[str]:
 
 def phone_table(phones: Sequence[Row]) -> list[str]:
     """Formats the table of these phones, if there are any."""
-    return ["", *table([COLUMNS, *phones], optional=("architecture", "Docker"))] if phones else []
+    return ["", *table([COLUMNS, *phones])] if phones else []
 
 
 def _login(application: Mapping[str, str], stack: str) -> str:

@@ -39,7 +39,7 @@ def _of_simulated_phones(seen: HealthReport) -> str:
     return note
 
 
-def text(seen: HealthReport, problems: Sequence[Problem]) -> str:
+def text(seen: HealthReport, problems: Sequence[Problem], *, wide: bool = False) -> str:
     """Formats the output of `status`: headline, problems, tables of phones and backups, notes."""
     configured = seen.lab.configured
     notes = health.notes(seen)
@@ -50,6 +50,7 @@ def text(seen: HealthReport, problems: Sequence[Problem]) -> str:
         table(
             [status_table.COLUMNS, *status_table.rows(configured.phones, seen.cluster)],
             optional=("address", "containers", "Docker", "temperature", "wifi signal"),
+            wide=wide,
         ),
         [copies.report(seen.copied, time.time())] if configured.backup else [],
         standbys.report(seen.protected),

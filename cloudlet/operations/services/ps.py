@@ -75,7 +75,7 @@ def record(
     }
 
 
-def services_table(services: Sequence[dict[str, Any]]) -> str:
+def services_table(services: Sequence[dict[str, Any]], *, wide: bool = False) -> str:
     """Formats the services that :func:`records` returns as a table with a row for each."""
     rows = [
         (
@@ -93,10 +93,10 @@ def services_table(services: Sequence[dict[str, Any]]) -> str:
     if not rows:
         return "The swarm has no services."
     columns = ("service", "tasks", "state", "phones", "ports", "image", "version", "memory")
-    return "\n".join(table([columns, *rows], optional=("image", "version")))
+    return "\n".join(table([columns, *rows], optional=("image", "version"), wide=wide))
 
 
-def tasks_table(services: Sequence[dict[str, Any]], now: float) -> str:
+def tasks_table(services: Sequence[dict[str, Any]], now: float, *, wide: bool = False) -> str:
     """Formats the services' tasks as a table. A service without a task also gets a row."""
     rows: list[tuple[str, ...]] = [
         ("task", "id", "phone", "state", "for", "version", "memory", "error")
@@ -115,10 +115,10 @@ def tasks_table(services: Sequence[dict[str, Any]], now: float) -> str:
             )
             for task in service["tasks"]
         ] or [(service["name"], "-", "-", service["state"], "-", "-", "-", "")]
-    return "\n".join(table(rows, optional=("id", "version", "memory")))
+    return "\n".join(table(rows, optional=("id", "version", "memory"), wide=wide))
 
 
-def jobs_table(services: Sequence[dict[str, Any]]) -> list[str]:
+def jobs_table(services: Sequence[dict[str, Any]], *, wide: bool = False) -> list[str]:
     """Formats the scheduled jobs among the services, each with the times of its own zone."""
     rows = [
         (
@@ -131,7 +131,8 @@ def jobs_table(services: Sequence[dict[str, Any]]) -> list[str]:
         for it in services
         if (job := it["schedule"])
     ]
-    return table([("job", "schedule", "last run", "result", "next run"), *rows]) if rows else []
+    columns = ("job", "schedule", "last run", "result", "next run")
+    return table([columns, *rows], wide=wide) if rows else []
 
 
 def _local_time(at: int | None, zone: str) -> str:

@@ -31,8 +31,14 @@ def test_a_narrow_terminal_names_the_columns_that_it_lacks(narrow):
     assert table(ROWS, optional=("image", "error")) == [
         "service   error",
         "shop_web  no suitable node on four nodes",
-        "`| cat` also shows: image",
+        "WIDE=1 adds: image",
     ]
+
+
+def test_wide_gives_a_terminal_what_a_pipe_gets(narrow):
+    piped = table(ROWS, optional=("image",))
+    narrow()
+    assert table(ROWS, optional=("image",), wide=True) == piped
 
 
 def test_prose_wraps_before_a_name_is_broken():
