@@ -1,1 +1,51 @@
-"""The ``cloudlet`` command line, and the Pulumi program that deploys a lab."""
+"""The ``cloudlet`` command line, a lab's Pulumi program, and the library's main classes."""
+
+import sys
+from importlib import import_module
+from importlib.util import find_spec
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+__all__ = [
+    "Phone",
+    "Registry",
+    "RegistryArgs",
+    "RegistryPlace",
+    "Stack",
+    "Swarm",
+    "SwarmSettings",
+    "Wifi",
+]
+
+if TYPE_CHECKING:
+    from components import (
+        Phone,
+        Registry,
+        RegistryArgs,
+        RegistryPlace,
+        Stack,
+        Swarm,
+        SwarmSettings,
+        Wifi,
+    )
+else:
+
+    def __getattr__(name: str) -> object:
+        if name not in __all__:
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        return getattr(import_module("components"), name)
+
+
+def _refuse_hidden_library() -> None:
+    """Pulumi's states name the package ``components``, so it cannot give way to a project's."""
+    found = find_spec("components")
+    if found and found.origin and not Path(found.origin).with_name("pulumi_compat.py").exists():
+        # Neither error prints a traceback.
+        error = getattr(sys.modules.get("pulumi"), "RunError", SystemExit)
+        raise error(
+            f"{found.origin} hides cloudlet's package components; rename or delete this file. Your "
+            "modules in a folder components/ work without an __init__.py"
+        )
+
+
+_refuse_hidden_library()

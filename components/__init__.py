@@ -12,16 +12,36 @@ stacks/   for each stack: stack_images, stack_checks, stack_objects, stack_servi
 The top-level `registry`, `roll_call`, `docker_host` and `old_names/` keep old import paths working.
 """
 
+import os
 import sys
 from importlib import import_module
+from importlib.util import find_spec
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from . import moved
 
-__all__ = ["Phone", "Stack", "Swarm", "Wifi"]
+__all__ = [
+    "Phone",
+    "Registry",
+    "RegistryArgs",
+    "RegistryPlace",
+    "Stack",
+    "Swarm",
+    "SwarmSettings",
+    "Wifi",
+]
+_MODULES = {
+    "RegistryArgs": "registry",
+    "RegistryPlace": "images.registry_place",
+    "SwarmSettings": "members.swarm_init",
+    "Wifi": "phone",
+}
 
 if TYPE_CHECKING:
+    from .images.registry import Registry, RegistryArgs
+    from .images.registry_place import RegistryPlace
+    from .members.swarm_init import SwarmSettings
     from .phone import Phone, Wifi
     from .stack import Stack
     from .swarm import Swarm
@@ -31,10 +51,25 @@ else:
         # On first use: commands import this package, too, and Pulumi loads slowly.
         if name not in __all__:
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-        module = "phone" if name == "Wifi" else name.lower()
+        module = _MODULES.get(name, name.lower())
         return getattr(import_module(f".{module}", __name__), name)
+
+
+def _add_folders_of_project() -> None:
+    """Lets a program import its own ``components/site.py``, which this package would hide."""
+    for folder in dict.fromkeys(Path(it, __name__).absolute() for it in sys.path):
+        if not os.path.isdir(folder) or (folder / "__init__.py").exists():  # noqa: PTH112  never raises
+            continue
+        for file in (*folder.glob("*.py"), *(it.parent for it in folder.glob("*/__init__.py"))):
+            if file.stem != "dial" and find_spec(f"{__name__}.{file.stem}"):
+                print(
+                    f"warning: {file} has the name of a module of cloudlet; rename it",
+                    file=sys.stderr,
+                )
+        __path__.append(str(folder))
 
 
 # `components.lab_edge` is found as `components/old_names/lab_edge.py`.
 __path__.append(str(Path(__file__).parent / "old_names"))
 sys.meta_path.append(moved.StoredNameImporter())
+_add_folders_of_project()
