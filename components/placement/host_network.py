@@ -64,7 +64,8 @@ def warnings(stacks: Mapping[str, StackSpec]) -> Iterator[str]:
             yield (
                 f"{key}: uses its phone's own network and declares no port, so the phone's "
                 "firewall blocks every client; write the ports on which it listens, as in ports: "
-                "[8123, 1900/udp], or ports: [] if it needs none"
+                "[8123], with 1900/udp and 5353/udp if it discovers devices, or ports: [] if it "
+                "needs none"
             )
         for port in service.host_ports or ():
             if port.published not in (None, port.target):

@@ -6,6 +6,20 @@
 
 PORTS_FILE=/etc/nftables.d/64_cloudlet-ports.nft
 PORTS_MARK='host ports of cloudlet'
+SSDP_PORT=1900
+RANDOM_PORTS=32768-60999
+
+# A search for UPnP devices goes from a random port to a multicast address, so the firewall expects no device's reply.
+has_ssdp() {
+	local port range
+	for port in $1; do
+		range=${port%/*}
+		if [ "${port#*/}" = udp ] && [ "${range%-*}" -le "$SSDP_PORT" ] && [ "${range#*-}" -ge "$SSDP_PORT" ]; then
+			return 0
+		fi
+	done
+	return 1
+}
 
 # matches ADDRESS PORTS PROXIED PROXIES: prints the condition of each rule. The rule of postmarketOS that lets the
 # phone's own containers in is loaded only at the first boot with Docker.
@@ -18,6 +32,10 @@ matches() {
 		printf '%s\n' "iifname \"$interface\" ip saddr $network $port" \
 			"iifname \"$interface\" ip6 saddr fe80::/10 $port" "iifname \"docker*\" $port"
 	done
+	if has_ssdp "$2"; then
+		port="udp sport $SSDP_PORT udp dport $RANDOM_PORTS"
+		printf '%s\n' "iifname \"$interface\" ip saddr $network $port" "iifname \"$interface\" ip6 saddr fe80::/10 $port"
+	fi
 	if [ -n "$3" ]; then
 		printf '%s\n' "iifname \"$interface\" ip saddr { $4 } tcp dport { $3 }" "iifname \"docker*\" tcp dport { $3 }"
 	fi

@@ -39,3 +39,12 @@ def test_a_renamed_phone_keeps_its_ports(phone):
     call(phone, "serve", name="kitchen")
     call(phone, "remove")
     assert "8123" in rules(phone)
+
+
+def test_upnp_devices_may_answer_a_search_only_if_its_port_is_declared(phone):
+    phone.with_firewall()
+    call(phone, "serve", "1900/tcp 5353/udp")
+    assert "sport" not in rules(phone)
+    for ports in ("8123/tcp 1900/udp", "1899-1901/udp"):
+        call(phone, "serve", ports)
+        assert f"ip saddr {ADDRESS}/24 udp sport 1900 udp dport 32768-60999 accept" in rules(phone)
