@@ -24,16 +24,24 @@ install_docker() {
 
 # A module may be built into the kernel, so errors do not matter here; preflight.sh finds what is missing.
 load_modules() {
+	local at_boot=''
 	local module
-	for module in overlay br_netfilter vxlan ip_vs; do
+	for module in overlay br_netfilter vxlan ip_vs tun; do
 		if [ ! -e "/sys/module/$module" ]; then
 			modprobe "$module" 2>/dev/null || true
 		fi
 	done
 	# Docker loads ip_vs only after it has tried to configure it, so its first networks would lack their settings.
-	if [ -e /proc/net/ip_vs ] && put_file "$MODULES_FILE" 644 '# Made by cloudlet.
-ip_vs'; then
-		echo "ip_vs loads at each boot"
+	if [ -e /proc/net/ip_vs ]; then
+		at_boot=ip_vs
+	fi
+	# Without systemd, /dev/net/tun exists only while its module is loaded.
+	if [ -e /sys/module/tun ]; then
+		at_boot="${at_boot:+$at_boot }tun"
+	fi
+	# shellcheck disable=SC2086 # a list of modules
+	if [ -n "$at_boot" ] && put_file "$MODULES_FILE" 644 "$(printf '%s\n' '# Made by cloudlet.' $at_boot)"; then
+		echo "at each boot, the phone loads: $at_boot"
 	fi
 }
 

@@ -33,6 +33,12 @@ def test_ip_vs_loads_at_each_boot_if_the_kernel_has_it(phone: FakePhone) -> None
     assert not file.exists()
 
 
+def test_the_tunnel_device_returns_at_each_boot(phone: FakePhone) -> None:
+    phone.write("sys/module/tun/refcnt", "0")
+    phone.is_right_for_good(*ENGINE)
+    assert (phone.root / "etc/modules-load.d/cloudlet.conf").read_text().split()[-1] == "tun"
+
+
 def test_docker_waits_for_the_wifi_at_boot_with_openrc(phone: FakePhone) -> None:
     phone.with_wifi()
     phone.write("etc/conf.d/docker", 'DOCKER_OPTS="--debug"\nrc_need="mine"\n')
