@@ -19,13 +19,14 @@ def run_script(
     Raises PhoneError with the script's stderr if it fails."""
     line = shell.command(*arguments, root=root)
     seconds += pace.for_job(session.host.name)
-    return checked(session, session.run(line, shell.script(name, settings), seconds))
+    return checked(session, session.run(line, shell.script(name, settings), seconds), name)
 
 
-def checked(session: Session, result: CommandResult) -> str:
+def checked(session: Session, result: CommandResult, step: str = "a command") -> str:
     """Returns a command's stdout, or raises PhoneError with its error output if it failed."""
     if result.status != 0:
-        message = result.stderr.strip() or result.stdout.strip() or "it failed without a message"
+        silent = f"{step} failed without a message (exit code {result.status})"
+        message = result.stderr.strip() or result.stdout.strip() or silent
         if result.status == LOST and not result.stderr.strip():
             message = "the connection broke; check that the phone is on, and try again"
         raise PhoneError(f"{session.host.name}: {message}")

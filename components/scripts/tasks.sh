@@ -16,6 +16,7 @@ UNHEALTHY='{{if ge .State.Health.FailingStreak 3}}unhealthy {{index .Config.Labe
 UNNAMED='{{range .Mounts}}{{if eq .Type "volume"}}{{index $.Config.Labels "com.docker.swarm.service.name"}} {{$.Image}} {{.Name}} {{println .Destination}}{{end}}{{end}}'
 
 DOCKER_ANSWER_SECONDS=$((10 + ${EXTRA_SECONDS:-0}))
+CONTAINER_IS_GONE=1
 LOOK_UP_SECONDS=$((3 + ${EXTRA_SECONDS:-0}))
 # Docker's name server, as a task sees it.
 NAME_SERVER=127.0.0.11
@@ -51,13 +52,15 @@ look_up() {
 }
 
 unnamed() {
-	local volumes containers service image volume path
+	local volumes containers mounts service image volume path
 	volumes=$(docker_root '')/volumes
-	containers=$(bounded "$DOCKER_ANSWER_SECONDS" docker ps -q -f label=com.docker.swarm.service.name) || return
+	containers=$(bounded "$DOCKER_ANSWER_SECONDS" docker ps -q -f label=com.docker.swarm.service.name) ||
+		die "Docker has not listed its containers"
 	[ -n "$containers" ] || return 0
 	# shellcheck disable=SC2086 # a list of containers
-	bounded "$DOCKER_ANSWER_SECONDS" docker inspect --format "$UNNAMED" $containers 2>/dev/null |
-		grep -E ' [0-9a-f]{64} /' | while read -r service image volume path; do
+	mounts=$(bounded "$DOCKER_ANSWER_SECONDS" docker inspect --format "$UNNAMED" $containers 2>/dev/null) ||
+		[ "$?" = "$CONTAINER_IS_GONE" ] || die "Docker has not described its containers"
+	printf '%s\n' "$mounts" | grep -E ' [0-9a-f]{64} /' | while read -r service image volume path; do
 		if [ -n "$(find "$volumes/$volume/_data" -type f | head -n 1)" ]; then
 			printf 'unnamed %s %s %s %s\n' "$service" "$image" "$volume" "$path"
 		fi
@@ -73,7 +76,7 @@ report() {
 	containers=$(bounded "$DOCKER_ANSWER_SECONDS" docker ps -q -f health=healthy) || true
 	# shellcheck disable=SC2086 # a list of containers
 	bounded "$DOCKER_ANSWER_SECONDS" docker inspect --format "$UNHEALTHY" $containers 2>/dev/null || true
-	unnamed || true
+	(unnamed) || true
 	for question; do
 		rest=${question#*,}
 		look_up "${question%%,*}" "${rest%%,*}" "${rest#*,}" &

@@ -2,6 +2,7 @@
 
 import time
 from collections.abc import Callable, Collection, Iterable, Mapping
+from contextlib import suppress
 from http import HTTPStatus
 from itertools import chain
 from typing import Any
@@ -9,6 +10,7 @@ from typing import Any
 from components.compose.identifiers import NAMESPACE_LABEL
 from components.compose.report import one_line
 from components.project.hints import hint
+from components.project.polling import clock
 from components.remote import shell, streams
 from components.remote.engine_api import Engine, engine, suppress_status
 from components.remote.ssh import Host, PhoneError, connect
@@ -35,6 +37,10 @@ def refuse_stop(
     for spec in (it["Spec"] for it in manager.get("/services") if it["Spec"]["Name"] in services):
         if spec.get("Labels", {}).get(NAMESPACE_LABEL) in stacks and can_be_kept(spec):
             _refuse(_of_task(manager, hosts, spec["Name"])[1])
+
+
+# A Docker that updates several services may answer late.
+_BUSY_PAUSES = (2.0, 10.0)
 
 
 def carry_over(
@@ -98,8 +104,21 @@ def _of_task(
     node = nodes_by_id(manager).get(tasks[0].get("NodeID", "")) if len(tasks) == 1 else None
     if not node or node["Status"]["State"] != "ready" or not (host := hosts.get(name_of(node))):
         return None, []
-    printed = on_phones.run(host, "tasks.sh", "unnamed")
-    return host, [it for it in parse(printed) if it.service == service]
+    return host, [it for it in _on_phone(host, service) if it.service == service]
+
+
+def _on_phone(host: Host, service: str) -> list[UnnamedData]:
+    for pause in _BUSY_PAUSES:
+        with suppress(PhoneError):
+            return parse(on_phones.run(host, "tasks.sh", "unnamed"))
+        clock.sleep(pause)
+    try:
+        return parse(on_phones.run(host, "tasks.sh", "unnamed"))
+    except PhoneError as error:
+        raise PhoneError(
+            f"{service} is not updated, because its anonymous volumes cannot be checked for data: "
+            f"{error}; run `{hint('up')}` again"
+        ) from None
 
 
 def _hold(host: Host, holder: str, found: list[UnnamedData]) -> None:
