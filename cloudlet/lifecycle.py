@@ -78,7 +78,7 @@ def _deploy(watch: PulumiRun, *, yes: bool) -> int | None:
     agrees, a second `pulumi up` deploys that stack.
     """
     if yes or not sys.stdin.isatty():
-        return _pulumi_up(watch)
+        return _pulumi_up(replace(watch, options=replace(watch.options, yes=yes)))
     with tempfile.NamedTemporaryFile() as file:
         asking = replace(watch, options=replace(watch.options, question_file=file.name))
         status, question = _pulumi_up(asking), asking.question()
@@ -89,7 +89,8 @@ def _deploy(watch: PulumiRun, *, yes: bool) -> int | None:
     except OperationError:
         print("These services stay as they are.", flush=True)
         return None
-    return _pulumi_up(replace(watch, up_follows=False))
+    options = replace(watch.options, agreed=question)
+    return _pulumi_up(replace(watch, up_follows=False, options=options))
 
 
 def _pulumi_up(watch: PulumiRun) -> int:

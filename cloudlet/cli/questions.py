@@ -13,7 +13,8 @@ from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.pulumi_run.events import name_of
 from components.compose.identifiers import PROXY_STACKS
 from components.project import run_options
-from components.project.hints import DEFAULT_STACK, option_hint
+from components.project.folder import lab_folder
+from components.project.hints import DEFAULT_STACK, hint, option_hint
 from components.project.saved_state import SavedResource
 
 
@@ -69,6 +70,22 @@ def force(stack: PulumiStack, names: str) -> None:
             f"{', '.join(known) or 'none'}"
         )
     os.environ[run_options.FORCE] = " ".join(forced)
+
+
+def prune(stack: PulumiStack, volumes: str) -> None:
+    """Lets `up` remove the kept files of the comma-separated ``volumes``. Raises OperationError for
+    one that this computer has not mirrored, because only that `up` names the files."""
+    if not volumes:
+        return
+    from components.moving_in.receipts import Receipts
+
+    os.environ[run_options.PRUNE] = volumes
+    for volume in run_options.pruned():
+        if not Receipts(lab_folder(), stack.name).phones(volume):
+            raise OperationError(
+                f"{option_hint('prune', volumes)}: this computer has mirrored no folder to a "
+                f"volume {volume!r}; `{hint('up')}` names the volumes that keep files"
+            )
 
 
 def before_down(stack: PulumiStack, *, yes: bool) -> None:

@@ -85,7 +85,12 @@ _SERVICE: Final = _argument("SERVICE")
 
 # The targets that run the command with the same name. `command` has the few special cases.
 TARGETS: Final[Mapping[str, Sequence[Variable]]] = {
-    "up": [_option("FORCE", from_environment=False), _YES, _VERBOSE],
+    "up": [
+        _option("FORCE", from_environment=False),
+        _option("PRUNE", from_environment=False),
+        _YES,
+        _VERBOSE,
+    ],
     "preview": [
         _flag("JSON", from_environment=False),
         _flag("MARKDOWN", from_environment=False),

@@ -85,9 +85,15 @@ class DataFolder:
     """The planned role. The volume's record overrules it, unless the compose file has chosen it."""
     is_chosen: bool = False
     mark: str = ""
+    last_mark: str = ""
+    """The mark in Pulumi's state."""
     has_filler: bool = False
     list_files: Callable[[], Mapping[str, MirroredFile]] | None = field(default=None, compare=False)
     """Lists the files to mirror, with "" for the folder itself. ``None`` if it has no files."""
+
+    @property
+    def is_edited(self) -> bool:
+        return self.mark != self.last_mark
 
     @property
     def has_files(self) -> bool:

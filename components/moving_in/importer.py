@@ -1,28 +1,41 @@
 """Brings the folders of a stack to their volumes, as ``steps.py`` decides."""
 
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
-from contextlib import AbstractContextManager, suppress
+from contextlib import AbstractContextManager, ExitStack, suppress
 from dataclasses import replace
 from functools import cached_property, partial
 from threading import Lock
+from typing import NamedTuple
 
-from components.compose.data_folders import ROLE, DataFolder, FolderRole
+from components.compose.data_folders import DataFolder, FolderRole
 from components.compose.report import one_line
 from components.project.errors import CloudletError
 from components.project.hints import copy_hint, hint
 from components.remote.engine_api import Engine
+from components.remote.parallel import map_all
 from components.remote.ssh import Host, PhoneError, connect
 from components.transfer.on_phone import unwrap_time
 from components.volumes import folder_record, image_records, in_swarm, on_phones
 from components.volumes.admission import Ruling
-from components.volumes.folder_record import FolderRecord
 
-from . import first_copy, mirror, source
+from . import first_copy, source
+from .mirroring import Consent, Mirror
 from .progress import CopyProgress
+from .receipts import Receipts
 from .staging import SCRIPT
 from .steps import FolderDecision, ImportStep, VolumeFacts, VolumeImportState, decide, role_of
 
 Manager = Callable[[], AbstractContextManager[Engine]]
+_TRANSFERS = (ImportStep.MIRROR, ImportStep.ADOPT)
+_UNASKED = Consent()
+
+
+class _SwarmFacts(NamedTuple):
+    """Each volume's phones, the volumes that services mount, and the phones that are up."""
+
+    homes: Mapping[str, Sequence[str]]
+    mounted: Collection[str]
+    hosts: Sequence[Host]
 
 
 class Importer:
@@ -38,19 +51,22 @@ class Importer:
         hosts: Mapping[str, Host],
         manager: Manager,
         homes: Mapping[str, Sequence[str]],
+        receipts: Receipts,
         *,
         echo: Callable[[str], object],
         show: Callable[[str], object],
     ) -> None:
         self._hosts, self._manager, self._homes = hosts, manager, homes
-        self._echo, self._show = echo, show
+        self._receipts, self._echo, self._show = receipts, echo, show
         self.roles: dict[str, FolderRole] = {}
         # Two stacks may share a volume, and two volumes the free disk of their phone.
         self._mutex = Lock()
 
-    def bring(self, stack: str, folders: Iterable[DataFolder]) -> Ruling:
+    def bring(
+        self, stack: str, folders: Iterable[DataFolder], consent: Consent = _UNASKED
+    ) -> Ruling:
         """Copies the stack's local folders into volumes; returns whether its services may run."""
-        deployed = self._swarm[1]
+        deployed = self._swarm.mounted
         due = [
             it
             for it in folders
@@ -58,13 +74,45 @@ class Importer:
         ]
         facts = self._query(due)
         decisions = decide(facts)
-        if all(_is_settled(it, facts[it], decisions[it]) for it in due):
-            self._note_roles(facts)
-            return Ruling(warnings=_unchecked(facts))
+        # A folder that is planned as an import has not been read yet, and reading may fail.
+        read = (it for it in due if decisions[it].step is ImportStep.MIRROR and not it.source)
+        with suppress(CloudletError, OSError):
+            mirrors = {it: Mirror(it, self._receipts, consent) for it in read}
+            if all(_is_settled(facts[it], decisions[it], mirrors.get(it)) for it in due):
+                self._note_roles(facts)
+                return Ruling(warnings=_unchecked(facts) + _kept(mirrors.values()))
         with self._mutex:
-            return self._bring(stack, self._query(due))
+            return self._bring(stack, self._query(due), consent)
 
-    def _bring(self, stack: str, facts: Mapping[DataFolder, VolumeFacts]) -> Ruling:
+    def bring_to_all(self, stack: str, folders: Sequence[DataFolder], consent: Consent) -> Ruling:
+        """Mirrors folders of which each phone has its own copy. The filler of a phone that does not
+        answer brings the edits later, and the next `up` the deletions."""
+
+        def bring_to(host: Host) -> Ruling:
+            try:
+                mirrors = [Mirror(it, self._receipts, consent, host.name) for it in folders]
+                due = [it for it in mirrors if it.is_due()]
+                facts = _facts_on(host, [it.folder for it in due]) if due else {}
+                own = {it: host for it in due if it.is_due(facts[it.folder])}
+                if question := self._mirror(stack, own, facts, ()):
+                    return Ruling(question=question)
+                for it in own:
+                    if facts[it.folder].is_kept != bool(it.kept):
+                        _mark(host, it.folder, FolderRole.MIRROR, stops_filler=bool(it.kept))
+            except (CloudletError, OSError) as error:
+                return Ruling(warnings=[_failure(folders, error)])
+            return Ruling(warnings=_kept(due))
+
+        with self._mutex:
+            found = map_all(bring_to, self._swarm.hosts)
+        return Ruling(
+            question="\n".join(dict.fromkeys(it.question for it in found if it.question)),
+            warnings=[*dict.fromkeys(line for it in found for line in it.warnings)],
+        )
+
+    def _bring(
+        self, stack: str, facts: Mapping[DataFolder, VolumeFacts], consent: Consent
+    ) -> Ruling:
         decisions = decide(facts)
         if refused := [it for it in facts if decisions[it].step is ImportStep.REFUSE]:
             lines = (one_line(_refusal(it, facts[it].contents)) for it in refused)
@@ -72,46 +120,68 @@ class Importer:
         hosts = {it: host for it in facts if (host := self._host(it))}
         copied = {it: hosts[it] for it in hosts if decisions[it].step is ImportStep.COPY}
         warnings = _unchecked(facts)
+        mirrored = [it for it in hosts if decisions[it].step in _TRANSFERS]
+        adopted = [it for it in mirrored if decisions[it].step is ImportStep.ADOPT]
+        try:
+            mirrors = {it: Mirror(it, self._receipts, consent) for it in mirrored}
+            due = [it for it in mirrored if it in adopted or mirrors[it].is_due(facts[it])]
+            question = self._mirror(stack, {mirrors[it]: hosts[it] for it in due}, facts, adopted)
+        except (CloudletError, OSError) as error:
+            return Ruling(refusal=_failure(mirrored, error), warnings=warnings)
+        if question:
+            return Ruling(question=question, warnings=warnings)
+        warnings += _kept(mirrors.values())
         try:
             records = first_copy.copy_all(stack, copied, self._echo, self._show)
         except CloudletError as error:
             return Ruling(refusal=_failure(copied, error))
         for folder, host in hosts.items():
-            decision = decisions[folder]
+            decision = _with_kept(decisions[folder], mirrors.get(folder))
             decision = replace(decision, record=records.get(folder, decision.record))
             try:
-                self._settle(stack, folder, host, facts[folder], decision)
+                self._record(folder, host, facts[folder], decision)
             except (CloudletError, OSError) as error:
                 return Ruling(refusal=_failure([folder], error), warnings=warnings)
             if decision.step in (ImportStep.WARN, ImportStep.CHANGED):
-                warnings.append(one_line(_not_copied(folder, decision.step)))
+                warnings.append(one_line(_not_copied(folder, decision.step, facts[folder])))
         self._note_roles(facts)
         return Ruling(warnings=warnings)
 
-    def _settle(
+    def _mirror(
         self,
         stack: str,
-        folder: DataFolder,
-        host: Host,
-        facts: VolumeFacts,
-        decision: FolderDecision,
+        hosts: Mapping[Mirror, Host],
+        facts: Mapping[DataFolder, VolumeFacts],
+        adopted: Collection[DataFolder],
+    ) -> str:
+        """Runs the transfers; or none of them, and returns a question for the user."""
+        due = {it: host for it, host in hosts.items() if not it.leave_to_filler(facts[it.folder])}
+        with ExitStack() as opened:
+            phones = {host.name: host for host in due.values()}
+            sessions = {name: opened.enter_context(connect(it)) for name, it in phones.items()}
+            questions = [
+                it.prepare(sessions[host.name], facts[it.folder], adopts=it.folder in adopted)
+                for it, host in due.items()
+            ]
+            for it, host in () if any(questions) else due.items():
+                it.run(self._echo, partial(self._counter, stack, it.folder, host))
+        return "\n".join(filter(None, questions))
+
+    def _counter(
+        self, stack: str, folder: DataFolder, host: Host, total: int
+    ) -> Callable[[int], None]:
+        return CopyProgress(stack, folder.path, host.name, 0, total, self._show).count
+
+    def _record(
+        self, folder: DataFolder, host: Host, facts: VolumeFacts, decision: FolderDecision
     ) -> None:
-        """Sends a mirrored folder's edits, and writes the volume's record."""
-        if (record := decision.record) is None or _is_settled(folder, facts, decision):
+        if (record := decision.record) is None:
             return
-        if folder.list_files and decision.step in (ImportStep.MIRROR, ImportStep.ADOPT):
-            adopts = decision.step is ImportStep.ADOPT
-            progress = partial(CopyProgress, stack, folder.path, host.name, 0, show=self._show)
-            with connect(host) as session:
-                transfer = mirror.MirrorTransfer(
-                    session, folder, folder.list_files(), adopts=adopts
-                )
-                done = transfer.run(self._echo, lambda total: progress(total).count)
-            record = replace(record, sources=(done,) if folder.needs_transfer else ())
-        keeps = "yes" if decision.stops_filler else "no"
+        if _is_recorded(facts, decision) and decision.step is not ImportStep.COPY:
+            return
         try:
             image_records.write_folder(host, folder.volume, record)
-            on_phones.run(host, SCRIPT, "mark", folder.volume, record.role, keeps)
+            _mark(host, folder, record.role, stops_filler=decision.stops_filler)
         except PhoneError as error:
             if decision.stops_filler or not facts.is_deployed:
                 raise
@@ -122,8 +192,7 @@ class Importer:
         self.roles |= {it.volume: role for it in facts if (role := role_of(it, facts[it]))}
 
     @cached_property
-    def _swarm(self) -> tuple[Mapping[str, Sequence[str]], Collection[str]]:
-        """Returns the phones that store each volume, and the volumes that services mount."""
+    def _swarm(self) -> _SwarmFacts:
         try:
             with self._manager() as manager:
                 homes = {**self._homes, **in_swarm.homes(manager)}
@@ -132,12 +201,13 @@ class Importer:
                 homes = {name: it for name, it in homes.items() if down.isdisjoint(it)}
                 tasks = [it["Spec"]["TaskTemplate"] for it in manager.get("/services")]
         except PhoneError:
-            return self._homes, ()
+            return _SwarmFacts(self._homes, (), [*self._hosts.values()])
         mounts = (it for task in tasks for it in task.get("ContainerSpec", {}).get("Mounts", ()))
-        return homes, {mount.get("Source", "") for mount in mounts}
+        hosts = [it for name, it in self._hosts.items() if name not in down]
+        return _SwarmFacts(homes, {mount.get("Source", "") for mount in mounts}, hosts)
 
     def _host(self, folder: DataFolder) -> Host | None:
-        phones = [it for it in self._swarm[0].get(folder.volume, ()) if it in self._hosts]
+        phones = [it for it in self._swarm.homes.get(folder.volume, ()) if it in self._hosts]
         return self._hosts[phones[0]] if len(phones) == 1 else None
 
     def _query(self, folders: Sequence[DataFolder]) -> dict[DataFolder, VolumeFacts]:
@@ -145,37 +215,56 @@ class Importer:
         for host in self._hosts.values():
             if own := [it for it in folders if self._host(it) is host]:
                 with suppress(PhoneError):
-                    printed = on_phones.run(host, SCRIPT, "facts", *(it.volume for it in own))
-                    lines = zip(own, printed.split("\n"), strict=False)
-                    found |= {it: _parse_facts(it, line) for it, line in lines}
-        return {it: replace(found[it], is_deployed=it.volume in self._swarm[1]) for it in folders}
+                    found |= _facts_on(host, own)
+        return {
+            it: replace(found[it], is_deployed=it.volume in self._swarm.mounted) for it in folders
+        }
+
+
+def _mark(host: Host, folder: DataFolder, role: FolderRole, *, stops_filler: bool) -> None:
+    on_phones.run(host, SCRIPT, "mark", folder.volume, role, "yes" if stops_filler else "no")
+
+
+def _facts_on(host: Host, folders: Sequence[DataFolder]) -> dict[DataFolder, VolumeFacts]:
+    lines = on_phones.run(host, SCRIPT, "facts", *(it.volume for it in folders)).split("\n")
+    return {it: _parse_facts(it, line) for it, line in zip(folders, lines, strict=False)}
 
 
 def _parse_facts(folder: DataFolder, line: str) -> VolumeFacts:
-    contents, listed, kept, imported, untouched, record = line.split(" ", 5)
+    contents, listed, kept, restore, imported, untouched, record = line.split(" ", 6)
     facts = VolumeFacts(
         contents=VolumeImportState(contents),
         record=folder_record.parse(record),
         listed=listed.strip("-"),
         is_kept=kept == "yes",
+        restore=restore.strip("-"),
+        imported=unwrap_time(int(imported)),
         is_untouched=untouched == "yes",
     )
     if not folder.has_files or role_of(folder, facts) is not FolderRole.IMPORT:
         return facts
     found = source.survey(folder)
-    is_newer = found.is_newer_than(unwrap_time(int(imported)))
+    is_newer = found.is_newer_than(facts.imported)
     return replace(facts, source=found.fingerprint, is_source_newer=is_newer)
 
 
-def _is_settled(folder: DataFolder, facts: VolumeFacts, decision: FolderDecision) -> bool:
+def _is_settled(facts: VolumeFacts, decision: FolderDecision, mirror: Mirror | None) -> bool:
     """Returns whether the volume already is as the decision wants it."""
-    if facts.is_kept != decision.stops_filler:
-        return False
-    # A folder that is planned as an import has not been read yet, and reading may fail.
-    if decision.step is ImportStep.MIRROR and folder.list_files and not folder.source:
-        done = mirror.fingerprint(folder.list_files(), facts.listed)
-        return facts.record == FolderRecord(role=FolderRole.MIRROR, sources=(done,))
-    return decision.step is ImportStep.NOTHING and decision.record == facts.record
+    has_work = mirror.is_due(facts) if mirror else decision.step is not ImportStep.NOTHING
+    return not has_work and _is_recorded(facts, _with_kept(decision, mirror))
+
+
+def _is_recorded(facts: VolumeFacts, decision: FolderDecision) -> bool:
+    return (facts.record, facts.is_kept) == (decision.record, decision.stops_filler)
+
+
+def _with_kept(decision: FolderDecision, mirror: Mirror | None) -> FolderDecision:
+    """Stops the filler of a volume with kept files, which it may replace."""
+    return replace(decision, stops_filler=True) if mirror and mirror.kept else decision
+
+
+def _kept(mirrors: Iterable[Mirror]) -> list[str]:
+    return [line for it in mirrors for line in it.warnings()]
 
 
 def _unchecked(facts: Mapping[DataFolder, VolumeFacts]) -> list[str]:
@@ -186,7 +275,7 @@ def _unchecked(facts: Mapping[DataFolder, VolumeFacts]) -> list[str]:
         )
         for it, found in facts.items()
         if found.contents is VolumeImportState.UNKNOWN
-        if it.role is FolderRole.MIRROR and it.needs_transfer
+        if it.role is FolderRole.MIRROR and (it.needs_transfer or it.is_edited)
     ]
 
 
@@ -200,21 +289,21 @@ def _failure(folders: Collection[DataFolder], error: Exception) -> str:
     )
 
 
-def _not_copied(folder: DataFolder, step: ImportStep) -> str:
-    command = copy_hint(folder.source or folder.place, f"{folder.volume}:/")
+def _not_copied(folder: DataFolder, step: ImportStep, facts: VolumeFacts) -> str:
     start = f"{folder.volume} is already in use, so `up` does not copy {folder.path}"
+    advice = f"`{copy_hint(folder.source or folder.place, f'{folder.volume}:/')}` copies it"
     if step is ImportStep.CHANGED:
         start = (
             f"{folder.path} has changed since its import into {folder.volume}, and `up` does not "
             "copy it again"
         )
-    always = (
-        "" if folder.is_required else f". To send every edit, write {ROLE}: mirror at its mount"
-    )
-    return (
-        f"{start}. If the phone has the right data, move {folder.path} away; otherwise "
-        f"`{command}` copies it{always}"
-    )
+        # The whole folder would replace what the services have written since.
+        found = source.survey(folder)
+        edited = found.edited_since(facts.imported)
+        name = edited[0] if len(edited) == 1 else "<file>"
+        command = copy_hint(str(found.folder / name), f"{folder.volume}:/{name}")
+        advice = f"`{command}` copies the file that you edited"
+    return f"{start}. If the phone has the right data, move {folder.path} away; otherwise {advice}"
 
 
 def _refusal(folder: DataFolder, contents: VolumeImportState) -> str:

@@ -1,15 +1,9 @@
 """Sends the edits of a mirrored folder to its volume, with the transfer that `cp` uses."""
 
-import gzip
 import hashlib
-import math
-import secrets
 import stat
-import tempfile
 import time
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import replace
-from functools import partial
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 
 from components.compose.data_folders import DataFolder, FileContent, MirroredFile, link_checksum
@@ -18,18 +12,14 @@ from components.project.errors import CloudletError
 from components.project.hints import hint
 from components.project.sizes import format_size
 from components.remote.ssh import Session
-from components.remote.tar_stream import tar_pieces
-from components.transfer import on_phone
+from components.transfer import on_phone, set_aside
 from components.transfer.entries import PIECE, FileEntry, Tree, listed, parents, shown
 from components.volumes import replacing
 
-from .mirror_plan import LIST, Comparison, MirrorPlan, dump_list, entry_of, parse_list
+from .mirror_plan import LIST, UNFINISHED, Comparison, MirrorPlan, dump_list, entry_of, parse_list
 from .source import disk_needed
 from .staging import BATCH_BYTES, BATCH_FILES
 
-SET_ASIDE = ".cloudlet-set-aside"
-# No file has this checksum. In the list, it makes the next run look at the file again.
-_UNFINISHED = "unfinished"
 Files = Mapping[str, MirroredFile]
 Counter = Callable[[int], None]
 
@@ -48,29 +38,48 @@ class MirrorTransfer:
         self._session, self._folder, self._files = session, folder, files
         self._listing = on_phone.listing(session, folder.volume, "")
         self._present = dict(self._listing.tree)
-        text = b"".join(piece for *_, content in self._get([LIST]) for piece in content)
-        self._comparison = Comparison(
+        own = {LIST: it} if (it := self._present.get(LIST)) and it.is_file else {}
+        arriving = on_phone.get(session, self._listing.folder, own, lambda _: ()) if own else ()
+        written = parse_list(b"".join(piece for *_, content in arriving for piece in content))
+        self._list = dump_list(written) if own else None
+        self.comparison = Comparison(
             wanted=files,
             present=self._listing.tree,
-            written=parse_list(text),
+            written=written,
             is_written=folder.is_written,
             adopts=adopts,
+            has_filler=folder.has_filler,
         )
+        self._actual = self._contents(self.comparison.suspects())
 
-    def run(self, echo: Callable[[str], object], progress: Callable[[int], Counter]) -> str:
+    def plan(self, spared: Collection[str], forced: Collection[str] = ()) -> MirrorPlan:
+        return self.comparison.plan(self._actual, spared, forced)
+
+    def run(
+        self, plan: MirrorPlan, echo: Callable[[str], object], progress: Callable[[int], Counter]
+    ) -> str:
         """Returns the transfer's fingerprint. ``progress`` gets the number of bytes to send."""
-        plan = self._comparison.plan(self._contents(self._comparison.suspects()))
+        volume = self._folder.volume
         # Web servers and caches notice an edit by the file's time.
         sent = {path: entry_of(self._files[path], int(time.time())) for path in plan.sent}
-        self._require_room([*sent.values(), *(self._present[it] for it in plan.set_aside)])
+        taken = self._make_room([*sent.values()], echo) if sent or plan.set_aside else ()
         self._set_folder_rights()
-        self._set_aside(plan.set_aside)
-        unfinished = {it: {_UNFINISHED, *plan.written[it]} for it in sent if it in plan.written}
-        self._write_list(dump_list(self._comparison.written, unfinished))
+        if plan.set_aside:
+            name = set_aside.keep(self._session, self._listing.folder, plan.set_aside, taken)
+            back = hint(
+                "restore", volumes=volume + set_aside.INFIX + name, phone=self._session.host.name
+            )
+            echo(
+                f"{volume}: set these files aside for up to {set_aside.DAYS} days; `{back}` puts "
+                f"them back\n{listed(map(shown, plan.set_aside))}"
+            )
+        unfinished = {it: {UNFINISHED, *plan.written[it]} for it in sent if it in plan.written}
+        self._write_list(dump_list(self.comparison.written, unfinished))
         self._remove(plan.blocking)
         size = sum(it.size for it in sent.values())
-        count = progress(size)
-        self._put(sent, lambda path: _read(self._files[path].content, count))
+        if sent:
+            count = progress(size)
+            self._put(sent, lambda path: _read(self._files[path].content, count))
         self._remove(plan.removed)
         self._write_list(text := dump_list(plan.written))
         for line in self._report(plan, size):
@@ -86,14 +95,21 @@ class MirrorTransfer:
         }
         return {path: FileContent(checksum=it[0], is_sqlite=it[1]) for path, it in sums.items()}
 
-    def _require_room(self, files: Sequence[FileEntry]) -> None:
+    def _make_room(self, files: Sequence[FileEntry], echo: Callable[[str], object]) -> list[str]:
+        """Lets set-aside files expire, and returns the names that their folders had."""
+        volume = self._folder.volume
         needed, free = disk_needed(files) + replacing.STORE_SPARE_MB * 1024**2, self._listing.free
+        # A transfer that does not fit must not cost the set-aside files.
         if files and needed > free:
             raise replacing.NoRoomError(
                 f"{self._session.host.name} has only {format_size(free)} free for it, but the "
                 f"files need {format_size(needed)}; make room, or raise the stack's failoverSize "
-                "if it has failover"
+                f"if it has failover. `{hint('volumes')}` lists set-aside files to delete"
             )
+        folders = set_aside.expire(self._session, self._listing.folder, disk_needed(files))
+        for name in (name for name, stays in folders.items() if not stays):
+            echo(f"deleted the set-aside files {volume}{set_aside.INFIX}{name}, by age or for room")
+        return [*folders]
 
     def _set_folder_rights(self) -> None:
         """Corrects existing folders, which a transfer leaves alone. A service's choice stays."""
@@ -108,34 +124,10 @@ class MirrorTransfer:
         for (owner, mode), paths in wrong.items():
             on_phone.set_rights(self._session, self._listing.folder, paths, owner, mode)
 
-    def _set_aside(self, paths: Sequence[str]) -> None:
-        """Archives files in the volume, under the same name as ``fill_volume.sh`` would."""
-        if not paths:
-            return
-        name = f"{SET_ASIDE}/{time.strftime('%Y%m%d-%H%M%S', time.gmtime())}-{secrets.token_hex(8)}"
-        with tempfile.TemporaryFile() as file:
-            with gzip.GzipFile("", "wb", 1, file) as packed:
-                packed.writelines(tar_pieces(on_phone.for_tar(self._get(paths))))
-            entry = FileEntry(
-                mode=stat.S_IFREG | 0o600, size=file.tell(), modified=int(time.time())
-            )
-            file.seek(0)
-            self._put({f"{name}.tar.gz": entry}, lambda _: iter(partial(file.read, PIECE), b""))
-
-    def _get(self, paths: Iterable[str]) -> Iterator[on_phone.Member]:
-        def read_again(path: str) -> Iterator[bytes]:
-            return (piece for *_, content in self._get([path]) for piece in content)
-
-        entries = {path: self._present[path] for path in paths if path in self._present}
-        yield from ((path, it, ()) for path, it in entries.items() if it.is_link)
-        files = {path: it for path, it in entries.items() if it.is_file}
-        for batch in batches(files, math.inf, BATCH_FILES):
-            for path, entry, content in on_phone.get(
-                self._session, self._listing.folder, batch, read_again
-            ):
-                yield path, entry, _of_size(content, entry.size, path)
-
     def _write_list(self, text: bytes) -> None:
+        if text == self._list:
+            return
+        self._list = text
         # Only root may read it, because a web server would hand out the names of all files.
         entry = FileEntry(mode=stat.S_IFREG | 0o600, size=len(text), modified=int(time.time()))
         self._put({LIST: entry}, lambda _: [text])
@@ -146,8 +138,8 @@ class MirrorTransfer:
         def describe(path: str) -> tuple[FileEntry, Iterable[bytes]]:
             if path in entries:
                 return entries[path], read(path) if entries[path].size else ()
-            # The archives' folder, or one that exists and so keeps its rights.
-            return replace(top, mode=stat.S_IFDIR | 0o700), ()
+            # This folder exists, and so keeps its rights.
+            return top, ()
 
         parts = batches(entries, BATCH_BYTES, BATCH_FILES)
         members = (on_phone.members(batch, self._present, describe) for batch in parts)
@@ -173,19 +165,6 @@ class MirrorTransfer:
         if plan.kept:
             reasons = (f"{shown(path)}, because {why}" for path, why in plan.kept.items())
             yield f"{volume}: kept\n{listed(reasons)}"
-        if plan.set_aside:
-            yield (
-                f"{volume}: set these files aside; `{hint('volumes')}` has the command that puts "
-                f"them back\n{listed(map(shown, plan.set_aside))}"
-            )
-
-
-def _of_size(pieces: Iterable[bytes], size: int, path: str) -> Iterator[bytes]:
-    for piece in pieces:
-        size -= len(piece)
-        yield piece
-    if size:
-        raise CloudletError(f"the service has changed {shown(path)} during the copy")
 
 
 def _read(content: FileContent, count: Counter) -> Iterator[bytes]:

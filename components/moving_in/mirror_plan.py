@@ -1,7 +1,7 @@
 """Decides which files a mirrored folder's volume gets, loses and keeps. Does no I/O.
 
-The volume has the same list as for ``fill_volume.sh``, and the same rules apply. So a folder may
-grow beyond a Swarm config, and shrink again.
+The volume has the same list as for ``fill_volume.sh``, which then finds nothing left to do. So a
+folder may grow beyond a Swarm config, and shrink again.
 """
 
 import os
@@ -18,6 +18,8 @@ from components.transfer.entries import FileEntry, Tree, parents
 LIST = ".cloudlet-files"
 _TYPES = {"file": stat.S_IFREG, "folder": stat.S_IFDIR, "link": stat.S_IFLNK}
 _DATABASE = "it is a database, which only the cp command of cloudlet replaces"
+# No file has this checksum. In the list, it makes the next run look at the file again.
+UNFINISHED = "unfinished"
 # The checksums with which cloudlet has written each path: two during a transfer.
 Written = Mapping[str, set[str]]
 
@@ -25,13 +27,15 @@ Written = Mapping[str, set[str]]
 @dataclass(frozen=True, kw_only=True)
 class MirrorPlan:
     """The paths to change. ``blocking`` must be removed first, because a file replaces a folder or
-    the reverse. ``kept`` has a reason for each path, and ``written`` is the new list."""
+    the reverse. ``kept`` has a reason for each path, and ``written`` is the new list.
+    ``spared`` would have changed, had the caller not forbidden it."""
 
     sent: Sequence[str]
     removed: Sequence[str]
     blocking: Sequence[str]
     set_aside: Sequence[str]
     kept: Mapping[str, str]
+    spared: Collection[str]
     written: Written
 
 
@@ -44,19 +48,27 @@ class Comparison:
     written: Written
     is_written: bool
     adopts: bool = False
+    has_filler: bool = False
 
-    def suspects(self) -> list[str]:
-        """Returns the volume's files and links that may have to change."""
+    def dropped(self) -> list[str]:
+        """Returns the volume's mirrored files and links that the folder lacks."""
         return [
-            path
-            for path, entry in self.present.items()
-            if not entry.is_folder and (self._is_due(path) or self._is_dropped(path))
+            path for path, it in self.present.items() if not it.is_folder and self._is_dropped(path)
         ]
 
-    def plan(self, actual: Mapping[str, FileContent]) -> MirrorPlan:
-        """Plans the transfer. ``actual`` has the contents of the :meth:`suspects`."""
+    def suspects(self) -> list[str]:
+        """Returns the volume's files and links whose content decides whether they change."""
+        due = (path for path, it in self.present.items() if not it.is_folder and self._is_due(path))
+        return sorted({*due, *(self.dropped() if self.is_written else ())})
+
+    def plan(
+        self, actual: Mapping[str, FileContent], spared: Collection[str], forced: Collection[str]
+    ) -> MirrorPlan:
+        """Plans the transfer. ``actual`` has the contents of the :meth:`suspects`. The paths in
+        ``spared`` stay as they are, and ``forced`` ones give way even if a service wrote them."""
+        dropped = self.dropped()
         own = {path for path, it in actual.items() if it.checksum in self.written.get(path, ())}
-        free = {*actual} if self.adopts or not self.is_written else own
+        free = {*actual, *dropped} if self.adopts or not self.is_written else {*own, *forced}
         same = {
             path
             for path, it in actual.items()
@@ -67,24 +79,27 @@ class Comparison:
             for path in sorted(self.wanted)
             if self._is_due(path) and (path not in same or self._has_other_rights(path))
         ]
-        dropped = [path for path in actual if self._is_dropped(path)]
         kept = self._of_databases(due, dropped, actual) if self.is_written else {}
-        removed = {path for path in dropped if path in free and path not in kept}
+        at_risk = {*actual, *dropped} - same
+        left = at_risk.intersection(spared) - kept.keys() - ({*dropped} - free)
+        removed = (free.intersection(dropped) - kept.keys()) - left
         removed |= self._emptied(removed)
-        for path in due:
-            if path in self.present and not (path in free or path in same or path in removed):
-                kept.setdefault(path, "the service has changed it")
-        sent = [path for path in due if not any(it in kept for it in (path, *parents(path)))]
-        lost = ({*sent, *removed} & actual.keys()) - same
+        for path in {*due}.intersection(self.present) - free - same - removed - left:
+            is_folder = self.present[path].is_folder
+            kept.setdefault(path, "it has files" if is_folder else "the service has changed it")
+        staying = {*kept, *left}
+        sent = [path for path in due if staying.isdisjoint((path, *parents(path)))]
         written = {path: self.written[path] for path in kept if path in self.written}
+        written |= {path: {it.checksum} for path, it in self.wanted.items() if it.kind != "folder"}
+        waiting = left | ({*due}.intersection(written) - {*sent} - actual.keys() - kept.keys())
         return MirrorPlan(
             sent=sent,
             removed=[it for it in databases.outermost(removed) if it not in self.wanted],
             blocking=sorted(removed.intersection(sent)),
-            set_aside=sorted(lost if self.is_written else lost - own),
-            kept=kept,
-            written=written
-            | {path: {it.checksum} for path, it in self.wanted.items() if it.kind != "folder"},
+            set_aside=sorted({*sent, *removed} & at_risk),
+            kept=dict(sorted(kept.items())),
+            spared=left,
+            written=written | {path: self.written.get(path, {UNFINISHED}) for path in waiting},
         )
 
     def _is_due(self, path: str) -> bool:
@@ -93,7 +108,10 @@ class Comparison:
             return False
         if file.kind == "folder":
             return not (old and old.is_folder)
-        if self.adopts or self.written.get(path) != {file.checksum}:
+        if self.adopts or self.written.get(path) != {file.checksum} or (old and old.is_folder):
+            return True
+        # A filler lists a new database without having replaced the old one.
+        if self.has_filler and file.content.is_sqlite and not self.is_written:
             return True
         # A service may remove a file of which the folder has no newer version.
         return self._has_other_rights(path) if old else not self.is_written
@@ -159,7 +177,7 @@ def parse_list(text: bytes) -> dict[str, set[str]]:
     return found
 
 
-def dump_list(*lists: Written) -> bytes:
+def dump_list(*lists: Mapping[str, Collection[str]]) -> bytes:
     """Returns the text of a list with the entries of all ``lists``."""
     lines = {f"{it} ./{path}\n" for each in lists for path, own in each.items() for it in own}
-    return os.fsencode("".join(sorted(lines)))
+    return b"".join(sorted(map(os.fsencode, lines)))

@@ -69,6 +69,10 @@ class Source:
     def is_newer_than(self, seconds: int) -> bool:
         return any(it.modified // 10**9 > seconds for it in self.files.values())
 
+    def edited_since(self, seconds: int) -> list[str]:
+        files = ((name, it) for name, it in self.files.items() if not it.is_folder)
+        return [name for name, it in files if it.modified // 10**9 >= seconds]
+
     def read(self, name: str) -> Iterator[bytes]:
         """Yields a file's content, up to the size that it had when it was listed. Raises
         CloudletError if the file has shrunk or cannot be read."""

@@ -48,6 +48,10 @@ class VolumeFacts:
     """The checksum of the volume's list of mirrored files; empty without a list."""
     is_kept: bool = False
     """The volume has the file that stops its filler."""
+    restore: str = ""
+    """A word that changes with each restore of a mirror."""
+    imported: int = 0
+    """The time of the import; 0 if it is unknown."""
     source: str = ""
     """The fingerprint of this computer's files, for an import."""
     is_source_newer: bool = False
@@ -96,6 +100,8 @@ def decide(folders: Mapping[DataFolder, VolumeFacts]) -> dict[DataFolder, Folder
         has_archive = folder.role is FolderRole.MIRROR and folder.has_files
         harms = role is (FolderRole.IMPORT if has_archive else FolderRole.MIRROR)
         stops = folder.has_filler and harms and record is not None
+        # Only a transfer can tell that the volume has nothing left to protect.
+        stops |= role is FolderRole.MIRROR and step is ImportStep.NOTHING and facts.is_kept
         found[folder] = FolderDecision(step=step, record=record, stops_filler=stops)
     return found
 
@@ -114,10 +120,7 @@ def _mirror(folder: DataFolder, facts: VolumeFacts) -> tuple[ImportStep, FolderR
     record = FolderRecord(role=FolderRole.MIRROR)
     if _recorded_role(facts) is FolderRole.IMPORT:
         return ImportStep.ADOPT, record
-    # A filler would take minutes to remove the files of a folder that was large.
-    if folder.needs_transfer or (facts.record and facts.record.sources):
-        return ImportStep.MIRROR, record
-    return ImportStep.NOTHING, record
+    return ImportStep.MIRROR, record
 
 
 def _import(

@@ -9,6 +9,8 @@ VARIABLE: Final = "CLOUDLET_RUN_OPTIONS"
 # The stacks that are deployed whatever the version check finds, separated by spaces. It is a
 # variable of its own, because users of plain `pulumi` set it.
 FORCE: Final = "CLOUDLET_FORCE"
+# Likewise, the mirrors' volumes that lose the files which `up` would keep.
+PRUNE: Final = "CLOUDLET_PRUNE"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -29,11 +31,20 @@ class RunOptions:
     """The stack whose `update` has started this run."""
     question_file: str = ""
     """Set if the user can answer. The program has no terminal, so it writes its question here."""
+    yes: bool = False
+    """Whether the user has answered every question in advance."""
+    agreed: str = ""
+    """The questions of the run before this one, to which the user has said yes."""
     state_file: str = ""
     """The Pulumi stack's state, if it is a local file."""
 
     def variables(self) -> dict[str, str]:
         return {VARIABLE: json.dumps(asdict(self))}
+
+
+def pruned() -> list[str]:
+    """Returns the volumes that ``up --prune`` has named."""
+    return os.environ.get(PRUNE, "").replace(",", " ").split()
 
 
 def current() -> RunOptions:

@@ -11,6 +11,7 @@
 #   volume_home.sh await             stores NOTES, with a line VOLUME GENERATION PHONE... for each volume on an absent phone
 # shellcheck shell=sh
 . include/volumes.sh
+. include/mirrors.sh
 
 is_empty() {
 	local entries
@@ -110,6 +111,7 @@ revive() {
 	folder=$(create "$2" "$3")
 	trap '' HUP PIPE
 	copy_images "$kept" "${folder%/*}/$IMAGES"
+	mark_restored "$kept" "${folder%/*}" rollback
 	if is_sealed "$folder"; then
 		rm -f "${folder%/*}/$GENERATION" "${folder%/*}/$WAITS" "$folder"
 	else

@@ -1,8 +1,9 @@
 # As root. The phone's side of components/moving_in. The files gather in IMPORT beside the volume's own, where no
 # container sees them, until volume_replace.sh gives them to the volume.
 #   volume_import.sh facts VOLUME... prints a line for each: its state (imported, filled, begun, empty, or closed if it
-#                                    is not served); the checksum of LIST; whether it has KEEP; the time of an import
-#                                    that has no record, and whether its files are untouched since; and its record
+#                                    is not served); the checksum of LIST; whether it has KEEP; the word in RESTORED;
+#                                    the time of its import; whether an import without a record is untouched; and
+#                                    its record
 #   volume_import.sh list VOLUME     begins or resumes. Prints the journal, the folders and the other files, with a NUL
 #                                    after each name, and two between these parts
 #   volume_import.sh prune VOLUME    deletes NAMES, which are in base64 with a NUL after each. STAMPS is the new journal
@@ -15,6 +16,7 @@
 # shellcheck shell=sh
 . include/volumes.sh
 . include/discard.sh
+. include/mirrors.sh
 
 # A name is bytes, and need not be UTF-8.
 export LC_ALL=C
@@ -22,9 +24,6 @@ export LC_ALL=C
 IMPORT=$PART.import
 # Older releases know only this mark, and drop the role when they write the volume's record.
 IMPORTED=cloudlet.imported
-# In the volume, for its filler: the files that it may replace or remove, and a file that stops it.
-LIST=.cloudlet-files
-KEEP=.cloudlet-keep
 
 state() {
 	local entries
@@ -50,19 +49,28 @@ is_untouched() { [ -z "$(find "$own/_data/" -newer "$own/$IMPORTED" | head -n 1)
 print_facts() {
 	local listed=-
 	local record=''
-	local old_import='0 no'
+	local imported=0
+	local untouched=no
+	local restore=''
 	local contents
 	contents=$(state)
 	if [ -f "$own/_data/$LIST" ] && [ ! -L "$own/_data/$LIST" ]; then
-		listed=$(sha256sum <"$own/_data/$LIST")
+		# A filler writes the same lines in a different order.
+		listed=$(sort -u "$own/_data/$LIST" | sha256sum)
 	fi
 	if [ -e "$own/$IMAGES" ]; then
 		record=$(head -n 1 "$own/$IMAGES")
 	fi
-	if [ "$contents" = imported ] && ! contains "$record" '"folder":'; then
-		old_import="$(stat -c %Y "$own/$IMPORTED") $(yes_or_no is_untouched)"
+	if [ "$contents" = imported ]; then
+		imported=$(stat -c %Y "$own/$IMPORTED")
 	fi
-	printf '%s\n' "$contents ${listed%% *} $(yes_or_no test -e "$own/_data/$KEEP") $old_import $record"
+	if [ -e "$own/$RESTORED" ]; then
+		restore=$(cat "$own/$RESTORED")
+	fi
+	if [ "$contents" = imported ] && ! contains "$record" '"folder":'; then
+		untouched=$(yes_or_no is_untouched)
+	fi
+	printf '%s\n' "$contents ${listed%% *} $(yes_or_no test -e "$own/_data/$KEEP") ${restore:--} $imported $untouched $record"
 }
 
 facts() {

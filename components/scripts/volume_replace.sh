@@ -14,6 +14,7 @@
 . include/volumes.sh
 . include/discard.sh
 . include/duplicate.sh
+. include/mirrors.sh
 
 has_files() {
 	local entries
@@ -131,12 +132,14 @@ claim() {
 prepare_commit() {
 	local folder="$volumes/$1/_data"
 	local name="$4"
+	local kind=rollback
 	[ -d "$volumes/$1/$NEW" ] || die "nothing was staged for $1"
 	refuse_used "$1"
 	# The copy of volume.sh that reads scheduled copies may be from an older release, and stage no record.
 	touch "$volumes/$1/$NEW_IMAGES"
 	if ! has_files "$folder"; then
 		name=-
+		kind=copy
 	elif [ "$name" = - ]; then
 		name=$(name_for_old_data "$volumes" "$1")
 	fi
@@ -145,6 +148,7 @@ prepare_commit() {
 		kept="$kept $name"
 	fi
 	refuse_used "$1"
+	mark_restored "$volumes/$1/$NEW" "$volumes/$1" "$kind"
 	switches="$switches $1 $3 $name"
 }
 

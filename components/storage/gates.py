@@ -18,12 +18,15 @@ import pulumi
 
 from components import pulumi_compat
 from components.compose import StackSpec
-from components.compose.data_folders import FolderRole
+from components.compose.data_folders import DataFolder, FolderRole
 from components.images.image_facts import Registries
 from components.images.lock_file import LockFile
 from components.moving_in.importer import Importer, Manager
+from components.moving_in.mirroring import Consent
+from components.moving_in.receipts import Receipts
 from components.names import proxy
 from components.project import run_log, run_options
+from components.project.folder import lab_folder
 from components.project.hook_threads import in_thread
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import manager_of
@@ -94,7 +97,7 @@ class Gates:
         """Returns the data safety check that a Docker stack's services await; None if stateless."""
         stack = spec.name
         self._specs[stack] = spec
-        if not (_pinned_volumes(spec) or _has_versions(spec)):
+        if not (_pinned_volumes(spec) or _has_versions(spec) or _spread_mirrors(spec)):
             return None
         if not self._is_real:
             # A saved plan must have the same dependencies as its `up`.
@@ -165,14 +168,29 @@ class Gates:
         """Copies local folders into a stack's volumes, including those another stack defines."""
         own, specs = _pinned_volumes(self._specs[stack]), self._specs.values()
         folders = [it for spec in specs for it in spec.data_folders if it.volume in own]
-        if not folders:
+        spread = _spread_mirrors(self._specs[stack])
+        if not (folders or spread):
             return Ruling()
-        importer = await self._importer
-        ruling = await in_thread(importer.bring, stack, folders)
+        importer, consent = await self._importer, self._consent(stack)
+        ruling = await in_thread(importer.bring, stack, folders, consent)
         self.roles |= importer.roles
-        for warning in ruling.warnings:
+        warnings = ruling.warnings
+        if spread and not (ruling.refusal or ruling.question):
+            ruling = await in_thread(importer.bring_to_all, stack, spread, consent)
+            warnings += ruling.warnings
+        for warning in warnings:
             pulumi.warn(warning)
         return ruling
+
+    def _consent(self, stack: str) -> Consent:
+        options = run_options.current()
+        # The yes to an update is about one application, and it must not stay down for a question.
+        return Consent(
+            yes=options.yes and self._updating in ("", stack),
+            may_ask=bool(options.question_file) and not self._updating,
+            agreed=options.agreed,
+            pruned=run_options.pruned(),
+        )
 
     @cached_property
     def _importer(self) -> asyncio.Future[Importer]:
@@ -184,7 +202,8 @@ class Gates:
                 info = partial(pulumi.info, line, ephemeral=ephemeral)
                 loop.call_soon_threadsafe(info, context=context)
 
-            return Importer(*await self._phones(), echo=log, show=partial(log, ephemeral=True))
+            show = partial(log, ephemeral=True)
+            return Importer(*await self._phones(), _receipts(), echo=log, show=show)
 
         return asyncio.ensure_future(when_homes_are_labelled())
 
@@ -287,6 +306,16 @@ def _write_question(text: str) -> None:
 
 def _has_versions(spec: StackSpec) -> bool:
     return spec.name not in proxy.STACKS and writers.has_data(spec)
+
+
+def _receipts() -> Receipts:
+    return Receipts(lab_folder(), pulumi.get_stack())
+
+
+def _spread_mirrors(spec: StackSpec) -> list[DataFolder]:
+    """Returns the mirrored folders of which each phone has its own copy."""
+    mirrors = (it for it in spec.data_folders if it.role is FolderRole.MIRROR and it.has_files)
+    return [it for it in mirrors if it.has_filler and it.volume not in _pinned_volumes(spec)]
 
 
 def _pinned_volumes(spec: StackSpec) -> set[str]:

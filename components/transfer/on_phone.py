@@ -112,13 +112,13 @@ def put(
 def remove(session: Session, folder: str, paths: Iterable[str]) -> None:
     """Deletes these paths below ``folder``, with all that is inside them."""
     line = shell.command("remove", folder, root=True)
-    b"".join(streams.receive(session, line, _script_for(paths)))
+    b"".join(streams.receive(session, line, script_for(paths)))
 
 
 def checksums(session: Session, folder: str, paths: Sequence[str]) -> dict[str, tuple[str, bool]]:
     """Returns each file's SHA-256, and whether it is a SQLite database."""
     line = shell.command("checksums", folder, root=True)
-    printed = b"".join(streams.receive(session, line, _script_for(paths))).decode()
+    printed = b"".join(streams.receive(session, line, script_for(paths))).decode()
     rows = (row.split() for row in printed.splitlines())
     return {path: (row[0], row[1] == "sqlite") for path, row in zip(paths, rows, strict=True)}
 
@@ -126,12 +126,13 @@ def checksums(session: Session, folder: str, paths: Sequence[str]) -> dict[str, 
 def set_rights(session: Session, folder: str, paths: Iterable[str], owner: str, mode: int) -> None:
     """Sets the owner and mode of these folders below ``folder``; "" is ``folder`` itself."""
     line = shell.command("set_rights", folder, owner, f"{mode:o}", root=True)
-    b"".join(streams.receive(session, line, _script_for(f"/{it}" for it in paths)))
+    b"".join(streams.receive(session, line, script_for(f"/{it}" for it in paths)))
 
 
-def _script_for(names: Iterable[str]) -> str:
+def script_for(names: Iterable[str], script: str = SCRIPT) -> str:
+    """Returns the text of a script with ``names`` in its setting NAMES."""
     encoded = base64.b64encode(b"".join(os.fsencode(name) + b"\0" for name in names))
-    return shell.script(SCRIPT, {"NAMES": encoded.decode()})
+    return shell.script(script, {"NAMES": encoded.decode()})
 
 
 def for_tar(files: Iterable[Member]) -> Iterator[TarMember]:
@@ -157,7 +158,7 @@ def get(
     """
     awaited = {entry.origin: path for path, entry in files.items()}
     arrived: dict[str, str] = {}
-    line, script = shell.command("get", folder, root=True), _script_for(awaited)
+    line, script = shell.command("get", folder, root=True), script_for(awaited)
     changed = f"{session.host.name}: a file changed during the copy"
     with closing(streams.receive(session, line, script)) as pieces:
         try:

@@ -15,7 +15,7 @@ class FolderRecord:
 
     For an import, ``sources`` has the fingerprint of the copied files, and then those of the later
     versions that `up` has reported. ``is_pending`` is true until the stack's other folders have
-    arrived, too. For a mirror, ``sources`` has the fingerprint of the last complete transfer.
+    arrived, too.
     """
 
     role: FolderRole

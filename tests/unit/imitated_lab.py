@@ -31,6 +31,8 @@ from components.images.upstream import NotFoundError, Upstream
 from components.moving_in import first_copy, last_deployment, source
 from components.moving_in.app_folder import AppFolder
 from components.moving_in.importer import Importer
+from components.moving_in.mirroring import Mirror
+from components.moving_in.receipts import Receipts
 from components.placement.groups import volume_groups
 from components.placement.pipeline import Ingress, place
 from components.remote import engine_api, scripts, ssh, swarm_api
@@ -161,7 +163,7 @@ class Machine:
     def do_facts(self, *names):
         return "\n".join(
             f"{'imported' if it.is_imported else 'filled' if it.rows else 'empty'} - "
-            f"{'yes' if it.stops_filler else 'no'} 0 no {it.record}"
+            f"{'yes' if it.stops_filler else 'no'} - 0 no {it.record}"
             for it in map(self.volumes.get, names)
         )
 
@@ -272,6 +274,7 @@ class ImitatedLab:
             (take_over, "refuse_old", lambda _: None),
             (take_over, "current_layout", lambda: SimpleNamespace(generated=self.folder)),
             (first_copy, "copy_all", self._copy_all),
+            (Mirror, "leave_to_filler", lambda *_: True),
             (moved, "find", lambda _: self._moved_swarm()),
             (moved, "end", lambda *_: self.end_swarm()),
         ]:
@@ -470,7 +473,14 @@ class ImitatedLab:
 
     def _import(self, spec):
         echo = self.said.append
-        importer = Importer(self.hosts, self._manager, self.labels, echo=echo, show=echo)
+        importer = Importer(
+            self.hosts,
+            self._manager,
+            self.labels,
+            Receipts(self.folder, "lab"),
+            echo=echo,
+            show=echo,
+        )
         ruling = importer.bring(spec.name, spec.data_folders)
         self.said += [*ruling.warnings, ruling.refusal]
         for key in spec.services:

@@ -12,10 +12,13 @@ from components.project.hints import DEFAULT_STACK
 @command(Section.LAB)
 @click.option("--refresh", is_flag=True, hidden=True, help="For `make refresh up`.")
 @options.force
+@click.option(
+    "--prune", metavar="VOLUME", default="", help="Remove the files that these mirrors have kept."
+)
 @options.yes
 @options.verbose
 @options.stack
-def run(refresh: bool, force: str, yes: bool, verbose: bool, stack: str) -> int:
+def run(refresh: bool, force: str, prune: str, yes: bool, verbose: bool, stack: str) -> int:
     """Create or update the lab from its file."""
     prepared = prepare.stack(stack, create=stack == DEFAULT_STACK, install=False)
     is_first = not current_layout().report.is_file()
@@ -31,5 +34,6 @@ def run(refresh: bool, force: str, yes: bool, verbose: bool, stack: str) -> int:
     prepare.pulumi()
     prepare.authority(prepared)
     questions.force(prepared, force)
+    questions.prune(prepared, prune)
     questions.before_up(prepared, yes=yes)
     return lifecycle.up(stack, phones_run=early, yes=yes, refresh_first=refresh, verbose=verbose)

@@ -20,6 +20,8 @@ class CopyRequest:
     local: str
     is_upload: bool
     into_folder: bool
+    only: frozenset[str] = frozenset()
+    """Limits a download to these paths of the volume."""
 
 
 def parse(source: str, target: str) -> CopyRequest:

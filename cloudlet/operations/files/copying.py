@@ -14,8 +14,12 @@ from cloudlet.operations.plural import count_of
 from cloudlet.operations.prompts import confirm
 from cloudlet.operations.volumes import in_place
 from cloudlet.toolchain.progress import ByteCounter, reporting
+from components.compose.data_folders import KEEP_FILE
+from components.moving_in import kept_files
+from components.moving_in.receipts import Receipts
 from components.project.batching import batches
 from components.project.errors import CloudletError
+from components.project.folder import lab_folder
 from components.project.hints import hint
 from components.project.sizes import format_size
 from components.remote.ssh import Session, connect
@@ -40,6 +44,8 @@ def copy_files(
     lab: DeployedLab, request: CopyRequest, phone: str, echo: Callable[[str], None], *, yes: bool
 ) -> None:
     """Runs `cp`. Raises OperationError or PhoneError; no file is left half written."""
+    if request.volume.endswith(kept_files.SUFFIX) and not request.is_upload:
+        request, phone = only_kept(Receipts(lab_folder(), lab.stack.name), request, phone)
     found = place.find(lab, request, phone)
 
     def replace_volume(size: int, stage: Callable[[], None]) -> None:
@@ -58,6 +64,19 @@ def copy_files(
             echo=echo,
             yes=yes,
         ).run()
+
+
+def only_kept(receipts: Receipts, request: CopyRequest, phone: str) -> tuple[CopyRequest, str]:
+    """Turns a download of ``VOLUME.kept`` into one of the files that the last `up` has named, and
+    returns it with their phone. A volume that really has such a name stays as it is."""
+    volume = request.volume.removesuffix(kept_files.SUFFIX)
+    if not (phones := receipts.phones(volume)):
+        return request, phone
+    for each in (it for it in phones if not phone or it in ("", phone)):
+        if kept := receipts.of_volume(volume, each).kept:
+            paths = frozenset(it for path in kept for it in ("", path, *parents(path)))
+            return replace(request, volume=volume, only=paths), phone or each
+    raise OperationError(f"the last `{hint('up')}` on this computer kept no file in {volume}")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -175,7 +194,7 @@ class FileCopy:
         plan = compare(wanted, present)
         where = shown(str(target))
         _check_room(plan, plan.disk_needed(_LOCAL_BLOCK), free, where, "make room")
-        if self.copy.users and plan.sent:
+        if self.copy.users and plan.sent and not self.request.only:
             users = ", ".join(sorted(self.copy.users))
             self.echo(
                 f"warning: {self.request.volume} is in use by {users}. "
@@ -188,7 +207,9 @@ class FileCopy:
 
     def _wanted_here(self, tree: Tree, target: Path) -> tuple[Path, Tree]:
         """Returns the local target folder, and the files to download by their paths in it."""
-        path = self.request.path
+        path, only = self.request.path, self.request.only
+        # With the volume's KEEP_FILE, the local folder would count as missing.
+        tree = {it: tree[it] for it in tree if it != KEEP_FILE and (it in only or not only)}
         if path not in tree:
             raise OperationError(f"{self.request.volume} has no file or folder /{shown(path)}")
         if tree[path].is_folder:

@@ -1,7 +1,7 @@
-"""Restores files that `up` replaced or removed in a volume, from the archive in that volume.
+"""Restores files that `up` replaced or removed in a volume.
 
-A container can modify that archive, so it is never unpacked as root on the phone. The files pass
-through the user's computer, and enter the volume with all the checks of `cp`.
+A container can modify a filler's archive, so it is never unpacked as root on the phone. The files
+pass through the user's computer, and enter the volume with all the checks of `cp`.
 """
 
 import os
@@ -9,21 +9,24 @@ import shutil
 import tarfile
 import tempfile
 import zlib
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from pathlib import Path, PurePosixPath
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.volumes import homes, set_aside_files
+from components.project.chunk_reader import ChunkReader
+from components.project.folder import lab_folder
 from components.project.hints import hint, option_hint
+from components.project.sizes import format_size
+from components.remote.ssh import connect
+from components.transfer import set_aside
 from components.transfer.entries import shown
 
 from .arguments import CopyRequest
 from .copying import copy_files
 
-# Far above the limits for a folder that `up` copies into a volume.
-MAX_BYTES = 256 * 1024 * 1024
-MAX_FILES = 20_000
+_BLOCK = 4096
 
 
 def put_back(
@@ -35,7 +38,8 @@ def put_back(
     Raises:
         OperationError, PhoneError: there is no such archive, the answer was no, or a copy failed.
     """
-    archive, *others = set_aside_files.named(homes.find_deployed_homes(lab).answering, name, phone)
+    hosts = homes.find_deployed_homes(lab).answering
+    archive, *others = set_aside_files.named(hosts, name, phone)
     if phones := sorted({it.phone for it in others} - {archive.phone}):
         raise OperationError(
             f"several phones have {name}; name one, as in "
@@ -51,12 +55,19 @@ def put_back(
             into_folder=False,
         )
 
-    with tempfile.TemporaryDirectory() as scratch:
+    # /tmp may be in memory.
+    (generated := lab_folder() / ".cloudlet").mkdir(exist_ok=True)
+    with tempfile.TemporaryDirectory(dir=generated) as scratch:
         packed, files = Path(scratch, "packed"), Path(scratch, "files")
-        download = request(f"{set_aside_files.FOLDER}/{archive.file}", packed, is_upload=False)
-        copy_files(lab, download, archive.phone, lambda _: None, yes=False)
         try:
-            unpack(packed, files)
+            if archive.file.endswith(".tar.gz"):
+                path = f"{set_aside_files.FOLDER}/{archive.file}"
+                download = request(path, packed, is_upload=False)
+                copy_files(lab, download, archive.phone, lambda _: None, yes=False)
+                unpack(packed, files)
+            else:
+                with connect(hosts[archive.phone]) as session:
+                    unpack(set_aside.pack(session, archive.volume, archive.file), files)
         except (OSError, EOFError, ValueError, tarfile.TarError, zlib.error) as error:
             raise OperationError(f"{name} is damaged, so nothing was put back: {error}") from None
         copy_files(lab, request("", files, is_upload=True), archive.phone, echo, yes=yes)
@@ -66,20 +77,29 @@ def put_back(
     )
 
 
-def unpack(archive: Path, folder: Path) -> None:
+def unpack(archive: Path | Iterator[bytes], folder: Path) -> None:
     """Unpacks files and symlinks into ``folder``. Raises ValueError for other or unsafe entries.
     It does not use tarfile's extraction filters, because Python before 3.11.4 lacks them."""
     folder.mkdir()
-    size = 0
-    with tarfile.open(archive, "r:gz") as packed:
-        for count, member in enumerate(packed):
-            size += member.size
-            if size > MAX_BYTES or count >= MAX_FILES:
-                raise ValueError("it is too large")
+    size, free = 0, shutil.disk_usage(folder).free
+    with (
+        tarfile.open(archive, "r:gz")
+        if isinstance(archive, Path)
+        else tarfile.open(fileobj=ChunkReader(archive), mode="r|", ignore_zeros=True)
+    ) as packed:
+        for member in (it for it in packed if not it.isdir()):
+            size += member.size + _BLOCK
+            if size > free:
+                raise OperationError(
+                    f"the files pass through this computer, which has only {format_size(free)} "
+                    f"free in {folder.parents[1]}; make room"
+                )
             target = _target(folder, member.name)
             target.parent.mkdir(parents=True, exist_ok=True)
             if member.issym():
                 target.symlink_to(member.linkname)
+            elif member.islnk() and not isinstance(archive, Path):
+                shutil.copy2(_target(folder, member.linkname), target, follow_symlinks=False)
             elif member.isreg() and (content := packed.extractfile(member)):
                 with target.open("xb") as file:
                     shutil.copyfileobj(content, file)

@@ -1,7 +1,4 @@
-"""Lists and deletes archives of the files that `up` has replaced or removed in a volume.
-
-``scripts/fill_volume.sh`` stores them in the volume, because its container sees no other storage.
-"""
+"""Lists and deletes the files that `up` has replaced or removed in a volume."""
 
 import re
 from collections.abc import Callable, Mapping, Sequence
@@ -12,19 +9,19 @@ from cloudlet.operations.prompts import confirm
 from components.project.hints import hint
 from components.project.sizes import format_size
 from components.remote.ssh import Host
+from components.transfer.set_aside import INFIX, SCRIPT
 from components.volumes import advice, on_phones
 from components.volumes.locating import MOVED
 
-SCRIPT = "set_aside_files.sh"
 FOLDER = ".cloudlet-set-aside"
-_INFIX = ".files-"
 _TIME = "[0-9]{8}-[0-9]{6}"
-_FILE = re.compile(rf"{_TIME}-[0-9a-f]+\.tar\.gz")
+_FILE = re.compile(rf"{_TIME}(-[0-9a-f]+\.tar\.gz)?")
 
 
 @dataclass(frozen=True, kw_only=True)
 class Archive:
-    """An archive of the files that one `up` replaced in a volume. ``file`` is its file name."""
+    """The files that one `up` replaced. ``file`` names a folder beside the volume, or a filler's
+    tar.gz in it."""
 
     volume: str
     phone: str
@@ -36,7 +33,7 @@ class Archive:
     @property
     def name(self) -> str:
         """The name that the user passes to `restore` and `delete-volume`."""
-        return self.volume + _INFIX + self.file.rpartition("-")[0]
+        return self.volume + INFIX + "-".join(self.file.split("-")[:2])
 
     def note(self) -> str:
         return (
@@ -48,7 +45,7 @@ class Archive:
 
 def is_name(text: str) -> bool:
     """Returns whether the text names an archive of replaced files: ``NAME.files-<time>``."""
-    return bool(re.fullmatch(rf"[\w.-]+{re.escape(_INFIX)}{_TIME}", text))
+    return bool(re.fullmatch(rf"[\w.-]+{re.escape(INFIX)}{_TIME}", text))
 
 
 def find(hosts: Mapping[str, Host]) -> list[Archive]:

@@ -115,8 +115,8 @@ def finish_fillers(services: Mapping[str, Service], draft: Draft) -> dict[str, S
     """Makes a filler (a service that unpacks an archive of a bind-mounted folder into a volume) run
     on every phone if a service with that volume may run anywhere.
 
-    It also extends the fillers' command to preserve file modes and root's files, and gives root its
-    private configs. No running service is restarted for that; the next edit brings it.
+    It also extends the fillers' command to preserve absent files, modes and root's files, and gives
+    root its private configs. No running service is restarted for that; the next edit brings it.
     """
     found = dict(services)
     for key in draft.fillers:
@@ -126,8 +126,10 @@ def finish_fillers(services: Mapping[str, Service], draft: Draft) -> dict[str, S
         end = _script("include/keep_modes.sh") + draft.filler_ends.get(
             found[key].mounts[0].source, ""
         )
+        start = _UNLESS_KEPT + _script("include/fill_guard.sh")
         command = (
-            _UNLESS_KEPT + it + end if it.startswith(fill) else it for it in found[key].command
+            f"{start}{it}relist_absent\n{end}" if it.startswith(fill) else it
+            for it in found[key].command
         )
         found[key] = with_defaults(found[key], command=tuple(command))
     for key, service in services.items():

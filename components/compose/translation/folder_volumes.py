@@ -201,8 +201,10 @@ class FolderVolumes:
         points = self._mount_points(uses)
         is_away = not files and self._roles[path] is FolderRole.MIRROR and bool(facts.known.mark)
         if is_away:
+            fetch = copy_hint(f"{self._draft.stack}_{key_of(path)}:/", self._disk.absolute(path))
             uses[0].place.warn(
-                f"{shown(path)} has no files on this computer, so its volume stays as it is"
+                f"{shown(path)} has no files on this computer, so its volume stays as it is; "
+                f"`{fetch}` fetches them"
             )
         else:
             files = points | files
@@ -338,6 +340,7 @@ class FolderVolumes:
             is_chosen=facts.chosen is not None,
             # Without files to send, the label stays, so that no service restarts.
             mark=facts.known.mark,
+            last_mark=facts.known.mark,
         )
         if facts.has_files:
             lister = partial(mirrored.describe, self._disk, folder, everything, owner(users))

@@ -18,6 +18,7 @@ from wired_phone import WiredPhone
 from cloudlet.operations.volumes import incomplete
 from components.compose import DataFolder
 from components.moving_in import first_copy, importer, staging
+from components.moving_in.receipts import Receipts
 from components.remote.ssh import connect
 from components.volumes import replacing
 
@@ -36,6 +37,7 @@ class Lab(WiredPhone):
             {"phone-7": self.host},
             partial(contextlib.nullcontext, manager),
             {"music": [home]},
+            Receipts(self.phone.state, "lab"),
             echo=self.said.append,
             show=self.said.append,
         )

@@ -1,104 +1,26 @@
 """An owner's edits between runs of `up`: from the compose file to the real scripts and fillers."""
 
-import contextlib
-import math
 import os
 import shutil
-import subprocess
-import tarfile
-from functools import partial
-from types import SimpleNamespace
 
 import pytest
-import ssh_server
-from compose_app import LARGE, SQLITE, ComposeApp, chosen
+from compose_app import LARGE, SQLITE, chosen
 from file_trees import write
-from volume_phone import with_volumes
-from wired_phone import WiredPhone
+from mirrored_app import App, files_in, on_phone
 
-from components.compose.translation import filler
-from components.moving_in import first_copy, importer, staging
-from components.remote.ssh import PhoneError, connect
+from components.moving_in import importer, mirror
+from components.remote.ssh import PhoneError
 from components.volumes import image_records
 from components.volumes.image_history import History, ImageRun
-from tests.unit.needed_programs import needed
 
 pytestmark = [pytest.mark.integration, pytest.mark.parametrize("phone", ["busybox"], indirect=True)]
 SITE = {"d/index": b"one", "d/old/page": b"old", "d/photo": LARGE}
 
 
-def files_in(folder):
-    files = {str(it.relative_to(folder)): it for it in folder.rglob("*") if it.is_file()}
-    return {name: it.read_bytes() for name, it in files.items() if ".cloudlet-" not in name}
-
-
-class App(ComposeApp):
-    def __init__(self, folder, wired):
-        super().__init__(folder)
-        self.wired, self.mounts = wired, []
-
-    def volume(self, name="d"):
-        return self.wired.volume.parents[1] / f"app_dir-{name}/_data"
-
-    def is_equal(self, name="d"):
-        return files_in(self.volume(name)) == files_in(self.folder / name)
-
-    def set_aside(self):
-        found = {}
-        for file in self.volume().glob(".cloudlet-set-aside/*.tar.gz"):
-            with tarfile.open(file) as archive:
-                found |= {it.name: archive.extractfile(it).read() for it in archive}
-        return found
-
-    def attempt(self, limit=math.inf):
-        spec, self.said = self.plan(), []
-        self.wired.limit, self.wired.moved = limit, 0
-        for folder in spec.data_folders:
-            self.volume(folder.path[2:]).mkdir(parents=True, exist_ok=True)
-        services = [{"Spec": {"TaskTemplate": {"ContainerSpec": {"Mounts": self.mounts}}}}]
-        own = importer.Importer(
-            {"phone-7": self.wired.host},
-            partial(contextlib.nullcontext, SimpleNamespace(get=lambda _path: services)),
-            {it.volume: ["phone-7"] for it in spec.data_folders},
-            echo=self.said.append,
-            show=str,
-        )
-        ruling = own.bring("app", spec.data_folders)
-        assert self.wired.has_ended()
-        if not ruling.refusal:
-            self.mounts = [{"Source": it.volume} for it in spec.data_folders]
-            self._fill(self.remember(spec, own.roles))
-        return ruling
-
-    def up(self):
-        """Returns the warnings."""
-        ruling = self.attempt()
-        assert not ruling.refusal
-        return "\n".join(ruling.warnings)
-
-    def down(self):
-        self.mounts = []
-        self.forget()
-
-    def _fill(self, spec):
-        for key, config in spec.configs.items():
-            script, _, _, *more = spec.services[key].command[3:]
-            (archive := self.folder.with_name("archive")).write_bytes(config.data)
-            command = [needed("busybox"), "sh", "-c", f"sync() {{ :; }}\n{script}", "fill"]
-            subprocess.run([*command, archive, self.volume(key[4:]), *more], check=True)
-
-
 @pytest.fixture
 def app(phone, tmp_path, monkeypatch):
-    with_volumes(phone, monkeypatch)
-    for module in (importer, first_copy):
-        monkeypatch.setattr(module, "connect", lambda host: connect(host, ssh_server.PASSWORD))
-    monkeypatch.setattr(importer.in_swarm, "homes", lambda _manager: {})
-    monkeypatch.setattr(importer.in_swarm, "phones_down", lambda _manager: set())
-    monkeypatch.setattr(staging, "BATCH_BYTES", 200_000)
-    monkeypatch.setattr(filler, "_USUAL_OWNER", f"{os.getuid()}:{os.getgid()}")
-    with WiredPhone(phone).served(tmp_path) as wired:
-        yield App(tmp_path / "app", wired)
+    with on_phone(phone, tmp_path, monkeypatch) as made:
+        yield made
 
 
 @pytest.fixture
@@ -124,7 +46,8 @@ def test_a_large_site_gets_only_its_edits_and_deletions(site):
     assert site.is_equal()
     assert not (site.volume() / "old").exists()
     assert site.wired.moved < len(LARGE) / 2
-    assert (site.up(), site.wired.moved, site.set_aside()) == ("", 0, {})
+    assert (site.up(), site.wired.moved) == ("", 0)
+    assert site.set_aside() == {"index": b"one", "old/page": b"old"}
 
 
 def test_a_file_and_a_folder_can_swap_their_names(site):
@@ -156,7 +79,7 @@ def test_a_missing_folder_deletes_nothing(site):
 
 
 def test_a_reverted_edit_repairs_an_interrupted_transfer(site, monkeypatch):
-    monkeypatch.setattr(importer.mirror, "BATCH_FILES", 1)
+    monkeypatch.setattr(mirror, "BATCH_FILES", 1)
     site.write({"d/index": b"two", "d/new": b"new", "d/z": LARGE * 3})
     assert site.attempt(limit=len(LARGE) * 2).refusal
     assert (site.volume() / "index").read_bytes() == b"two"
@@ -186,9 +109,10 @@ def test_the_key_changes_the_role_and_the_role_outlasts_the_key(app):
     app.up()
     app.write({"d/index": b"two"})
     app.delete("d/old/page")
-    assert "x-cloudlet-role: mirror" in app.up()
+    assert "has changed since its import" in app.up()
     app.describe(chosen("mirror", "./d", read_only=True))
-    app.up()
+    assert "keeps 1 file" in app.up()
+    app.up(pruned=["app_dir-d"])
     assert (app.is_equal(), app.set_aside()) == (True, {"index": b"one", "old/page": b"old"})
     app.describe(chosen("import", "./d", read_only=True))
     app.up()
@@ -271,7 +195,7 @@ def test_an_edit_waits_with_a_warning_while_the_phone_is_down(site, monkeypatch)
 def test_a_first_up_that_deployed_nothing_decides_no_role(app, monkeypatch):
     app.describe("./d:/d")
     app.write({"d/config": b"{}"})
-    monkeypatch.setattr(App, "_fill", lambda *_: None)
+    monkeypatch.setattr(App, "fill", lambda *_: None)
     app.up()
     app.down()
     app.write({"d/app.db": SQLITE + LARGE})

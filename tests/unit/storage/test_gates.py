@@ -131,7 +131,7 @@ def with_folder(spec):
 def test_a_stack_gets_no_service_until_its_import_has_ended(real, monkeypatch):
     logged = []
 
-    def bring(importer, stack, folders):
+    def bring(importer, stack, folders, _consent):
         importer._show(f"{stack} gets {folders[0].path}")
         return Ruling(refusal="the connection broke")
 

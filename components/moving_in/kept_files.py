@@ -1,0 +1,126 @@
+"""Decides which files a mirror leaves alone although its folder differs. Does no I/O."""
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from enum import StrEnum
+
+from components.compose.data_folders import DataFolder, MirroredFile
+from components.project.hints import copy_hint, hint
+from components.transfer.entries import shown
+
+from .mirror_plan import Comparison
+
+# After a volume's name, it makes `cp` fetch only the kept files.
+SUFFIX = ".kept"
+MAX_UNASKED_FILES = 10
+MAX_UNASKED_BYTES = 100 * 1024**2
+_MOST_NAMED = 3
+Versions = Mapping[str, Sequence[str]]
+
+
+class KeptBecause(StrEnum):
+    """Why a file stays as it is. Receipts store these values."""
+
+    ABSENT = "absent"
+    MANY = "many"
+    RESTORED = "restored"
+    WRITTEN = "written"
+
+
+Kept = Mapping[str, KeptBecause]
+_WHICH = {
+    KeptBecause.ABSENT: "that {} lacks on this computer",
+    KeptBecause.MANY: "that {} no longer has",
+    KeptBecause.RESTORED: "from a restore, unlike those in {}",
+    KeptBecause.WRITTEN: "written since the import of {}",
+}
+
+
+@dataclass(frozen=True, kw_only=True)
+class Receipt:
+    """What a computer knows of its last transfer into a volume."""
+
+    had: Versions = field(default_factory=dict[str, Sequence[str]])
+    """The checksums of the files that it has had since the volume's last ``restore``."""
+    restore: str = ""
+    kept: Kept = field(default_factory=dict[str, KeptBecause])
+    done: str = ""
+    """The transfer's fingerprint; empty if it has not ended."""
+    origin: str = ""
+
+
+def versions(files: Mapping[str, MirroredFile]) -> dict[str, list[str]]:
+    """Returns the files as a receipt has them."""
+    return {path: [it.checksum] for path, it in files.items() if it.kind != "folder"}
+
+
+def is_large(sizes: Collection[int]) -> bool:
+    """Returns whether the removal of files with these sizes needs consent."""
+    return len(sizes) > MAX_UNASKED_FILES or sum(sizes) > MAX_UNASKED_BYTES
+
+
+def of_missing(comparison: Comparison, had: Versions) -> dict[str, KeptBecause]:
+    """Returns which of the files that the folder lacks may not be removed unasked."""
+    listed, missing = comparison.written, comparison.dropped()
+    deleted = {it for it in missing if listed.get(it, set()) & {*had.get(it, ())}}
+    contents = {it.checksum for path, it in comparison.wanted.items() if path not in listed}
+    # A renamed file is no loss.
+    lost = [it for it in deleted if contents.isdisjoint(listed[it])]
+    kept = {it: KeptBecause.ABSENT for it in missing if it not in deleted}
+    if is_large([comparison.present[it].size for it in lost]):
+        kept |= dict.fromkeys(lost, KeptBecause.MANY)
+    return kept
+
+
+def of_unedited(
+    now: Versions, last: Receipt, restore: str, *, is_edited: bool
+) -> dict[str, KeptBecause]:
+    """Returns the files whose version in the volume counts until the user edits them again.
+
+    A restore onto a blank phone is no rollback: there, the folder's newer files are welcome.
+    """
+    before = last.had or ({} if is_edited else now)
+    same = [path for path, (checksum,) in now.items() if checksum in before.get(path, ())]
+    if restore != last.restore and restore.startswith("rollback"):
+        return dict.fromkeys(same, KeptBecause.RESTORED)
+    lasting = (KeptBecause.RESTORED, KeptBecause.WRITTEN)
+    return {path: last.kept[path] for path in same if last.kept.get(path) in lasting}
+
+
+def written_since(comparison: Comparison, imported: int, source: Mapping[str, int]) -> Kept:
+    """Returns the volume's files that are newer than their import, or than their ``source``."""
+    return {
+        path: KeptBecause.WRITTEN
+        for path, it in comparison.present.items()
+        if path in source and not it.is_folder and it.modified > min(imported - 1, source[path])
+    }
+
+
+def question(folder: DataFolder, files: Kept) -> str:
+    """Returns the question whether these files may be removed or replaced."""
+    return (
+        f"{folder.volume} would lose {' and '.join(_groups(folder, files))}. If a disk is not "
+        f"mounted, or you want these files, answer no; `{_fetch_hint(folder)}` fetches them"
+    )
+
+
+def warning(folder: DataFolder, kept: Kept) -> str:
+    """Names the kept files, and the commands that fetch and remove them."""
+    return (
+        f"{folder.volume} keeps {' and '.join(_groups(folder, kept))}. "
+        f"`{_fetch_hint(folder)}` fetches them, and "
+        f"`{hint('up', prune=folder.volume)}` removes them"
+    )
+
+
+def _fetch_hint(folder: DataFolder) -> str:
+    target = folder.place.rpartition("/")[0] if folder.is_file else folder.place
+    return copy_hint(f"{folder.volume}{SUFFIX}:/", target)
+
+
+def _groups(folder: DataFolder, kept: Kept) -> Iterator[str]:
+    for why, which in _WHICH.items():
+        if paths := sorted(path for path in kept if kept[path] is why):
+            names = [*map(shown, paths[:_MOST_NAMED]), *["…"] * (len(paths) > _MOST_NAMED)]
+            count = f"{len(paths)} file{'s' * (len(paths) > 1)}"
+            yield f"{count} {which.format(shown(folder.path))} ({', '.join(names)})"

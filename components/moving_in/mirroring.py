@@ -1,0 +1,101 @@
+"""Mirrors folders within what this computer's receipts and the user's consent allow."""
+
+import hashlib
+from collections.abc import Callable, Collection, Mapping
+from dataclasses import dataclass, replace
+from functools import cached_property
+
+from components.compose.data_folders import DataFolder
+from components.remote.ssh import Session
+
+from . import kept_files, source
+from .kept_files import Kept, KeptBecause, Receipt
+from .mirror import Counter, MirrorTransfer, fingerprint
+from .mirror_plan import dump_list
+from .receipts import Receipts
+from .steps import VolumeFacts, VolumeImportState
+
+
+@dataclass(frozen=True, kw_only=True)
+class Consent:
+    """What the user allows. ``agreed`` has the questions that got a yes, and ``pruned`` the volumes
+    that must become like their folders."""
+
+    yes: bool = False
+    may_ask: bool = False
+    agreed: str = ""
+    pruned: Collection[str] = ()
+
+
+class Mirror:
+    """A folder and its volume during one `up`. ``phone`` is set if each phone has its own copy."""
+
+    def __init__(
+        self, folder: DataFolder, receipts: Receipts, consent: Consent, phone: str = ""
+    ) -> None:
+        self.folder, self._receipts, self._consent, self._phone = folder, receipts, consent, phone
+        self._receipt = receipts.read(folder, phone)
+        self._files = folder.list_files() if folder.list_files else {}
+
+    @cached_property
+    def _now(self) -> Mapping[str, list[str]]:
+        return kept_files.versions(self._files)
+
+    @property
+    def kept(self) -> Kept:
+        return self._receipt.kept
+
+    def is_due(self, facts: VolumeFacts | None = None) -> bool:
+        """Returns whether a transfer may change something; without ``facts``, by the receipt."""
+        consent, last = self._consent, self._receipt
+        if self.folder.is_edited or self.folder.volume in consent.pruned:
+            return True
+        if KeptBecause.MANY in last.kept.values():
+            return True
+        if facts is None:
+            return bool(last.kept) or not last.done or last.had != self._now
+        return (last.restore, last.done) != (facts.restore, fingerprint(self._files, facts.listed))
+
+    def leave_to_filler(self, facts: VolumeFacts) -> bool:
+        """Returns whether the volume is new and has a filler, and then records the files."""
+        is_new = facts.contents in (VolumeImportState.EMPTY, VolumeImportState.UNKNOWN)
+        if is_left := is_new and self.folder.has_filler and not self.folder.source:
+            done = fingerprint(self._files, hashlib.sha256(dump_list(self._now)).hexdigest())
+            self._store(Receipt(had=self._now, restore=facts.restore, done=done))
+        return is_left
+
+    def prepare(self, session: Session, facts: VolumeFacts, *, adopts: bool) -> str:
+        """Plans the transfer. Returns a question if the user must answer before :meth:`run`."""
+        folder, consent, last = self.folder, self._consent, self._receipt
+        self._transfer = transfer = MirrorTransfer(session, folder, self._files, adopts=adopts)
+        had = last.had if last.restore == facts.restore else {}
+        kept = kept_files.of_missing(transfer.comparison, had)
+        kept |= kept_files.of_unedited(self._now, last, facts.restore, is_edited=folder.is_edited)
+        if adopts and folder.is_written:
+            times = {name: it.modified // 10**9 for name, it in source.survey(folder).files.items()}
+            kept |= kept_files.written_since(transfer.comparison, facts.imported, times)
+        kept = {path: kept[path] for path in transfer.plan(spared=kept).spared}
+        askable = KeptBecause.WRITTEN if adopts else KeptBecause.MANY
+        doubts = {path: why for path, why in kept.items() if why is askable}
+        question = kept_files.question(folder, doubts) if doubts else ""
+        freed = doubts if consent.yes or question in consent.agreed else {}
+        freed = kept if folder.volume in consent.pruned else freed
+        forced = {path for path, why in freed.items() if why is KeptBecause.WRITTEN}
+        self._plan = transfer.plan(spared=kept.keys() - freed, forced=forced)
+        # An interrupted transfer leaves both versions in the volume.
+        both = {path: sorted({*it, *had.get(path, ())}) for path, it in self._now.items()}
+        self._store(Receipt(had={**had, **both}, restore=facts.restore, kept=kept))
+        return question if consent.may_ask and not freed else ""
+
+    def run(self, echo: Callable[[str], object], progress: Callable[[int], Counter]) -> None:
+        done, last = self._transfer.run(self._plan, echo, progress), self._receipt
+        kept = {path: last.kept[path] for path in self._plan.spared}
+        owed = {path: last.had[path] for path, why in kept.items() if why is KeptBecause.MANY}
+        self._store(replace(last, had={**self._now, **owed}, kept=kept, done=done))
+
+    def warnings(self) -> list[str]:
+        return [kept_files.warning(self.folder, self.kept)] if self.kept else []
+
+    def _store(self, receipt: Receipt) -> None:
+        self._receipts.write(self.folder, receipt, self._phone)
+        self._receipt = receipt

@@ -1,0 +1,51 @@
+"""Stores on this computer which files of each mirrored folder it had at its last `up`.
+
+Git, backups and Pulumi's state cannot hold this, because they reach computers with other files.
+"""
+
+import json
+from dataclasses import replace
+from pathlib import Path
+
+from components.compose.data_folders import DataFolder
+from components.project import atomic_file
+
+from .kept_files import KeptBecause, Receipt
+
+
+class Receipts:
+    """The receipts of one lab. ``phone`` is for a volume of which each phone has its own copy."""
+
+    def __init__(self, root: Path, lab: str) -> None:
+        self._folder = root / ".cloudlet" / "mirrors" / lab
+
+    def read(self, folder: DataFolder, phone: str = "") -> Receipt:
+        """Returns the folder's receipt. A missing or damaged one is empty, and removes nothing."""
+        found = self.of_volume(folder.volume, phone)
+        return found if found.origin and found.origin == self._origin(folder) else Receipt()
+
+    def of_volume(self, volume: str, phone: str = "") -> Receipt:
+        try:
+            found = Receipt(**json.loads(self._file(volume, phone).read_bytes()))
+            kept = {path: KeptBecause(why) for path, why in found.kept.items()}
+            return replace(found, had={**found.had}, kept=kept)
+        except (AttributeError, OSError, TypeError, ValueError):
+            return Receipt()
+
+    def phones(self, volume: str) -> list[str]:
+        """Returns the ``phone`` of each receipt for the volume."""
+        names = (it.stem.partition("@") for it in self._folder.glob("*.json"))
+        return sorted(phone for own, _, phone in names if own == volume)
+
+    def write(self, folder: DataFolder, receipt: Receipt, phone: str = "") -> None:
+        """Raises OSError."""
+        self._folder.mkdir(parents=True, exist_ok=True)
+        text = json.dumps(vars(receipt) | {"origin": self._origin(folder)})
+        atomic_file.write(self._file(folder.volume, phone), text, mode=0o600)
+
+    def _file(self, volume: str, phone: str) -> Path:
+        return self._folder / f"{volume}@{phone}.json"
+
+    def _origin(self, folder: DataFolder) -> str:
+        # People copy .cloudlet to a new computer for its state. The copy has a different inode.
+        return f"{self._folder.stat().st_ino} {folder.place}"
