@@ -4,6 +4,7 @@ A bare ``cloudlet==VERSION`` would make pip fetch whatever package has that name
 line is always a URL or a file.
 """
 
+import codecs
 import csv
 import io
 import json
@@ -20,7 +21,9 @@ from components.project.folder import SOURCE
 FILE: Final = "requirements.txt"
 WHEELS: Final = "vendor"
 _OWN_LINE: Final = re.compile(
-    rf"\./{WHEELS}/cloudlet-[^/\s]+\.whl|cloudlet(?![\w.-])", re.IGNORECASE
+    rf"\s*(?:(?P<wheel>(?:\./)?{WHEELS}/cloudlet-[^/\s]+\.whl)"
+    r"|(?:(?:-e\s+)?[^#\s]+#(?:\S*&)?egg=)?cloudlet(?![\w.-]))",
+    re.IGNORECASE,
 )
 # An installer adds these files to a wheel's metadata, or rewrites them.
 _OF_INSTALLER: Final = ("RECORD", "INSTALLER", "REQUESTED", "direct_url.json", "uv_cache.json")
@@ -44,14 +47,30 @@ def write(folder: Path, source: Path = SOURCE) -> list[str]:
             _pack(installed, folder / wheels[0])
             public = url._replace(netloc=url.netloc.rpartition("@")[2], query="").geturl()
             line = f"./{wheels[0]}  # from {public or 'a package index'}"
-    file = folder / FILE
-    lines = file.read_text("utf-8").splitlines() if file.exists() else []
-    others = [it for it in lines if not _OWN_LINE.match(it)]
-    atomic_file.write(file.resolve(), "\n".join([*others, line, ""]))
-    for own in filter(None, map(_OWN_LINE.match, lines)):
-        if own[0].endswith(".whl") and not line.startswith(own[0]):
-            (folder / own[0]).unlink(missing_ok=True)
+    text = _read(folder)
+    # A backslash continues a line, as before each hash of a locked package.
+    lines = re.split(r"(?<![\\\r])\r?\n", text.rstrip("\r\n")) if text else []
+    own = {at: found for at, it in enumerate(lines) if (found := _OWN_LINE.match(it))}
+    kept = [it for at, it in enumerate(lines) if at not in own]
+    kept.insert(min(own, default=len(kept)), line)
+    new = ("\r\n" if "\r\n" in text else "\n").join([*kept, ""])
+    atomic_file.write((folder / FILE).resolve(), new.encode(errors="surrogateescape"))
+    for found in own.values():
+        if found["wheel"] and found["wheel"].removeprefix("./") not in wheels:
+            (folder / found["wheel"]).unlink(missing_ok=True)
     return [FILE, *wheels]
+
+
+def is_pinned(folder: Path) -> bool:
+    """Returns whether the project's requirements name cloudlet."""
+    return any(map(_OWN_LINE.match, _read(folder).splitlines()))
+
+
+def _read(folder: Path) -> str:
+    content = (folder / FILE).read_bytes() if (folder / FILE).exists() else b""
+    # PowerShell's `pip freeze >requirements.txt` writes UTF-16.
+    encoding = "utf-16" if content.startswith(codecs.BOM_UTF16_LE) else "utf-8-sig"
+    return content.decode(encoding, errors="surrogateescape")
 
 
 def _pinned_url(origin: dict[str, Any]) -> str:

@@ -46,6 +46,23 @@ def test_any_other_source_is_copied_into_the_project(tmp_path, origin):
 def test_an_upgrade_replaces_only_cloudlets_line_and_wheel(tmp_path):
     (tmp_path / "requirements.txt").write_text("cloudlet==3\ncloudlet-extra\n")
     pin(tmp_path, None)
-    own, line = pin(tmp_path, None, "2.0").splitlines()
+    line, own = pin(tmp_path, None, "2.0").splitlines()
     assert own == "cloudlet-extra"
     assert [*(tmp_path / "vendor").iterdir()] == [tmp_path / line.split()[0]]
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+@pytest.mark.parametrize(
+    "old",
+    [
+        "git+https://example.org/c#egg=cloudlet",
+        "-e git+https://example.org/c#subdirectory=a&egg=cloudlet",
+        "cloudlet==1 \\\r\n  --hash=sha256:f",
+    ],
+)
+def test_any_spelling_of_the_line_is_replaced_in_place(tmp_path, old, encoding):
+    file, text = tmp_path / "requirements.txt", "# cloudlet\r\n\r\n{}\r\nsix\r\n"
+    file.write_bytes(text.format(old).encode(encoding))
+    pin(tmp_path, {"url": "https://example.org/c", **GIT})
+    new = "cloudlet @ git+https://example.org/c@abc  # version 1.0"
+    assert file.read_bytes().decode() == text.format(new)
