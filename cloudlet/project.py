@@ -4,17 +4,13 @@ import shutil
 from pathlib import Path
 from typing import Final
 
-from cloudlet import requirement
+from cloudlet import requirement, shipped_files
+from cloudlet.shipped_files import TEMPLATE
 from cloudlet.toolchain import lab_files
 from cloudlet.toolchain.errors import ToolchainError
 from components.project.dial_file import DIAL, copy_if_changed
-from components.project.folder import PROJECT_FILE, SOURCE, is_checkout
+from components.project.folder import PROJECT_FILE, is_checkout
 
-_HERE: Final = Path(__file__).resolve().parent
-TEMPLATE: Final = next(
-    (folder for folder in (_HERE / "lab_template", SOURCE / "lab_template") if folder.is_dir()),
-    SOURCE,
-)
 # The JSON Schema for editors. The first line of a lab's config file refers to this path.
 SCHEMA: Final = "docs/Pulumi.schema.json"
 WORKFLOW: Final = ".github/workflows/preview.yml"
@@ -47,9 +43,13 @@ def write_project(folder: Path) -> list[str]:
 def write_missing(folder: Path) -> list[str]:
     """Writes those files of a new project that `folder` lacks, and returns their paths."""
     _check_links()
-    written = requirement.write(folder)
     # The project file is written last, so that a retry can complete an interrupted run.
     files = sorted(_files(), key=lambda name: name == PROJECT_FILE)
+    return requirement.write(folder) + _copy_missing(folder, files)
+
+
+def _copy_missing(folder: Path, files: list[str]) -> list[str]:
+    written: list[str] = []
     for name in files:
         target = folder / name
         if not target.exists():
@@ -64,8 +64,7 @@ def write_missing(folder: Path) -> list[str]:
 def write_for_ci(folder: Path) -> list[str]:
     """Pins the installed cloudlet in an existing project, and adds the workflow if it is missing.
     Returns the paths that it wrote. Raises ToolchainError in any other folder."""
-    if not (folder / PROJECT_FILE).exists():
-        raise ToolchainError(f"{folder} has no {PROJECT_FILE}; go to the folder of your labs")
+    _check_project(folder)
     if (folder / "components" / "__init__.py").exists():
         raise ToolchainError("a clone of cloudlet already has its workflow and its requirements")
     written = requirement.write(folder)
@@ -73,6 +72,29 @@ def write_for_ci(folder: Path) -> list[str]:
         copy_if_changed(TEMPLATE / WORKFLOW, folder / WORKFLOW)
         written.append(WORKFLOW)
     return written
+
+
+def upgrade(folder: Path) -> list[str]:
+    """Renews the unedited files of an existing project, and its pin of cloudlet if it has one.
+    Returns the paths that it wrote. Raises ToolchainError in any other folder."""
+    _check_project(folder)
+    if (folder / "lab_template").is_dir():
+        raise ToolchainError(
+            "git renews the files of a clone of cloudlet; see docs/guides/upgrade-cloudlet.md"
+        )
+    # New files come first, because a renewed stack may need them.
+    stacks = sorted(name for name in _files() if name.startswith("stacks/"))
+    written = _copy_missing(folder, stacks) if any((folder / it).exists() for it in stacks) else []
+    outdated, _ = shipped_files.compare(folder)
+    for name in outdated:
+        shipped_files.renew(folder, name)
+    pin = requirement.write(folder) if requirement.is_pinned(folder) else []
+    return [*written, *outdated, *pin]
+
+
+def _check_project(folder: Path) -> None:
+    if not (folder / PROJECT_FILE).exists():
+        raise ToolchainError(f"{folder} has no {PROJECT_FILE}; go to the folder of your labs")
 
 
 def update_own_files(folder: Path) -> None:

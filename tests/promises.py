@@ -86,6 +86,7 @@ PROMISES = {
     "alerts": "The owner gets a message when something is wrong",
     # Upgrades
     "last-release": "A lab of the last release goes on after an upgrade",
+    "used-projects": "An upgrade renews the shipped files of a project, and keeps every edit",
     "proxy-update": "An owner updates the proxy without a new release",
     "old-backups": "Backups of earlier releases can be restored",
     "old-states": "The stored states and lock files of earlier releases still work",

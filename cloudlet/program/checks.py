@@ -5,6 +5,7 @@ from pathlib import Path
 import pulumi
 from pulumi.runtime import config as given
 
+from cloudlet import shipped_files
 from components import config
 from components.dynamic import plan_words
 from components.phones.roll_call import RollCall
@@ -21,7 +22,7 @@ def read() -> tuple[inputs.LabArgs, stack_order.StackOrder]:
             lab, plan = _read()
         except CloudletError as error:
             raise pulumi.RunError(str(error)) from None
-    for warning in (*lab.warnings, *plan.warnings):
+    for warning in (*lab.warnings, *plan.warnings, *shipped_files.warnings(Path.cwd())):
         pulumi.warn(warning)
     for note in (note for spec in lab.stacks.values() for note in spec.notes):
         pulumi.info(note)

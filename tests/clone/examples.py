@@ -48,6 +48,7 @@ def differences(root):
 def update(root):
     """Copies the examples that git tracks, so a lock file or a private stack stays out."""
     tracked = subprocess.check_output(["git", "ls-files", "-z", *PLACES], cwd=root)
+    _record_earlier_versions(root)
     for file in copies(root).values():
         file.unlink()
     for name in map(Path, os.fsdecode(tracked).split("\0")):
@@ -55,6 +56,19 @@ def update(root):
             copy = root / PLACES[next(filter(name.is_relative_to, PLACES))] / name
             copy.parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(root / name, copy)
+
+
+def _record_earlier_versions(root):
+    """Lets `init --upgrade` recognise the copies that are about to be replaced."""
+    from cloudlet import shipped_files  # noqa: PLC0415  conftest.py loads without cloudlet
+
+    record = root / "cloudlet" / shipped_files.EARLIER.name
+    lines = set(record.read_text().splitlines())
+    for name in differences(root):
+        copy = root / TEMPLATE / name
+        if copy.is_file() and not name.match("Pulumi.*.yaml"):
+            lines.add(f"{name} {shipped_files.checksum(copy.read_bytes())}")
+    record.write_text("".join(f"{line}\n" for line in sorted(lines)))
 
 
 def _files(path):

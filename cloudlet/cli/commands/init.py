@@ -1,20 +1,41 @@
+import shlex
 from pathlib import Path
 
 import click
 
+from cloudlet import project, shipped_files
 from cloudlet.cli.root import Section, command
-from cloudlet.project import write_for_ci, write_project
+from cloudlet.toolchain.errors import ToolchainError
 from components.project.hints import hint
 
 
 @command(Section.LAB)
 @click.option("--ci", is_flag=True, help="In an existing project: pin this cloudlet for CI.")
-def run(ci: bool) -> None:
+@click.option("--upgrade", is_flag=True, help="In an existing project: renew unedited files.")
+def run(ci: bool, upgrade: bool) -> None:
     """Create a Pulumi project for your labs in this folder."""
-    if ci:
-        print(f"wrote {', '.join(write_for_ci(Path.cwd()))}")
-        return
-    written = write_project(Path.cwd())
+    try:
+        if upgrade:
+            _upgrade()
+        if ci:
+            print(f"wrote {', '.join(project.write_for_ci(Path.cwd()))}")
+        if not (ci or upgrade):
+            _create()
+    except PermissionError as error:
+        raise ToolchainError(f"cannot write {error.filename}; check its permissions") from None
+
+
+def _upgrade() -> None:
+    written = project.upgrade(Path.cwd())
+    print("\n".join(f"wrote {name}" for name in written) or "No unedited file has a newer version.")
+    _, edited = shipped_files.compare(Path.cwd())
+    for name in edited:
+        diff = shlex.join(("diff", name, str(shipped_files.TEMPLATE / name)))
+        print(f"kept your {name}; to see what cloudlet ships now: {diff}")
+
+
+def _create() -> None:
+    written = project.write_project(Path.cwd())
     print(f"wrote {', '.join(written)}")
     if "__main__.py" not in written:
         print("warning: kept your __main__.py; it must call deploy() of cloudlet.program")

@@ -13,6 +13,7 @@ from functools import cache, cached_property, partial
 from importlib import metadata
 from pathlib import Path
 
+from cloudlet import version
 from cloudlet.operations.labs import open_without_secrets
 from cloudlet.operations.monitoring import health, health_report
 from cloudlet.operations.plain_file import NAMESPACE
@@ -25,7 +26,6 @@ from components import config
 from components.compose import secret_marks
 from components.project import run_log
 from components.project.errors import CloudletError
-from components.project.folder import SOURCE, is_checkout
 from components.project.redaction import WIFI
 from components.remote import shell
 from components.remote.logins import connect
@@ -158,10 +158,7 @@ def _details(host: Host, tasks: Iterable[str]) -> str:
 
 def _versions() -> Iterator[str]:
     layout = current_layout()
-    if is_checkout(SOURCE):
-        yield f"cloudlet: {_output_of('git', '-C', str(SOURCE), 'describe', '--always', '--dirty')}"
-    else:
-        yield f"cloudlet: {metadata.version('cloudlet')}"
+    yield f"cloudlet: {version.describe()}"
     yield f"computer: {platform.platform()}, Python {platform.python_version()}"
     yield f"packages: {', '.join(f'{name} {metadata.version(name)}' for name in _PACKAGES)}"
     yield f"ssh: {_output_of('ssh', '-V')}"

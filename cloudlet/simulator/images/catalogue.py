@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from cloudlet.project import TEMPLATE
+from cloudlet.shipped_files import TEMPLATE
 
 HERE = Path(__file__).parent
 SHOP = TEMPLATE / "stacks" / "shop"

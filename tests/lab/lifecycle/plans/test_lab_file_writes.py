@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from cloudlet.project import TEMPLATE
+from cloudlet.shipped_files import TEMPLATE
 from tests.lab.support import released
 from tests.lab.support.harness import ROOT
 

@@ -1,0 +1,69 @@
+"""Tells a project's unedited copies of cloudlet's files from edited ones, and renews the former."""
+
+import hashlib
+import shutil
+from collections import defaultdict
+from pathlib import Path
+from typing import Final
+
+from components.project import atomic_file
+from components.project.folder import SOURCE
+from components.project.hints import hint
+
+_HERE: Final = Path(__file__).resolve().parent
+TEMPLATE: Final = next(
+    (folder for folder in (_HERE / "lab_template", SOURCE / "lab_template") if folder.is_dir()),
+    SOURCE,
+)
+# A line has the path and the checksum of a file that an earlier cloudlet wrote into projects.
+# tests/clone/examples.py adds the lines. A lab's file has none, because it is always the user's.
+EARLIER: Final = _HERE / "shipped_files.txt"
+
+
+def checksum(content: bytes) -> str:
+    """Identifies a version of a file, even if git has given it the line ends of Windows."""
+    return hashlib.sha256(content.replace(b"\r\n", b"\n")).hexdigest()[:16]
+
+
+def compare(folder: Path) -> tuple[list[str], list[str]]:
+    """Returns the project's outdated files, and the edited ones that may lack a newer version's
+    changes. Git does this work in a clone, so there both lists are empty."""
+    outdated: list[str] = []
+    edited: list[str] = []
+    if (folder / "lab_template").is_dir():
+        return outdated, edited
+    for name, earlier in _earlier_versions().items():
+        try:
+            own, shipped = (checksum((it / name).read_bytes()) for it in (folder, TEMPLATE))
+        except OSError:
+            continue
+        if own != shipped:
+            (outdated if own in earlier else edited).append(name)
+    return outdated, edited
+
+
+def warnings(folder: Path) -> list[str]:
+    """Returns a warning that names the project's outdated files, if it has any."""
+    outdated, _ = compare(folder)
+    if not outdated:
+        return []
+    return [
+        f"cloudlet has newer versions of {', '.join(outdated)}; `{hint('init', upgrade=True)}` "
+        "renews them. To keep a file as it is, add a comment to it"
+    ]
+
+
+def renew(folder: Path, name: str) -> None:
+    """Replaces a project's file by the current version, and keeps its mode."""
+    file = (folder / name).resolve()
+    with atomic_file.replacing(file) as new:
+        shutil.copyfile(TEMPLATE / name, new)
+        shutil.copymode(file, new)
+
+
+def _earlier_versions() -> dict[str, set[str]]:
+    versions: dict[str, set[str]] = defaultdict(set)
+    for line in EARLIER.read_text("utf-8").splitlines():
+        name, version = line.rsplit(maxsplit=1)
+        versions[name].add(version)
+    return versions

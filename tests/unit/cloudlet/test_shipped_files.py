@@ -1,0 +1,61 @@
+"""`init --upgrade` renews what cloudlet wrote into a project, and nothing else."""
+
+import pytest
+
+from cloudlet import cli, project, shipped_files, version
+from tests.lab.support.git_commits import commit
+
+NAME = "stacks/monitoring/measure.sh"
+OLD = b"echo old\n"
+
+
+@pytest.fixture
+def folder(tmp_path, monkeypatch):
+    project.write_project(tmp_path)
+    (tmp_path / "earlier").write_text(f"{NAME} {shipped_files.checksum(OLD)}\n")
+    monkeypatch.setattr(shipped_files, "EARLIER", tmp_path / "earlier")
+    monkeypatch.chdir(tmp_path)
+    return tmp_path
+
+
+@pytest.mark.parametrize("content", [OLD, b"echo old\r\n"])
+def test_an_unedited_file_is_named_and_the_advice_renews_it(folder, content):
+    (folder / NAME).write_bytes(content)
+    (folder / NAME).chmod(0o750)
+    (warning,) = shipped_files.warnings(folder)
+    assert NAME in warning
+    assert cli.main(warning.split("`")[1].split()[1:]) == 0
+    assert (folder / NAME).read_bytes() == (shipped_files.TEMPLATE / NAME).read_bytes()
+    assert (folder / NAME).stat().st_mode & 0o777 == 0o750
+    assert shipped_files.warnings(folder) == []
+
+
+def test_an_edited_file_stays_and_only_the_upgrade_names_it(folder, capsys):
+    (folder / NAME).write_bytes(OLD + b"# mine\n")
+    assert shipped_files.warnings(folder) == []
+    assert cli.main(["init", "--upgrade"]) == 0
+    assert (folder / NAME).read_bytes() == OLD + b"# mine\n"
+    assert f"kept your {NAME}" in capsys.readouterr().out
+
+
+def test_a_missing_stack_is_added_but_no_lab_workflow_or_pin(folder):
+    for name in ("stacks/shop/stack.yml", "Pulumi.dev.yaml", project.WORKFLOW, "requirements.txt"):
+        (folder / name).unlink()
+    assert project.upgrade(folder) == ["stacks/shop"]
+
+
+def test_a_project_with_only_its_own_stacks_gets_none(tmp_path):
+    (tmp_path / "Pulumi.yaml").write_text("name: own\n")
+    assert project.upgrade(tmp_path) == []
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("save", [commit, lambda _: None], ids=["clone", "archive"])
+def test_the_version_follows_cloudlets_code_and_not_the_users_lab(tmp_path, save):
+    (tmp_path / "cloudlet").mkdir()
+    seen = []
+    for name in ("cloudlet/a.py", "Pulumi.school.yaml", "cloudlet/b.py"):
+        (tmp_path / name).write_text(name)
+        save(tmp_path)
+        seen.append(version.of_checkout(tmp_path))
+    assert seen[0] == seen[1] != seen[2]
