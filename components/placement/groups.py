@@ -4,6 +4,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from components.compose import Placement, StackSpec
+from components.compose.identifiers import NAMESPACE_LABEL
 
 from .constraints import Node, candidates
 
@@ -30,6 +31,10 @@ class VolumeGroup:
     @property
     def users(self) -> str:
         return ", ".join(sorted(self.services))
+
+    def stack_of(self, volume: str) -> str:
+        """Returns the stack that defines the volume; other stacks may share it."""
+        return self.volumes[volume].get(NAMESPACE_LABEL, self.stack)
 
     def unmet_constraint(self, node: Node) -> str:
         for service, constraints in sorted(self.services.items()):

@@ -1,8 +1,9 @@
 """Finds the volumes of a lab's stacks and the phones that have them, and parses `--volumes`."""
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
+from operator import itemgetter
 from typing import Any
 
 from cloudlet.operations.errors import OperationError
@@ -101,30 +102,41 @@ def _mounted_volumes(manager: Host, seconds: float) -> dict[str, MountedVolume]:
 
 
 def parse(services: Iterable[ServiceObject]) -> dict[str, MountedVolume]:
-    """Returns the named local volumes in the response of Docker's ``GET /services``."""
-    found: dict[str, MountedVolume] = {}
+    """Returns the named local volumes in the response of Docker's ``GET /services``. A shared
+    volume belongs to the stack that defines it, or else to one that writes to it."""
+    users: dict[str, list[tuple[tuple[bool, bool, str], MountedVolume]]] = {}
     for service in services:
         spec = service["Spec"]
         labels: dict[str, str] = spec.get("Labels") or {}
-        task = spec["TaskTemplate"]
         stack = labels.get(NAMESPACE_LABEL, "")
-        for mount in task["ContainerSpec"].get("Mounts") or ():
+        for mount in spec["TaskTemplate"]["ContainerSpec"].get("Mounts") or ():
             name = mount.get("Source", "")
             if not stack or mount["Type"] != "volume" or not name or is_remote_mount(mount):
                 continue
-            before = found.get(name)
             key = BACKUP_LABEL + name.removeprefix(f"{stack}_")
-            command = labels.get(key) or labels.get(BACKUP_LABEL + name, "")
-            others = before.services if before else ()
-            found[name] = MountedVolume(
+            used = MountedVolume(
                 name=name,
                 stack=stack,
-                services=(spec["Name"], *others) if command else (*others, spec["Name"]),
+                services=(spec["Name"],),
                 constraints=tuple(constraints_of(spec)),
-                command=command or (before.command if before else ""),
+                command=labels.get(key) or labels.get(BACKUP_LABEL + name, ""),
                 everywhere="Global" in spec["Mode"],
             )
-    return found
+            options = mount.get("VolumeOptions") or {}
+            is_external = NAMESPACE_LABEL not in (options.get("Labels") or ())
+            rank = is_external, bool(mount.get("ReadOnly")), spec["Name"]
+            users.setdefault(name, []).append((rank, used))
+    return {
+        name: _merge([it for _, it in sorted(own, key=itemgetter(0))])
+        for name, own in users.items()
+    }
+
+
+def _merge(users: Sequence[MountedVolume]) -> MountedVolume:
+    """Returns the first user's view of a volume, with the services and backup command of all."""
+    command_first = sorted(users, key=lambda it: not it.command)
+    services = tuple(name for it in command_first for name in it.services)
+    return replace(users[0], services=services, command=command_first[0].command)
 
 
 def is_remote_mount(mount: MountSpec) -> bool:
