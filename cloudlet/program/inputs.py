@@ -126,7 +126,7 @@ def read(
         ),
         stacks=specs,
         contexts=contexts,
-        backup=_backup(lab, specs),
+        backup=backup_args(lab, specs),
         stores=lab.stores,
         ssh_places={name: ssh_place(phone) for name, phone in lab.phones.items()},
         registry=registry_place(lab),
@@ -200,13 +200,13 @@ def _phones(lab: config.LabConfig, root: Path, stacks: LabStacks) -> dict[str, P
     }
 
 
-def _backup(lab: config.LabConfig, specs: Mapping[str, StackSpec]) -> dict[str, CopiesArgs]:
+def backup_args(lab: config.LabConfig, specs: Mapping[str, StackSpec]) -> dict[str, CopiesArgs]:
+    """Returns each phone's settings for scheduled backups; empty if the lab makes none."""
     backup = lab.backup
     if backup is None:
         return {}
     phones = list(lab.phones.values())
     commands = copy_places.commands(specs)
-    services = [it for spec in specs.values() for it in spec.services.values()]
     environment = {
         name: secret.get_secret_value()
         for name, secret in lab.secrets.items()
@@ -218,11 +218,11 @@ def _backup(lab: config.LabConfig, specs: Mapping[str, StackSpec]) -> dict[str, 
             every=backup.every,
             keep=backup.keep,
             places=copy_places.places(backup, phones, name),
-            copies=copy_places.copies(backup, len(phones)),
+            copies=copy_places.copies(backup, len(phones), name),
+            targets=len(backup.phones) + len(backup.addresses),
             commands=commands,
             password=backup.password.get_secret_value(),
             environment=environment,
-            has_jobs=any(it.schedule and it.mounts for it in services),
         )
         for name in lab.phones
     }

@@ -277,10 +277,6 @@ def _backup(written: Document) -> Iterator[ConfigProblem]:
             path=("backup", "to"),
             text=f"phones has no {' and no '.join(strange)}; write its phones, such as {phones[0]}",
         )
-    if names and len(names) < len(is_valid):
-        yield ConfigProblem(
-            path=("backup", "to"), text="has phones and addresses; write only phones or addresses"
-        )
 
 
 def _secrets(written: Document, encrypted: Collection[str] | None) -> Iterator[ConfigProblem]:

@@ -113,8 +113,8 @@ class RegistryConfig:
 class BackupConfig:
     """Scheduled volume backups. ``every`` is the interval in seconds.
 
-    Backups go to the external ``addresses`` if there are any, and otherwise preferably to
-    ``phones``. Each destination retains at least the newest ``keep`` backups of a volume.
+    Backups go to all ``phones`` and external ``addresses``, or to two phones if both are
+    empty. Each destination retains at least the newest ``keep`` backups of a volume.
     """
 
     every: int

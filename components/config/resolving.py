@@ -170,7 +170,7 @@ def _registry(written: WrittenRegistry | None) -> RegistryConfig | None:
 def _backup(written: Configuration) -> BackupConfig | None:
     if written.backup is None or written.backup_password is None:
         return None
-    places = written.backup.to
+    places = dict.fromkeys(written.backup.to)
     return BackupConfig(
         every=int(seconds(written.backup.every)),
         keep=written.backup.keep,

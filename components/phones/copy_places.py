@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import hashlib
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from datetime import datetime
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Self
 
 from components.compose.identifiers import BACKUP_LABEL
+from components.compose.storage import is_local_data
 from components.project.spans import format_duration
 
 if TYPE_CHECKING:
@@ -21,23 +24,50 @@ GUEST = "cloudlet-copies"
 COPIES = 2
 
 
+@dataclass(frozen=True, kw_only=True)
+class Snapshot:
+    """One scheduled backup of a volume. ``time`` is restic's timestamp, and ``places`` the number
+    of destinations that have it. ``files`` (a count) and ``machine`` are ``-`` if unknown. It
+    ``is_behind`` if its data lacks that of an earlier backup."""
+
+    time: str
+    maker: str
+    size: int
+    files: str
+    machine: str
+    is_behind: bool
+    places: int = 1
+
+    @classmethod
+    def parse(cls, line: str) -> Self:
+        """Parses a line of ``read_copies.sh list``."""
+        time, maker, _, _, _, _, size, files, _, _, _, made_on, *marks = line.split()
+        return cls(
+            time=time,
+            maker=maker,
+            size=int(size),
+            files=files,
+            machine=made_on,
+            is_behind=bool(marks),
+        )
+
+
 def places(backup: BackupConfig, phones: Sequence[PhoneConfig], own: str) -> list[str]:
     """Returns the backup destinations of the phone ``own``, best first, as ``NAME URL`` lines.
 
-    Those in ``backup.phones`` come first. The rest start after ``own`` in ``phones`` and wrap
-    around, which spreads the load.
+    Those of ``backup.to`` come first; any after them are only read, for the backups that they got
+    earlier. The other phones start after ``own`` and wrap around, which spreads the load.
     """
-    if backup.addresses:
-        return [f"{_name(address)} {address}" for address in backup.addresses]
+    external = [f"{_name(address)} {address}" for address in backup.addresses]
+    if external and not backup.phones:
+        return external
     start = [phone.name for phone in phones].index(own) + 1
-    preferred = {name: number for number, name in enumerate(backup.phones)}
-    return [
-        f"{phone.name} sftp://{GUEST}@{phone.address}:{ssh_port(phone)}/volumes"
-        for phone in sorted(
-            [*phones[start:], *phones[:start]],
-            key=lambda phone: preferred.get(phone.name, len(preferred)),
-        )
-    ]
+    lines = {
+        phone.name: f"{phone.name} sftp://{GUEST}@{phone.address}:{ssh_port(phone)}/volumes"
+        for phone in (*phones[start:], *phones[:start])
+    }
+    listed = [lines.pop(name) for name in backup.phones]
+    return [*listed, *external, *lines.values()]
 
 
 def are_external(places: Iterable[str]) -> bool:
@@ -45,9 +75,30 @@ def are_external(places: Iterable[str]) -> bool:
     return not all(f" sftp://{GUEST}@" in place for place in places)
 
 
-def copies(backup: BackupConfig, phones: int) -> int:
-    """Returns to how many destinations each volume is backed up; its own phone is not one."""
-    return len(backup.addresses) or max(1, min(COPIES, phones - 1))
+def copies(backup: BackupConfig, phones: int, own: str) -> int:
+    """Returns how many destinations get each volume of the phone ``own``, which is not one."""
+    if listed := {*backup.phones, *backup.addresses}:
+        return len(listed - {own})
+    return max(1, min(COPIES, phones - 1))
+
+
+def machine(host_key: str) -> str:
+    """Returns the id that tells a phone's backups from those of its successor of the same name."""
+    return hashlib.sha256(host_key.rpartition(" ")[2].encode()).hexdigest()[:16]
+
+
+def declared(stacks: Iterable[StackSpec], phone: str) -> list[str]:
+    """Returns a line for each local volume: its name, and that of its repositories. Each phone has
+    a volume of its own for a global service."""
+    return sorted(
+        {
+            f"{mount.source} {mount.source}" + f"@{phone}" * service.mode.startswith("global")
+            for stack in stacks
+            for service in stack.services.values()
+            for mount in service.mounts
+            if mount.type == "volume" and is_local_data(mount)
+        }
+    )
 
 
 def ssh_port(phone: PhoneConfig) -> int:
@@ -88,6 +139,11 @@ def copied_volumes(report: str) -> set[str]:
 def parse_time(made: str) -> datetime:
     """Parses a UTC timestamp of restic, and drops fractions of a second."""
     return datetime.fromisoformat(f"{made[:19]}+00:00")
+
+
+def format_time(made: str) -> str:
+    """Formats one of restic's timestamps so that the user can pass it to `restore --at`."""
+    return f"{parse_time(made):%Y-%m-%dT%H:%M:%SZ}"
 
 
 def age(made: str, now: datetime) -> str:

@@ -1,6 +1,6 @@
 # copies_setup.sh install|state|remove, as root. Sets up programs/copies.sh, which copies volumes on schedule,
 # and lets the lab's other phones leave their copies here.
-# These variables come before this text: SETTINGS, PLACES, COMMANDS, ENVIRONMENT, PASSWORD, KEY, PUBLIC_KEYS,
+# These variables come before this text: SETTINGS, PLACES, DECLARED, COMMANDS, ENVIRONMENT, PASSWORD, KEY, PUBLIC_KEYS,
 # KNOWN_HOSTS, COPIES_SCRIPT, VOLUME_SCRIPT. COMMANDS has lines with volume, service and command, between tabs.
 # shellcheck shell=sh
 . include/services.sh
@@ -101,6 +101,7 @@ install() {
 	fi
 	each_file put_for_restart
 	# Each copy reads these anew, and a restart would end a copy that is under way.
+	put "$PLACE/declared" "$DECLARED"
 	put "$PLACE/key" "$KEY"
 	put "$PLACE/known_hosts" "$KNOWN_HOSTS"
 	rm -rf "$PLACE/commands"
@@ -143,6 +144,9 @@ state() {
 	file_fault "$KEPT/.ssh/authorized_keys" "$(guest_keys)"
 	each_file file_fault
 	each_command file_fault
+	if [ -n "$DECLARED" ]; then
+		file_fault "$PLACE/declared" "$DECLARED"
+	fi
 	# One key has many texts, because its format has a random number.
 	file_fault "$PLACE/key"
 	known_hosts_fault

@@ -1,20 +1,63 @@
 # As root. Reads the copies that programs/copies.sh has made.
 #   report                     prints what the phone knows about copies, for `make status`
-#   newest NAME [PHONE]        prints the newest copy, a line for each place that has it: time, phone, user:group,
-#                              mode, snapshot, repository, bytes. NAME is the volume's, with @PHONE for a service
+#   compare_restored           compares restored volumes with their copies, and prints that part of the report
+#   newest NAME [PHONE]        prints the newest copy that is not behind, a line of parse_snapshots for each place
+#                              that has it. NAME is the volume's, with @PHONE for a service
 #                              that runs on every phone. The second PHONE, here and below, asks for the newest copy
 #                              that this phone made. Prints nothing only if there surely is no copy: if it finds none
 #                              and cannot read a place, it fails
-#   list NAME [PHONE]          prints all copies, the newest first: as newest does, and then files. Before
+#   newest_away NAME [PHONE]   as newest, but asks only the places outside of the lab
+#   list NAME [PHONE]          prints all copies, the newest first, as mark_behind does. Before
 #                              them, it prints `unread PLACE: REASON` for each place that it cannot read
 #   check NAME                 unpacks the newest copy of each place beside the volume, counts its files and
 #                              deletes them
 #   bring NAME STACK [PHONE [TIME]]
-#                              stages the newest copy, or the one with this TIME of list, for `volume_replace.sh commit`
+#                              stages the newest copy, or the one whose time begins so, for `volume_replace.sh commit`
 # shellcheck shell=sh
 . include/restic.sh
+. include/volumes.sh
+. include/origins.sh
 
 KEPT=/var/lib/cloudlet-copies/volumes
+# choose skips the places that match this pattern.
+skipped='^$'
+
+# each_origin COMMAND: calls COMMAND NAME FOLDER ORIGIN for each of the lab's volumes that has an origin here
+each_origin() {
+	local volumes volume name own
+	volumes=$(docker_root '')/volumes
+	cat "$PLACE/declared" "$PLACE/in_use" 2>/dev/null | sort -u | while read -r volume name; do
+		own=$(origin_of "$volumes/$volume/_data")
+		if [ -n "$own" ]; then
+			"$1" "$name" "$volumes/$volume/_data" "$own"
+		fi
+	done
+}
+
+# is_restored ORIGIN: whether the data was older than its branch, and did not begin empty
+is_restored() { [ "${1%-*}" -gt 0 ] && [ "${1%-*}" -lt "${1#*-}" ]; }
+
+print_comparison() {
+	local newer unread
+	[ "$(compared "$1" origin)" = "$3" ] || return 0
+	newer=$(compared "$1" newer)
+	unread=$(compared "$1" unread)
+	if [ -n "$newer" ] || { [ -n "$unread" ] && is_restored "$3"; }; then
+		printf 'compared\t%s\t%s\t%s\n' "${1%@*}" "$newer" "$unread"
+	fi
+}
+
+compare_if_unknown() {
+	is_restored "$3" || return 0
+	if [ "$(compared "$1" origin)" != "$3" ] || [ -n "$(compared "$1" unread)" ]; then
+		compare "$1" "$2"
+	fi
+}
+
+compare_restored() {
+	each_origin compare_if_unknown
+	each_origin print_comparison
+}
 
 report() {
 	local file name used times folder newest
@@ -28,6 +71,7 @@ report() {
 			printf 'shrank\t%s\t%s\t%s\n' "$name" "${times% *}" "${times#* }"
 		fi
 	done
+	each_origin print_comparison
 	for folder in "$KEPT"/*/snapshots; do
 		newest=$(find "$folder" -type f -exec stat -c %Y {} + 2>/dev/null | unwrap_times | sort -n | tail -n 1)
 		if [ -n "$newest" ]; then
@@ -36,13 +80,7 @@ report() {
 	done
 }
 
-list() {
-	local name url
-	while read -r name url; do
-		[ -n "$url" ] || continue
-		snapshots "$url/$1" "${2-}" | NAME=$name awk '$1 == "unread" { $1 = "unread " ENVIRON["NAME"] ":" } 1'
-	done <"$PLACE/places" | sort -r
-}
+list() { grep -v -e "$skipped" "$PLACE/places" | all_snapshots "$@" | mark_behind; }
 
 # choose NAME [PHONE [TIME]]: sets $chosen to the lines of list for one copy
 choose() {
@@ -50,10 +88,10 @@ choose() {
 	[ -s "$PLACE/places" ] || die "cannot read the copies of $1: this phone has no list of their places"
 	all=$(list "$1" "${2-}")
 	chosen=$(printf '%s\n' "$all" | awk -v time="${3-}" '$1 != "unread" {
-		if (time == "") time = $1
-		if ($1 == time) print
+		if (time == "" && $NF != "behind") time = $1
+		if (time != "" && index($1, time) == 1) print
 	}')
-	unread=$(printf '%s\n' "$all" | sort | awk 'sub(/^unread /, "") { printf "%s%s", (n++ ? "; " : ""), $0 }')
+	unread=$(printf '%s\n' "$all" | unread_places)
 	if [ -z "$chosen" ] && [ -n "$unread" ]; then
 		die "cannot read the copies of $1 on $unread"
 	fi
@@ -62,8 +100,13 @@ choose() {
 newest() {
 	choose "$@"
 	if [ -n "$chosen" ]; then
-		printf '%s\n' "$chosen" | cut -d ' ' -f 1-7
+		printf '%s\n' "$chosen"
 	fi
+}
+
+newest_away() {
+	skipped=' sftp://cloudlet-copies@'
+	newest "$@"
 }
 
 # unpack VOLUME STACK USER:GROUP MODE SNAPSHOT REPOSITORY BYTES: one copy, beside the files that the volume has

@@ -4,6 +4,7 @@
 #       prints the files as a tar, and pauses these containers meanwhile. If COMMAND is set, it runs in
 #       the first container instead, prints the tar itself, and nothing is paused. A protected volume is read
 #       from a snapshot, without a pause. If WITH_IMAGES is set, the tar's first file is the image record.
+#       If CHANGED is set, it is the last change of a volume that no container uses; a later one fails the copy.
 #   volume.sh release                unpauses the containers that a killed take left paused, and ends its COMMAND
 #   volume.sh unpack VOLUME STACK USER:GROUP MODE
 #       unpacks a tar from standard input beside the volume's present files, for `volume_replace.sh commit`.
@@ -158,11 +159,15 @@ take() {
 			folder=$snapshot/$volume/_data
 			# No container needs to pause.
 			set --
+			CHANGED=''
 		fi
 	fi
 	if [ $# -eq 0 ]; then
 		# No service waits, so a slow wifi may take its time.
 		stream "$LONG_STALL" "$LONG_STALL" tar -C "$folder" --numeric-owner -cf - . || die "copying $volume failed"
+		if [ -n "${CHANGED-}" ] && [ "$(last_change "$folder")" != "$CHANGED" ]; then
+			die "something began to write to $volume during the copy"
+		fi
 		return
 	fi
 	# Callers write a container's id in its long or its short form.

@@ -1,5 +1,7 @@
 # As root. Records which phone is the home of a volume, and helps to change the home.
 #   volume_home.sh claim VOLUME GENERATION
+#   volume_home.sh origin VOLUME     prints its origin, if it has one
+#   volume_home.sh set_origin VOLUME ORIGIN
 #   volume_home.sh checksum VOLUME [unpacked]
 #                                    prints one checksum of the volume's files, or of those of `volume.sh unpack`
 #   volume_home.sh retire VOLUME STACK
@@ -33,6 +35,22 @@ claim() {
 	mv "$file.new" "$file"
 	rm -f "${folder%/*}/$WAITS"
 	sync "${folder%/*}" 2>/dev/null || sync
+}
+
+origin() {
+	local folder
+	folder=$(folder_of "$1") || die "the volume $1 is not here"
+	if [ -e "${folder%/*}/$ORIGIN" ]; then
+		cat "${folder%/*}/$ORIGIN"
+	fi
+}
+
+set_origin() {
+	local folder
+	folder=$(folder_of "$1") || die "the volume $1 is not here"
+	if put_file "${folder%/*}/$ORIGIN" 644 "$2"; then
+		sync "${folder%/*}/$ORIGIN" "${folder%/*}" 2>/dev/null || sync
+	fi
 }
 
 # each TYPE COMMAND...: runs it for the entries of this type, in the same order on every phone
@@ -94,7 +112,7 @@ retire() {
 		mv "$folder" "$kept"
 		echo "$name"
 	fi
-	rm -f "${folder%/*}/$IMAGES"
+	rm -f "${folder%/*}/$IMAGES" "${folder%/*}/$ORIGIN"
 	mkdir -p "$folder"
 	# The folder is empty now, so it does no harm if somebody's stopped container keeps the volume.
 	docker volume rm "$1" >/dev/null 2>&1 || true

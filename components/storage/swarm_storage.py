@@ -13,7 +13,7 @@ import pulumi
 from components.compose import StackSpec
 from components.images.image_facts import Registries
 from components.images.lock_file import LockFile
-from components.phones.copy_places import are_external
+from components.phones.copy_places import are_external, declared
 from components.placement.groups import VolumeGroup, volume_groups
 from components.pulumi_compat import without_source_positions
 from components.services.stack_order import StackOrder
@@ -130,7 +130,12 @@ class Storage:
         return [
             Copies(
                 f"{name}-copies",
-                replace(args.backup[name], phone=phone.host, known_hosts=known_hosts),
+                replace(
+                    args.backup[name],
+                    phone=phone.host,
+                    known_hosts=known_hosts,
+                    declared=declared(self._specs.values(), name),
+                ),
                 self._after(phone),
             )
             for name, phone in phones.items()

@@ -112,7 +112,10 @@ def _next_steps(
                 f"`{hint('up')}` then reads the backups"
             )
         else:
-            yield "repair the backup destination: an SFTP server must accept the phones' keys"
+            yield (
+                "repair the backup destination: an SFTP server must accept the keys that "
+                f"`{hint('backup', keys=True)}` prints"
+            )
     may_take_over = protected and verdict.outcome is not DataState.DIVERGED
     others = [copy for copy in verdict.copies if copy != best and not copy.is_empty]
     for copy in [best, *others] if best else others:

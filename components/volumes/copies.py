@@ -7,26 +7,24 @@ import hashlib
 import hmac
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, NotRequired
+from typing import Any, NotRequired, cast
 
 import pulumi
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
-from pulumi.dynamic import Resource
+from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
-from components.compose.identifiers import RUN_LABEL
 from components.dynamic import echo, echo_once, plan_words
 from components.phones import installed
-from components.phones.copy_places import are_external
+from components.phones.copy_places import are_external, machine
 from components.remote import shell
-from components.remote.ssh import COMMAND_TIMEOUT_SECONDS
+from components.remote.ssh import COMMAND_TIMEOUT_SECONDS, Host
 
 from .on_phones import FILES
 
 SETUP = "copies_setup.sh"
 # The longest delay before a backup that is due starts.
 MAX_POLL_SECONDS = 300
-_LIST_CONTAINERS = "docker ps -q --filter label=com.docker.stack.namespace"
 _SALT = b"cloudlet's key for copies of volumes"
 
 
@@ -41,7 +39,8 @@ class _Props(installed.InstalledProps):
     environment: dict[str, str]
     known_hosts: list[str]
     scripts: str
-    has_jobs: NotRequired[bool]
+    targets: NotRequired[float]
+    declared: NotRequired[list[str]]
 
 
 class CopiesProvider(installed.Installer):
@@ -55,6 +54,8 @@ class CopiesProvider(installed.Installer):
         "keep",
         "places",
         "copies",
+        "targets",
+        "declared",
         "known_hosts",
         "commands",
         "password",
@@ -69,12 +70,20 @@ class CopiesProvider(installed.Installer):
         for key in ("every", "keep", "copies"):
             yield from plan_words.difference(f"backup: {key}", olds.get(key), news.get(key))
 
+    def create(self, props: _Props) -> CreateResult:
+        _show_new_keys({}, props)
+        return super().create(props)
+
+    def update(self, _id: str, _olds: _Props, _news: _Props) -> UpdateResult:
+        _show_new_keys(_olds, _news)
+        return super().update(_id, _olds, _news)
+
     def call(self, action: str, props: _Props, seconds: float = COMMAND_TIMEOUT_SECONDS) -> str:
         if action == "serve":
             _install(props, seconds)
             return ""
         # The phone has the scripts of a different release, which the next `up` replaces.
-        if props["scripts"] != _digest(props):
+        if props["scripts"] != _digest():
             return ""
         return installed.run(props, SETUP, action, settings=_variables(props), seconds=seconds)
 
@@ -87,7 +96,8 @@ class CopiesArgs:
     ``places`` are lines with a name and a restic repository's address, the preferred one first;
     ``copies`` is the number of repositories that get each volume. ``commands`` are tab-separated
     lines with a volume, a service and a dump command, and may contain secrets. ``password`` and
-    ``environment`` (variables for restic) are secret. ``has_jobs``: a scheduled job has a volume.
+    ``environment`` (variables for restic) are secret. If ``targets`` is set, only so many of the
+    first places get backups. The ``declared`` volumes are backed up even while nothing runs.
     """
 
     phones: Sequence[str]
@@ -100,7 +110,8 @@ class CopiesArgs:
     environment: Mapping[str, str]
     phone: pulumi.Input[dict[str, Any]] = field(default_factory=dict[str, Any])
     known_hosts: pulumi.Input[Sequence[str]] = ()
-    has_jobs: bool = False
+    targets: int = 0
+    declared: Sequence[str] = ()
 
 
 class Copies(Resource, module="cloudlet", name="Copies"):
@@ -114,7 +125,7 @@ class Copies(Resource, module="cloudlet", name="Copies"):
             "commands": pulumi.Output.secret(list(args.commands)),
             "password": pulumi.Output.secret(args.password),
             "environment": pulumi.Output.secret(dict(args.environment)),
-            "scripts": _digest(vars(args)),
+            "scripts": _digest(),
         }
         super().__init__(CopiesProvider(), name, inputs, opts)
 
@@ -158,27 +169,23 @@ def public_keys(password: str, phones: Sequence[str]) -> str:
     )
 
 
-def program(*, has_jobs: bool) -> str:
-    """Returns ``copies.sh``. With ``has_jobs``, it also finds the volumes of each job's last run.
-
-    This is no setting of the script, because new code there restarts the program in every lab.
-    """
-    text = shell.program("copies.sh")
-    with_runs = f"{_LIST_CONTAINERS} && docker ps -aq --filter label={RUN_LABEL}"
-    return text.replace(_LIST_CONTAINERS, with_runs) if has_jobs else text
+def install(host: Host, args: CopiesArgs) -> None:
+    """Installs the settings without Pulumi, so that a new phone can read the backups."""
+    props = cast("_Props", {**vars(args), "phone": host.to_inputs()})
+    seconds = installed.INSTALL_TIMEOUT_SECONDS
+    installed.run(props, SETUP, "install", settings=_variables(props), seconds=seconds)
 
 
-def _scripts(props: Mapping[str, Any]) -> dict[str, str]:
-    copies = program(has_jobs=props.get("has_jobs", False))
-    return {"COPIES_SCRIPT": copies, "VOLUME_SCRIPT": shell.script(FILES)}
+def _scripts() -> dict[str, str]:
+    return {"COPIES_SCRIPT": shell.program("copies.sh"), "VOLUME_SCRIPT": shell.script(FILES)}
 
 
-def _digest(props: Mapping[str, Any]) -> str:
-    return shell.digest(shell.script(SETUP, _scripts(props)))
+def _digest() -> str:
+    return shell.digest(shell.script(SETUP, _scripts()))
 
 
 def _is_by_ssh_away(places: Sequence[str]) -> bool:
-    return are_external(places) and any(" sftp://" in place for place in places)
+    return are_external(place for place in places if " sftp://" in place)
 
 
 def _variables(props: _Props) -> dict[str, str]:
@@ -189,6 +196,8 @@ def _variables(props: _Props) -> dict[str, str]:
         "EVERY": str(every),
         "KEEP": str(int(props["keep"])),
         "COPIES": str(int(props["copies"])),
+        "TARGETS": str(int(props.get("targets") or len(props["places"]))),
+        "MACHINE": machine(props["phone"]["host_key"]),
         "LOOK": str(max(5, min(every // 10, MAX_POLL_SECONDS))),
         # The host key of an external SFTP server is not known in advance.
         "HOST_KEYS": "accept-new" if _is_by_ssh_away(props["places"]) else "yes",
@@ -198,13 +207,14 @@ def _variables(props: _Props) -> dict[str, str]:
     return {
         "SETTINGS": shell.assignments(settings),
         "PLACES": "\n".join(props["places"]),
+        "DECLARED": "\n".join(props.get("declared", ())),
         "COMMANDS": "\n".join(props["commands"]),
         "ENVIRONMENT": "".join(f"export {line}\n" for line in environment.splitlines()),
         "PASSWORD": password,
         "KEY": private_key(password, phone),
         "PUBLIC_KEYS": public_keys(password, props["phones"]),
         "KNOWN_HOSTS": "\n".join(props["known_hosts"]),
-        **_scripts(props),
+        **_scripts(),
     }
 
 
@@ -212,9 +222,12 @@ def _install(props: _Props, seconds: float) -> None:
     printed = installed.run(props, SETUP, "install", settings=_variables(props), seconds=seconds)
     for line in printed.splitlines():
         echo(f"{props['phone']['name']}: {line}")
-    if _is_by_ssh_away(props["places"]):
+
+
+def _show_new_keys(olds: Mapping[str, Any], news: _Props) -> None:
+    is_new = any(olds.get(key) != news[key] for key in ("phones", "places", "password"))
+    if is_new and _is_by_ssh_away(news["places"]):
         echo_once(
-            "The phones need access to the server that keeps the backups. Add these lines to "
-            "~/.ssh/authorized_keys on that server:\n"
-            + public_keys(props["password"], props["phones"])
+            "The server that keeps the backups needs these lines in ~/.ssh/authorized_keys:\n"
+            + public_keys(news["password"], news["phones"])
         )

@@ -403,5 +403,7 @@ def _after_loss(seen: _Evidence, lost: VolumeVerdict) -> VolumeVerdict:
 def _may_restore(copy: Copy, lost_on: Sequence[str], scan: VolumeScan) -> bool:
     if copy.kind is Kind.SCHEDULED and copy.volume not in scan.stored.awaited:
         # If its phone still exists, somebody may have deleted the volume on purpose.
-        return any(map(scan.is_gone, lost_on or [copy.phone]))
+        if lost_on:
+            return any(map(scan.is_gone, lost_on))
+        return copy.is_orphan or scan.is_gone(copy.phone)
     return copy.kind is Kind.BACKUP

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, TypedDict
 
 from components.failover.lineage import Epoch, Generation, Timestamp
 from components.failover.record import Record
-from components.phones.copy_places import READ_SCRIPT, copied_volumes, parse_time
+from components.phones.copy_places import READ_SCRIPT, Snapshot, copied_volumes, machine, parse_time
 from components.placement.constraints import Node
 from components.placement.groups import VolumeGroup
 from components.project.hints import hint
@@ -267,7 +267,12 @@ def volumes_of(groups: Iterable[VolumeGroup]) -> dict[str, VolumeGroup | None]:
 
 
 def _with_scheduled_copies(
-    scan: VolumeScan, hosts: Mapping[str, Host], volumes: Iterable[str], *, copies: bool, away: bool
+    scan: VolumeScan,
+    hosts: Mapping[str, Host],
+    volumes: Collection[str],
+    *,
+    copies: bool,
+    away: bool,
 ) -> VolumeScan:
     def kept_on(phone: str) -> set[str]:
         try:
@@ -275,8 +280,8 @@ def _with_scheduled_copies(
         except UnreachableError:
             raise
         except PhoneError:
-            # The other phones may still list the backups.
-            return set()
+            # It may keep any of them.
+            return {*volumes} if copies else set()
 
     answering = [phone for phone in scan.nodes if phone in scan.inventories]
     phones = [phone for phone in answering if not scan.inventories[phone].fault]
@@ -297,19 +302,31 @@ def _with_scheduled_copies(
         # A replaced phone gets the addresses of the backup repositories only during `up`.
         asked = min(keepers or phones, key=lambda phone: phone in scan.replaced)
         try:
-            archived += filter(None, [newest_scheduled(hosts[asked], volume)])
+            # A phone that is off must not block a new volume.
+            only_away = not (keepers or may_miss_keeper)
+            archived += filter(None, [newest_scheduled(hosts, asked, volume, only_away=only_away)])
         except PhoneError as error:
             unreadable[volume] = str(error)
     return replace(scan, archived=archived, unreadable=unreadable)
 
 
-def newest_scheduled(host: Host, volume: str, maker: str = "") -> Copy | None:
-    """Returns the volume's newest scheduled backup, optionally only from the phone ``maker``.
-    Raises PhoneError if none is found while some restic repository is unreadable from ``host``."""
-    seconds = on_phones.FILES_SECONDS
-    found = on_phones.run(host, READ_SCRIPT, "newest", volume, maker, seconds=seconds).split()
-    if not found:
+def newest_scheduled(
+    hosts: Mapping[str, Host], asked: str, volume: str, maker: str = "", *, only_away: bool = False
+) -> Copy | None:
+    """Returns the volume's newest scheduled backup, optionally only from the phone ``maker``, or
+    only outside the lab. Raises PhoneError if the phone ``asked`` finds none, and cannot read some
+    restic repository."""
+    task, seconds = "newest_away" if only_away else "newest", on_phones.FILES_SECONDS
+    found = on_phones.run(hosts[asked], READ_SCRIPT, task, volume, maker, seconds=seconds)
+    if not found.strip():
         return None
-    written = Timestamp(parse_time(found[0]).timestamp())
-    size = int(found[-1])
-    return Copy(volume=volume, phone=found[1], kind=Kind.SCHEDULED, written=written, size=size)
+    snapshot = Snapshot.parse(found.splitlines()[0])
+    key = hosts[snapshot.maker].host_key if snapshot.maker in hosts else ""
+    return Copy(
+        volume=volume,
+        phone=snapshot.maker,
+        kind=Kind.SCHEDULED,
+        written=Timestamp(parse_time(snapshot.time).timestamp()),
+        size=snapshot.size,
+        is_orphan=bool(key) and snapshot.machine not in ("-", machine(key)),
+    )

@@ -44,7 +44,8 @@ class Copy:
     for failover, and ``is_open`` is true if Docker can use that image. ``generation`` is the data's
     version number, or 0 if the copy was never used. ``written`` (the last write) and ``size``
     (bytes) are set only after a measurement. ``users`` are the services that run on the copy. For a
-    snapshot on a phone that never became the standby, ``seeded_by`` is its sender.
+    snapshot on a phone that never became the standby, ``seeded_by`` is its sender. A
+    scheduled backup ``is_orphan`` if the phone that now has its maker's name is another machine.
     """
 
     volume: str
@@ -59,6 +60,7 @@ class Copy:
     is_open: bool = False
     users: frozenset[str] = frozenset()
     seeded_by: str = ""
+    is_orphan: bool = False
 
     @property
     def is_writable(self) -> bool:

@@ -2,20 +2,19 @@
 
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
+from datetime import UTC, datetime
 from functools import partial
 
 from components.phones.copy_places import READ_SCRIPT
 from components.project.hints import hint
 from components.remote.ssh import Host, PhoneError
 
-from . import advice, inventory, on_phones, replacing
+from . import advice, inventory, on_phones, origins, replacing
 from .choosing import Choice
 from .locating import Copy, HomeError, VolumeScan
 
 
-def restore(
-    copy: Copy, choice: Choice, scan: VolumeScan, hosts: Mapping[str, Host]
-) -> Iterator[str]:
+def restore(copy: Copy, choice: Choice, hosts: Mapping[str, Host]) -> Iterator[str]:
     """Restores a volume's scheduled backup on the volume's new phone, and yields messages.
 
     Raises:
@@ -29,17 +28,16 @@ def restore(
             f"Give the labels of {copy.phone} to a different phone, which then gets the backup"
         )
     for phone in choice.home:
-        host, seconds = hosts[phone], on_phones.FILES_SECONDS
-        bring = (READ_SCRIPT, "bring", volume, group.stack)
+        host, stack = hosts[phone], group.stack_of(volume)
         lines: list[str] = []
         # The caller sets the generation. The downgrade check runs when the node is labelled.
         replacing.replace(
             [
                 replacing.VolumeReplacement(
-                    volume=volume, stack=group.stack, host=host, size=copy.size or 0
+                    volume=volume, stack=stack, host=host, size=copy.size or 0
                 )
             ],
-            partial(on_phones.run, host, *bring, seconds=seconds),
+            partial(_stage, host, copy, stack),
             lines.append,
         )
         yield from lines
@@ -47,11 +45,14 @@ def restore(
             f"{volume} was on {copy.phone} only. {phone} now has its newest backup, "
             f"{advice.age(copy)} old"
         )
-    if silent := [phone for phone in scan.silent if phone in scan.nodes]:
-        yield (
-            f"warning: {scan.why_silent(*silent)}. It may have a newer backup. When "
-            f"it is back, `{hint('restore', volumes=volume, phone=copy.phone)}` looks for it"
-        )
+
+
+def _stage(host: Host, copy: Copy, stack: str) -> None:
+    # By its time: if a destination stops answering now, the newest backup would be an older one.
+    time = f"{datetime.fromtimestamp(copy.written, UTC):%Y-%m-%dT%H:%M:%S}"
+    bring = (READ_SCRIPT, "bring", copy.volume, stack, copy.phone, time)
+    on_phones.run(host, *bring, seconds=on_phones.FILES_SECONDS)
+    origins.begin(host, copy.volume, copy.written)
 
 
 def stale_data_warnings(
@@ -64,7 +65,7 @@ def stale_data_warnings(
         return
     for lost in sorted({*filter(scan.is_gone, hosts)} - {*choice.home}):
         with suppress(PhoneError):
-            if copy := inventory.newest_scheduled(hosts[asked[0]], volume, lost):
+            if copy := inventory.newest_scheduled(hosts, asked[0], volume, lost):
                 yield (
                     f"{volume} was on {lost}, and is on {', '.join(choice.home)} now. If it "
                     f"started empty there, `{hint('restore', volumes=volume, phone=lost)}` "

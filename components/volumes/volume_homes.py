@@ -20,7 +20,7 @@ from components.remote.engine_api import engine
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import name_of, nodes_by_id
 
-from . import awaited, choosing, inventory, on_phones, recovery, standby, stores
+from . import awaited, choosing, inventory, on_phones, origins, recovery, standby, stores
 from .choosing import Choice
 from .decision import DataState, VolumeVerdict
 from .locating import MOVING, VolumeScan
@@ -179,6 +179,10 @@ def _assign_homes(
                 homes[volume], generations[volume] = list(choice.home), generation
         for line in choosing.notes(choice, scan):
             echo_once(line)
+    if props["copies"]:
+        for it in origins.compare_restored({phone: hosts[phone] for phone in scan.inventories}):
+            if it.phone in homes.get(it.volume, [it.phone]):
+                echo_once(f"warning: {it.message()}")
     seen = {**scan.stored.seen, **{phone: _names_on(phone, scan) for phone in scan.inventories}}
     waits_for_a_phone = scan.silent and not all(map(homes.get, volumes))
     outputs: dict[str, Any] = {
@@ -217,7 +221,7 @@ def _settle(
     verdict = choice.verdicts[volume]
     lines: Iterable[str] = ()
     if verdict.outcome is DataState.RESTORE and verdict.best:
-        lines = recovery.restore(verdict.best, choice, scan, hosts)
+        lines = recovery.restore(verdict.best, choice, hosts)
     elif verdict.homes and has_copies:
         lines = recovery.stale_data_warnings(volume, choice, scan, hosts)
     for line in lines:
@@ -235,6 +239,9 @@ def _settle(
         if is_deleted and (old := on_phones.retire(hosts[phone], volume, choice.group.stack)):
             echo_once(stores.kept_as(old, phone))
         on_phones.claim(hosts[phone], volume, generation, choice.group.volumes[volume])
+        # A destination that is off, or not yet in the lab's file, may have backups of this volume.
+        if verdict.outcome is DataState.NEW and volume not in scan.stored.homes:
+            origins.begin(hosts[phone], volume, 0, generation)
     return generation
 
 

@@ -212,6 +212,11 @@ class Computer:
             volumes.plain, volumes.is_sealed = Files(), False
         volumes.visible.generation = int(generation)
 
+    def _volume_home_origin(self, *_):
+        """Origins matter only for scheduled backups."""
+
+    _volume_home_set_origin = _volume_home_origin
+
     def _volume_home_retire(self, phone, *_):
         volumes = phone.volumes
         if not phone.docker_runs:

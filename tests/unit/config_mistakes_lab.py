@@ -120,10 +120,6 @@ LAB: dict[str, tuple[dict[str, Any], str]] = {
         "backup.to[0]: must not contain a password; a bucket's keys are AWS_ACCESS_KEY_ID and "
         "AWS_SECRET_ACCESS_KEY under secrets, and an SFTP server gets the phones' SSH keys",
     ),
-    "copies on phones and at an address": (
-        {"backup": {"to": ["phone-1", "sftp://me@nas/copies"]}, "backupPassword": "x"},
-        "backup.to: has phones and addresses; write only phones or addresses",
-    ),
     "copies too often": (
         {"backup": {"every": "10s"}, "backupPassword": "x"},
         "backup.every: '10s' is not possible; write a time from 1m to 8760h",

@@ -130,6 +130,9 @@ class Machine:
     def do_await(self, lines):
         self.awaited = lines
 
+    def do_set_origin(self, name, origin):
+        """No phone here makes scheduled backups."""
+
     def do_claim(self, name, generation):
         self.volumes.setdefault(name, Data()).generation = int(generation)
 

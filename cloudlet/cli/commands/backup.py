@@ -4,14 +4,17 @@ import click
 
 from cloudlet.cli import options, prepare
 from cloudlet.cli.root import Section, command, echo
+from cloudlet.operations.errors import OperationError
+from components.project.hints import option_hint
 
 
 @command(Section.DATA)
 @click.option("--file", type=options.FILE, help="The new file. Default: one in backups/.")
 @options.volumes
+@click.option("--keys", is_flag=True, help="Only print the phones' SSH keys for an SFTP server.")
 @options.yes
 @options.stack
-def run(file: Path | None, volumes: str, yes: bool, stack: str) -> None:
+def run(file: Path | None, volumes: str, keys: bool, yes: bool, stack: str) -> None:
     """Save the lab and its volumes in one encrypted file.
 
     This is one backup, made now. The setting `cloudlet:backup` is something else: with it, the
@@ -22,6 +25,11 @@ def run(file: Path | None, volumes: str, yes: bool, stack: str) -> None:
     from cloudlet.operations.services import foreign_lookup
     from components.project.sizes import format_size
 
+    if keys:
+        if file or volumes:
+            raise OperationError(f"{option_hint('keys')} makes no backup; write no other option")
+        print(_public_keys(stack))
+        return
     if file:
         refuse_existing(file)
     lab = prepare.lab(stack)
@@ -29,3 +37,13 @@ def run(file: Path | None, volumes: str, yes: bool, stack: str) -> None:
     for line in foreign_lookup.warnings(lab.stack):
         echo(line)
     print(f"wrote {file}, {format_size(file.stat().st_size)}")
+
+
+def _public_keys(stack: str) -> str:
+    from cloudlet.operations.labs import configured
+    from components.volumes.copies import public_keys
+
+    lab = configured(prepare.stack(stack))
+    if lab.backup is None:
+        raise OperationError("the phones have no backup keys; write cloudlet:backup first")
+    return public_keys(lab.backup.password.get_secret_value(), [*lab.phones])

@@ -21,10 +21,20 @@ from components.project.selection import DEFAULT_STACK
 @click.option("--at", default="", help="Use the last backup up to 2026-12-01T08:00, or 12h ago.")
 @click.option("--list", "show", is_flag=True, help="Only print the scheduled backups.")
 @click.option("--images", is_flag=True, help="Also restore the image versions recorded in FILE.")
+@click.option("--keep", is_flag=True, help="Keep the volumes' data, although a backup is newer.")
 @options.yes
 @options.stack
-def run(
-    file: str, volumes: str, phone: str, at: str, show: bool, images: bool, yes: bool, stack: str
+def run(  # noqa: PLR0913  one for each option
+    *,
+    file: str,
+    volumes: str,
+    phone: str,
+    at: str,
+    show: bool,
+    images: bool,
+    keep: bool,
+    yes: bool,
+    stack: str,
 ) -> None:
     """Restore a backup file, or scheduled backups of volumes.
 
@@ -37,6 +47,14 @@ def run(
     from cloudlet.operations.volumes import copy_restore, put_back, set_aside_files
     from components.volumes.locating import MOVED
 
+    if keep:
+        if not volumes or any((file, phone, at, show, images)):
+            raise OperationError(
+                f"{option_hint('keep')} needs volumes, and no other option; write "
+                f"`{hint('restore', volumes=volumes or '…', keep=True)}`"
+            )
+        copy_restore.keep(prepare.lab(stack), volumes, echo, yes=yes)
+        return
     if (MOVED in file or set_aside_files.is_name(file)) and not Path(file).exists():
         raise OperationError(
             f"{file} is a set-aside copy, not the file of a backup; write "

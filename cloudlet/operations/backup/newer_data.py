@@ -3,7 +3,7 @@
 A restored swarm starts the backup's images at once, before `up` could detect the downgrade.
 """
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from pathlib import Path
 
 from cloudlet.operations.errors import OperationError
@@ -12,7 +12,7 @@ from cloudlet.operations.volumes.restore_plan import RestorePlan, pinned_volumes
 from components.project.hints import hint
 from components.remote.engine_api import engine
 from components.remote.ssh import Host
-from components.volumes import holding, image_records
+from components.volumes import holding, image_records, in_swarm
 from components.volumes.locating import VolumeScan
 from components.volumes.version_messages import contrast
 from components.volumes.version_model import DeployedService, Downgrade
@@ -71,6 +71,14 @@ def hold(manager: Host, older: Sequence[Downgrade], echo: Callable[[str], None])
         with engine(manager) as client:
             existing = {it["Spec"]["Name"] for it in client.get("/services")}
             holding.hold(client, [it for it in older if it.service in existing], echo)
+
+
+def unlabel(manager: Host, volumes: Collection[str]) -> None:
+    """Removes the node labels of volumes that get newer data at `up`. Their services then wait
+    until `up` has compared their images with that data."""
+    if volumes:
+        with engine(manager) as client:
+            in_swarm.label(client, dict.fromkeys(volumes, ()))
 
 
 def _describe(finding: Downgrade) -> str:

@@ -23,9 +23,15 @@ from components.project.hints import hint
 from components.remote.engine_api import engine
 from components.remote.parallel import query_all
 from components.remote.scripts import run_script
-from components.remote.ssh import AuthenticationError, Host, HostKeyError, PhoneError, connect
+from components.remote.ssh import (
+    AuthenticationError,
+    Host,
+    HostKeyError,
+    OtherLabError,
+    PhoneError,
+    connect,
+)
 from components.remote.swarm_api import cluster_id, delete_node, nodes_by_id, swarm_state
-from components.volumes.version_model import Downgrade
 
 from . import archive, newer_data, project_restore
 from .archive import Backup
@@ -70,7 +76,8 @@ class OpenedBackup:
 def open_backup(file: Path) -> OpenedBackup:
     """Asks for the passphrase, and checks the whole file. Raises OperationError."""
     secret = cache(partial(passphrase, "of the backup"))
-    return OpenedBackup(file=file, backup=archive.read(file, secret), secret=secret())
+    backup = restore_plan.with_defining_stacks(archive.read(file, secret))
+    return OpenedBackup(file=file, backup=backup, secret=secret())
 
 
 def restore_folder(
@@ -84,8 +91,13 @@ def restore_folder(
     """Restores the lab's own files, which needs neither Pulumi nor a phone. If the lab's file
     exists and ``wanted`` names volumes, it writes nothing. Raises OperationError."""
     file, backup = opened.file, opened.backup
-    if backup.stack != stack.name:
-        raise OperationError(f"{file} is a backup of the lab {backup.stack}, not of {stack.name}")
+    if backup.stack != stack.name and not (wanted and stack.file.exists()):
+        raise OperationError(
+            f"{file} is a backup of the lab {backup.stack}, not of {stack.name}. "
+            f"`{hint('restore', file=str(file), stack=backup.stack)}` restores that lab. If "
+            f"{stack.name} runs, name the volumes or stacks that it shall get: "
+            f"`{hint('restore', file=str(file), volumes='…', stack=stack.name)}`"
+        )
     if not (wanted and stack.file.exists()):
         project_restore.restore_files(backup, ROOT, stack.file, echo, yes=yes)
 
@@ -110,6 +122,9 @@ def restore(
     """
     file, backup, secret = opened.file, opened.backup, opened.secret
     lab = open_lab(stack)
+    if backup.stack != stack.name:
+        _into_running(lab, backup, file, secret, wanted, echo, with_images, yes=yes)
+        return
     keys = state_edits.host_keys(backup.state)
     # Use the backup's host keys, because a newer key may belong to another phone.
     lab = replace(lab, hosts=_with_host_keys(lab.hosts, keys))
@@ -132,44 +147,83 @@ def restore(
             f"If a new phone replaces it, `{hint('adopt', phone=target.name, stack=stack.name)}` "
             "connects that phone to the wifi; then restore again"
         )
+    if found.alive:
+        confirm(question(backup, found), yes=yes)
+        _restore_state(lab, backup, found, echo)
+        _install_keys(lab, found, echo)
+        echo("reading the running swarm, which may have changed since the backup")
+        stack.refresh()
+    else:
+        _rebuild(lab, opened, found, wanted, echo, with_images=bool(with_images), yes=yes)
+    echo(
+        f"Now run `{hint('up', stack=stack.name)}`: it prepares the phones and joins them to the "
+        "swarm"
+    )
+
+
+def _rebuild(
+    lab: DeployedLab,
+    opened: OpenedBackup,
+    found: LabBeforeRestore,
+    wanted: str,
+    echo: Callable[[str], None],
+    *,
+    with_images: bool,
+    yes: bool,
+) -> None:
+    """Restores the state, the volumes and the swarm of a lab that no longer runs."""
+    file, backup = opened.file, opened.backup
     hosts = _with_host_keys(lab.hosts, found.new_keys)
-    plan, older = restore_plan.RestorePlan(), list[Downgrade]()
-    if not found.alive:
-        scan = restore_plan.scan_phones(lab, backup, found.shown, found.blank)
-        plan = restore_plan.plan(lab, backup, wanted, scan)
-        older = newer_data.check(backup, file, plan, scan, hosts)
-    to_lock, notes = _about_images(lab, backup, file, plan, with_images=bool(with_images))
+    host = hosts[backup.phone]
+    scan = restore_plan.scan_phones(lab, backup, found.shown, found.blank)
+    plan = restore_plan.plan(lab, backup, wanted, scan)
+    older = newer_data.check(backup, file, plan, scan, hosts)
+    to_lock, notes = _about_images(lab, backup, file, plan, with_images=with_images)
     notes += newer_data.warnings(older)
     confirm("\n".join([question(backup, found), *plan.lines(), *notes]), yes=yes)
+    _install_keys(lab, found, echo)
+    if plan.places and lab.configured.backup and lab.configured.backup.addresses:
+        echo(f"{host.name} looks for newer scheduled backups")
+        _contact(lab, host)
+        names, told = [volume.name for volume, _ in plan.places], plan.left
+        scan = restore_plan.with_external_backups(lab, scan, host, names, echo)
+        plan = restore_plan.plan(lab, backup, wanted, scan)
+        to_lock, _ = _about_images(lab, backup, file, plan, with_images=with_images)
+        for line in (it for it in plan.left if it not in told):
+            echo(line)
     from_backup.lock_versions(lab, backup, to_lock, echo)
+    sealed = {volume for volume, *_ in plan.sealed}
+    _restore_state(lab, backup, found, echo, sealed)
+    # Restore volumes first, because the restored swarm starts its services immediately.
+    for phone in dict.fromkeys(phone for *_, phone in (*plan.places, *plan.sealed)):
+        _prepare(lab, hosts[phone], echo)
+    volume_restore.restore_to_phones(hosts, file, opened.secret, plan, backup.made, echo)
+    _restore_swarm(lab, host, backup, echo)
+    newer_data.hold(host, older, echo)
+    newer_data.unlabel(host, sealed)
+    _remove_replaced(host, found.new_keys.keys() - {host.name}, echo)
+
+
+def _restore_state(
+    lab: DeployedLab,
+    backup: Backup,
+    found: LabBeforeRestore,
+    echo: Callable[[str], None],
+    sealed: Collection[str] = (),
+) -> None:
     state = state_edits.as_restored(state_edits.with_images_to_check(backup.state))
     # The phones may have changed since the backup, so `up` must treat each as a new phone.
     for name, key in found.shown.items():
         state = state_edits.replace_phone(state, name, key)
     if not found.alive:
         state = state_edits.with_services_to_await(state_edits.as_workers(state, found.unreachable))
+    if sealed:
+        state = state_edits.begin_move(state, sealed)
     for name, key in found.new_keys.items():
         if lab.configured.phones[name].host_key not in (None, key):
-            stack.set(f'cloudlet:phones["{name}"].hostKey', key)
-    stack.replace_state(state)
+            lab.stack.set(f'cloudlet:phones["{name}"].hostKey', key)
+    lab.stack.replace_state(state)
     echo(f"restored Pulumi's state of {backup.day}")
-    _install_keys(lab, found, echo)
-    if not found.alive:
-        host = hosts[target.name]
-        # Restore volumes first, because the restored swarm starts its services immediately.
-        for phone in dict.fromkeys(phone for *_, phone in (*plan.places, *plan.sealed)):
-            _prepare(lab, hosts[phone], echo)
-        volume_restore.restore_to_phones(hosts, file, secret, plan, echo)
-        _restore_swarm(lab, host, backup, echo)
-        newer_data.hold(host, older, echo)
-        _remove_replaced(host, found.new_keys.keys() - {host.name}, echo)
-    else:
-        echo("reading the running swarm, which may have changed since the backup")
-        stack.refresh()
-    echo(
-        f"Now run `{hint('up', stack=stack.name)}`: it prepares the phones and joins them to the "
-        "swarm"
-    )
 
 
 def _into_running(
@@ -224,6 +278,7 @@ def inspect_lab(lab: DeployedLab, backup: Backup) -> LabBeforeRestore:
 
     Raises:
         OperationError: a phone manages a swarm without quorum, which `recover` could still save.
+        OtherLabError: a phone belongs to a different lab.
     """
     late = "accepts a connection but does not answer; reboot it"
     answers = query_all(_presented_host_key, lab.hosts, PROBE_TIMEOUT_SECONDS, late)
@@ -235,6 +290,9 @@ def inspect_lab(lab: DeployedLab, backup: Backup) -> LabBeforeRestore:
     # Replaced phones count, too: since the backup they may have joined a lab that still runs.
     hosts = {name: lab.hosts[name].with_host_key(key) for name, key in shown.items()}
     swarms = query_all(_swarm_of, hosts, SWARM_TIMEOUT_SECONDS)
+    for answer in (*answers.values(), *swarms.values()):
+        if isinstance(answer, OtherLabError):
+            raise answer
     state = lab.stack.read_state()
     # After `down` and `up`, the lab runs with a different swarm.
     alive = bool({backup.swarm_id, state_edits.swarm_id(state)} - {""} & {*swarms.values()})

@@ -18,6 +18,7 @@ from cloudlet.operations.volumes import copies, doubts, standbys
 from components.project.hints import hint
 from components.remote.parallel import in_background
 from components.remote.ssh import PhoneError
+from components.volumes.origins import Comparison
 from components.volumes.standby import Protected
 
 from . import (
@@ -50,6 +51,8 @@ class HealthReport:
     copied: Sequence[copies.LastCopy]
     protected: Mapping[str, Protected] = field(default_factory=dict[str, Protected])
     in_doubt: Sequence[Problem] = ()
+    compared: Sequence[Comparison] = ()
+    unknown_copies: Sequence[str] = ()
 
     @property
     def answered(self) -> dict[str, TaskReport]:
@@ -82,6 +85,8 @@ def collect(lab: RecordedLab) -> HealthReport:
         copied=copies.newest(kept()),
         protected=protected(),
         in_doubt=in_doubt(),
+        compared=copies.comparisons(kept(), lab.recorded.volumes.get("homes") or {}),
+        unknown_copies=[*copies.unknown_on(lab, kept())],
     )
 
 
@@ -132,8 +137,9 @@ def _pages(seen: HealthReport) -> Iterable[Problem]:
 
 
 def _copies(seen: HealthReport) -> Iterable[Problem]:
-    backup = seen.lab.configured.backup
-    return copies.problems(backup.every, seen.copied, time.time()) if backup else ()
+    yield from copies.behind(seen.compared)
+    if backup := seen.lab.configured.backup:
+        yield from copies.problems(backup.every, seen.copied, time.time())
 
 
 def _certificate(seen: HealthReport) -> Iterator[Problem]:
@@ -190,6 +196,7 @@ def notes(seen: HealthReport) -> list[str]:
         *(f"{it} is stopped; `{hint('start', app=it)}` starts it" for it in sorted(stopped)),
         *foreign.note(service.name for service in unmanaged),
         *phone_problems.batteries(limits.ceiling, seen.cluster, untried=limits.untried_switches),
+        *(it.message() for it in seen.compared if not it.newer),
         *copies.shrink_warnings(seen.copied, time.time()),
         *(f"{time.ctime(at)}: {it} restarted Docker, as {why}" for at, it, why in seen.repairs),
     ]

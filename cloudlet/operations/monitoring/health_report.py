@@ -52,7 +52,7 @@ def text(seen: HealthReport, problems: Sequence[Problem], *, wide: bool = False)
             optional=("address", "containers", "Docker", "temperature", "wifi signal"),
             wide=wide,
         ),
-        [copies.report(seen.copied, time.time())] if configured.backup else [],
+        [copies.report(seen.copied, time.time(), seen.unknown_copies)] if configured.backup else [],
         standbys.report(seen.protected),
         notes,
     ]

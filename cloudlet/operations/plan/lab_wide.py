@@ -45,6 +45,7 @@ def settings(steps: Sequence[PreviewStep], *, phones_change: bool) -> Iterator[I
             type_ in _IMPLIED and action is not PlanAction.CHANGE
         ):
             continue
+        losses = tuple(_fewer_copies(own))
         if action is not PlanAction.CHANGE:
             summary = ", ".join(f"{it.key} {it.new}" for it in changes)
             yield Item(
@@ -56,11 +57,16 @@ def settings(steps: Sequence[PreviewStep], *, phones_change: bool) -> Iterator[I
                 name=key,
                 action=action,
                 changes=changes,
-                remarks=("gets this release's program",),
+                remarks=("gets this release's program", *losses),
                 effects=(Effect.PROGRAM_RESTART,),
             )
-        elif changes:
-            yield Item(kind=ItemKind.SETTING, name=key, action=action, changes=changes)
+        elif changes or losses:
+            yield Item(
+                kind=ItemKind.SETTING, name=key, action=action, changes=changes, remarks=losses
+            )
+        elif old.get("declared") != new.get("declared"):
+            # A volume comes or goes, which its stack's item shows.
+            continue
         elif not phones_change and type_ not in _IMPLIED:
             remarks = ("the phones get its settings again",)
             yield Item(kind=ItemKind.SETTING, name=key, action=action, remarks=remarks)
@@ -117,9 +123,29 @@ def _backup(props: Props) -> Props:
         "every": format_exact_duration(int(props["every"]) * SECOND),
         "keep": props.get("keep"),
         "copies": props.get("copies"),
-        # Phones are backup destinations, too, but have their own items in the plan.
-        "places": places if isinstance(places, str) else [it for it in places if _PHONE not in it],
+        "places": places if isinstance(places, str) else _listed(places, props.get("targets", 0)),
     }
+
+
+def _listed(places: Sequence[str], targets: float) -> list[str]:
+    """Returns the destinations of ``backup.to``. Other phones have their own items in the plan."""
+    return [
+        it.partition(_PHONE)[0] for at, it in enumerate(places) if at < targets or _PHONE not in it
+    ]
+
+
+def _fewer_copies(steps: Sequence[PreviewStep]) -> Iterator[str]:
+    phones: dict[tuple[int, int], list[str]] = {}
+    for it in steps:
+        if it.old and it.new and it.new.get("targets") and it.new["copies"] < it.old["copies"]:
+            counts = int(it.new["copies"]), int(it.old["copies"])
+            phones.setdefault(counts, []).append(it.name.removesuffix("-copies"))
+    for (new, old), names in sorted(phones.items()):
+        yield (
+            f"volumes on {', '.join(sorted(names, key=natural))} get "
+            f"{f'fewer copies, {new} instead of {old}' if new else 'NO backups'}; "
+            "for more, add destinations to backup.to"
+        )
 
 
 def _registry(props: Props) -> Props:

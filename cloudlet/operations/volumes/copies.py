@@ -8,7 +8,7 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.problems import Problem
 from cloudlet.toolchain.tables import table
-from components.phones.copy_places import READ_SCRIPT, age, parse_time
+from components.phones.copy_places import READ_SCRIPT, age, format_time, parse_time
 from components.project.hints import hint
 from components.project.sizes import format_size
 from components.project.spans import format_duration
@@ -16,6 +16,7 @@ from components.remote.logins import connect
 from components.remote.parallel import query_reachable
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError
+from components.volumes import origins
 
 TIMEOUT_SECONDS = 30.0
 # Long enough to unpack a large volume on a slow phone.
@@ -32,8 +33,8 @@ COLUMNS = ("volume", "of phone", "last copy", "copies on")
 class LastCopy:
     """A volume's last scheduled backup. ``made`` is the Unix time of the last success, or 0.
 
-    ``failed`` lists the destinations that got no backup, with the errors. ``used`` is false if no
-    service uses the volume, so its last backup stays valid. If the volume lost more than half of
+    ``failed`` lists the destinations that got no backup, with the errors. ``used`` is false if the
+    volume is idle and backed up, or no longer in the lab. If the volume lost more than half of
     its data between two backups, ``shrank`` has their restic timestamps.
     """
 
@@ -54,11 +55,18 @@ class CopyReport:
 
     copied: Sequence[LastCopy]
     kept: Mapping[str, int]
+    compared: Sequence[origins.Comparison] = ()
 
 
 def collect_reports(lab: DeployedLab) -> dict[str, CopyReport]:
     """Returns the report on scheduled backups of each reachable phone."""
     return query_reachable(_read_report, lab.hosts, TIMEOUT_SECONDS)
+
+
+def unknown_on(lab: DeployedLab, reports: Mapping[str, CopyReport]) -> Iterator[str]:
+    """Yields a line if a lab makes scheduled backups, and some phones gave no report."""
+    if lab.configured.backup and (silent := [it for it in lab.hosts if it not in reports]):
+        yield f"The backups of any volumes on {', '.join(silent)} are unknown: there was no answer."
 
 
 def _read_report(host: Host) -> CopyReport:
@@ -94,7 +102,7 @@ def parse(phone: str, text: str) -> CopyReport:
                     used=used == "yes",
                 )
             )
-    return CopyReport(copied=copied, kept=kept)
+    return CopyReport(copied=copied, kept=kept, compared=[*origins.parse(phone, text)])
 
 
 def newest(reports: Mapping[str, CopyReport]) -> list[LastCopy]:
@@ -118,20 +126,20 @@ def newest(reports: Mapping[str, CopyReport]) -> list[LastCopy]:
     return sorted(found.values(), key=lambda one: one.volume)
 
 
-def report(copied: Sequence[LastCopy], now: float) -> str:
-    """Formats the scheduled backups as a table for `status`."""
+def report(copied: Sequence[LastCopy], now: float, unknown: Iterable[str] = ()) -> str:
+    """Formats the scheduled backups as a table for `status`, followed by the lines ``unknown``."""
     rows = [
         (one.volume, one.phone or "-", ago(one.made, now), ", ".join(one.places) or "-")
         for one in copied
     ]
-    return "\n".join(table([COLUMNS, *rows])) if rows else NOTHING_YET
+    return "\n".join([*(table([COLUMNS, *rows]) if rows else ()), *unknown]) or NOTHING_YET
 
 
 def problems(every: int, copied: Iterable[LastCopy], now: float) -> Iterator[Problem]:
     """Yields a problem for each scheduled backup that is overdue or has failed."""
     for one in copied:
         if not one.used:
-            # The phone backs up only volumes in use, so no retry would ever end the problem.
+            # The phone does not retry, so the problem would never end.
             continue
         if one.failed:
             what = "is missing on" if one.places else "failed:"
@@ -156,6 +164,27 @@ def problems(every: int, copied: Iterable[LastCopy], now: float) -> Iterator[Pro
             )
 
 
+def comparisons(
+    reports: Mapping[str, CopyReport], homes: Mapping[str, Sequence[str]]
+) -> list[origins.Comparison]:
+    """Returns the volumes that are behind their backups, or may be. Skips an unused copy that is
+    not on the volume's primary phone, which ``homes`` has."""
+    return [
+        it
+        for phone, own in reports.items()
+        for it in own.compared
+        if phone in homes.get(it.volume, [phone])
+        or any(last.used and last.volume == it.volume for last in own.copied)
+    ]
+
+
+def behind(compared: Iterable[origins.Comparison]) -> Iterator[Problem]:
+    """Yields a problem for each volume that lacks the data of a scheduled backup."""
+    for it in compared:
+        if it.newer:
+            yield Problem(kind="data-behind", subject=it.volume, message=it.message())
+
+
 def shrink_warnings(copied: Iterable[LastCopy], now: float) -> Iterator[str]:
     """Yields a warning for each volume that has recently lost more than half of its data."""
     for one in copied:
@@ -167,11 +196,6 @@ def shrink_warnings(copied: Iterable[LastCopy], now: float) -> Iterator[str]:
                 f"{one.volume}: lost more than half of its data. If you did not want this, "
                 f"`{advice}` restores the last backup before the loss"
             )
-
-
-def format_time(made: str) -> str:
-    """Formats one of restic's timestamps so that the user can pass it to `restore --at`."""
-    return f"{parse_time(made):%Y-%m-%dT%H:%M:%SZ}"
 
 
 def ago(then: int, now: float) -> str:
@@ -187,9 +211,12 @@ def check(lab: DeployedLab, echo: Callable[[str], None]) -> None:
     """
     if lab.configured.backup is None:
         raise OperationError("there are no backups to test, because cloudlet:backup is missing")
-    found = newest(collect_reports(lab))
+    reports = collect_reports(lab)
+    found, unknown = newest(reports), [*unknown_on(lab, reports)]
     if not found:
-        raise OperationError(NOTHING_YET)
+        raise OperationError("\n".join(unknown) or NOTHING_YET)
+    for line in unknown:
+        echo(f"warning: {line}")
     failed: list[str] = []
     for one in found:
         try:

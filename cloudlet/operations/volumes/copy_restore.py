@@ -11,9 +11,10 @@ from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.prompts import confirm
 from cloudlet.operations.updates import from_backup
 from cloudlet.toolchain.tables import table
-from components.phones.copy_places import age, parse_time
+from components.phones.copy_places import Snapshot, age, format_time, parse_time
 from components.project.hints import hint
 from components.project.sizes import format_size
+from components.volumes import origins
 from components.volumes.replacing import VolumeReplacement
 
 from . import copies, doubts, homes, in_place, mounted, volume_restore
@@ -25,23 +26,11 @@ _UNITS = {"s": "seconds", "m": "minutes", "h": "hours", "d": "days"}
 
 
 @dataclass(frozen=True, kw_only=True)
-class ScheduledCopy:
-    """One scheduled backup of a volume. ``time`` is restic's timestamp, ``files`` the file count
-    (``-`` if unknown), and ``places`` the number of destinations that have the backup."""
-
-    time: str
-    maker: str
-    size: int
-    files: str
-    places: int = 1
-
-
-@dataclass(frozen=True, kw_only=True)
 class Listing:
     """A volume's scheduled backups, newest first, and the errors of unreadable destinations."""
 
     volume: str
-    copies: Sequence[ScheduledCopy]
+    copies: Sequence[Snapshot]
     unread: Sequence[str]
 
     def warnings(self) -> list[str]:
@@ -51,18 +40,21 @@ class Listing:
     def lines(self, now: datetime) -> list[str]:
         rows = [
             (
-                *(copies.format_time(one.time), age(one.time, now), one.maker),
+                *(format_time(one.time), age(one.time, now), one.maker),
                 *(format_size(one.size), one.files, str(one.places)),
             )
             for one in self.copies
         ]
         found = [f"The backups of {self.volume}:", *table([COLUMNS, *rows])] if rows else []
+        if behind := [format_time(one.time) for one in self.copies if one.is_behind]:
+            found.append(f"Made from older data, so restored only by time: {', '.join(behind)}")
         return [*found, *self.warnings()] or [f"there is no backup of {self.volume}"]
 
-    def last(self, until: datetime | None) -> ScheduledCopy:
-        """Returns the newest backup made up to ``until``. Raises OperationError without one."""
+    def last(self, until: datetime | None) -> Snapshot:
+        """Returns the newest backup made up to ``until``, or else the newest that is not behind.
+        Raises OperationError without one."""
         for one in self.copies:
-            if until is None or parse_time(one.time) <= until:
+            if parse_time(one.time) <= until if until else not one.is_behind:
                 return one
         lines = self.lines(datetime.now(UTC))
         raise OperationError(
@@ -72,17 +64,16 @@ class Listing:
 
 def parse(volume: str, text: str) -> Listing:
     """Parses the output of ``read_copies.sh list``."""
-    found: dict[str, ScheduledCopy] = {}
+    found: dict[str, Snapshot] = {}
     unread: list[str] = []
     for line in text.splitlines():
         if line.startswith("unread "):
             unread.append(line.removeprefix("unread "))
             continue
-        time, maker, *_, size, files = line.split()
-        if time in found:
-            found[time] = replace(found[time], places=found[time].places + 1)
-        else:
-            found[time] = ScheduledCopy(time=time, maker=maker, size=int(size), files=files)
+        one = Snapshot.parse(line)
+        found[one.time] = (
+            replace(one, places=found[one.time].places + 1) if one.time in found else one
+        )
     return Listing(volume=volume, copies=[*found.values()], unread=sorted(unread))
 
 
@@ -137,14 +128,17 @@ def restore(
     found, names = _find(lab, wanted)
     moves, at_home = volume_restore.plan_moves(lab, names, echo)
     held = [each for each in found.held if each.volume.name in at_home]
-    chosen: dict[PhoneVolume, ScheduledCopy] = {}
+    chosen: dict[PhoneVolume, Snapshot] = {}
+    unsure: set[PhoneVolume] = set()
     lines = ["This replaces the data in these volumes. Newer data is set aside:"]
     for each in (*held, *(it for move in moves for it in _on_target(move, names))):
         listing = _listing(lab, each.phone, _repository_name(each), maker)
         copy = chosen[each] = listing.last(until)
+        if listing.unread and not (at or maker):
+            unsure.add(each)
         lines.append(
             f"- {each.volume.name} on {each.phone}: the backup by {copy.maker}, "
-            f"{age(copy.time, datetime.now(UTC))} old ({copies.format_time(copy.time)}, "
+            f"{age(copy.time, datetime.now(UTC))} old ({format_time(copy.time)}, "
             f"{format_size(copy.size)})"
         )
         older = from_backup.before_update(lab, each.volume.stack, parse_time(copy.time).timestamp())
@@ -163,8 +157,31 @@ def restore(
     in_place.replace_contents(
         lab, _replacements(lab, own), partial(_stage, lab, own), echo, yes=yes
     )
-    for each in chosen:
+    for each, copy in chosen.items():
+        host, name = lab.hosts[each.phone], each.volume.name
+        # The user has asked for the newest backup, which an unread destination may have.
+        if each in unsure:
+            origins.begin(host, name, parse_time(copy.time).timestamp())
+        else:
+            origins.accept(host, name)
         echo(f"restored {each.volume.name} on {each.phone}")
+
+
+def keep(lab: DeployedLab, wanted: str, echo: Callable[[str], None], *, yes: bool) -> None:
+    """Prefers the volumes' present data to their newer scheduled backups, after confirmation.
+    Raises OperationError if a volume is on no phone that answers."""
+    found, names = _find(lab, wanted)
+    held = [each for each in found.held if each.volume.name in names]
+    if missing := names - {each.volume.name for each in held}:
+        raise OperationError(f"no phone that answers has {mounted.describe_volumes(missing)}")
+    confirm(
+        f"This keeps the present data of {mounted.describe_volumes(names)}. Scheduled backups "
+        "with newer data then expire like all others.",
+        yes=yes,
+    )
+    for each in held:
+        origins.accept(lab.hosts[each.phone], each.volume.name)
+        echo(f"{each.volume.name} on {each.phone} keeps its data")
 
 
 def _on_target(move: Move, names: Collection[str]) -> list[PhoneVolume]:
@@ -172,7 +189,7 @@ def _on_target(move: Move, names: Collection[str]) -> list[PhoneVolume]:
 
 
 def _replacements(
-    lab: DeployedLab, chosen: Mapping[PhoneVolume, ScheduledCopy]
+    lab: DeployedLab, chosen: Mapping[PhoneVolume, Snapshot]
 ) -> list[VolumeReplacement]:
     return [
         VolumeReplacement(
@@ -185,7 +202,7 @@ def _replacements(
     ]
 
 
-def _stage(lab: DeployedLab, chosen: Mapping[PhoneVolume, ScheduledCopy]) -> None:
+def _stage(lab: DeployedLab, chosen: Mapping[PhoneVolume, Snapshot]) -> None:
     for held, copy in chosen.items():
         copies.run(
             lab.hosts[held.phone],
@@ -198,7 +215,7 @@ def _find(lab: DeployedLab, wanted: str) -> tuple[VolumeInventory, set[str]]:
     found = mounted.find(lab)
     # A new stack has no services while the user must still choose a copy of its data.
     groups = doubts.groups_of(homes.stored_outputs(lab.stack.read_state()))
-    known = {name: group.stack for group in groups for name in group.volumes}
+    known = {name: group.stack_of(name) for group in groups for name in group.volumes}
     known |= {name: each.stack for name, each in found.used.items()}
     return found, mounted.select_volumes(wanted, known)
 

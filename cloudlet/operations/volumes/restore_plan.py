@@ -1,17 +1,20 @@
 """Decides which volumes to restore, and on which phones, when a backup recreates a lost lab."""
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 
 from cloudlet.operations.backup.archive import Backup, BackupVolume
 from cloudlet.operations.labs import DeployedLab
+from cloudlet.program.inputs import backup_args
 from cloudlet.program.stack_files import nodes_of
 from components.compose import Placement, storage
+from components.compose.identifiers import NAMESPACE_LABEL
 from components.failover.lineage import Timestamp
 from components.placement.constraints import candidates
 from components.project.hints import hint
 from components.project.sizes import format_size
-from components.volumes import advice, inventory
+from components.remote.ssh import Host, PhoneError
+from components.volumes import advice, copies, inventory
 from components.volumes.decision import DataState, decide
 from components.volumes.locating import Copy, Kind, VolumeScan
 
@@ -72,8 +75,42 @@ def scan_phones(
         ],
     )
     volumes = dict.fromkeys(volume.name for volume in backup.volumes)
-    # Blank phones cannot read the scheduled backups. That must not stop the restore of a backup.
+    # Blank phones cannot read the scheduled backups. The volumes' origins keep that question open.
     return replace(doubts.complete(lab, scan, hosts, volumes), unreadable={})
+
+
+def with_external_backups(
+    lab: DeployedLab,
+    scan: VolumeScan,
+    reader: Host,
+    volumes: Iterable[str],
+    echo: Callable[[str], None],
+) -> VolumeScan:
+    """Gives the phone ``reader`` the backup settings, and adds the newest backups outside the lab
+    to the scan. Only warns if it cannot read them: the backup file may be all that is left."""
+    found = [*scan.archived]
+    try:
+        copies.install(reader, backup_args(lab.configured, {})[reader.name])
+        # `up` restores only the volumes that have a primary phone.
+        for name in filter(scan.stored.homes.get, volumes):
+            copy = inventory.newest_scheduled(
+                {reader.name: reader}, reader.name, name, only_away=True
+            )
+            found += filter(None, [copy])
+    except PhoneError as error:
+        echo(f"warning: {error}. If a newer backup turns up there, `{hint('status')}` says so")
+    return replace(scan, archived=found)
+
+
+def with_defining_stacks(backup: Backup) -> Backup:
+    """Corrects the stack of each shared volume. Older releases saved any stack that mounts it."""
+    groups = doubts.groups_of(doubts.readable(homes.stored_outputs(backup.state)))
+    labels = {name: it for group in groups for name, it in group.volumes.items()}
+    volumes = (
+        replace(it, stack=labels.get(it.name, {}).get(NAMESPACE_LABEL, it.stack))
+        for it in backup.volumes
+    )
+    return replace(backup, volumes=tuple(volumes))
 
 
 def plan(lab: DeployedLab, backup: Backup, wanted: str, scan: VolumeScan) -> RestorePlan:
@@ -92,11 +129,8 @@ def plan(lab: DeployedLab, backup: Backup, wanted: str, scan: VolumeScan) -> Res
             places.append((volume, phone))
         else:
             left.append(f"{volume.name} is not restored, because no phone that may have it answers")
-    if places and lab.configured.backup:
-        left.append(
-            f"scheduled backups that no phone can read now may be newer; after `{hint('up')}`, "
-            f"`{hint('restore', list=True)}` lists them"
-        )
+    if places and lab.configured.backup and lab.configured.backup.addresses:
+        left.append(f"a volume with a newer scheduled backup gets that instead, at `{hint('up')}`")
     filled = {(volume.name, phone) for volume, phone in places}
     sealed = [each for each in _labelled_without_data(backup, scan) if each[::2] not in filled]
     return RestorePlan(places=tuple(places), left=tuple(left), sealed=tuple(sealed))

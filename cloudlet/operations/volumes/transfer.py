@@ -19,7 +19,7 @@ from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import inspect_service, name_of, nodes_by_id
 from components.services.waiting import ServiceFailedError, wait_converged
-from components.volumes import choosing, in_swarm, on_phones, replacing, stores
+from components.volumes import choosing, in_swarm, on_phones, origins, replacing, stores
 from components.volumes.locating import Copy, Kind
 from components.volumes.replacing import NoRoomError, VolumeReplacement
 
@@ -54,7 +54,7 @@ class Move:
         outgoing = [
             VolumeReplacement(
                 volume=volume,
-                stack=stack,
+                stack=self.group.stack_of(volume),
                 host=hosts[self.target],
                 size=replacing.room(hosts[copy.phone], volume).used,
             )
@@ -68,11 +68,12 @@ class Move:
             stopped = downtime.stopped(self.found, self.group.volumes)
             for each in replacements:
                 # Retire it first, or other commands would mistake the staged files for its data.
-                if old := on_phones.retire(each.host, each.volume, stack):
+                if old := on_phones.retire(each.host, each.volume, each.stack):
                     self.echo(stores.kept_as(old, self.target))
             for each in outgoing:
                 source = hosts[chosen[each.volume].phone]
                 volume_files.stage_from(source, each.volume, each, self.echo)
+                origins.carry(source, each.host, each.volume)
             stage()
             if replacements:
                 handover.check_stopped(stopped)
@@ -91,7 +92,7 @@ class Move:
 
     def held(self, volume: str, phone: str) -> PhoneVolume:
         used = MountedVolume(
-            name=volume, stack=self.group.stack, services=tuple(self.group.services)
+            name=volume, stack=self.group.stack_of(volume), services=tuple(self.group.services)
         )
         return PhoneVolume(volume=used, phone=phone)
 
@@ -121,6 +122,11 @@ class _Handover(Move):
         volumes, stack = self.group.volumes, self.lab.stack
         for volume in sorted(volumes):
             on_phones.claim(self.found.hosts[self.target], volume, self.generation, volumes[volume])
+        verdicts = choosing.verdicts_of(self.group, self.found.scan)
+        for volume, copy in self.chosen.items():
+            # The user has picked a copy that was not the current one.
+            if copy.phone not in verdicts[volume].homes:
+                origins.accept(self.found.hosts[self.target], volume)
         self.echo(f"starting {self.group.users} on {self.target}")
         started = self._resume()
         self._retire(
@@ -170,7 +176,9 @@ class _Handover(Move):
                 continue
             # An empty volume of a store was not set aside.
             if name := copy.name or kept.pop((volume, self.target), ""):
-                old = on_phones.revive(self.found.hosts[self.target], name, volume, stack)
+                old = on_phones.revive(
+                    self.found.hosts[self.target], name, volume, self.group.stack_of(volume)
+                )
                 kept[f"former {volume}", self.target] = old
         for (_, phone), name in kept.items():
             if name:
@@ -193,16 +201,18 @@ class _Handover(Move):
         downtime.resume(self.found, self.group.volumes)
         return pinned
 
-    def _retire(self, origins: Mapping[str, str]) -> None:
+    def _retire(self, sources: Mapping[str, str]) -> None:
         scan = self.found.scan
-        for volume, source in origins.items():
+        for volume, source in sources.items():
             # After a killed move, only the state knows the old phone.
             earlier = {source, *scan.stored.homes.get(volume, ())} - {self.target}
             plain = {copy.phone for copy in scan.copies(volume) if copy.kind is Kind.PLAIN}
             for phone in sorted(earlier & plain):
                 # If this fails, the old data keeps its name, and `volumes` lists it.
                 with suppress(PhoneError):
-                    if old := on_phones.retire(self.found.hosts[phone], volume, self.group.stack):
+                    if old := on_phones.retire(
+                        self.found.hosts[phone], volume, self.group.stack_of(volume)
+                    ):
                         self.echo(stores.kept_as(old, phone))
 
     def _await(self, services: Iterable[str]) -> None:

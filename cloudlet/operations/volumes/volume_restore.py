@@ -2,6 +2,7 @@
 
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from datetime import datetime
 from functools import partial
 from pathlib import Path
 
@@ -13,7 +14,7 @@ from cloudlet.operations.prompts import confirm
 from components.project.hints import hint
 from components.project.sizes import format_size
 from components.remote.ssh import Host, connect
-from components.volumes import advice, choosing, on_phones, replacing
+from components.volumes import advice, choosing, on_phones, origins, replacing
 from components.volumes.decision import DataState
 from components.volumes.locating import Copy
 from components.volumes.replacing import VolumeReplacement
@@ -33,12 +34,13 @@ def restore_to_phones(
     file: Path,
     secret: str,
     wanted: RestorePlan,
+    made: datetime,
     echo: Callable[[str], None],
 ) -> None:
     """Restores the planned volumes; the phones keep the old data, too. Docker must be running."""
     for volume, stack, phone in wanted.sealed:
         on_phones.run(hosts[phone], on_phones.HOME, "seal", volume, stack)
-    stage = partial(_stage, hosts, file, secret, wanted.places)
+    stage = partial(_stage_lost, hosts, file, secret, wanted.places, made)
     generation = on_phones.next_generation()
     replacing.replace(_replacements(hosts, wanted.places, generation), stage, echo)
     _report(wanted.places, echo)
@@ -175,7 +177,10 @@ def replace_running(
     for move in moves:
         hosts, own = move.found.hosts, places_of(move)
         restore_and_move(
-            move, _replacements(hosts, own), partial(_stage, hosts, file, secret, own), yes=yes
+            move,
+            _replacements(hosts, own),
+            partial(_stage_lost, hosts, file, secret, own, backup.made),
+            yes=yes,
         )
     stage = partial(_stage, lab.hosts, file, secret, places)
     in_place.replace_contents(lab, _replacements(lab.hosts, places), stage, echo, yes=yes)
@@ -193,6 +198,16 @@ def _current_phones(lab: DeployedLab, volume: BackupVolume, found: VolumeInvento
     if (used := found.used.get(volume.name)) and used.home:
         return [phone for phone in used.home if phone in answering]
     return [phone] if (phone := target_phone(lab, volume, volume.phone, answering)) else []
+
+
+def _stage_lost(
+    hosts: Mapping[str, Host], file: Path, secret: str, places: Sequence[_Place], made: datetime
+) -> None:
+    """Stages volumes that were lost. That is no rollback, so a newer scheduled backup counts."""
+    _stage(hosts, file, secret, places)
+    branch = on_phones.next_generation()
+    for volume, phone in places:
+        origins.begin(hosts[phone], volume.name, made.timestamp(), branch)
 
 
 def _stage(hosts: Mapping[str, Host], file: Path, secret: str, places: Iterable[_Place]) -> None:

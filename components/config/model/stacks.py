@@ -106,7 +106,7 @@ class WrittenBackup(Written):
     to: list[fields.CopyPlace] = Field(
         default_factory=list[str],
         description=(
-            "where cloudlet saves the backups: on phones of the lab, or at addresses such as "
+            "the destinations, which each get every backup: phones, and addresses such as "
             "s3:https://s3.example.org/bucket and sftp://user@host/folder. If you write nothing, "
             "cloudlet chooses two phones"
         ),

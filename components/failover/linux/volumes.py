@@ -27,6 +27,7 @@ PART = "cloudlet.part.copy"
 WAITS = "cloudlet.waits"
 # The record of the images that ran on the data. It moves with the data.
 IMAGES = "cloudlet.images"
+ORIGIN = "cloudlet.origin"
 # The image record for the files in NEW. It is empty if they have none.
 NEW_IMAGES = "cloudlet.new.images"
 # A marker with the store's path. It exists only in the store, and so only in open volumes.
@@ -107,7 +108,7 @@ class DockerVolumes:
         elif (own / PLAIN).is_dir():
             self._stop_users([volume])
             self._set_aside(own / PLAIN, volume)
-        self._remove(own / PLAIN, own / GENERATION, own / IMAGES)
+        self._remove(own / PLAIN, own / GENERATION, own / IMAGES, own / ORIGIN)
         # A snapshot may come from the middle of a restore.
         _finish_swap(stored)
 
@@ -131,7 +132,7 @@ class DockerVolumes:
         (new / PROTECTED).write_text(f"{self._store.path}\n")
         if generation := read_line(own / GENERATION):
             (new / GENERATION).write_text(f"{generation}\n")
-        _carry_images(own, new)
+        _carry_records(own, new)
         self._rename_durably(new, self._live / volume)
 
     @in_thread
@@ -140,7 +141,7 @@ class DockerVolumes:
         if stored.is_dir():
             self._seal(volume)
             self._copy(stored / DATA, own / NEW)
-            _carry_images(stored, own)
+            _carry_records(stored, own)
             replace_text(own / GENERATION, str(self._store.generations(LIVE)[volume] + 1))
             self._remove(self._live / ".old")
             self._rename_durably(stored, self._live / ".old")
@@ -163,7 +164,7 @@ class DockerVolumes:
         while (aside := self._root / _name_for_old_data(volume)).exists():
             time.sleep(1)
         self._create(aside.name)
-        _carry_images(files.parent, aside)
+        _carry_records(files.parent, aside)
         self._rename_durably(copy / DATA, aside / DATA)
         copy.rmdir()
 
@@ -261,9 +262,10 @@ def _users(volumes: Sequence[str]) -> dict[str, str]:
     return {container: own.get("com.docker.swarm.task.id", "") for container, own in labels.items()}
 
 
-def _carry_images(source: Path, target: Path) -> None:
-    if record := read_line(source / IMAGES):
-        replace_text(target / IMAGES, record)
+def _carry_records(source: Path, target: Path) -> None:
+    for name in (IMAGES, ORIGIN):
+        if record := read_line(source / name):
+            replace_text(target / name, record)
 
 
 def _finish_swap(volume: Path) -> None:

@@ -108,9 +108,20 @@ renew() {
 }
 
 # parse_snapshots REPOSITORY <JSON: prints a line for each copy: time, phone, user:group, mode, snapshot, repository,
-# bytes, files. Phones have no jq, so this splits restic's JSON at its quotes: a value is two fields after its key.
+# bytes, files, Unix time, the two numbers of its origin, machine. Older releases wrote fewer tags.
+# Phones have no jq, so this splits restic's JSON at its quotes: a value is two fields after its key.
 parse_snapshots() {
-	tr '{' '\n' | REPOSITORY=$1 awk -F '"' '{
+	tr '{' '\n' | REPOSITORY=$1 awk -F '"' '
+	# Days in a row get numbers in a row. The years begin in March here, so that a leap day is their last day.
+	function day_number(year, month, day) {
+		return int(365.25 * (year - (month + 0 < 3))) + int(30.6 * ((month + 9) % 12) + 0.5) + day
+	}
+	function unix_time(text, part, days) {
+		split(text, part, /[-T:.Z]/)
+		days = day_number(part[1], part[2], part[3]) - day_number(1970, 1, 1)
+		return sprintf("%.0f", ((days * 24 + part[4]) * 60 + part[5]) * 60 + part[6])
+	}
+	{
 		for (i = 2; i < NF; i++) {
 			is_key = $(i + 1) ~ /^:/
 			if (!is_key) continue
@@ -118,20 +129,26 @@ parse_snapshots() {
 				time = $(i + 2)
 				owner = ""
 				bytes = 0
-				files = "-"
+				files = machine = "-"
+				origin = "- 0"
 			}
 			if ($i == "hostname") phone = $(i + 2)
 			if ($i == "tags") {
 				owner = $(i + 2)
 				mode = $(i + 4)
 				if ($(i + 6) ~ /^files=/) files = substr($(i + 6), 7)
+				if ($(i + 8) ~ /^origin=/) {
+					origin = substr($(i + 8), 8)
+					sub(/-/, " ", origin)
+					machine = substr($(i + 10), 9)
+				}
 			}
 			if ($i == "total_bytes_processed") {
 				bytes = $(i + 1)
 				gsub(/[^0-9]/, "", bytes)
 			}
 			if ($i == "id" && owner ~ /^[0-9]+:[0-9]+$/)
-				print time, phone, owner, mode, $(i + 2), ENVIRON["REPOSITORY"], bytes, files
+				print time, phone, owner, mode, $(i + 2), ENVIRON["REPOSITORY"], bytes, files, unix_time(time), origin, machine
 		}
 	}'
 }

@@ -14,6 +14,9 @@ WAITS=cloudlet.waits
 # This file has a number that grows when the volume gets a new home.
 # shellcheck disable=SC2034 # for volume_home.sh and inventory.sh
 GENERATION=cloudlet.generation
+# This file says which scheduled backups the files contain; see components/volumes/origins.py.
+# shellcheck disable=SC2034 # for volume_home.sh and origins.sh
+ORIGIN=cloudlet.origin
 # This file says which images have run on the files, and so goes wherever they go. Staged files have theirs in
 # NEW_IMAGES, which is empty if nothing is known.
 IMAGES=cloudlet.images
@@ -58,6 +61,11 @@ name_for_old_data() {
 		sleep 1
 	done
 	echo "$name"
+}
+
+# last_change FOLDER: unlike a file's modification time, this time is also new after `cp -p` or a rename
+last_change() {
+	find "$1/" -exec stat -c %Z {} + 2>/dev/null | unwrap_times | awk '$1 > n + 0 { n = $1 } END { print n }'
 }
 
 folder_of() { docker volume inspect --format '{{.Mountpoint}}' "$1" 2>/dev/null; }

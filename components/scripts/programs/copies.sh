@@ -1,8 +1,10 @@
 # Made by cloudlet, for a lab with cloudlet:backup. Copies volumes while no computer is on.
-#   copies.sh loop             copies each volume that is in use here whenever that is due
+#   copies.sh loop             copies each volume that is in use here, or has changed, whenever that is due
 #   copies.sh now              copies all of them now
 # shellcheck shell=sh
 . include/restic.sh
+. include/volumes.sh
+. include/origins.sh
 
 # After a failure, the next try comes sooner than the next copy.
 RETRY_SECONDS=900
@@ -36,13 +38,21 @@ open_repository() {
 	esac
 }
 
-# users_of VOLUME: the running containers that use it. If a service has a command that copies the volume,
-# only that service's.
-users_of() {
+# choose_method VOLUME FOLDER: sets $users, $COMMAND and $CHANGED for `volume.sh take`. A service's backup command needs
+# a running container.
+choose_method() {
+	users=''
+	export COMMAND='' CHANGED=''
 	if [ -s "$PLACE/commands/$1" ]; then
-		docker ps -q --filter "label=com.docker.swarm.service.name=$(head -n 1 "$PLACE/commands/$1")"
-	else
-		docker ps -q --filter "volume=$1"
+		users=$(docker ps -q --filter "label=com.docker.swarm.service.name=$(head -n 1 "$PLACE/commands/$1")") || return
+	fi
+	if [ -n "$users" ]; then
+		COMMAND=$(sed 1d "$PLACE/commands/$1")
+		return
+	fi
+	users=$(docker ps -q --filter "volume=$1") || return
+	if [ -z "$users" ]; then
+		CHANGED=$(last_change "$2")
 	fi
 }
 
@@ -52,13 +62,16 @@ release() { sh "$PLACE/volume.sh" release >/dev/null || true; }
 copy() {
 	local status=0
 	local tags
-	COMMAND=$(sed 1d "$PLACE/commands/$1" 2>/dev/null || true)
-	export COMMAND
 	export WITH_IMAGES=yes
 	tags=$(stat -c '%u:%g,%a' "$2"),files=$(find "$2" -type f -size +0 -print0 2>/dev/null | tr -dc '\000' | wc -c)
-	# shellcheck disable=SC2046 # a list of containers
+	tags=$tags,origin=$origin,machine=$MACHINE
+	if ! choose_method "$1" "$2"; then
+		echo "Docker on $PHONE does not answer"
+		return 1
+	fi
+	# shellcheck disable=SC2086 # a list of containers
 	attempt "$3" backup --host "$PHONE" --tag "$tags" --stdin-filename files.tar \
-		--stdin-from-command -- sh "$PLACE/volume.sh" take "$1" $(users_of "$1") || status=$?
+		--stdin-from-command -- sh "$PLACE/volume.sh" take "$1" $users || status=$?
 	release
 	return "$status"
 }
@@ -76,12 +89,6 @@ plan_retention() {
 	function note_period(kind, name) {
 		if ((phone, kind, name) in first || ++periods[phone, kind] <= older) first[phone, kind, name] = NR
 	}
-	# Days in a row get numbers in a row. The years begin in March here, so that a leap day is their last day.
-	function day_number(text, date, year) {
-		split(text, date, /[-T]/)
-		year = date[1] - (date[2] + 0 < 3)
-		return int(365.25 * year) + int(30.6 * ((date[2] + 9) % 12) + 0.5) + date[3]
-	}
 	NF {
 		time[NR] = $1
 		phone = $2
@@ -89,9 +96,10 @@ plan_retention() {
 		bytes[NR] = $7
 		files[NR] = $8
 		if (++count[phone] <= keep) stays[NR] = 1
-		day = day_number($1)
+		day = int($9 / 86400)
 		note_period("day", day)
-		note_period("week", int(day / 7))
+		# Day 0 was a Thursday.
+		note_period("week", int((day + 3) / 7))
 		note_period("month", substr($1, 1, 7))
 		if (count[phone] > 1 && is_half(NR - 1, NR) && ++shrinks[phone] <= older) {
 			stays[NR] = 1
@@ -109,8 +117,13 @@ plan_retention() {
 
 # thin_out REPOSITORY: deletes the copies that need not stay; prints the times of `shrank`
 thin_out() {
-	local verdicts unwanted
-	verdicts=$(snapshots "$1" | plan_retention)
+	local found verdicts unwanted
+	found=$(snapshots "$1")
+	# Data that is behind replaces only its own backups.
+	if [ -n "$newer$(printf '%s\n' "$found" | newest_lacking "$origin")" ]; then
+		found=$(printf '%s\n' "$found" | awk -v origin="$origin" '$10 "-" $11 == origin')
+	fi
+	verdicts=$(printf '%s\n' "$found" | plan_retention)
 	unwanted=$(printf '%s\n' "$verdicts" | sed -n 's/^forget //p')
 	if [ -n "$unwanted" ]; then
 		# shellcheck disable=SC2086 # a list of snapshots
@@ -123,26 +136,30 @@ thin_out() {
 # repository FIRST, so that the service pauses only once. If it fails, it prints the reason.
 copy_to() {
 	open_repository "$3" "$4" || return
-	if [ -z "$4" ]; then
-		copy "$1" "$2" "$3"
-	else
+	if [ -n "$4" ]; then
 		attempt "$3" copy --from-repo "$4" --from-password-file "$PLACE/password"
+	elif ! copy "$1" "$2" "$3"; then
+		# A service that has started meanwhile can be paused now.
+		[ -n "$CHANGED" ] && [ "$(last_change "$2")" != "$CHANGED" ] && copy "$1" "$2" "$3"
 	fi
 }
 
-# save VOLUME NAME: copies the volume to as many places as it needs, and writes down how that went. NAME is
-# what its repositories are called.
+# Prints the places that may get this phone's copies. The other places are only read.
+targets() { head -n "$TARGETS" "$PLACE/places" | awk -v own="$PHONE" '$1 != own'; }
+
+# save VOLUME NAME FOLDER: after compare, copies the volume to as many places as it needs, and writes down how that
+# went. NAME is what its repositories are called.
 save() {
 	local first=''
 	local there=''
 	local count=0
 	local failed=''
 	local shrank=''
-	local folder name url why times now made
-	folder=$(docker volume inspect --format '{{.Mountpoint}}' "$1") || return 0
+	local folder="$3"
+	local name url why times now made
 	kilobytes=$(copy_kilobytes "$folder")
 	while read -r name url; do
-		[ "$name" != "$PHONE" ] || continue
+		[ -n "$url" ] || continue
 		[ "$count" -lt "$COPIES" ] || break
 		if ! why=$(copy_to "$1" "$folder" "$url/$2" "$first"); then
 			failed="$failed${failed:+; }$name: $why"
@@ -153,14 +170,16 @@ save() {
 		first=${first:-$url/$2}
 		there="$there${there:+ }$name"
 		count=$((count + 1))
-	done <"$PLACE/places"
+	done <<-END
+		$(targets)
+	END
 	now=$(date +%s)
 	made=$(sed -n 's/^made=//p' "$PLACE/status/$2" 2>/dev/null || true)
 	if [ "$count" -gt 0 ]; then
 		made=$now
 		put_file "$PLACE/shrank/$2" 600 "$shrank" || true
 	elif [ -z "$failed" ]; then
-		failed="the lab has no second phone, and backup.to has no address"
+		failed="there is no second phone to back up to; write one, or an address, into backup.to"
 	fi
 	printf 'tried=%s\nmade=%s\nplaces=%s\nfailed=%s\n' "$now" "$made" "$there" "$failed" >"$PLACE/status/$2.new"
 	mv "$PLACE/status/$2.new" "$PLACE/status/$2"
@@ -194,34 +213,108 @@ in_use() {
 	done | sort -u
 }
 
+# has_passed SECONDS [TIME]
+has_passed() { [ -z "${2-}" ] || [ "$(date +%s)" -ge "$(($2 + $1))" ]; }
+
 # is_due NAME
 is_due() {
-	local tried pause
+	local pause="$EVERY"
 	[ -s "$PLACE/status/$1" ] || return 0
-	tried=$(sed -n 's/^tried=//p' "$PLACE/status/$1")
-	pause=$EVERY
 	# Retry early only if no place got the copy. Otherwise, each retry would push an older copy out of the places that work.
 	if grep -qx 'places=' "$PLACE/status/$1" && [ "$RETRY_SECONDS" -lt "$EVERY" ]; then
 		pause=$RETRY_SECONDS
 	fi
-	[ "$(date +%s)" -ge "$((tried + pause))" ]
+	has_passed "$pause" "$(sed -n 's/^tried=//p' "$PLACE/status/$1")"
+}
+
+# is_ahead NAME FOLDER: after compare, whether too few places have the last change of a volume that no container uses
+is_ahead() {
+	local count=0
+	local later url
+	later=$(printf '%s\n' "$listing" | awk -v changed="$(last_change "$2")" '$1 != "unread" && $9 > changed + 0')
+	# Then this is a leftover, and the volume lives on a different phone.
+	if printf '%s\n' "$later" | awk -v own="$PHONE" 'NF && $2 != own { found = 1 } END { exit !found }'; then
+		return 1
+	fi
+	for url in $(targets | cut -d ' ' -f 2); do
+		if printf '%s\n' "$later" | grep -F " $url/$1 " | grep -qF " ${origin%-*} ${origin#*-} "; then
+			count=$((count + 1))
+		fi
+	done
+	[ "$count" -eq 0 ] || [ "$count" -lt "$COPIES" ]
+}
+
+# visit VOLUME NAME running|idle [due]. For an idle volume that needs no copy, `resting` has the time of that finding.
+visit() {
+	local resting="$PLACE/resting/$2"
+	local folder last
+	folder=$(folder_of "$1") || return 0
+	last=$(compared "$2" origin)
+	# The data that the user has just chosen must soon be the newest backup.
+	if [ "${4-}" = due ] && { [ -z "$last" ] || [ "$last" = "$(origin_of "$folder")" ]; }; then
+		if ! is_due "$2" || ! has_passed "$EVERY" "$(cat "$resting" 2>/dev/null)"; then
+			if [ -n "$(compared "$2" unread)" ] && has_passed "$RETRY_SECONDS" "$(compared "$2" tried)"; then
+				compare "$2" "$folder"
+			fi
+			return 0
+		fi
+	fi
+	compare "$2" "$folder"
+	if [ "$3" = running ] || is_ahead "$2" "$folder"; then
+		rm -f "$resting"
+		save "$1" "$2" "$folder"
+	else
+		put_file "$resting" 600 "$(date +%s)" || true
+	fi
+}
+
+# list_volumes: as in_use, with the word `running`; then the other declared volumes that have files here, with `idle`
+list_volumes() {
+	local running root volume name
+	running=$(in_use) || return 1
+	root=$(docker_root '')
+	printf '%s\n' "$running" | sed -n 's/..*/& running/p'
+	while read -r volume name; do
+		if printf '%s\n' "$running" | cut -d ' ' -f 1 | grep -qxF -e "$volume"; then
+			continue
+		fi
+		if [ -n "$(find "$root/volumes/$volume/_data/" -mindepth 1 -maxdepth 1 2>/dev/null | head -n 1)" ]; then
+			echo "$volume $name idle"
+		fi
+	done <"$PLACE/declared"
+}
+
+# note_in_use <VOLUMES: tells `make status` and monitoring which volumes need new copies
+note_in_use() {
+	local needed volume name state
+	needed=$(while read -r volume name state; do
+		if [ "$state" = running ]; then
+			rm -f "$PLACE/resting/$name"
+		fi
+		if [ -n "$name" ] && [ ! -e "$PLACE/resting/$name" ]; then
+			echo "$volume $name"
+		fi
+	done)
+	if [ -n "$needed" ]; then
+		put_file "$PLACE/in_use" 600 "$needed" || true
+	else
+		# Monitoring would take an empty line for a volume whose copy is late.
+		rm -f "$PLACE/in_use"
+	fi
 }
 
 now() {
-	local users volume name
+	local found volume name state
 	release
-	users=$(in_use) || return 1
-	if [ -z "$users" ]; then
-		# Monitoring would take an empty line for a volume whose copy is late.
-		rm -f "$PLACE/in_use"
-		return 0
-	fi
-	put_file "$PLACE/in_use" 600 "$users" || true
-	while read -r volume name; do
-		if [ "${1-}" != due ] || is_due "$name"; then
-			save "$volume" "$name" </dev/null
-		fi
-	done <"$PLACE/in_use"
+	found=$(list_volumes) || return 1
+	printf '%s\n' "$found" | note_in_use
+	[ -n "$found" ] || return 0
+	while read -r volume name state; do
+		visit "$volume" "$name" "$state" "${1-}" </dev/null
+	done <<-END
+		$found
+	END
+	printf '%s\n' "$found" | note_in_use
 }
 
 loop() {

@@ -14,6 +14,7 @@ from components.phones.copy_places import (
     are_external,
     commands,
     copies,
+    declared,
     format_duration,
     places,
     ssh_place,
@@ -29,7 +30,7 @@ def backup(*, phones: tuple[str, ...] = (), addresses: tuple[str, ...] = ()) -> 
     )
 
 
-def test_named_phones_come_first_and_the_others_stand_by() -> None:
+def test_named_phones_come_first_and_the_others_can_be_read() -> None:
     assert places(backup(phones=("phone-3",)), PHONES, "phone-1") == [
         "phone-3 sftp://cloudlet-copies@192.168.8.13:22/volumes",
         "phone-2 sftp://cloudlet-copies@192.168.8.12:22/volumes",
@@ -48,14 +49,14 @@ def test_addresses_all_get_a_copy_and_are_named_by_their_server() -> None:
         "s3.example.org s3:https://s3.example.org/coffee",
         "nas sftp://me@nas/copies",
     ]
-    assert copies(away, len(PHONES)) == 2
+    assert copies(away, len(PHONES), "phone-1") == 2
     assert are_external(places(away, PHONES, "phone-1"))
     assert not are_external(places(backup(), PHONES, "phone-1"))
 
 
 @pytest.mark.parametrize(("phones", "count"), [(2, 1), (3, 2), (30, 2)])
 def test_the_phone_with_the_volume_keeps_no_copy_of_it(phones: int, count: int) -> None:
-    assert copies(backup(), phones) == count
+    assert copies(backup(), phones, "phone-1") == count
 
 
 def test_ssh_of_a_phone_is_where_other_phones_find_it() -> None:
@@ -84,3 +85,18 @@ def test_ages_are_in_their_largest_unit() -> None:
         "25 h",
         "2 days",
     ]
+
+
+def test_the_volumes_of_jobs_and_stopped_services_are_declared_unless_they_are_remote() -> None:
+    def service(volume: str, options: dict[str, str], **keys) -> Service:
+        mount = Mount(type="volume", source=volume, target="/d", volume_driver_options=options)
+        return Service(name=volume, image="x", mounts=(mount,), **keys)
+
+    services = [
+        service("dumps", {}, mode="replicated-job"),
+        service("data", {}, replicas=0),
+        service("log", {}, mode="global"),
+        service("photos", {"type": "nfs"}),
+    ]
+    stack = StackSpec(name="shop", services={it.name: it for it in services})
+    assert declared([stack], "phone-1") == ["data data", "dumps dumps", "log log@phone-1"]

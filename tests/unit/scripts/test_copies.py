@@ -8,10 +8,10 @@ from datetime import datetime, timedelta
 from pathlib import Path
 
 import pytest
-from fake_phone import SHELLS, FakePhone, calling
+from fake_phone import SHELLS, FakePhone
 
 from components.remote import shell
-from components.volumes import advice, copies
+from components.volumes import advice
 
 PROGRAM, SCRIPT = "programs/copies.sh", "read_copies.sh"
 HELD = "var/lib/cloudlet/copies"
@@ -21,8 +21,6 @@ DATABASE = "shop_data"
 _DOCKER = """
 case $* in
 "ps -q --filter label=com.docker.stack.namespace") echo db; echo agent ;;
-"ps -aq --filter label=cloudlet.run") echo ended ;;
-inspect*ended) echo "dumps shop_dump.1.x" ;;
 "ps -q"*service.name=*) echo db ;;
 "ps -q"*) echo user ;;
 inspect*"db agent")
@@ -81,6 +79,8 @@ def phone(request: pytest.FixtureRequest, tmp_path: Path) -> FakePhone:
     made.program("docker", _DOCKER)
     made.program("restic", _RESTIC)
     settings = {"PHONE": "phone-1", "EVERY": "3600", "KEEP": "3", "COPIES": "2", "HOST_KEYS": "yes"}
+    settings |= {"TARGETS": "4", "MACHINE": "1f"}
+    made.write(f"{HELD}/declared", "\n")
     made.write(f"{HELD}/settings", shell.assignments(settings))
     places = "".join(f"phone-{n} sftp://copies@10.0.0.{n}:22/volumes\n" for n in range(1, 5))
     made.write(f"{HELD}/places", places)
@@ -117,7 +117,7 @@ def test_each_volume_has_two_copies_on_other_phones(phone: FakePhone) -> None:
     }
     one, other = phone.succeeds(SCRIPT, "newest", DATABASE).splitlines()
     assert one.replace("10.0.0.3", "10.0.0.2") == other
-    time, host, owner, mode, copy, _, size = one.split()
+    time, host, owner, mode, copy, _, size, *_ = one.split()
     assert size == phone.succeeds(SCRIPT, "list", DATABASE).split()[6]
     assert (time, host, copy) == ("2026-12-01T08:00:00.5Z", "phone-1", "abc")
     about = (phone.root / VOLUMES / DATABASE).stat()
@@ -127,7 +127,7 @@ def test_each_volume_has_two_copies_on_other_phones(phone: FakePhone) -> None:
 def test_a_name_with_line_breaks_counts_as_one_file(phone: FakePhone) -> None:
     phone.write(f"{VOLUMES}/{DATABASE}/two\nlines\n", "data")
     phone.succeeds(PROGRAM, "now")
-    assert phone.succeeds(SCRIPT, "list", DATABASE).split()[-1] == "1"
+    assert phone.succeeds(SCRIPT, "list", DATABASE).split()[7] == "1"
 
 
 def test_a_phone_that_is_off_is_named_and_replaced_by_the_next(phone: FakePhone) -> None:
@@ -247,8 +247,8 @@ def staying(phone: FakePhone, sizes: list[str], hours: float) -> list[int]:
     """Which copies stay, if one with these bytes and files is made every so many hours."""
     kept: dict[int, str] = {}
     for number, size in enumerate(sizes):
-        made = datetime.fromisoformat("2026-12-01") + timedelta(hours=hours * number)
-        kept[number] = f"{made.isoformat()}Z phone-1 0:0 755 {number} place {size}\n"
+        made = datetime.fromisoformat("2026-12-01T00:00Z") + timedelta(hours=hours * number)
+        kept[number] = f"{made:%FT%T}Z phone-1 0:0 755 {number} at {size} {made.timestamp():.0f}\n"
         if len(sizes) - number > 10:
             continue
         done = phone.takes("".join(kept.values()).encode(), PROGRAM, "plan_retention")
@@ -293,8 +293,3 @@ def test_a_phone_whose_last_volume_has_left_lists_none_for_monitoring(phone: Fak
     phone.program("docker", "")
     phone.succeeds(PROGRAM, "now")
     assert not (phone.root / HELD / "in_use").exists()
-
-
-def test_the_volume_of_a_job_is_copied_between_its_runs(phone: FakePhone) -> None:
-    program = phone.text(copies.program(has_jobs=True))
-    assert phone.sh(calling(program, "in_use")).stdout == "dumps dumps\n"

@@ -11,6 +11,7 @@ import pytest
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.lifecycle import state_edits
 from cloudlet.operations.volumes import move
+from components.phones import copy_places
 from components.placement.groups import VolumeGroup
 from components.remote.ssh import Host, PhoneError, UnreachableError
 from components.volumes import advice, choosing, inventory, on_phones
@@ -31,6 +32,8 @@ IN_USE = held(users=frozenset({"shop_db"}))
 
 class Phones:
     """Three phones, and the outputs of the last `up`."""
+
+    machine = "-"
 
     def __init__(self):
         self.volumes = {name: {} for name in "abc"}
@@ -69,11 +72,12 @@ class Phones:
             self.restored.append(host.name)
         if task == "report" and self.copy_by and host.name == "a":
             return f"kept\t{DATA}\t1"
-        if task == "newest" and (self.unreadable or "a" in self.off):
+        if task.startswith("newest") and (self.unreadable or "a" in self.off):
             raise PhoneError("cannot read the copies")
-        if task == "newest" and self.copy_by and arguments[1] in ("", self.copy_by):
+        if task.startswith("newest") and self.copy_by and arguments[1] in ("", self.copy_by):
             made = datetime.now(UTC) - timedelta(hours=3, minutes=5)
-            return f"{made:%Y-%m-%dT%H:%M:%S}.5Z {self.copy_by} 70:70 700 abc sftp://x {self.size}"
+            rest = f"70:70 700 abc sftp://x {self.size} 1 0 - 0 {self.machine}"
+            return f"{made:%Y-%m-%dT%H:%M:%S}.5Z {self.copy_by} {rest}"
         if task == "room":
             free = self.room[host.name][0] * 1024
             return f"0 {free} {free} no"
@@ -225,6 +229,28 @@ def test_the_volume_of_a_replaced_phone_comes_back_on_it_with_its_age(running, c
     running.copy_by = "b"
     assert running.up() == running.restored == ["b"]
     assert "b now has its newest backup, 3 h old" in capsys.readouterr().out
+
+
+def test_a_new_lab_on_new_phones_gets_its_volume_from_the_nas(phones):
+    phones.copy_by, phones.machine = "b", "of-the-dead-phone"
+    assert phones.up(names="b", away=True) == phones.restored == ["b"]
+
+
+def test_a_new_lab_on_the_same_phone_asks_before_it_revives_a_deleted_volume(phones):
+    phones.copy_by, phones.machine = "b", copy_places.machine(phones.keys["b"])
+    assert "restores the scheduled backup" in phones.doubt(names="b", away=True)
+
+
+def test_a_phone_that_cannot_list_its_backups_may_have_some(running, monkeypatch):
+    def run(host, script, task, *arguments, **_):
+        if task == "report":
+            raise PhoneError("timed out")
+        return running.run(host, script, task, *arguments)
+
+    monkeypatch.setattr(on_phones, "run", run)
+    running.lose("b")
+    running.copy_by = "b"
+    assert running.up() == running.restored == ["b"]
 
 
 def test_a_copy_is_not_unpacked_onto_a_disk_that_it_would_fill(running):

@@ -13,7 +13,7 @@ from cloudlet.operations.backup import restore
 from cloudlet.operations.backup.archive import Backup
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
-from components.remote.ssh import Host, PhoneError, UnreachableError
+from components.remote.ssh import Host, OtherLabError, PhoneError, UnreachableError
 from tests.unit.operations_samples import a_backup, host_key, lab
 
 PHONES = {"phone-1": "manager", "phone-2": "worker"}
@@ -241,6 +241,26 @@ def test_a_backup_that_does_not_apply_changes_nothing(
         world.restore()
     assert message in str(caught.value)
     assert (world.state, world.put, world.pinned) == ({}, [], {})
+
+
+def test_a_phone_of_another_lab_is_refused_before_the_state_is_replaced(world, monkeypatch):
+    def refuse(_host):
+        raise OtherLabError("phone-1 belongs to the lab new", "new")
+
+    world.shown["phone-1"] = NEW
+    monkeypatch.setattr(restore, "_swarm_of", refuse)
+    with pytest.raises(OtherLabError):
+        world.restore()
+    assert (world.state, world.put, world.pinned) == ({}, [], {})
+
+
+def test_a_renamed_lab_gets_volumes_of_its_old_backup_and_keeps_its_state(world, monkeypatch):
+    world.backup, wanted = a_backup(stack="old", phone="phone-7"), []
+    world.lab.stack.file.write_text("config: {}\n")
+    monkeypatch.setattr(restore, "_into_running", lambda *given, **_: wanted.append(given[4]))
+    for step in (restore.restore_folder, restore.restore):
+        step(world.lab.stack, restore.open_backup(world.file), print, yes=True, wanted="app")
+    assert (wanted, world.state, world.put) == (["app"], {}, [])
 
 
 def test_without_a_yes_nothing_is_done(world: World, monkeypatch: pytest.MonkeyPatch) -> None:

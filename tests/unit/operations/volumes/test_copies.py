@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+from types import SimpleNamespace
+
 import pytest
 
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.volumes import copies
 from cloudlet.operations.volumes.copies import newest, parse, problems, report, shrink_warnings
 
 HOUR = 3600
@@ -81,3 +85,11 @@ def test_a_volume_that_shrank_is_named_for_a_week_with_the_copy_to_restore() -> 
     shrank = made("a", 1, used="no") + "shrank\ta\t1970-01-04T08:00:00.5Z\t1970-01-04T14:00:00Z\n"
     assert "`make restore VOLUMES=a AT=1970-01-04T08:00:00Z`" in shown(phone_1=shrank)[2]
     assert not list(shrink_warnings(parse("phone-1", shrank).copied, NOW + 7 * 24 * HOUR))
+
+
+def test_the_backups_of_a_phone_that_does_not_answer_are_unknown_and_not_missing(monkeypatch):
+    lab = SimpleNamespace(hosts=["phone-1"], configured=SimpleNamespace(backup=True))
+    monkeypatch.setattr(copies, "collect_reports", lambda _: {})
+    with pytest.raises(OperationError, match="on phone-1 are unknown"):
+        copies.check(lab, print)
+    assert "on phone-1 are unknown" in report([], NOW, copies.unknown_on(lab, {}))

@@ -11,6 +11,7 @@ from volume_scans import scan
 
 from cloudlet.operations.backup.archive import BackupVolume
 from cloudlet.operations.errors import OperationError
+from cloudlet.operations.volumes import restore_plan
 from cloudlet.operations.volumes.mounted import MountedVolume, parse, select_volumes
 from cloudlet.operations.volumes.restore_plan import RestorePlan, plan, target_phone
 from components.project.sizes import format_size
@@ -54,6 +55,28 @@ def test_volumes_are_those_that_services_use_and_phones_have() -> None:
             name="watch_log", stack="watch", services=("watch_agent",), everywhere=True
         ),
     }
+
+
+OF_PHOTOS = {"com.docker.stack.namespace": "photos"}
+
+
+@pytest.mark.parametrize("order", [1, -1])
+@pytest.mark.parametrize("other", ["album", "viewer"])
+@pytest.mark.parametrize("is_defined", [True, False])
+def test_a_shared_volume_belongs_to_the_stack_that_defines_or_else_writes_it(
+    order, other, is_defined
+):
+    own = service("photos_web", mount("files", Labels=OF_PHOTOS if is_defined else {}))
+    user = service(f"{other}_web", mount("files") | {"ReadOnly": not is_defined})
+    assert parse([own, user][::order])["files"].stack == "photos"
+
+
+def test_an_older_backup_file_gives_a_shared_volume_to_the_stack_that_defines_it():
+    group = {"stack": "album", "volumes": {"files": OF_PHOTOS}, "services": {}}
+    resource = {"type": "x/cloudlet:Volumes", "outputs": {"groups": [group]}}
+    saved = BackupVolume(name="files", stack="album", phone="a", owner="0:0", mode="755")
+    backup = a_backup(volumes=(saved,), state={"deployment": {"resources": [resource]}})
+    assert restore_plan.with_defining_stacks(backup).volumes[0].stack == "photos"
 
 
 KNOWN = {"shop_data": "shop", "shop_page": "shop", "watch_log": "watch"}

@@ -1,0 +1,222 @@
+"""A phone backs up data that is ahead of its scheduled backups, and reports data that is behind."""
+
+import itertools
+import re
+import shutil
+
+import pytest
+from backup_phone import EVERY, NAS, PLACE, BackupPhone
+
+from cloudlet.operations.volumes import copies
+from components.remote.ssh import PhoneError
+from components.volumes import inventory, on_phones, origins, recovery
+
+DATA = "app_data"
+
+
+@pytest.fixture
+def new_phone(tmp_path, monkeypatch):
+    numbers = itertools.count()
+
+    def make(**settings):
+        made = BackupPhone(tmp_path / str(next(numbers)), tmp_path / "servers", **settings)
+        monkeypatch.setattr(on_phones, "run", made.run)
+        made.runs(DATA)
+        return made
+
+    return make
+
+
+def write(phone, count):
+    (phone.data(DATA) / "rows").write_text(str(count))
+
+
+def back_up(phone, *counts):
+    for count in counts:
+        write(phone, count)
+        phone.round()
+    return phone
+
+
+def rows(phone, at=""):
+    return int(phone.files(DATA, at)["rows"])
+
+
+def all_rows(phone):
+    return [rows(phone, it.time) for it in phone.backups(DATA).copies]
+
+
+def kinds(phone):
+    return [it.kind for it in phone.problems()]
+
+
+def from_old_file(new_phone, **settings):
+    """A new phone has the 100 rows of a backup file, and the NAS has 500."""
+    dead = back_up(new_phone(), 100)
+    saved = dead.now
+    back_up(dead, 500)
+    phone = new_phone(**settings)
+    write(phone, 100)
+    phone.restored(DATA, saved)
+    return phone
+
+
+def remove_new_tags(phone):
+    for file in phone.servers.rglob("*.json"):
+        file.write_text(re.sub(r',"origin=[^]]*', "", file.read_text()))
+
+
+class TestDataThatIsBehind:
+    @pytest.mark.parametrize("is_released", [False, True])
+    def test_is_a_problem_and_neither_hides_nor_expires_the_newer_backup(
+        self, new_phone, is_released
+    ):
+        phone = from_old_file(new_phone)
+        if is_released:
+            remove_new_tags(phone)
+        (problem,) = back_up(phone, 101, 102, 103, 104).problems()
+        assert problem.kind == "data-behind"
+        assert rows(phone, re.search(r"AT=(\S+)`", problem.message)[1]) == rows(phone) == 500
+        assert all_rows(phone) == [104, 103, 101, 500, 100]
+        newest = inventory.newest_scheduled({phone.name: phone.host}, phone.name, DATA)
+        recovery._stage(phone.host, newest, "app")
+        assert (phone.data(DATA).parent / "cloudlet.new/rows").read_text() == "500"
+
+    def test_is_found_in_a_stopped_stack_and_not_forgotten_while_the_nas_is_off(self, new_phone):
+        phone = from_old_file(new_phone)
+        phone.runs()
+        phone.round()
+        phone.round()
+        assert kinds(phone) == ["data-behind"]
+        phone.off("nas")
+        phone.round()
+        assert "data-behind" in kinds(phone)
+
+    def test_is_unknown_until_the_nas_answers(self, new_phone):
+        phone = from_old_file(new_phone, to=("phone-2", NAS))
+        phone.off("nas")
+        (unknown,) = origins.compare_restored({phone.name: phone.host})
+        assert "may be on nas: it does not answer" in unknown.message()
+        back_up(phone, 101, 102, 103)
+        phone.off()
+        phone.round(EVERY // 3)
+        assert "data-behind" in kinds(phone)
+        assert rows(back_up(phone, 104)) == 500
+
+    @pytest.mark.parametrize("running", [(DATA,), ()], ids=["running", "stopped"])
+    def test_becomes_the_newest_backup_once_the_owner_keeps_it(self, new_phone, running):
+        phone = back_up(from_old_file(new_phone), 101)
+        phone.runs(*running)
+        phone.chosen(DATA)
+        assert not kinds(phone)
+        phone.round(10)
+        assert (rows(phone), kinds(phone)) == (101, [])
+        assert 500 not in all_rows(phone)
+
+    def test_stays_behind_after_a_move(self, new_phone, monkeypatch):
+        phones = {"phone-1": from_old_file(new_phone), "phone-2": new_phone(name="phone-2")}
+        monkeypatch.setattr(on_phones, "run", lambda it, *words: phones[it.name].run(it, *words))
+        write(phones["phone-2"], 100)
+        origins.carry(*(it.host for it in phones.values()), DATA)
+        assert kinds(back_up(phones["phone-2"], 101)) == ["data-behind"]
+
+    def test_on_a_phone_that_was_given_up_does_not_outrank_its_successor(self, new_phone):
+        former, successor = back_up(new_phone(), 100), new_phone(name="phone-2")
+        write(successor, 100)
+        successor.restored(DATA, former.now - 1)
+        back_up(successor, 500)
+        former.runs()
+        former.round()
+        assert all_rows(successor) == [500, 100]
+        assert not copies.comparisons({"phone-1": former.report()}, {DATA: ["phone-2"]})
+        former.runs(DATA)
+        assert kinds(back_up(former, 101)) == ["data-behind"]
+        assert rows(successor) == 500
+        assert not kinds(back_up(successor, 501))
+
+
+def test_a_volume_of_an_older_release_continues_its_backups(new_phone):
+    phone = back_up(new_phone(), 1, 2)
+    remove_new_tags(phone)
+    phone.data(DATA).with_name("cloudlet.origin").unlink()
+    shutil.rmtree(phone.fake.root / PLACE / "compared")
+    assert not kinds(back_up(phone, 3, 4))
+    assert all_rows(phone) == [4, 3, 1]
+
+
+def test_only_a_different_machine_takes_a_backup_for_that_of_a_lost_phone(new_phone):
+    for phone, is_other in ((back_up(new_phone(), 1), False), (new_phone(), True)):
+        found = inventory.newest_scheduled({phone.name: phone.host}, phone.name, DATA)
+        assert found.is_orphan is is_other
+
+
+class TestAVolumeWithoutAContainer:
+    @pytest.fixture
+    def stopped(self, new_phone):
+        phone = back_up(new_phone(keep=9), 100)
+        write(phone, 150)
+        phone.runs()
+        return phone
+
+    def test_gets_one_backup_after_each_change_even_with_a_backup_command(self, stopped):
+        stopped.fake.write(f"{PLACE}/commands/{DATA}", "app_web\ndump it\n")
+        for _ in range(4):
+            stopped.round()
+        assert (all_rows(stopped), kinds(stopped)) == ([150, 100], [])
+        assert all_rows(back_up(stopped, 160)) == [160, 150, 100]
+
+    def test_is_a_problem_until_its_last_writes_are_backed_up(self, stopped):
+        stopped.off("nas")
+        stopped.round(30 * 86400)
+        assert kinds(stopped) == ["copy-failed", "copy-late"]
+        stopped.off()
+        stopped.round()
+        assert (rows(stopped), kinds(stopped)) == (150, [])
+
+    def test_reaches_a_new_destination(self, stopped):
+        stopped.round()
+        stopped.round()
+        stopped.configure((NAS, "phone-2"))
+        stopped.round()
+        stopped.off("nas")
+        assert rows(stopped) == 150
+
+    def test_is_not_late_when_its_service_starts_again(self, stopped):
+        stopped.round()
+        stopped.round(30 * 86400)
+        stopped.runs(DATA)
+        stopped.round(10)
+        assert not kinds(stopped)
+
+    def test_is_read_again_if_its_service_starts_during_the_backup(self, stopped):
+        start = f'printf 170 >{stopped.data(DATA)}/rows; echo {DATA} >"$STATE/running"'
+        stopped.fake.program("tar", f'rm "$0"; tar "$@"; {start}')
+        stopped.round()
+        assert (all_rows(stopped), kinds(stopped)) == ([170, 100], [])
+
+
+class TestTheListOfDestinations:
+    @pytest.mark.parametrize(
+        "to", [("phone-3",), ("phone-2", "phone-3", "phone-4"), ("phone-1", "phone-4", NAS)]
+    )
+    def test_is_obeyed(self, new_phone, to):
+        (last,) = back_up(new_phone(to=to), 1).report().copied
+        assert last.places == [it.replace(NAS, "nas") for it in to if it != "phone-1"]
+        assert not last.failed
+
+    @pytest.mark.parametrize("listed", ["phone-1", "phone-4"], ids=["its own phone", "off"])
+    def test_spares_other_phones_but_their_old_backups_can_be_restored(self, new_phone, listed):
+        phone = back_up(new_phone(to=()), 1)
+        phone.configure((listed,))
+        phone.off("phone-4")
+        assert kinds(back_up(phone, 2)) == ["copy-failed"]
+        assert all_rows(phone) == [1]
+
+    def test_needs_only_the_nas_to_call_a_volume_new(self, new_phone):
+        phone = new_phone(to=("phone-2", NAS))
+        asked = {phone.name: phone.host}, phone.name, DATA
+        phone.off("phone-3")
+        assert inventory.newest_scheduled(*asked, only_away=True) is None
+        phone.off("nas")
+        with pytest.raises(PhoneError, match="nas: it does not answer"):
+            inventory.newest_scheduled(*asked, only_away=True)
