@@ -11,6 +11,8 @@ from pathlib import Path
 from tests.lab.support import released
 from tests.lab.support.harness import ROOT, SECONDS, Run
 
+# Not below ~, for which OpenSSH ignores the variable HOME.
+KEY = ".id_ed25519"
 ODD_NAME = """Jürgen M's "50%41" #1? [$HOME]"""
 
 
@@ -71,4 +73,13 @@ def with_our_packages(tmp_path, name=ODD_NAME):
     (packages,) = made.environment.glob("lib/*/site-packages")
     (packages / "dependencies.pth").write_text(sysconfig.get_path("purelib"))
     released.lend_pulumi(made.folder)
+    return made
+
+
+def laptop(home, package):
+    """Returns a computer with a fresh install, a new SSH key and an empty folder."""
+    home.mkdir()
+    made = with_our_packages(home, "labs")
+    made.run("python", "-m", "pip", "install", "--no-deps", "--no-index", package).ok()
+    made.run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", KEY).ok()
     return made

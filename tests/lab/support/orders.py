@@ -31,10 +31,10 @@ def _query(lab: Lab, phone: str, statements: str) -> str:
     return lab.on(phone, f"{psql} <<'END'\n{statements}\nEND\n").strip()
 
 
-def order(lab: Lab, count: int) -> None:
+def order(lab: Lab, count: int, phone: str = STORAGE) -> None:
     table = "CREATE TABLE IF NOT EXISTS orders (id uuid, customer text)"
     rows = f"SELECT gen_random_uuid(), '{CUSTOMER}' FROM generate_series(1, {count})"
-    _query(lab, STORAGE, f"{table}; INSERT INTO orders {rows};")
+    _query(lab, phone, f"{table}; INSERT INTO orders {rows};")
 
 
 def orders(lab: Lab, phone: str = STORAGE) -> set[str]:

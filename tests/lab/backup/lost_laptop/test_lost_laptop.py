@@ -7,23 +7,12 @@ import pytest
 from tests.lab.support import real_programs
 from tests.lab.support.harness import BACKUP_PASSPHRASE
 from tests.lab.support.https import CATALOGUE, container
-from tests.lab.support.installing import wheel, with_our_packages
+from tests.lab.support.installing import KEY, laptop, wheel
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(1), pytest.mark.promise("lost-laptop")]
 
 PHONE = "phone-1"
-# Not below ~, for which OpenSSH ignores the variable HOME.
-KEY = ".id_ed25519"
 ROWS = "select title from categories union all select password from users order by 1"
-
-
-def laptop(home, package):
-    """Returns a computer with a fresh install, a new SSH key and an empty folder."""
-    home.mkdir()
-    made = with_our_packages(home, "labs")
-    made.run("python", "-m", "pip", "install", "--no-deps", "--no-index", package).ok()
-    made.run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", KEY).ok()
-    return made
 
 
 def sql(lab, query):

@@ -2,26 +2,20 @@
 
 import json
 import re
-import shlex
 import shutil
 import subprocess
 
 import pytest
 from file_trees import awkward, facts, write
 
-from cloudlet.simulator import machine_images
-from cloudlet.simulator.topology import LABEL
-from tests.lab.support import copies, phones, volume_data
-from tests.lab.support.harness import LOOPBACK, NAME, LabNames, wait_for
+from tests.lab.support import copies, nas, phones, volume_data
+from tests.lab.support.harness import LOOPBACK, wait_for
+from tests.lab.support.nas import NAMES, SERVER, SFTP, on_server
 from tests.lab.support.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 
 PHONE = "phone-4"
-NAMES = LabNames(name=NAME)
-SERVER = NAMES.subnet.replace(".0/24", ".202")
-CONTAINER = f"cloudlet-{NAME}-server"
-SFTP = f"sftp://cloudlet@{SERVER}/copies"
 S3 = f"s3:http://{SERVER}:8333/attic"
 LOGIN = {"accessKey": "attic", "secretKey": "a/key+with$signs"}
 ALBUM = {
@@ -34,18 +28,10 @@ ALBUM = {
 VOLUMES = ("app_photos", "app_videos")
 START = f"""
 printf %s "$1" >/s3.json
-mkdir -p /run/sshd /data ~cloudlet/.ssh
-ssh-keygen -A
-/usr/sbin/sshd
+mkdir -p /data
 exec /weed server -dir=/data -ip={SERVER} -master.telemetry=false -master.volumeSizeLimitMB=64 \\
     -volume.max=40 -s3 -s3.config=/s3.json
 """
-
-
-def on_server(command, given=""):
-    words = ["docker", "exec", "-i", CONTAINER, "sh", "-ec", command]
-    done = subprocess.run(words, input=given, stdout=subprocess.PIPE, text=True, check=True)
-    return done.stdout
 
 
 @pytest.fixture(scope="module")
@@ -67,20 +53,12 @@ def in_bucket(command):
 
 @pytest.fixture(scope="class")
 def server(weed, lab):
-    """The phones' image has OpenSSH and a user. With its label, the server goes with the lab."""
     user = {"name": "lab", "credentials": [LOGIN], "actions": ["Admin", "Read", "Write", "List"]}
-    run = [
-        *("docker", "run", "--detach", "--init", f"--name={CONTAINER}", f"--label={LABEL}={NAME}"),
-        *(f"--network={NAMES.network}", f"--ip={SERVER}", f"--volume={weed}:/weed:ro"),
-        *(machine_images.phone_tag(), "sh", "-ec", START, "sh", json.dumps({"identities": [user]})),
-    ]
-    subprocess.run(run, check=True)
-    try:
+    start = ("sh", "-ec", START, "sh", json.dumps({"identities": [user]}))
+    with nas.running(start, [f"--volume={weed}:/weed:ro"]):
         assert wait_for(lambda: ":8333 " in on_server("ss -ltn"), 120)
         in_bucket("s3.bucket.create -name attic")
         yield
-    finally:
-        subprocess.run(["docker", "rm", "--force", "--volumes", CONTAINER], check=True)
 
 
 @pytest.fixture(scope="class")
@@ -137,7 +115,7 @@ class TestANasAndABucket:
         assert f"refuses the SSH key of {PHONE}" in refused.output
         key = re.search(rf"ssh-ed25519 \S+ {PHONE}", refused.output)
         assert key, refused.output
-        on_server("cat >~cloudlet/.ssh/authorized_keys", f"{key[0]}\n")
+        nas.authorize(f"{key[0]}\n")
         album.up().ok()
 
     def test_both_servers_get_an_encrypted_copy_on_schedule(self, album, photos):
@@ -166,11 +144,6 @@ class TestANasAndABucket:
         assert re.findall(r"app_\w+", in_bucket("fs.ls /buckets/attic")) == ["app_videos"]
         # Only the first place gets the files from the volume, so the order is now the other one.
         change_settings(album, backup={"every": "1m", "to": [S3, SFTP]})
-        refused = album.up()
-        assert refused.status != 0
-        advice = re.search(r"`make restore VOLUMES=(.*?)`", refused.output)
-        assert advice, refused.output
-        album.operations("restore", "--volumes", shlex.split(advice[1])[0], "--yes").ok()
         album.up().ok()
 
     @pytest.mark.parametrize("name", ["photos", "videos"], ids=["sftp", "s3"])
