@@ -45,7 +45,8 @@ def command_for_data(script: str, *arguments: str) -> str:
 
     ``dd`` reads the script byte by byte, because ``sh`` would also read a part of the data.
     """
-    run = f'eval "$(dd bs=1 count={len(script.encode())} 2>/dev/null)"'
+    # An empty script would succeed, and the sender would take its data for stored.
+    run = f'script=$(dd bs=1 count={len(script.encode())} 2>/dev/null); eval "${{script:?}}"'
     return AS_ROOT + shlex.join(["sh", "-c", run, "sh", *arguments])
 
 
