@@ -96,6 +96,21 @@ def written_since(comparison: Comparison, imported: int, source: Mapping[str, in
     }
 
 
+def forecast(folder: DataFolder, last: Receipt, now: Versions) -> str:
+    """Counts for the plan what this computer has changed in a folder; empty if nothing."""
+    start = f"{folder.volume}: {shown(folder.path)} has {_count(now)}"
+    counts = {
+        "new": len(now.keys() - last.had.keys()),
+        "changed": sum(path in last.had and last.had[path] != now[path] for path in now),
+        "deleted": len(last.had.keys() - now.keys()),
+        "kept on the phone": sum(why is not KeptBecause.MANY for why in last.kept.values()),
+    }
+    words = ", ".join(f"{count} {what}" for what, count in counts.items() if count)
+    if words and last.had:
+        return f"{start}; {words}"
+    return f"{start}; `up` removes none" if folder.is_edited else ""
+
+
 def question(folder: DataFolder, files: Kept) -> str:
     """Returns the question whether these files may be removed or replaced."""
     return (
@@ -118,9 +133,12 @@ def _fetch_hint(folder: DataFolder) -> str:
     return copy_hint(f"{folder.volume}{SUFFIX}:/", target)
 
 
+def _count(files: Collection[str]) -> str:
+    return f"{len(files)} file{'s' * (len(files) != 1)}"
+
+
 def _groups(folder: DataFolder, kept: Kept) -> Iterator[str]:
     for why, which in _WHICH.items():
         if paths := sorted(path for path in kept if kept[path] is why):
             names = [*map(shown, paths[:_MOST_NAMED]), *["…"] * (len(paths) > _MOST_NAMED)]
-            count = f"{len(paths)} file{'s' * (len(paths) > 1)}"
-            yield f"{count} {which.format(shown(folder.path))} ({', '.join(names)})"
+            yield f"{_count(paths)} {which.format(shown(folder.path))} ({', '.join(names)})"

@@ -1,11 +1,11 @@
 """Mirrors folders within what this computer's receipts and the user's consent allow."""
 
 import hashlib
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from functools import cached_property
 
-from components.compose.data_folders import DataFolder
+from components.compose.data_folders import DataFolder, FolderRole
 from components.remote.ssh import Session
 
 from . import kept_files, source
@@ -25,6 +25,15 @@ class Consent:
     may_ask: bool = False
     agreed: str = ""
     pruned: Collection[str] = ()
+
+
+def forecasts(folders: Iterable[DataFolder], receipts: Receipts) -> Iterator[str]:
+    """Yields the plan's line for each deployed mirror that differs from its folder."""
+    for folder in folders:
+        if folder.role is FolderRole.MIRROR and folder.last_mark and folder.list_files:
+            last = receipts.read(folder, min(receipts.phones(folder.volume), default=""))
+            if line := kept_files.forecast(folder, last, kept_files.versions(folder.list_files())):
+                yield line
 
 
 class Mirror:

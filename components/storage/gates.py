@@ -22,7 +22,7 @@ from components.compose.data_folders import DataFolder, FolderRole
 from components.images.image_facts import Registries
 from components.images.lock_file import LockFile
 from components.moving_in.importer import Importer, Manager
-from components.moving_in.mirroring import Consent
+from components.moving_in.mirroring import Consent, forecasts
 from components.moving_in.receipts import Receipts
 from components.names import proxy
 from components.project import run_log, run_options
@@ -100,6 +100,8 @@ class Gates:
         if not (_pinned_volumes(spec) or _has_versions(spec) or _spread_mirrors(spec)):
             return None
         if not self._is_real:
+            for line in forecasts(spec.data_folders, _receipts()):
+                pulumi.info(line)
             # A saved plan must have the same dependencies as its `up`.
             return lambda images: dict.fromkeys(images, self._swarm.end)
 

@@ -99,7 +99,7 @@ class App(ComposeApp):
     def up(self, **consent):
         """Returns the warnings."""
         ruling = self.attempt(**consent)
-        assert (ruling.refusal, ruling.question) == ("", "")
+        assert (ruling.refusal, ruling.question) == ("", ""), ruling
         return "\n".join(ruling.warnings)
 
     def down(self):

@@ -9,6 +9,9 @@ from compose_app import LARGE, chosen
 from file_trees import write
 from mirrored_app import files_in, on_phone
 
+from components.moving_in.mirroring import forecasts
+from components.moving_in.receipts import Receipts
+
 pytestmark = [pytest.mark.integration, pytest.mark.parametrize("phone", ["busybox"], indirect=True)]
 PHOTOS = {f"d/media/{number} \u00e4.jpg": b"photo %d" % number for number in range(12)}
 FIRST, PRUNED = min(PHOTOS), ["app_dir-d"]
@@ -86,6 +89,19 @@ def test_an_unmounted_disk_removes_nothing_without_consent(site):
     assert "keeps 12 files" in site.up(agreed="a question about something else")
     assert photos(site) == 12
     assert (site.up(agreed=question), photos(site), len(site.set_aside())) == ("", 0, 12)
+
+
+def test_the_plan_counts_the_files(site):
+    def planned(app):
+        return "".join(forecasts(app.plan().data_folders, Receipts(app.folder.parent, "lab")))
+
+    assert planned(site) == ""
+    site.delete(*PHOTOS)
+    site.write({"d/index": b"two", "d/new": b""})
+    assert planned(site) == "app_dir-d: ./d has 3 files; 1 new, 1 changed, 12 deleted"
+    clone = site.clone()
+    clone.last = site.last
+    assert planned(clone) == "app_dir-d: ./d has 3 files; `up` removes none"
 
 
 def test_renaming_a_folder_asks_nothing(site):
