@@ -36,6 +36,7 @@ THIRD = "be03b2a58d0dd0358262142a05bacd964a3f59f2"
 FOURTH = "773a54a28e34db8055f099ce6942f90c135b6e80"
 FIFTH = "8a9e9193dc2a915eb97373369de142f38630ebe4"
 SIXTH = "4d57af1d96a7edab6ccc6f0b4a17c3dd13c55947"
+SEVENTH = "f74ab273a849ad18d6ce61f4b091f1e1524e4c83"
 # The images of the releases' proxy and registry, by the setting that needs them.
 _OWN_IMAGES = {
     "cloudlet:names": replace(CADDY, reference="docker.io/library/caddy:2.11.2-alpine"),

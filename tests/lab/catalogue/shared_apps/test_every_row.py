@@ -130,10 +130,10 @@ class TestEveryRow:
     ):
         volume = data_of(stacks.old)
         assert app.rows(port=OLD_PORT) == [*TEN, "ada", "bob"]
-        read = "cat upload config.json; tar -xzOf .cloudlet-set-aside/*"
+        read = "cat upload config.json ../cloudlet.set-aside/*/*"
         assert lab.on(PHONE, f"cd {VOLUMES}/{volume}/_data; {read}") == "firstsecondfirst"
-        assert f"{volume}: kept ./app.db, because it is a database" in edited
-        assert f"{volume}: set ./config.json aside in .cloudlet-set-aside/" in edited
+        assert "app.db, because it is a database" in edited
+        assert f"{volume}: set these files aside" in edited
 
     def test_a_file_that_up_has_set_aside_can_be_put_back(self, lab, stacks, edited):
         volume = data_of(stacks.old)
@@ -141,7 +141,7 @@ class TestEveryRow:
         name = re.search(advice, run(lab, "volumes"))[1]
         run(lab, "restore", "--volumes", name, "--yes")
         run(lab, "delete-volume", name, "--yes")
-        read = "cat config.json; ls -A .cloudlet-set-aside"
+        read = "cat config.json; ls -A ../cloudlet.set-aside"
         assert lab.on(PHONE, f"cd {VOLUMES}/{volume}/_data; {read}") == "first"
         assert app.rows(port=OLD_PORT) == [*TEN, "ada", "bob"]
 
