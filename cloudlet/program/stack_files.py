@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import posixpath
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from functools import partial
@@ -128,6 +129,7 @@ def load(
         raise compose.ComposeError(tuple(map(advice, error.problems))) from None
     if isinstance(source.folder, sandbox.SandboxFolder):
         source.folder.check_builds(spec)
+    spec = _with_imports(spec, stack.imports)
     if stack.limits:
         spec = with_limits(spec, stack.limits)
     if lab.timezone:
@@ -135,6 +137,18 @@ def load(
     if stack.stopped:
         spec = as_stopped(spec)
     return replace(spec, warnings=tuple(map(advice, spec.warnings)))
+
+
+def _with_imports(spec: StackSpec, imports: Iterable[str]) -> StackSpec:
+    paths = {posixpath.normpath(it): it for it in imports}
+    folders = [
+        replace(it, is_expected=posixpath.normpath(it.path) in paths) for it in spec.data_folders
+    ]
+    unknown = (
+        f"stacks.{spec.name}.imports: no service mounts {paths[it]}; correct or remove it"
+        for it in sorted(paths.keys() - {posixpath.normpath(it.path) for it in folders})
+    )
+    return replace(spec, data_folders=tuple(folders), warnings=(*spec.warnings, *unknown))
 
 
 def used_secrets(

@@ -81,6 +81,8 @@ class DataFolder:
     """The numeric user of the services that mount it."""
     is_required: bool = False
     """The volume must not start empty."""
+    is_expected: bool = False
+    """The lab's file says that some computer has data to import."""
     role: FolderRole | None = None
     """The planned role. The volume's record overrules it, unless the compose file has chosen it."""
     is_chosen: bool = False

@@ -97,6 +97,7 @@ class StackConfig:
     failover_mb: int = 0
     limits: Resources | None = None
     hold: tuple[str, ...] = ()
+    imports: tuple[str, ...] = ()
     stopped: bool = False
 
 

@@ -75,6 +75,7 @@ def resolve(written: Configuration, root: Path, *, plain: dict[str, frozenset[st
                     failover_mb=megabytes(stack.failover_size),
                     limits=_limits(stack.limits),
                     hold=tuple(stack.hold),
+                    imports=tuple(stack.imports),
                     stopped=stack.stopped,
                 )
                 for name, stack in sorted(written.stacks.items())

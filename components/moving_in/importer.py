@@ -314,6 +314,8 @@ def _refusal(folder: DataFolder, contents: VolumeImportState) -> str:
         )
     if folder.is_required:
         give_up = "remove the volume's x-cloudlet-import"
+    elif contents is VolumeImportState.EMPTY:
+        give_up = f"remove {folder.path} from the stack's imports in the lab's file"
     else:
         give_up = f"run `{hint('delete-volume', volume=f'{folder.volume}.incomplete')}`"
     return (

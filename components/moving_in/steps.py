@@ -87,7 +87,9 @@ def decide(folders: Mapping[DataFolder, VolumeFacts]) -> dict[DataFolder, Folder
     found: dict[DataFolder, FolderDecision] = {}
     for folder, facts in folders.items():
         role = role_of(folder, facts)
-        if facts.contents is VolumeImportState.UNKNOWN:
+        if _is_elsewhere(folder, facts):
+            step, record = ImportStep.REFUSE, facts.record
+        elif facts.contents is VolumeImportState.UNKNOWN:
             is_awaited = folder.needs_transfer and not facts.is_deployed
             step, record = ImportStep.REFUSE if is_awaited else ImportStep.NOTHING, None
         elif role is FolderRole.MIRROR:
@@ -104,6 +106,14 @@ def decide(folders: Mapping[DataFolder, VolumeFacts]) -> dict[DataFolder, Folder
         stops |= role is FolderRole.MIRROR and step is ImportStep.NOTHING and facts.is_kept
         found[folder] = FolderDecision(step=step, record=record, stops_filler=stops)
     return found
+
+
+def _is_elsewhere(folder: DataFolder, facts: VolumeFacts) -> bool:
+    """Returns whether a new volume expects data that this computer lacks. A git clone may have some
+    of the folder's files, but then the folder does not look like data."""
+    is_new = facts.contents in (VolumeImportState.EMPTY, VolumeImportState.UNKNOWN)
+    has_data = folder.source or (folder.is_chosen and folder.role is not FolderRole.IMPORT)
+    return folder.is_expected and is_new and not (has_data or facts.is_deployed or facts.record)
 
 
 def _recorded_role(facts: VolumeFacts) -> FolderRole | None:

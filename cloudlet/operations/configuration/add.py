@@ -57,7 +57,11 @@ def add(
             else:
                 for line in stack_secrets.separate(edit, name):
                     show(line)
-        _, privileges = check(edit, name, show)
+        spec, privileges = check(edit, name, show)
+        # Git ignores these folders, so only the lab's file tells other computers of them.
+        if imports := [it.path for it in spec.data_folders if it.source and not it.is_required]:
+            before = edit.lab().stacks[name].imports
+            edit.set(("stacks", name, "imports"), sorted({*before, *imports}))
         # A script cannot answer a prompt, so it gets only warnings for the user's own folder.
         if privileges and not sys.stdin.isatty() and not edit.get("stacks", name).get("sandbox"):
             show("\n".join(f"warning: {each.meaning}" for each in privileges))

@@ -4,10 +4,14 @@ import os
 import shutil
 
 import pytest
+from catalogue_samples import FileLab
 from compose_app import LARGE, SQLITE, chosen
 from file_trees import write
 from mirrored_app import App, files_in, on_phone
 
+from cloudlet.operations.configuration.add import add
+from cloudlet.operations.labs import configured
+from cloudlet.program import stack_files
 from components.moving_in import importer, mirror
 from components.remote.ssh import PhoneError
 from components.volumes import image_records
@@ -121,6 +125,25 @@ def test_the_key_changes_the_role_and_the_role_outlasts_the_key(app):
     app.down()
     app.up()
     assert (app.volume() / "index").read_bytes() == b"two"
+
+
+@pytest.mark.parametrize("tracked", [{}, {"d/config": b"{}"}])
+def test_an_added_application_does_not_start_on_a_computer_without_its_data(
+    moving, tmp_path, monkeypatch, tracked
+):
+    lab = FileLab.at(tmp_path)
+    monkeypatch.setattr("cloudlet.operations.labs.ROOT", tmp_path)
+    add(lab, [moving.folder], "", tmp_path, str, yes=True)
+    own = configured(lab)
+    moving.plan = lambda: stack_files.load(own, own.stacks["app"], tmp_path, builds=False)
+    away = (moving.folder / "d").rename(tmp_path / "away")
+    moving.write(tracked)
+    assert "remove ./d from the stack's imports" in moving.attempt().refusal
+    shutil.copytree(away, moving.folder / "d", dirs_exist_ok=True)
+    assert (moving.up(), moving.is_equal()) == ("", True)
+    shutil.rmtree(moving.folder / "d")
+    moving.down()
+    assert moving.up() == ""
 
 
 def test_a_resumed_import_takes_all_folders_from_the_same_day(moving):
