@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from components.project import typed_passwords
+from components.project.hints import hint
 from components.project.redaction import SECRET, SHORT_SECRET, is_distinctive, replace_words
 
 from .image_references import familiar, untagged
@@ -65,8 +66,18 @@ def find(parts: Sequence[Part], stack: str, report: Report) -> SecretPlaces:
 
 def masked(lines: Iterable[str], specs: Iterable[StackSpec]) -> tuple[str, ...]:
     """Returns messages about the stacks without their secret paths, names and numbers."""
+    specs = [*specs]
     masks = {text: mask for it in specs for text, mask in it.secret_places.masks.items()}
-    return tuple(replace_words(line, masks) for line in lines)
+    volumes = masks.keys() & {folder.volume for it in specs for folder in it.data_folders}
+    return tuple(
+        replace_words(line, masks)
+        + (f". {_hidden_name_hint()}" if any(it in line for it in volumes) else "")
+        for line in lines
+    )
+
+
+def _hidden_name_hint() -> str:
+    return f"The volume's name has a variable's value; `{hint('volumes')}` shows it after `up`"
 
 
 def with_masked_notes(specs: Mapping[str, StackSpec]) -> dict[str, StackSpec]:

@@ -12,6 +12,9 @@ from .run_time import mentions, settings_of
 
 _HEALER = re.compile(r"autoheal|deunhealth")
 _SCHEDULER = re.compile(r"ofelia|chadburn")
+_NAMES_CONTAINER = re.compile(
+    r"(?:\bdocker +\w+ |container(?:s|_names?)?\"? *[=:/]).*", re.IGNORECASE
+)
 
 
 def check_companions(spec: StackSpec, draft: Draft) -> None:
@@ -26,7 +29,10 @@ def check_companions(spec: StackSpec, draft: Draft) -> None:
                 f'none; write {RESTART_UNHEALTHY_LABEL}: "yes" under deploy.labels of each service '
                 "that Swarm should restart"
             )
-        text = "\n".join([settings_of(service, spec), *service.container_labels.values()])
+        pairs = {**service.environment, **service.container_labels}
+        every = "\n".join([settings_of(service, spec), *map("=".join, pairs.items())])
+        # Elsewhere, the name is usually a hostname or a title.
+        text = "\n".join(_NAMES_CONTAINER.findall(every))
         named = [it.bare for it in draft.container_names if mentions(text, [it.text()])]
         if (uses_docker and named) or _SCHEDULER.search(marks):
             missing = " or ".join(named) if uses_docker and named else "by its container_name"
