@@ -24,8 +24,6 @@ def read() -> tuple[inputs.LabArgs, stack_order.StackOrder]:
             raise pulumi.RunError(str(error)) from None
     for warning in (*lab.warnings, *plan.warnings, *shipped_files.warnings(Path.cwd())):
         pulumi.warn(warning)
-    for note in (note for spec in lab.stacks.values() for note in spec.notes):
-        pulumi.info(note)
     return lab, plan
 
 

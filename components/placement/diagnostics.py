@@ -1,16 +1,19 @@
 """Finds errors and warnings in the stacks that :func:`pipeline.place` returns. Does no I/O."""
 
 from collections import Counter
-from collections.abc import Collection, Container, Iterable, Iterator, Sequence
+from collections.abc import Collection, Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from components.compose import Service, StackSpec, storage
+from components.compose.data_folders import ROLE, FolderRole
 from components.compose.identifiers import (
     LEAVES_VOLUME_LABEL,
     ONE_TASK_LABEL,
     ONE_WRITER_LABEL,
     PHONE_LABEL,
 )
+from components.compose.model import services_by_name
+from components.compose.report import one_line
 
 from .constraints import NODE_LABEL, Node, candidates, suggest_constraint
 from .groups import meets, volume_groups
@@ -49,6 +52,26 @@ def warnings(spec: StackSpec, ingress: Ingress, nodes: Sequence[Node]) -> list[s
         *_unpinned_data(spec, nodes),
         *_duplicate_host_ports(spec),
     ]
+
+
+def with_notes(stacks: Mapping[str, StackSpec], nodes: Collection[Node]) -> dict[str, StackSpec]:
+    """Returns the stacks with a note for each group of volumes that keeps tasks together."""
+    found, services = dict(stacks), services_by_name(stacks)
+    for group in volume_groups(stacks.values()) if len(nodes) > 1 else ():
+        spec = found[group.stack]
+        folders = {it.volume: it for it in spec.data_folders if it.volume in group.volumes}
+        # A folder's filler has its volume's name.
+        counts = {it: services[it][1].replicas for it in sorted(group.services.keys() - folders)}
+        if sum(counts.values()) > 1:
+            names = ", ".join(
+                folders[it].path if it in folders else it for it in sorted(group.volumes)
+            )
+            users = ", ".join(f"all replicas of {it}" if counts[it] > 1 else it for it in counts)
+            note = f"stacks.{spec.name}: {users} run on one phone, because of {names}"
+            if any(it.role is FolderRole.MIRROR for it in folders.values()):
+                note += f"; if they only read a folder, write {ROLE}: release at its mount"
+            found[group.stack] = replace(spec, notes=(*spec.notes, one_line(note)))
+    return found
 
 
 def writers_across_stacks(stacks: Collection[StackSpec], nodes: Sequence[Node]) -> Iterator[str]:

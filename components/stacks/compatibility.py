@@ -16,6 +16,7 @@ from components.compose.phones_needed import SAME_WORD_SIZE
 from components.dynamic import Provider, echo_once
 from components.images.architecture import compatibility_warning, incompatibility, mixed_word_sizes
 from components.placement.constraints import Node, candidates
+from components.project import repeats
 from components.project.errors import CloudletError
 
 
@@ -41,7 +42,7 @@ class CompatibilityProvider(Provider):
         if lines := problems(news):
             # Pulumi would start a CheckFailure with the name of the resource that "has a problem".
             raise CloudletError("\n".join(lines))
-        for line in warnings(news):
+        for line in repeats.merged(warnings(news)):
             echo_once(f"warning: {line}")
         return CheckResult(dict(news), [])
 
@@ -59,12 +60,14 @@ class Compatibility(Resource, module="cloudlet", name="Compatibility"):
         stack: str,
         services: Mapping[str, Mapping[str, pulumi.Input[Any]]],
         nodes: Sequence[Mapping[str, pulumi.Input[Any]]],
+        noted: pulumi.Input[str] = "",
         opts: pulumi.ResourceOptions | None = None,
     ) -> None:
         inputs = {
             "stack": stack,
             "services": {key: dict(service) for key, service in services.items()},
             "nodes": [dict(node) for node in nodes],
+            **({} if noted == "" else {"noted": noted}),
         }
         super().__init__(CompatibilityProvider(), name, inputs, opts)
 

@@ -95,8 +95,6 @@ def _fields(component: str, swarm: Swarm, given: Mapping[str, Any]) -> dict[str,
         raise pulumi.RunError("\n".join(placeholders.explain(error.problems))) from None
     for line in found.warnings:
         pulumi.warn(placeholders.in_words(line))
-    for line in spec.notes:
-        pulumi.info(placeholders.in_words(line))
     return {
         "spec": spec,
         "swarm": swarm,

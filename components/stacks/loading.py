@@ -14,7 +14,8 @@ from components.moving_in.stack_source import StackSource
 from components.names import login, one_machine
 from components.names.hostnames import Hostnames, Routed, Specs, adapted
 from components.names.proxy import Route
-from components.placement import dns_port, host_network, protection
+from components.placement import diagnostics, dns_port, host_network, protection
+from components.project import repeats
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -99,15 +100,20 @@ def load_stacks(
         *protection.warnings(placed, around.stores),
         *layout.warnings(placed, secrets),
     ]
-    specs = host_network.with_notes(placed)
+    specs = diagnostics.with_notes(host_network.with_notes(placed), layout.nodes)
     if around.shares_dns_port:
         specs = dns_port.on_spare_port(specs)
     if hostnames:
         specs = {name: hostnames.with_hosts(it) for name, it in specs.items()}
+    owners = {
+        line: name
+        for name, it in placed.items()
+        for line in secret_places.masked(it.warnings, loaded.values())
+    }
     return LabStacks(
         specs=secret_places.with_masked_notes(specs),
         routes=[*routed.routes],
-        warnings=[*secret_places.masked(warnings, loaded.values())],
+        warnings=repeats.merged(secret_places.masked(warnings, loaded.values()), owners),
         unprotected=login.unprotected(names, routed.routes, loaded),
     )
 

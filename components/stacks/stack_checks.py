@@ -2,6 +2,7 @@
 
 import pulumi
 
+from . import notes
 from .compatibility import Compatibility, encrypted_network
 from .fixed_names import FixedNames, fixed_contents
 from .stack_images import Images
@@ -50,6 +51,7 @@ def _compatibility(scope: StackScope, images: Images) -> Compatibility:
             }
             for key, service in spec.services.items()
         },
+        noted=notes.print_if_new(spec, scope.placeholders),
         nodes=scope.swarm.nodes,
         opts=pulumi.ResourceOptions(parent=scope.parent, depends_on=[scope.swarm]),
     )

@@ -161,7 +161,7 @@ def check(
     lab_images.contexts({name: lab.stacks[name].files[0]}, {name: specs[name]}, root)
     own = secret_places.masked(spec.warnings, specs.values())
     mine = (f"stacks.{name}:", f"stacks.{name}.")
-    lines += [f"warning: {it}" for it in warnings if it in own or it.startswith(mine)]
+    lines += [f"warning: {it}" for it in warnings if it.startswith((*own, *mine))]
     lines += map(one_line, libraries.how_to_fill(spec))
     for line in lines:
         show(line)

@@ -1,0 +1,87 @@
+"""Warnings and notes that people can read to their end."""
+
+from dataclasses import replace
+
+import pulumi
+import pytest
+import yaml
+from catalogue_samples import FileLab
+from file_trees import write
+
+from components.dynamic import program_state
+from components.project.repeats import merged
+from components.stacks import notes
+from components.stacks.placeholders import Placeholders
+
+PHONES = {
+    "a": {"address": "192.168.8.11", "role": "manager"},
+    "b": {"address": "192.168.8.12", "role": "worker"},
+}
+SOCKET = "/var/run/docker.sock:/var/run/docker.sock"
+
+
+@pytest.fixture
+def load(tmp_path):
+    def stacks(services, files=None, **more):
+        services = {key: {"image": "web:1", **it} for key, it in services.items()}
+        text = yaml.safe_dump({"services": services, **more}).encode()
+        write(tmp_path / "app", {"compose.yaml": text, **(files or {})})
+        return FileLab.at(tmp_path, phones=PHONES, stacks={"app": {"compose": "app"}}).stacks()
+
+    return stacks
+
+
+def test_a_kind_of_warning_appears_once_with_all_its_places(load):
+    services = {f"s{n}": {"volumes": [f"/srv/in{n}:/in", "/srv/a.conf:/a.conf"]} for n in range(20)}
+    files, folders = load(services).warnings
+    assert all(f"services.s{n}." in files and f"/srv/in{n}" in folders for n in range(20))
+    assert len(f"{files} {folders}".split()) < 200
+
+
+def test_other_kinds_and_other_stacks_keep_their_own_warnings():
+    lines = [
+        "stacks.a: services.web: has no port, so nobody reaches it",
+        "stacks.b: services.web: has no port, so nobody reaches it",
+        "stacks.a: services.db: has two writers, which destroy its data soon",
+        "a line without a place",
+    ]
+    assert merged(lines) == lines
+
+
+def test_a_hidden_volume_name_comes_with_the_command_that_shows_it(load):
+    found = load({"web": {"volumes": ["${UPLOADS}:/data"]}}, {".env": b"UPLOADS=/mnt/pictures7"})
+    for lines in (found.warnings, found.specs["app"].notes):
+        (line,) = (it for it in lines if "[secret]" in it)
+        assert " volumes` shows it" in line
+        assert "pictures7" not in line
+
+
+def test_a_container_name_in_a_label_is_no_sign_of_a_scheduler(load):
+    labels = ["traefik.http.routers.x.service=portainer"]
+    found = load({"ui": {"container_name": "portainer", "volumes": [SOCKET], "labels": labels}})
+    assert "finds no container" not in " ".join(found.warnings)
+
+
+def test_the_plan_says_which_tasks_a_volume_holds_together(load):
+    services = {
+        "a": {"volumes": ["one:/d"]},
+        "b": {"volumes": ["one:/d:ro"]},
+        "c": {"volumes": ["./data:/d"], "deploy": {"replicas": 2}},
+        "alone": {"volumes": ["./own:/d"]},
+    }
+    found = load(services, {"data/x": b"1", "own/x": b"1"}, volumes={"one": {}})
+    first, second = sorted(it for it in found.specs["app"].notes if "on one phone" in it)
+    assert "all replicas of app_c run on one phone, because of ./data" in first
+    assert "app_a, app_b run on one phone, because of app_one" in second
+
+
+def test_notes_appear_only_for_a_new_or_changed_stack(load, monkeypatch):
+    spec, printed, inputs = load({"web": {}}).specs["app"], [], {}
+    state = [{"type": "pulumi-python:dynamic/cloudlet:Compatibility", "inputs": inputs}]
+    monkeypatch.setattr(program_state, "if_readable", lambda: state)
+    monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: False)
+    monkeypatch.setattr(pulumi, "info", printed.append)
+    edited = replace(spec, services={"web": replace(spec.services["web"], replicas=2)})
+    for each, count in ((spec, 1), (spec, 1), (edited, 2), (edited, 2)):
+        inputs["noted"] = notes.print_if_new(each, Placeholders())
+        assert len(printed) == count
