@@ -67,6 +67,7 @@ PROMISES = {
     "newest-data": "No change or command silently separates a service from its newest data",
     "take-over-keeps-data": "`take-over` keeps the versions, and waits for an absent phone's data",
     "moving-in": "A compose folder moves in from a server with its data",
+    "released-folders": "Mounted code and settings roll back, and pin no service to a phone",
     "folders": "A mirrored folder gets its edits at any size, and an image's VOLUME keeps its data",
     "files": "Files can be copied into and out of a volume",
     "backup-file": "A backup in one file restores a volume's data",

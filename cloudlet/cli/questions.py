@@ -77,11 +77,12 @@ def prune(stack: PulumiStack, volumes: str) -> None:
     one that this computer has not mirrored, because only that `up` names the files."""
     if not volumes:
         return
+    from components.compose.data_folders import is_release
     from components.moving_in.receipts import Receipts
 
     os.environ[run_options.PRUNE] = volumes
     for volume in run_options.pruned():
-        if not Receipts(lab_folder(), stack.name).phones(volume):
+        if not (is_release(volume) or Receipts(lab_folder(), stack.name).phones(volume)):
             raise OperationError(
                 f"{option_hint('prune', volumes)}: this computer has mirrored no folder to a "
                 f"volume {volume!r}; `{hint('up')}` names the volumes that keep files"

@@ -1,6 +1,7 @@
 """The folders that a ``docker compose`` file mounts, and who owns their files. Does no I/O."""
 
 import hashlib
+import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
@@ -13,13 +14,24 @@ ROLE = "x-cloudlet-role"
 FILES_LABEL = "cloudlet-files."
 # With this file in a volume, its filler changes nothing. A local folder with it counts as missing.
 KEEP_FILE = ".cloudlet-keep"
+# Ends the name of the volume that has a folder's versions. The phones' scripts know it, too.
+RELEASE_SUFFIX = ".release"
+# The filler of a folder's version has this label, whose value is the version.
+RELEASE_LABEL = "cloudlet-release"
+
+
+def is_release(volume: str) -> bool:
+    """Whether the volume has the versions of a folder, which are the same on every phone."""
+    return bool(re.search(r"_dir[-_]", volume)) and volume.endswith(RELEASE_SUFFIX)
 
 
 class FolderRole(StrEnum):
-    """Who owns a folder's data: the phone after one copy, or the computer. Phones store this."""
+    """Who owns a folder's data: the phone after one copy, or the computer. Phones store this.
+    A release has no data: its files are part of a service's version."""
 
     IMPORT = "import"
     MIRROR = "mirror"
+    RELEASE = "release"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -30,6 +42,17 @@ class KnownFolder:
     role: FolderRole | None = None
     mark: str = ""
     is_inferred: bool = False
+    is_written: bool = False
+    """A mount lacked ``:ro``."""
+    is_complete: bool = False
+    """For a mirror: this computer had all of its files."""
+    had: frozenset[str] = frozenset()
+    most_removed: float = 0
+    is_pruned: bool = False
+    """For a release: the files that this computer had, how many of them a version may remove, and
+    whether it removes all absent files."""
+    archive: Callable[[], bytes] = field(default=bytes, compare=False, repr=False)
+    """For a release: returns the deployed tar.gz, or no bytes if it is unknown."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -90,7 +113,13 @@ class DataFolder:
     last_mark: str = ""
     """The mark in Pulumi's state."""
     has_filler: bool = False
-    list_files: Callable[[], Mapping[str, MirroredFile]] | None = field(default=None, compare=False)
+    had: frozenset[str] = frozenset()
+    """For a release: the paths that this computer has, or has deleted since the last version."""
+    kept: tuple[str, ...] = ()
+    """For a release: the files that only the deployed version has, and that stay."""
+    list_files: Callable[[], Mapping[str, MirroredFile]] | None = field(
+        default=None, compare=False, repr=False
+    )
     """Lists the files to mirror, with "" for the folder itself. ``None`` if it has no files."""
 
     @property

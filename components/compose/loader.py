@@ -30,6 +30,7 @@ from .sections import (
 from .services import FileContext, service
 from .substitution import fill, variables_wanted
 from .tag_variables import tag_variables
+from .translation import releases
 from .translation.companions import check_companions
 from .translation.disk import Disk
 from .translation.filler import finish_fillers
@@ -142,7 +143,7 @@ def load_compose(
     report.raise_problems()
     return replace(
         spec,
-        services=finish_fillers(spec.services, done.draft),
+        services=releases.finish_fillers(finish_fillers(spec.services, done.draft), done.draft),
         warnings=report.all_warnings(),
         replaced=done.project.replaced,
         notes=done.draft.notes(),

@@ -4,6 +4,7 @@ from collections.abc import Iterator, Mapping
 from itertools import combinations
 from pathlib import PurePosixPath
 
+from .data_folders import is_release
 from .model import StackSpec
 from .report import one_line
 
@@ -13,10 +14,13 @@ def unshared_folders(stacks: Mapping[str, StackSpec]) -> Iterator[str]:
     Both stacks get a warning, so that `cloudlet add` prints one for the stack that it adds."""
     folders = [(name, it) for name, spec in stacks.items() for it in spec.data_folders if it.place]
     for pair in combinations(folders, 2):
-        ordered = sorted(pair, key=lambda it: (len(it[1].place), not it[1].is_written))
+        ordered = sorted(
+            pair, key=lambda it: (len(it[1].place), is_release(it[1].volume), not it[1].is_written)
+        )
         (first, outer), (second, inner) = ordered
         is_nested = PurePosixPath(inner.place).is_relative_to(outer.place)
-        if first == second or not is_nested or not (outer.is_written or inner.is_written):
+        is_written = any(it.is_written and not is_release(it.volume) for it in (outer, inner))
+        if first == second or not is_nested or not is_written:
             continue
         for stack, folder, other in ((first, outer, second), (second, inner, first)):
             yield one_line(

@@ -5,6 +5,7 @@ Placement, draining, upgrades, backups and restore all follow these rules.
 
 from collections.abc import Iterable, Mapping
 
+from .data_folders import is_release
 from .identifiers import LEAVES_VOLUME_LABEL, VOLUME_LABEL
 from .labels import is_on
 from .model import Mount, Service
@@ -26,6 +27,7 @@ def is_local_data(mount: Mount) -> bool:
     return (
         mount.type == "volume"
         and bool(mount.source)
+        and not is_release(mount.source)
         and options.get("type") != "tmpfs"
         and not is_remote(mount.volume_driver, options)
     )

@@ -12,7 +12,7 @@ from components.compose.translation.disk import DiskEntry
 from components.config.paths import portable
 from components.project import user_files
 
-from . import checksums
+from . import checksums, git_files
 
 
 class AppFolder:
@@ -46,6 +46,15 @@ class AppFolder:
     def contents(self, volume: str, files: Iterable[DiskEntry]) -> dict[str, FileContent]:
         cache = self._root / ".cloudlet" / "checksums" / f"{volume}.json"
         return checksums.contents({it.path: self._folder / it.path for it in files}, cache)
+
+    def tracked(self, path: str) -> frozenset[str]:
+        return git_files.tracked(self._at(path))
+
+    def is_ignored(self, path: str) -> bool:
+        return bool(git_files.is_ignored(self._at(path)))
+
+    def committed(self, path: str) -> set[tuple[str, str]]:
+        return git_files.committed(self._at(path))
 
     def look(self, path: str) -> DiskEntry | None:
         try:

@@ -4,14 +4,20 @@ A plan reaches no phone, so it reads these facts from Pulumi's state. A volume's
 overrules them during `up`.
 """
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any, cast
 
 from components.compose import StackSpec
-from components.compose.data_folders import FILES_LABEL, FolderRole, KnownFolder
+from components.compose.data_folders import (
+    FILES_LABEL,
+    RELEASE_LABEL,
+    FolderRole,
+    KnownFolder,
+    is_release,
+)
 from components.compose.model import ImageVolumes
-from components.project.saved_state import SavedResource, of_type
+from components.project.saved_state import SavedResource, of_type, plain
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -32,6 +38,7 @@ def storage_of(spec: StackSpec, key: str, roles: Mapping[str, FolderRole]) -> di
     mounted = {it.source for it in spec.services[key].mounts}
     folders = {
         it.volume: {"role": str(roles.get(it.volume, it.role or "")), "mark": it.mark}
+        | ({"written": True} if it.is_written else {})
         for it in spec.data_folders
         if it.volume in mounted and it.place
     }
@@ -56,13 +63,26 @@ def parse(resources: Iterable[SavedResource]) -> LastDeployment:
         )
         for volume, it in _mapping(inputs, "storage", "folders").items():
             role = FolderRole(it["role"]) if it["role"] else None
-            folders[volume] = KnownFolder(role=role, mark=it["mark"])
+            folders[volume] = KnownFolder(role=role, mark=it["mark"], is_written="written" in it)
         for volume, known in () if "storage" in inputs else _inferred(inputs):
             if known.mark or volume not in inferred:
                 inferred[volume] = known
     homes = (_mapping(it, "outputs", "homes") for it in of_type(resources, "Volumes"))
     volumes = frozenset(name for each in homes for name in each)
     return LastDeployment(folders=inferred | folders, services=services, volumes=volumes)
+
+
+def archive_parts(resources: Sequence[SavedResource], volume: str, version: str) -> list[str]:
+    """Returns the configs of a folder's version in Base64, from a decrypted state."""
+    inputs = [_mapping(it, "inputs") for it in resources]
+    for spec in (_mapping(it, "spec") for it in inputs):
+        container = _mapping(spec, "TaskTemplate", "ContainerSpec")
+        is_version = plain(_mapping(spec, "Labels").get(RELEASE_LABEL)) == version
+        if is_version and plain(plain(container["Mounts"])[0]["Source"]) == volume:
+            names = sorted(plain(it["ConfigName"]) for it in plain(container.get("Configs", ())))
+            data = {plain(it.get("name")): plain(it["data"]) for it in inputs if "data" in it}
+            return [data[it] for it in names] if data.keys() >= {*names} else []
+    return []
 
 
 def _inferred(inputs: Mapping[str, Any]) -> Iterator[tuple[str, KnownFolder]]:
@@ -74,12 +94,13 @@ def _inferred(inputs: Mapping[str, Any]) -> Iterator[tuple[str, KnownFolder]]:
         if label.startswith(FILES_LABEL) and isinstance(mark, str)
     }
     for mount in container.get("Mounts") or ():
-        if isinstance(volume := _mapping(mount).get("Source"), str):
+        if isinstance(volume := _mapping(mount).get("Source"), str) and not is_release(volume):
             mark = next((it for end, it in marks.items() if volume.endswith(end)), "")
             role = FolderRole.MIRROR if mark else None
             yield volume, KnownFolder(role=role, mark=mark, is_inferred=True)
 
 
 def _mapping(value: object, *keys: str) -> Mapping[str, Any]:
+    value = plain(value)
     found = cast("Mapping[str, Any]", value if isinstance(value, dict) else {})
     return _mapping(found.get(keys[0]), *keys[1:]) if keys else found

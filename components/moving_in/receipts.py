@@ -24,6 +24,12 @@ class Receipts:
         found = self.of_volume(folder.volume, phone)
         return found if found.origin and found.origin == self._origin(folder) else Receipt()
 
+    def of_own(self, volume: str) -> Receipt:
+        """Works like :meth:`read`, before the volume's folder is known."""
+        found = self.of_volume(volume)
+        is_own = found.origin and found.origin.startswith(f"{self._folder.stat().st_ino} ")
+        return found if is_own else Receipt()
+
     def of_volume(self, volume: str, phone: str = "") -> Receipt:
         try:
             found = Receipt(**json.loads(self._file(volume, phone).read_bytes()))

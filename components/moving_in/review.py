@@ -2,7 +2,6 @@
 
 import posixpath
 import shlex
-import subprocess
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -12,11 +11,10 @@ from components.compose.report import one_line
 from components.config.paths import portable
 from components.project.sizes import format_size
 
+from . import git_files, releases
 from .source import Source, survey
 
 _SERVERS = {"PG_VERSION": "PostgreSQL", "ibdata1": "MySQL or MariaDB", "WiredTiger": "MongoDB"}
-_GIT_TIMEOUT_SECONDS = 10
-_NOT_IGNORED = 1
 
 
 @dataclass(kw_only=True)
@@ -32,6 +30,8 @@ def review(specs: Mapping[str, StackSpec], root: Path) -> Review:
     result = Review()
     every = [(name, it) for name, spec in specs.items() for it in spec.data_folders]
     for stack, folder in every:
+        if folder.kept:
+            result.warnings.append(one_line(f"stacks.{stack}: {releases.kept_warning(folder)}"))
         if not (folder.has_files and folder.needs_transfer):
             continue
         start = f"stacks.{stack}: {folder.path}"
@@ -80,13 +80,4 @@ def _warnings(folder: DataFolder, found: Source, root: Path) -> Iterator[str]:
 def _would_be_committed(path: Path) -> bool:
     """Returns whether git would track the path's data; false without git or a repository, and for a
     symlink, whose target git does not store."""
-    if path.is_symlink():
-        return False
-    command = ["git", "check-ignore", "--quiet", "--no-index", "--", f"./{path.name}"]
-    try:
-        done = subprocess.run(
-            command, cwd=path.parent, capture_output=True, timeout=_GIT_TIMEOUT_SECONDS, check=False
-        )
-    except (OSError, subprocess.TimeoutExpired):
-        return False
-    return done.returncode == _NOT_IGNORED
+    return not path.is_symlink() and git_files.is_ignored(path) is False

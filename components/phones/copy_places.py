@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import TYPE_CHECKING, Self
 
+from components.compose.data_folders import is_release
 from components.compose.identifiers import BACKUP_LABEL
 from components.compose.storage import is_local_data
 from components.project.spans import format_duration
@@ -126,7 +127,7 @@ def commands(stacks: Mapping[str, StackSpec]) -> list[str]:
 def volumes_of(service: Service) -> Iterator[str]:
     """Yields the named volumes that the service mounts."""
     for mount in service.mounts:
-        if mount.type == "volume" and mount.source:
+        if mount.type == "volume" and mount.source and not is_release(mount.source):
             yield mount.source
 
 

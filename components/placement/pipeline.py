@@ -10,6 +10,7 @@ from collections.abc import Container, Iterable, Mapping
 from dataclasses import dataclass, replace
 
 from components.compose import Service, StackSpec, storage
+from components.compose.data_folders import is_release
 from components.compose.identifiers import (
     GUARD_PORTS,
     LEAVES_VOLUME_LABEL,
@@ -87,7 +88,7 @@ def _route_on_host(service: Service, ingress: Ingress) -> Service:
 def mounts_volume(service: Service) -> bool:
     """Returns whether the service has a volume. If so, host routing must not run it on every
     manager: each task would have its own data, or all would write to the same remote volume."""
-    return any(mount.type == "volume" for mount in service.mounts)
+    return any(it.type == "volume" and not is_release(it.source) for it in service.mounts)
 
 
 def is_single_task(service: Service) -> bool:

@@ -1,14 +1,31 @@
-"""Reports the files that were renamed or skipped when a folder was copied into a volume."""
+"""Waits for the fillers of a service's folders, and reports what they have done."""
 
+from components.compose.data_folders import RELEASE_LABEL, is_release
 from components.compose.translation.filler import WRITTEN
 from components.project.hints import hint
 from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError
 from components.remote.swarm_objects import ServiceSpec
 
+from .disk_marks import mounts_of
 from .log_stream import read_log
+from .waiting import progress_of, wait_converged
 
 _MAX_LINES = 20
+
+
+def await_releases(manager: Engine, spec: ServiceSpec) -> None:
+    """Waits until each phone has the service's released folders. Pulumi does not wait for an
+    unchanged filler, which may only just start on a new phone."""
+    for mount in (it for it in mounts_of(spec) if is_release(it.get("Source", ""))):
+        if version := mount.get("VolumeOptions", {}).get("Subpath"):
+            for found in manager.get(
+                "/services", filters={"label": [f"{RELEASE_LABEL}={version}"]}
+            ):
+                name, volume = found["Spec"]["Name"], mount.get("Source")
+                is_own = any(it.get("Source") == volume for it in mounts_of(found["Spec"]))
+                if is_own and not progress_of(manager, name).converged:
+                    wait_converged(manager, name)
 
 
 def fills_written_volume(spec: ServiceSpec) -> bool:

@@ -157,6 +157,7 @@ class RolloutProvider(Provider):
         _await_image(props)
         with manager_of(props) as manager:
             spec = whole_numbers(props["spec"])
+            filled_folders.await_releases(manager, spec)
             if not props["service_id"]:
                 # The docker provider cannot create a job.
                 job_id = look_up(manager, "services", spec["Name"])
@@ -222,6 +223,7 @@ class RolloutProvider(Provider):
         sent: ServiceSpec | None = _olds.get("spec")
         _await_image(_news)
         with manager_of(_news) as manager:
+            filled_folders.await_releases(manager, _news["spec"])
             running = inspect_service(manager, _news["service"])
             needs_update = needs_update or (
                 "updating" in _news and not one_time.is_kept_ended(running)

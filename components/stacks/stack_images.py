@@ -7,6 +7,7 @@ from typing import Any
 import pulumi
 
 from components.compose import Build, Service
+from components.compose.data_folders import RELEASE_LABEL
 from components.compose.image_references import registry_of
 from components.compose.secret_marks import marked_values
 from components.images import image_lock
@@ -49,7 +50,12 @@ class Images:
         self.references: dict[str, pulumi.Input[str]] = {}
         self.platforms: dict[str, pulumi.Input[list[str]]] = {}
         for key, service in scope.spec.services.items():
-            self.references[key], self.platforms[key] = self._find(f"{scope.name}-{key}", service)
+            self.references[key], self.platforms[key] = self._find(self._name(service), service)
+
+    def _name(self, service: Service) -> str:
+        # The fillers of a folder's versions share one lookup, so that an edit needs no registry.
+        key = service.mounts[0].source if RELEASE_LABEL in service.labels else service.name
+        return f"{self._scope.name}-{key}"
 
     def login(self, service: Service) -> pulumi.Input[str]:
         """Returns the header ``X-Registry-Auth`` for the service's image; empty if it is public."""
@@ -134,7 +140,7 @@ class Images:
             return []
         return [
             CachedImage(
-                f"{self._scope.name}-{service.name}-cached",
+                f"{self._name(service)}-cached",
                 reference=self.references[service.name],
                 platforms=self._platforms(service, Build(context=".")),
                 registry=self._registry,

@@ -21,6 +21,7 @@ from components.compose import StackSpec
 from components.compose.data_folders import DataFolder, FolderRole
 from components.images.image_facts import Registries
 from components.images.lock_file import LockFile
+from components.moving_in import releases
 from components.moving_in.importer import Importer, Manager
 from components.moving_in.mirroring import Consent, forecasts
 from components.moving_in.receipts import Receipts
@@ -97,7 +98,8 @@ class Gates:
         """Returns the data safety check that a Docker stack's services await; None if stateless."""
         stack = spec.name
         self._specs[stack] = spec
-        if not (_pinned_volumes(spec) or _has_versions(spec) or _spread_mirrors(spec)):
+        has_folders = _spread_mirrors(spec) or _released(spec)
+        if not (_pinned_volumes(spec) or _has_versions(spec) or has_folders):
             return None
         if not self._is_real:
             for line in forecasts(spec.data_folders, _receipts()):
@@ -133,7 +135,7 @@ class Gates:
         ruling = await self._check_versions(stack, planned) if _has_versions(spec) else Ruling()
         # The version check comes first: it detects a service that would switch to an empty volume.
         if not (doubt.services or ruling.refusal or ruling.question):
-            ruling = await self._import(stack)
+            ruling = await self._check_releases(spec) or await self._import(stack)
         if ruling.refusal or ruling.question:
             reasons = [*doubt.reasons, ruling.refusal or "The question follows below."]
             return _Hold(services={*images}, reasons=reasons, question=ruling.question)
@@ -165,6 +167,17 @@ class Gates:
             return _Hold()
         pinned = [f"{spec.name}_{key}" for key, it in spec.services.items() if it.pinned_volumes]
         return _Hold(services=with_dependents(self._specs, self._plan, pinned), reasons=own)
+
+    async def _check_releases(self, spec: StackSpec) -> Ruling | None:
+        """Refuses a folder's first version if a phone has more of that folder's files."""
+        receipts = _receipts()
+        if first := [it for it in _released(spec) if not it.last_mark]:
+            hosts, _, _ = await self._phones()
+            if refusal := await in_thread("\n".join, releases.refusals(first, hosts, receipts)):
+                return Ruling(refusal=refusal)
+        for folder in _released(spec):
+            releases.record(folder, receipts)
+        return None
 
     async def _import(self, stack: str) -> Ruling:
         """Copies local folders into a stack's volumes, including those another stack defines."""
@@ -318,6 +331,10 @@ def _spread_mirrors(spec: StackSpec) -> list[DataFolder]:
     """Returns the mirrored folders of which each phone has its own copy."""
     mirrors = (it for it in spec.data_folders if it.role is FolderRole.MIRROR and it.has_files)
     return [it for it in mirrors if it.has_filler and it.volume not in _pinned_volumes(spec)]
+
+
+def _released(spec: StackSpec) -> list[DataFolder]:
+    return [it for it in spec.data_folders if it.role is FolderRole.RELEASE]
 
 
 def _pinned_volumes(spec: StackSpec) -> set[str]:

@@ -1,6 +1,7 @@
 """Gives the compose loader what a Pulumi program knows of the services' storage."""
 
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 
 import pulumi
@@ -9,8 +10,10 @@ from pulumi.runtime import settings
 from components import pulumi_compat
 from components.dynamic import program_state
 from components.images.declared_volumes import DeclaredVolumes
-from components.moving_in import last_deployment
+from components.moving_in import last_deployment, releases
 from components.moving_in.image_mounts import ImageMounts
+from components.moving_in.receipts import Receipts
+from components.project.folder import lab_folder
 
 
 def image_mounts(
@@ -26,8 +29,12 @@ def image_mounts(
     own = f":Stack::{component}"
     saved = sorted(program_state.reader()(), key=lambda it: it.get("parent", "").endswith(own))
     declared = DeclaredVolumes(root / ".cloudlet" / "image-volumes", mirror, login)
+    receipts, decrypted = (
+        Receipts(lab_folder(), pulumi.get_stack()),
+        partial(program_state.if_readable, decrypt=True),
+    )
     return ImageMounts(
-        last=last_deployment.parse(saved),
+        last=releases.with_history(last_deployment.parse(saved), receipts, decrypted),
         query=declared.cached if pulumi.runtime.is_dry_run() else declared.query,
         cached=declared.cached,
         asks_registries=not pulumi.runtime.is_dry_run(),

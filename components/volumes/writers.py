@@ -4,6 +4,7 @@ from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
 
 from components.compose import Service, StackSpec, storage
+from components.compose.data_folders import is_release
 from components.compose.identifiers import IMAGE_LABEL, NAMESPACE_LABEL
 from components.compose.report import one_line
 from components.images import image_lock, tag_versions
@@ -94,7 +95,9 @@ def written_volumes(container: ContainerSpec) -> dict[str, str]:
 
 def _is_filler(service: str, mounts: Mapping[str, str]) -> bool:
     """Whether the service is the helper that only unpacks the user's files into a volume."""
-    return mounts == {service: "/volume"}
+    return mounts == {service: "/volume"} or (
+        [*mounts.values()] == ["/volume"] and is_release(*mounts)
+    )
 
 
 def _written_data(stack: str, service: Service) -> dict[str, str]:

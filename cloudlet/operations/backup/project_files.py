@@ -8,7 +8,7 @@ from pathlib import Path
 from cloudlet.program import stack_files
 from components import config
 from components.compose import StackSpec
-from components.compose.data_folders import DataFolder, FolderRole
+from components.compose.data_folders import RELEASE_SUFFIX, DataFolder, FolderRole
 from components.compose.report import one_line
 from components.compose.translation.folder_volumes import key_of
 from components.config.paths import portable
@@ -45,7 +45,8 @@ def collect(lab: config.LabConfig, root: Path, last: LastDeployment) -> ProjectF
             # A saved file may be in a mounted folder, whose other files `up` must not delete.
             saved = (*stack.files, *source.folder.opened)
             for above in sorted({it for file in saved for it in file.parents}):
-                if f"{stack.name}_{key_of(os.path.relpath(above, folder))}" in last.folders:
+                volume = f"{stack.name}_{key_of(os.path.relpath(above, folder))}"
+                if last.folders.keys() & {volume, volume + RELEASE_SUFFIX}:
                     found.skip(above)
         found.add([*stack.files, *sorted(source.folder.opened)])
         if stack.compose and folder != root:
@@ -108,7 +109,7 @@ class _Collection:
         top, why = Path(folder.source or folder.place), f"the volume {folder.volume} has its data"
         if folder.role is None:
             self.add([top])
-        elif folder.role is FolderRole.MIRROR and folder.list_files:
+        elif folder.role is not FolderRole.IMPORT and folder.list_files:
             if not self._add_whole(top, [*_inside(folder, folder.list_files())], why):
                 self.skip(top)
         elif folder.place or folder.source:

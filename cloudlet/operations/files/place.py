@@ -9,6 +9,7 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.volumes import doubts, downtime, homes
 from cloudlet.operations.volumes.delete import named_copies
+from components.compose.data_folders import is_release
 from components.placement.groups import VolumeGroup
 from components.project.hints import hint, option_hint
 from components.remote.ssh import Host
@@ -58,6 +59,12 @@ def choose(
     name: str, scan: VolumeScan, group: VolumeGroup | None, phone: str, *, writes: bool
 ) -> Copy:
     """Returns the volume's copy that services use. Raises OperationError unless it is unique."""
+    if is_release(name):
+        if writes:
+            raise OperationError(f"{name} is read-only; edit its folder, and run `{hint('up')}`")
+        # Each phone with a filler has the same files.
+        found = [it for it in scan.all_copies if it.volume == name and phone in ("", it.phone)]
+        return max(found or named_copies(name, phone, scan), key=lambda it: len(it.users))
     if MOVED not in name:
         copies = _serving(name, scan, group)
     elif writes:

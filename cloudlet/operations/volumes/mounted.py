@@ -9,6 +9,7 @@ from typing import Any
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.nodes import first_answer
+from components.compose.data_folders import is_release
 from components.compose.identifiers import BACKUP_LABEL, NAMESPACE_LABEL
 from components.compose.storage import home_constraint, is_remote
 from components.remote.engine_api import engine
@@ -112,6 +113,8 @@ def parse(services: Iterable[ServiceObject]) -> dict[str, MountedVolume]:
         for mount in spec["TaskTemplate"]["ContainerSpec"].get("Mounts") or ():
             name = mount.get("Source", "")
             if not stack or mount["Type"] != "volume" or not name or is_remote_mount(mount):
+                continue
+            if is_release(name):
                 continue
             key = BACKUP_LABEL + name.removeprefix(f"{stack}_")
             used = MountedVolume(

@@ -1,8 +1,8 @@
 """The interface for reading an application's folder to turn Compose files into a Swarm stack."""
 
 import posixpath
-from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass
+from collections.abc import Callable, Collection, Iterable, Iterator
+from dataclasses import dataclass, field
 from typing import Literal, Protocol
 
 from components.compose.data_folders import FileContent
@@ -23,6 +23,8 @@ class DiskEntry:
     foreign_owner: int = 0
     is_own: bool = True
     is_roots: bool = False
+    data: bytes = field(default=b"", repr=False)
+    """The content of a file that is not on this computer."""
 
     @property
     def usual_mode(self) -> int:
@@ -56,6 +58,18 @@ class Disk(Protocol):
 
     def contents(self, volume: str, files: Iterable[DiskEntry]) -> dict[str, FileContent]:
         """Describes the files for a volume as its services must see them, at any size."""
+        ...
+
+    def tracked(self, path: str) -> Collection[str]:
+        """Returns the files that git tracks, relative to the folder; for a file, its name."""
+        ...
+
+    def is_ignored(self, path: str) -> bool:
+        """Returns whether git ignores the path."""
+        ...
+
+    def committed(self, path: str) -> Collection[tuple[str, str]]:
+        """Returns the relative path and object id of each file in the folder's git history."""
         ...
 
     def look(self, path: str) -> DiskEntry | None:

@@ -36,6 +36,8 @@ class Draft:
     """The configs whose files are root's."""
     filler_ends: dict[str, str] = field(default_factory=dict[str, str])
     """Last lines for a volume's filler that do not restart a running one."""
+    release_owners: dict[str, tuple[str, ...]] = field(default_factory=dict[str, tuple[str, ...]])
+    """By a release's volume: the owner of its files, and then those that stay root's."""
     _notes: dict[str, list[str]] = field(default_factory=dict[str, list[str]])
 
     def add(self, section: str, key: str, node: YamlNode) -> None:

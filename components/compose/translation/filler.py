@@ -59,7 +59,7 @@ def add_filler(
     """Adds a helper service that unpacks ``archive`` into ``volume``. The services in ``users``
     wait for the helper. ``end`` continues the helper's script."""
     add_config(draft, volume, archive, place)
-    script = [_script("fill_volume.sh") + end, "/files.tar.gz", "/volume", owner(users)]
+    script = [read_script("fill_volume.sh") + end, "/files.tar.gz", "/volume", owner(users)]
     if is_written:
         script.append(WRITTEN)
     _add_service(draft, volume, script, users, place)
@@ -95,20 +95,36 @@ def add_owner(draft: Draft, volume: str, mode: int, users: Sequence[Keys], place
 def _add_service(
     draft: Draft, volume: str, script: Sequence[str], users: Sequence[Keys], place: YamlNode
 ) -> None:
+    keys: dict[str, Value] = {"command": ["sh", "-c", _RUN, *script]}
+    add_service(draft, volume, keys, users, place, volume=volume, sign="/filled")
+
+
+def add_service(
+    draft: Draft,
+    name: str,
+    keys: Mapping[str, Value],
+    users: Sequence[Keys],
+    place: YamlNode,
+    *,
+    volume: str,
+    sign: str,
+) -> None:
+    """Adds a helper service with these compose ``keys``. The services in ``users`` wait until it
+    has made the path ``sign``."""
     filler: Value = {
         "image": _IMAGE,
-        "command": ["sh", "-c", _RUN, *script],
+        **keys,
         "volumes": [{"type": "volume", "source": volume, "target": "/volume"}],
         "healthcheck": {
-            "test": ["CMD", "test", "-e", "/filled"],
+            "test": ["CMD", "test", "-e", sign],
             "start_period": "10m",
             "start_interval": "1s",
         },
     }
-    draft.add("services", volume, node_like(place, filler))
-    draft.fillers.add(volume)
+    draft.add("services", name, node_like(place, filler))
+    draft.fillers.add(name)
     for user in users:
-        put(user, ("depends_on", volume), mapping(place, condition="service_healthy"))
+        put(user, ("depends_on", name), mapping(place, condition="service_healthy"))
 
 
 def finish_fillers(services: Mapping[str, Service], draft: Draft) -> dict[str, Service]:
@@ -122,11 +138,11 @@ def finish_fillers(services: Mapping[str, Service], draft: Draft) -> dict[str, S
     for key in draft.fillers:
         if any(key in each.depends_on and not volumes_to_pin(each) for each in services.values()):
             found[key] = replace(found[key], mode="global")
-        fill = _script("fill_volume.sh")
-        end = _script("include/keep_modes.sh") + draft.filler_ends.get(
+        fill = read_script("fill_volume.sh")
+        end = read_script("include/keep_modes.sh") + draft.filler_ends.get(
             found[key].mounts[0].source, ""
         )
-        start = _UNLESS_KEPT + _script("include/fill_guard.sh")
+        start = _UNLESS_KEPT + read_script("include/fill_guard.sh")
         command = (
             f"{start}{it}relist_absent\n{end}" if it.startswith(fill) else it
             for it in found[key].command
@@ -159,5 +175,6 @@ def numeric_user(users: Sequence[Keys]) -> str:
 
 
 @cache
-def _script(name: str) -> str:
+def read_script(name: str) -> str:
+    """Returns the text of a file in ``components/scripts``."""
     return (resources.files("components") / "scripts" / name).read_text("utf-8")

@@ -13,6 +13,8 @@ from pathlib import PurePosixPath
 
 from components.compose.data_folders import (
     KEEP_FILE,
+    RELEASE_SUFFIX,
+    ROLE,
     DataFolder,
     FolderRole,
     KnownFolder,
@@ -37,10 +39,11 @@ from .filler import (
     owner,
 )
 from .folder_facts import PathUse, of_mounts, with_content
-from .folder_roles import FolderFacts, choose_roles
+from .folder_roles import FolderFacts, choose_roles, has_data
 from .imports import COPIED_ONCE, shown, unreadable
 from .nodes import Keys, append, items, mapping, node_like, text
 from .packing import SQLITE_HEADER, PackError, content, pack
+from .releases import Release
 
 _LONGEST_KEY = 32
 VOLUMES = "data folders that become volumes"
@@ -124,7 +127,8 @@ class FolderVolumes:
 
     def _known(self, path: str, kind: str) -> KnownFolder:
         volume = f"{self._draft.stack}_{key_of(path, kind)}"
-        return self._draft.known_folders.get(volume, KnownFolder())
+        known = self._draft.known_folders
+        return known.get(volume + RELEASE_SUFFIX) or known.get(volume, KnownFolder())
 
     def _choose_roles(self, paths: Collection[str]) -> None:
         self._facts = dict.fromkeys(paths, FolderFacts(has_files=False))
@@ -137,6 +141,13 @@ class FolderVolumes:
                 self._facts[path] = self._inspect(path, entry, folders | self._covered(path))
         self._roles = choose_roles(self._facts, imports_more=bool(self._draft.data_folders))
         self._imported = {path for path, it in self._roles.items() if it is FolderRole.IMPORT}
+        for path, it in self._facts.items():
+            is_guessed = self._roles[path] is FolderRole.MIRROR and not (it.chosen or it.known.role)
+            if is_guessed and it.is_written and not it.fits and has_data(it) is None:
+                self._uses[path][0].place.warn(
+                    f"cloudlet cannot tell whether this path has code or data, and mirrors it; "
+                    f"write {ROLE}: mirror at its mount, or {ROLE}: import to copy it only once"
+                )
 
     def _inspect(self, path: str, entry: DiskEntry | None, hidden: set[str]) -> FolderFacts:
         known = self._known(path, "file" if entry and entry.kind == "file" else "")
@@ -151,6 +162,8 @@ class FolderVolumes:
     def _file(self, entry: DiskEntry) -> None:
         uses, key = self._uses[entry.path], key_of(entry.path, "file")
         name = posixpath.basename(entry.path)
+        if self._roles[entry.path] is FolderRole.RELEASE:
+            raise PackError(f"is a file, and only a folder can have {ROLE}: release; remove it")
         if self._roles[entry.path] and not self._facts[entry.path].has_files:
             self._volume(entry.path, key, uses, {}, dict, subpath=name)
             return
@@ -189,7 +202,7 @@ class FolderVolumes:
 
     def _folder(self, path: str, entry: DiskEntry | None) -> None:
         hidden = self._done | self._covered(path)
-        top, facts = entry, self._facts[path]
+        top = entry
         if path in self._imported:
             entry = None
         files = dict(content(self._disk, path, hidden)) if entry else {}
@@ -198,7 +211,10 @@ class FolderVolumes:
             # A computer without the inner folder lacks this one, too.
             entry = None
         uses = [*self._uses[path], *self._through_parents(path)]
-        points = self._mount_points(uses)
+        if path not in self._imported and self._release(path, entry, files, uses):
+            self._done.add(path)
+            return
+        points, facts = self._mount_points(uses), self._facts[path]
         is_away = not files and self._roles[path] is FolderRole.MIRROR and bool(facts.known.mark)
         if is_away:
             fetch = copy_hint(f"{self._draft.stack}_{key_of(path)}:/", self._disk.absolute(path))
@@ -223,6 +239,32 @@ class FolderVolumes:
 
         self._volume(path, key_of(path), uses, files, everything, is_owned=is_owned)
         self._done.add(path)
+
+    def _release(
+        self, path: str, top: DiskEntry | None, files: dict[str, DiskEntry], uses: list[PathUse]
+    ) -> bool:
+        """Mounts a version of the folder, if it belongs to the release. Returns whether it does."""
+        facts = self._facts[path]
+        # A mount of a parent folder shows this one, too.
+        above = uses[len(self._uses[path]) :]
+        release = Release(
+            draft=self._draft,
+            disk=self._disk,
+            path=path,
+            key=key_of(path),
+            facts=facts,
+            uses=uses,
+            top=top,
+            files=self._mount_points(replace(it, read_only=True) for it in uses) | files,
+            is_writable=any(it.writable for it in uses) or not all(it.read_only for it in above),
+        )
+        if release.mount(self._facts.values()):
+            self._note_private(release.entries.values())
+            return True
+        if facts.known.role is FolderRole.RELEASE:
+            self._facts[path] = replace(facts, known=KnownFolder())
+            self._roles[path] = FolderRole.MIRROR
+        return False
 
     def _mount_points(self, uses: Iterable[PathUse]) -> dict[str, DiskEntry]:
         """Returns the mount points inside a read-only volume, where Docker cannot make them."""

@@ -97,6 +97,15 @@ def _shared_below_run(draft: Draft) -> set[str]:
     }
 
 
+def _is_awaited(service: Keys, draft: Draft) -> bool:
+    return any(
+        text(need.entries(), "condition") == "service_completed_successfully"
+        for other in draft.services.values()
+        for name, need in entries(other, "depends_on").items()
+        if draft.services.get(name) is service
+    )
+
+
 def _stays(
     item: YamlNode, service: Keys, uses: dict[str, list[PathUse]], draft: Draft, shared: set[str]
 ) -> bool:
@@ -136,6 +145,7 @@ def _stays(
             target=target,
             place=item,
             read_only=flag(keys, "read_only"),
+            is_awaited=_is_awaited(service, draft),
             writable=WRITABLE in keys,
             role=FolderRole(keys[ROLE].choice(*map(str, FolderRole))) if ROLE in keys else None,
         )

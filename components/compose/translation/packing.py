@@ -13,6 +13,8 @@ from components.project.errors import CloudletError
 from .disk import Disk, DiskEntry
 
 MAX_FILES = 2000
+# Each manager keeps all configs in memory, and Pulumi rewrites them with each step of `up`.
+RELEASE_CONFIGS = 8
 _MAX_BYTES = 20 * 1024**2
 _NEVER_SENT = {
     ".git",
@@ -70,8 +72,9 @@ def fits(disk: Disk, files: Mapping[str, DiskEntry]) -> bool:
     return True
 
 
-def pack(disk: Disk, files: Mapping[str, DiskEntry]) -> bytes:
-    """Returns a tar.gz of the files, without times and owners, so only an edit changes it."""
+def pack(disk: Disk, files: Mapping[str, DiskEntry], configs: int = 1) -> bytes:
+    """Returns a tar.gz of the files, without times and owners, so only an edit changes it.
+    Raises UnfitError if it is too large for this number of ``configs``."""
     if sum(entry.size for entry in files.values()) > _MAX_BYTES:
         raise UnfitError
     kinds = {"file": tarfile.REGTYPE, "folder": tarfile.DIRTYPE, "link": tarfile.SYMTYPE}
@@ -81,16 +84,36 @@ def pack(disk: Disk, files: Mapping[str, DiskEntry]) -> bytes:
         tarfile.open(fileobj=zipped, mode="w", format=tarfile.GNU_FORMAT) as archive,
     ):
         for name, entry in sorted(files.items()):
-            data = disk.read_mounted(entry.path) if entry.size else b""
+            data = entry.data or (disk.read_mounted(entry.path) if entry.size else b"")
             member = tarfile.TarInfo(name)
             member.type, member.linkname, member.size = kinds[entry.kind], entry.link, len(data)
             member.mode = entry.sent_mode
             archive.addfile(member, io.BytesIO(data))
-            if buffer.tell() > LARGEST["config"]:
+            if buffer.tell() > configs * LARGEST["config"]:
                 break
-    if buffer.tell() > LARGEST["config"]:
+    if buffer.tell() > configs * LARGEST["config"]:
         raise UnfitError
     for name in files:
         if not name.isprintable():
             raise PackError(f"contains {name}, whose name cannot be printed; rename that file")
     return buffer.getvalue()
+
+
+def unpack(packed: bytes) -> dict[str, DiskEntry]:
+    """Returns the entries from which :func:`pack` makes the same archive again."""
+    if not packed:
+        return {}
+    found: dict[str, DiskEntry] = {}
+    with tarfile.open(fileobj=io.BytesIO(packed)) as archive:
+        for member in archive:
+            stream = archive.extractfile(member) if member.isfile() else None
+            found[member.name] = DiskEntry(
+                path="",
+                kind="link" if member.issym() else "folder" if member.isdir() else "file",
+                size=member.size,
+                executable=bool(member.mode & 0o100),
+                link=member.linkname,
+                mode=member.mode,
+                data=stream.read() if stream else b"",
+            )
+    return found

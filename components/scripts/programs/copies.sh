@@ -205,6 +205,10 @@ in_use() {
 		if [ -z "$volume" ] || [ "${#volume}" -eq "$ANONYMOUS_NAME_LENGTH" ] || is_elsewhere "$volume"; then
 			continue
 		fi
+		# Pulumi's state has a folder's versions.
+		case $volume in
+		*_dir[-_]*.release) continue ;;
+		esac
 		task=${task#*.}
 		case ${task%%.*} in
 		*[!0-9]*) printf '%s %s\n' "$volume" "$volume@$PHONE" ;;

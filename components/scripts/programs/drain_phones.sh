@@ -125,6 +125,10 @@ can_move() {
 	docker service inspect --format "$NEEDS_OF_SERVICE" $services | while read -r constraint; do
 		# A volume has two lines: `volume NAME`, and the constraint `node.labels.cloudlet.volume.NAME == true`.
 		volume=${constraint#*volume[ .]}
+		# Every phone has the versions of a folder.
+		case $constraint in
+		'volume '*_dir[-_]*.release) continue ;;
+		esac
 		if contains " $movable" " ${volume% == true} "; then
 			continue
 		fi

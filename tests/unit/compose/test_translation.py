@@ -48,7 +48,7 @@ def test_data_folders_become_volumes_and_system_paths_stay_binds() -> None:
         "/notes": "app_root-srv-notes",
         "/music": "app_home-music",
         "/cache": "app_of-web-cache",
-        "/etc/conf.d": "app_dir-conf-d_885d5e",
+        "/etc/conf.d": "app_dir-conf-d_885d5e.release",
         "/files": "shared",
         "/etc/localtime": "/etc/localtime",
         "/tmp": "",

@@ -29,7 +29,10 @@ def role(spec):
         ("./d:/d:ro", {}, {"d": LARGE}, "mirror"),
         (".:/app", {"build": "."}, {"photo": LARGE}, "mirror"),
         ("./d:/d", {}, {"d/settings": b"1"}, "mirror"),
-        ("./d:/d", {}, {"d/photo": LARGE}, "import"),
+        ("./d:/d", {}, {"d/photo.jpg": LARGE}, "import"),
+        ("./d:/uploads", {}, {"d/0123": LARGE}, "import"),
+        ("./d:/d", {}, {"d/index": SQLITE + LARGE}, "import"),
+        ("./b/src:/src", {"build": "b"}, {"b/src/a.png": LARGE, "b/src/a.html": b"1"}, "mirror"),
         ("./d:/d:ro", {}, {"d/PG_VERSION": b"16"}, "import"),
         (chosen("mirror", "./d"), {}, {"d/photo": LARGE}, "mirror"),
         (chosen("import", "./d", read_only=True), {}, {"d/settings": b"1"}, "import"),
@@ -90,7 +93,7 @@ def test_a_released_lab_keeps_its_roles(app, labels, expected):
 @pytest.mark.parametrize(
     ("mounts", "words"),
     [
-        ([chosen("sync", "./d")], "import or mirror"),
+        ([chosen("sync", "./d")], "import, mirror or release"),
         ([chosen("mirror", "/srv/d")], "a relative path"),
         ([chosen("mirror", "./d"), chosen("import", "./d") | {"target": "/e"}], "write one role"),
     ],
@@ -123,7 +126,7 @@ def test_roots_files_stay_roots_and_no_service_restarts_for_it(app, monkeypatch,
         return replace(describe(disk, path, status), is_roots=path in roots, is_own=is_own)
 
     monkeypatch.setattr(AppFolder, "_entry", entry)
-    app.describe("./d:/d:ro", "./one:/one")
+    app.describe(chosen("mirror", "./d", read_only=True), "./one:/one")
     app.write({"d/root": b"1", "d/other": b"2", "one": b"3"})
     (app.folder / "one").chmod(0o600)
     before = app.plan().services["web"]

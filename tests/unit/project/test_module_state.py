@@ -22,7 +22,7 @@ ROOT = Path(__file__).parents[3]
 PURE_CACHES = {
     "components.compose.misplaced_keys._places",
     "components.compose.specification._validator",
-    "components.compose.translation.filler._script",
+    "components.compose.translation.filler.read_script",
     "components.remote.shell.needed_parts",
     "components.remote.shell.text",
     "components.services.fingerprints._slow_hash",

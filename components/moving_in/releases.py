@@ -1,0 +1,91 @@
+"""Keeps a folder's new version from dropping files that this computer never had."""
+
+import base64
+import math
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from functools import cache, partial
+
+from components.compose.data_folders import RELEASE_SUFFIX, ROLE, DataFolder, FolderRole
+from components.compose.report import one_line
+from components.project import run_options
+from components.project.hints import copy_hint, hint
+from components.project.saved_state import SavedResource
+from components.remote.parallel import query_reachable
+from components.remote.ssh import Host
+from components.volumes import on_phones
+
+from .kept_files import MAX_UNASKED_FILES, Receipt
+from .last_deployment import LastDeployment, archive_parts
+from .receipts import Receipts
+
+State = Callable[[], Sequence[SavedResource] | None]
+
+
+def with_history(last: LastDeployment, receipts: Receipts, decrypted: State) -> LastDeployment:
+    """Adds what this computer had of each folder, and a release's deployed files."""
+    folders = dict(last.folders)
+    for volume, known in folders.items():
+        if known.role is FolderRole.MIRROR:
+            receipt = receipts.of_own(volume)
+            folders[volume] = replace(known, is_complete=bool(receipt.had) and not receipt.kept)
+        elif known.role is FolderRole.RELEASE:
+            folders[volume] = replace(
+                known,
+                had=frozenset(receipts.of_own(volume).had),
+                most_removed=math.inf if run_options.current().yes else MAX_UNASKED_FILES,
+                is_pruned=volume in run_options.pruned(),
+                archive=cache(partial(_archive, decrypted, volume, known.mark)),
+            )
+    return replace(last, folders=folders)
+
+
+def record(folder: DataFolder, receipts: Receipts) -> None:
+    """Records which of the version's files this computer has had."""
+    if folder.has_files and receipts.read(folder).had.keys() != folder.had:
+        receipts.write(folder, Receipt(had=dict.fromkeys(sorted(folder.had), ())))
+
+
+def _archive(decrypted: State, volume: str, version: str) -> bytes:
+    return b"".join(map(base64.b64decode, archive_parts(decrypted() or (), volume, version)))
+
+
+def refusals(
+    folders: Iterable[DataFolder], hosts: Mapping[str, Host], receipts: Receipts
+) -> Iterator[str]:
+    """Yields an error for each folder that has more files on a phone than its version would.
+    They are from a mirror, or from a version that Pulumi's state does not show, as after `down`."""
+    mirrors = {it.volume.removesuffix(RELEASE_SUFFIX): it for it in folders}
+    answers = query_reachable(lambda it: on_phones.run(it, "folder_files.sh", *mirrors), hosts)
+    found: dict[tuple[str, str], tuple[str, set[str]]] = {}
+    for phone, printed in answers.items():
+        for volume, source, name in (it.split(" ", 2) for it in printed.split("\n") if it):
+            found.setdefault((volume, source), (phone, set()))[1].add(name.removeprefix("./"))
+    for (volume, source), (phone, names) in found.items():
+        folder = mirrors[volume]
+        more = sorted(
+            names.difference(
+                folder.had,
+                *(receipts.of_own(it).had for it in (volume, folder.volume) if folder.has_files),
+            )
+        )
+        if more and folder.volume not in run_options.pruned():
+            fetch = hint("cp", from_=source, to=f"{volume}-files", phone=phone)
+            stays = f", or write {ROLE}: mirror at its mount" * (source == f"{volume}:/")
+            yield one_line(
+                f"{folder.path} lacks files that {phone} has, such as {more[0]} ({len(more)} in "
+                f"all). To keep them, fetch them with `{fetch}` and add them to the folder{stays}. "
+                f"`{hint('up', prune=folder.volume)}` deploys without them"
+            )
+
+
+def kept_warning(folder: DataFolder) -> str:
+    """Returns the warning about the files that a version has taken over from the last one."""
+    # The version also has the old content of files that this computer has edited since.
+    target = f"{folder.volume}-files" if folder.has_files else folder.place
+    fetch = copy_hint(f"{folder.volume}:/{folder.last_mark}/", target)
+    remove = f", and `{hint('up', prune=folder.volume)}` removes them" * folder.has_files
+    return (
+        f"{folder.path} lacks deployed files, such as {folder.kept[0]} ({len(folder.kept)} in "
+        f"all), so they stay; `{fetch}` fetches them{remove}"
+    )

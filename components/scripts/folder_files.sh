@@ -1,0 +1,23 @@
+# folder_files.sh VOLUME..., as root. Lists the files that this phone has of mounted folders: those in a folder's plain
+# VOLUME, and in its newest version. Prints `VOLUME SOURCE PATH` for each, with a SOURCE as cloudlet's `cp` takes it.
+# shellcheck shell=sh
+
+# print_files VOLUME SOURCE FOLDER
+print_files() (
+	cd "$3" 2>/dev/null || return 0
+	find . \( -name '.cloudlet-*' -o -name __pycache__ \) -prune -o -type f -size +0 -print0 |
+		tr '\n\000' '?\n' | sed "s|^|$1 $2 |"
+)
+
+main() {
+	local volumes volume version
+	volumes=$(docker_root '')/volumes
+	for volume; do
+		print_files "$volume" "$volume:/" "$volumes/$volume/_data"
+		if version=$(cat "$volumes/$volume.release/_data/newest" 2>/dev/null) && [ -n "$version" ]; then
+			print_files "$volume" "$volume.release:/$version/" "$volumes/$volume.release/_data/$version"
+		fi
+	done
+}
+
+main "$@"

@@ -1,0 +1,227 @@
+"""Folders of code and settings belong to their services' release."""
+
+import base64
+import shutil
+import subprocess
+from unittest.mock import Mock
+
+import pytest
+from compose_app import LARGE, SQLITE, ComposeApp, chosen
+
+from components.compose import ComposeError
+from components.compose.translation.packing import unpack
+from components.moving_in import releases
+from components.moving_in.kept_files import KeptBecause, Receipt
+from components.moving_in.receipts import Receipts
+from components.placement.pipeline import Ingress, place
+from components.project import run_options
+from components.services.fingerprints import spec_digest
+from components.volumes import on_phones
+
+MANY = {"deploy": {"replicas": 4}}
+VOLUME = "app_dir-src.release"
+
+
+class ReleasedApp(ComposeApp):
+    def __init__(self, folder):
+        super().__init__(folder)
+        self.receipts = Receipts(folder.parent, "lab")
+        self.state = []
+
+    def plan(self):
+        self.last = releases.with_history(self.last, self.receipts, lambda: self.state)
+        return super().plan()
+
+    def up(self):
+        spec = self.remember(self.plan())
+        (folder,) = spec.data_folders
+        releases.record(folder, self.receipts)
+        container = {
+            "Mounts": [{"Source": folder.volume}],
+            "Configs": [{"ConfigName": key} for key in spec.configs],
+        }
+        labels = spec.services[f"dir-src-{folder.mark}"].labels
+        inputs = [{"name": k, "data": base64.b64encode(it.data)} for k, it in spec.configs.items()]
+        inputs.append({"spec": {"Labels": labels, "TaskTemplate": {"ContainerSpec": container}}})
+        self.state = [{"inputs": it} for it in inputs]
+        return spec
+
+    def clone_without(self, *names):
+        shutil.rmtree(self.folder.parent / ".cloudlet")
+        self.delete(*names)
+
+    def commit(self):
+        identity = ("-c", "user.name=a", "-c", "user.email=a@example.org")
+        for words in (["init"], ["add", "-A"], [*identity, "commit", "-m", "edit"]):
+            subprocess.run(["git", *words], cwd=self.folder, check=True, capture_output=True)
+
+
+@pytest.fixture
+def app(tmp_path):
+    made = ReleasedApp(tmp_path / "app")
+    made.describe("./src:/src:ro")
+    made.write({"src/main.py": b"1"})
+    return made
+
+
+def files(spec):
+    found = unpack(b"".join(it.data for it in spec.configs.values()))
+    return {name: it.data for name, it in found.items() if it.kind == "file"}
+
+
+def role(spec):
+    return spec.data_folders[0].role
+
+
+@pytest.mark.parametrize(
+    "mount", ["./src:/src:ro", "./src:/src", chosen("release", "./src", read_only=True)]
+)
+@pytest.mark.parametrize("picture", [b"1", LARGE], ids=["small", "large"])
+def test_shared_code_pins_no_task_and_reaches_every_phone(app, mount, picture):
+    app.describe(mount, **MANY)
+    app.write({"src/logo.png": picture})
+    spec = place({"app": app.plan()}, Ingress())["app"]
+    web, filler = spec.services.values()
+    assert (web.pinned_volumes, web.mounts[0].read_only) == ((), True)
+    assert (filler.mode, filler.attachments, filler.guard_port) == ("global", (), 0)
+    assert files(spec) == {"main.py": b"1", "logo.png": picture}
+
+
+def test_an_edit_leaves_the_old_version_and_its_filler_for_a_rollback(app):
+    old = app.up().services
+    app.write({"src/main.py": b"typo"})
+    new = app.up().services
+    assert old["web"].mounts[0].volume_subpath != new["web"].mounts[0].volume_subpath
+    assert old.keys() & new.keys() == {"web"}
+    app.write({"src/main.py": b"1"})
+    assert app.up().services == old
+
+
+@pytest.mark.parametrize(
+    ("mount", "keys", "more"),
+    [
+        ("./src:/src", {}, {}),
+        ("./src:/src:rw", MANY, {}),
+        ("./src:/results", MANY, {}),
+        ("./conf:/conf", MANY | {"restart": "no"}, {"conf/a.ini": b"1"}),
+        ("./src:/src", MANY | {"command": "sh -c 'date >>/src/seen'"}, {}),
+        ("./src:/src", MANY, {"src/app": SQLITE}),
+        ("./src:/src", MANY, {"src/tmp/.gitkeep": b""}),
+        ("./src:/src", MANY, {"src/manage.py": b"1"}),
+        ("./src:/src:ro", MANY, {"src/a.jpg": b"1", "src/b.jpg": b"2"}),
+    ],
+)
+def test_a_folder_that_may_have_data_is_mirrored(app, mount, keys, more):
+    app.describe(mount, **keys)
+    app.write(more)
+    assert role(app.plan()) == "mirror"
+
+
+def test_a_release_becomes_writable_without_its_ro(app):
+    app.up()
+    app.describe("./src:/src")
+    assert not app.plan().services["web"].mounts[0].read_only
+
+
+def test_keys_reach_only_the_phones_that_may_run_their_service(app):
+    app.describe("./src:/src:ro", deploy={"placement": {"constraints": ["node.role == manager"]}})
+    web, filler = app.plan().services.values()
+    assert filler.placement == web.placement
+
+
+@pytest.mark.parametrize(
+    ("kept", "after"), [({}, "release"), ({"x": KeptBecause.ABSENT}, "mirror")]
+)
+def test_a_mirror_moves_at_its_next_edit_if_this_computer_has_all_of_it(app, kept, after):
+    app.describe(chosen("mirror", "./src", read_only=True))
+    before = app.remember(app.plan())
+    app.receipts.write(before.data_folders[0], Receipt(had={"main.py": ["0"]}, kept=kept))
+    app.describe("./src:/src:ro")
+    assert app.plan().services == before.services
+    app.write({"src/main.py": b"2"})
+    assert role(app.plan()) == after
+
+
+def test_files_that_a_computer_never_had_stay_until_it_prunes_them(app, monkeypatch):
+    app.write({"src/own/key": b"k"})
+    (app.folder / "src/own/key").chmod(0o600)
+    before = app.up()
+    app.clone_without("src/own/key")
+    (app.folder / "src/own").rmdir()
+    assert app.up().services == before.services
+    app.write({"src/main.py": b"2"})
+    assert files(spec := app.up()) == {"main.py": b"2", "own/key": b"k"}
+    assert VOLUME in releases.kept_warning(spec.data_folders[0])
+    monkeypatch.setenv(run_options.PRUNE, VOLUME)
+    assert files(app.up()) == {"main.py": b"2"}
+
+
+def test_a_missing_folder_changes_nothing(app):
+    before = app.up()
+    shutil.rmtree(app.folder / "src")
+    after = app.up()
+    assert after.configs == before.configs
+    for key, it in after.services.items():
+        assert spec_digest(it, []) == spec_digest(before.services[key], [])
+
+
+@pytest.mark.parametrize(("count", "left"), [(1, 1), (11, 12)])
+def test_only_a_small_deletion_needs_no_consent(app, count, left):
+    more = {f"src/{number}.py": b"x" for number in range(count)}
+    app.write(more)
+    app.up()
+    app.delete(*more)
+    # The first rollout fails.
+    releases.record(app.plan().data_folders[0], app.receipts)
+    assert len(files(app.up())) == left
+
+
+@pytest.mark.integration
+def test_a_deletion_in_git_arrives_from_any_computer(app):
+    app.write({"src/old.py": b"x"})
+    app.commit()
+    app.up()
+    app.clone_without("src/old.py")
+    app.commit()
+    assert files(app.up()) == {"main.py": b"1"}
+
+
+@pytest.mark.parametrize("unknown", ["state", "archive"])
+def test_without_the_deployed_files_the_phones_are_asked(app, monkeypatch, unknown):
+    app.write({"src/key": b"k"})
+    app.up()
+    app.clone_without("src/key")
+    app.state = None
+    if unknown == "state":
+        app.forget()
+    listed = "app_dir-src app_dir-src:/ ./main.py\napp_dir-src app_dir-src:/ ./key\n"
+    monkeypatch.setattr(on_phones, "run", lambda *_: listed)
+    (folder,) = app.plan().data_folders
+    assert not folder.last_mark
+    (line,) = releases.refusals([folder], {"a": Mock()}, app.receipts)
+    assert "such as key (1 in all)" in line
+
+
+@pytest.mark.integration
+def test_git_shows_that_a_large_folder_is_no_data(app):
+    app.describe("./assets:/assets")
+    app.write({"assets/a.png": LARGE})
+    assert role(app.plan()) == "import"
+    app.commit()
+    assert role(app.plan()) == "mirror"
+
+
+def test_size_alone_makes_no_folder_data(app):
+    app.describe("./d:/d")
+    app.write({"d/blob": LARGE})
+    assert role(spec := app.plan()) == "mirror"
+    assert "x-cloudlet-role: import" in spec.warnings[0]
+
+
+@pytest.mark.parametrize(
+    ("source", "words"), [("./none", "has no files"), ("./src/main.py", "only a folder")]
+)
+def test_an_impossible_release_is_a_mistake(app, source, words):
+    app.describe(chosen("release", source, read_only=True))
+    with pytest.raises(ComposeError, match=words):
+        app.plan()
