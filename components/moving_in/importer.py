@@ -19,6 +19,7 @@ from components.volumes import folder_record, image_records, in_swarm, on_phones
 from components.volumes.admission import Ruling
 
 from . import first_copy, source
+from .mirror import MirrorEdit
 from .mirroring import Consent, Mirror
 from .progress import CopyProgress
 from .receipts import Receipts
@@ -43,7 +44,8 @@ class Importer:
 
     ``homes`` maps each volume to the phones that store it, according to Pulumi's state; the swarm's
     node labels take precedence. ``echo`` prints a permanent line, and ``show`` a progress line.
-    ``roles`` gets the role that each volume has on its phone.
+    ``roles`` gets the role that each volume has on its phone, and ``edits`` what a rollback must
+    undo, by volume and phone.
     """
 
     def __init__(
@@ -59,6 +61,7 @@ class Importer:
         self._hosts, self._manager, self._homes = hosts, manager, homes
         self._receipts, self._echo, self._show = receipts, echo, show
         self.roles: dict[str, FolderRole] = {}
+        self.edits: dict[str, dict[str, MirrorEdit]] = {}
         # Two stacks may share a volume, and two volumes the free disk of their phone.
         self._mutex = Lock()
 
@@ -164,7 +167,9 @@ class Importer:
                 for it, host in due.items()
             ]
             for it, host in () if any(questions) else due.items():
-                it.run(self._echo, partial(self._counter, stack, it.folder, host))
+                edit = it.run(self._echo, partial(self._counter, stack, it.folder, host))
+                if edit["paths"] and it.folder.last_mark:
+                    self.edits.setdefault(it.folder.volume, {})[host.name] = edit
         return "\n".join(filter(None, questions))
 
     def _counter(

@@ -33,12 +33,19 @@ class LastDeployment:
 NOTHING = LastDeployment()
 
 
-def storage_of(spec: StackSpec, key: str, roles: Mapping[str, FolderRole]) -> dict[str, Any]:
-    """Returns the input for the service ``key``. ``roles`` are those that the phones have."""
+def storage_of(
+    spec: StackSpec,
+    key: str,
+    roles: Mapping[str, FolderRole],
+    edits: Mapping[str, Any] | None = None,
+) -> dict[str, Any]:
+    """Returns the input for the service ``key``. ``roles`` are those that the phones have, and
+    ``edits`` are for ``mirror_undo.py``."""
     mounted = {it.source for it in spec.services[key].mounts}
     folders = {
         it.volume: {"role": str(roles.get(it.volume, it.role or "")), "mark": it.mark}
         | ({"written": True} if it.is_written else {})
+        | ({"edits": edits[it.volume]} if edits and it.volume in edits else {})
         for it in spec.data_folders
         if it.volume in mounted and it.place
     }

@@ -5,8 +5,10 @@ import stat
 import time
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
+from typing import TypedDict
 
 from components.compose.data_folders import DataFolder, FileContent, MirroredFile, link_checksum
+from components.compose.translation.folder_kinds import media
 from components.project.batching import batches
 from components.project.errors import CloudletError
 from components.project.hints import hint
@@ -20,6 +22,8 @@ from .mirror_plan import LIST, UNFINISHED, Comparison, MirrorPlan, dump_list, en
 from .source import disk_needed
 from .staging import BATCH_BYTES, BATCH_FILES
 
+# A rollback holds the old files in memory.
+_MAX_CODE_BYTES = 100 * 1024**2
 Files = Mapping[str, MirroredFile]
 Counter = Callable[[int], None]
 
@@ -31,11 +35,19 @@ def fingerprint(files: Files, listed_checksum: str) -> str:
     return hashlib.sha256(ascii([listed_checksum, facts]).encode()).hexdigest()[:20]
 
 
+class MirrorEdit(TypedDict):
+    """The code and settings that a transfer has changed, and the folder with their old content."""
+
+    paths: list[str]
+    set_aside: str
+
+
 class MirrorTransfer:
     """One transfer into a volume, whose services may run. Raises CloudletError."""
 
     def __init__(self, session: Session, folder: DataFolder, files: Files, *, adopts: bool) -> None:
         self._session, self._folder, self._files = session, folder, files
+        self.edit = MirrorEdit(paths=[], set_aside="")
         self._listing = on_phone.listing(session, folder.volume, "")
         self._present = dict(self._listing.tree)
         own = {LIST: it} if (it := self._present.get(LIST)) and it.is_file else {}
@@ -64,8 +76,14 @@ class MirrorTransfer:
         sent = {path: entry_of(self._files[path], int(time.time())) for path in plan.sent}
         taken = self._make_room([*sent.values()], echo) if sent or plan.set_aside else ()
         self._set_folder_rights()
+        changed = sent | {path: self._present[path] for path in plan.set_aside}
+        small = {
+            path for path, it in changed.items() if not it.is_folder and it.size <= _MAX_CODE_BYTES
+        }
+        self.edit["paths"] = sorted(small - media(small))
         if plan.set_aside:
             name = set_aside.keep(self._session, self._listing.folder, plan.set_aside, taken)
+            self.edit["set_aside"] = name
             back = hint(
                 "restore", volumes=volume + set_aside.INFIX + name, phone=self._session.host.name
             )

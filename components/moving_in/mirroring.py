@@ -10,7 +10,7 @@ from components.remote.ssh import Session
 
 from . import kept_files, source
 from .kept_files import Kept, KeptBecause, Receipt
-from .mirror import Counter, MirrorTransfer, fingerprint
+from .mirror import Counter, MirrorEdit, MirrorTransfer, fingerprint
 from .mirror_plan import dump_list
 from .receipts import Receipts
 from .steps import VolumeFacts, VolumeImportState
@@ -62,7 +62,7 @@ class Mirror:
         if KeptBecause.MANY in last.kept.values():
             return True
         if facts is None:
-            return bool(last.kept) or not last.done or last.had != self._now
+            return bool(last.kept) or not last.done or last.had != {**last.had, **self._now}
         return (last.restore, last.done) != (facts.restore, fingerprint(self._files, facts.listed))
 
     def leave_to_filler(self, facts: VolumeFacts) -> bool:
@@ -96,11 +96,17 @@ class Mirror:
         self._store(Receipt(had={**had, **both}, restore=facts.restore, kept=kept))
         return question if consent.may_ask and not freed else ""
 
-    def run(self, echo: Callable[[str], object], progress: Callable[[int], Counter]) -> None:
+    def run(self, echo: Callable[[str], object], progress: Callable[[int], Counter]) -> MirrorEdit:
         done, last = self._transfer.run(self._plan, echo, progress), self._receipt
         kept = {path: last.kept[path] for path in self._plan.spared}
         owed = {path: last.had[path] for path, why in kept.items() if why is KeptBecause.MANY}
+        # A rollback brings these files back, and the next transfer must remove them again.
+        owed |= {
+            it: last.had[it]
+            for it in last.had.keys() & self._transfer.edit["paths"] - self._now.keys()
+        }
         self._store(replace(last, had={**self._now, **owed}, kept=kept, done=done))
+        return self._transfer.edit
 
     def warnings(self) -> list[str]:
         return [kept_files.warning(self.folder, self.kept)] if self.kept else []

@@ -3,6 +3,8 @@
 from components.compose.identifiers import OWNER_STOPPED_LABEL
 from components.dynamic import echo_once, show
 from components.images import pull_errors
+from components.moving_in import mirror_undo
+from components.remote import host_cache
 from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError
 from components.remote.swarm_objects import ServiceObject
@@ -47,6 +49,9 @@ def wait_or_roll_back(
         )
     except ServiceFailedError as error:
         lines = [str(error), pull_errors.explain(str(error), manager, name, props.get("login", ""))]
+        # Also after a failed migration, because the services that wait for it keep their version.
+        if props["takes_back"] and not stage and "storage" in props:
+            lines += mirror_undo.undo(props["storage"], host_cache.all_hosts(manager))
         if rolls_back:
             lines.append(roll_back(manager, name))
         if any(lines[1:]):

@@ -197,7 +197,9 @@ class StackServices:
             return cast("Any", UNKNOWN)
         passed = pulumi.Output.from_input([*self._gates.get(self._swarm_name(service), ())])
         gates = scope.swarm.storage.gates
-        return passed.apply(lambda _: storage_of(scope.spec, service.name, gates.roles))
+        return passed.apply(
+            lambda _: storage_of(scope.spec, service.name, gates.roles, gates.edits)
+        )
 
     def _swarm_name(self, service: Service) -> str:
         return f"{self._scope.spec.name}_{service.name}"

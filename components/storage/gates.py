@@ -87,6 +87,8 @@ class Gates:
         self.stacks: dict[str, GatedStack] = {}
         self.roles: dict[str, FolderRole] = {}
         """The role that each folder's volume has on its phone, once its stack has passed."""
+        self.edits: Mapping[str, Any] = {}
+        """What this `up` has changed in each mirrored folder's volume."""
         self._specs: dict[str, StackSpec] = {}
         self._swarm, self._plan, self._lock, self._homes = swarm, plan, lock, homes
         self._holds: dict[str, asyncio.Future[_Hold]] = {}
@@ -189,6 +191,7 @@ class Gates:
         importer, consent = await self._importer, self._consent(stack)
         ruling = await in_thread(importer.bring, stack, folders, consent)
         self.roles |= importer.roles
+        self.edits = importer.edits
         warnings = ruling.warnings
         if spread and not (ruling.refusal or ruling.question):
             ruling = await in_thread(importer.bring_to_all, stack, spread, consent)

@@ -90,6 +90,7 @@ class App(ComposeApp):
         )
         bring = own.bring_to_all if self.is_spread else own.bring
         ruling = bring("app", spec.data_folders, Consent(**consent))
+        self.edits = own.edits
         assert self.wired.has_ended()
         if not (ruling.refusal or ruling.question):
             self.mounts = [{"Source": it.volume} for it in spec.data_folders]

@@ -9,6 +9,7 @@ from file_trees import write
 from tests.lab.support import small_swarm
 from tests.lab.support.harness import PHONES, ROOT, wait_for
 from tests.lab.support.shared_lab import change_settings
+from tests.lab.support.volume_data import VOLUMES, pinned
 
 pytestmark = pytest.mark.slow
 
@@ -76,7 +77,7 @@ class TestReleasedFolders:
         assert done.status
         assert "the old version runs again" in done.output
         assert wait_for(lambda: network.runs("first", 4), 60, pause=3)
-        versions = f"cat /var/lib/docker/volumes/{network.name}_dir-src.release/_data/*/main.sh"
+        versions = f"cat {VOLUMES}/{network.name}_dir-src.release/_data/*/main.sh"
         assert "first" in lab.on(LATE, versions)
 
     def test_a_clone_without_the_keys_deploys_an_edit_to_all_four_phones(self, lab, network):
@@ -104,3 +105,15 @@ class TestReleasedFolders:
         finally:
             lab.lab("start", DYING).ok()
         assert wait_for(lambda: " ready " in small_swarm.members(lab)[DYING], 120, pause=3)
+
+
+def test_a_typo_in_a_writable_folder_rolls_back_and_its_data_stays(lab, own_stack):
+    service = {"image": "busybox:1", "init": True, "command": "sh -e /app/main.sh"}
+    service |= {"volumes": ["./app:/app"], "deploy": pinned(PHONES[0])}
+    own_stack.write(yaml.safe_dump({"services": {"web": service}}), "compose")
+    write(lab.folder, {"app/main.sh": b"echo start >>/app/starts; exec sleep 1d\n"})
+    lab.up().ok()
+    write(lab.folder, {"app/main.sh": b"ecoh typo\n"})
+    assert "the old version runs again" in lab.up().output
+    starts = lab.on(PHONES[0], f"cat {VOLUMES}/{own_stack.name}_dir-app/_data/starts")
+    assert starts.count("start") >= 2

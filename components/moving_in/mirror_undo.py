@@ -1,0 +1,93 @@
+"""Gives a mirrored folder its old code and settings back after a failed rollout."""
+
+import hashlib
+import tarfile
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from threading import Lock
+from typing import Any
+
+from components.compose.data_folders import DataFolder, FileContent, FolderRole, MirroredFile
+from components.project.chunk_reader import ChunkReader
+from components.project.errors import CloudletError
+from components.project.hints import hint
+from components.remote.scripts import run_script
+from components.remote.ssh import Host, Session, connect
+from components.run import shared
+from components.transfer import on_phone, set_aside
+from components.transfer.entries import parents
+
+from .mirror import MirrorEdit, MirrorTransfer
+from .staging import SCRIPT
+
+
+class _Undone:
+    """Several services may fail on one edit."""
+
+    def __init__(self) -> None:
+        self.lines: dict[tuple[str, str], str] = {}
+        self.mutex = Lock()
+
+
+def undo(storage: Mapping[str, Any], hosts: Mapping[str, Host]) -> list[str]:
+    """Undoes the edits in a rollout's input ``storage``, and returns a line for each."""
+    undone, lines = shared(_Undone), list[str]()
+    for volume, folder in storage.get("folders", {}).items():
+        for phone, edit in folder.get("edits", {}).items():
+            with undone.mutex:
+                if (volume, phone) not in undone.lines:
+                    undone.lines[volume, phone] = _attempt(volume, hosts.get(phone), edit)
+            lines.append(undone.lines[volume, phone])
+    return [*dict.fromkeys(lines)]
+
+
+def _attempt(volume: str, host: Host | None, edit: MirrorEdit) -> str:
+    try:
+        if host is None:
+            raise CloudletError("its phone is out of reach")
+        with connect(host) as session:
+            _put_back(session, volume, edit)
+    except (CloudletError, OSError, tarfile.TarError) as error:
+        return f"{volume} still has its new files: {error}; undo your edit, and run `{hint('up')}`"
+    return f"{volume} has its old code and settings again"
+
+
+def _put_back(session: Session, volume: str, edit: MirrorEdit) -> None:
+    files = dict(_old_files(session, volume, edit)) if edit["set_aside"] else {}
+    owner = on_phone.listing(session, volume, "", 0).tree[""].owner
+    above = {"", *(it for path in files for it in parents(path))}
+    files |= dict.fromkeys(above, MirroredFile(kind="folder", mode=0o755, owner=owner))
+    # The filler has the new files. The next `up` lets it work again.
+    run_script(session, SCRIPT, "mark", volume, FolderRole.MIRROR, "yes")
+    # As for any writable folder, a file that a service has changed meanwhile stays.
+    transfer = MirrorTransfer(session, DataFolder(volume=volume, path=""), files, adopts=False)
+    written = transfer.comparison.written
+    others = written.keys() - edit["paths"]
+    plan = transfer.plan(spared=others)
+    plan = replace(plan, written={**plan.written, **{it: written[it] for it in others}})
+    transfer.run(plan, lambda _: None, lambda _: lambda _: None)
+
+
+def _old_files(
+    session: Session, volume: str, edit: MirrorEdit
+) -> Iterator[tuple[str, MirroredFile]]:
+    stream, paths = (
+        ChunkReader(set_aside.pack(session, volume, edit["set_aside"])),
+        {*edit["paths"]},
+    )
+    with tarfile.open(fileobj=stream, mode="r|", ignore_zeros=True) as archive:
+        for it in archive:
+            if (path := it.name.removeprefix("./")) not in paths or it.isdir():
+                continue
+            file = None if it.issym() else archive.extractfile(it)
+            data = file.read() if file else b""
+            content = FileContent(
+                checksum=hashlib.sha256(data).hexdigest(), size=len(data), data=data
+            )
+            kind, owner = "file" if file else "link", f"{it.uid}:{it.gid}"
+            yield (
+                path,
+                MirroredFile(
+                    kind=kind, mode=it.mode & 0o777, owner=owner, link=it.linkname, content=content
+                ),
+            )

@@ -1,0 +1,34 @@
+"""After a failed rollout, a writable folder has its old code, and all of its data."""
+
+import json
+
+import pytest
+from compose_app import LARGE, chosen
+from mirrored_app import files_in, on_phone
+
+from components.moving_in import importer, last_deployment, mirror_undo
+
+pytestmark = [pytest.mark.integration, pytest.mark.parametrize("phone", ["busybox"], indirect=True)]
+
+
+@pytest.mark.parametrize("logo", [b"1", LARGE], ids=["small", "large"])
+def test_the_old_code_returns_and_the_next_up_goes_on(phone, tmp_path, monkeypatch, logo):
+    with on_phone(phone, tmp_path, monkeypatch) as app:
+        monkeypatch.setattr(mirror_undo, "connect", importer.connect)
+        app.describe(chosen("mirror", "./d"))
+        app.write({"d/main.py": b"good", "d/lib/old.py": b"1", "d/logo.png": logo})
+        app.up()
+        (app.volume() / "rows").write_bytes(b"ada")
+        before, last = files_in(app.volume()), app.last
+        app.write({"d/main.py": b"typo", "d/broken.conf": b"x", "d/new.jpg": b"photo"})
+        app.delete("d/lib/old.py")
+        app.up()
+        storage = json.dumps(last_deployment.storage_of(app.deployed, "web", {}, app.edits))
+        (line,) = mirror_undo.undo(json.loads(storage), {"phone-7": app.wired.host})
+        assert "has its old code" in line
+        app.fill(app.deployed)
+        assert files_in(app.volume()) == before | {"new.jpg": b"photo"}
+        app.last = last
+        app.write({"d/main.py": b"mended"})
+        assert app.up() == ""
+        assert files_in(app.volume()) == files_in(app.folder / "d") | {"rows": b"ada"}
