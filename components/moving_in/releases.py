@@ -2,6 +2,7 @@
 
 import base64
 import math
+import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cache, partial
@@ -12,13 +13,18 @@ from components.project import run_options
 from components.project.hints import copy_hint, hint
 from components.project.saved_state import SavedResource
 from components.remote.parallel import query_reachable
-from components.remote.ssh import Host
-from components.volumes import on_phones
+from components.remote.ssh import Host, PhoneError
+from components.remote.swarm_api import name_of, nodes_by_id
+from components.remote.swarm_objects import NodeObject
+from components.volumes import in_swarm, on_phones
 
+from .importer import Manager
 from .kept_files import MAX_UNASKED_FILES, Receipt
 from .last_deployment import LastDeployment, archive_parts
 from .receipts import Receipts
 
+# https://github.com/moby/moby/pull/47711
+_FIRST_WITH_SUBPATH = (26, 1)
 State = Callable[[], Sequence[SavedResource] | None]
 
 
@@ -48,6 +54,33 @@ def record(folder: DataFolder, receipts: Receipts) -> None:
 
 def _archive(decrypted: State, volume: str, version: str) -> bytes:
     return b"".join(map(base64.b64decode, archive_parts(decrypted() or (), volume, version)))
+
+
+def check(
+    folders: Sequence[DataFolder], hosts: Mapping[str, Host], manager: Manager, receipts: Receipts
+) -> str:
+    """Returns why the folders' first versions may not be deployed; empty if they may."""
+    try:
+        with manager() as engine:
+            nodes, down = nodes_by_id(engine).values(), in_swarm.phones_down(engine)
+        # A phone that is down would cost a timeout, and must block nothing.
+        up = {name: it for name, it in hosts.items() if name not in down}
+        return old_engines(folders, nodes) or "\n".join(refusals(folders, up, receipts))
+    except PhoneError as error:
+        return str(error)
+
+
+def old_engines(folders: Sequence[DataFolder], nodes: Iterable[NodeObject]) -> str:
+    """Returns an error if a node's Docker would mount all versions of a folder at once."""
+    for node in nodes:
+        version = node.get("Description", {}).get("Engine", {}).get("EngineVersion", "")
+        if () < tuple(map(int, re.findall(r"\d+", version))) < _FIRST_WITH_SUBPATH:
+            return one_line(
+                f"{name_of(node)} has Docker {version}, but the versions of "
+                f"{', '.join(it.path for it in folders)} need 26.1; run `{hint('upgrade')}`, or "
+                f"write {ROLE}: mirror at each mount"
+            )
+    return ""
 
 
 def refusals(

@@ -1,5 +1,8 @@
 """Waits for the fillers of a service's folders, and reports what they have done."""
 
+from collections.abc import Mapping
+from typing import Any
+
 from components.compose.data_folders import RELEASE_LABEL, is_release
 from components.compose.translation.filler import WRITTEN
 from components.project.hints import hint
@@ -9,6 +12,7 @@ from components.remote.swarm_objects import ServiceSpec
 
 from .disk_marks import mounts_of
 from .log_stream import read_log
+from .sending import wants_tasks
 from .waiting import progress_of, wait_converged
 
 _MAX_LINES = 20
@@ -17,6 +21,8 @@ _MAX_LINES = 20
 def await_releases(manager: Engine, spec: ServiceSpec) -> None:
     """Waits until each phone has the service's released folders. Pulumi does not wait for an
     unchanged filler, which may only just start on a new phone."""
+    if not wants_tasks(spec):
+        return
     for mount in (it for it in mounts_of(spec) if is_release(it.get("Source", ""))):
         if version := mount.get("VolumeOptions", {}).get("Subpath"):
             for found in manager.get(
@@ -26,6 +32,15 @@ def await_releases(manager: Engine, spec: ServiceSpec) -> None:
                 is_own = any(it.get("Source") == volume for it in mounts_of(found["Spec"]))
                 if is_own and not progress_of(manager, name).converged:
                     wait_converged(manager, name)
+
+
+def read_only_advice(storage: Mapping[str, Any], failure: str) -> str:
+    """Returns advice if a service has failed to write, and a mount without ``:ro`` is read-only."""
+    folders = storage.get("folders", {}).items()
+    guessed = [name for name, it in folders if is_release(name) and "written" in it]
+    if not guessed or "read-only file system" not in failure.lower():
+        return ""
+    return f"cloudlet mounts {', '.join(guessed)} read-only; to write there, add :rw to the mount"
 
 
 def fills_written_volume(spec: ServiceSpec) -> bool:

@@ -49,6 +49,7 @@ def wait_or_roll_back(
         )
     except ServiceFailedError as error:
         lines = [str(error), pull_errors.explain(str(error), manager, name, props.get("login", ""))]
+        lines.append(filled_folders.read_only_advice(props.get("storage", {}), str(error)))
         # Also after a failed migration, because the services that wait for it keep their version.
         if props["takes_back"] and not stage and "storage" in props:
             lines += mirror_undo.undo(props["storage"], host_cache.all_hosts(manager))

@@ -171,11 +171,11 @@ class Gates:
         return _Hold(services=with_dependents(self._specs, self._plan, pinned), reasons=own)
 
     async def _check_releases(self, spec: StackSpec) -> Ruling | None:
-        """Refuses a folder's first version if a phone has more of that folder's files."""
+        """Refuses a folder's first version if it would leave files behind, or cannot be mounted."""
         receipts = _receipts()
         if first := [it for it in _released(spec) if not it.last_mark]:
-            hosts, _, _ = await self._phones()
-            if refusal := await in_thread("\n".join, releases.refusals(first, hosts, receipts)):
+            hosts, manager, _ = await self._phones()
+            if refusal := await in_thread(releases.check, first, hosts, manager, receipts):
                 return Ruling(refusal=refusal)
         for folder in _released(spec):
             releases.record(folder, receipts)

@@ -5,6 +5,7 @@ from dataclasses import replace
 from typing import Any, Final, cast
 
 from cloudlet.pulumi_run.events import section
+from components.compose.data_folders import RELEASE_LABEL
 from components.compose.identifiers import OWNER_STOPPED_LABEL
 from components.project.plan_data import SERVICE_PLAN, ServicePlan
 from components.project.redaction import SECRET
@@ -41,7 +42,13 @@ def items(steps: Sequence[PreviewStep]) -> Iterator[Item]:
 
 def _services(own: Sequence[PreviewStep], stack: str, phones: int) -> Iterator[Item]:
     checks = [it for it in own if it.type == "Compatibility"]
+    changed = (it.new or it.old for it in own if it.type == "Rollout" and it.action)
+    has_others = any(RELEASE_LABEL not in section(it, "spec", "Labels") for it in changed)
     for rollout in (it for it in own if it.type == "Rollout"):
+        # The rows of a folder's services show its new version.
+        is_filler = RELEASE_LABEL in section(rollout.new or rollout.old, "spec", "Labels")
+        if is_filler and rollout.action in (PlanAction.ADD, PlanAction.REMOVE) and has_others:
+            continue
         name = rollout.name.removeprefix(f"{stack}-").removesuffix("-rollout")
         action = rollout.action or PlanAction.CHANGE
         bare = Item(kind=ItemKind.SERVICE, name=name, stack=stack, action=action)

@@ -8,6 +8,7 @@ from typing import Any
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from components.compose import StackSpec
+from components.compose.data_folders import RELEASE_LABEL
 from components.compose.identifiers import NAMESPACE_LABEL
 from components.compose.units import SECOND
 from components.images import image_cleanup, pull_errors, registry, registry_login
@@ -74,6 +75,9 @@ def are_deployed(
     """Returns whether each service of the stack is started, and has its lock file version both in
     Pulumi's state and in the swarm. Does no I/O."""
     for key, service in spec.services.items():
+        # Only `up` knows such a filler's name, which depends on the files that it keeps.
+        if RELEASE_LABEL in service.labels:
+            continue
         name, locked = f"{spec.name}_{key}", None if service.build else find(lock, service.image)
         if name not in running or running[name].is_stopped:
             return False

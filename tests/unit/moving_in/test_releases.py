@@ -10,11 +10,12 @@ from compose_app import LARGE, SQLITE, ComposeApp, chosen
 
 from components.compose import ComposeError
 from components.compose.translation.packing import unpack
-from components.moving_in import releases
+from components.moving_in import last_deployment, releases
 from components.moving_in.kept_files import KeptBecause, Receipt
 from components.moving_in.receipts import Receipts
 from components.placement.pipeline import Ingress, place
 from components.project import run_options
+from components.services.filled_folders import read_only_advice
 from components.services.fingerprints import spec_digest
 from components.volumes import on_phones
 
@@ -225,3 +226,16 @@ def test_an_impossible_release_is_a_mistake(app, source, words):
     app.describe(chosen("release", source, read_only=True))
     with pytest.raises(ComposeError, match=words):
         app.plan()
+
+
+@pytest.mark.parametrize(("version", "is_refused"), [("25.0.5", True), ("26.1.5+dfsg1", False)])
+def test_a_docker_that_ignores_subpaths_is_named(app, version, is_refused):
+    about = {"Hostname": "a", "Engine": {"EngineVersion": version}}
+    node = {"ID": "1", "Spec": {"Labels": {}}, "Description": about}
+    assert bool(releases.old_engines(app.plan().data_folders, [node])) == is_refused
+
+
+def test_a_failed_write_into_a_shared_folder_gets_the_remedy(app):
+    app.describe("./src:/src", **MANY)
+    storage = last_deployment.storage_of(app.plan(), "web", {})
+    assert ":rw" in read_only_advice(storage, "touch: /src/a: Read-only file system")

@@ -59,3 +59,15 @@ def test_no_task_finds_half_of_a_version(fill, tmp_path):
     fill(NEW, files, end=70_000)
     assert not (tmp_path / "volume" / NEW).exists()
     assert fill(NEW, files) == {f"{NEW}/a": files["a"]}
+
+
+def test_a_phone_lists_the_files_of_a_mirror_and_of_the_newest_version(phone):
+    for path in (
+        "/_data/a b",
+        "/_data/.cloudlet-files",
+        f".release/_data/{NEW}/c",
+        ".release/_data/newest",
+    ):
+        phone.write(f"var/lib/docker/volumes/v{path}", NEW)
+    listed = phone.succeeds("folder_files.sh", "v", "missing")
+    assert listed.splitlines() == ["v v:/ ./a b", f"v v.release:/{NEW}/ ./c"]

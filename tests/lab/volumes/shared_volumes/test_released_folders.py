@@ -86,6 +86,9 @@ class TestReleasedFolders:
             receipt.unlink()
         network.edit(MAIN.format("second"))
         network.scale(4)
+        planned = lab.operations("preview").ok().output
+        assert "subpath" in planned
+        assert "dir-src-" not in planned
         output = lab.up().ok().output
         assert network.runs("second", 5)
         assert all(network.said().values())
