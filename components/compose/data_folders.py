@@ -116,7 +116,8 @@ class DataFolder:
     had: frozenset[str] = frozenset()
     """For a release: the paths that this computer has, or has deleted since the last version."""
     kept: tuple[str, ...] = ()
-    """For a release: the files that only the deployed version has, and that stay."""
+    removed: int = 0
+    """For a release, of the files that only the deployed version has: which stay, how many go."""
     list_files: Callable[[], Mapping[str, MirroredFile]] | None = field(
         default=None, compare=False, repr=False
     )

@@ -42,6 +42,8 @@ class Receipt:
 
     had: Versions = field(default_factory=dict[str, Sequence[str]])
     """The checksums of the files that it has had since the volume's last ``restore``."""
+    removed: Versions = field(default_factory=dict[str, Sequence[str]])
+    """Likewise, those that the transfer has removed."""
     restore: str = ""
     kept: Kept = field(default_factory=dict[str, KeptBecause])
     done: str = ""

@@ -30,6 +30,8 @@ class Consent:
 def forecasts(folders: Iterable[DataFolder], receipts: Receipts) -> Iterator[str]:
     """Yields the plan's line for each deployed mirror that differs from its folder."""
     for folder in folders:
+        if folder.removed:
+            yield f"{folder.volume}: the new version removes {folder.removed} of its files"
         if folder.role is FolderRole.MIRROR and folder.last_mark and folder.list_files:
             last = receipts.read(folder, min(receipts.phones(folder.volume), default=""))
             if line := kept_files.forecast(folder, last, kept_files.versions(folder.list_files())):
@@ -62,7 +64,7 @@ class Mirror:
         if KeptBecause.MANY in last.kept.values():
             return True
         if facts is None:
-            return bool(last.kept) or not last.done or last.had != {**last.had, **self._now}
+            return bool(last.kept) or not last.done or last.had != self._now
         return (last.restore, last.done) != (facts.restore, fingerprint(self._files, facts.listed))
 
     def leave_to_filler(self, facts: VolumeFacts) -> bool:
@@ -77,7 +79,9 @@ class Mirror:
         """Plans the transfer. Returns a question if the user must answer before :meth:`run`."""
         folder, consent, last = self.folder, self._consent, self._receipt
         self._transfer = transfer = MirrorTransfer(session, folder, self._files, adopts=adopts)
-        had = last.had if last.restore == facts.restore else {}
+        # A rollback brings the removed files back, and stops the filler.
+        had = {**last.removed, **last.had} if facts.is_kept else last.had
+        had = had if last.restore == facts.restore else {}
         kept = kept_files.of_missing(transfer.comparison, had)
         kept |= kept_files.of_unedited(self._now, last, facts.restore, is_edited=folder.is_edited)
         if adopts and folder.is_written:
@@ -100,12 +104,12 @@ class Mirror:
         done, last = self._transfer.run(self._plan, echo, progress), self._receipt
         kept = {path: last.kept[path] for path in self._plan.spared}
         owed = {path: last.had[path] for path, why in kept.items() if why is KeptBecause.MANY}
-        # A rollback brings these files back, and the next transfer must remove them again.
-        owed |= {
+        removed = {
             it: last.had[it]
-            for it in last.had.keys() & self._transfer.edit["paths"] - self._now.keys()
+            for it in self._plan.set_aside
+            if it in last.had and it not in self._now
         }
-        self._store(replace(last, had={**self._now, **owed}, kept=kept, done=done))
+        self._store(replace(last, had={**self._now, **owed}, kept=kept, done=done, removed=removed))
         return self._transfer.edit
 
     def warnings(self) -> list[str]:

@@ -154,15 +154,11 @@ class Release:
             append(use.service, "volumes", mapping(use.place, target=use.target, **keys))
         is_guessed = folder.is_written and not folder.is_chosen
         draft.note(_GUESSED if is_guessed else _RELEASED, folder.path)
-        if absent.removed:
-            draft.note(
-                "files that the new version removes", f"{len(absent.removed)} in {folder.path}"
-            )
         kept = (name for name, it in absent.kept.items() if it.kind != "folder")
         # A deleted file stays deleted if this rollout fails.
         had = {*self.entries, *absent.removed, *self.facts.known.had.intersection(absent.kept)}
         folder = replace(folder, mark=mark, had=frozenset(had), kept=tuple(sorted(kept)))
-        draft.data_folders[folder] = place
+        draft.data_folders[replace(folder, removed=len(absent.removed))] = place
 
     def _add_filler(self, archive: bytes, mark: str) -> None:
         draft, key, place, size = self.draft, self.key, self.uses[0].place, LARGEST["config"]
