@@ -24,6 +24,7 @@ from components.project import run_log
 from components.project.folder import lab_folder
 from components.project.hints import DEFAULT_STACK, hint
 from components.project.run_options import RunOptions
+from components.project.selection import is_simulated
 
 _QUIET = ("--suppress-outputs", "--suppress-progress")
 _NO_PROMPT = ("--yes", "--skip-preview")
@@ -40,7 +41,7 @@ def up(
 ) -> int:
     """Creates or updates the lab, and prints its web addresses. Returns the exit code."""
     lab = PulumiStack(name=stack, config_file=_lab_file(stack))
-    if stack == DEFAULT_STACK and not phones_run:
+    if is_simulated(stack) and not phones_run:
         from cloudlet.simulator import commands as simulator  # noqa: PLC0415  loads slowly
 
         simulator.up(SimulatedLab(name=stack), _lab_file(stack))
@@ -132,7 +133,7 @@ def down(layout: Layout, stack: str, *, verbose: bool = False) -> int:
 
     if not has_state(layout):
         # The first `up` starts simulated phones before Pulumi is installed.
-        if stack == DEFAULT_STACK and (layout.generated / "labs" / stack).exists():
+        if is_simulated(stack) and (layout.generated / "labs" / stack).exists():
             simulator.down(SimulatedLab(name=stack), only_own=True)
         else:
             print("There is no lab to remove")
@@ -149,7 +150,7 @@ def down(layout: Layout, stack: str, *, verbose: bool = False) -> int:
     if status:
         return status
     layout.down_marker(stack).unlink(missing_ok=True)
-    if stack == DEFAULT_STACK:
+    if is_simulated(stack):
         simulator.down(SimulatedLab(name=stack), only_own=True)
         _remove_host_keys(stack)
     done = f"Done. Pulumi.{stack}.yaml stays, and `{hint('up', stack=stack)}` makes the lab again"

@@ -72,6 +72,8 @@ class StackArgs:
     data. It then supplies ``volume_labels`` and ``gate``."""
     placeholders: Placeholders = field(default_factory=Placeholders)
     """The Outputs for which ``spec`` has placeholders."""
+    source: Mapping[str, Any] | None = None
+    """The files and variables from which ``spec`` was read. `backup` finds them in the state."""
 
     def __post_init__(self) -> None:
         check_plain("StackArgs", vars(self), "volume_labels")
@@ -152,8 +154,8 @@ class Stack(pulumi.ComponentResource):
         self.running_ids = {key: it.running_id for key, it in services.rollouts.items()}
         self.service_ids = pulumi.Output.from_input(dict[str, Any](self.running_ids))
         self.ports = self.service_ids.apply(lambda _: _published_ports(spec))
-        # No outputs, to keep the state small: the rollouts already have the ids and the ports.
-        self.register_outputs({})
+        # The rollouts already have the ids and the ports.
+        self.register_outputs({"source": args.source} if args.source else {})
 
     def _with_storage(self, args: StackArgs) -> StackArgs:
         # Needed only for a spec that has not been through `place`.

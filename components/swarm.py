@@ -1,5 +1,6 @@
 """The component ``Swarm``, which joins phones into one Docker Swarm."""
 
+import os
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
@@ -12,6 +13,7 @@ from .compose.identifiers import ARCHITECTURE_LABEL, PHONE_LABEL
 from .config import fields
 from .config.keywords import check_setting
 from .config.model import Availability, Role
+from .dynamic import program_state
 from .images.image_facts import Registries
 from .members.docker_host import provider
 from .members.known_managers import KnownManagers
@@ -21,9 +23,12 @@ from .members.swarm_end import SwarmEnd
 from .members.swarm_init import SwarmInit, SwarmSettings
 from .phone import Phone, PhoneArgs
 from .placement.constraints import Node
+from .placement.groups import volume_groups
 from .project.arguments import check_choice, check_keywords, check_one_form, check_plain, check_type
+from .project.saved_state import of_type
 from .remote.swarm_api import Access
 from .storage.cluster import Cluster
+from .storage.declaration import DECLARATION, Declaration
 from .storage.declared_stacks import DeclaredStacks
 from .storage.swarm_storage import Storage, StorageArgs
 
@@ -75,13 +80,6 @@ class SwarmArgs:
             check_type(f"SwarmArgs.members[{name!r}]", member, Member)
         if not any(member.role == "manager" for member in self.members.values()):
             raise ValueError("SwarmArgs.members has no manager; write role='manager' for one")
-        port = self.settings.data_path_port
-        for name, member in self.members.items():
-            if (opened := member.phone.args.data_path_port) != port:
-                raise ValueError(
-                    f"Swarm: its data_path_port is {port}, but the firewall of {name} opens "
-                    f"{opened}; write data_path_port={port} for each Phone"
-                )
 
 
 class SwarmKeywords(TypedDict, total=False):
@@ -147,6 +145,7 @@ class Swarm(pulumi.ComponentResource):
     ) -> None:
         check_one_form(args, SwarmArgs, keywords)
         args = args or _from_keywords(keywords)
+        _check_firewalls(args)
         super().__init__("cloudlet:index:Swarm", name, None, opts)
         self.name, self.args = name, args
         self.phones = {key: member.phone for key, member in args.members.items()}
@@ -259,6 +258,9 @@ class Swarm(pulumi.ComponentResource):
         await self.stacks.complete
         for node in () if self.stacks.has_invalid_stack else self.layout.nodes:
             self.phones[node.name].serve(self.stacks.specs.values(), node)
+        if file := os.environ.get(DECLARATION):
+            groups = volume_groups(self.stacks.specs.values())
+            Declaration(nodes=self.layout.nodes, groups=groups).write(file)
 
     async def _volumes(self) -> pulumi.Resource:
         return homes.volumes if (homes := await self.storage.homes) else self.init
@@ -337,6 +339,21 @@ def _from_keywords(given: Mapping[str, Any]) -> SwarmArgs:
     mirrors: Sequence[str] = first.docker_config.get("registry-mirrors", ())
     storage = StorageArgs(registries=Registries(mirror=mirrors[-1] if mirrors else None))
     return SwarmArgs(members=members, settings=given.get("settings", usual), storage=storage)
+
+
+def _check_firewalls(args: SwarmArgs) -> None:
+    """Only warns if the swarm runs already, as it can on phones without a firewall."""
+    port = args.settings.data_path_port
+    others = [name for name, it in args.members.items() if it.phone.args.data_path_port != port]
+    if not others:
+        return
+    message = (
+        f"Swarm: its data_path_port is {port}, but the firewall of {', '.join(others)} opens a "
+        f"different one; write data_path_port={port} for each Phone"
+    )
+    if not of_type(program_state.reader()(), "SwarmInit"):
+        raise pulumi.RunError(message)
+    pulumi.warn(message)
 
 
 def _check_addresses(members: Mapping[str, Member]) -> None:

@@ -23,6 +23,9 @@ from cloudlet.toolchain.project import parse_invocation
 from components.project import ownership, run_log
 from components.project.folder import PROJECT_FILE, SOURCE, is_checkout, lab_folder, project_folder
 from components.project.hints import hint
+from components.project.own_program import is_own_program
+
+from . import own_program
 
 if TYPE_CHECKING:
     from cloudlet.operations.labs import DeployedLab, RecordedLab
@@ -31,6 +34,8 @@ if TYPE_CHECKING:
 def folder(*, create: bool = False) -> None:
     """Raises ToolchainError if there is no Pulumi project. With the flag ``create``, it instead
     writes a new project into the current directory, if that is empty."""
+    if is_own_program():
+        os.environ.update(own_program.backend_variables())
     if (found := project_folder()) and found != Path.cwd():
         os.environ.update(absolute_paths(os.environ, Path.cwd(), found))
     if found or is_checkout(SOURCE):
@@ -68,6 +73,8 @@ def stack(
     both before the slow installation of Pulumi.
     """
     folder(create=create)
+    if is_own_program():
+        own_program.refuse_edit()
     if check:
         lab_files.check(name)
     chosen = PulumiStack.named(name)

@@ -14,8 +14,9 @@ from cloudlet.pulumi_run.events import name_of
 from components.compose.identifiers import PROXY_STACKS
 from components.project import run_options
 from components.project.folder import lab_folder
-from components.project.hints import DEFAULT_STACK, hint, option_hint
+from components.project.hints import hint, option_hint
 from components.project.saved_state import SavedResource
+from components.project.selection import is_simulated
 
 
 def before_up(stack: PulumiStack, *, yes: bool) -> None:
@@ -63,7 +64,7 @@ def force(stack: PulumiStack, names: str) -> None:
         return
     from cloudlet.operations import labs
 
-    known = labs.configured(stack).stacks
+    known = labs.configured(stack).all_stacks
     if unknown := [name for name in forced if name not in known]:
         raise OperationError(
             f"{option_hint('force', names)}: {stack.file.name} has no stack {unknown[0]!r}; it has "
@@ -92,7 +93,7 @@ def prune(stack: PulumiStack, volumes: str) -> None:
 def before_down(stack: PulumiStack, *, yes: bool) -> None:
     """Asks the user to confirm `down`, and raises OperationError if they decline. Before that, it
     raises PhoneError if the lab is locked, or was last deployed from a different Pulumi state."""
-    if stack.name == DEFAULT_STACK:
+    if is_simulated(stack.name):
         return
     from cloudlet.operations.lifecycle import removals, take_over
     from cloudlet.operations.services import foreign_lookup
@@ -110,4 +111,4 @@ def before_down(stack: PulumiStack, *, yes: bool) -> None:
 
 
 def _may_ask(stack: PulumiStack, *, yes: bool) -> bool:
-    return stack.name != DEFAULT_STACK and not yes and sys.stdin.isatty()
+    return not is_simulated(stack.name) and not yes and sys.stdin.isatty()

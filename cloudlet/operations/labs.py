@@ -1,15 +1,19 @@
 """Loads a lab from its file and from Pulumi's state, with the SSH hosts of its phones."""
 
 import json
-from collections.abc import Mapping
-from dataclasses import dataclass, field
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from components import config
 from components.config.lab import LabConfig as Configured
+from components.placement.groups import VolumeGroup
+from components.project.own_program import is_own_program
+from components.project.saved_state import SavedResource
 from components.remote.ssh import Host
+from components.storage.declaration import DECLARATION, Declaration
 
-from . import passphrase, plain_file, recorded
+from . import passphrase, plain_file, program_lab, recorded
 from .errors import OperationError
 from .plain_file import NAMESPACE
 from .pulumi_cli import ROOT, PulumiStack
@@ -28,6 +32,8 @@ class DeployedLab:
     hosts: Mapping[str, Host]
     swarm_id: str
     pages: Mapping[str, str] = field(default_factory=dict[str, str])
+    declared_groups: Sequence[VolumeGroup] = ()
+    """The volumes as the program declares them now, after :func:`as_declared`."""
 
     @property
     def managers(self) -> list[Host]:
@@ -38,8 +44,9 @@ class DeployedLab:
         try:
             return self.hosts[phone]
         except KeyError:
+            source = "your deployed program" if is_own_program() else self.stack.file.name
             raise OperationError(
-                f"{self.stack.file.name} has no phone {phone!r}; it has {', '.join(self.hosts)}"
+                f"{source} has no phone {phone!r}; it has {', '.join(self.hosts)}"
             ) from None
 
 
@@ -56,9 +63,11 @@ def open_lab(stack: PulumiStack) -> DeployedLab:
     Raises:
         OperationError: the configuration is invalid, or the simulated phones do not run.
     """
+    if is_own_program():
+        return _of_program(stack, stack.resources())
     lab = configured(stack)
     check_simulator_runs(stack, lab.ssh.private_key_file)
-    return _lab(stack, lab, stack.outputs())
+    return _lab(stack, lab, recorded.outputs_of(stack.resources()))
 
 
 def open_without_secrets(stack: PulumiStack, known: RecordedState | None = None) -> RecordedLab:
@@ -67,10 +76,63 @@ def open_without_secrets(stack: PulumiStack, known: RecordedState | None = None)
     It usually needs no passphrase, because it runs Pulumi only if the lab config or Pulumi's state
     cannot be read directly, or is invalid. ``known`` is the state, if the caller has read it.
     """
+    if is_own_program():
+        return RecordedLab(**vars(open_lab(stack)), recorded=known or recorded.read(stack))
     lab = _configured_without_secrets(stack) or configured(stack)
     check_simulator_runs(stack, lab.ssh.private_key_file)
     known = known or recorded.read(stack)
+    lab = _with_program_stacks(lab, known.resources)
     return RecordedLab(**vars(_lab(stack, lab, known.outputs)), recorded=known)
+
+
+def of_lost_program(stack: PulumiStack, backup: Mapping[str, Any]) -> DeployedLab | None:
+    """Returns an own program's lab from the state ``backup``, if the present one lacks it."""
+    if not is_own_program() or program_lab.has_members(stack.resources()):
+        return None
+    saved = backup["deployment"].get("resources") or ()
+    return (
+        decrypted(stack, backup) if program_lab.is_encrypted(saved) else _of_program(stack, saved)
+    )
+
+
+def as_declared(lab: DeployedLab) -> DeployedLab:
+    """Applies the program's edits of members and constraints that `up` has not deployed. An edit of
+    the lab's file counts at once, too. Only a program with stacks in code is run for that."""
+    if not lab.configured.program_stacks or not (text := lab.stack.preview_into(DECLARATION)):
+        return lab
+    declared = Declaration.parse(text)
+    settings = program_lab.with_members(lab.configured, declared.nodes)
+    kept = {name: lab.hosts[name] for name in settings.phones}
+    return replace(lab, configured=settings, hosts=kept, declared_groups=declared.groups)
+
+
+def decrypted(stack: PulumiStack, backup: Mapping[str, Any]) -> DeployedLab:
+    """Returns an own program's lab, with the phones' passwords, from the state ``backup``. Pulumi
+    decrypts only a state that is in its backend, so the present one makes way for a moment."""
+    present = stack.read_state()
+    empty = {**backup, "deployment": {**backup["deployment"], "resources": []}}
+    stack.replace_state({**backup})
+    try:
+        return _of_program(stack, stack.decrypted_resources())
+    finally:
+        stack.replace_state(present if present["deployment"] else empty)
+
+
+def _of_program(stack: PulumiStack, saved: Sequence[SavedResource]) -> DeployedLab:
+    if program_lab.is_encrypted(saved):
+        passphrase.provide(stack)
+        saved = stack.decrypted_resources()
+    return DeployedLab(
+        stack=stack,
+        configured=program_lab.settings(stack.name, saved, ROOT),
+        hosts=program_lab.hosts(saved, ROOT),
+        swarm_id=recorded.outputs_of(saved).get("swarmId", ""),
+    )
+
+
+def _with_program_stacks(lab: Configured, saved: Sequence[SavedResource]) -> Configured:
+    found = program_lab.stacks(saved, ROOT, every=False)
+    return replace(lab, program_stacks={key: found[key] for key in found if key not in lab.stacks})
 
 
 def _configured_without_secrets(stack: PulumiStack) -> Configured | None:
@@ -124,9 +186,11 @@ def hosts(configured: Configured, known: Mapping[str, Any]) -> dict[str, Host]:
 
 def configured(stack: PulumiStack) -> Configured:
     """Returns the lab's validated configuration. Raises OperationError if it is invalid."""
+    if is_own_program():
+        return open_lab(stack).configured
     values = own_values(stack)
     try:
-        return config.load(
+        lab = config.load(
             {key: value["value"] for key, value in values.items()},
             root=ROOT,
             encrypted={key for key, value in values.items() if value["secret"]},
@@ -134,3 +198,4 @@ def configured(stack: PulumiStack) -> Configured:
         )
     except config.ConfigError as error:
         raise OperationError(str(error)) from None
+    return _with_program_stacks(lab, stack.resources())

@@ -19,6 +19,7 @@ from cloudlet.toolchain.project import file_backend
 from components.project import public_passphrase
 from components.project.hints import DEFAULT_STACK, hint
 from components.project.saved_state import UnreadableStateError
+from components.project.selection import is_simulated
 
 from . import prompts, system_keyring
 from .errors import OperationError
@@ -91,7 +92,11 @@ def have_same(one: PulumiStack, other: PulumiStack) -> bool:
 
 
 def _is_missing(stack: PulumiStack) -> bool:
-    return stack.name != DEFAULT_STACK and not any(name in os.environ for name in PASSPHRASES)
+    if is_simulated(stack.name) or any(name in os.environ for name in PASSPHRASES):
+        return False
+    # `env` gives the public passphrase to an own program's `dev`, too.
+    salt = stack.name == DEFAULT_STACK and _salt(stack)
+    return not (salt and is_correct(public_passphrase.PHRASE, salt))
 
 
 @cache

@@ -2,7 +2,9 @@
 
 import json
 import os
+import tempfile
 from collections.abc import Callable, Iterable
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
@@ -153,6 +155,21 @@ class PulumiStack:
             self._call("stack", "import", given=json.dumps(state))
         finally:
             exports.forget()
+
+    def decrypted_resources(self) -> list[saved_state.SavedResource]:
+        """Like :meth:`resources`, but secrets are plain text here: never print one."""
+        export = partial(self._capture, "stack", "export", "--show-secrets")
+        found = saved_state.read(self.name, None, export)
+        return (found and found["deployment"].get("resources")) or []
+
+    def preview_into(self, variable: str) -> str:
+        """Previews the program, and returns what it writes into the file that the environment
+        ``variable`` names. The preview itself may fail, as it does if it refuses an edit."""
+        with tempfile.NamedTemporaryFile("r", encoding="utf-8") as file, suppress(ToolchainError):
+            words = ("preview", *self._from_file(), "--stack", self.name, "--non-interactive")
+            process.capture(Launch(words, ROOT, {variable: file.name}))
+            return file.read()
+        return ""
 
     def refresh(self) -> None:
         self._call("refresh", "--yes", "--skip-preview", *self._from_file())

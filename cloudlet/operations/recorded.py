@@ -8,6 +8,8 @@ from typing import Any, cast
 from cloudlet.toolchain.layout import current_layout
 from components.images.image_lock import Locked
 from components.project.hints import DEFAULT_STACK, hint
+from components.project.own_program import is_own_program
+from components.project.saved_state import of_type
 
 from .errors import SimulatorStoppedError
 from .pulumi_cli import PulumiStack
@@ -33,6 +35,7 @@ class RecordedState:
     versions: Mapping[str, Locked] = field(default_factory=dict[str, Locked])
     looked_up: Mapping[str, str] = field(default_factory=dict[str, str])
     services: frozenset[str] = frozenset()
+    resources: Sequence[Mapping[str, Any]] = field(default=(), compare=False, repr=False)
 
 
 def not_up(lab: str) -> str:
@@ -76,8 +79,9 @@ def parse(resources: Sequence[Mapping[str, Any]]) -> RecordedState:
         *(outputs.get("name") for outputs in of("docker:index/service:Service", "outputs")),
     ]
     return RecordedState(
+        resources=resources,
         services=frozenset(name for name in names if isinstance(name, str)),
-        outputs=next(iter(of("pulumi:pulumi:Stack", "outputs")), dict[str, Any]()),
+        outputs=outputs_of(resources),
         volumes=next(iter(of(f"{_DYNAMIC}Volumes", "outputs")), dict[str, Any]()),
         stacks={
             f"{inputs['stack']}_{service}": inputs["stack"]
@@ -99,6 +103,23 @@ def parse(resources: Sequence[Mapping[str, Any]]) -> RecordedState:
             for inputs in of(f"{_DYNAMIC}Rollout", "inputs")
             if isinstance(count := inputs.get("replicas"), int | float) and count >= 0
         },
+    )
+
+
+def outputs_of(resources: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
+    """Returns the outputs of ``deploy()``. An own program exports what it likes, so its phones and
+    its swarm's id come from their resources."""
+    roots = (it for it in resources if it["type"] == "pulumi:pulumi:Stack")
+    exported = next((it["outputs"] for it in roots if "outputs" in it), dict[str, Any]())
+    lacks_deploy = of_type(resources, "SwarmInit") and not of_type(resources, "RollCall")
+    if not is_own_program() and ("phones" in exported or not lacks_deploy):
+        return exported
+    phones = {
+        it["parent"].rpartition("::")[2]: {"hostKey": it["outputs"]["host_key"]}
+        for it in of_type(resources, "Contact")
+    }
+    return next(
+        ({"swarmId": it["id"], "phones": phones} for it in of_type(resources, "SwarmInit")), {}
     )
 
 

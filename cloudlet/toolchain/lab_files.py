@@ -11,6 +11,7 @@ from typing import Final
 from components.project import user_files
 from components.project.folder import lab_folder
 from components.project.hints import hint
+from components.project.own_program import is_own_program
 
 from . import config_size, lab_yaml
 from .errors import ToolchainError
@@ -34,9 +35,9 @@ _LABS_KEY = re.compile(r"^ +[\"']?(cloudlet:|[\w-]+:phones\b)", re.MULTILINE)
 
 
 def is_lab_file(file: Path) -> bool:
-    """Returns whether this ``Pulumi.<lab>.yaml`` has any of cloudlet's configuration keys."""
+    """Returns whether this ``Pulumi.<lab>.yaml`` has cloudlet's keys, or is an own program's."""
     try:
-        return _LABS_KEY.search(user_files.read_text(file)) is not None
+        return _LABS_KEY.search(user_files.read_text(file)) is not None or is_own_program()
     except user_files.FileTooLargeError:
         # A command for this lab then reports the limit.
         return True

@@ -168,6 +168,12 @@ class LabConfig:
     dns_token: SecretStr | None = None
     name: str = DEFAULT_STACK
     timezone: str | None = None
+    program_stacks: Mapping[str, StackConfig] = field(default_factory=dict[str, StackConfig])
+    """The stacks that the program declares in code. Commands read them from Pulumi's state."""
+
+    @property
+    def all_stacks(self) -> dict[str, StackConfig]:
+        return {**self.program_stacks, **self.stacks}
 
     @property
     def secret_values(self) -> frozenset[str]:
@@ -182,7 +188,7 @@ class LabConfig:
 
     @property
     def compose_stacks(self) -> list[str]:
-        return [name for name, stack in self.stacks.items() if stack.compose]
+        return [name for name, stack in self.all_stacks.items() if stack.compose]
 
     @property
     def managers(self) -> tuple[PhoneConfig, ...]:

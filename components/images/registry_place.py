@@ -2,7 +2,9 @@
 
 import hashlib
 import re
+from contextlib import suppress
 from dataclasses import dataclass
+from ipaddress import ip_address, ip_network
 from typing import TypedDict
 
 from components.compose.image_references import is_repository
@@ -30,6 +32,13 @@ class RegistryPlace:
 
     def to_inputs(self) -> PlaceProps:
         return {"name": self.phone, "address": self.address, "port": self.port}
+
+    def is_in(self, entry: str) -> bool:
+        """Returns whether an entry of Docker's ``insecure-registries`` covers the built images."""
+        with suppress(ValueError):
+            if "/" in entry:
+                return ip_address(self.address) in ip_network(entry, strict=False)
+        return entry.removeprefix("http://") == self.images
 
     @property
     def ports(self) -> range:

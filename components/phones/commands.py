@@ -17,6 +17,7 @@ from components.dynamic import program_state
 from components.project import saved_state
 from components.project.hints import hint
 from components.project.hook_threads import in_thread
+from components.project.program_terms import for_project
 from components.pulumi_compat import is_mocked
 from components.remote import shell
 from components.remote.logins import connect
@@ -84,6 +85,9 @@ class PhoneCommands:
                 f"The phone is probably busy, or has lost its wifi. Run `{hint('up')}` again; it "
                 "continues with this step"
             )
+        for line in (line for error in failure.errors for line in error.splitlines()):
+            if (reworded := for_project(line)) != line:
+                pulumi.log.warn(f"{self._host.name}: in your program's terms: {reworded}")
         return False
 
     def run(

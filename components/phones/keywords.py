@@ -12,6 +12,7 @@ from components.config.keywords import check_setting
 from components.config.model import Battery, Cleanup, Routing, WrittenEngine
 from components.images.registry_place import RegistryPlace
 from components.project.arguments import check_keywords, check_plain, is_output
+from components.project.program_terms import for_program
 from components.pulumi_compat import is_mocked
 from components.remote.ssh import Host
 
@@ -84,6 +85,7 @@ def read_keywords(name: str, given: Mapping[str, Any]) -> dict[str, Any]:
         None if is_mocked() else file,
         rest.pop("admission", admission),
         is_chosen="allow_passwords" in given or "admission" in given,
+        reword=for_program,
     )
     return phone_fields(name, login, **rest)
 

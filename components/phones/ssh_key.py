@@ -34,7 +34,7 @@ def read(file: Path, setting: str, problem_of: Callable[[str], str] = lambda _: 
         return SshKey(in_agent=in_agent)
     try:
         for problem in filter(None, (problem_of(public_key(str(file))), key_mode.problem(file))):
-            _warn_or_fail(problem, preview=preview)
+            _warn_or_fail(problem.replace("ssh.privateKeyFile", setting), preview=preview)
         if in_agent:
             _check_place_in_agent(str(file), setting)
             return SshKey(in_agent=True)

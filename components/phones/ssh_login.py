@@ -1,7 +1,7 @@
 """Checks, before any change, that the user's SSH key is usable and will remain authorized."""
 
+from collections.abc import Callable
 from dataclasses import dataclass
-from functools import partial
 from pathlib import Path
 
 import pulumi
@@ -31,15 +31,26 @@ class _Warned(set[str]):
     """The warnings that this run has printed. A program reads the key once for each phone."""
 
 
-def read(key_file: Path | None, admission: Admission, *, is_chosen: bool) -> SshCredentials:
+def read(
+    key_file: Path | None,
+    admission: Admission,
+    *,
+    is_chosen: bool,
+    reword: Callable[[str], str] = str,
+) -> SshCredentials:
     """Reads the SSH key. Raises pulumi.RunError if it is unusable, or `up` would revoke it.
-    ``is_chosen`` is whether the user has said where passwords are allowed."""
+    ``is_chosen`` is whether the user has said where passwords are allowed. ``reword`` puts a
+    message into the terms of the caller's form."""
     key = ssh_key.SshKey()
     if key_file:
-        key = ssh_key.read(key_file, "ssh.privateKeyFile", partial(_lockout, key_file, admission))
+        key = ssh_key.read(
+            key_file,
+            reword("ssh.privateKeyFile"),
+            lambda own: reword(_lockout(key_file, admission, own)),
+        )
     if not is_chosen and OPEN_TO_PASSWORDS not in shared(_Warned):
         shared(_Warned).add(OPEN_TO_PASSWORDS)
-        pulumi.warn(OPEN_TO_PASSWORDS)
+        pulumi.warn(reword(OPEN_TO_PASSWORDS))
     return SshCredentials(private_key=key.text, key_in_agent=key.in_agent, admission=admission)
 
 

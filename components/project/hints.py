@@ -5,7 +5,10 @@ import re
 import shlex
 from typing import Final
 
+from components.run import shared
+
 from .folder import is_checkout, lab_folder
+from .own_program import is_own_program
 from .selection import DEFAULT_STACK as DEFAULT_STACK  # noqa: PLC0414  most modules take it here
 from .selection import default_lab, selected_lab
 
@@ -34,6 +37,15 @@ SECRET_SETTINGS = (
 )
 
 
+class _RunningLab:
+    name = ""
+
+
+def name_lab(lab: str) -> None:
+    """Makes hints name this lab in an own program, whose plain `pulumi` does not set ``LAB``."""
+    shared(_RunningLab).name = lab if is_own_program() else ""
+
+
 def hint(words: str, *, stack: str | None = None, cmd: str = "", **variables: str | bool) -> str:
     """Returns a command line that the user can type in the lab's folder.
 
@@ -43,7 +55,7 @@ def hint(words: str, *, stack: str | None = None, cmd: str = "", **variables: st
     shell command to run on a phone. `stack` defaults to the lab of the running command.
     """
     if stack is None:
-        stack = "" if words in _WITHOUT_LAB else os.environ.get(LAB, "")
+        stack = "" if words in _WITHOUT_LAB else os.environ.get(LAB, shared(_RunningLab).name)
     # Only the lab dev may be omitted, so that a hint stays right in a different shell. STACK=dev in
     # the environment does not count, because make exports its command line's variables.
     is_implied = stack == DEFAULT_STACK and default_lab() == stack and not selected_lab()

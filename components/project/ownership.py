@@ -13,7 +13,7 @@ from typing import Self
 
 from components.run import shared
 
-from .hints import hint
+from .hints import hint, name_lab
 from .saved_state import SavedResource, of_type
 
 FILE = "/var/lib/cloudlet/owner"
@@ -55,6 +55,7 @@ def work_for(project: str, lab: str, read_state: Callable[[], Iterable[SavedReso
     whose owner has a different name."""
     own = shared(_OwnLab)
     own.project, own.lab, own.read_state = project, lab, read_state
+    name_lab(lab)
 
 
 def own_lab(lineage: str) -> Owner:

@@ -5,6 +5,7 @@ from pathlib import Path
 from typing import Final
 
 from .folder import lab_folder
+from .own_program import is_own_program
 
 DEFAULT_STACK: Final = "dev"
 # The environment variable that overrides the path of the selection's file, for tests.
@@ -26,7 +27,18 @@ def selected_lab() -> str:
 
 def default_lab() -> str:
     """Returns the lab that a command uses without `--stack`."""
-    return os.environ.get("STACK", selected_lab() or DEFAULT_STACK)
+    return os.environ.get("STACK", selected_lab() or _only_stack() or DEFAULT_STACK)
+
+
+def _only_stack() -> str:
+    """Returns the Pulumi stack of an own program that has just one."""
+    files = [*lab_folder().glob("Pulumi.*.yaml")]
+    return files[0].stem.removeprefix("Pulumi.") if len(files) == 1 and is_own_program() else ""
+
+
+def is_simulated(lab: str) -> bool:
+    """Returns whether the lab has simulated phones. To an own program, `dev` is just a name."""
+    return lab == DEFAULT_STACK and not is_own_program()
 
 
 def default_lab_if_selected() -> str:

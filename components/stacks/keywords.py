@@ -11,12 +11,16 @@ import pulumi
 from components.compose import ComposeError, Origin, Service, StackSpec
 from components.config import fields
 from components.config.keywords import check_setting
+from components.config.paths import portable
+from components.dynamic import program_state
 from components.images import lab_images, registry_login
 from components.images.registry import Registry
 from components.moving_in.app_folder import AppFolder
 from components.moving_in.image_mounts import ImageMounts
 from components.moving_in.stack_source import StackSource
 from components.project.arguments import check_keywords, check_plain, check_type, is_output
+from components.project.program_terms import for_stack
+from components.project.saved_state import of_type
 from components.storage import planning
 from components.storage.swarm_storage import StorageArgs
 from components.swarm import Swarm
@@ -92,18 +96,33 @@ def _fields(component: str, swarm: Swarm, given: Mapping[str, Any]) -> dict[str,
         spec = found.specs[name]
         contexts = lab_images.contexts({name: source.files[0]}, {name: spec}, source.root)
     except ComposeError as error:
-        raise pulumi.RunError("\n".join(placeholders.explain(error.problems))) from None
+        raise pulumi.RunError(for_stack("\n".join(placeholders.explain(error.problems)))) from None
     for line in found.warnings:
-        pulumi.warn(placeholders.in_words(line))
+        pulumi.warn(for_stack(placeholders.in_words(line)))
     return {
         "spec": spec,
         "swarm": swarm,
         "guard_data": True,
+        "source": _for_state(source, secrets),
         "placeholders": placeholders,
         "secret_values": secrets,
         "registry": registry,
         "contexts": contexts.get(name, {}),
         "registry_auth": {host: _header(host, *it) for host, it in given.get("logins", {}).items()},
+    }
+
+
+def _for_state(source: StackSource, secrets: frozenset[str]) -> dict[str, Any]:
+    plain = {
+        key: value
+        for key, value in source.variables.items()
+        if source.origins[key].plain and not any(it in value for it in secrets if it)
+    }
+    return {
+        "files": [portable(it, source.root) for it in source.files],
+        "compose": source.as_compose,
+        "variables": plain,
+        "secrets": sorted(source.variables.keys() - plain),
     }
 
 
@@ -115,22 +134,30 @@ def _load(source: StackSource, given: Mapping[str, Any], placeholders: Placehold
     if problems := [*placeholders.problems(spec)]:
         raise pulumi.RunError(placeholders.in_words("\n".join(problems)))
     if registry and any(it.build for it in spec.services.values()):
-        _check_pulls(spec.name, given["swarm"], registry)
+        _check_pulls(spec, given["swarm"], registry)
     return spec
 
 
-def _check_pulls(stack: str, swarm: Swarm, registry: Registry) -> None:
-    """Raises unless each phone's Docker may pull from the registry, which speaks plain HTTP."""
+def _check_pulls(spec: StackSpec, swarm: Swarm, registry: Registry) -> None:
+    """Raises unless each phone's Docker may pull from the registry, which speaks plain HTTP. If a
+    built service runs already, the phones' own ``daemon.json`` allows that."""
     lacking = [
         name
         for name, it in swarm.phones.items()
-        if registry.place.images not in it.args.docker_config.get("insecure-registries", ())
+        if not any(map(registry.place.is_in, it.args.docker_config.get("insecure-registries", ())))
     ]
-    if lacking:
-        raise pulumi.RunError(
-            f"stacks.{stack}: {', '.join(lacking)} could not pull the built images; write "
-            f"registry={registry.place} for each Phone"
-        )
+    if not lacking:
+        return
+    message = (
+        f"stacks.{spec.name}: {', '.join(lacking)} could not pull the built images; write "
+        f"registry={registry.place} for each Phone"
+    )
+    built = [f"{spec.name}_{key}" for key, it in spec.services.items() if it.build]
+    if all(
+        it["inputs"]["service"] not in built for it in of_type(program_state.reader()(), "Rollout")
+    ):
+        raise pulumi.RunError(message)
+    pulumi.warn(message)
 
 
 def _source(

@@ -3,7 +3,7 @@ from cloudlet.cli import options, prepare, questions
 from cloudlet.cli.root import Section, command
 from cloudlet.toolchain.layout import current_layout
 from cloudlet.toolchain.terminal import say
-from components.project.hints import DEFAULT_STACK
+from components.project.selection import is_simulated
 
 
 @command(Section.LAB)
@@ -12,6 +12,7 @@ from components.project.hints import DEFAULT_STACK
 @options.stack
 def run(yes: bool, verbose: bool, stack: str) -> int:
     """Remove what `up` created, including simulated phones."""
+    prepare.folder()
     has_state = lifecycle.has_state(current_layout())
     prepared = prepare.stack(stack, install=has_state, secrets=has_state)
     warnings: list[str] = []
@@ -21,7 +22,7 @@ def run(yes: bool, verbose: bool, stack: str) -> int:
         questions.before_down(prepared, yes=yes)
         unfinished_down.begin(prepared)
     # The phones of the dev lab are deleted anyway.
-    if has_state and stack != DEFAULT_STACK:
+    if has_state and not is_simulated(stack):
         from cloudlet.operations.lifecycle import unreachable_phones
 
         warnings = unreachable_phones.warnings(prepared)

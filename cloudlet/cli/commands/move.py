@@ -14,6 +14,9 @@ _BOTH = options.not_empty("a volume and a phone", volume="go_coffee_postgres", p
 @options.stack
 def run(volume: str, phone: str, no_copy: bool, yes: bool, stack: str) -> None:
     """Move a volume with its services to a different phone."""
+    from cloudlet.operations.labs import as_declared
     from cloudlet.operations.volumes.move import move
 
-    move(prepare.lab(stack, phone=phone), volume, phone, echo, copy=not no_copy, yes=yes)
+    move(
+        as_declared(prepare.lab(stack, phone=phone)), volume, phone, echo, copy=not no_copy, yes=yes
+    )

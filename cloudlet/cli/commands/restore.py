@@ -11,6 +11,7 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
 from components.project.folder import PROJECT_FILE, lab_folder
 from components.project.hints import hint, option_hint
+from components.project.own_program import forget_form, is_own_program
 from components.project.selection import DEFAULT_STACK
 
 
@@ -109,7 +110,13 @@ def _from_file(file: Path, stack: str, volumes: str, *, images: bool, yes: bool)
     if selects:
         stack = options.enter_lab(opened.backup.stack)
     restore.restore_folder(PulumiStack.named(stack), opened, echo, yes=yes, wanted=volumes)
-    if is_blank:
+    forget_form()
+    if images and is_own_program():
+        raise OperationError(
+            f"{option_hint('images')} needs a lock file, which only deploy() reads; leave it out, "
+            "and write the backup's images into the Stack's files"
+        )
+    if is_blank and not is_own_program():
         project.write_missing(root)
     if selects and stack in use.labs():
         echo(use.select(stack))

@@ -7,6 +7,7 @@ from cloudlet.simulator.topology import SimulatedLab
 from cloudlet.toolchain import lab_files
 from cloudlet.toolchain.layout import current_layout
 from components.project.hints import DEFAULT_STACK
+from components.project.selection import is_simulated
 
 
 @command(Section.LAB)
@@ -24,8 +25,8 @@ def run(refresh: bool, force: str, prune: str, yes: bool, verbose: bool, stack: 
     is_first = not current_layout().report.is_file()
     # Simulated phones may start during the installation, unless the lab still needs its certificate
     # authority: `prepare.authority` validates the whole file, and no phone may start before that.
-    early = is_first and stack == DEFAULT_STACK and not lab_files.lacks_authority(prepared.file)
-    if is_first and stack == DEFAULT_STACK and not early:
+    early = is_first and is_simulated(stack) and not lab_files.lacks_authority(prepared.file)
+    if is_first and is_simulated(stack) and not early:
         from cloudlet.simulator import commands as simulator
 
         simulator.check(SimulatedLab(name=stack))

@@ -16,6 +16,7 @@ from components.images import build_context
 from components.moving_in.last_deployment import LastDeployment
 from components.project.errors import CloudletError
 from components.project.folder import PROJECT_FILE, is_checkout
+from components.project.own_program import python_files
 from components.project.sizes import format_size
 
 from .archive import ProjectFile, ProjectFiles
@@ -29,13 +30,17 @@ NEVER_SAVED = frozenset({".git", ".venv", ".cloudlet"})
 def collect(lab: config.LabConfig, root: Path, last: LastDeployment) -> ProjectFiles:
     """Reads the lab's files. A mistake in one must not prevent a backup, so it is only listed."""
     found = _Collection(root, lab.ssh.private_key_file)
-    found.add([*sorted(root.glob("*.py")), *filter(None, [lab.lock])])
+    modules = python_files(root) if lab.program_stacks else root.glob("*.py")
+    found.add([*sorted(modules), *filter(None, [lab.lock])])
     # A checkout's own project file would not work in another folder.
     if not is_checkout(root):
         found.add(
             root / it for it in (PROJECT_FILE, ".gitignore", "requirements.txt", "pyproject.toml")
         )
-    for stack in lab.stacks.values():
+    for stack in lab.all_stacks.values():
+        if not stack.files:
+            found.left_out.append(f"the files of {stack.name}, which only your program knows")
+            continue
         source, folder = stack_files.source_of(lab, stack, root, last), stack.files[0].parent
         try:
             found.add_folders(source.load(builds=True), folder)

@@ -9,6 +9,7 @@ import json
 from collections.abc import Collection, Mapping
 from typing import Any
 
+from cloudlet.operations.recorded import outputs_of
 from components.dynamic import revisions
 from components.dynamic.props import REPLACED, UNSETTLED
 from components.images.image import RESTORED
@@ -138,12 +139,8 @@ def renew_key(state: Mapping[str, Any], old: str, new: str) -> dict[str, Any]:
 
 def host_keys(state: Mapping[str, Any]) -> dict[str, str]:
     """Returns each phone's host key from the Pulumi stack's outputs."""
-    for resource in _resources(state):
-        if resource["type"] == "pulumi:pulumi:Stack":
-            outputs: dict[str, Any] = resource.get("outputs") or {}
-            phones: dict[str, Any] = outputs.get("phones") or {}
-            return {name: phone["hostKey"] for name, phone in phones.items()}
-    return {}
+    phones: dict[str, Any] = outputs_of(_resources(state)).get("phones") or {}
+    return {name: phone["hostKey"] for name, phone in phones.items()}
 
 
 def contacted_host_keys(state: Mapping[str, Any]) -> dict[str, str]:

@@ -55,7 +55,7 @@ def of(outputs: Mapping[str, Any], stack: str) -> Summary:
         places=places,
         logins=logins,
         passwords=[(hint("secret", get=secret, stack=stack),) for secret in secrets],
-        phones=[_row(name, phone) for name, phone in phones.items()],
+        phones=[_row(name, phone) for name, phone in phones.items() if "facts" in phone],
     )
 
 

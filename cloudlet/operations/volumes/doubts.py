@@ -68,7 +68,7 @@ def collect(lab: DeployedLab, outputs: Mapping[str, Any]) -> list[Problem]:
     """Scans the phones, and returns a problem for each volume if it is unclear which of its copies
     has the current data. ``outputs`` are those of the Pulumi resource ``Volumes``."""
     stored = readable(outputs)
-    groups = [group for group in groups_of(stored) if group.stack in lab.configured.stacks]
+    groups = [group for group in groups_of(stored) if group.stack in lab.configured.all_stacks]
     if not groups:
         return []
 

@@ -113,8 +113,14 @@ def _find(
 ) -> Homes:
     state = lab.stack.read_state()
     stored = stored_outputs(state)
-    if groups is None:
-        groups = doubts.groups_of(stored)
+    deployed = doubts.groups_of(stored)
+    in_code, declared = lab.configured.program_stacks, {it.stack for it in lab.declared_groups}
+    newest = [*lab.declared_groups, *(it for it in deployed if it.stack not in declared)]
+    of_program = [it for it in newest if it.stack in in_code]
+    own = {volume for group in of_program for volume in group.volumes}
+    others = deployed if groups is None else groups
+    groups = [*(it for it in others if own.isdisjoint(it.volumes)), *of_program]
+    mounted = {*mounted, *own}
     keys = state_edits.contacted_host_keys(state)
     # Only a command that changes volumes needs Docker. The list of all copies must also work after
     # `down`, when no Docker runs.

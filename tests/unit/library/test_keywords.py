@@ -331,11 +331,13 @@ def test_a_preview_refuses_a_build_that_the_phones_could_not_pull():
     with pytest.raises(pulumi.RunError, match=r"one could not pull.*registry=RegistryPlace\("):
         run(lambda: with_registry(text, registry=None), preview=True)
     assert run(lambda: with_registry(text), preview=True)[0].of("BuiltImage")
+    subnet = {"insecure-registries": ["10.0.0.0/24"]}
+    run(lambda: with_registry(text, registry=None, docker_config=subnet), preview=True)
 
 
 def test_a_swarm_refuses_a_port_that_the_firewalls_do_not_open():
     settings = SwarmSettings(data_path_port=7789)
-    with pytest.raises(ValueError, match="write data_path_port=7789 for each Phone"):
+    with pytest.raises(pulumi.RunError, match="write data_path_port=7789 for each Phone"):
         run(lambda: Swarm("s", managers=[phone()], settings=settings))
     run(lambda: Swarm("s", managers=[phone(data_path_port=7789)], settings=settings))
 
@@ -347,4 +349,4 @@ def test_a_program_warns_once_of_passwords_on_the_wifi_until_it_chooses(monkeypa
     assert not warned
     run(lambda: [phone(), phone("two")])
     (warning,) = warned
-    assert "can become root" in warning
+    assert 'Write Phone(allow_passwords="cable")' in warning

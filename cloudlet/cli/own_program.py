@@ -1,0 +1,56 @@
+"""Fits the commands to a project without ``deploy()``, which plain `pulumi` has deployed."""
+
+import json
+import os
+from contextlib import suppress
+from pathlib import Path
+from typing import Final
+
+import click
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.toolchain.layout import current_layout
+from cloudlet.toolchain.project import state_files
+from components.project import user_files
+from components.project.folder import PROJECT_FILE
+
+# What to do instead of each command that edits the lab's file or its lock file.
+INSTEAD: Final = {
+    "add": 'write Stack("NAME", swarm=swarm, compose="FOLDER")',
+    "remove": "delete the Stack, whose volumes stay",
+    "stop": "write deploy: {replicas: 0} for the Stack's services",
+    "start": "remove deploy: {replicas: 0} from the Stack's services",
+    "secret": "use `pulumi config set --secret`, pass the value in Stack(secrets=…)",
+    "lock": "write each image as NAME:TAG@DIGEST in the Stack's files",
+    "update": "make a backup, write the new tags into the Stack's files",
+    "adopt": "add a Phone to the Swarm (remove a flashed one first, with an `up` of its own)",
+    "new-lab": "run `pulumi stack init`, set your program's config",
+}
+
+
+def refuse_edit() -> None:
+    """Raises OperationError if the running command would edit the lab's file."""
+    context = click.get_current_context(silent=True)
+    if (name := context and context.find_root().invoked_subcommand) and name in INSTEAD:
+        raise OperationError(
+            f"`{name}` edits a file that only deploy() reads, and your program does not call it. "
+            f"Instead, {INSTEAD[name]}, and run `pulumi up`"
+        )
+
+
+def backend_variables() -> dict[str, str]:
+    """Returns the environment variables with which a command finds the state of plain `pulumi`;
+    none if `cloudlet up` has deployed the project into its own state folder."""
+    layout = current_layout()
+    if any(it.suffix != ".json" or b'"urn"' in it.read_bytes() for it in state_files(layout.state)):
+        return {}
+    home = Path(os.environ.get("PULUMI_HOME") or Path.home() / ".pulumi")
+    logins = Path(os.environ.get("PULUMI_CREDENTIALS_PATH") or home) / "credentials.json"
+    url = os.environ.get("PULUMI_BACKEND_URL")
+    with suppress(OSError, ValueError, KeyError, TypeError):
+        url = url or user_files.read_yaml(layout.root / PROJECT_FILE)["backend"]["url"]
+    with suppress(OSError, ValueError, KeyError, TypeError):
+        url = url or json.loads(logins.read_bytes())["current"]
+    found = {"PULUMI_BACKEND_URL": str(url)} if url else {}
+    # That folder has the backend's token, and the plugins.
+    return found | ({"PULUMI_HOME": str(home)} if url and logins.is_file() else {})

@@ -1,0 +1,170 @@
+"""Reads from Pulumi's state the phones and stacks that a program declares in code. Does no I/O."""
+
+import json
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import Any, cast
+
+from pydantic import SecretStr
+
+from components.compose.identifiers import ARCHITECTURE_LABEL, PHONE_LABEL
+from components.config import LabConfig, StackConfig
+from components.config.fields import from_root
+from components.config.lab import RegistryConfig
+from components.config.model import Battery, Configuration, WrittenSwarm
+from components.config.model.phones import PhoneSsh, WrittenPhone, WrittenSsh
+from components.config.resolving import resolve
+from components.placement.constraints import Node
+from components.project.saved_state import SavedResource, of_type, plain
+from components.remote.ssh import Host
+
+from .errors import OperationError
+from .plain_file import HIDDEN
+
+Saved = Sequence[SavedResource]
+
+
+def has_members(saved: Saved) -> bool:
+    """Returns whether the state has the managers of a swarm. After `restore`, it has not."""
+    names = {it["parent"].rpartition("::")[2] for it in of_type(saved, "Contact")}
+    swarms = _inputs(saved, "SwarmInit")
+    return bool(swarms) and all(names.issuperset(it["leaders"]) for it in swarms)
+
+
+def is_encrypted(saved: Saved) -> bool:
+    """Returns whether a phone's address is a secret, so that Pulumi must decrypt the state."""
+    found = [*_inputs(saved, "Contact"), *_inputs(saved, "Membership")]
+    return '"ciphertext"' in json.dumps([[it["phone"], it.get("address")] for it in found])
+
+
+def hosts(saved: Saved, root: Path) -> dict[str, Host]:
+    """Returns each phone's SSH host, with its recorded host key."""
+    found: dict[str, Host] = {}
+    for contact in of_type(_living(saved), "Contact"):
+        host = Host.from_inputs(_plain(contact["inputs"]["phone"]))
+        key_file = str(from_root(root, host.key_file))
+        found[host.name] = replace(host, key_file=key_file, host_key=contact["outputs"]["host_key"])
+    return found
+
+
+def settings(name: str, saved: Saved, root: Path) -> LabConfig:
+    """Returns those settings that commands use, as a lab's file would have them for this state.
+
+    Raises:
+        OperationError: the state has several swarms, or no manager.
+    """
+    swarms, logins = _inputs(saved, "SwarmInit"), hosts(saved, root)
+    if len(swarms) > 1:
+        raise OperationError(
+            f"the Pulumi stack {name} has {len(swarms)} swarms, but a command works on one; give "
+            "each Swarm a Pulumi stack of its own"
+        )
+    members = {it["phone"]["name"]: it for it in _inputs(saved, "Membership")}
+    # A first `up` may have failed before the swarm had members, and `shell` helps to find out why.
+    managers = [
+        key for key in logins if not members or members.get(key, {}).get("role") == "manager"
+    ]
+    if not managers:
+        raise OperationError(
+            f"the state of the Pulumi stack {name} has no manager; run `pulumi up`. If the state "
+            "is in a different backend, run `pulumi login`, or set PULUMI_BACKEND_URL"
+        )
+    first = logins[managers[0]]
+    phones = {
+        key: WrittenPhone.model_construct(
+            address=members.get(key, {}).get("address", host.host),
+            role="manager" if key in managers else "worker",
+            labels=_own_labels(members.get(key, {}).get("labels", {})),
+            availability=members.get(key, {}).get("availability", "active"),
+            ssh=PhoneSsh.model_construct(host=host.host, port=host.port, user=host.user),
+        )
+        for key, host in logins.items()
+    }
+    passwords = {it["phone"]["name"]: it["password"] for it in _inputs(saved, "Contact")}
+    commands = (it["inputs"]["create"] for it in saved if it["type"] == "command:remote:Command")
+    is_host = any("/preflight-" in it and it.endswith(" host") for it in map(str, commands))
+    written = Configuration.model_construct(
+        phones=phones,
+        ssh=WrittenSsh.model_construct(user=first.user, private_key_file=first.key_file),
+        phone_passwords={key: SecretStr(it) for key, it in passwords.items() if type(it) is str},
+        battery=_battery(saved),
+        routing="host" if is_host else "mesh",
+        swarm=_swarm(swarms[0]["settings"] if swarms else {}),
+    )
+    registries = (
+        RegistryConfig(phone=it["name"], port=int(it["port"]), cache_mb=int(it["cache_mb"]))
+        for it in _inputs(saved, "Registry")
+    )
+    return replace(
+        resolve(written, root, plain={}),
+        name=name,
+        registry=next(registries, None),
+        program_stacks=stacks(saved, root, every=True),
+    )
+
+
+def stacks(saved: Saved, root: Path, *, every: bool) -> dict[str, StackConfig]:
+    """Returns the stacks that have keyword arguments; secret variables have a placeholder. With
+    ``every``, it also returns all other stacks, without their files."""
+    outputs = {it.get("urn"): it.get("outputs") or dict[str, Any]() for it in _living(saved)}
+    rollouts = of_type(saved, "Rollout")
+    composed = {it.get("parent") for it in rollouts if "image" in it["inputs"].get("storage", ())}
+    found: dict[str, StackConfig] = {}
+    for check in of_type(_living(saved), "Compatibility"):
+        name, parent = check["inputs"]["stack"], check.get("parent")
+        if (source := outputs.get(parent, {}).get("source", {})) or every:
+            found[name] = StackConfig(
+                name=name,
+                files=tuple(from_root(root, it) for it in source.get("files", ())),
+                compose=source.get("compose", parent in composed),
+                variables=source.get("variables", {})
+                | dict.fromkeys(source.get("secrets", ()), HIDDEN),
+                lab_secrets=(),
+            )
+    return found
+
+
+def with_members(lab: LabConfig, nodes: Sequence[Node]) -> LabConfig:
+    """Returns the lab with only the phones of ``nodes``, in their roles. Without a known manager,
+    as after a rename that is not deployed yet, the lab stays as it is."""
+    known = {it.name: it for it in nodes}
+    phones = {
+        name: replace(it, role=node.role, labels=node.labels, availability=node.availability)
+        for name, it in lab.phones.items()
+        if (node := known.get(name))
+    }
+    changed = replace(lab, phones=phones)
+    return changed if changed.managers else lab
+
+
+def _swarm(stored: Mapping[str, Any]) -> WrittenSwarm:
+    keys = ("address_pool", "address_pool_mask", "data_path_port")
+    return WrittenSwarm().model_copy(update={key: stored[key] for key in keys if stored})
+
+
+def _battery(saved: Saved) -> Battery:
+    """Returns the highest ceiling, so that `status` blames no phone for having its own."""
+    programs = [it.get("programs", {}) for it in _inputs(saved, "Condition")]
+    return Battery.model_construct(
+        ceiling=max((it.get("battery.ceiling", 100) for it in programs), default=100),
+        untried_switches=any("battery.untriedSwitches" in it for it in programs),
+    )
+
+
+def _own_labels(labels: Mapping[str, str]) -> dict[str, str]:
+    return {key: it for key, it in labels.items() if key not in (PHONE_LABEL, ARCHITECTURE_LABEL)}
+
+
+def _living(saved: Saved) -> Saved:
+    return [it for it in saved if not it.get("delete")]
+
+
+def _inputs(saved: Saved, noun: str) -> list[dict[str, Any]]:
+    return [_plain(it["inputs"]) for it in of_type(_living(saved), noun)]
+
+
+def _plain(value: Any) -> Any:
+    if isinstance(value := plain(value), dict):
+        return {key: _plain(it) for key, it in cast("dict[str, Any]", value).items()}
+    return value

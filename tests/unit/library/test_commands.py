@@ -1,0 +1,173 @@
+"""Commands find an own program's lab in Pulumi's state, and speak in the program's terms."""
+
+import json
+import os
+import re
+from pathlib import Path
+
+import pulumi
+import pytest
+from recorder import HOST_KEY, run
+
+from cloudlet import Phone, Stack, Swarm
+from cloudlet.cli import main, own_program
+from cloudlet.operations import labs
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.lifecycle import state_edits
+from cloudlet.operations.pulumi_cli import PulumiStack
+from components.project import program_terms, selection
+from components.project.folder import SOURCE
+from components.project.own_program import is_own_program
+from tests import library_example
+
+STACK = PulumiStack(name="prod")
+
+
+@pytest.fixture(autouse=True)
+def project(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(labs, "ROOT", tmp_path)
+    kept = {key: it for key, it in os.environ.items() if not key.startswith(("PULUMI", "STACK"))}
+    monkeypatch.setattr(os, "environ", kept | {"HOME": str(tmp_path)})
+    library_example.write(tmp_path)
+    Path("Pulumi.yaml").write_text("name: shop\nruntime: python\n")
+    Path("Pulumi.prod.yaml").write_text("config:\n  shop:devices: {}\n")
+
+
+def program(*, with_worker=True, **more):
+    one = Phone("one", address="10.0.0.1", routing="host", key_file="key", data_path_port=7789)
+    two = Phone("two", address="10.0.0.2", ssh_port=2222, user="me", data_path_port=7789)
+    swarm = Swarm("swarm", managers=[one], workers=[two] * with_worker, **more)
+    values = {"DB_PASSWORD": pulumi.Output.secret("s3cret"), "SIZE": 3}
+    Stack("web", stack_name="shop", swarm=swarm, file="shop.yml", variables=values)
+
+
+@pytest.fixture
+def saved(monkeypatch):
+    """The resources of the state after an `up` of the program."""
+    outputs = {}
+    monkeypatch.setattr(Stack, "register_outputs", lambda _, it: outputs.update(it))
+    made, _ = run(lambda: program(labels={"two": {"disk": "big"}}))
+    found = [
+        {
+            "urn": f"urn::{it.name}",
+            "parent": f"urn::{it.name.partition('-')[0]}",
+            "id": f"{it.name}-id",
+            "type": it.type,
+            "inputs": it.inputs,
+            "outputs": outputs if it.name == "web" else it.inputs | made.outputs(it),
+        }
+        for it in made.made
+    ]
+    found.append({"urn": "urn::", "type": "pulumi:pulumi:Stack", "outputs": {"phones": 2}})
+    monkeypatch.setattr(PulumiStack, "read_state", lambda _: {"deployment": {"resources": found}})
+    return found
+
+
+def test_the_state_has_the_phones_and_the_stacks_whatever_the_program_exports(saved, tmp_path):
+    lab = labs.open_without_secrets(STACK)
+    settings, two = lab.configured, lab.host("two")
+    assert [(it.name, it.key_file) for it in lab.managers] == [("one", str(tmp_path / "key"))]
+    assert (two.host, two.port, two.user, two.host_key) == ("10.0.0.2", 2222, "me", HOST_KEY)
+    assert (settings.routing, settings.swarm.data_path_port) == ("host", 7789)
+    assert settings.phones["two"].labels == {"disk": "big"}
+    assert lab.swarm_id == lab.recorded.outputs["swarmId"] == "swarm-init-id"
+    assert state_edits.host_keys(STACK.read_state()) == {"one": HOST_KEY, "two": HOST_KEY}
+    shop = settings.all_stacks["shop"]
+    assert (shop.files, shop.variables["SIZE"]) == ((tmp_path / "shop.yml",), "3")
+    assert "s3cret" not in repr(shop)
+
+
+def test_a_secret_address_is_decrypted(saved, monkeypatch):
+    (inputs,) = [it["inputs"] for it in saved if it["urn"] == "urn::swarm-two"]
+    mark = {"4dabf18193072939515e22adb298388d": "1b47061264138c4ac30d75fd1eb44270"}
+    inputs["address"] = mark | {"plaintext": '"10.0.0.9"'}
+    text = json.dumps(saved)
+    inputs["address"] = mark | {"ciphertext": "x"}
+    monkeypatch.setattr(PulumiStack, "decrypted_resources", lambda _: json.loads(text))
+    assert labs.configured(STACK).phones["two"].address == "10.0.0.9"
+
+
+def test_a_lost_state_is_explained_unless_a_backup_has_the_phones(saved):
+    backup = {"deployment": {"resources": [*saved]}}
+    saved.clear()
+    with pytest.raises(OperationError, match="pulumi login"):
+        labs.open_lab(STACK)
+    assert labs.of_lost_program(STACK, backup).hosts.keys() == {"one", "two"}
+
+
+@pytest.mark.parametrize("name", own_program.INSTEAD)
+def test_a_command_that_edits_the_file_says_what_to_change(name, capsys):
+    words = {"secret": ["set", "KEY"], "lock": []}.get(name, ["shop"])
+    assert main([name, *words]) == 1
+    assert own_program.INSTEAD[name] in capsys.readouterr().err
+
+
+def test_the_only_pulumi_stack_is_the_default_and_dev_is_no_simulated_lab():
+    assert selection.default_lab() == "prod"
+    assert not selection.is_simulated("dev")
+
+
+@pytest.mark.parametrize(
+    "text", ["import pulumi_aws", "from cloudlet.program import deploy\nSwarm("]
+)
+def test_a_foreign_project_and_a_lab_are_no_own_programs(text):
+    Path("__main__.py").write_text(text)
+    assert not is_own_program()
+
+
+def test_commands_use_the_backend_that_pulumi_would_use():
+    def backend():
+        return own_program.backend_variables().get("PULUMI_BACKEND_URL")
+
+    assert backend() is None
+    Path(".pulumi").mkdir()
+    Path(".pulumi/credentials.json").write_text('{"current": "file://~"}')
+    assert backend() == "file://~"
+    Path("Pulumi.yaml").write_text("name: shop\nbackend: {url: 's3://team'}")
+    assert backend() == "s3://team"
+    (own := Path(".cloudlet/state/.pulumi/stacks/shop")).mkdir(parents=True)
+    (own / "prod.json").write_text('{"checkpoint": {"latest": {"resources": [{"urn": ""}]}}}')
+    assert backend() is None
+
+
+@pytest.mark.parametrize(
+    ("service", "remedy"),
+    [
+        ("{build: .}", "pass registry= to the Stack"),
+        ("{image: a, command: '${KEY:?}'}", 'Stack(secrets={"KEY": …})'),
+    ],
+)
+def test_a_mistake_in_a_file_names_an_argument(service, remedy):
+    Path("shop.yml").write_text(f"services: {{web: {service}}}")
+    with pytest.raises(pulumi.RunError, match=re.escape(remedy)) as caught:
+        run(program)
+    assert not re.search("cloudlet:|lab's file|secret set", str(caught.value))
+
+
+def test_each_setting_that_a_message_of_the_library_names_has_a_term_for_programs():
+    # A program never gets these messages, because only deploy() has their features.
+    only_lab = re.compile(r"config/|names[/.]|dns_port|floating_address|certificate|program[_.]")
+    left = {
+        f"{file.name}: {found[0]}"
+        for file in (SOURCE / "components").rglob("*.[ps][yh]")
+        if not only_lab.search(str(file.relative_to(SOURCE)))
+        for line in file.read_text().splitlines()
+        if not re.search(r"``|set_secret|^\s*#|`cloudlet:registry", line)
+        for text in [program_terms.for_program(line.replace("{{", "{"))]
+        if (found := re.search(r"cloudlet:(?!index)[a-z]\w+", text))
+    }
+    assert not left
+
+
+def test_move_and_restore_see_an_edit_that_up_has_refused(saved, monkeypatch):
+    def preview(_, variable):
+        os.environ[variable] = "declared"
+        run(lambda: program(with_worker=False, labels={"one": {"disk": "new"}}), preview=True)
+        return Path("declared").read_text()
+
+    monkeypatch.setattr(PulumiStack, "preview_into", preview)
+    lab = labs.as_declared(labs.open_lab(STACK))
+    assert [*lab.hosts] == ["one"]
+    assert lab.configured.phones["one"].labels == {"disk": "new"}
+    assert [it.label for it in lab.declared_groups] == ["shop_data"]
