@@ -4,6 +4,7 @@ Git, backups and Pulumi's state cannot hold this, because they reach computers w
 """
 
 import json
+import shutil
 from dataclasses import replace
 from pathlib import Path
 
@@ -48,6 +49,9 @@ class Receipts:
         self._folder.mkdir(parents=True, exist_ok=True)
         text = json.dumps(vars(receipt) | {"origin": self._origin(folder)})
         atomic_file.write(self._file(folder.volume, phone), text, mode=0o600)
+
+    def forget(self) -> None:
+        shutil.rmtree(self._folder, ignore_errors=True)
 
     def _file(self, volume: str, phone: str) -> Path:
         return self._folder / f"{volume}@{phone}.json"

@@ -18,8 +18,10 @@ from components.project.errors import CloudletError
 from components.project.folder import PROJECT_FILE, is_checkout
 from components.project.own_program import python_files
 from components.project.sizes import format_size
+from components.transfer.entries import parents
 
 from .archive import ProjectFile, ProjectFiles
+from .program_files import named_by_program
 
 # For each mirrored folder and build context, because `restore` holds these files in memory.
 MAX_BYTES = 20 * 1024**2
@@ -56,6 +58,7 @@ def collect(lab: config.LabConfig, root: Path, last: LastDeployment) -> ProjectF
         found.add([*stack.files, *sorted(source.folder.opened)])
         if stack.compose and folder != root:
             found.add(folder / it for it in (".env", ".gitignore"))
+    found.add_program()
     return found.result()
 
 
@@ -64,6 +67,7 @@ class _Collection:
         self._root, self._ssh_key = root, ssh_key
         self._files: dict[str, ProjectFile] = {}
         self._whole: list[str] = []
+        self._lists: dict[str, list[str]] = {}
         self._skipped: list[str] = []
         self.left_out: list[str] = []
 
@@ -71,6 +75,7 @@ class _Collection:
         partial = [it for it in self._skipped if any(f.startswith(f"{it}/") for f in self._files)]
         return ProjectFiles(
             files=self._files,
+            lists=self._lists,
             whole=tuple(self._whole),
             partial=tuple(it for it in partial if it not in self._whole),
             left_out=tuple(map(one_line, dict.fromkeys(self.left_out))),
@@ -93,6 +98,19 @@ class _Collection:
 
     def skip(self, folder: Path) -> None:
         self._skipped.append(self._name(folder))
+
+    def add_program(self) -> None:
+        """Adds what an own program names. What else it reads is unknown, so the rest is listed."""
+        for top in (named := named_by_program(self._root)):
+            inside = (it for it in top.rglob("*") if "__pycache__" not in it.parts)
+            own = [it for it in inside if NEVER_SAVED.isdisjoint(it.relative_to(top).parts)]
+            if self._name(top) not in {*self._files, *self._lists}:
+                self._add_whole(top, sorted(own), "the lab's program names it")
+        known = {*self._files, *(above for it in self._files for above in parents(it)), "backups"}
+        beside = (it for folder in {it.parent for it in named} for it in folder.iterdir())
+        own = (it for it in beside if it.name not in {*NEVER_SAVED, "__pycache__"})
+        if others := {self._name(it) for it in own if not it.match("Pulumi.*")} - known:
+            self.left_out.append(f"{', '.join(sorted(others))}, which the lab's program may read")
 
     def add_folders(self, spec: StackSpec, beside: Path) -> None:
         for folder in spec.data_folders:
@@ -124,7 +142,10 @@ class _Collection:
                 self._files[self._name(top)] = ProjectFile(mode=stat.S_IFREG | 0o644)
 
     def _add_whole(self, top: Path, inside: list[Path], why: str) -> bool:
-        """Adds all of a folder or nothing, as `up` would take a missing file for a deleted one."""
+        """Adds all of a folder or, if it is too large, only the list of its files."""
+        files = (it for it in inside if it.is_symlink() or not it.is_dir())
+        names = {os.path.relpath(it, top) for it in files}
+        self._lists[self._name(top)] = sorted(names.union(self._lists.get(self._name(top), ())))
         size = top.stat().st_size + sum(it.lstat().st_size for it in inside)
         if size > MAX_BYTES:
             self.left_out.append(f"{self._name(top)}, which has {format_size(size)}; {why}")

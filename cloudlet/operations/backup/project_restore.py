@@ -2,14 +2,17 @@
 
 import os
 import stat
+import sys
 from collections.abc import Callable, Mapping
 from pathlib import Path, PurePosixPath
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.plural import count_of
-from cloudlet.operations.prompts import confirm
+from cloudlet.operations.prompts import agrees, confirm
 from components.compose.data_folders import KEEP_FILE
+from components.moving_in import git_files
 from components.project import atomic_file
+from components.project.hints import hint
 from components.transfer.entries import listed, shown
 
 from .archive import Backup, ProjectFile
@@ -31,9 +34,9 @@ def restore_files(
     spare = f"backups/files-{backup.made:%Y-%m-%dT%H-%M-%SZ}"
     try:
         missing, different = _compare(backup, root, is_new=is_new)
-        if missing and not is_new:
-            names = listed(map(shown, missing))
-            confirm(f"This folder lacks these files of {backup.day}:\n{names}", yes=yes)
+        if missing and not is_new and not _wants(missing, backup, echo, yes=yes):
+            different |= {name: it for name, it in missing.items() if it is not _INCOMPLETE}
+            missing = {}
         _write_all(root, missing)
         _write_all(root, {f"{spare}/{_below(name)}": it for name, it in different.items()})
     except OSError as error:
@@ -45,7 +48,8 @@ def restore_files(
             "These files differ from the backup, or belong outside this folder. To use the "
             f"backup's, copy them from {spare}:\n{listed(map(shown, different))}"
         )
-    if is_new and backup.project.left_out:
+    report_incomplete(backup, root, echo)
+    if backup.project.left_out:
         echo("\n- ".join(["The backup does not contain:", *map(shown, backup.project.left_out)]))
     # It comes last, so that a second run completes an interrupted one.
     if is_new:
@@ -53,6 +57,38 @@ def restore_files(
         echo(f"restored {lab_file.name} of {backup.day}")
     elif lab_file.read_text(encoding="utf-8") != backup.configuration:
         echo(f"{lab_file.name} stays as it is, with your changes since {backup.day}")
+
+
+def report_incomplete(backup: Backup, root: Path, echo: Callable[[str], None]) -> None:
+    """Names each folder that lacks files which it had at the backup."""
+    project, lines = backup.project, list[str]()
+    # An older backup has no lists.
+    files = [name for name, it in project.files.items() if not stat.S_ISDIR(it.mode)]
+    saved = {
+        top: [it.removeprefix(f"{top}/") for it in files if it.startswith(f"{top}/")]
+        for top in project.whole
+    }
+    for top, names in {**saved, **project.lists}.items():
+        if lacking := [it for it in names if not os.path.lexists(_at(root, top) / it)]:
+            count = f"{len(lacking)} of {count_of(len(names), 'file')}"
+            lines.append(f"- {shown(top)} lacks {count}, such as {shown(lacking[0])}")
+    if lines:
+        start = (
+            "These folders are incomplete on this computer. If a restored volume has the files, "
+            f"`{hint('up')}` keeps them there, and names the command that fetches them:"
+        )
+        echo("\n".join([start, *lines]))
+
+
+def _wants(
+    missing: Mapping[str, ProjectFile], backup: Backup, echo: Callable[[str], None], *, yes: bool
+) -> bool:
+    question = f"This folder lacks these files of {backup.day}:\n{listed(map(shown, missing))}"
+    if sys.stdin.isatty() and not yes:
+        echo(question)
+        return agrees("Restore them?")
+    confirm(question, yes=yes)
+    return True
 
 
 def _compare(
@@ -63,8 +99,14 @@ def _compare(
     marks = {
         f"{it}/{KEEP_FILE}": _INCOMPLETE for it in project.partial if not _at(root, it).exists()
     }
-    # A page that was deleted after the backup must not go online again.
-    newer = tuple(f"{it}/" for it in project.whole if not is_new and _at(root, it).exists())
+    # A page that was deleted after the backup must not go online again. Only git can tell it from
+    # an ignored file that a clone never had.
+    deleted = {
+        os.path.normpath(f"{top}/{name}")
+        for top in project.whole
+        if not is_new and _is_inside(root, top) and (root / top).is_dir()
+        for name, _ in git_files.committed(root / top)
+    }
     missing: dict[str, ProjectFile] = {}
     different: dict[str, ProjectFile] = {}
     for name, file in {**marks, **project.files}.items():
@@ -73,7 +115,10 @@ def _compare(
             continue
         if not is_new and name != _below(name) and os.path.lexists(path):
             continue
-        if not (os.path.lexists(path) or name.startswith(newer)) and _is_inside(root, name):
+        is_deleted = (
+            name in deleted and not os.path.lexists(path) and not git_files.is_ignored(path)
+        )
+        if not (os.path.lexists(path) or is_deleted) and _is_inside(root, name):
             missing[name] = file
         elif not stat.S_ISDIR(file.mode):
             different[name] = file
@@ -125,7 +170,8 @@ def _write_all(root: Path, files: Mapping[str, ProjectFile]) -> None:
         elif stat.S_ISLNK(file.mode):
             path.symlink_to(os.fsdecode(file.content))
         else:
-            with atomic_file.replacing(path, mode=0o600) as part:
-                part.write_bytes(file.content)
+            # The file's own name may be too long for a suffix.
+            atomic_file.write(part := path.with_name(".cloudlet-part"), file.content, mode=0o600)
             # A different mode would restart the service, or build its image again.
-            path.chmod(file.mode & 0o777)
+            part.chmod(file.mode & 0o777)
+            part.replace(path)

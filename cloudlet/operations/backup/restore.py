@@ -100,6 +100,8 @@ def restore_folder(
         )
     if not (wanted and stack.file.exists()):
         project_restore.restore_files(backup, ROOT, stack.file, echo, yes=yes)
+    else:
+        project_restore.report_incomplete(backup, ROOT, echo)
 
 
 def restore(

@@ -2,6 +2,7 @@
 
 import shutil
 import stat
+import subprocess
 from dataclasses import replace
 
 import pytest
@@ -55,8 +56,9 @@ def back_up(app, tmp_path, monkeypatch):
     mounts = ["./web.conf:/web.conf", "./site:/site:ro", "./data:/data", "./empty:/empty"]
     app.describe(*mounts, env_file="web.env", command="say $WORD", build="image")
 
-    def run():
-        files = project_files.collect(settings, lab.root, app.last)
+    def run(key=settings.ssh.private_key_file):
+        own = replace(settings, ssh=replace(settings.ssh, private_key_file=key))
+        files = project_files.collect(own, lab.root, app.last)
         with archive.open_writer(tmp_path / "backup", "secret") as writer:
             writer.add_lab(replace(a_backup(), project=files))
         return archive.read(tmp_path / "backup", lambda: "secret")
@@ -113,15 +115,20 @@ def test_a_backup_during_a_mistake_does_not_empty_a_mirrored_volume(app, back_up
     assert (new.folder / "site/page").exists() or not new.plan().data_folders[0].has_files
 
 
+@pytest.mark.integration
 def test_a_newer_clone_keeps_its_edits_and_is_asked_about_missing_files(app, back_up):
     backup, root = back_up(), app.folder.parent
+    git = ["git", "-c", "user.name=Ada", "-c", "user.email=ada@example.org"]
+    for words in ("init", "add app/site/old", "commit -m first"):
+        subprocess.run([*git, *words.split()], cwd=root, check=True, capture_output=True)
     write(root, {"Pulumi.own.yaml": b"", "app/web.conf": b"newer"})
-    app.delete(".env", "site/old")
+    app.delete(".env", "site/old", "site/page")
     with pytest.raises(OperationError, match="no terminal"):
         restore(backup, root)
     assert "app/web.conf" in restore(backup, root, yes=True)
     assert (app.folder / ".env").read_bytes() == FILES[".env"]
     assert (app.folder / "web.conf").read_bytes() == b"newer"
+    assert (app.folder / "site/page").exists()
     assert not (app.folder / "site/old").exists()
     assert [it.read_bytes() for it in root.glob("backups/*/app/web.conf")] == [b"listen"]
 
@@ -153,3 +160,59 @@ def test_a_folder_with_only_the_backup_counts_as_empty(tmp_path):
     assert not project.is_empty(tmp_path, but=tmp_path / "saved/lab")
     shutil.rmtree(tmp_path / "photos")
     assert project.is_empty(tmp_path, but=tmp_path / "saved/lab")
+
+
+def test_a_clone_gets_the_env_file_of_its_build_context(app, back_up):
+    app.delete("data/film")
+    app.write({"Dockerfile": b"FROM web:1"})
+    app.describe(build=".", command="say $WORD")
+    backup = back_up()
+    write(app.folder.parent, {"Pulumi.own.yaml": b""})
+    app.delete(".env")
+    assert "incomplete" not in restore(backup, app.folder.parent, yes=True)
+    assert app.plan().services["web"].command == ("say", "secret")
+
+
+def test_a_folder_that_exists_is_compared_with_the_backups_list(app, back_up):
+    app.write({"site/photo.jpg": LARGE})
+    backup, root = back_up(), app.folder.parent
+    write(root, {"Pulumi.own.yaml": b""})
+    assert "incomplete" not in restore(backup, root)
+    app.delete("site/photo.jpg")
+    assert "app/site lacks 1 of 4 files, such as photo.jpg" in restore(backup, root)
+
+
+def test_a_folder_without_its_virtual_environment_is_incomplete(app, back_up, tmp_path):
+    app.write({"site/.venv/module": b"1"})
+    assert "app/site lacks 1 of 4 files, such as .venv/module" in restore(
+        back_up(), tmp_path / "new"
+    )
+
+
+def test_an_own_programs_modules_and_files_are_saved_or_named(app, back_up, tmp_path):
+    program = {
+        "__main__.py": b'from mylib.stacks import shop\nStack(file="shop.yml", note="\\0")',
+        "mylib/stacks.py": b"import helpers.names",
+        "helpers/names.py": b"",
+        "shop.yml": b"services: {}",
+    }
+    write(app.folder.parent, program | {"prices.csv": b""})
+    assert "prices.csv" in restore(back_up(), tmp_path / "new")
+    assert {it: (tmp_path / "new" / it).read_bytes() for it in program} == program
+
+
+def test_a_file_with_the_longest_name_is_restored(app, back_up, tmp_path):
+    app.write({f"site/{'n' * 255}": b"1"})
+    restore(back_up(), tmp_path / "new")
+    assert (tmp_path / "new/app/site" / ("n" * 255)).read_bytes() == b"1"
+
+
+def test_the_ssh_key_is_not_saved_with_its_folder(app, back_up):
+    saved = back_up(key=app.folder / "site/old").project.files
+    assert ("app/site/page" in saved, "app/site/old" in saved) == (True, False)
+
+
+def test_a_changed_password_of_the_same_length_differs(app, back_up):
+    backup = back_up()
+    app.write({".env": b"WORD=SECRET"})
+    assert "- app/.env" in restore(backup, app.folder.parent)
