@@ -60,6 +60,11 @@ def check(
     folders: Sequence[DataFolder], hosts: Mapping[str, Host], manager: Manager, receipts: Receipts
 ) -> str:
     """Returns why the folders' first versions may not be deployed; empty if they may."""
+    for folder in (it for it in folders if it.is_expected and not it.is_chosen):
+        return one_line(
+            f"{folder.path} has no data to import on this computer; run `{hint('up')}` where the "
+            "data is, or remove the folder from the stack's imports in the lab's file"
+        )
     try:
         with manager() as engine:
             nodes, down = nodes_by_id(engine).values(), in_swarm.phones_down(engine)

@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from typing import Any, Final, NamedTuple, NotRequired, TypedDict, cast
 
 from components.compose import Service
+from components.compose.data_folders import is_release
 from components.compose.image_references import familiar
 from components.compose.model import SecretPlaces
 from components.compose.units import whole_numbers
@@ -75,10 +76,12 @@ def legend(
     keys = sorted(key for owner, key in places.keys if owner == service.name)
     names = [name for owner, name in places.variables if owner == service.name]
     variables = variable_paths(plain, names)
+    versions = tuple(it.volume_subpath for it in service.mounts if is_release(it.source))
     found = Legend(
         secret_paths=[*secret_paths(plain, service, secrets), *variables, *number_paths(keys)],
         networks=[networks[it.network] for it in service.attachments],
-        depends_on=sorted(service.depends_on),
+        # The filler of a folder's version has a new name after each edit.
+        depends_on=sorted(it for it in service.depends_on if not it.endswith(versions)),
         traced=True,
     )
     if keys:
