@@ -91,7 +91,7 @@ def of_lost_program(stack: PulumiStack, backup: Mapping[str, Any]) -> DeployedLa
         return None
     saved = backup["deployment"].get("resources") or ()
     return (
-        decrypted(stack, backup) if program_lab.is_encrypted(saved) else _of_program(stack, saved)
+        _decrypted(stack, backup) if program_lab.is_encrypted(saved) else _of_program(stack, saved)
     )
 
 
@@ -106,8 +106,20 @@ def as_declared(lab: DeployedLab) -> DeployedLab:
     return replace(lab, configured=settings, hosts=kept, declared_groups=declared.groups)
 
 
-def decrypted(stack: PulumiStack, backup: Mapping[str, Any]) -> DeployedLab:
-    """Returns an own program's lab, with the phones' passwords, from the state ``backup``. Pulumi
+def with_passwords(lab: DeployedLab, backup: Mapping[str, Any]) -> DeployedLab:
+    """Gives an own program's phones their passwords from the state ``backup``."""
+    if not is_own_program():
+        return lab
+    known = _decrypted(lab.stack, backup).configured.phones
+    phones = {
+        name: replace(it, password=known.get(name, it).password)
+        for name, it in lab.configured.phones.items()
+    }
+    return replace(lab, configured=replace(lab.configured, phones=phones))
+
+
+def _decrypted(stack: PulumiStack, backup: Mapping[str, Any]) -> DeployedLab:
+    """Returns an own program's lab from the state ``backup``. Pulumi
     decrypts only a state that is in its backend, so the present one makes way for a moment."""
     present = stack.read_state()
     empty = {**backup, "deployment": {**backup["deployment"], "resources": []}}

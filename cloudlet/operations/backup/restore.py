@@ -10,7 +10,13 @@ from itertools import chain
 from pathlib import Path
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.labs import DeployedLab, open_lab
+from cloudlet.operations.labs import (
+    DeployedLab,
+    as_declared,
+    of_lost_program,
+    open_lab,
+    with_passwords,
+)
 from cloudlet.operations.lifecycle import state_edits
 from cloudlet.operations.nodes import list_nodes_from, parse
 from cloudlet.operations.prompts import confirm, passphrase
@@ -123,10 +129,12 @@ def restore(
         PhoneError: the swarm cannot be restored on its manager.
     """
     file, backup, secret = opened.file, opened.backup, opened.secret
-    lab = open_lab(stack)
     if backup.stack != stack.name:
-        _into_running(lab, backup, file, secret, wanted, echo, with_images, yes=yes)
+        _into_running(
+            as_declared(open_lab(stack)), backup, file, secret, wanted, echo, with_images, yes=yes
+        )
         return
+    lab = of_lost_program(stack, backup.state) or open_lab(stack)
     keys = state_edits.host_keys(backup.state)
     # Use the backup's host keys, because a newer key may belong to another phone.
     lab = replace(lab, hosts=_with_host_keys(lab.hosts, keys))
@@ -141,7 +149,9 @@ def restore(
                 f"`{hint('restore', file=str(file), volumes='…')}`"
             )
         # The backup may have older host keys.
-        _into_running(open_lab(stack), backup, file, secret, wanted, echo, with_images, yes=yes)
+        _into_running(
+            as_declared(open_lab(stack)), backup, file, secret, wanted, echo, with_images, yes=yes
+        )
         return
     if target.name in found.unreachable and not found.alive:
         raise OperationError(
@@ -151,6 +161,7 @@ def restore(
         )
     if found.alive:
         confirm(question(backup, found), yes=yes)
+        lab = with_passwords(lab, backup.state)
         _restore_state(lab, backup, found, echo)
         _install_keys(lab, found, echo)
         echo("reading the running swarm, which may have changed since the backup")
@@ -183,6 +194,7 @@ def _rebuild(
     to_lock, notes = _about_images(lab, backup, file, plan, with_images=with_images)
     notes += newer_data.warnings(older)
     confirm("\n".join([question(backup, found), *plan.lines(), *notes]), yes=yes)
+    lab = with_passwords(lab, backup.state)
     _install_keys(lab, found, echo)
     if plan.places and lab.configured.backup and lab.configured.backup.addresses:
         echo(f"{host.name} looks for newer scheduled backups")

@@ -7,7 +7,8 @@ from cloudlet.simulator import registry
 from cloudlet.simulator.images.catalogue import IMAGES, GoImage
 from cloudlet.toolchain import ensure
 from cloudlet.toolchain.layout import Layout
-from components.project.hints import DEFAULT_STACK, hint
+from components.project.hints import hint
+from components.project.selection import is_simulated
 
 _WIDTH = 80
 _SHOP = {image.reference for image in IMAGES if isinstance(image, GoImage) and image.only_on}
@@ -15,7 +16,7 @@ _SHOP = {image.reference for image in IMAGES if isinstance(image, GoImage) and i
 
 def summary(layout: Layout, stack: str) -> list[str]:
     """Lists the Pulumi plugins and images that did not download, so cloudlet uses its own."""
-    images = registry.stand_ins() if stack == DEFAULT_STACK else set[str]()
+    images = registry.stand_ins() if is_simulated(stack) else set[str]()
     up = f"`{hint('up', stack=stack)}`"
     lines: list[str] = []
     if plugins := ensure.stand_ins(layout):

@@ -13,7 +13,8 @@ from cloudlet.operations.problems import Problem
 from cloudlet.operations.services import ps
 from cloudlet.operations.volumes import copies, standbys
 from cloudlet.toolchain.tables import table
-from components.project.hints import DEFAULT_STACK, hint, simulator_hint
+from components.project.hints import hint, simulator_hint
+from components.project.selection import is_simulated
 from components.remote.ssh import PhoneError
 
 from . import health, status_table
@@ -43,7 +44,7 @@ def text(seen: HealthReport, problems: Sequence[Problem], *, wide: bool = False)
     """Formats the output of `status`: headline, problems, tables of phones and backups, notes."""
     configured = seen.lab.configured
     notes = health.notes(seen)
-    if seen.lab.stack.name == DEFAULT_STACK:
+    if is_simulated(seen.lab.stack.name):
         notes.append(_of_simulated_phones(seen))
     parts = [
         [headline(seen, problems), *(f"- {problem.message}" for problem in problems)],
