@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from pulumi_docker import Provider
 
+    from components.images.registry import Registry
     from components.phone import Phone
     from components.stack import Stack
     from components.swarm import Swarm
@@ -34,7 +35,9 @@ def deploy() -> Deployed:
         # Check that all phones are reachable, and lock the lab. The rest loads during the logins.
         roll_call = checks.roll_call(lab)
         process.import_meanwhile(f"{__name__}.resources")
-        from . import host_names, outputs, resources
+        from . import host_names, later_stacks, outputs, resources
+
+        lab = later_stacks.expect(lab, roll_call)
 
         # Install Docker on each phone.
         phones = resources.phones(lab, roll_call)
@@ -49,7 +52,7 @@ def deploy() -> Deployed:
         stacks = resources.stacks(lab, plan, swarm, docker, registry, images, before=before)
         resources.floating_address(lab, phones, swarm, stacks)
         outputs.export(lab, phones, swarm)
-    return Deployed(phones=phones, swarm=swarm, stacks=stacks, docker=docker)
+    return Deployed(phones=phones, swarm=swarm, stacks=stacks, docker=docker, registry=registry)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -60,3 +63,4 @@ class Deployed:
     swarm: Swarm
     stacks: Mapping[str, Stack]
     docker: Provider
+    registry: Registry | None = None

@@ -10,6 +10,7 @@ from components import config
 from components.dynamic import plan_words
 from components.phones.roll_call import RollCall
 from components.project.errors import CloudletError
+from components.pulumi_compat import is_inline, is_mocked
 from components.services import stack_order, waiting
 
 from . import inputs, interruption, plan_guard
@@ -53,5 +54,6 @@ def _read() -> tuple[inputs.LabArgs, stack_order.StackOrder]:
         encrypted={key for key in values if given.is_config_secret(key)},
         project=namespace,
         root=Path.cwd(),
+        is_inline=is_inline() or is_mocked(),
     )
     return lab, stack_order.arrange(lab.stacks)

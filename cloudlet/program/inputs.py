@@ -25,6 +25,7 @@ from components.images.registry_place import RegistryPlace
 from components.members.swarm_init import SwarmSettings
 from components.moving_in.image_mounts import ImageMounts
 from components.names import host_routes, public
+from components.names.hostnames import Hostnames
 from components.phone import FirewallPorts, PhoneArgs, Wifi
 from components.phones import copy_places, ssh_login
 from components.phones.admission import Admission
@@ -38,7 +39,7 @@ from components.storage import planning
 from components.volumes.copies import CopiesArgs
 
 from . import applications, host_names
-from .stack_files import LabStacks, read_stacks, text_of
+from .stack_files import LabStacks, hostnames_of, read_stacks, text_of
 
 # Secrets with this prefix are credentials for an S3 bucket that stores volume backups.
 _BUCKET_SECRET_PREFIX = "AWS_"
@@ -83,10 +84,17 @@ class LabArgs:
     warnings: tuple[str, ...]
     names: host_names.LabNames | None = None
     applications: Mapping[str, Mapping[str, Any]] = field(default_factory=dict[str, Any])
+    incomplete: tuple[Hostnames, LabStacks] | None = None
+    """The sources of ``names``, if a hostname leads to a stack after ``deploy()``."""
 
 
 def read(
-    values: Mapping[str, str], *, encrypted: Container[str], project: str, root: Path
+    values: Mapping[str, str],
+    *,
+    encrypted: Container[str],
+    project: str,
+    root: Path,
+    is_inline: bool = False,
 ) -> LabArgs:
     """Reads the lab that Pulumi's configuration describes.
 
@@ -95,6 +103,7 @@ def read(
         encrypted: those of the keys that Pulumi holds as secrets.
         project: the namespace of cloudlet's keys.
         root: the folder of ``Pulumi.yaml``, to which file paths are relative.
+        is_inline: whether the program is a function, as in a test, and not ``__main__.py``.
 
     Raises:
         pulumi.RunError: with one line for each mistake; Pulumi shows it without a traceback.
@@ -102,7 +111,8 @@ def read(
     try:
         lab = _lab(values, encrypted=encrypted, project=project, root=root)
         lock = _lock(lab, root)
-        found = read_stacks(lab, root, _image_mounts(lab, root), lock)
+        hostnames = hostnames_of(lab, root, is_inline=is_inline)
+        found = read_stacks(lab, root, _image_mounts(lab, root), lock, hostnames)
         specs, warnings = found.specs, found.warnings
         names = host_names.read(lab, found)
         first_files = {name: stack.files[0] for name, stack in lab.stacks.items()}
@@ -143,6 +153,7 @@ def read(
         ),
         warnings=(*lab.warnings, *warnings, *secret_places.masked(unlocked, specs.values())),
         names=names,
+        incomplete=(hostnames, found) if hostnames and hostnames.awaited else None,
         applications=applications.describe(lab, found),
     )
 

@@ -26,6 +26,7 @@ from components.stacks.stack_links import StackLinks
 from components.storage.swarm_storage import StorageArgs
 from components.swarm import Member, Swarm, SwarmArgs
 
+from . import later_stacks
 from .inputs import LabArgs
 
 # keepalived's highest priority for a host that does not own the address.
@@ -34,7 +35,10 @@ HIGHEST_PRIORITY = 254
 
 def phones(lab: LabArgs, after: RollCall) -> dict[str, Phone]:
     """Creates the resources that set up all phones, in parallel."""
-    return {name: Phone(name, replace(args, after=(after,))) for name, args in lab.phones.items()}
+    return {
+        name: Phone(name, replace(args, after=(after, *args.after)))
+        for name, args in lab.phones.items()
+    }
 
 
 def sent_images(lab: LabArgs, plan: StackOrder, phones: Mapping[str, Phone]) -> SentImages | None:
@@ -134,6 +138,10 @@ def stacks(
 ) -> dict[str, Stack]:
     """Deploys the lab's Docker stacks. ``before`` has extra Pulumi dependencies for each stack."""
     links, gates = StackLinks(plan), swarm.storage.gates
+    waits = {
+        **before,
+        proxy.STACK: [*before.get(proxy.STACK, ()), *later_stacks.offer(lab, swarm, links)],
+    }
     return {
         name: Stack(
             name,
@@ -151,7 +159,7 @@ def stacks(
                 sent_images=images,
                 guard_data=True,
             ),
-            pulumi.ResourceOptions(depends_on=[swarm, *before.get(name, ()), *gates.turn_of(name)]),
+            pulumi.ResourceOptions(depends_on=[swarm, *waits.get(name, ()), *gates.turn_of(name)]),
         )
         for name in plan.order
     }

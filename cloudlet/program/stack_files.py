@@ -22,6 +22,7 @@ from components.moving_in.stack_source import StackSource, text_of
 from components.names.hostnames import Hostnames
 from components.placement import dns_port
 from components.placement.constraints import Node
+from components.project.own_program import has_own_code
 from components.stacks.loading import LabStacks, Surroundings, WantedStack, load_stacks
 
 from . import sandbox, stack_variables
@@ -42,6 +43,7 @@ def read_stacks(
     root: Path,
     mounts: ImageMounts | None = None,
     lock: LockFile | None = None,
+    hostnames: Hostnames | None = None,
 ) -> LabStacks:
     """Loads all stacks of the lab's file. Raises ComposeError, with a line for each mistake."""
     mounts = mounts or ImageMounts()
@@ -60,10 +62,15 @@ def read_stacks(
         lock=lock or LockFile(),
         secrets=lab.secret_values,
         stores=lab.stores,
-        hostnames=lab.names and Hostnames(lab, lab.names),
+        hostnames=hostnames or hostnames_of(lab, root),
         shares_dns_port=True,
     )
     return load_stacks(wanted, around, partial(_check_settings, lab, [it.source for it in wanted]))
+
+
+def hostnames_of(lab: config.LabConfig, root: Path, *, is_inline: bool = False) -> Hostnames | None:
+    """Returns the lab's hostnames. An inline program's code is not in the project's folder."""
+    return lab.names and Hostnames(lab, lab.names, has_own_code=is_inline or has_own_code(root))
 
 
 def _check_settings(

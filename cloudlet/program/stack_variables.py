@@ -4,17 +4,10 @@ import re
 
 from components import config
 from components.compose import Origin
-from components.names import site
+from components.names import name_variables, site
 from components.names.hostnames import hosts
 from components.project import localhost
 from components.project.hints import set_secret
-
-HOST = "CLOUDLET_HOST"
-URL = "CLOUDLET_URL"
-ROOT_CERTIFICATE = "CLOUDLET_ROOT_CERTIFICATE"
-_CERTIFICATE = re.compile(r"-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----")
-# Swarm refuses an empty config, and `add` reads the files before the first `up` makes the root.
-_NO_ROOT = "# This lab has no root certificate."
 
 
 def values(lab: config.LabConfig, stack: config.StackConfig) -> dict[str, str]:
@@ -34,12 +27,6 @@ def secrets(lab: config.LabConfig, stack: config.StackConfig) -> dict[str, str]:
         for value, origin in _variables(lab, stack).values()
         if origin and origin.key.startswith(("secrets.", "stackSecrets."))
     }
-
-
-def host_variable(name: str) -> str:
-    """Returns the name of the compose variable that holds the full hostname for ``name``, a short
-    hostname from the setting ``cloudlet:names``."""
-    return f"{HOST}_{name.upper().replace('-', '_')}"
 
 
 def is_at_localhost(lab: config.LabConfig) -> bool:
@@ -62,22 +49,11 @@ def with_own_secrets(message: str, stack: config.StackConfig) -> str:
     return message if own == message else own + shared
 
 
-def _root_certificate(lab: config.LabConfig) -> str:
-    authority = lab.names.authority if lab.names else None
-    found = _CERTIFICATE.search(authority.get_secret_value()) if authority else None
-    return f"{found[0] if found else _NO_ROOT}\n"
-
-
 def _variables(
     lab: config.LabConfig, stack: config.StackConfig
 ) -> dict[str, tuple[str, Origin | None]]:
     found: dict[str, tuple[str, Origin | None]] = {"ENTRY_ADDRESS": (lab.entry_address, None)}
-    found[ROOT_CERTIFICATE] = (_root_certificate(lab), None)
-    for name, host in hosts(lab, stack.name).items():
-        origin = Origin(key=f"names.{name}", plain=True)
-        found[host_variable(name)] = (host, origin)
-        found.setdefault(HOST, (host, origin))
-        found.setdefault(URL, (f"https://{host}", origin))
+    found |= name_variables.of(lab, stack.name)
     for name, secret in lab.secrets.items():
         if stack.lab_secrets is None or name in stack.lab_secrets:
             found[name] = (secret.get_secret_value(), Origin(key=f"secrets.{name}"))

@@ -1,11 +1,12 @@
 """Applies a lab's setting ``names`` to its stacks. Does no I/O."""
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
-from components.compose import StackSpec
+from components.compose import Port, Service, StackSpec
+from components.compose.model import services_by_name
 from components.config import LabConfig
-from components.config.names import Names
+from components.config.names import Names, Target
 from components.members.layout import SwarmLayout
 
 from . import host_routes, login, one_machine, proxy, public
@@ -46,25 +47,61 @@ class Hostnames:
 
     lab: LabConfig
     names: Names
+    has_own_code: bool = False
+    """Whether the program may declare more stacks after ``deploy()``."""
+    is_later: bool = False
+    """Whether :meth:`route` gets such a stack. The lab has its proxy by then."""
+
+    @property
+    def awaited(self) -> list[Target]:
+        """The targets that only a later stack can have."""
+        return [
+            target
+            for main in (self.names.targets.values() if self.has_own_code else ())
+            for target in (main, *main.paths.values())
+            if "_" in target.service and not owner(target.service, self.lab.stacks)
+        ]
 
     def route(self, loaded: Specs, layout: SwarmLayout) -> Routed:
         """Puts the services that have a hostname behind the proxy."""
-        lab, names = self.lab, self.names
-        routes, errors = proxy.routes(names, loaded, unread=lab.stacks.keys() - loaded)
+        lab, names, sketches = self.lab, self.names, self._sketches()
+        later = {name: proxy.network_of(it) for name, (it, _) in services_by_name(sketches).items()}
+        known = loaded if self.is_later else {**loaded, **sketches}
+        routes, errors = proxy.routes(names, known, unread=lab.stacks.keys() - loaded, absent=later)
+        routes = [replace(it, network=later.get(it.service, "")) for it in routes]
         routes = host_routes.with_addresses(routes, loaded, layout.nodes, layout.reserved.addresses)
         specs = proxy.behind_proxy(adapted(loaded, routes, layout), routes, shared=names.is_shared)
-        if not errors:
-            specs |= proxy.own_stacks(specs, routes, shared=names.is_shared, image=names.image)
-            specs |= public.own_stacks(lab.name, lab.swarm, names, routes, specs)
+        warnings: list[str] = []
+        if not (errors or self.is_later):
+            every = specs | sketches
+            specs |= proxy.own_stacks(
+                every, routes, shared=names.is_shared, image=names.image, later=later
+            )
+            specs |= public.own_stacks(lab.name, lab.swarm, names, routes, every)
+            warnings += proxy.warnings(names, routes, known)
+            warnings += public.warnings(lab.stacks, names, loaded)
+        without_port = {it.service for it in self.awaited if it.port is None}
+        errors += (
+            f"names.{it.name}: the public proxy is set up before your program's stacks; add the "
+            f"port on which the service answers HTTP, as in {it.service}:80"
+            for it in routes
+            if it.public and it.service in without_port
+        )
         errors += public.problems(names, routes, loaded, lab.secret_values)
         errors += host_routes.problems(routes, specs, layout.nodes)
-        warnings = [
-            *proxy.warnings(names, routes, loaded),
-            *public.warnings(lab.stacks, names, loaded),
-            *login.bypasses(routes, specs),
-            *host_routes.warnings(routes),
-        ]
+        own = [it for it in routes if self.is_later or it.service not in later]
+        warnings += (*login.bypasses(own, specs), *host_routes.warnings(own))
         return Routed(specs=specs, routes=routes, errors=errors, warnings=warnings)
+
+    def _sketches(self) -> dict[str, StackSpec]:
+        """Returns as much of the later stacks as their hostnames tell."""
+        stacks: dict[str, dict[str, Service]] = {}
+        for name in (it.service for it in self.awaited):
+            stack, _, key = name.rpartition("_")
+            numbers = {it.port for it in self.awaited if it.service == name and it.port} or {80}
+            ports = tuple(Port(target=it) for it in numbers)
+            stacks.setdefault(stack, {})[key] = Service(name=key, image="", ports=ports)
+        return {name: StackSpec(name=name, services=it) for name, it in stacks.items()}
 
     def with_hosts(self, spec: StackSpec) -> StackSpec:
         """Adds the lab's mDNS names to containers' /etc/hosts. A domain resolves through DNS."""

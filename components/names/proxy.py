@@ -79,6 +79,8 @@ class Route:
     """Whether the service is in its phone's own network (see ``host_routes.py``)."""
     addresses: tuple[str, ...] = ()
     """With ``on_host``, the addresses of the phones that may run the service."""
+    network: str = ""
+    """The proxy's network for the service, if it was named before the stack's name was known."""
 
     @property
     def upstreams(self) -> str:
@@ -97,12 +99,16 @@ class Route:
 
 
 def routes(
-    names: Names, stacks: Mapping[str, StackSpec], *, unread: Iterable[str] = ()
+    names: Names,
+    stacks: Mapping[str, StackSpec],
+    *,
+    unread: Iterable[str] = (),
+    absent: Collection[str] = (),
 ) -> tuple[list[Route], list[str]]:
     """Returns the proxy's route for each hostname in the setting ``names``, and any errors.
 
     ``stacks`` are as loaded from their compose files. Entries that point into the ``unread`` stacks
-    are skipped, because their files already have errors.
+    are skipped, because their files already have errors. So are ``absent`` services.
     """
     services = services_by_name(stacks)
     found: list[Route] = []
@@ -115,8 +121,9 @@ def routes(
     for name, path, target in every:
         key = f"names.{name}.paths.{path}" if path else f"names.{name}"
         if target.service not in services:
-            if not target.service.startswith(tuple(f"{stack}_" for stack in unread)):
-                problems.append(f"{key}: {_unknown_service_error(target.service, [*services])}")
+            is_unread = target.service.startswith(tuple(f"{stack}_" for stack in unread))
+            if not is_unread and target.service not in absent:
+                problems.append(f"{key}: {unknown_service(target.service, [*services])}")
         elif mistake := _target_error(target, *services[target.service], shared=names.is_shared):
             problems.append(f"{key}: {mistake}")
         else:
@@ -173,15 +180,18 @@ def own_stacks(
     *,
     shared: bool = True,
     image: str = PROXY_IMAGE,
+    later: Collection[str] = (),
 ) -> dict[str, StackSpec]:
     """Returns two stacks: one creates the proxy's networks, one runs Caddy on each manager.
 
     The proxy starts after the services of the user's stacks (``others``), because one of them may
     stop publishing port 80 in the same `up`. The proxy cannot publish the port while it is taken.
+    The ``later`` services are outside the lab's order of stacks.
     """
     text = _COMPOSE_FILE.replace("$IMAGE", image)
     spec = compose.load(text, source=STACK, stack=STACK, variables={}, read=str)
-    service = replace(spec.services["proxy"], depends_on_outside=tuple(services_by_name(others)))
+    awaited = tuple(it for it in services_by_name(others) if it not in later)
+    service = replace(spec.services["proxy"], depends_on_outside=awaited)
     spec = replace(spec, services={"proxy": replace(service, sysctls={} if shared else NO_ROUTER)})
     names = [NETWORK] if shared else [*map(network_of, stacks_of(named, others))]
     for name in names:
@@ -211,8 +221,10 @@ def behind_proxy(
         served = _routes_by_service(spec, named)
         closed = {key: _without_ports(spec.services[key], own) for key, own in served.items()}
         changed[name] = replace(spec, services={**spec.services, **closed})
-        if joining := [key for key, own in served.items() if not own[0].on_host]:
-            changed[name] = join(changed[name], joining, NETWORK if shared else network_of(spec))
+        for key, (route, *_) in served.items():
+            network = NETWORK if shared else route.network or network_of(spec)
+            if not route.on_host:
+                changed[name] = join(changed[name], [key], network)
     return changed
 
 
@@ -246,7 +258,8 @@ def _without_alias(spec: StackSpec) -> StackSpec:
     return replace(spec, services={"proxy": with_defaults(service, attachments=attachments)})
 
 
-def _unknown_service_error(service: str, known: Sequence[str]) -> str:
+def unknown_service(service: str, known: Sequence[str]) -> str:
+    """Returns the error for a hostname whose service is none of the ``known`` ones."""
     meant = next((each for each in known if each.endswith(f"_{service}")), nearest(service, known))
     remedy = f"did you mean {meant}?" if meant else "write STACK_SERVICE:PORT, such as wiki_web:80"
     return f"the lab has no service {service}; {remedy}"

@@ -37,6 +37,12 @@ def is_own_program() -> bool:
     return answers[folder]
 
 
+def has_own_code(folder: Path) -> bool:
+    """Returns whether the project's program does more than call ``deploy()``."""
+    code = re.sub(r'(?ms)""".*?"""|#.*?$|^from cloudlet\b.*?$', "", _text(folder / "__main__.py"))
+    return code.strip() not in ("", "deploy()", "lab = deploy()")
+
+
 def forget_form() -> None:
     """Makes :func:`is_own_program` read the project again, after its files were restored."""
     shared(_Answers).clear()

@@ -18,6 +18,7 @@ from components.images.registry import Registry
 from components.moving_in.app_folder import AppFolder
 from components.moving_in.image_mounts import ImageMounts
 from components.moving_in.stack_source import StackSource
+from components.names import name_variables
 from components.project.arguments import check_keywords, check_plain, check_type, is_output
 from components.project.program_terms import for_stack
 from components.project.saved_state import of_type
@@ -25,6 +26,7 @@ from components.storage import planning
 from components.storage.swarm_storage import StorageArgs
 from components.swarm import Swarm
 
+from .beside_lab import offer_for
 from .loading import Surroundings, WantedStack, load_stacks
 from .placeholders import Placeholders, as_text
 
@@ -75,9 +77,11 @@ def _fields(component: str, swarm: Swarm, given: Mapping[str, Any]) -> dict[str,
     if name in swarm.stacks.specs:
         raise ValueError(f"the swarm has a stack {name} already; write a different stack_name")
     layout, placeholders = swarm.layout, Placeholders()
-    source = _source(
-        name, given, swarm.phones[layout.ingress.entry_phone].args.address, placeholders
-    )
+    lab = offer_for(swarm, name)
+    of_lab = name_variables.of(lab.hostnames.lab, name) if lab.hostnames else {}
+    entry = swarm.phones[layout.ingress.entry_phone].args.address
+    usual = {"ENTRY_ADDRESS": entry, **{key: value for key, (value, _) in of_lab.items()}}
+    source = _source(name, given, usual, placeholders)
     mounts = _image_mounts(component, given, placeholders)
     if registry := given.get("registry"):
         check_type("Stack.registry", registry, Registry)
@@ -89,7 +93,12 @@ def _fields(component: str, swarm: Swarm, given: Mapping[str, Any]) -> dict[str,
     )
     secrets = frozenset(source.variables[key] for key in given.get("secrets", ()))
     around = Surroundings(
-        root=source.root, layout=layout, mounts=mounts, earlier=swarm.stacks.specs, secrets=secrets
+        root=source.root,
+        layout=layout,
+        mounts=mounts,
+        earlier=swarm.stacks.specs,
+        secrets=secrets,
+        hostnames=lab.hostnames,
     )
     try:
         found = load_stacks([wanted], around)
@@ -97,11 +106,13 @@ def _fields(component: str, swarm: Swarm, given: Mapping[str, Any]) -> dict[str,
         contexts = lab_images.contexts({name: source.files[0]}, {name: spec}, source.root)
     except ComposeError as error:
         raise pulumi.RunError(for_stack("\n".join(placeholders.explain(error.problems)))) from None
+    lab.join(found)
     for line in found.warnings:
         pulumi.warn(for_stack(placeholders.in_words(line)))
     return {
         "spec": spec,
         "swarm": swarm,
+        "links": lab.links,
         "guard_data": True,
         "source": _for_state(source, secrets),
         "placeholders": placeholders,
@@ -161,12 +172,12 @@ def _check_pulls(spec: StackSpec, swarm: Swarm, registry: Registry) -> None:
 
 
 def _source(
-    name: str, given: Mapping[str, Any], entry: pulumi.Input[str], placeholders: Placeholders
+    name: str, given: Mapping[str, Any], usual: Mapping[str, Any], placeholders: Placeholders
 ) -> StackSource:
     variables: dict[str, str] = {}
     origins: dict[str, Origin] = {}
     for kind, values in (
-        ("variables", {"ENTRY_ADDRESS": entry, **given.get("variables", {})}),
+        ("variables", {**usual, **given.get("variables", {})}),
         ("secrets", given.get("secrets", {})),
     ):
         # These choose the files and the services.

@@ -75,6 +75,7 @@ def load_stacks(
     routed = (
         hostnames.route(loaded, layout) if hostnames else Routed(specs=adapted(loaded, (), layout))
     )
+    own = [it for it in routed.routes if it.service in services_by_name(loaded)]
     proxied = _with_ports(loaded) - _with_ports(routed.specs)
     placed = layout.place(routed.specs, proxied, around.earlier.values())
     imports = review(placed, around.root)
@@ -93,8 +94,8 @@ def load_stacks(
         raise ComposeError(secret_places.masked((*read.warnings, *errors), loaded.values()))
     warnings = [
         *read.warnings,
-        *(line for it in loaded.values() for line in one_machine.warnings(it, routed.routes)),
-        *login.lost_protection(names, routed.routes, loaded),
+        *(line for it in loaded.values() for line in one_machine.warnings(it, own)),
+        *login.lost_protection(names, own, loaded),
         *routed.warnings,
         *imports.warnings,
         *protection.warnings(placed, around.stores),
@@ -114,7 +115,7 @@ def load_stacks(
         specs=secret_places.with_masked_notes(specs),
         routes=[*routed.routes],
         warnings=repeats.merged(secret_places.masked(warnings, loaded.values()), owners),
-        unprotected=login.unprotected(names, routed.routes, loaded),
+        unprotected=login.unprotected(names, own, loaded),
     )
 
 

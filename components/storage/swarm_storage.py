@@ -13,7 +13,7 @@ import pulumi
 from components.compose import StackSpec
 from components.images.image_facts import Registries
 from components.images.lock_file import LockFile
-from components.phones.copy_places import are_external, declared
+from components.phones.copy_places import are_external, commands, declared
 from components.placement.groups import VolumeGroup, volume_groups
 from components.pulumi_compat import without_source_positions
 from components.services.stack_order import StackOrder
@@ -121,6 +121,8 @@ class Storage:
         phones, args = self._swarm.phones, self._args
         if not args.backup:
             return []
+        planned = args.plan.order if args.plan else self._specs
+        later = {name: it for name, it in self._specs.items() if name not in planned}
         known_hosts = [
             phone.host.apply(
                 lambda host, place=args.ssh_places[name]: f"{place} {host['host_key']}"
@@ -134,6 +136,7 @@ class Storage:
                     args.backup[name],
                     phone=phone.host,
                     known_hosts=known_hosts,
+                    commands=[*args.backup[name].commands, *commands(later)],
                     declared=declared(self._specs.values(), name),
                 ),
                 self._after(phone),

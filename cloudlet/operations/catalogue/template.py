@@ -17,10 +17,11 @@ from typing import Any
 
 from pydantic import BaseModel, Field, ValidationError
 
-from cloudlet.program import sandbox, stack_variables
+from cloudlet.program import sandbox
 from components.compose.identifiers import LONGEST_SERVICE
 from components.compose.translation.renaming import swarm_name
 from components.config.names import PATH
+from components.names import name_variables
 
 from . import corrections, helpers, source, trusted_proxies
 
@@ -109,7 +110,7 @@ def convert(
         for host in sorted(hosts, key=len, reverse=True):
             text = _use_https(text, re.escape(host), hosts[host][1])
             text = text.replace(host, f"\0{hosts[host][0]}\0")
-        text = _DOMAIN.sub(f"\0{stack_variables.HOST if names else 'ENTRY_ADDRESS'}\0", text)
+        text = _DOMAIN.sub(f"\0{name_variables.HOST if names else 'ENTRY_ADDRESS'}\0", text)
         return _MARK.sub(lambda it: write(secret_names.get(it[0], it[1])), text)
 
     for name, value in environment.items():
@@ -290,7 +291,7 @@ def _names(
             re.sub(r"[^a-z0-9]+", "-", wanted.lower())[: 27 if names else 30].strip("-"), names, "-"
         )
         if _DOMAIN.search(host):
-            variable = stack_variables.host_variable(name) if names else stack_variables.HOST
+            variable = name_variables.host_variable(name) if names else name_variables.HOST
             hosts[host] = (variable, domain.port)
         names[name], name_of[host] = target, name
     return names, paths, hosts, warnings

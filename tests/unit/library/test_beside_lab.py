@@ -1,0 +1,94 @@
+"""A ``Stack`` after ``deploy()`` gets hostnames and scheduled backups like a stack of the file."""
+
+import json
+from datetime import UTC, datetime
+from pathlib import Path
+
+import pulumi
+import pytest
+from recorder import Recorder, run
+
+from cloudlet import Stack
+from cloudlet.program import deploy
+from components.names import certificates
+from components.run import begin_run
+
+SHOP = """
+services:
+  web:
+    image: web
+    ports: ['80:8000']
+    environment: {URL: $CLOUDLET_URL}
+    volumes: ['data:/d']
+    deploy: {labels: {cloudlet.page.80: The shop, cloudlet.backup.data: dump}}
+volumes: {data}
+"""
+ON_HOST = "services: {web: {image: web, network_mode: host, ports: [8123]}}"
+LAB = {
+    "phones": {"one": {"address": "10.0.0.1", "role": "manager"}},
+    "ssh": {"user": "user", "privateKeyFile": "key"},
+    "names": {"shop": "shop_web"},
+    "proxyNetwork": "perStack",
+    "authority": certificates.new_authority("test", "local", datetime.now(UTC)),
+    "backup": {"every": "1h"},
+    "backupPassword": "first-password",
+}
+
+
+@pytest.fixture(autouse=True)
+def folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    # deploy() patches it for the rest of the process.
+    monkeypatch.setattr(pulumi.log, "debug", pulumi.log.debug)
+    Path("shop.yml").write_text(SHOP)
+    yield
+    pulumi.runtime.set_all_config({}, [])
+
+
+def beside():
+    Stack("shop", swarm=deploy().swarm, compose="shop.yml")
+
+
+def resources(program, **more):
+    config = {
+        f"cloudlet:{key}": it if type(it) is str else json.dumps(it)
+        for key, it in (LAB | more).items()
+    }
+    pulumi.runtime.set_all_config(config, [*config])
+    begin_run()
+    return {it.name: it.inputs for it in run(program)[0].made}
+
+
+@pytest.mark.parametrize(
+    ("text", "network", "names"),
+    [
+        (SHOP, "perStack", "shop-web-rollout one-names one-copies volumes"),
+        (SHOP, "shared", "shop-web-rollout"),
+        (ON_HOST, "shared", "shop-web-rollout one-names one-open-ports"),
+    ],
+    ids=["own network", "shared network", "phone's network"],
+)
+def test_both_places_of_a_stack_give_the_same_resources(text, network, names):
+    Path("shop.yml").write_text(text)
+    in_code = resources(beside, proxyNetwork=network)
+    in_file = resources(deploy, proxyNetwork=network, stacks={"shop": {"compose": "shop.yml"}})
+    for name in names.split():
+        # Each signature differs.
+        assert in_code[name] | {"chain": ""} == in_file[name] | {"chain": ""}
+    proxy = "cloudlet-names-proxy-rollout"
+    assert in_code[proxy]["spec"] == in_file[proxy]["spec"]
+
+
+def test_a_service_with_an_underscore_shares_a_network_with_the_proxy():
+    Path("shop.yml").write_text(SHOP.replace("web:", "my_web:"))
+    made = resources(beside, names={"shop": "shop_my_web"})
+    for name in ("shop-my_web", "cloudlet-names-proxy"):
+        assert "cloudlet-names-shop_my" in str(made[f"{name}-rollout"]["spec"]["TaskTemplate"])
+
+
+def test_a_hostname_that_no_stack_gets_is_refused_before_a_phone_changes(monkeypatch):
+    made = []
+    monkeypatch.setattr(Recorder, "outputs", lambda _, it: made.append(it.name) or {})
+    with pytest.raises(pulumi.RunError, match=r"names\.b: .* shpo_web; did you mean shop_web"):
+        resources(beside, names={"shop": "shop_web", "b": "shpo_web:80"})
+    assert "one-contact" not in made
