@@ -138,7 +138,6 @@ def restore(
     keys = state_edits.host_keys(backup.state)
     # Use the backup's host keys, because a newer key may belong to another phone.
     lab = replace(lab, hosts=_with_host_keys(lab.hosts, keys))
-    target = lab.host(backup.phone)
     found = inspect_lab(lab, backup)
     if found.alive and found.known:
         if not wanted:
@@ -153,6 +152,7 @@ def restore(
             as_declared(open_lab(stack)), backup, file, secret, wanted, echo, with_images, yes=yes
         )
         return
+    target = lab.host(backup.phone)
     if target.name in found.unreachable and not found.alive:
         raise OperationError(
             f"the swarm must be restored on {target.name}, but {found.unreachable[target.name]}\n"
