@@ -168,6 +168,8 @@ CHANGES = {
     "swarm.dataPathPort": Change(7789, "swarm-init a-network a-condition"),
     "tokenEpoch": Change(1, "swarm-init"),
     "cleanup": Change(["images"], "a-contact"),
+    # Only the check of a running lab's volumes reads it.
+    "stacks.a.imports": Change(["./data"], ""),
     # Only commands read these.
     "stacks.a.hold": Change(["web"], ""),
     "previousSecrets.a": Change("first-password", ""),
