@@ -195,10 +195,12 @@ class SecretMark:
 
 @dataclass(frozen=True, kw_only=True)
 class Schedule:
-    """When a scheduled job runs. ``timezone`` is empty if nothing sets one."""
+    """When a scheduled job runs. ``timezone`` is empty if nothing sets one. ``timeout`` limits
+    each run, unless it is 0."""
 
     cron: str
     timezone: str = ""
+    timeout: int = 0
 
     @property
     def zone(self) -> str:

@@ -1,13 +1,15 @@
 """Reads ``x-cloudlet-schedule``, which makes a service a scheduled job."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from . import cron
+from .deploy import duration
 from .identifiers import BACKUP_LABEL
-from .model import Healthcheck, RestartPolicy, Schedule, Service, UpdatePolicy
+from .model import Healthcheck, RestartPolicy, Schedule, Service, StackSpec, UpdatePolicy
 from .node import Fields, YamlNode
-from .timezones import timezone_mistake
+from .timezones import is_same_time, timezone_mistake
+from .units import SECOND
 
 SCHEDULE = "x-cloudlet-schedule"
 _HOW = 'write minute, hour, day, month and weekday, as in "30 3 * * *" for 3:30 each night'
@@ -51,13 +53,32 @@ def as_job(service: Service, node: YamlNode) -> Service:
     )
 
 
+def zone_warnings(spec: StackSpec) -> Iterator[str]:
+    """Yields a warning about jobs with a ``TZ`` of another zone, which other schedulers follow."""
+    # The value may come from an env file, so it is not shown.
+    places = [
+        f"{key} ({it.schedule.zone})"
+        for key, it in spec.services.items()
+        if it.schedule and (own := it.environment.get("TZ"))
+        if not is_same_time(own.removeprefix(":"), it.schedule.zone)
+    ]
+    if places:
+        yield (
+            f"stacks.{spec.name}: TZ differs from the time zone in which these jobs are scheduled: "
+            f"{', '.join(places)}; write the same zone as TZ and as {SCHEDULE}.timezone"
+        )
+
+
 def _schedule(node: YamlNode) -> Schedule:
     fields = Fields(cron=node)
     if node.is_mapping:
-        fields = node.fields({"cron", "timezone"}, optional={"timezone"})
+        fields = node.fields({"cron", "timezone", "timeout"}, optional={"timezone", "timeout"})
     zone = fields.read("timezone", YamlNode.text, "")
     if zone and (mistake := timezone_mistake(zone)):
         fields["timezone"].problem(f"{fields['timezone'].shown} {mistake}")
+    timeout = fields.read("timeout", duration, 0)
+    if timeout and timeout < SECOND:
+        fields["timeout"].problem("is less than a second; write a time such as 30m")
     written = fields.get("cron")
     if written is None or not written.is_text:
         node.problem(f"has no cron expression; {_HOW}")
@@ -70,4 +91,4 @@ def _schedule(node: YamlNode) -> Schedule:
     else:
         if warning := cron.step_warning(expression):
             written.warn(warning)
-    return Schedule(cron=expression, timezone=zone)
+    return Schedule(cron=expression, timezone=zone, timeout=timeout)

@@ -1,6 +1,8 @@
 """Checks the names of time zones."""
 
+import re
 import zoneinfo
+from datetime import UTC, datetime
 
 from .spelling import TYPING_MISTAKE, nearest
 
@@ -10,9 +12,22 @@ def timezone_mistake(name: str) -> str:
     known = sorted(zoneinfo.available_timezones())
     if name in known:
         return ""
+    # Etc/GMT+2 is two hours behind UTC, and has no summer time.
+    if re.search(r"[+-]\s*\d", name):
+        return "is an offset, not a time zone; write your nearest city, such as Europe/Berlin"
     alike = [it for it in known if f"/{it.lower()}".endswith(f"/{name.lower()}")]
     # Similar abbreviations, such as CEST and EST, are hours apart.
     places = [it for it in known if "/" in it]
     meant = alike[0] if alike else nearest(name, places, alike=TYPING_MISTAKE)
     advice = f"did you mean {meant}?" if meant else "write one such as Europe/Berlin"
     return f"is not a time zone; {advice}"
+
+
+def is_same_time(one: str, other: str) -> bool:
+    """Returns whether both names are time zones whose clocks agree, as UTC and Etc/UTC do."""
+    try:
+        zones = zoneinfo.ZoneInfo(one), zoneinfo.ZoneInfo(other)
+    except (KeyError, ValueError, OSError):
+        return False
+    days = (datetime.now(UTC).replace(month=month, day=15) for month in range(1, 13))
+    return all(len({day.astimezone(it).utcoffset() for it in zones}) == 1 for day in days)

@@ -6,6 +6,7 @@ from typing import NamedTuple, Self
 
 from components import compose
 from components.compose import StackSpec
+from components.compose.schedules import zone_warnings
 from components.compose.shared_folders import unshared_folders
 from components.config.model import Routing
 from components.images import build_secrets, lab_images
@@ -91,5 +92,6 @@ class SwarmLayout:
         yield from diagnostics.writers_across_stacks(placed.values(), self.nodes)
         for spec in placed.values():
             yield from spec.warnings
+            yield from zone_warnings(spec)
             yield from build_secrets.warnings(spec, secrets)
             yield from diagnostics.warnings(spec, self.ingress, self.nodes)

@@ -5,8 +5,10 @@ Docker adds defaults and reorders lists in its responses. Neither counts as a di
 
 import json
 from collections.abc import Collection, Mapping
+from operator import itemgetter
 from typing import Any, cast
 
+from components.compose.identifiers import RESULTS_LABEL
 from components.compose.model import IMAGE_CHECK
 from components.compose.units import SECOND
 from components.remote.swarm_objects import HealthSpec, ServiceSpec, UpdateSpec
@@ -93,8 +95,12 @@ def changed_since_first_release(sent: ServiceSpec, running: ServiceSpec) -> list
 
 
 def _differing(sent: ServiceSpec, running: ServiceSpec, *, sort: bool) -> list[str]:
-    if schedule_of(sent):
+    if schedule_of(sent) and schedule_of(running):
         sent, running = without_runs(sent), without_runs(running)
+        # `docker service update`, which starts each run, sorts the mounts.
+        for spec in (sent, running):
+            if mounts := value_at(spec, "volumes"):
+                mounts.sort(key=itemgetter("Target"))
     return [
         key
         for key in PLACES
@@ -173,6 +179,8 @@ def _normalize(key: str, value: Any, *, sort: bool) -> Any:
         value = [line for line in value if not _is_own_host(line)]
     if key == "volumes" and value:
         value = [mount for mount in value if not is_mark(mount)]
+    if key == "deploy.labels" and value:
+        value = {name: it for name, it in value.items() if name != RESULTS_LABEL}
     if key in _EXACT:
         return value if isinstance(value, bool) else value or None
     value = _strip_empty(value, sort=sort and key not in _IN_ORDER)

@@ -4,8 +4,12 @@ A job is a replicated service that Swarm does not restart. `up` deploys it with 
 sets one replica, and its time as the container label RUN_LABEL, so that Swarm starts a new task.
 The replica stays, because its task has the result and the log. ``programs/run_jobs.sh`` starts the
 runs; docs/internals/decisions/19-scheduled-jobs.md has the reasons.
+
+Whoever replaces or removes that task puts ``TIME:OUTCOME`` in front of the label RESULTS_LABEL, in
+the same update. ``idle.py`` writes the other labels.
 """
 
+import re
 from collections.abc import Collection, Sequence
 from copy import deepcopy
 from dataclasses import dataclass
@@ -15,7 +19,9 @@ from typing import Literal
 from components.compose import cron
 from components.compose.identifiers import (
     GUARDED_LABEL,
+    NEEDS_LABEL,
     NOWHERE,
+    RESULTS_LABEL,
     RUN_LABEL,
     SCHEDULE_LABEL,
     TIMETABLE_LABEL,
@@ -31,26 +37,44 @@ from .task_records import COMPLETED, FAILED, created_at, is_wanted
 RunResult = Literal["waiting", "running", "unreachable", "succeeded", "failed"]
 # The labels with which `update`, `move` and the like stop a service begin with this.
 _HOLD_LABELS = "cloudlet.stopped-for-"
+_KEPT_RESULTS = 10
+_ERRORS = {
+    "succeeded": "",
+    "failed": "Docker could not run it",
+    "lost": "it lost its phone",
+    "repeated": "it lost its phone, and was repeated",
+    "stopped": "a deployment or another command stopped it",
+    "timeout": "it exceeded its timeout",
+}
 
 
 @dataclass(frozen=True, kw_only=True)
 class JobRun:
-    """One run of a job. ``began`` is a Unix time. ``error`` says why it has failed, or waits."""
+    """One run of a job. ``began`` is a Unix time. ``error`` says why it has failed, or waits.
+    ``label`` is its value of RUN_LABEL. ``task`` is empty if Swarm no longer has the task."""
 
     task: str
+    label: str = ""
     began: float
     result: RunResult
     error: str = ""
 
+    @property
+    def has_ended(self) -> bool:
+        return self.result in ("succeeded", "failed")
+
 
 @dataclass(frozen=True, kw_only=True)
 class JobState:
-    """A deployed job. ``due`` is the Unix time of its next run, which is past if that is late."""
+    """A deployed job. ``due`` is the Unix time of its next run, which is past if that is late.
+    ``results`` are the runs that have ended, newest first. ``needs`` are its dependencies."""
 
     schedule: Schedule
     due: float
     is_held: bool = False
     last: JobRun | None = None
+    results: Sequence[JobRun] = ()
+    needs: Sequence[str] = ()
 
 
 def schedule_of(spec: ServiceSpec) -> Schedule | None:
@@ -74,7 +98,47 @@ def state_of(
         schedule, due = Schedule(cron=schedule.cron), 0
     is_guarded = GUARDED_LABEL in spec["Labels"]
     last = _run(max(tasks, key=created_at), down, is_guarded=is_guarded) if tasks else None
-    return JobState(schedule=schedule, due=due, is_held=is_held(spec), last=last)
+    results = _recorded(spec)
+    if last and last.has_ended and all(it.label != last.label for it in results):
+        results = [last, *results][:_KEPT_RESULTS]
+    if results and (not last or last.has_ended):
+        last = results[0]
+    return JobState(
+        schedule=schedule,
+        due=due,
+        is_held=is_held(spec),
+        last=last,
+        results=results,
+        needs=[it.partition(":")[0] for it in spec["Labels"].get(NEEDS_LABEL, "").split()],
+    )
+
+
+def _recorded(spec: ServiceSpec) -> list[JobRun]:
+    entries = re.findall(r"\b(\d{1,10}):([a-z0-9-]+)", spec["Labels"].get(RESULTS_LABEL, ""))
+    return [
+        JobRun(
+            task="",
+            label=label,
+            began=int(label),
+            result="succeeded" if outcome == "succeeded" else "failed",
+            error=_ERRORS.get(outcome, outcome.replace("-", " code ")),
+        )
+        for label, outcome in entries
+    ]
+
+
+def record(spec: ServiceSpec, run: JobRun) -> bool:
+    """Records a run whose task is about to go. Returns false if it was recorded before."""
+    if any(it.label == run.label for it in _recorded(spec)):
+        return False
+    outcome = run.result if run.has_ended else "stopped"
+    if code := re.search(r"exit \((\d+)", run.error):
+        outcome = f"exit-{code[1]}"
+    elif run.error == _ERRORS["lost"]:
+        outcome = "lost"
+    entries = [f"{run.label}:{outcome}", *spec["Labels"].get(RESULTS_LABEL, "").split()]
+    spec["Labels"][RESULTS_LABEL] = " ".join(entries[:_KEPT_RESULTS])
+    return True
 
 
 def _run(task: TaskObject, down: Collection[str], *, is_guarded: bool) -> JobRun:
@@ -91,9 +155,11 @@ def _run(task: TaskObject, down: Collection[str], *, is_guarded: bool) -> JobRun
     elif is_wanted(task) and state not in ("running", "shutdown"):
         result = "waiting"
     else:
-        result, error = "failed", "it was stopped, or lost its phone"
+        result, error = "failed", _ERRORS["lost"]
     began = datetime.fromisoformat(task["CreatedAt"]).timestamp()
-    return JobRun(task=task["ID"], began=began, result=result, error=error)
+    labels = task["Spec"].get("ContainerSpec", {}).get("Labels") or {}
+    label = labels.get(RUN_LABEL, f"{began:.0f}")
+    return JobRun(task=task["ID"], label=label, began=began, result=result, error=error)
 
 
 def obstacle(name: str, job: JobState, *, replaces: bool = False) -> str:

@@ -3,13 +3,13 @@
 import json
 from datetime import datetime
 
-from components.compose.identifiers import NOWHERE
+from components.compose.identifiers import NOWHERE, RESULTS_LABEL
 from components.project.retries import attempts
 from components.remote.engine_api import Engine, EngineError, auth_headers
 from components.remote.swarm_api import CONFLICT_PAUSES, inspect_service
 from components.remote.swarm_objects import ModeSpec, ServiceObject, ServiceSpec
 
-from . import disks, jobs
+from . import disks, job_runs, jobs
 from .docker_spec import constraints_of
 from .drift import changed_keys
 
@@ -28,6 +28,9 @@ def update_service(manager: Engine, service: str, spec: ServiceSpec, login: str)
             forced += 1
         full_spec = disks.guarded(manager, spec, running["Spec"])
         full_spec = _with_run_time(manager, full_spec, running["Spec"])
+        job_runs.record(manager, running["Spec"])
+        if results := running["Spec"].get("Labels", {}).get(RESULTS_LABEL):
+            full_spec = full_spec | {"Labels": full_spec["Labels"] | {RESULTS_LABEL: results}}
         full_spec = full_spec | {
             "TaskTemplate": full_spec["TaskTemplate"] | {"ForceUpdate": forced}
         }

@@ -9,10 +9,13 @@ from components.compose.identifiers import (
     GUARDED_LABEL,
     IMAGE_LABEL,
     NAMESPACE_LABEL,
+    NEEDS_LABEL,
     NOWHERE,
     OWNER_STOPPED_LABEL,
     PERIODIC_LABEL,
+    RESULTS_LABEL,
     SCHEDULE_LABEL,
+    TIMEOUT_LABEL,
     TIMETABLE_LABEL,
     TIMEZONE_LABEL,
 )
@@ -104,9 +107,9 @@ def _map(key: str, values: Mapping[str, str], show: Show) -> Settings:
 
 
 def _service_labels(_key: str, values: Mapping[str, str], show: Show) -> Settings:
-    own = (SCHEDULE_LABEL, TIMEZONE_LABEL, OWNER_STOPPED_LABEL)
+    own = (SCHEDULE_LABEL, TIMEZONE_LABEL, TIMEOUT_LABEL, NEEDS_LABEL, OWNER_STOPPED_LABEL)
     yield from ((it.removeprefix("cloudlet."), show(values[it])) for it in own if it in values)
-    derived = (TIMETABLE_LABEL, GUARDED_LABEL, PERIODIC_LABEL)
+    derived = (TIMETABLE_LABEL, GUARDED_LABEL, PERIODIC_LABEL, RESULTS_LABEL)
     written = {name: values[name] for name in values.keys() - {*own, *derived}}
     yield from _map("deploy.labels", written, show)
 

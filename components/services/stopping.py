@@ -19,7 +19,7 @@ from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import inspect_service, nodes_by_id, update_spec
 from components.remote.swarm_objects import ServiceObject, ServiceSpec, TaskSpec
 
-from . import jobs
+from . import job_runs, jobs
 from .convergence import ALIVE
 from .docker_spec import set_constraints
 from .task_records import is_wanted
@@ -117,7 +117,7 @@ def _stop_tasks(manager: Engine, service: str) -> None:
     containers = {"label": [f"com.docker.swarm.service.id={found['ID']}"]}
     if "Replicated" not in found["Spec"]["Mode"]:
         containers["status"] = ["running"]
-    update_spec(manager, f"/services/{service}", _without_tasks)
+    job_runs.stop(manager, service, _without_tasks)
     if not wait_until(is_stable, _grace_seconds(found["Spec"]["TaskTemplate"]) + 60, every=0.5):
         echo(
             f"{found['Spec']['Name']}: some tasks still run on phones that do not answer; they "

@@ -173,6 +173,7 @@ class RolloutProvider(Provider):
                 echo_once(f"{props['service']}: differs from its file in {words}; updating it")
             rolls_back = was_running and rollout_wait.should_roll_back(manager, props, running)
             if changed:
+                rollout_wait.await_job_runs(manager, spec, running)
                 rolls_back &= not _move_unnamed_data(manager, props, running)
                 spec = keep_equivalent_parts(spec, running["Spec"])
                 update_service(manager, props["service"], spec, props.get("login", ""))
@@ -242,6 +243,7 @@ class RolloutProvider(Provider):
             if needs_update and (
                 changed_keys(spec, running["Spec"]) or login != _olds.get("login", "")
             ):
+                rollout_wait.await_job_runs(manager, spec, running)
                 rolls_back &= not _move_unnamed_data(manager, _news, running)
                 update_service(
                     manager, _news["service"], keep_equivalent_parts(spec, running["Spec"]), login

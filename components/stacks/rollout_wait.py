@@ -7,10 +7,10 @@ from components.moving_in import mirror_undo
 from components.remote import host_cache
 from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError
-from components.remote.swarm_objects import ServiceObject
-from components.services import filled_folders, image_volumes, jobs, one_time, stopping
+from components.remote.swarm_objects import ServiceObject, ServiceSpec
+from components.services import filled_folders, image_volumes, job_runs, jobs, one_time, stopping
 from components.services.early_start import EARLY_LABEL
-from components.services.sending import replicas_of
+from components.services.sending import replicas_of, wants_tasks
 from components.services.updating import HELD, TRYING
 from components.services.verdict import JOB_TIMEOUT_SECONDS
 from components.services.waiting import (
@@ -22,6 +22,12 @@ from components.services.waiting import (
 )
 
 from .rollout_props import RolloutInputs
+
+
+def await_job_runs(manager: Engine, spec: ServiceSpec, running: ServiceObject) -> None:
+    """Waits for the runs that sending ``spec`` could break. `stop` does not wait."""
+    if wants_tasks(running["Spec"]) and OWNER_STOPPED_LABEL not in spec.get("Labels", ()):
+        job_runs.await_runs(manager, spec["Name"])
 
 
 def wait_or_roll_back(

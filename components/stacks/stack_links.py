@@ -106,6 +106,9 @@ class StackLinks:
         """Registers a rollout for later stacks to wait for. ``service`` is the name in Swarm."""
         self._running[service] = rollout
 
+    def awaited_names(self, stack: str, service: Service) -> tuple[str, ...]:
+        return self._plan.awaited.get((stack, service.name), ())
+
     def awaited(self, stack: str, service: Service) -> list[pulumi.Resource]:
-        wanted = self._plan.awaited.get((stack, service.name), ())
+        wanted = self.awaited_names(stack, service)
         return [self._running[each] for each in wanted if each in self._running]

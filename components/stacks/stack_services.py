@@ -13,7 +13,7 @@ from components.compose import Service, secret_marks
 from components.images.update_record import Stage, Update
 from components.moving_in.last_deployment import storage_of
 from components.remote.swarm_objects import ServiceSpec
-from components.services import spec_changes, updating
+from components.services import idle, spec_changes, updating
 from components.services.adoption import idle_service
 from components.services.docker_spec import (
     ServiceReferences,
@@ -62,7 +62,8 @@ class StackServices:
         self._started: dict[str, _Dependency] = {}
         self.rollouts: dict[str, Rollout] = {}
         for service in in_dependency_order(spec.services):
-            self._deploy(service)
+            outside = scope.links.awaited_names(spec.name, service)
+            self._deploy(idle.with_needs(service, spec, outside))
 
     def _deploy(self, service: Service) -> None:
         scope, full = self._scope, self._swarm_name(service)

@@ -19,10 +19,11 @@ def of_jobs(running: SwarmSnapshot, now: float) -> Iterator[Problem]:
         if job is None:
             continue
         if job.last and job.last.result == "failed":
+            logs = f"`{hint('logs', service=name)}` shows what it printed, and "
             text = (
                 f"the last run of {name}, {format_duration(int(now - job.last.began))} ago, has "
-                f"failed: {job.last.error}; `{hint('logs', service=name)}` shows what it printed, "
-                f"and `{hint('run', service=name)}` runs it again"
+                f"failed: {job.last.error}; {logs if job.last.task else ''}"
+                f"`{hint('run', service=name)}` runs it again"
             )
             yield Problem(kind="job-failed", subject=name, message=text)
         due, why = _delay(name, job)
@@ -37,4 +38,6 @@ def _delay(name: str, job: JobState) -> tuple[float, str]:
     if last and last.result == "waiting" and last.error and not job.is_held:
         return last.began, f"no phone can take it: {last.error}; start the phone that it needs"
     broken = f"no manager has started it; `{hint('refresh up')}` repairs the scheduler"
+    if job.needs:
+        broken = f"it waits for {', '.join(job.needs)}; if `{hint('ps')}` shows no fault, {broken}"
     return job.due, obstacle(name, job) or broken

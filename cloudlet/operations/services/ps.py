@@ -135,6 +135,17 @@ def jobs_table(services: Sequence[dict[str, Any]], *, wide: bool = False) -> lis
     return table([columns, *rows], wide=wide) if rows else []
 
 
+def results_table(services: Sequence[dict[str, Any]]) -> list[str]:
+    """Formats the last results of the scheduled jobs among the services."""
+    rows = [
+        (it["name"], _local_time(run["began"], job["timezone"]), run["result"], run["error"])
+        for it in services
+        if (job := it["schedule"])
+        for run in job["results"]
+    ]
+    return table([("job", "run", "result", "error"), *rows]) if rows else []
+
+
 def _local_time(at: int | None, zone: str) -> str:
     return f"{datetime.fromtimestamp(at, ZoneInfo(zone)):%Y-%m-%d %H:%M %Z}" if at else "-"
 
@@ -146,6 +157,9 @@ def _schedule(job: JobState) -> dict[str, Any]:
         "lastRun": job.last and int(job.last.began),
         "lastResult": job.last and job.last.result,
         "nextRun": int(job.due),
+        "results": [
+            {"began": int(it.began), "result": it.result, "error": it.error} for it in job.results
+        ],
     }
 
 

@@ -9,10 +9,10 @@ from components.project.hints import hint
 from components.project.polling import Deadline, clock
 from components.remote.engine_api import Engine, engine
 from components.remote.ssh import PhoneError
-from components.remote.swarm_api import force_update, inspect_service, nodes_by_id, update_spec
+from components.remote.swarm_api import force_update, inspect_service, update_spec
 from components.remote.swarm_objects import ServiceSpec
-from components.services import jobs
-from components.services.jobs import JobRun, JobState, obstacle
+from components.services import job_runs, jobs
+from components.services.jobs import JobRun, obstacle
 from components.services.log_stream import read_log
 from components.services.sending import time_of
 from components.services.verdict import SCHEDULING_TIMEOUT_SECONDS
@@ -47,19 +47,23 @@ def run_once(
     def start(spec: ServiceSpec) -> None:
         # Checked here, because this is repeated if the leader starts a run at the same moment.
         nonlocal before
-        job = _state(manager, spec)
+        job = job_runs.state(manager, spec)
         before = job and job.last
         if job and (why := obstacle(name, job, replaces=replaces)):
             raise OperationError(f"{name} cannot run: {why}")
         spec["Mode"] = {"Replicated": {"Replicas": 1}}
-        jobs.set_run_time(spec, time_of(manager))
+        if before:
+            jobs.record(spec, before)
+        # The time identifies the run.
+        now = time_of(manager)
+        jobs.set_run_time(spec, now + (now == jobs.last_run_time(spec)))
         force_update(spec)
 
     update_spec(manager, f"/services/{name}", start)
     echo(f"running {name}; it goes on if you press Ctrl-C")
     ended = _await_end(manager, name, before)
     with suppress(PhoneError):
-        for line in read_log(manager, f"/tasks/{ended.task}", LINES):
+        for line in read_log(manager, f"/tasks/{ended.task}", LINES) if ended.task else ():
             echo(line)
     if ended.result == "failed":
         raise OperationError(f"{name} has failed: {ended.error}")
@@ -69,10 +73,10 @@ def run_once(
 def _await_end(manager: Engine, name: str, before: JobRun | None) -> JobRun:
     no_start = Deadline(SCHEDULING_TIMEOUT_SECONDS)
     while True:
-        job = _state(manager, inspect_service(manager, name)["Spec"])
+        job = job_runs.state(manager, inspect_service(manager, name)["Spec"])
         last = job and job.last
-        own = None if last and before and last.task == before.task else last
-        if own and own.result in ("succeeded", "failed"):
+        own = None if last and before and last.label == before.label else last
+        if own and own.has_ended:
             return own
         if job and own and own.result == "unreachable":
             raise OperationError(f"{name}: {obstacle(name, job)}")
@@ -82,8 +86,3 @@ def _await_end(manager: Engine, name: str, before: JobRun | None) -> JobRun:
             why = f"waits for a phone: {own.error}" if own else "was stopped by another command"
             raise OperationError(f"the run of {name} {why}")
         clock.sleep(POLL_SECONDS)
-
-
-def _state(manager: Engine, spec: ServiceSpec) -> JobState | None:
-    down = [key for key, it in nodes_by_id(manager).items() if it["Status"]["State"] == "down"]
-    return jobs.state_of(spec, manager.get("/tasks", filters={"service": [spec["Name"]]}), down)

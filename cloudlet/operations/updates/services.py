@@ -18,7 +18,7 @@ from components.project.polling import wait_until
 from components.remote.engine_api import Engine, EngineError, engine
 from components.remote.swarm_api import name_of, nodes_by_id, update_spec
 from components.remote.swarm_objects import TaskObject
-from components.services import one_time, stopping, updating
+from components.services import job_runs, one_time, stopping, updating
 from components.services.convergence import ALIVE, assess
 from components.services.task_records import tasks_by_service
 from components.services.verdict import PULL_TIMEOUT_SECONDS
@@ -97,7 +97,7 @@ def stop(manager: Engine, stack: str, changing: Collection[str]) -> None:
     names = [name for name, it in own.items() if not it.has_ended or name in changing]
     for name in names:
         change = partial(updating.stop, has_ended=own[name].has_ended)
-        update_spec(manager, f"/services/{name}", change)
+        job_runs.stop(manager, name, change)
 
     def alive() -> list[TaskObject]:
         nodes = nodes_by_id(manager)

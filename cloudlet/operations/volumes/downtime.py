@@ -10,7 +10,7 @@ from components.remote.engine_api import Engine
 from components.remote.ssh import Host
 from components.remote.swarm_api import update_spec
 from components.remote.swarm_objects import ServiceSpec
-from components.services import jobs, stopping, updating
+from components.services import job_runs, jobs, stopping, updating
 from components.services.task_records import is_wanted
 from components.volumes import on_phones, unnamed
 from components.volumes.in_swarm import STOPPED_LABEL
@@ -70,7 +70,7 @@ def stop(found: Homes, holders: Holders, echo: Callable[[str], None]) -> None:
                 if any(map(is_wanted, tasks)) or jobs.schedule_of(spec):
                     echo(f"stopping {name}")
                     change = partial(updating.stop, has_ended=False, label=STOPPED_LABEL)
-                    update_spec(manager, f"/services/{name}", change)
+                    job_runs.stop(manager, name, change, echo)
                 if jobs.schedule_of(spec):
                     # A run that has just begun has no container yet.
                     stopping.await_no_tasks(manager, spec)

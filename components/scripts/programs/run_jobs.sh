@@ -9,14 +9,27 @@ set +e
 TIMETABLE_LABEL=cloudlet.schedule.timetable
 ZONE_LABEL=cloudlet.schedule.timezone
 GUARDED_LABEL=cloudlet.schedule.guarded
+TIMEOUT_LABEL=cloudlet.schedule.timeout
+NEEDS_LABEL=cloudlet.schedule.needs
+RESULTS_LABEL=cloudlet.schedule.results
 RUN_LABEL=cloudlet.run
+KEPT_RESULTS=10
 HOLD=drained-by-cloudlet
 DOCKER_SECONDS=20
 RETRY_SECONDS=10
 # A clock that goes back further was wrong before, so jobs follow the new time at once.
 CORRECTION_SECONDS=10800
+# The due jobs whose dependencies have been ready in this round.
+ready=''
 
 swarm() { bounded "$DOCKER_SECONDS" docker "$@" </dev/null 2>/dev/null; }
+
+# labels_of SERVICE LABEL...: prints their values as one text
+labels_of() {
+	local service="$1"
+	shift
+	swarm service inspect --format "$(printf '{{index .Spec.Labels "%s"}}' "$@")" "$service"
+}
 
 # wall_clock ZONE TIME: the Unix time at which a clock in UTC shows what the clock in ZONE shows at TIME
 wall_clock() { date -u -d "$(TZ=":$1" date -d "@$2" '+%Y-%m-%d %H:%M:%S')" +%s; }
@@ -71,45 +84,138 @@ list_jobs() {
 {{index .Spec.Labels \"$ZONE_LABEL\"}} {{index .Spec.Labels \"$TIMETABLE_LABEL\"}}" $services
 }
 
-# unfinished_tasks SERVICE HOLD: prints the tasks that may run, or still will. A phone that is down may only be off
-# the wifi, so its task counts. That of a guarded job does not, so that the job follows a failover.
-unfinished_tasks() {
-	local tasks nodes
-	tasks=$(swarm service ps --no-resolve --format 'node={{.Node}} {{.DesiredState}} {{.CurrentState}}' "$1") || return
-	nodes=$(swarm node ls --format 'node={{.ID}} {{.Status}}') || return
-	printf '%s\n' "$nodes" "$tasks" | awk -v hold="$2" '
-		NF == 2 { counts[$1] = $2 != "Down" || hold != "guarded" }
-		NF > 2 && $3 !~ /Complete|Failed|Shutdown|Rejected|Orphaned/ && ($2 ~ /Ready|Running/ || counts[$1])'
+# tasks_of SERVICE: prints id, status of the phone, desired state, state, age and error; the newest of a replica first
+tasks_of() {
+	local tasks
+	tasks=$(swarm service ps --no-resolve --no-trunc \
+		--format '{{.ID}} node={{.Node}} {{.DesiredState}} {{.CurrentState}} {{.Error}}' "$1") || return
+	printf '%s\n' "$nodes" "$tasks" | awk '
+		NF == 2 { status[$1] = $2 }
+		NF > 2 && $2 ~ /^node=/ { $2 = $2 in status ? status[$2] : "None"; print }'
+}
+
+# has_run_for SECONDS TASKS: whether one of the tasks has been running for so long. Swarm calls a task with a health
+# check running only when it is healthy.
+has_run_for() {
+	local task since
+	for task in $(printf '%s\n' "$2" | awk '$2 $3 $4 == "ReadyRunningRunning" { print $1 }'); do
+		[ "$1" -gt 0 ] || return 0
+		since=$(swarm inspect --type task --format '{{json .Status.Timestamp}}' "$task") || continue
+		since=$(date -u -d "$(echo "$since" | cut -c 2-20 | tr T ' ')" +%s) || continue
+		since=$(($(date +%s) - since))
+		# The task's phone may have had a wrong clock.
+		if [ "$since" -ge "$1" ] || [ "$since" -lt "-$CORRECTION_SECONDS" ]; then
+			return 0
+		fi
+	done
+	return 1
+}
+
+# is_ready SERVICE SECONDS|done: whether a job may start that depends on the service
+is_ready() {
+	local rests tasks
+	rests=$(labels_of "$1" cloudlet.ended cloudlet.periodic "$TIMETABLE_LABEL") || return
+	[ -z "$rests" ] || return 0
+	tasks=$(tasks_of "$1") || return
+	if [ "$(outcome_of "$tasks")" = succeeded ]; then
+		return 0
+	elif [ "$2" = 'done' ]; then
+		[ -z "$tasks" ]
+	else
+		has_run_for "$2" "$tasks"
+	fi
+}
+
+# Right after a power cut, Swarm still lists the old tasks as running. So two rounds in a row must agree.
+has_dependencies_ready() {
+	local needs need
+	needs=$(labels_of "$1" "$NEEDS_LABEL") || return
+	[ -n "$needs" ] || return 0
+	for need in $needs; do
+		is_ready "${need%:*}" "${need##*:}" || return
+	done
+	ready="$ready $1"
+	echo "$was_ready" | grep -qw "$1"
+}
+
+# unfinished TASKS HOLD: prints the tasks that may run, or still will. A phone that is down may only be off the wifi, so
+# its task counts. That of a guarded job does not, so that the job follows a failover.
+unfinished() {
+	printf '%s\n' "$1" | awk -v hold="$2" '
+		!NF || $4 ~ /Complete|Failed|Shutdown|Rejected|Orphaned/ { next }
+		$3 ~ /Ready|Running/ || ($2 != "None" && ($2 != "Down" || hold != "guarded"))'
+}
+
+# outcome_of TASKS: prints how the newest task has ended. Whoever removes a task has recorded that already.
+outcome_of() {
+	printf '%s\n' "$1" | awk '
+		NR > 1 || !NF || $3 == "Remove" { next }
+		$4 == "Complete" { print "succeeded"; next }
+		$4 !~ /Failed|Rejected/ { print "lost"; next }
+		{ print match($0, /exit \([0-9]+/) ? "exit-" substr($0, RSTART + 6, RLENGTH - 6) : "failed" }'
+}
+
+# send SERVICE LAST OUTCOME OPTION...: updates the job, and records the outcome of its last run, whose task then goes.
+# Two managers that both believe they lead send the same spec, which starts one task.
+send() {
+	local service="$1"
+	local results
+	results=$(labels_of "$service" "$RESULTS_LABEL") || return
+	if [ -n "$3" ] && [ "${results%%:*}" != "$2" ]; then
+		results=$(echo "$2:$3${results:+ $results}" | cut -d ' ' -f "1-$KEPT_RESULTS")
+	fi
+	shift 3
+	[ "$(leadership)" = true ] || return
+	swarm service update --detach "$@" ${results:+--label-add "$RESULTS_LABEL=$results"} "$service" >/dev/null
 }
 
 # Prints true on the leader. Fails during an election.
 leadership() { swarm node inspect --format '{{.ManagerStatus.Leader}}' self; }
 
-# start_run SERVICE MINUTE HOLD. Two managers that both believe they lead send the same spec, which starts one task.
-start_run() {
-	local unfinished
-	unfinished=$(unfinished_tasks "$1" "$3") || return
-	[ -z "$unfinished" ] || return 0
-	[ "$(leadership)" = true ] || return
-	swarm service update --detach --replicas 1 --container-label-add "$RUN_LABEL=$2" "$1" >/dev/null
+# check_job MINUTE SERVICE HOLD LAST ZONE TIMETABLE: stops a run that takes too long, or starts one that is due
+check_job() {
+	local tasks limit outcome results
+	tasks=$(tasks_of "$2") || return
+	if [ -n "$(unfinished "$tasks" "$3")" ]; then
+		limit=$(labels_of "$2" "$TIMEOUT_LABEL") || return
+		if [ -n "$limit" ] && has_run_for "${limit%s}" "$tasks"; then
+			send "$2" "$4" timeout --replicas 0 || return
+		fi
+		return 0
+	fi
+	outcome=$(outcome_of "$tasks")
+	if ! is_due "$4" "$1" "$5" "$6"; then
+		# Swarm stops a run whose phone has missed three heartbeats. Only one repeat, as the job may be the cause.
+		[ "$outcome" = lost ] && [ "$4" -lt "$1" ] || return 0
+		results=$(labels_of "$2" "$RESULTS_LABEL") || return
+		case ${results%% *} in
+		*:repeated) return 0 ;;
+		esac
+		outcome=repeated
+	fi
+	has_dependencies_ready "$2" || return
+	send "$2" "$4" "$outcome" --replicas 1 --container-label-add "$RUN_LABEL=$1"
 }
 
 # start_due_jobs MINUTE: fails if it should be tried again
 start_due_jobs() {
 	local status=0
-	local leads listed service hold last zone timetable
+	local was_ready="$ready"
+	local leads listed nodes service hold last zone timetable
+	ready=''
 	# This question comes first, because systemd's socket starts a stopped Docker at any request.
 	pidof dockerd >/dev/null || return
 	leads=$(leadership) || return
 	[ "$leads" = true ] || return 0
 	listed=$(list_jobs) || return
+	nodes=$(swarm node ls --format 'node={{.ID}} {{.Status}}') || return
 	while read -r service hold last zone timetable; do
 		# The shell would evaluate any other text as arithmetic.
 		case $last in
 		'' | 0* | *[!0-9]*) continue ;;
 		esac
-		if [ "$hold" != held ] && is_due "$last" "$1" "$zone" "$timetable"; then
-			start_run "$service" "$1" "$hold" || status=1
+		if [ "$hold" != held ]; then
+			check_job "$1" "$service" "$hold" "$last" "$zone" "$timetable" || status=1
 		fi
 	done <<-END
 		$listed

@@ -1,6 +1,6 @@
 """The managers' program that starts scheduled jobs."""
 
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 
 import pytest
 from fake_phone import calling
@@ -16,8 +16,15 @@ case "$1 $2" in
 'node inspect') cat "$STATE/leads" ;;
 'node ls') printf 'node=up Ready\\nnode=off Down\\n' ;;
 'service ls') echo job ;;
-'service inspect') cat "$STATE/jobs" ;;
-'service ps') cat "$STATE/tasks" ;;
+'service inspect')
+    case $4 in
+    *.ID*) cat "$STATE/jobs" ;;
+    *) for label in needs results timeout ended; do
+        case $4 in *.$label*) cat "$STATE/$label" ;; esac
+    done ;;
+    esac ;;
+'service ps') for service; do :; done; sed 's/^/task /' "$STATE/$service" ;;
+'inspect --type') cat "$STATE/since" ;;
 'service update') echo "$*" >>"$STATE/updates" ;;
 esac
 """
@@ -30,11 +37,19 @@ def manager(phone):
     return phone
 
 
-def starts(manager, *, leads="true", hold="free", last=NOW - 60, task="", when="* * * * *"):
-    job = f"job {hold} {last} UTC {cron.timetable(when)}"
-    for name, text in {"leads": leads, "jobs": job, "tasks": task, "updates": ""}.items():
+def starts(manager, *, hold="free", last=NOW - 60, task="", when="* * * * *", **more):
+    """``more`` has labels, the task of the service ``db``, the tasks' ``age``, and ``rounds``."""
+    since = datetime.now(UTC) - timedelta(seconds=more.pop("age", 0))
+    rounds = f"start_due_jobs {NOW} || " * more.pop("rounds", 2)
+    files = dict.fromkeys(["updates", "needs", "results", "timeout", "ended", "db"], "") | {
+        "leads": "true",
+        "jobs": f"job {hold} {last} UTC {cron.timetable(when)}",
+        "job": task,
+        "since": f'"{since:%Y-%m-%dT%H:%M:%S.%fZ}"',
+    }
+    for name, text in (files | more).items():
         (manager.state / name).write_text(text and f"{text}\n")
-    done = manager.sh(calling(manager.text(PROGRAM), f"start_due_jobs {NOW}"))
+    done = manager.sh(calling(manager.text(PROGRAM), rounds + str("needs" in more).lower()))
     assert (done.returncode, done.stderr) == (0, "")
     return (manager.state / "updates").read_text().splitlines()
 
@@ -102,3 +117,56 @@ def test_a_clock_that_goes_back_repeats_runs_only_after_a_large_correction(manag
     assert not starts(manager, last=NOW + 3600)
     assert starts(manager, last=NOW + 86400)
     assert not starts(manager, last=NOW + 86400, when="@yearly")
+
+
+RUNS = "node=up Running Running 2 minutes ago"
+
+
+@pytest.mark.parametrize(
+    ("until", "case", "is_ready"),
+    [
+        ("0", {"db": RUNS}, True),
+        ("0", {"db": RUNS, "rounds": 1}, False),
+        ("0", {"db": "node=up Running Starting now"}, False),
+        ("0", {"db": "node=off Running Running now"}, False),
+        ("0", {"db": "node=up Ready Ready now\nnode=up Shutdown Complete now"}, False),
+        ("0", {}, False),
+        ("300", {"db": RUNS, "age": 5}, False),
+        ("300", {"db": RUNS, "age": 300}, True),
+        ("30", {"ended": "yes"}, True),
+        ("done", {"db": RUNS}, False),
+        ("done", {"db": "node=up Shutdown Failed now"}, False),
+        ("done", {"db": "node=up Shutdown Complete now"}, True),
+    ],
+    ids=str,
+)
+def test_a_due_run_waits_for_its_dependencies(manager, until, case, is_ready):
+    assert len(starts(manager, needs=f"db:{until}", **case)) == is_ready
+
+
+@pytest.mark.parametrize(
+    ("state", "outcome"),
+    [
+        ("Complete now", "succeeded"),
+        ('Failed now "task: non-zero exit (3)"', "exit-3"),
+        ('Rejected now "No such image"', "failed"),
+    ],
+)
+def test_a_new_run_keeps_the_last_ten_results(manager, state, outcome):
+    earlier = [f"{at}:succeeded" for at in range(10, 0, -1)]
+    (update,) = starts(manager, task=f"node=up Shutdown {state}", results=" ".join(earlier))
+    assert update.endswith(f".results={NOW - 60}:{outcome} {' '.join(earlier[:9])} job")
+
+
+def test_a_run_is_stopped_after_its_timeout(manager):
+    assert not starts(manager, task=RUNS, timeout="3600s", age=3000)
+    (update,) = starts(manager, task=RUNS, timeout="3600s", age=3600)
+    assert f"--replicas 0 --label-add cloudlet.schedule.results={NOW - 60}:timeout " in update
+
+
+def test_a_run_that_a_wifi_drop_has_stopped_is_repeated_once(manager):
+    lost = {"task": "node=up Shutdown Shutdown now", "when": "@yearly"}
+    assert f"{NOW - 60}:repeated" in starts(manager, **lost)[0]
+    assert not starts(manager, **lost, results="5:repeated")
+    assert not starts(manager, task="node=up Remove Shutdown now", when="@yearly")
+    assert not starts(manager, task="node=up Shutdown Failed now", when="@yearly")

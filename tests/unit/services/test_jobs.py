@@ -14,7 +14,8 @@ from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.services import ps, run_job
 from cloudlet.operations.swarm import carry_over
 from cloudlet.operations.volumes import mounted
-from components.services import failure_record, jobs, sending, updating, waiting
+from components.project.polling import Deadline
+from components.services import failure_record, idle, job_runs, jobs, sending, updating, waiting
 from components.services.convergence import assess
 from components.services.drift import changed_keys
 from components.services.spec_settings import settings
@@ -85,6 +86,9 @@ def test_only_the_managers_of_a_lab_with_jobs_get_a_scheduler(tmp_path):
         ("daily", "is none of @hourly, @daily"),
         ("{cron: '@daily', timezone: CEST}", "write one such as Europe/Berlin"),
         ("{cron: '@daily', timezone: Europe/Berln}", "did you mean Europe/Berlin"),
+        ("{cron: '@daily', timezone: GMT+2}", "write your nearest city"),
+        ("{cron: '@daily', timeout: 60}", "write a number with a unit"),
+        ("{cron: '@daily', timeout: 5ms}", "less than a second"),
         ("'0 0 L * *'", "standard cron lacks"),
         ("'0 0 * * 5#2'", "standard cron lacks"),
         ("5", "has no cron expression"),
@@ -295,3 +299,71 @@ def test_up_reports_the_result_of_the_run_before_a_long_restart_delay(
     fails = pytest.raises(waiting.ServiceFailedError, match="its run has failed")
     with nullcontext() if has_ended_well else fails:
         waiting.wait_converged(manager_with(edited), "app_web")
+
+
+def test_the_order_in_which_a_run_leaves_the_mounts_is_no_drift(tmp_path):
+    sent = deployed(tmp_path, volumes="'data:/a', 'data:/b'")["Spec"]
+    ran = deepcopy(sent)
+    ran["TaskTemplate"]["ContainerSpec"]["Mounts"].reverse()
+    ran["Labels"]["cloudlet.schedule.results"] = "60:succeeded"
+    assert changed_keys(sent, ran) == []
+
+
+@pytest.mark.parametrize(
+    ("zone", "warns"), [("America/Denver", True), ("../x", True), ("Etc/UTC", False), ("", False)]
+)
+def test_a_tz_that_the_schedule_does_not_follow_is_a_warning(tmp_path, zone, warns):
+    lab = read(tmp_path, f"{HOURLY}, environment: {{TZ: '{zone}'}}")
+    assert ("TZ differs" in warned(lab)) is warns
+
+
+def test_the_scheduler_learns_what_each_dependency_must_reach(tmp_path):
+    check = "image: a, healthcheck: {test: ok, interval: 20s}"
+    lab = read(
+        tmp_path,
+        f"{HOURLY}, depends_on: {{db: {{condition: service_healthy}}, early: {{condition: "
+        "service_started}, once: {condition: service_completed_successfully}}",
+        f"  db: {{{check}}}\n  early: {{{check}}}\n  once: {{image: a}}",
+    )
+    labels = idle.with_needs(web_of(lab), lab.stacks["app"], ["far_db"]).labels
+    assert labels["cloudlet.schedule.needs"] == "app_db:0 app_early:60 app_once:done far_db:30"
+
+
+@pytest.mark.parametrize(
+    ("state", "error", "kept"),
+    [
+        ("complete", "", ""),
+        ("failed", "task: non-zero exit (3)", "exit code 3"),
+        ("running", "", "a deployment or another command stopped it"),
+    ],
+)
+def test_the_last_ten_results_survive_an_edit_and_a_stop(tmp_path, capsys, state, error, kept):
+    job = deployed(tmp_path)
+    job["Spec"]["Labels"]["cloudlet.schedule.results"] = " ".join(["60:timeout"] * 10)
+    tasks = [run_of(job, state, error=error)]
+    for stack in ({}, {"stopped": True}, {}):
+        manager = manager_with(job, *tasks)
+        sending.update_service(manager, "app_web", spec_of(read(tmp_path, HOURLY, stack=stack)), "")
+        job["Spec"], tasks = manager.request.call_args.args[3], []
+    assert ("stopped before its end" in capsys.readouterr().out) is (state == "running")
+    seen = swarm([job], [])
+    (record,) = ps.records(seen, RecordedState())
+    errors = [it["error"] for it in record["schedule"]["results"]]
+    assert errors == [kept, *["it exceeded its timeout"] * 9]
+    assert len([*job_problems.of_jobs(seen, NOW)]) == bool(kept)
+
+
+@pytest.mark.parametrize(
+    ("changing", "lasts", "waited"),
+    [("app_web", 90, 90), ("app_db", 90, 90), ("app_d", 90, 0), ("app_web", 9999, 1200)],
+)
+def test_a_deployment_lets_a_run_end_within_its_timeout(tmp_path, clock, changing, lasts, waited):
+    job = deployed(tmp_path, "x-cloudlet-schedule: {cron: '@daily', timeout: 20m}")
+    job["Spec"]["Labels"]["cloudlet.schedule.needs"] = "app_db:0"
+    run = Deadline(lasts)
+
+    def get(path, **_):
+        return manager_with(job, run_of(job, "complete" if run.expired else "running")).get(path)
+
+    job_runs.await_runs(Mock(get=get), changing)
+    assert run.elapsed == waited

@@ -1,0 +1,86 @@
+"""Lets the run of a scheduled job end before a change, or records and reports that it did not."""
+
+from collections.abc import Callable
+
+from components.compose.identifiers import NEEDS_LABEL, TIMEOUT_LABEL, TIMETABLE_LABEL
+from components.dynamic import echo_once, show
+from components.project.hints import hint
+from components.project.polling import poll
+from components.project.spans import format_duration
+from components.remote.engine_api import Engine
+from components.remote.swarm_api import inspect_service, nodes_by_id, update_spec
+from components.remote.swarm_objects import ServiceSpec
+
+from . import jobs
+from .activity import busy
+
+# For a job without a timeout, whose run may hang.
+WAIT_TIMEOUT_SECONDS = 600
+_POLL_SECONDS = 1.0
+
+
+def state(manager: Engine, spec: ServiceSpec) -> jobs.JobState | None:
+    """Returns a deployed job's state; ``None`` for any other service."""
+    if not jobs.schedule_of(spec):
+        return None
+    down = [key for key, it in nodes_by_id(manager).items() if it["Status"]["State"] == "down"]
+    return jobs.state_of(spec, manager.get("/tasks", filters={"service": [spec["Name"]]}), down)
+
+
+def await_runs(manager: Engine, service: str) -> None:
+    """Waits for the current run of the job ``service``, and of each job that depends on it."""
+    for spec in (
+        it["Spec"] for it in manager.get("/services", filters={"label": [TIMETABLE_LABEL]})
+    ):
+        needs = spec.get("Labels", {}).get(NEEDS_LABEL, "")
+        if spec["Name"] == service or f" {service}:" in f" {needs}":
+            _await_run(manager, spec, service)
+
+
+def _await_run(manager: Engine, spec: ServiceSpec, service: str) -> None:
+    name, task = spec["Name"], _active_task(manager, spec)
+    if not task:
+        return
+    limit = spec["Labels"].get(TIMEOUT_LABEL, "").removesuffix("s")
+    seconds = int(limit) if limit.isdecimal() else WAIT_TIMEOUT_SECONDS
+    show(f"{service}: waiting up to {format_duration(seconds)} for the run of {name} to end")
+    with busy():
+        for _ in poll(seconds, every=_POLL_SECONDS):
+            if _active_task(manager, inspect_service(manager, name)["Spec"]) != task:
+                return
+    echo_once(
+        f"warning: {name} still runs after {format_duration(seconds)}, and {service} changes now; "
+        "x-cloudlet-schedule.timeout sets that time"
+    )
+
+
+def _active_task(manager: Engine, spec: ServiceSpec) -> str:
+    job = state(manager, spec)
+    run = job and job.last
+    # A waiting run has an error if no phone can take it.
+    return run.task if run and run.result in ("waiting", "running") and not run.error else ""
+
+
+def record(manager: Engine, spec: ServiceSpec, echo: Callable[[str], None] = echo_once) -> None:
+    """Writes a job's last run into its deployed ``spec``, before an update removes the task."""
+    job, name = state(manager, spec), spec.get("Name", "")
+    if job and job.last and jobs.record(spec, job.last) and not job.last.has_ended:
+        echo(
+            f"warning: the run of {name} is stopped before its end; "
+            f"`{hint('run', service=name)}` repeats it while the job is deployed"
+        )
+
+
+def stop(
+    manager: Engine,
+    service: str,
+    change: Callable[[ServiceSpec], None],
+    echo: Callable[[str], None] = echo_once,
+) -> None:
+    """Applies a ``change`` that stops the tasks of a service, which may be a job."""
+
+    def record_and_change(spec: ServiceSpec) -> None:
+        record(manager, spec, echo)
+        change(spec)
+
+    update_spec(manager, f"/services/{service}", record_and_change)
