@@ -45,6 +45,7 @@ class Target:
     login: bool | None = None
     force: bool = False
     keep_port: bool = False
+    sticky: bool = False
 
     @classmethod
     def of(cls, written: str) -> Target:

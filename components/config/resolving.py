@@ -134,6 +134,7 @@ def _names(written: Configuration) -> Names | None:
             login=entry.login,
             force=entry.force,
             keep_port=entry.keep_port,
+            sticky=entry.sticky,
         )
         for name, entry in sorted(written.names.items())
     }

@@ -74,6 +74,7 @@ class Route:
     public: bool = False
     login: bool = False
     keeps_port: bool = False
+    sticky: bool = False
     stopped: bool = False
     on_host: bool = False
     """Whether the service is in its phone's own network (see ``host_routes.py``)."""
@@ -94,7 +95,9 @@ class Route:
     def in_words(self) -> str:
         """The route's target and options, as in ``wiki_web:80 (public, login)``. Pulumi's state
         stores this text, so never change the format."""
-        marks = ", ".join(["public"] * self.public + ["login"] * self.login)
+        marks = ", ".join(
+            ["public"] * self.public + ["login"] * self.login + ["sticky"] * self.sticky
+        )
         return f"{self.target} ({marks})" if marks else self.target
 
 
@@ -143,6 +146,7 @@ def routes(
                     public=main.public,
                     login=bool(main.login),
                     keeps_port=target.keep_port,
+                    sticky=main.sticky,
                     stopped=service.stopped,
                     on_host=is_on_host(service, stack),
                 )

@@ -36,6 +36,10 @@ class WrittenName(Written):
         description="whether the service's port stays open beside the name, for clients without "
         "the lab's root certificate, such as a TV",
     )
+    sticky: bool = Field(
+        default=False,
+        description="whether each client stays on one replica, as Socket.IO needs",
+    )
     force: bool = Field(
         default=False,
         description="whether the name may be public although its stack controls Docker, has a "
