@@ -4,6 +4,7 @@ A pull-through cache downloads a missing image once for each concurrent request,
 service pull at the same moment.
 """
 
+import shlex
 from collections.abc import Sequence
 from contextlib import closing
 from typing import TypedDict
@@ -92,7 +93,7 @@ def _fetch(props: _Props) -> None:
     try:
         with busy(), connect(host) as session, closing(RegistryApi(session, port)) as api:
             blobs = _blobs(api, repository, digest, props["platforms"])
-            _await_blobs(session, api, repository, blobs)
+            _await_blobs(session, port, repository, blobs)
     except PhoneError as error:
         echo(f"{name} is not in the lab's cache, so each phone downloads it itself: {error}")
 
@@ -108,11 +109,14 @@ def _blobs(api: RegistryApi, repository: str, digest: str, platforms: Sequence[s
     return list(dict.fromkeys(blob["digest"] for blob in found))
 
 
-def _await_blobs(session: Session, api: RegistryApi, repository: str, blobs: Sequence[str]) -> None:
+def _await_blobs(session: Session, port: int, repository: str, blobs: Sequence[str]) -> None:
     """Makes the cache download the missing blobs, and waits. Raises PhoneError if it stalls."""
     missing, size = _poll_cache(session, blobs)
     for digest in missing:
-        api.start(repository, digest)
+        # Registry 3 drops a blob that its client does not read to the end. The phone reads it, so
+        # that it does not cross the wifi again.
+        url = shlex.quote(f"http://127.0.0.1:{port}/v2/{repository}/blobs/{digest}")
+        session.run(f"busybox wget -q -Y off -O /dev/null {url} </dev/null >/dev/null 2>&1 &")
     stall = Deadline(STALL_TIMEOUT_SECONDS)
     while missing:
         clock.sleep(_POLL_SECONDS)

@@ -8,7 +8,6 @@ import http.client
 import json
 import tarfile
 from collections.abc import Iterable
-from contextlib import suppress
 from pathlib import Path
 from typing import IO, Any, cast
 
@@ -18,7 +17,6 @@ from components.remote.ssh import PhoneError, Session
 from .media_types import ACCEPT, INDEX
 
 REQUEST_TIMEOUT_SECONDS = 120.0
-START_TIMEOUT_SECONDS = 5.0
 _DIGEST = "Docker-Content-Digest"
 
 
@@ -51,19 +49,6 @@ class RegistryApi:
 
     def manifest(self, repository: str, reference: str) -> dict[str, Any]:
         return json.loads(self._request("GET", _manifest(repository, reference), (200,))[2])
-
-    def start(self, repository: str, digest: str) -> None:
-        """Makes the pull-through cache download a blob. It keeps downloading after this returns."""
-        try:
-            self._http.request("GET", f"/v2/{repository}/blobs/{digest}")
-            # Registry 3 answers only when it has the whole blob.
-            self._http.sock.settimeout(START_TIMEOUT_SECONDS)
-            with suppress(TimeoutError):
-                self._http.getresponse()
-        except (OSError, http.client.HTTPException) as error:
-            raise self._connection_error(error) from None
-        finally:
-            self._http.close()
 
     def tags(self, repository: str) -> list[str]:
         status, _, body = self._request("GET", f"/v2/{repository}/tags/list", (200, 404))

@@ -42,7 +42,8 @@ main() {
 	config images images "$IMAGES_PORT" 'maintenance: {readonly: {enabled: true}}' ''
 	config push images "$PUSH_PORT" '' ''
 	# By default, the cache gives a layer up after five minutes, which is too short for a slow wifi.
-	config cache cache "$CACHE_PORT" '' "proxy: {remoteurl: \"$UPSTREAM\", cachewritetimeout: 1h}"
+	# Without ttl, it deletes each layer after seven days.
+	config cache cache "$CACHE_PORT" '' "proxy: {remoteurl: \"$UPSTREAM\", cachewritetimeout: 1h, ttl: 0}"
 	trap 'trap - TERM; kill 0; exit 0' TERM INT
 	registry serve /tmp/images.yml &
 	images=$!

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import socket
 from collections.abc import Iterator
 from contextlib import contextmanager
 from types import SimpleNamespace
@@ -11,7 +10,7 @@ from typing import Any
 import pytest
 from fake_registry import BUILD, HOST, LIST, Registry
 
-from components.images import cached_image, registry_api
+from components.images import cached_image
 from components.images.cached_image import CachedImageProvider
 from components.remote.ssh import CommandResult, Host
 
@@ -41,7 +40,10 @@ class Cache:
         }
         return self.registry._keep(BUILD, document)
 
-    def run(self, command: str, script: str) -> CommandResult:
+    def run(self, command: str, script: str = "") -> CommandResult:
+        if not script:
+            self.registry.log += [it for it in command.split() if it.startswith("http:")]
+            return CommandResult(status=0, stdout="", stderr="")
         assert script.endswith("du -sk .\n")
         self.looks += 1
         asked = command.partition(" -- ")[2].split()
@@ -88,15 +90,6 @@ def test_just_what_the_phones_will_pull_is_fetched_and_waited_for(cache: Cache) 
     cache.looks = 0
     fetch(cache, "shop/web:1", "linux/arm/v7", "linux/amd64")
     assert cache.begun() == {"amd-config", "amd-layer"}, "the rest is there"
-
-
-def test_a_cache_that_answers_only_after_a_slow_download_is_no_error(monkeypatch) -> None:
-    monkeypatch.setattr(registry_api, "START_TIMEOUT_SECONDS", 0.01)
-    client, server = socket.socketpair()
-    with client, server:
-        session = SimpleNamespace(host=HOST, open_port=lambda _: client)
-        registry_api.RegistryApi(session, 5082).start("shop/web", "sha256:large")
-        assert server.recv(99).startswith(b"GET /v2/shop/web/blobs/sha256:large ")
 
 
 def test_a_phone_for_which_there_is_no_build_is_reported_elsewhere(cache: Cache) -> None:
