@@ -9,6 +9,7 @@ import pulumi
 import pulumi_docker as docker
 
 from .compose import StackSpec
+from .compose.build import users_by_build
 from .images import image_lock
 from .images.build_context import Context
 from .images.image_lock import Lock
@@ -77,8 +78,8 @@ class StackArgs:
 
     def __post_init__(self) -> None:
         check_plain("StackArgs", vars(self), "volume_labels")
-        for key, service in self.spec.services.items():
-            if service.build and (self.registry is None or key not in self.contexts):
+        for key in users_by_build(self.spec.services):
+            if self.registry is None or key not in self.contexts:
                 raise ValueError(f"services.{key} has build; give StackArgs registry and contexts")
 
 

@@ -115,8 +115,8 @@ def read(
         found = read_stacks(lab, root, _image_mounts(lab, root), lock, hostnames)
         specs, warnings = found.specs, found.warnings
         names = host_names.read(lab, found)
-        first_files = {name: stack.files[0] for name, stack in lab.stacks.items()}
-        contexts = lab_images.contexts(first_files, specs, root)
+        contexts = lab_images.lab_contexts(lab, specs, root, lock.rebuilt)
+        warnings = [*warnings, *lab_images.warnings(contexts)]
         unlocked = _lock_warnings(lock, specs, portable(lab.lock, root)) if lab.lock else []
     except CloudletError as error:
         raise pulumi.RunError(str(error)) from None

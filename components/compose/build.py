@@ -2,21 +2,23 @@
 
 import re
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 
-from .model import Build, Content
+from .image_references import familiar
+from .model import Build, Content, Service
 from .node import YamlNode, no_such, one_of
 from .spelling import nearest
 
-_KEYS = frozenset({"args", "context", "dockerfile", "platforms", "secrets", "target"})
+_KEYS = frozenset(
+    {"args", "context", "dockerfile", "no_cache", "platforms", "pull", "secrets", "target"}
+)
 # These keys affect only caching and metadata, not the image's content.
 _IGNORED = frozenset(
     {
         "cache_from",
         "cache_to",
         "isolation",
-        "no_cache",
         "provenance",
-        "pull",
         "sbom",
         "shm_size",
         "tags",
@@ -83,7 +85,40 @@ def build(node: YamlNode, variables: Mapping[str, str], secrets: Mapping[str, Co
         args=_args(fields["args"], variables) if "args" in fields else {},
         secrets=_secrets(fields["secrets"], secrets) if "secrets" in fields else {},
         platforms=fields.read("platforms", _platforms, ()),
+        pull=fields.read("pull", YamlNode.boolean, False),
+        no_cache=fields.read("no_cache", YamlNode.boolean, False),
     )
+
+
+def share_builds(
+    services: Mapping[str, Service], entries: Mapping[str, Sequence[YamlNode]]
+) -> dict[str, Service]:
+    """Gives a build to each service that names its image, and has no ``build`` itself."""
+    builds: dict[str, dict[str, Build]] = {}
+    for key, it in services.items():
+        if it.build:
+            builds.setdefault(familiar(it.image), {})[key] = it.build
+    shared = dict(services)
+    for key, it in services.items():
+        if not it.build and (found := builds.get(familiar(it.image))):
+            owner = min(found)
+            if any(other != found[owner] for other in found.values()):
+                entries[key][-1].at("image", None).problem(
+                    f"{' and '.join(found)} build different images with this name; give each of "
+                    "them its own image name"
+                )
+            shared[key] = replace(it, build=replace(found[owner], owner=owner))
+    return shared
+
+
+def users_by_build(services: Mapping[str, Service]) -> dict[str, list[Service]]:
+    """Groups the services with a built image by the service that builds it, which comes first."""
+    found: dict[str, list[Service]] = {}
+    for key, it in services.items():
+        if it.build:
+            users = found.setdefault(it.build.owner or key, [])
+            users.insert(len(users) if it.build.owner else 0, it)
+    return found
 
 
 def _context(node: YamlNode) -> str:

@@ -122,6 +122,7 @@ def _from_file(node: YamlNode, variables: Mapping[str, str], read: Read) -> dict
     path = path_node.name()
     if not path.strip():
         return {}
+    node.report.secret_files.add(path)
     content = read_bytes(path, read, path_node, required=required)
     if content is None:
         return {}

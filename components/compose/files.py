@@ -69,6 +69,8 @@ def _content(
     data = b""
     if len(given) == 1:
         place = fields[given[0]]
+        if (kind, given[0]) == ("secret", "file"):
+            node.report.secret_files.add(place.text())
         data = _data(place, given[0], variables, read)
         if data is not None and not 0 < len(data) <= LARGEST[kind]:
             what = "empty" if not data else f"larger than {LARGEST[kind]} bytes"

@@ -5,6 +5,7 @@ from dataclasses import dataclass, replace
 from typing import cast
 
 from . import secret_marks, secret_places, specification
+from .build import share_builds
 from .data_folders import KnownFolder
 from .dependencies import check_cycles, check_ends
 from .files import FROM_VARIABLE, contents
@@ -180,6 +181,7 @@ def _stack(
         read=read,
     )
     services = {name: service(nodes, name, around) for name, nodes in entries.items()}
+    services = share_builds(services, entries)
     used = {attachment.network for each in services.values() for attachment in each.attachments}
     own_networks = last_entries(parts, "networks")
     for key in sorted(used):
@@ -222,6 +224,7 @@ def _stack(
         tag_variables=tag_variables(entries),
         warnings=report.all_warnings(),
         secret_values=frozenset(_secrets_beside_services(parts, services.values())),
+        secret_files=frozenset(report.secret_files),
         secret_places=places,
     )
 

@@ -172,7 +172,8 @@ class Build:
 
     ``context`` is relative to the first compose file, and ``dockerfile`` to the context. ``args``
     may contain secrets. ``secrets`` are build secrets by id. If ``platforms`` is empty, the image
-    is built for the phones' architectures.
+    is built for the phones' architectures. ``owner`` is the service whose section this is, if this
+    service only names the image.
     """
 
     context: str
@@ -181,6 +182,9 @@ class Build:
     args: Mapping[str, str] = field(default_factory=dict[str, str], repr=False)
     secrets: Mapping[str, Content] = field(default_factory=dict[str, Content])
     platforms: tuple[str, ...] = ()
+    pull: bool = False
+    no_cache: bool = False
+    owner: str = ""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -380,6 +384,8 @@ class StackSpec:
     data_folders: tuple[DataFolder, ...] = ()
     image_volumes: Mapping[str, ImageVolumes] = field(default_factory=dict[str, ImageVolumes])
     secret_values: frozenset[str] = field(default=frozenset(), repr=False)
+    # The env files and the files of secrets, relative to the first compose file.
+    secret_files: frozenset[str] = field(default=frozenset(), repr=False, compare=False)
     secret_places: SecretPlaces = field(default_factory=SecretPlaces, repr=False, compare=False)
 
 

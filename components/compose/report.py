@@ -78,6 +78,7 @@ class Report:
     origins: Origins = field(default_factory=dict[str, Origin])
     compose: bool = False
     used: set[str] = field(default_factory=set[str])
+    secret_files: set[str] = field(default_factory=set[str])
     # These dictionaries are ordered sets.
     problems: dict[Diagnostic, None] = field(default_factory=dict[Diagnostic, None])
     warnings: dict[Diagnostic, None] = field(default_factory=dict[Diagnostic, None])

@@ -3,8 +3,9 @@
 import hashlib
 import json
 import os
+import re
 import stat
-from collections.abc import Iterator
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -12,10 +13,14 @@ from components.compose import Build
 from components.project.errors import CloudletError
 
 from .dockerfile import mistake
-from .ignore_file import IgnoreError, IgnorePatterns, PatternMatches, parse
+from .ignore_file import IgnoreError, IgnorePatterns, PatternMatches, literal, parse
 
 # Changing this number rebuilds every image.
 _FORMAT = "2"
+# Has a lab's state and keys.
+_STATE_FOLDER = ".cloudlet"
+_USUAL_UMASKS = (0o022, 0o002, 0o027, 0o007, 0o077, 0o000)
+_SECRET_NAME = re.compile(r"\.env(\.local)?|id_(rsa|ecdsa|ed25519)|\.netrc|\.git-credentials")
 
 
 class ContextError(CloudletError):
@@ -23,12 +28,22 @@ class ContextError(CloudletError):
 
 
 @dataclass(frozen=True, kw_only=True)
+class PrivateFiles:
+    """Files that do not belong into an image. No build gets ``keys``, or ``of_lab``, which have
+    encrypted keys, or change during `update`. A build may need ``secrets``, so it gets those."""
+
+    keys: Collection[Path] = ()
+    of_lab: Collection[Path] = ()
+    secrets: Collection[Path] = ()
+
+
+@dataclass(frozen=True, kw_only=True)
 class Context:
     """A build context. ``ignore`` is its ``.dockerignore`` file, or ``None``.
 
     ``digest`` changes with everything that may change the image: the files, the Dockerfile and the
-    build's settings. File permissions count, as in Docker, so a checkout with another umask has
-    another digest. The content of a build's secrets does not count. Build arguments may be secret,
+    build's settings. File permissions count, except for what the umask of the checkout has done
+    to them. The content of a build's secrets does not count. Build arguments may be secret,
     so they are hashed with a deliberately slow function, which makes them hard to guess.
     """
 
@@ -36,9 +51,19 @@ class Context:
     dockerfile: Path
     ignore: Path | None
     digest: str
+    former: tuple[str, ...] = ()
+    """The digests that earlier releases gave these files, with each usual umask."""
+    unreadable: int = 0
+    """The number of files that other users may not read, such as that of a container."""
+    withheld: tuple[str, ...] = ()
+    """Lines that the builder adds to the ``.dockerignore``."""
+    exposed: tuple[str, ...] = ()
+    """The lines that would keep its secret files out."""
+    rebuilt: int = 0
+    """When `update` last gave the image a fresh base, by the lock file."""
 
 
-def find(build: Build, beside: Path) -> Context:
+def find(build: Build, beside: Path, private: PrivateFiles | None = None) -> Context:
     """Finds the context of ``build``, relative to the folder ``beside``. Raises ContextError."""
     folder = beside / Path(build.context).expanduser()
     if not folder.is_dir():
@@ -55,7 +80,7 @@ def find(build: Build, beside: Path) -> Context:
     own = dockerfile.with_name(f"{dockerfile.name}.dockerignore")
     ignore = next((each for each in (own, folder / ".dockerignore") if each.is_file()), None)
     try:
-        digest = _digest(build, folder, dockerfile, _ignored(ignore))
+        context = _survey(build, folder, dockerfile, ignore, private or PrivateFiles())
         problem = _mistake(dockerfile, build.target)
     except IgnoreError as error:
         assert ignore is not None
@@ -67,7 +92,7 @@ def find(build: Build, beside: Path) -> Context:
         raise ContextError(f"{shown} cannot be read: {reason}") from None
     if problem:
         raise ContextError(f'"{build.dockerfile}" in "{build.context}" {problem}')
-    return Context(folder=folder, dockerfile=dockerfile, ignore=ignore, digest=digest)
+    return context
 
 
 def paths(context: Context) -> list[Path]:
@@ -90,15 +115,61 @@ def _mistake(dockerfile: Path, target: str) -> str:
     return mistake(dockerfile.read_text(encoding="utf-8", errors="replace"), target)
 
 
-def _digest(build: Build, folder: Path, dockerfile: Path, ignored: IgnorePatterns) -> str:
-    digest = hashlib.sha256()
+def _survey(
+    build: Build, folder: Path, dockerfile: Path, ignore: Path | None, private: PrivateFiles
+) -> Context:
+    keys, of_lab = _inside(folder, private.keys), _inside(folder, private.of_lab)
+    files = {path: it for path, it in _entries(folder, _ignored(ignore)) if path not in keys}
+    modes = {path: it.lstat().st_mode for path, it in files.items()}
+    contents = {path: _content_of(it, modes[path]) for path, it in files.items()}
     head = [_FORMAT, build.dockerfile, build.target, _slow_hash(build.args), *sorted(build.secrets)]
-    digest.update(json.dumps(head).encode())
-    digest.update(_content(dockerfile))
-    for path, entry in sorted(_entries(folder, ignored)):
-        digest.update(f"{path}\0".encode(errors="surrogateescape"))
-        digest.update(_file_kind(entry))
-    return digest.hexdigest()
+    recipe = _content(dockerfile)
+
+    def digest(counted: Mapping[str, int], *options: str) -> str:
+        found = hashlib.sha256(json.dumps([*head, *options]).encode() + recipe)
+        for path, mode in sorted(counted.items()):
+            found.update(f"{path}\0{_kind(mode)}".encode(errors="surrogateescape") + contents[path])
+        return found.hexdigest()
+
+    usual = _with_usual_umasks(modes, dockerfile.stat().st_mode)
+    # The first `update` may create the lock file's folder.
+    skipped = of_lab | {it.rpartition("/")[0] for it in of_lab}
+    counted = {path: mode for path, mode in usual[0].items() if path not in skipped}
+    secrets = _inside(folder, private.secrets)
+    return Context(
+        folder=folder,
+        dockerfile=dockerfile,
+        ignore=ignore,
+        digest=digest(counted, *["pull"] * build.pull, *["no_cache"] * build.no_cache),
+        former=tuple(sorted({*map(digest, [modes, *usual])})),
+        unreadable=sum(not modes[path] & stat.S_IROTH for path in counted),
+        withheld=(f"**/{_STATE_FOLDER}", *map(literal, sorted(keys | of_lab))),
+        exposed=tuple(
+            literal(path)
+            for path, it in sorted(files.items())
+            if stat.S_ISREG(modes[path]) and (path in secrets or _SECRET_NAME.fullmatch(it.name))
+        ),
+    )
+
+
+def _inside(folder: Path, files: Iterable[Path]) -> set[str]:
+    """Returns the paths within ``folder`` of those files whose content lies there."""
+    top, real = folder.resolve(), (Path(os.path.realpath(it)) for it in files)
+    return {it.relative_to(top).as_posix() for it in real if it.is_relative_to(top)}
+
+
+def _with_usual_umasks(modes: Mapping[str, int], sample: int) -> list[dict[str, int]]:
+    """Returns the ``modes`` as each usual umask would have made them. ``sample`` is the mode of an
+    ordinary file. A mode that does not fit that file's umask, 022 or 002 was chosen, and stays."""
+    own = ~sample & 0o066 | (~sample & 0o044) >> 2
+    unmasked = {full & ~umask: full for full in (0o666, 0o777) for umask in (own, 0o022, 0o002)}
+    return [
+        {
+            path: mode & ~0o777 | full & ~umask if (full := unmasked.get(mode & 0o777)) else mode
+            for path, mode in modes.items()
+        }
+        for umask in _USUAL_UMASKS
+    ]
 
 
 def _slow_hash(args: object) -> str:
@@ -116,7 +187,7 @@ def _entries(
     Docker includes an ignored folder if a file in it is not ignored.
     """
     with os.scandir(folder) as entries:
-        for entry in entries:
+        for entry in (it for it in entries if it.name != _STATE_FOLDER):
             path = f"{inside}{entry.name}"
             is_ignored, matches = ignored.match(path, above)
             below: list[tuple[str, Path]] = []
@@ -127,13 +198,18 @@ def _entries(
                 yield from below
 
 
-def _file_kind(path: Path) -> bytes:
-    mode = path.lstat().st_mode
+def _kind(mode: int) -> str:
     if stat.S_ISLNK(mode):
-        return f"link {path.readlink()}".encode(errors="surrogateescape")
-    if stat.S_ISREG(mode):
-        return f"file {stat.S_IMODE(mode):o} ".encode() + _content(path)
-    return f"folder {stat.S_IMODE(mode):o}".encode()
+        return "link "
+    return (
+        f"file {stat.S_IMODE(mode):o} " if stat.S_ISREG(mode) else f"folder {stat.S_IMODE(mode):o}"
+    )
+
+
+def _content_of(path: Path, mode: int) -> bytes:
+    if stat.S_ISLNK(mode):
+        return str(path.readlink()).encode(errors="surrogateescape")
+    return _content(path) if stat.S_ISREG(mode) else b""
 
 
 def _content(path: Path) -> bytes:

@@ -45,6 +45,7 @@ def warnings(spec: StackSpec, secrets: Collection[str]) -> list[str]:
 
 def _secret_arguments(spec: StackSpec, secrets: Collection[str]) -> Iterator[tuple[str, str]]:
     for service in spec.services.values():
-        for name, value in service.build.args.items() if service.build else ():
+        build = service.build
+        for name, value in build.args.items() if build and not build.owner else ():
             if secrets_in([value], secrets):
                 yield f"stacks.{spec.name}: services.{service.name}.build.args.{name}", name

@@ -6,6 +6,7 @@ the builder's own PATH.
 """
 
 import json
+import os
 import platform
 import shutil
 import subprocess
@@ -34,12 +35,16 @@ class BuildRequest:
     ``ignore`` is the ``.dockerignore`` file. ``secrets`` are files for ``RUN --mount=type=secret``,
     by id. ``logins`` maps registry hosts to auth headers (:func:`registry_login.header`).
     ``hidden`` lists the secrets to keep out of the builder's command line and output.
+    ``withheld`` are further lines for ``ignore``.
     """
 
     folder: Path
     dockerfile: Path
     platforms: Sequence[str]
     ignore: Path | None = None
+    withheld: Sequence[str] = ()
+    pull: bool = False
+    no_cache: bool = False
     target: str = ""
     args: Mapping[str, str] = field(default_factory=dict[str, str], repr=False)
     secrets: Mapping[str, bytes] = field(default_factory=dict[str, bytes], repr=False)
@@ -113,6 +118,10 @@ def _has_requested_platforms(manifest: str, platforms: Sequence[str]) -> bool:
 
 
 def _buildah_build(request: BuildRequest, manifest: str, folder: Path) -> list[str]:
+    ignore = request.ignore
+    if request.withheld:
+        ignore = folder / "ignore"
+        _write_ignore(ignore, request.ignore or request.folder / ".containerignore", request)
     return [
         *("buildah", "build", "--layers"),
         # chroot needs no OCI runtime and no cgroups, so it also works inside a container.
@@ -124,16 +133,25 @@ def _buildah_build(request: BuildRequest, manifest: str, folder: Path) -> list[s
         f"--file={request.dockerfile}",
         # Otherwise buildah 1.28 ignores FROM --platform=$BUILDPLATFORM, and emulates the compiler.
         f"--build-arg=BUILDPLATFORM={architecture.platform_of(platform.machine())}",
-        *([f"--ignorefile={request.ignore}"] if request.ignore else []),
+        *([f"--ignorefile={ignore}"] if ignore else []),
+        # The meaning of --pull differs between versions.
+        *["--pull-always"] * request.pull,
         *for_buildah(folder, request.logins),
         *_common_options(request, folder),
         str(request.folder),
     ]
 
 
+def _write_ignore(file: Path, own: Path | None, request: BuildRequest) -> None:
+    text = own.read_bytes() if own and own.is_file() else b""
+    # The last line that matches decides.
+    file.write_bytes(b"\n".join([text, *map(os.fsencode, request.withheld), b""]))
+
+
 def _common_options(request: BuildRequest, folder: Path) -> list[str]:
     """Returns the options that buildx and buildah share, and writes secrets into ``folder``."""
     options = [f"--target={request.target}"] if request.target else []
+    options += ["--no-cache"] * request.no_cache
     for name, value in request.args.items():
         # Without a value, the builder reads the argument from its environment.
         options.append(f"--build-arg={name}" + ("" if request.is_hidden(value) else f"={value}"))
@@ -193,13 +211,18 @@ class Buildx:
     def push(self, request: BuildRequest, reference: str, ports: TunnelPorts, echo: Echo) -> None:
         del ports
         with scratch() as folder:
-            archive = folder / "image.tar"
+            archive, dockerfile = folder / "image.tar", request.dockerfile
+            if request.withheld:
+                # buildx has no option for an ignore file, but prefers one beside the Dockerfile.
+                dockerfile = shutil.copyfile(dockerfile, folder / "Dockerfile")
+                _write_ignore(folder / "Dockerfile.dockerignore", request.ignore, request)
             command = [
                 *("docker", "buildx", "build", f"--builder={_BUILDX}", "--progress=plain"),
                 # These attestations would appear as builds for an unknown platform.
                 *("--provenance=false", "--sbom=false"),
                 f"--platform={','.join(request.platforms)}",
-                f"--file={request.dockerfile}",
+                f"--file={dockerfile}",
+                *["--pull"] * request.pull,
                 *_common_options(request, folder),
                 f"--output=type=oci,dest={archive}",
                 str(request.folder),

@@ -7,11 +7,11 @@ import base64
 import hashlib
 import json
 import time
-from collections.abc import Generator, Mapping
+from collections.abc import Generator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, NotRequired, TypedDict
+from typing import Any, NotRequired, TypedDict, cast
 
 import pulumi
 from pulumi.dynamic import (
@@ -24,6 +24,7 @@ from pulumi.dynamic import (
 )
 from pulumi.output import Unknown
 
+from components.compose import Build
 from components.dynamic import (
     Provider,
     changed_keys,
@@ -74,6 +75,13 @@ class _Stored(TypedDict):
     place: PlaceProps  # this and the next two are the registry's
     phone: HostProps
     storage: str
+    # Earlier releases lack these fields of ``Context`` and ``Build``.
+    former: NotRequired[list[str]]
+    unreadable: NotRequired[float]
+    withheld: NotRequired[list[str]]
+    rebuilt: NotRequired[float]
+    pull: NotRequired[bool]
+    no_cache: NotRequired[bool]
 
 
 class _Inputs(_Stored):
@@ -101,19 +109,26 @@ class BuiltImageProvider(Provider):
 
     def diff(self, _id: str, _olds: _Outputs, _news: _Inputs) -> DiffResult:
         changed = changed_keys(_olds, _news, self.updates)
+        if "former" not in _olds and _olds["digest"] in _news.get("former", ()):
+            changed = [key for key in changed if key != "digest"]
+        # The digest does not show a chmod that undoes a strict umask.
+        is_opened = _news.get("unreadable", 0) < _olds.get("unreadable", 0)
+        changes = is_opened or _rebuilt(_olds) != _rebuilt(_news)
         # A value that is unknown in a preview has usually not changed.
-        if changes := any(not isinstance(_news[key], Unknown) for key in changed):
+        if changes := changes or any(not isinstance(_news[key], Unknown) for key in changed):
             _print_plan(_news)
         return DiffResult(changes=changes)
 
     def create(self, props: _Inputs) -> CreateResult:
         return CreateResult(
-            props["repository"], _existing_build(props) or _build_and_push(props, [])
+            props["repository"], _existing_build(props, []) or _build_and_push(props, [])
         )
 
     def update(self, _id: str, _olds: _Outputs, _news: _Inputs) -> UpdateResult:
-        before = [_olds["tag"], *_olds["earlier"]]
-        return UpdateResult(_build_and_push(_news, before[:_KEPT_BUILDS]))
+        before = [_olds["tag"], *_olds["earlier"]][:_KEPT_BUILDS]
+        # `update` has pushed its build already, and its rollback needs the very image that ran.
+        found = _rebuilt(_olds) != _rebuilt(_news) and _existing_build(_news, before)
+        return UpdateResult(found or _build_and_push(_news, before))
 
     def read(self, id_: str, props: _Outputs) -> ReadResult:
         wanted = props["reference"].rpartition("@")[2]
@@ -133,14 +148,16 @@ class BuiltImageProvider(Provider):
 class BuiltImageArgs:
     """The arguments of :class:`BuiltImage`. Paths are relative to the folder of ``Pulumi.yaml``.
 
-    ``logins`` are for private registries with images that the Dockerfile uses.
+    ``logins`` are for private registries with images that the Dockerfile uses. ``users`` are the
+    services that run the image, by their names in Swarm.
     """
 
     stack: str
     service: str
     repository: str
     context: Context
-    target: str
+    build: Build
+    users: Sequence[str]
     args: Mapping[str, pulumi.Input[str]]
     secrets: Mapping[str, pulumi.Input[str]]
     hidden: pulumi.Input[list[str]]
@@ -162,11 +179,8 @@ class BuiltImage(Resource, module="cloudlet", name="BuiltImage"):
             "stack": args.stack,
             "service": args.service,
             "repository": args.repository,
-            "folder": str(args.context.folder),
-            "dockerfile": str(args.context.dockerfile),
-            "ignore": str(args.context.ignore or ""),
-            "digest": args.context.digest,
-            "target": args.target,
+            "users": [*args.users],
+            **_recipe(args.context, args.build),
             "args": dict(args.args),
             "secrets": dict(args.secrets),
             "logins": dict(args.logins),
@@ -183,6 +197,41 @@ class BuiltImage(Resource, module="cloudlet", name="BuiltImage"):
         super().__init__(BuiltImageProvider(), name, inputs, opts)
 
 
+def _recipe(context: Context, build: Build) -> dict[str, Any]:
+    return {
+        "folder": str(context.folder),
+        "dockerfile": str(context.dockerfile),
+        "ignore": str(context.ignore or ""),
+        "digest": context.digest,
+        "former": [*context.former],
+        "unreadable": context.unreadable,
+        "withheld": [*context.withheld],
+        "rebuilt": context.rebuilt,
+        "target": build.target,
+        "pull": build.pull,
+        "no_cache": build.no_cache,
+    }
+
+
+def rebuild(
+    saved: Mapping[str, Any], context: Context, build: Build, secret: Mapping[str, Any]
+) -> str:
+    """Builds the image of the outputs ``saved`` on a fresh base, for a later `up`. Returns its
+    reference, or "" if the image is the same. ``secret`` has the inputs that are no outputs."""
+    props = cast("_Inputs", {**saved, **_recipe(context, build), **secret, "pull": True})
+    reference = _build_and_push(props, [saved["tag"], *saved["earlier"]])["reference"]
+    with _registry(props) as (_, api):
+        old, new = (
+            api.image_ids(props["repository"], it.partition("@")[2])
+            for it in (saved["reference"], reference)
+        )
+    return "" if old == new else reference
+
+
+def _rebuilt(props: _Stored) -> int:
+    return int(props.get("rebuilt", 0))
+
+
 def _print_plan(news: Mapping[str, Any]) -> None:
     if news[PREVIEW] is False:
         return
@@ -194,17 +243,18 @@ def _print_plan(news: Mapping[str, Any]) -> None:
     echo_once(f"{news['stack']}: would build {news['service']} for {what}")
 
 
-def _existing_build(props: _Inputs) -> dict[str, Any] | None:
+def _existing_build(props: _Inputs, earlier: list[str]) -> dict[str, Any] | None:
     """Returns the resource's outputs if the registry already has an image of the same files, as
     after a lost Pulumi state. A rebuild would change the digest, and restart the service."""
     with _registry(props) as (_, api):
-        digest = api.digest(props["repository"], _tag(props))
-    return _outputs(props, digest, []) if digest else None
+        for tag in (_tag(props, it) for it in (props["digest"], *props.get("former", ()))):
+            if digest := api.digest(props["repository"], tag):
+                return _outputs(props, tag, digest, earlier)
+    return None
 
 
-def _outputs(props: _Inputs, digest: str | None, earlier: list[str]) -> dict[str, Any]:
+def _outputs(props: _Inputs, tag: str, digest: str | None, earlier: list[str]) -> dict[str, Any]:
     kept = {key: value for key, value in props.items() if key not in (*_SECRET, PREVIEW)}
-    tag = _tag(props)
     reference = f"{place_of(props['place']).images}/{props['repository']}:{tag}@{digest}"
     return {**kept, "reference": reference, "tag": tag, "earlier": earlier}
 
@@ -213,7 +263,7 @@ def _build_and_push(props: _Inputs, earlier: list[str]) -> dict[str, Any]:
     """Builds and pushes the image, and returns the resource's outputs. Deletes the tags of older
     builds from the registry, except the tags listed in ``earlier``."""
     what = f"{props['stack']}: {props['service']}"
-    tag = _tag(props)
+    tag = _tag(props, props["digest"])
     place = place_of(props["place"])
 
     def step(line: str) -> None:
@@ -225,6 +275,9 @@ def _build_and_push(props: _Inputs, earlier: list[str]) -> dict[str, Any]:
             folder=Path(props["folder"]).expanduser(),
             dockerfile=Path(props["dockerfile"]).expanduser(),
             ignore=Path(props["ignore"]).expanduser() if props["ignore"] else None,
+            withheld=props.get("withheld", ()),
+            pull=props.get("pull", False),
+            no_cache=props.get("no_cache", False),
             target=props["target"],
             args=props["args"],
             secrets={key: base64.b64decode(data) for key, data in props["secrets"].items()},
@@ -251,11 +304,11 @@ def _build_and_push(props: _Inputs, earlier: list[str]) -> dict[str, Any]:
         _delete_other_tags(session, api, props["repository"], [tag, *earlier])
     seconds = time.monotonic() - started
     echo(f"{what}: built for {platforms} and in the registry after {seconds:.1f} s")
-    return _outputs(props, digest, earlier)
+    return _outputs(props, tag, digest, earlier)
 
 
-def _tag(props: _Stored) -> str:
-    text = json.dumps([props["digest"], sorted(props["platforms"])])
+def _tag(props: _Stored, digest: str) -> str:
+    text = json.dumps([digest, sorted(props["platforms"]), *filter(None, [_rebuilt(props)])])
     return hashlib.sha256(text.encode()).hexdigest()[:12]
 
 

@@ -82,6 +82,12 @@ def parse(text: str) -> IgnorePatterns:
     return IgnorePatterns(tuple(found))
 
 
+def literal(path: str) -> str:
+    """Returns the line of a ``.dockerignore`` that matches just this path."""
+    escaped = re.sub(r"[*?\[\\]", r"\\\g<0>", path)
+    return re.sub(r"^[#!]", r"\\\g<0>", escaped)
+
+
 def _normalize(line: str) -> str:
     sign, written = ("!", line[1:].strip()) if line.startswith("!") else ("", line)
     path = os.path.normpath(written).replace("//", "/", 1) if written else ""

@@ -1,15 +1,18 @@
 """Reads from a lab's configuration where its registry is and which images its stacks build."""
 
-from collections.abc import Mapping
+import os
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from pathlib import Path
 
 from components import compose, config
 from components.compose import StackSpec
+from components.compose.build import users_by_build
+from components.compose.report import one_line
 from components.config.paths import portable
 
 from . import build_context
-from .build_context import Context
+from .build_context import Context, PrivateFiles
 from .registry_place import RegistryPlace
 
 
@@ -33,20 +36,44 @@ def port_conflicts(reserved: range, spec: StackSpec) -> list[str]:
     ]
 
 
+def lab_contexts(
+    lab: config.LabConfig, stacks: Mapping[str, StackSpec], root: Path, rebuilt: Mapping[str, int]
+) -> dict[str, dict[str, Context]]:
+    """Calls :func:`contexts` for the stacks of a lab's config file."""
+    files = {name: stack.files[0] for name, stack in lab.stacks.items()}
+    lock = lab.lock or root / "stacks" / f"{lab.name}.lock.yml"
+    private = private_files(root, [lab.ssh.private_key_file], lock)
+    return contexts(files, stacks, root, private, rebuilt)
+
+
+def private_files(root: Path, keys: Iterable[Path | str], *of_lab: Path) -> PrivateFiles:
+    """Returns the files of the project in ``root`` that no build gets, with the SSH ``keys``."""
+    named = filter(None, [*keys, os.environ.get("PULUMI_CONFIG_PASSPHRASE_FILE")])
+    return PrivateFiles(
+        keys=[root / Path(it).expanduser() for it in named],
+        of_lab=[*root.glob("Pulumi.*.yaml"), *root.glob("stacks/*.lock.yml"), *of_lab],
+    )
+
+
 def contexts(
-    files: Mapping[str, Path], stacks: Mapping[str, StackSpec], root: Path
+    files: Mapping[str, Path],
+    stacks: Mapping[str, StackSpec],
+    root: Path,
+    private: PrivateFiles | None = None,
+    rebuilt: Mapping[str, int] | None = None,
 ) -> dict[str, dict[str, Context]]:
     """Returns the build contexts by stack and service. ``files`` has each stack's first compose
-    file. Raises ComposeError with all errors."""
+    file, and ``rebuilt`` comes from the lock file. Raises ComposeError with all errors."""
     found: dict[str, dict[str, Context]] = {}
     problems: list[str] = []
+    secrets = [files[name].parent / it for name in stacks for it in stacks[name].secret_files]
+    private = replace(private or private_files(root, ()), secrets=secrets)
     for name, spec in stacks.items():
-        for key, service in spec.services.items():
-            if service.build is None:
-                continue
+        for key, (service, *_) in users_by_build(spec.services).items():
+            assert service.build is not None
             first = files[name]
             try:
-                context = build_context.find(service.build, first.parent)
+                context = build_context.find(service.build, first.parent, private)
             except build_context.ContextError as error:
                 problems.append(f"{portable(first, root)}: services.{key}.build: {error}")
                 continue
@@ -55,10 +82,26 @@ def contexts(
                 folder=Path(portable(context.folder, root)),
                 dockerfile=Path(portable(context.dockerfile, root)),
                 ignore=context.ignore and Path(portable(context.ignore, root)),
+                rebuilt=(rebuilt or {}).get(f"{name}_{key}", 0),
             )
     if problems:
         raise compose.ComposeError(tuple(problems))
     return found
+
+
+def warnings(found: Mapping[str, Mapping[str, Context]]) -> Iterator[str]:
+    """Yields a warning for each stack whose build contexts have secret files."""
+    for stack, own in found.items():
+        places = {
+            f"{', '.join(it.exposed)} into {it.ignore or it.folder / '.dockerignore'}"
+            for it in own.values()
+            if it.exposed
+        }
+        if places:
+            yield one_line(
+                f"stacks.{stack}: a build can copy secret files into its image, which everyone on "
+                f"the lab's network can pull; write, each on a line, {'; '.join(sorted(places))}"
+            )
 
 
 def pulled_images(stacks: Mapping[str, StackSpec]) -> set[str]:

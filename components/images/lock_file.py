@@ -20,12 +20,19 @@ from .update_record import Stage, Update, Versions
 class StackLock:
     """One stack's section of the image lock file. ``images`` override the lab-wide entries.
     ``update`` is an unfinished `cloudlet update`, and ``last_update`` is kept for a rollback.
-    ``undone`` is the start time of the last update that was undone at the user's request."""
+    ``undone`` is the start time of the last update that was undone at the user's request.
+    ``rebuilt`` has, by service, the start time of the update that last rebuilt its image."""
 
     images: Lock = field(default_factory=dict[str, Locked])
     update: Update | None = None
     last_update: Update | None = None
     undone: int = 0
+    rebuilt: Mapping[str, int] = field(default_factory=dict[str, int])
+
+    def at_stage(self, spec: StackSpec, update: Update) -> Self:
+        """Returns a copy with the images and builds that may run at the update's stage."""
+        rebuilt = {key: it for key, it in {**self.rebuilt, **update.build_times}.items() if it}
+        return replace(self.with_versions(spec, update.versions), rebuilt=rebuilt)
 
     def with_versions(self, spec: StackSpec, versions: Versions) -> Self:
         """Returns a copy with the image ``versions`` added. Entries for images that the stack no
@@ -45,6 +52,10 @@ class LockFile:
 
     shared: Lock = field(default_factory=dict[str, Locked])
     stacks: Mapping[str, StackLock] = field(default_factory=dict[str, StackLock])
+
+    @property
+    def rebuilt(self) -> dict[str, int]:
+        return {key: it for own in self.stacks.values() for key, it in own.rebuilt.items()}
 
     def own(self, stack: str) -> StackLock:
         return self.stacks.get(stack, StackLock())
@@ -77,6 +88,7 @@ def write(file: LockFile) -> str:
             update=own.update and _update_document(own.update),
             lastUpdate=own.last_update and _update_document(own.last_update),
             undone=own.undone,
+            rebuilt={**own.rebuilt},
         )
         for name, own in sorted(file.stacks.items())
     }
@@ -120,7 +132,12 @@ def _stack_lock(written: dict[str, Any], source: str) -> StackLock:
         update=_update(update, source) if update else None,
         last_update=_update(last, source) if last else None,
         undone=int(written.get("undone", 0)),
+        rebuilt=_rebuilt(written),
     )
+
+
+def _rebuilt(written: dict[str, Any]) -> dict[str, int]:
+    return {str(service): int(time) for service, time in written.get("rebuilt", {}).items()}
 
 
 def _update(written: dict[str, Any], source: str) -> Update:
@@ -144,6 +161,7 @@ def _update(written: dict[str, Any], source: str) -> Update:
         serving=names("serving"),
         pages=names("pages"),
         health_checked=names("healthChecked"),
+        rebuilt=_rebuilt(written),
     )
 
 
@@ -160,6 +178,7 @@ def _update_document(update: Update) -> dict[str, Any]:
         serving=[*update.serving],
         pages=[*update.pages],
         healthChecked=[*update.health_checked],
+        rebuilt={**update.rebuilt},
     )
 
 

@@ -50,6 +50,11 @@ class RegistryApi:
     def manifest(self, repository: str, reference: str) -> dict[str, Any]:
         return json.loads(self._request("GET", _manifest(repository, reference), (200,))[2])
 
+    def image_ids(self, repository: str, index: str) -> set[str]:
+        """Returns the id of each platform's image, which does not depend on compression."""
+        builds = self.manifest(repository, index)["manifests"]
+        return {self.manifest(repository, it["digest"])["config"]["digest"] for it in builds}
+
     def tags(self, repository: str) -> list[str]:
         status, _, body = self._request("GET", f"/v2/{repository}/tags/list", (200, 404))
         return (json.loads(body).get("tags") or []) if status == 200 else []

@@ -47,6 +47,14 @@ class Update:
     """The URLs that responded before the update."""
     health_checked: Sequence[str] = ()
     """The services whose tasks Swarm kills if they are not healthy in time."""
+    rebuilt: Mapping[str, int] = field(default_factory=dict[str, int])
+    """The services whose image is built again, each with its former ``StackLock.rebuilt``."""
+
+    @property
+    def build_times(self) -> Mapping[str, int]:
+        """The values of ``StackLock.rebuilt`` that belong to :attr:`versions`."""
+        is_old = self.stage in (Stage.COPYING, Stage.RESTARTING)
+        return self.rebuilt if is_old else dict.fromkeys(self.rebuilt, self.began)
 
     @property
     def versions(self) -> Versions:

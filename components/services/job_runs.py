@@ -3,7 +3,7 @@
 from collections.abc import Callable
 
 from components.compose.identifiers import NEEDS_LABEL, TIMEOUT_LABEL, TIMETABLE_LABEL
-from components.dynamic import echo_once, show
+from components.dynamic import echo_once
 from components.project.hints import hint
 from components.project.polling import poll
 from components.project.spans import format_duration
@@ -43,7 +43,7 @@ def _await_run(manager: Engine, spec: ServiceSpec, service: str) -> None:
         return
     limit = spec["Labels"].get(TIMEOUT_LABEL, "").removesuffix("s")
     seconds = int(limit) if limit.isdecimal() else WAIT_TIMEOUT_SECONDS
-    show(f"{service}: waiting up to {format_duration(seconds)} for the run of {name} to end")
+    echo_once(f"{service}: waiting up to {format_duration(seconds)} for the run of {name} to end")
     with busy():
         for _ in poll(seconds, every=_POLL_SECONDS):
             if _active_task(manager, inspect_service(manager, name)["Spec"]) != task:

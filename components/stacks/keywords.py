@@ -103,11 +103,13 @@ def _fields(component: str, swarm: Swarm, given: Mapping[str, Any]) -> dict[str,
     try:
         found = load_stacks([wanted], around)
         spec = found.specs[name]
-        contexts = lab_images.contexts({name: source.files[0]}, {name: spec}, source.root)
+        keys = (phone.args.host.key_file for phone in swarm.phones.values())
+        private = lab_images.private_files(source.root, (it for it in keys if isinstance(it, str)))
+        contexts = lab_images.contexts({name: source.files[0]}, {name: spec}, source.root, private)
     except ComposeError as error:
         raise pulumi.RunError(for_stack("\n".join(placeholders.explain(error.problems)))) from None
     lab.join(found)
-    for line in found.warnings:
+    for line in (*found.warnings, *lab_images.warnings(contexts)):
         pulumi.warn(for_stack(placeholders.in_words(line)))
     return {
         "spec": spec,

@@ -7,6 +7,7 @@ from typing import Any
 import pulumi
 
 from components.compose import Build, Service
+from components.compose.build import users_by_build
 from components.compose.data_folders import RELEASE_LABEL
 from components.compose.image_references import registry_of
 from components.compose.secret_marks import marked_values
@@ -49,6 +50,8 @@ class Images:
         self._registry, self._registry_auth = registry, registry_auth
         self.references: dict[str, pulumi.Input[str]] = {}
         self.platforms: dict[str, pulumi.Input[list[str]]] = {}
+        builds = users_by_build(scope.spec.services)
+        self._builds = {key: self._built(key, users) for key, users in builds.items()}
         for key, service in scope.spec.services.items():
             self.references[key], self.platforms[key] = self._find(self._name(service), service)
 
@@ -75,9 +78,7 @@ class Images:
     ) -> tuple[pulumi.Input[str], pulumi.Input[list[str]]]:
         """Returns the service's image reference with its digest, and the image's platforms."""
         if service.build is not None:
-            # The platforms are known before the build, so an unsupported phone prevents the build.
-            platforms = self._platforms(service, service.build)
-            return self._built(name, service, service.build, platforms).reference, platforms
+            return self._builds[service.build.owner or service.name]
         locked = image_lock.find(self._lock, service.image)
         if locked is not None:
             return locked.reference(service.image), list(locked.platforms)
@@ -142,7 +143,7 @@ class Images:
             CachedImage(
                 f"{self._name(service)}-cached",
                 reference=self.references[service.name],
-                platforms=self._platforms(service, Build(context=".")),
+                platforms=self._platforms([service], Build(context=".")),
                 registry=self._registry,
                 opts=pulumi.ResourceOptions(
                     parent=self._scope.parent, depends_on=[self._registry, *after]
@@ -151,15 +152,19 @@ class Images:
         ]
 
     def _built(
-        self, name: str, service: Service, build: Build, platforms: pulumi.Input[list[str]]
-    ) -> BuiltImage:
+        self, owner: str, users: Sequence[Service]
+    ) -> tuple[pulumi.Input[str], pulumi.Input[list[str]]]:
+        build = users[0].build
         assert self._registry is not None
+        assert build is not None
+        # The platforms are known before the build, so an unsupported phone prevents the build.
+        platforms = self._platforms(users, build)
         content = {key: each.data or b"" for key, each in build.secrets.items()}
         secrets = {
             key: pulumi.Output.secret(base64.b64encode(data).decode())
             for key, data in content.items()
         }
-        marked = marked_values([service], "build")
+        marked = marked_values(users, "build")
         args = {
             key: pulumi.Output.secret(self._scope.conceal(it))
             if secrets_in([it], marked)
@@ -170,14 +175,15 @@ class Images:
             *secrets_in(build.args.values(), self._scope.secret_values | marked),
             *(data.decode(errors="replace") for data in content.values()),
         ]
-        return BuiltImage(
-            f"{name}-build",
+        image = BuiltImage(
+            f"{self._scope.name}-{owner}-build",
             BuiltImageArgs(
                 stack=self._stack,
-                service=service.name,
-                repository=repository(self._stack, service.name),
-                context=self._contexts[service.name],
-                target=build.target,
+                service=owner,
+                repository=repository(self._stack, owner),
+                context=self._contexts[owner],
+                build=build,
+                users=[f"{self._stack}_{it.name}" for it in users],
                 args=args,
                 secrets=secrets,
                 hidden=pulumi.Output.secret(hidden) if hidden else [],
@@ -189,18 +195,19 @@ class Images:
                 parent=self._scope.parent, depends_on=[self._registry], deleted_with=self._registry
             ),
         )
+        return image.reference, platforms
 
-    def _platforms(self, service: Service, build: Build) -> pulumi.Input[list[str]]:
+    def _platforms(self, users: Sequence[Service], build: Build) -> pulumi.Input[list[str]]:
         def chosen(nodes: list[dict[str, Any]]) -> list[str]:
             known = [Node(**node) for node in nodes]
-            platforms, idle = platforms_to_build(build, service.placement, known)
-            if idle:
+            found = [platforms_to_build(build, it.placement, known) for it in users]
+            if idle := [it for it in found[0][1] if all(it in unused for _, unused in found)]:
                 pulumi.warn(
-                    f"stacks.{self._stack}: services.{service.name}.build.platforms: no phone of "
-                    f"the lab has {', '.join(idle)}. To build less, remove this platform from the "
-                    "list"
+                    f"stacks.{self._stack}: services.{users[0].name}.build.platforms: no phone "
+                    f"of the lab has {', '.join(idle)}. To build less, remove this platform from "
+                    "the list"
                 )
-            return platforms
+            return [*dict.fromkeys(it for platforms, _ in found for it in platforms)]
 
         decided = pulumi.Output.from_input(self._swarm.nodes).apply(chosen)
         # Platforms in the compose file are known before any phone's processor is.

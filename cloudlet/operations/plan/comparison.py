@@ -83,9 +83,10 @@ def _unknown_images(urn: str, base: Creation, head: Creation) -> tuple[str, str]
     name = name_of(urn).removesuffix("-rollout")
     old, new = (
         [
-            (inputs.get("digest"), inputs.get("image"))
+            (inputs.get("digest"), inputs.get("rebuilt", 0), inputs.get("image"))
             for other, inputs in side.inputs.items()
             if other.endswith((f":BuiltImage::{name}-build", f":Image::{name}-image"))
+            or (":BuiltImage::" in other and side.inputs[urn]["service"] in inputs.get("users", ()))
         ]
         for side in (base, head)
     )

@@ -43,7 +43,7 @@ def with_present_names(app: RunningLab, update: Update) -> Update:
     origins, followed = renames.origins(update, images), renames.followed(update, images)
     written = {f"{app.stack}_{key}": it for key, it in app.spec.services.items()}
     lost = {name for name in update.old if update.old[name] != update.new.get(name)}
-    lost -= {*origins.values()}
+    lost -= {*origins.values(), *update.rebuilt}
     heirs = images.keys() - origins.keys()
     if not update.new:
         # A backup does not say which of its services have changed the data since.
@@ -138,6 +138,7 @@ def question(app: RunningLab, last: Update) -> str:
         if name in last.new and last.new[name] != old:
             offer = Offer(service=name, runs=last.new[name].reference(), target=old.reference())
             lines.append(f"- {name}: {' → '.join(offer.in_words())}")
+    lines += [f"- {it}: its earlier build, unless you have edited its files" for it in last.rebuilt]
     if last.volumes:
         scan = homes.find_homes(app.lab, measured=last.volumes).scan
         lines.append(f"All writes since then are set aside, and {app.stack} no longer sees them:")

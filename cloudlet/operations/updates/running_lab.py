@@ -95,14 +95,14 @@ class RunningLab:
         return int(time.time())
 
     def record(self, update: Update) -> None:
-        own = self.own_lock().with_versions(self.spec, update.versions)
+        own = self.own_lock().at_stage(self.spec, update)
         last = own.last_update
         # An update that is being undone cannot be undone a second time.
         last = None if last and last.began == update.began else last
         self.save(replace(own, update=update, last_update=last))
 
     def close(self, update: Update) -> None:
-        own = self.own_lock().with_versions(self.spec, update.versions)
+        own = self.own_lock().at_stage(self.spec, update)
         last = update if update.stage is Stage.DONE else own.last_update
         undone = update.began if update.is_undo and update.undone else own.undone
         self.save(replace(own, update=None, last_update=last, undone=undone))

@@ -21,7 +21,7 @@ from components.remote.swarm_api import any_manager
 from components.services import updating
 from components.volumes import stores, unnamed, writers
 
-from . import data, installed, rollback, services, steps, versions, watching
+from . import data, installed, rebuilding, rollback, services, steps, versions, watching
 from .running_lab import RunningLab
 from .services import RunningService
 from .steps import UpdateOutcome, UpdateResult
@@ -43,6 +43,8 @@ def show(lab: DeployedLab, echo: Callable[[str], None]) -> int:
     }
     for line in listing(found):
         echo(line)
+    for name in (name for name in specs if any(it.build for it in specs[name].services.values())):
+        echo(f"`{hint('update', app=name)}` rebuilds the images of {name} on fresh base images.")
     if mirror := lab.configured.engine.registry_mirror:
         echo(f"For Docker Hub, cloudlet asked the mirror {mirror} first. It may lack newer tags.")
     for name in found:
@@ -219,6 +221,14 @@ def _prepare(app: RunningLab, *, yes: bool) -> Update | None:
         remedy = [_how_to_hold(app.stack, failed)] if 0 < len(failed) < len(offers) else []
         raise OperationError("\n".join([*dict.fromkeys(problems), *remedy]))
     installed.confirm_update(app, {it.service: it.target for it in offers}, yes=yes)
+    own = app.own_lock()
+    # The name of a copy has this time, and the computer's clock may have been set back.
+    began = max(app.now(), own.last_update.began + 1 if own.last_update else 0)
+    rebuilt = {} if any(it.is_asked for it in offers) else rebuilding.rebuild(app, running, began)
+    offers += [
+        Offer(service=name, runs=running[name].image, target=it.reference(), is_asked=True)
+        for name, it in rebuilt.items()
+    ]
     for line in _offer_lines(app, offers):
         app.echo(line)
     if not any(it.changes for it in offers):
@@ -226,7 +236,7 @@ def _prepare(app: RunningLab, *, yes: bool) -> Update | None:
         app.echo(f"{app.stack} has nothing to update{certain}")
         return None
     state = recorded.read(lab.stack)
-    known = [*locks.values(), *state.versions.values()]
+    known = [*rebuilt.values(), *locks.values(), *state.versions.values()]
     old = {it.service: versions.locked(it.runs, known) for it in offers if "@" in it.runs}
     changing = {
         it.service: versions.resolved(it.target, lab.configured, known)
@@ -243,11 +253,10 @@ def _prepare(app: RunningLab, *, yes: bool) -> Update | None:
         confirm("\n".join(lines), yes=yes)
     with_check = _pull(app, changing, running)
     lock.name_in_lab(lab.stack, lab.configured, app.echo)
-    last = app.own_lock().last_update
     return Update(
         stage=Stage.COPYING,
-        # The name of a copy has this time, and the computer's clock may have been set back.
-        began=max(app.now(), last.began + 1 if last else 0),
+        began=began,
+        rebuilt={name: own.rebuilt.get(name, 0) for name in rebuilt},
         old=old,
         new=old | changing,
         volumes=sorted(places.homes),
@@ -278,7 +287,6 @@ def _serving(running: Mapping[str, RunningService]) -> list[str]:
 
 
 def _offer_lines(app: RunningLab, offers: Sequence[Offer]) -> list[str]:
-    built = [f"{app.stack}_{key}" for key, it in app.spec.services.items() if it.build]
     return [
         *(f"{it.service}: {' → '.join(it.in_words())}" for it in offers if it.changes),
         *(
@@ -294,10 +302,6 @@ def _offer_lines(app: RunningLab, offers: Sequence[Offer]) -> list[str]:
             if it.is_held
         ),
         *_remarks(offers),
-        *(
-            f"{name} is built here, so no update changes its image or rolls it back"
-            for name in built
-        ),
     ]
 
 

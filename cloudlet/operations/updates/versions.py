@@ -89,7 +89,7 @@ def offers(
     }
     asked = {name: asked_for(image, lock, running[name].image) for name, image in written.items()}
     is_asked = any(asked.values())
-    held = _held(lab, spec)
+    held = held_services(lab, spec)
 
     def offer(name: str) -> Offer:
         runs = running[name].image
@@ -149,7 +149,7 @@ def resolved(reference: str, lab: LabConfig, known: Sequence[Locked]) -> Locked:
     return replace(image_tags.resolve(reference, lab.engine.registry_mirror, login), image=image)
 
 
-def _held(lab: LabConfig, spec: StackSpec) -> set[str]:
+def held_services(lab: LabConfig, spec: StackSpec) -> set[str]:
     """Returns the services that the setting ``hold`` excludes from updates. Raises OperationError
     if it names an unknown service."""
     hold = lab.stacks[spec.name].hold if spec.name in lab.stacks else ()

@@ -31,6 +31,8 @@ def _inherited(node: YamlNode, scope: Scope) -> YamlNode:
 
 def read_env_files(service: Keys, place: YamlNode, scope: Scope, project: Project) -> None:
     """Reads a service's ``env_file`` and ``label_file`` into its environment and labels."""
+    paths = (text(it.entries(), "path") for it in items(service, "env_file"))
+    scope.report.secret_files.update(paths, scope.env_files)
     written = entries(service, "environment")
     known = {name: each.scalar() for name, each in written.items() if each.value is not None}
     found = _from_files(items(service, "env_file"), {**known, **scope.variables}, scope, project)

@@ -10,7 +10,7 @@ import pytest
 
 from components.compose import Build, Content
 from components.images import build_context
-from components.images.build_context import ContextError, find
+from components.images.build_context import ContextError, PrivateFiles, find
 
 PAGE = Build(context="page")
 
@@ -197,3 +197,38 @@ def test_a_dockerfile_that_cannot_be_built_is_reported(text: str, told: str, bes
 def test_a_dockerfile_that_buildah_preprocesses_is_not_checked(beside: Path) -> None:
     (beside / "page" / "Containerfile.in").write_text("#include common\n")
     assert find(Build(context="page", dockerfile="Containerfile.in"), beside).digest
+
+
+def check_out(beside: Path, umask: int) -> None:
+    for path in (beside / "page").rglob("*"):
+        path.chmod((0o777 if path.is_dir() else 0o666) & ~umask)
+
+
+@pytest.mark.parametrize("umask", [0o002, 0o027, 0o077, 0o000])
+def test_another_umask_has_the_same_digest_and_knows_the_released_ones(beside, umask) -> None:
+    check_out(beside, umask)
+    found = find(PAGE, beside)
+    assert found.digest == "89998f4c23017043bd4a69dfdbb1e7785b61fe4d8f61501acd69af133336c54c"
+    assert "49798306a3bc165746774471d8bfd6397a7ee320b0f6e878ad1dd8c3c2b8b90d" in found.former
+    assert found.digest in find(Build(context="page", pull=True), beside).former
+
+
+def test_a_chmod_after_a_strict_umask_is_noticed(beside: Path) -> None:
+    check_out(beside, 0o077)
+    before = find(PAGE, beside).unreadable
+    (beside / "page/www/index.html").chmod(0o644)
+    assert find(PAGE, beside).unreadable < before
+
+
+def test_the_labs_own_files_stay_out_even_with_an_exception_for_them(beside: Path) -> None:
+    page = beside / "page"
+    (page / ".dockerignore").write_text("!**\n")
+    before = digest(beside)
+    for name in (".cloudlet/state", "key[1]", "stacks/a.lock.yml"):
+        (page / name).parent.mkdir(exist_ok=True)
+        (page / name).write_text("secret")
+    (beside / "link").symlink_to(page / "key[1]")
+    private = PrivateFiles(keys=[beside / "link"], of_lab=[page / "stacks/a.lock.yml"])
+    found = find(PAGE, beside, private)
+    assert found.digest == before
+    assert found.withheld == ("**/.cloudlet", "key\\[1]", "stacks/a.lock.yml")

@@ -299,3 +299,25 @@ def test_a_registry_whose_phone_is_off_is_reported_and_stops_no_refresh_and_no_d
     assert BuiltImageProvider().read("", outs).outs == outs
     BuiltImageProvider().delete("", outs)
     assert "phone-1 does not answer" in capsys.readouterr().out
+
+
+def test_an_earlier_releases_build_with_another_umask_is_kept(made: Made) -> None:
+    olds, now = created(), {"digest": "2" * 64, "former": [PROPS["digest"]], "rebuilt": 0.0}
+    assert not BuiltImageProvider().diff("", olds, PROPS | now).changes
+    assert created(**now)["reference"] == olds["reference"]
+    assert len(made.builder.orders) == 1
+
+
+def test_files_that_become_readable_are_built_again() -> None:
+    strict, usual = PROPS | {"unreadable": 3.0}, PROPS | {"unreadable": 0.0}
+    assert BuiltImageProvider().diff("", strict, usual).changes
+    assert not BuiltImageProvider().diff("", usual, strict).changes
+
+
+def test_the_rollback_of_an_update_gets_the_image_that_ran_before(made: Made) -> None:
+    olds = created()
+    assert BuiltImageProvider().diff("", olds, PROPS | {"rebuilt": 7.0}).changes
+    news = updated(olds, rebuilt=7.0)
+    assert news["tag"] != olds["tag"]
+    assert updated(news, rebuilt=0.0)["reference"] == olds["reference"]
+    assert len(made.builder.orders) == 2

@@ -128,3 +128,21 @@ def test_a_platform_that_no_phone_runs_is_a_warning(monkeypatch: pytest.MonkeyPa
         "stacks.hello: services.web.build.platforms: no phone of the lab has linux/riscv64. To "
         "build less, remove this platform from the list"
     ]
+
+
+@pytest.mark.parametrize("name", ["myapp", "docker.io/library/myapp:latest"])
+def test_each_service_that_names_a_built_image_runs_that_build(name: str) -> None:
+    recorder = lab(service=f"{{build: ., image: myapp}}, a-worker: {{image: '{name}'}}")
+    worker = recorder.one("hello-a-worker").inputs["taskSpec"]["containerSpec"]
+    assert worker["image"] == "10.0.0.1:5080/hello/web:1@sha256:1"
+    assert (len(recorder.of("BuiltImage")), recorder.of("Image")) == (1, [])
+
+
+def test_a_name_that_two_different_builds_have_is_refused() -> None:
+    with pytest.raises(compose.ComposeError, match="web and api build different images"):
+        lab(service="{build: ., image: a}, api: {build: api, image: a}, worker: {image: a}")
+
+
+def test_pull_and_no_cache_reach_the_build() -> None:
+    inputs = built(lab("{context: ., pull: true, no_cache: true}"))
+    assert (inputs["pull"], inputs["no_cache"]) == (True, True)
