@@ -90,6 +90,24 @@ def prune(stack: PulumiStack, volumes: str) -> None:
             )
 
 
+def renew(stack: PulumiStack, names: str) -> None:
+    """Lets `up` renew the anonymous volumes of the Docker stacks and services in the
+    comma-separated list ``names``. Raises OperationError if one of them is not configured."""
+    if not (renewed := names.replace(",", " ").split()):
+        return
+    from cloudlet.operations import labs
+    from cloudlet.operations.configuration import lock
+    from components.compose.model import services_by_name
+
+    specs = lock.stacks_of(labs.configured(stack))
+    if unknown := sorted({*renewed} - {*specs, *services_by_name(specs)}):
+        raise OperationError(
+            f"{option_hint('renew', names)}: the lab has no stack or service {unknown[0]!r}; write "
+            f"STACK or STACK_SERVICE, as `{hint('ps')}` lists it"
+        )
+    os.environ[run_options.RENEW] = " ".join(renewed)
+
+
 def before_down(stack: PulumiStack, *, yes: bool) -> None:
     """Asks the user to confirm `down`, and raises OperationError if they decline. Before that, it
     raises PhoneError if the lab is locked, or was last deployed from a different Pulumi state."""

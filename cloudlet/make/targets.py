@@ -88,6 +88,7 @@ TARGETS: Final[Mapping[str, Sequence[Variable]]] = {
     "up": [
         _option("FORCE", from_environment=False),
         _option("PRUNE", from_environment=False),
+        _option("RENEW", from_environment=False),
         _YES,
         _VERBOSE,
     ],

@@ -118,12 +118,12 @@ def _mistake(dockerfile: Path, target: str) -> str:
 def _survey(
     build: Build, folder: Path, dockerfile: Path, ignore: Path | None, private: PrivateFiles
 ) -> Context:
+    recipe = _content(dockerfile)
     keys, of_lab = _inside(folder, private.keys), _inside(folder, private.of_lab)
     files = {path: it for path, it in _entries(folder, _ignored(ignore)) if path not in keys}
     modes = {path: it.lstat().st_mode for path, it in files.items()}
     contents = {path: _content_of(it, modes[path]) for path, it in files.items()}
     head = [_FORMAT, build.dockerfile, build.target, _slow_hash(build.args), *sorted(build.secrets)]
-    recipe = _content(dockerfile)
 
     def digest(counted: Mapping[str, int], *options: str) -> str:
         found = hashlib.sha256(json.dumps([*head, *options]).encode() + recipe)

@@ -11,6 +11,8 @@ VARIABLE: Final = "CLOUDLET_RUN_OPTIONS"
 FORCE: Final = "CLOUDLET_FORCE"
 # Likewise, the mirrors' volumes that lose the files which `up` would keep.
 PRUNE: Final = "CLOUDLET_PRUNE"
+# Likewise, the stacks and services whose anonymous volumes are filled from their images again.
+RENEW: Final = "CLOUDLET_RENEW"
 
 
 @dataclass(frozen=True, kw_only=True)

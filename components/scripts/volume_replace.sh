@@ -3,6 +3,7 @@
 #                                    whether it is in a store
 #   volume_replace.sh stage NAME VOLUME [link]
 #                                    stages a copy of the files of NAME, which may be the volume itself
+#   volume_replace.sh empty VOLUME   stages an empty folder
 #   volume_replace.sh images VOLUME  prints the image record of the staged files
 #   volume_replace.sh commit [VOLUME STACK GENERATION NAME]...
 #                                    sets the files of each volume aside, and gives it the staged ones. It prints the
@@ -56,6 +57,13 @@ stage() {
 	fi
 	finish_swap "$volumes/$2/_data"
 	duplicate "$source" "$volumes/$2" "${3-}"
+}
+
+empty() {
+	local folder
+	folder=$(idle_folder "$1")
+	copy_images "$folder" "$volumes/$1/$NEW_IMAGES"
+	mkdir -m 755 "$volumes/$1/$NEW"
 }
 
 images() {

@@ -51,7 +51,7 @@ from components.services.spec_changes import (
 from components.services.waiting import (
     progress_of,
 )
-from components.volumes import image_records, unnamed, version_messages
+from components.volumes import image_records, renewal, unnamed, version_messages
 
 from . import data_warnings, rollout_drift, rollout_plan, rollout_wait
 from .drain import Drain
@@ -111,6 +111,9 @@ class RolloutProvider(Provider):
         change, because that command stops services without recording it in Pulumi's state."""
         found = super().diff(_id, _olds, _news)
         found.changes = found.changes or _is_new_attempt(_olds, _news)
+        if has_spec(_news) and (volumes := renewal.wanted(_news["spec"])):
+            echo_once(f"{_news['service']}: renewing {', '.join(volumes)}")
+            found.changes = True
         if found.replaces:
             rollout_plan.replaced_inputs(_olds["service"], recorded_inputs)
         return found
@@ -172,9 +175,10 @@ class RolloutProvider(Provider):
                 words = rollout_drift.format_keys(changed)
                 echo_once(f"{props['service']}: differs from its file in {words}; updating it")
             rolls_back = was_running and rollout_wait.should_roll_back(manager, props, running)
-            if changed:
+            if changed or renewal.wanted(spec):
                 rollout_wait.await_job_runs(manager, spec, running)
                 rolls_back &= not _move_unnamed_data(manager, props, running)
+                rolls_back &= not renewal.renew(manager, spec)
                 spec = keep_equivalent_parts(spec, running["Spec"])
                 update_service(manager, props["service"], spec, props.get("login", ""))
             else:
@@ -183,6 +187,7 @@ class RolloutProvider(Provider):
             rollout_wait.wait_or_roll_back(
                 manager, props, rolls_back=rolls_back, was_running=was_running
             )
+            renewal.resume_others(manager, spec)
         return CreateResult(props["service"], outs)
 
     def read(self, id_: str, props: RolloutOutputs) -> ReadResult:
@@ -240,11 +245,11 @@ class RolloutProvider(Provider):
             if sent is None:
                 spec = _keep_legacy_form(spec, running["Spec"], _olds, _news)
             login = _news.get("login", "")
-            if needs_update and (
-                changed_keys(spec, running["Spec"]) or login != _olds.get("login", "")
-            ):
+            differs = changed_keys(spec, running["Spec"]) or login != _olds.get("login", "")
+            if (needs_update and differs) or renewal.wanted(spec):
                 rollout_wait.await_job_runs(manager, spec, running)
                 rolls_back &= not _move_unnamed_data(manager, _news, running)
+                rolls_back &= not renewal.renew(manager, spec)
                 update_service(
                     manager, _news["service"], keep_equivalent_parts(spec, running["Spec"]), login
                 )
@@ -255,6 +260,7 @@ class RolloutProvider(Provider):
             rollout_wait.wait_or_roll_back(
                 manager, _news, rolls_back=rolls_back, was_running=was_running
             )
+            renewal.resume_others(manager, spec)
         outs = {key: value for key, value in _news.items() if key != "spec"}
         if sent is not None:
             outs["spec"] = sent

@@ -20,6 +20,7 @@ from components.services.waiting import (
     roll_back,
     wait_converged,
 )
+from components.volumes import renewal
 
 from .rollout_props import RolloutInputs
 
@@ -61,6 +62,8 @@ def wait_or_roll_back(
             lines += mirror_undo.undo(props["storage"], host_cache.all_hosts(manager))
         if rolls_back:
             lines.append(roll_back(manager, name))
+        if "built" in props and not renewal.wanted(props["spec"]):
+            lines.append(renewal.advice(props["spec"]))
         if any(lines[1:]):
             raise PhoneError("\n".join(filter(None, lines))) from None
         raise

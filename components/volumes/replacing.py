@@ -136,6 +136,11 @@ def stage_copy(host: Host, name: str, volume: str, *, link: bool = False) -> Non
     _run(host, "stage", name, volume, *["link"] * link)
 
 
+def stage_empty(host: Host, volume: str) -> None:
+    """Stages an empty folder to replace the files of ``volume``."""
+    _run(host, "empty", volume)
+
+
 def staged_images(host: Host, volume: str) -> str:
     """Returns the image history of the files staged to replace ``volume``; empty if none."""
     return _run(host, "images", volume)

@@ -1,7 +1,7 @@
 import click
 
 from cloudlet import first_up, lifecycle
-from cloudlet.cli import options, prepare, questions
+from cloudlet.cli import daily_options, options, prepare, questions
 from cloudlet.cli.root import Section, command
 from cloudlet.simulator.topology import SimulatedLab
 from cloudlet.toolchain import lab_files
@@ -16,10 +16,20 @@ from components.project.selection import is_simulated
 @click.option(
     "--prune", metavar="VOLUME", default="", help="Remove the files that these mirrors have kept."
 )
+@click.option(
+    "--renew",
+    "-V",
+    metavar="APP",
+    default="",
+    shell_complete=daily_options.services_and_stacks,
+    help="Fill the anonymous volumes of these stacks or services from their images again.",
+)
 @options.yes
 @options.verbose
 @options.stack
-def run(refresh: bool, force: str, prune: str, yes: bool, verbose: bool, stack: str) -> int:
+def run(
+    refresh: bool, force: str, prune: str, renew: str, yes: bool, verbose: bool, stack: str
+) -> int:
     """Create or update the lab from its file."""
     prepared = prepare.stack(stack, create=stack == DEFAULT_STACK, install=False)
     is_first = not current_layout().report.is_file()
@@ -36,5 +46,6 @@ def run(refresh: bool, force: str, prune: str, yes: bool, verbose: bool, stack: 
     prepare.authority(prepared)
     questions.force(prepared, force)
     questions.prune(prepared, prune)
+    questions.renew(prepared, renew)
     questions.before_up(prepared, yes=yes)
     return lifecycle.up(stack, phones_run=early, yes=yes, refresh_first=refresh, verbose=verbose)

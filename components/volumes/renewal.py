@@ -1,0 +1,72 @@
+"""Empties a service's anonymous volumes for `up --renew`, so that Docker fills them from its image.
+Their files are set aside, because an image's ``VOLUME`` may hold a database."""
+
+import os
+from functools import partial
+
+from components.compose.identifiers import NAMESPACE_LABEL
+from components.compose.translation.folder_volumes import key_of
+from components.dynamic import echo_once
+from components.project import run_options
+from components.project.hints import hint
+from components.remote import host_cache
+from components.remote.engine_api import Engine
+from components.remote.swarm_objects import ServiceSpec
+from components.services import job_runs, stopping, updating
+from components.services.disk_marks import mounts_of
+
+from . import in_swarm, replacing
+
+
+def _stack_of(spec: ServiceSpec) -> str:
+    return spec.get("Labels", {}).get(NAMESPACE_LABEL, "")
+
+
+def _anonymous(spec: ServiceSpec) -> dict[str, str]:
+    """Returns the path of each volume that cloudlet has named for the service."""
+    prefix = f"{_stack_of(spec)}_"
+    return {
+        name: it["Target"]
+        for it in mounts_of(spec)
+        for name in [prefix + key_of(f"{spec['Name'].removeprefix(prefix)}{it['Target']}", "of")]
+        if it.get("Source") == name
+    }
+
+
+def wanted(spec: ServiceSpec) -> list[str]:
+    """Returns the service's volumes that this run renews."""
+    names = os.environ.get(run_options.RENEW, "").split()
+    return [*_anonymous(spec)] if names and {spec["Name"], _stack_of(spec)} & {*names} else []
+
+
+def advice(spec: ServiceSpec) -> str:
+    """Returns a possible reason why a new build fails; empty without anonymous volumes."""
+    paths = ", ".join(_anonymous(spec).values())
+    return paths and (
+        f"an anonymous volume keeps the files of an earlier image in {paths}; if that hides new "
+        f"dependencies, run `{hint('up', renew=spec['Name'])}`"
+    )
+
+
+def renew(manager: Engine, spec: ServiceSpec) -> bool:
+    """Stops the users of the :func:`wanted` volumes, and empties these. Returns whether there are
+    any; the caller must then send ``spec``, and call :func:`resume_others`."""
+    if not (volumes := wanted(spec)):
+        return False
+    stop = partial(updating.stop, has_ended=False, label=in_swarm.STOPPED_LABEL)
+    for name, user in in_swarm.services_of(manager, volumes).items():
+        job_runs.stop(manager, name, stop)
+        stopping.await_no_tasks(manager, user)
+    hosts, homes = host_cache.all_hosts(manager), in_swarm.homes(manager)
+    for volume in volumes:
+        for host in (hosts[it] for it in homes.get(volume, hosts) if it in hosts):
+            if replacing.room(host, volume).used:
+                new = replacing.VolumeReplacement(volume=volume, stack=_stack_of(spec), host=host)
+                replacing.replace([new], partial(replacing.stage_empty, host, volume), echo_once)
+    return True
+
+
+def resume_others(manager: Engine, spec: ServiceSpec) -> None:
+    """Starts the services that share the volumes. Earlier, their images would have filled them."""
+    if volumes := wanted(spec):
+        in_swarm.resume(manager, volumes)
