@@ -55,6 +55,7 @@ PROMISES = {
     "image-platforms": "Images are checked against the phones' processors",
     "image-lock": "The lock file pins the digest of each image",
     "image-builds": "Images are built for the phones",
+    "own-code": "Own code survives a typo, a new dependency and a release during its dump",
     "catalogue": "An application is added by its name, with its passwords and HTTPS",
     "update": "A failed or undone update returns to the old version with its old data",
     "version-order": "Versions are ordered across tags and stacks, and undo follows later edits",

@@ -20,7 +20,7 @@ _STRICT: Final = ("use", "passphrase", "update", "cp")
 _COMMON: Final = "STACK DEBUG PYTHON MADE CLOUDLET* PULUMI_* DOCKER_* SSH_* AWS_* *_proxy *_PROXY"
 # For each target and variable, the wrong names that users write instead.
 _TYPOS: Final[Mapping[str, Mapping[str, str]]] = {
-    "up": {"FORCE": "force"},
+    "up": {"FORCE": "force", "RENEW": "renew"},
     "preview": {"JSON": "json", "MARKDOWN": "markdown"},
     "search": {"WORD": "APP word"},
     "add": {"NAME": "name"},
