@@ -85,9 +85,7 @@ def test_every_processor_that_linux_runs_on_may_be_built_for() -> None:
 
 def test_what_only_makes_a_build_quicker_is_ignored() -> None:
     spec = stack({"build": {"context": ".", "cache_from": ["web:1"], "pull": True}})
-    assert spec.warnings == (
-        "0.yml: Swarm ignores services.web.build.cache_from, services.web.build.pull",
-    )
+    assert spec.warnings == ("0.yml: Swarm ignores services.web.build.cache_from",)
 
 
 def test_a_later_file_goes_over_a_build_key_by_key() -> None:
