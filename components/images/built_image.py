@@ -219,7 +219,11 @@ def rebuild(
     """Builds the image of the outputs ``saved`` on a fresh base, for a later `up`. Returns its
     reference, or "" if the image is the same. ``secret`` has the inputs that are no outputs."""
     props = cast("_Inputs", {**saved, **_recipe(context, build), **secret, "pull": True})
-    reference = _build_and_push(props, [saved["tag"], *saved["earlier"]])["reference"]
+    remedy = (
+        f"Correct this and update again, or write hold: [{saved['service']}] under "
+        f"stacks.{saved['stack']} to update the other services."
+    )
+    reference = _build_and_push(props, [saved["tag"], *saved["earlier"]], remedy)["reference"]
     with _registry(props) as (_, api):
         old, new = (
             api.image_ids(props["repository"], it.partition("@")[2])
@@ -259,7 +263,7 @@ def _outputs(props: _Inputs, tag: str, digest: str | None, earlier: list[str]) -
     return {**kept, "reference": reference, "tag": tag, "earlier": earlier}
 
 
-def _build_and_push(props: _Inputs, earlier: list[str]) -> dict[str, Any]:
+def _build_and_push(props: _Inputs, earlier: list[str], remedy: str = "") -> dict[str, Any]:
     """Builds and pushes the image, and returns the resource's outputs. Deletes the tags of older
     builds from the registry, except the tags listed in ``earlier``."""
     what = f"{props['stack']}: {props['service']}"
@@ -299,7 +303,9 @@ def _build_and_push(props: _Inputs, earlier: list[str]) -> dict[str, Any]:
                 digest = api.digest(props["repository"], tag)
             except CloudletError as error:
                 refused = push.refused or cache.refused
-                message = _explain_failure(props, host, str(error), refused, runs=bool(earlier))
+                before = "The old version still runs. " if earlier else ""
+                advice = before + (remedy or f"Correct this, then `{hint('up')}` builds it.")
+                message = _explain_failure(props, host, str(error), refused, advice)
                 raise PhoneError(message) from None
         _delete_other_tags(session, api, props["repository"], [tag, *earlier])
     seconds = time.monotonic() - started
@@ -336,13 +342,11 @@ def _delete_other_tags(
         collect_garbage(session)
 
 
-def _explain_failure(
-    props: _Inputs, host: Host, error_text: str, refused: str, *, runs: bool
-) -> str:
+def _explain_failure(props: _Inputs, host: Host, error_text: str, refused: str, advice: str) -> str:
     """Returns the error message for a failed build or push, and deletes partial uploads.
 
     The builder's own message does not reveal a full disk or a dead phone. ``refused`` is the SSH
-    tunnel's last error. The flag ``runs`` says that services use an earlier build.
+    tunnel's last error. ``advice`` applies if the registry is not at fault.
     """
     message = f"stacks.{props['stack']}: services.{props['service']}.build: {error_text}"
     try:
@@ -368,5 +372,4 @@ def _explain_failure(
             "store the image; free some space on the phone (`docker system prune`), or write a "
             "different phone into cloudlet:registry"
         )
-    before = "The old version still runs. " if runs else ""
-    return f"{message}\n{before}Correct this, then `{hint('up')}` builds it."
+    return f"{message}\n{advice}"

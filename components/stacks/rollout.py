@@ -245,8 +245,11 @@ class RolloutProvider(Provider):
             if sent is None:
                 spec = _keep_legacy_form(spec, running["Spec"], _olds, _news)
             login = _news.get("login", "")
-            differs = changed_keys(spec, running["Spec"]) or login != _olds.get("login", "")
-            if (needs_update and differs) or renewal.wanted(spec):
+            renews = bool(renewal.wanted(spec))
+            needs_update |= renews
+            if needs_update and (
+                renews or changed_keys(spec, running["Spec"]) or login != _olds.get("login", "")
+            ):
                 rollout_wait.await_job_runs(manager, spec, running)
                 rolls_back &= not _move_unnamed_data(manager, _news, running)
                 rolls_back &= not renewal.renew(manager, spec)

@@ -36,7 +36,7 @@ def run(service: str | None, as_json: bool, wide: bool, stack: str) -> None:
         )
         if jobs := ps.jobs_table(records, wide=wide):
             print("", *jobs, sep="\n")
-        if service and (results := ps.results_table(records)):
+        if service and (results := ps.results_table(records, wide=wide)):
             print("", *results, sep="\n")
         for line in foreign.note(it["name"] for it in records if it["foreign"]):
             echo(line)

@@ -135,7 +135,7 @@ def jobs_table(services: Sequence[dict[str, Any]], *, wide: bool = False) -> lis
     return table([columns, *rows], wide=wide) if rows else []
 
 
-def results_table(services: Sequence[dict[str, Any]]) -> list[str]:
+def results_table(services: Sequence[dict[str, Any]], *, wide: bool = False) -> list[str]:
     """Formats the last results of the scheduled jobs among the services."""
     rows = [
         (it["name"], _local_time(run["began"], job["timezone"]), run["result"], run["error"])
@@ -143,7 +143,7 @@ def results_table(services: Sequence[dict[str, Any]]) -> list[str]:
         if (job := it["schedule"])
         for run in job["results"]
     ]
-    return table([("job", "run", "result", "error"), *rows]) if rows else []
+    return table([("job", "run", "result", "error"), *rows], wide=wide) if rows else []
 
 
 def _local_time(at: int | None, zone: str) -> str:
