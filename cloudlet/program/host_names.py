@@ -162,7 +162,8 @@ def _newly_public_errors(names: Names, stacks: LabStacks) -> Iterator[str]:
     before = public_before.routes() if open_ else ()
     for each in open_:
         route = each.route
-        if (names.host(route.name, pulumi.get_stack()) + route.path, route.in_words) not in before:
+        url = names.host(route.name, pulumi.get_stack()) + route.path
+        if not any((url, replace(route, sticky=it).in_words) in before for it in (False, True)):
             yield (
                 f"names.{route.name}.public: cloudlet's proxy does not use {each.source}, so the "
                 f"whole internet would reach {route.service} without that protection; write "

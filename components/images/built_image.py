@@ -128,6 +128,11 @@ class BuiltImageProvider(Provider):
         before = [_olds["tag"], *_olds["earlier"]][:_KEPT_BUILDS]
         # `update` has pushed its build already, and its rollback needs the very image that ran.
         found = _rebuilt(_olds) != _rebuilt(_news) and _existing_build(_news, before)
+        if not found and _rebuilt(_news) < _rebuilt(_olds):
+            echo(
+                f"warning: {_news['stack']}: {_news['service']}: the registry has no build of "
+                "these files from before the update, so the new one may keep the newer base image"
+            )
         return UpdateResult(found or _build_and_push(_news, before))
 
     def read(self, id_: str, props: _Outputs) -> ReadResult:
@@ -218,7 +223,7 @@ def rebuild(
 ) -> str:
     """Builds the image of the outputs ``saved`` on a fresh base, for a later `up`. Returns its
     reference, or "" if the image is the same. ``secret`` has the inputs that are no outputs."""
-    props = cast("_Inputs", {**saved, **_recipe(context, build), **secret, "pull": True})
+    props = cast("_Inputs", {**saved, **_recipe(context, build), **secret})
     remedy = (
         f"Correct this and update again, or write hold: [{saved['service']}] under "
         f"stacks.{saved['stack']} to update the other services."
@@ -280,7 +285,8 @@ def _build_and_push(props: _Inputs, earlier: list[str], remedy: str = "") -> dic
             dockerfile=Path(props["dockerfile"]).expanduser(),
             ignore=Path(props["ignore"]).expanduser() if props["ignore"] else None,
             withheld=props.get("withheld", ()),
-            pull=props.get("pull", False),
+            # This computer may still have the base that `update` has replaced on another one.
+            pull=props.get("pull", False) or bool(_rebuilt(props)),
             no_cache=props.get("no_cache", False),
             target=props["target"],
             args=props["args"],

@@ -44,7 +44,8 @@ def advice(spec: ServiceSpec) -> str:
     paths = ", ".join(_anonymous(spec).values())
     return paths and (
         f"an anonymous volume keeps the files of an earlier image in {paths}; if that hides new "
-        f"dependencies, run `{hint('up', renew=spec['Name'])}`"
+        f"dependencies, `{hint('up', renew=spec['Name'])}` sets all those files aside, also any "
+        "data among them, and starts with the image's"
     )
 
 

@@ -64,7 +64,7 @@ def run_once(
     ended = _await_end(manager, name, before)
     with suppress(PhoneError):
         for line in read_log(manager, f"/tasks/{ended.task}", LINES) if ended.task else ():
-            echo(line)
+            print(line)
     if ended.result == "failed":
         raise OperationError(f"{name} has failed: {ended.error}")
     echo(f"{name} has completed")
