@@ -5,6 +5,8 @@ from collections.abc import Collection, Iterable, Iterator
 
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.volumes import mounted
+from components.compose.identifiers import LEAVES_VOLUME_LABEL
+from components.compose.storage import leaves_volume
 from components.compose.system_paths import is_system
 from components.remote.engine_api import Engine
 from components.remote.swarm_objects import MountSpec, ServiceObject, ServiceSpec
@@ -55,12 +57,21 @@ def describe(
         if copy.name:
             lines.add(f"the set-aside copy {copy.name} on {copy.phone}")
         elif _ANONYMOUS.fullmatch(copy.volume):
-            lines.update(f"a volume without a name, of {user}" for user in copy.users)
+            lines.update(_unnamed(user, services) for user in copy.users)
         elif copy.is_writable and copy.volume not in used:
             lines.add(f"the volume {copy.volume} on {copy.phone}, which no stack names")
         elif copy.is_writable and copy.volume in names and (copy.volume, copy.phone) not in saved:
             lines.add(f"the unused copy of {copy.volume} on {copy.phone}")
     return sorted(lines)
+
+
+def _unnamed(user: str, services: Iterable[ServiceObject]) -> str:
+    specs = (it["Spec"] for it in services if it["Spec"]["Name"] == user)
+    if any(leaves_volume(spec.get("Labels") or {}) for spec in specs):
+        return (
+            f"the temporary files of {user}; a restore does not need them ({LEAVES_VOLUME_LABEL})"
+        )
+    return f"a volume without a name, of {user}; if its data matters, mount a named volume there"
 
 
 def _outside_of_volumes(spec: ServiceSpec) -> Iterator[str]:

@@ -243,7 +243,7 @@ def test_backup_names_all_data_that_it_leaves_out(monkeypatch, tmp_path):
     backup.back_up(made, tmp_path / "backup", told.append, yes=False)
     assert told[2:] == [
         "The backup does not contain:",
-        "- a volume without a name, of page_web",
+        "- a volume without a name, of page_web; if its data matters, mount a named volume there",
         "- the phone's own path /mnt/usb/photos, which page_web mounts",
         "- the set-aside copy page_data.moved-1 on phone-1",
         "- the unused copy of page_data on phone-2",
