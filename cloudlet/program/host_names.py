@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
@@ -11,16 +11,17 @@ from typing import TYPE_CHECKING
 import pulumi
 
 from components import config
+from components.compose import StackSpec
 from components.compose.secret_marks import marked_values
 from components.config.names import Names
-from components.names import acme, certificates, login, proxy, public, site
+from components.names import acme, certificates, login, port_handover, proxy, public, site
 from components.names.certificates import CertificateError, ServerCertificate
 from components.names.proxy import Route
 from components.names.proxy_site import ProxySite, ProxySiteArgs
 from components.project import localhost
 from components.project.hints import hint, set_secret
 
-from . import public_before, stack_variables
+from . import applications, public_before, stack_variables, web_pages
 from .stack_files import LabStacks
 
 if TYPE_CHECKING:
@@ -82,6 +83,8 @@ def read(lab: config.LabConfig, stacks: LabStacks) -> LabNames | None:
         for host, route in by_host.items()
         if route.login
     }
+    named = _pages(by_host, at_localhost)
+    links = [*named.items(), *_pages_at_ports(lab, stacks, secrets)]
     return LabNames(
         site=ProxySiteArgs(
             address=address,
@@ -98,7 +101,7 @@ def read(lab: config.LabConfig, stacks: LabStacks) -> LabNames | None:
                 logins=login.hashes(names, name),
                 at_localhost=at_localhost,
             ),
-            page=site.page(name, by_host, root_for=root_for, at_localhost=at_localhost),
+            page=site.page(name, links, root_for=None if at_localhost else root_for),
             chain=served.chain,
             key=served.key,
             root=served.root,
@@ -109,7 +112,7 @@ def read(lab: config.LabConfig, stacks: LabStacks) -> LabNames | None:
         # Over HTTP, because a visitor downloads the root certificate from this page.
         pages={
             FRONT_PAGE_TITLE: localhost.FRONT_PAGE if at_localhost else f"http://{front_page}",
-            **_pages(by_host, at_localhost),
+            **named,
         },
         output={
             "address": address,
@@ -123,12 +126,16 @@ def read(lab: config.LabConfig, stacks: LabStacks) -> LabNames | None:
 
 
 def make(
-    names: LabNames | None, stacks: Iterable[str], phones: Mapping[str, Phone], swarm: Swarm
+    names: LabNames | None,
+    stacks: Mapping[str, StackSpec],
+    phones: Mapping[str, Phone],
+    swarm: Swarm,
 ) -> dict[str, list[pulumi.Resource]]:
     """Creates the Pulumi resources that put the HTTPS proxy's certificate and configuration on the
     managers. Returns, for each Docker stack, the resources that it must wait for."""
     if names is None:
-        return {}
+        opts = pulumi.ResourceOptions(depends_on=[swarm], deleted_with=swarm.end)
+        return port_handover.before(stacks.values(), swarm.access, opts)
     ordered: list[pulumi.Resource] = []
     if names.acme:
         for name in names.managers:
@@ -200,6 +207,15 @@ def _pages(routes: Mapping[str, Route], at_localhost: bool) -> dict[str, str]:
         for host, route in routes.items()
         if not route.stopped
     }
+
+
+def _pages_at_ports(
+    lab: config.LabConfig, stacks: LabStacks, secrets: Collection[str]
+) -> Iterator[tuple[str, str]]:
+    """Yields the title and URL of the pages without a hostname, which `up` also prints."""
+    yield from web_pages.labelled(stacks.specs.values(), lab.entry_address, secrets)
+    for name, application in applications.describe(lab, stacks).items():
+        yield from ((name, it) for it in application.get("ports", ()) if "://" in it)
 
 
 def _certificate(names: Names, hosts: Sequence[str], now: datetime) -> ServerCertificate:

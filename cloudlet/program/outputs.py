@@ -5,11 +5,11 @@ from typing import Any
 
 import pulumi
 
-from components.compose import Service, StackSpec
-from components.compose.identifiers import PAGE_LABEL
+from components.compose import StackSpec
 from components.phone import Phone
 from components.swarm import Swarm
 
+from . import web_pages
 from .inputs import LabArgs
 
 # Each fact's name in survey.sh and in the outputs; for a number, also its divisor.
@@ -45,23 +45,10 @@ def pages(
 ) -> dict[str, str]:
     """Maps the title of each web UI of a lab's services to its URL. Each service label
     ``cloudlet.page.PORT`` declares one UI. The argument ``named`` adds those with a hostname."""
-    found = {
-        _title(stack, service, label): f"http://{entry_address}:{label.removeprefix(PAGE_LABEL)}"
-        for stack in stacks
-        for service in stack.services.values()
-        for label in service.labels
-        if label.startswith(PAGE_LABEL) and not service.stopped
-    }
+    found = dict(web_pages.labelled(stacks, entry_address))
     for title, address in (named or {}).items():
         found[f"{title} (by name)" if title in found else title] = address
     return found
-
-
-def _title(stack: StackSpec, service: Service, label: str) -> str:
-    # Pulumi cannot encrypt the key of a map.
-    if any((it.key, it.entry) == ("deploy.labels", label) for it in service.secret_marks):
-        return f"{stack.name}_{service.name}:{label.removeprefix(PAGE_LABEL)}"
-    return service.labels[label]
 
 
 def phone(made: Phone) -> dict[str, pulumi.Input[Any]]:

@@ -46,6 +46,8 @@ class ProxySiteProvider(installed.Installer):
         yield from plan_words.difference("names: address", olds["address"], news["address"])
         if olds["routes"] == news["routes"] and _hashes(olds) != _hashes(news):
             yield "names: a login gets a new password"
+        if olds["routes"] == news["routes"] and olds["page"] != news["page"]:
+            yield "names: the front page changes"
         if olds["root"] != news["root"] and news["root"]:
             yield "names: the lab has a new root certificate, which every visitor must install"
         elif olds["expires"] != news["expires"]:

@@ -65,18 +65,11 @@ def by_host(routes: Iterable[Route], host: Callable[[str], str]) -> Sites:
     return found
 
 
-def page(
-    lab: str, routes: Mapping[str, Route], *, root_for: str | None, at_localhost: bool = False
-) -> str:
-    """Returns the HTML page that links to the lab's applications. ``root_for`` is a domain suffix;
+def page(lab: str, links: Iterable[tuple[str, str]], *, root_for: str | None) -> str:
+    """Returns the lab's front page. ``links`` has titles and URLs. ``root_for`` is a domain suffix;
     if it is set, the page offers the lab's root CA certificate for that suffix."""
-    return render(
-        _FOLDER / "front_page.html.jinja",
-        lab=lab,
-        routes=routes,
-        root_for=root_for,
-        links={host: link(host, route.name, at_localhost) for host, route in routes.items()},
-    )
+    ordered = sorted({*links}, key=lambda it: (it[0].casefold(), it))
+    return render(_FOLDER / "front_page.html.jinja", lab=lab, links=ordered, root_for=root_for)
 
 
 def link(host: str, name: str, at_localhost: bool) -> str:

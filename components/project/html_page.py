@@ -4,12 +4,12 @@ from pathlib import Path
 
 
 def render(template: Path, /, **values: object) -> str:
-    """Returns the rendered HTML. A template may include other files of its folder."""
+    """Returns the rendered HTML. A template may include the files of its folder, and base.css."""
     # Imported late, because most runs write no page.
     import jinja2  # noqa: PLC0415
 
     environment = jinja2.Environment(
-        loader=jinja2.FileSystemLoader(template.parent),
+        loader=jinja2.FileSystemLoader([template.parent, Path(__file__).parent]),
         autoescape=True,
         undefined=jinja2.StrictUndefined,
         trim_blocks=True,

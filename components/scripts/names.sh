@@ -30,7 +30,10 @@ differs() { [ "$(cat "$1" 2>/dev/null)" != "$3" ]; }
 
 write_file() {
 	differs "$@" || return 0
-	touch "$RELOAD_DUE"
+	# The proxy reads the front page for each request, and a reload would close open WebSockets.
+	if [ "$1" != "$FOLDER/www/index.html" ]; then
+		touch "$RELOAD_DUE"
+	fi
 	if [ -n "$3" ]; then
 		put_file "$@"
 	else

@@ -16,6 +16,7 @@ from cloudlet.operations.nodes import first_answer
 from cloudlet.operations.plain_file import HIDDEN
 from cloudlet.operations.problems import Problem
 from cloudlet.operations.services.running import SwarmSnapshot
+from cloudlet.program import web_pages
 from components.names.login import USER
 from components.project.hints import hint
 from components.remote import logins, pace
@@ -42,7 +43,8 @@ def probe_pages(lab: DeployedLab) -> dict[str, str]:
         # Retry if the timeout has grown since, because a phone turned out to be slow.
         return _fault(lab, address) if fault == _TIMED_OUT and pace.for_any_job() > known else fault
 
-    jobs = {title: partial(ask, address) for title, address in lab.pages.items()}
+    # The state of an older release may have the address of a misspelt label.
+    jobs = {title: partial(ask, it) for title, it in lab.pages.items() if web_pages.is_valid(it)}
     answers = gather(jobs, 2 * CONNECT_TIMEOUT_SECONDS + READ_TIMEOUT_SECONDS)
     return {title: str(answers.get(title, _TIMED_OUT)) for title in jobs}
 

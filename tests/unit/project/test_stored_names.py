@@ -50,6 +50,7 @@ PROVIDERS = {
     ("scale", "ScaleProvider"): "Scale",
     ("sent_images", "SentImagesProvider"): "SentImages",
     ("shared_object", "SharedObjectProvider"): "SharedObject",
+    ("names.port_handover", "PortHandoverProvider"): "PortHandover",
     ("stacks.drain", "DrainProvider"): "Drain",
     ("step", "StepProvider"): "Step",
     ("swarm_end", "SwarmEndProvider"): "SwarmEnd",

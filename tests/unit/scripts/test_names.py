@@ -77,3 +77,11 @@ def test_the_phone_is_as_it_was_after_the_removal(manager: FakePhone, own_avahi:
     manager.succeeds(SCRIPT, "serve", *PLACE, *HOSTS, **FILES)
     manager.succeeds(SCRIPT, "remove")
     assert manager.files() == before
+
+
+def test_a_new_front_page_closes_no_connection_of_the_proxy(manager: FakePhone) -> None:
+    manager.succeeds(SCRIPT, "serve", *PLACE, **FILES)
+    manager.calls()
+    manager.succeeds(SCRIPT, "serve", *PLACE, **FILES | {"PAGE": "new"})
+    assert manager.read(f"{FOLDER}/www/index.html") == "new\n"
+    assert ["docker", "exec"] not in [call[:2] for call in manager.calls()]

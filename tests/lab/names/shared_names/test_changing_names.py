@@ -45,8 +45,7 @@ def split_managers(lab):
 class TestALabChangesItsNames:
     def test_without_names_and_tunnel_an_application_has_port_80_and_nothing_stays(self, lab):
         configure(lab, ["wiki"], authority=None)
-        lab.on("phone-1", "docker service rm cloudlet-names_proxy")
-        lab.pulumi("up", "--refresh", "--yes", "--skip-preview").ok()
+        lab.up().ok()
         listed = lab.on("phone-1", "docker service ls; docker network ls; docker config ls")
         assert "cloudlet-names" not in listed
         assert "public" not in listed

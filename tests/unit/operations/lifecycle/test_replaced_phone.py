@@ -56,7 +56,7 @@ INSTALL_NOTHING = {
     *("Compatibility", "Image", "KnownManagers", "LockedImages", "RollCall"),
     *("Drain", "External", "FixedNames", "ImageCleanup", "KeptNetwork", "Rollout"),
     *("SharedObject", "SwarmEnd", "SwarmInit", "TakenOver", "TemplatedContent"),
-    *("DeliveredImage", "LostVolumes", "Scale"),
+    *("DeliveredImage", "LostVolumes", "PortHandover", "Scale"),
 }
 
 ROOT = Path(components.__file__).parent

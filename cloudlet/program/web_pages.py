@@ -1,0 +1,34 @@
+"""Finds the web pages that services declare with the label ``cloudlet.page.PORT``. Does no I/O."""
+
+from collections.abc import Collection, Iterable, Iterator
+from urllib.parse import urlsplit
+
+from components.compose import Service, StackSpec
+from components.compose.identifiers import PAGE_LABEL
+
+
+def labelled(
+    stacks: Iterable[StackSpec], entry_address: str, secrets: Collection[str] = ()
+) -> Iterator[tuple[str, str]]:
+    """Yields the title and URL of each page. Skips a label without a valid port."""
+    for stack in stacks:
+        for service in (it for it in stack.services.values() if not it.stopped):
+            for label, title in service.labels.items():
+                port = label.removeprefix(PAGE_LABEL)
+                if port != label and is_valid(address := f"http://{entry_address}:{port}"):
+                    # Pulumi cannot encrypt the key of a map, and visitors read the front page.
+                    is_secret = _is_secret(service, label, secrets)
+                    yield f"{stack.name}_{service.name}:{port}" if is_secret else title, address
+
+
+def is_valid(address: str) -> bool:
+    """Returns whether a page's URL has a usable port, or the default one."""
+    try:
+        return urlsplit(address).port != 0 and not address.endswith(":")
+    except ValueError:
+        return False
+
+
+def _is_secret(service: Service, label: str, secrets: Collection[str]) -> bool:
+    is_marked = any((it.key, it.entry) == ("deploy.labels", label) for it in service.secret_marks)
+    return is_marked or any(secret in service.labels[label] for secret in secrets if secret)
