@@ -7,6 +7,8 @@ from collections.abc import Iterable
 
 from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.system import TIMED_OUT, Completed, Log
+from cloudlet.toolchain import progress
+from components.project import offline
 from components.project.retries import attempts
 
 # Docker can take minutes to give up on a registry that drops packets.
@@ -24,7 +26,7 @@ def pull_all(docker: DockerCli, references: Iterable[str], log: Log) -> dict[str
     """Pulls public images. Returns the local tag of each pulled image, by its public name."""
     tags: dict[str, str] = {}
     for tried, reference in enumerate(references):
-        if not tags and tried == _FAILURES_IF_OFFLINE:
+        if not tags and tried == _FAILURES_IF_OFFLINE and not offline.is_on():
             log("no pull has worked, so the other public images are not tried")
             break
         if tag := pull(docker, reference, log, online=bool(tags)):
@@ -38,10 +40,15 @@ def pull(docker: DockerCli, reference: str, log: Log, *, online: bool = False) -
     Gives up early if the registry does not answer, unless `online` says that another pull worked.
     """
     was_there = docker.has_image(reference)
+    if not was_there and offline.is_on():
+        log(f"{reference}: not pulled, because {offline.REASON}")
+        return None
     if not was_there:
         log(f"{reference}: pulling the public image")
         for is_last in attempts(_RETRY_PAUSES):
-            if (done := _attempt(docker, reference, online)).ok:
+            with progress.bar(progress.ProgressCounter(what=f"  pulling {reference}")):
+                done = _attempt(docker, reference, online)
+            if done.ok:
                 break
             if is_last or not _TEMPORARY.search(done.error):
                 log(f"{reference}: cannot pull it: {done.last_line}")

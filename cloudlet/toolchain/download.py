@@ -13,7 +13,7 @@ from pathlib import Path, PurePosixPath
 from typing import Final
 from urllib.parse import urlsplit
 
-from components.project import atomic_file
+from components.project import atomic_file, offline
 from components.project.polling import Deadline
 
 from . import web
@@ -49,6 +49,8 @@ def archive_name(system: str | None = None, machine: str | None = None) -> str |
 
 def reachable(layout: Layout, sources: Iterable[str] = SOURCES) -> bool:
     """Returns whether a download server responds within seconds. Caches a failure for an hour."""
+    if offline.is_on():
+        return False
     name = archive_name()
     stamp = layout.no_internet
     if name is None or (

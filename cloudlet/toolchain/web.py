@@ -6,6 +6,7 @@ from http.client import HTTPResponse
 from typing import Final
 from urllib.error import HTTPError
 
+from components.project import offline
 from components.project.retries import while_busy
 
 # Servers behind Cloudflare may refuse Python's default User-Agent.
@@ -20,6 +21,7 @@ _RETRY_PAUSES: Final = (1, 4)
 
 def get(address: str, timeout: float) -> HTTPResponse:
     """Returns the response for an HTTP or HTTPS URL. Raises OSError or HTTPException."""
+    offline.check(address)
     request = urllib.request.Request(address, headers={"User-Agent": _AGENT})  # noqa: S310  see above
     try:
         return while_busy(

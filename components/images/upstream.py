@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import base64
-import ipaddress
 import json
 import re
 import shutil
@@ -16,6 +15,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from urllib.parse import urlencode, urlsplit
 
 from components.compose.image_references import registry_of
+from components.project import offline
 from components.project.errors import CloudletError
 from components.project.retries import while_busy
 from components.remote.reasons import reason
@@ -71,14 +71,6 @@ def endpoints(name: str, mirror: str | None, hub: str = HUB) -> Iterator[tuple[s
         return
     for base in (*mirrors, hub):
         yield base, name if "/" in name else f"library/{name}"
-
-
-def _is_local(url: str) -> bool:
-    host = urlsplit(url).hostname or ""
-    try:
-        return ipaddress.ip_address(host).is_private
-    except ValueError:
-        return host == "localhost" or host.endswith(".local")
 
 
 class Upstream:
@@ -148,13 +140,14 @@ class Upstream:
     ) -> T:
         if not url.startswith(("https://", "http://")):
             raise RefusedError(f"{url} is not a registry's address")
+        offline.check(url)
         request = urllib.request.Request(url, method=method)  # noqa: S310  only those schemes
         request.add_header("Accept", ACCEPT)
         request.add_header("User-Agent", _AGENT)
         if authorization:
             # The blob may be on another server, which would refuse a token that it does not know.
             request.add_unredirected_header("Authorization", authorization)
-        proxies = urllib.request.ProxyHandler({} if _is_local(url) else None)
+        proxies = urllib.request.ProxyHandler({} if offline.is_local(url) else None)
         opener = urllib.request.build_opener(proxies)
         with while_busy(
             lambda: opener.open(request, timeout=self._seconds),
@@ -183,7 +176,7 @@ class Upstream:
     def _describe_error(self, error: urllib.error.HTTPError) -> str:
         if error.code == 429:
             # A registry in the lab's network is usually a mirror, which relays Docker Hub's 429.
-            is_elsewhere = self._base != HUB and not _is_local(self._base)
+            is_elsewhere = self._base != HUB and not offline.is_local(self._base)
             return _BUSY if is_elsewhere else RATE_LIMIT
         if error.code in (401, 403):
             if self._login is not None:

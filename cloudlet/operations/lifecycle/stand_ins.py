@@ -7,6 +7,7 @@ from cloudlet.simulator import registry
 from cloudlet.simulator.images.catalogue import IMAGES, GoImage
 from cloudlet.toolchain import ensure
 from cloudlet.toolchain.layout import Layout
+from components.project import offline
 from components.project.hints import hint
 from components.project.selection import is_simulated
 
@@ -18,6 +19,7 @@ def summary(layout: Layout, stack: str) -> list[str]:
     """Lists the Pulumi plugins and images that did not download, so cloudlet uses its own."""
     images = registry.stand_ins() if is_simulated(stack) else set[str]()
     up = f"`{hint('up', stack=stack)}`"
+    up += f" without {offline.VARIABLE}" if offline.is_on() else ""
     lines: list[str] = []
     if plugins := ensure.stand_ins(layout):
         lines += _listed("Plugins that could not be downloaded", plugins)
@@ -27,6 +29,7 @@ def summary(layout: Layout, stack: str) -> list[str]:
     if failed := sorted(images - _SHOP):
         names = (each.removeprefix("docker.io/").removeprefix("library/") for each in failed)
         lines += _listed("Images that could not be pulled", names)
+        lines += [f"    .cloudlet/logs/{stack}.simulator.log has the reasons."]
         lines += [f"    To retry: `{hint('down')}`, which deletes this lab's data, then {up}."]
     if images & _SHOP:
         lines += ["  go-coffee is cloudlet's own version: the original images need 32-bit ARM."]

@@ -14,7 +14,9 @@ from cloudlet.simulator.images.naming import stand_in_tag
 from cloudlet.simulator.pulling import pull_all, pulled_tag
 from cloudlet.simulator.system import Completed
 from cloudlet.simulator.topology import SimulatedLab
+from cloudlet.toolchain import download, web
 from cloudlet.toolchain.layout import Layout
+from components.images.upstream import NoResponseError, Upstream
 from tests.unit.lab_machine import Machine
 
 LAB = SimulatedLab(name="unit")
@@ -123,3 +125,20 @@ def test_a_caller_who_needs_the_stand_in_never_gets_the_original(engine):
     (stand_in,) = engine.images
     engine.images.add(pulled_tag(POSTGRES.reference))
     assert build(print, engine.docker, [POSTGRES], public=False) == {POSTGRES.reference: stand_in}
+
+
+def test_one_switch_skips_all_public_downloads(monkeypatch, tmp_path):
+    monkeypatch.setenv("CLOUDLET_OFFLINE", "1")
+    monkeypatch.setattr("urllib.request.OpenerDirector.open", lambda *_, **__: "answered")
+    engine = Online()
+    engine.images.add("c:1")
+    assert [*pull_all(engine.docker, ["a:1", "b:1", "c:1"], print)] == ["c:1"]
+    assert engine.pulls == []
+    assert not download.reachable(Layout(root=tmp_path))
+    # Otherwise the next run without the switch would not download either.
+    assert not Layout(root=tmp_path).no_internet.exists()
+    with pytest.raises(OSError, match="CLOUDLET_OFFLINE is set"):
+        web.get("https://catalogue.example/all.tar.gz", 1)
+    with pytest.raises(NoResponseError, match="CLOUDLET_OFFLINE is set"):
+        Upstream("https://registry.example", "web").get("manifests/1")
+    assert web.get("http://127.0.0.1/all.tar.gz", 1) == "answered"
