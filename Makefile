@@ -83,6 +83,10 @@ adopt: ready ## first contact over USB with PHONE=..., or with all: ALL=1
 	$(FORWARD)
 identify: ready ## make PHONE=... show its name on its screen, blink and vibrate
 	$(FORWARD)
+off: ready ## switch the simulated PHONE=... off
+	$(FORWARD)
+on: ready ## switch the simulated PHONE=... on again
+	$(FORWARD)
 upgrade: ready ## upgrade the system packages, one phone at a time
 	$(FORWARD)
 drill-reboot: ready ## reboot PHONE=..., and check that it is back within 180 s

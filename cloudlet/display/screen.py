@@ -11,7 +11,7 @@ from rich.spinner import Spinner
 from rich.text import Text
 
 from cloudlet.pulumi_run.events import Event
-from cloudlet.toolchain.terminal import clock, plain, wrapped
+from cloudlet.toolchain.terminal import DONE_MARK, FAILED_MARK, clock, plain, row_width, wrapped
 
 from .board import Board
 from .folding import fit
@@ -21,9 +21,9 @@ _FRAME_SECONDS: Final = 0.125
 # For each state: its symbol, the symbol in ASCII, and its style.
 _MARKS: Final = {
     RowState.WAITING: ("·", ".", "dim"),
-    RowState.DONE: ("✔", "+", "green"),
+    RowState.DONE: DONE_MARK,
     RowState.NOTICE: ("!", "!", "yellow"),
-    RowState.FAILED: ("✘", "x", "bold red"),
+    RowState.FAILED: FAILED_MARK,
 }
 _ENDINGS: Final = {
     Ending.SUCCEEDED: ("done", "green"),
@@ -98,8 +98,7 @@ class Screen:
     def _frame(self) -> list[Text]:
         now = time.monotonic()
         columns, rows = self._console.size
-        # A terminal may wrap a line that reaches its last column.
-        width = min(columns, 100) - 1
+        width = row_width(columns)
         lines = fit(self.board.lines(now), rows - _OTHER_LINES)
         names = min(max((cell_len(plain(it.name)) for it in lines), default=0), width // 3)
         title = Text.assemble((plain(self._title), "bold"))

@@ -50,6 +50,8 @@ _BARE_WORD_ADVICE: Final = {
     "start": "APP={}",
     "update": "APP={}",
     "secret": "the value when cloudlet asks for it; the command line stays in your shell's history",
+    "off": "PHONE={}",
+    "on": "PHONE={}",
     "upgrade": "PHONE={}",
     "cp": "one file or folder after FROM=",
     "delete-volume": "VOLUME=... and PHONE=...",

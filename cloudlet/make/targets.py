@@ -129,6 +129,8 @@ TARGETS: Final[Mapping[str, Sequence[Variable]]] = {
     "env": [],
     "adopt": [_PHONE, _flag("ALL"), _option("USB", "--cable"), _YES],
     "identify": [_PHONE],
+    "off": [_PHONE],
+    "on": [_PHONE],
     "upgrade": [_argument("PHONE", optional=True), _SECONDS, _YES],
     "drill-reboot": [_PHONE, _SECONDS],
     "lock": [],

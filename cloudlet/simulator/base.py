@@ -10,7 +10,7 @@ from threading import Lock
 from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.pulling import pull, pulled_tag
-from cloudlet.simulator.system import Log
+from cloudlet.simulator.system import Log, Notice
 
 OFFICIAL = "debian:trixie-slim"
 OWN = pulled_tag(OFFICIAL)
@@ -53,7 +53,7 @@ def bootstrap(docker: DockerCli, log: Log, *, architecture: str = "", tag: str =
                 f"cannot pull {OFFICIAL}, and building it needs apt-get: load it with docker load, "
                 "then try again"
             )
-        log("base image: installing mmdebstrap, which builds it, and Debian's keys")
+        log(Notice("base image: installing mmdebstrap, which builds it, and Debian's keys"))
         system.apt_install("mmdebstrap", "debian-archive-keyring", log=log)
     # This computer may reach only its own mirror.
     targets = system.run(

@@ -1,9 +1,12 @@
 """Generates a simulated lab's Pulumi configuration, and finds simulated phones in such YAML."""
 
 import json
+from contextlib import suppress
+from pathlib import Path
 from typing import Any
 
-from cloudlet.simulator.topology import MAX_PHONES, USER, SimulatedLab
+from cloudlet.simulator.errors import LabError
+from cloudlet.simulator.topology import MAX_PHONES, USER, SimulatedLab, SimulatedPhone
 from components.project import user_files
 
 _MANAGERS = 3
@@ -29,6 +32,45 @@ def block(lab: SimulatedLab, count: int) -> str:
         f"  cloudlet:engine: {{registryMirror: {json.dumps(lab.mirror)}}}",
     ]
     return "\n".join(lines) + "\n"
+
+
+def phones_in(file: Path, lab: SimulatedLab) -> dict[str, SimulatedPhone]:
+    """Returns the simulated phones of a lab's file, by their names there. Skips real phones.
+
+    Raises:
+        LabError: a phone's address and its SSH port belong to different simulated phones.
+    """
+    by_address = {each.address: each for each in lab.phones(MAX_PHONES)}
+    by_port = {str(each.ssh_port): each for each in by_address.values()}
+    found: dict[str, SimulatedPhone] = {}
+    for name, (address, port) in _written_phones(file, lab).items():
+        if not (phone := by_address.get(address)):
+            if port in by_port and address.startswith(lab.subnet.removesuffix("0/24")):
+                raise LabError(
+                    f"{file.name}: phones.{name}.address: no simulated phone has {address}; write "
+                    f"{by_port[port].address}"
+                )
+        elif port and port != str(phone.ssh_port):
+            raise LabError(
+                f"{file.name}: phones.{name}.ssh.port: the simulated phone at {address} does not "
+                f"have port {port}; write {phone.ssh_port}, or correct the address"
+            )
+        else:
+            found[name] = phone
+    return found
+
+
+def _written_phones(file: Path, lab: SimulatedLab) -> dict[str, tuple[str, str]]:
+    """Returns each phone's address, and its SSH port if that is a port of this computer."""
+    found: dict[str, tuple[str, str]] = {}
+    # The Pulumi program reads this file next, and reports any mistake.
+    with suppress(OSError, ValueError, LookupError, TypeError, AttributeError):
+        phones: dict[str, Any] = user_files.read_yaml(file)["config"]["cloudlet:phones"]
+        for name, phone in phones.items():
+            ssh: dict[str, Any] = phone.get("ssh") or {}
+            port = ssh.get("port", 22) if ssh.get("host") == lab.loopback else ""
+            found[name] = str(phone["address"]), str(port)
+    return found
 
 
 def with_host_key(text: str, lab: SimulatedLab) -> list[str]:

@@ -46,7 +46,7 @@ class DockerCli:
         self, tag: str, folder: str, log: Log, arguments: Sequence[str] = (), *, what: str
     ) -> None:
         """Builds an image. Shows a progress bar on a terminal, and otherwise logs each step."""
-        counter = progress.ProgressCounter(what=what, unit="steps")
+        counter = progress.ProgressCounter(what=f"  building {what}", unit="steps")
 
         def each_line(line: str) -> None:
             if step := _STEP.match(line):

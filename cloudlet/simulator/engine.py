@@ -14,7 +14,7 @@ from pathlib import Path
 
 from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.errors import LabError
-from cloudlet.simulator.system import STATE, TIMED_OUT, Completed, Log, System
+from cloudlet.simulator.system import STATE, TIMED_OUT, Completed, Log, Notice, System
 
 _RESPONSE_TIMEOUT_SECONDS = 20
 _START_TIMEOUT_SECONDS = 60
@@ -153,9 +153,11 @@ class LocalDaemon:
                 "Docker is not installed, and cloudlet can install it on Debian and Ubuntu only: "
                 "see https://docs.docker.com/engine/install/"
             )
-        self.log("Docker is missing on this computer: installing the package docker.io, which the")
         self.log(
-            "simulated phones need (it stays installed; `apt-get remove docker.io` removes it)"
+            Notice(
+                "Docker is missing on this computer: installing the package docker.io, which the "
+                "simulated phones need (it stays installed; `apt-get remove docker.io` removes it)"
+            )
         )
         self.system.apt_install("docker.io", "iptables", log=self.log, each_line=self._apt_line)
         if self.system.which("docker") is None:

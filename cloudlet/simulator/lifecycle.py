@@ -31,9 +31,10 @@ from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.firewall import Firewall
 from cloudlet.simulator.images.catalogue import IMAGES, Image
 from cloudlet.simulator.kinds import PhoneKind
-from cloudlet.simulator.system import FOLDER, STATE, Log
+from cloudlet.simulator.step_rows import DOCKER_STEP, Step, no_step
+from cloudlet.simulator.system import FOLDER, STATE, Log, Notice
 from cloudlet.simulator.topology import LABEL, REGISTRY_PUSH_PORT, SimulatedLab, SimulatedPhone
-from components.project.hints import simulator_hint
+from components.project.hints import DEFAULT_STACK, hint, simulator_hint
 from components.project.polling import wait_until
 
 T = TypeVar("T")
@@ -52,27 +53,30 @@ class Lifecycle:
     lab: SimulatedLab
     engine: LocalDaemon
     log: Log
+    step: Step = no_step
 
     def up(
         self,
-        count: int,
+        phones: int | Sequence[SimulatedPhone],
         wanted_kinds: Mapping[str, PhoneKind] | None = None,
         *,
         blank: bool = False,
         closed: bool = False,
         images: Sequence[Image] = IMAGES,
     ) -> None:
-        """Starts `count` phones, and puts `images` into their registry. More phones may exist.
+        """Starts these or so many phones, and puts `images` into their registry. More may exist.
 
         `wanted_kinds` maps phone names to variants; unlisted phones keep their variant, or get the
         default if new. The flag `blank` first removes all existing phones. The flag `closed` blocks
         all egress, until the lab is removed or started with `blank`.
         """
         kind_of = dict(wanted_kinds or {})
-        wanted = self.lab.phones(count)
+        wanted = self.lab.phones(phones) if isinstance(phones, int) else [*phones]
+        count = len(wanted)
         if extra := [name for name in kind_of if self.lab.phone_named(name) not in wanted]:
             raise LabError(f"--kind {extra[0]}: the lab has only {count} phones")
-        docker = preflight.engine(self.engine)
+        with self.step(*DOCKER_STEP):
+            docker = preflight.engine(self.engine)
         if blank:
             self._remove(docker, keep_images=True)
         if other := self._other_folder(docker):
@@ -93,33 +97,42 @@ class Lifecycle:
         self._ensure_network(docker)
         new = [each for each in off if each.container not in there]
         capabilities = preflight.capabilities(docker) if new else ()
-        # A closed lab is a test's, and must not change the storage of a running lab's registry.
-        if not there and not closed:
-            registry.retry_pulls(docker, self.log, images)
-        with ThreadPoolExecutor(1) as background:
-            built = background.submit(registry.prepare, docker, self.log, images)
-            if new:
-                machine_images.ensure_phone(docker, self.log)
-            built.result()
-        if closed or self._closed_mark.exists():
-            self._block_egress(docker, there)
-        if self.lab.registry not in there:
-            machine_images.ensure_registry(docker, self.log)
+        with self.step("images", "pulling or building", "ready"):
+            # A closed lab is a test's, and must not change the storage of a running lab's registry.
+            if not there and not closed:
+                registry.retry_pulls(docker, self.log, images)
+            self._prepare_images(docker, images, with_phone=bool(new))
+            if closed or self._closed_mark.exists():
+                self._block_egress(docker, there)
+            if self.lab.registry not in there:
+                machine_images.ensure_registry(docker, self.log)
         if registry_off:
             self._start_registry(docker, there)
         if off:
-            self.log(f"starting {', '.join(each.name for each in off)}")
-            if new:
-                self._create(docker, new, kind_of, capabilities)
-            old = [each.container for each in off if each not in new]
-            _for_each_phone(old, lambda container: docker.run("start", container))
-            _for_each_phone(off, lambda phone: self._wait(docker, phone))
-        registry.fill(docker, self.lab, self.log, images)
-        web_port.ensure(docker, self.lab, self.log, images)
+            names = ", ".join(each.name for each in off)
+            with self.step("phones", f"starting {names}", f"started {names}"):
+                self.log(f"starting {names}")
+                if new:
+                    self._create(docker, new, kind_of, capabilities)
+                old = [each.container for each in off if each not in new]
+                _for_each_phone(old, lambda container: docker.run("start", container))
+                _for_each_phone(off, lambda phone: self._wait(docker, phone))
+        with self.step("registry", "storing the images", "ready"):
+            registry.fill(docker, self.lab, self.log, images)
+            web_port.ensure(docker, self.lab, self.log, images)
         if off or registry_off:
             self.log(f"lab {self.lab.name} is up: {count} phones")
         else:
             self.log(f"lab {self.lab.name} was up already: {count} phones")
+
+    def _prepare_images(
+        self, docker: DockerCli, images: Sequence[Image], *, with_phone: bool
+    ) -> None:
+        with ThreadPoolExecutor(1) as background:
+            built = background.submit(registry.prepare, docker, self.log, images)
+            if with_phone:
+                machine_images.ensure_phone(docker, self.log)
+            built.result()
 
     def down(self, *, keep_images: bool, only_own: bool = False) -> None:
         """Removes the simulated lab. After the last lab, also removes the simulator's images, and
@@ -129,20 +142,26 @@ class Lifecycle:
         docker = self.engine.ensure() if self.folder.exists() else self.engine.find()
         if docker is not None:
             if only_own and (other := self._other_folder(docker)):
-                self.log(f"the simulated phones stay, because they run for the folder {other}")
+                self.log(
+                    Notice(f"the simulated phones stay, because they run for the folder {other}")
+                )
                 return
-            self._remove(docker, keep_images=keep_images)
+            with self.step("simulator", "removing the phones", "removed"):
+                self._remove(docker, keep_images=keep_images)
         shutil.rmtree(self.folder, ignore_errors=True)
         if not self.engine.is_own():
             return
         if docker is not None and docker.containers("status=running"):
             self.log(
-                "the Docker engine that the lab started keeps running, because it has other "
-                "containers"
+                Notice(
+                    "the Docker engine that the lab started keeps running, because it has other "
+                    "containers"
+                )
             )
         else:
-            self.log("stopping the Docker engine that the lab started")
-            self.engine.stop_own()
+            with self.step("Docker", "stopping", "stopped"):
+                self.log("stopping the Docker engine that the lab started")
+                self.engine.stop_own()
 
     def stop(self, name: str) -> None:
         docker, phone = self.existing(name)
@@ -212,10 +231,9 @@ class Lifecycle:
         docker = self.engine.find()
         there = docker.of_lab(self.lab.name) if docker is not None else {}
         if docker is None or phone.container not in there:
-            raise LabError(
-                f"lab {self.lab.name} has no {name}: "
-                f"`{simulator_hint('up N', name=self.lab.name)}` starts its phones"
-            )
+            is_dev = self.lab.name == DEFAULT_STACK
+            up = hint("up") if is_dev else simulator_hint("up N", name=self.lab.name)
+            raise LabError(f"lab {self.lab.name} has no {name}: `{up}` starts its phones")
         if running and not there[phone.container].running:
             raise LabError(
                 f"{name} is off: `{simulator_hint(f'start {name}', name=self.lab.name)}`"
@@ -242,10 +260,8 @@ class Lifecycle:
             found = there.get(phone.container)
             if found is not None and found.image != tag:
                 renew = simulator_hint(f"replace {phone.name}", name=self.lab.name)
-                self.log(
-                    f"{phone.name} uses an older image ({found.image}); `{renew}` replaces the "
-                    "phone"
-                )
+                older = f"{phone.name} uses an older image ({found.image})"
+                self.log(Notice(f"{older}; `{renew}` replaces the phone"))
 
     def _require_ports(
         self, docker: DockerCli, phones: Iterable[SimulatedPhone], *more: int

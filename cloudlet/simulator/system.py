@@ -34,6 +34,12 @@ Log = Callable[[str], None]
 cancelled = Event()
 
 
+class Notice(str):
+    """A line for a `Log` that the user must read, even if the other lines only go to a file."""
+
+    __slots__ = ()
+
+
 @dataclass(frozen=True, kw_only=True)
 class Completed:
     """The result of a command."""
@@ -153,7 +159,7 @@ class System:
                 if "Could not get lock" not in done.out or waited >= _APT_LOCK_SECONDS:
                     raise LabError(f"apt-get {step[0]} failed: {done.last_line}")
                 if not waited:
-                    log("a different program uses apt: waiting until it has finished")
+                    log(Notice("a different program uses apt: waiting until it has finished"))
                 self.sleep(_APT_PAUSE_SECONDS)
                 waited += _APT_PAUSE_SECONDS
 

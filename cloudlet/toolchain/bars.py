@@ -8,7 +8,7 @@ from collections.abc import Generator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final
 
-from rich.console import Group, RenderableType
+from rich.console import Console, Group, RenderableType
 from rich.live import Live
 from rich.progress_bar import ProgressBar
 from rich.spinner import Spinner
@@ -53,16 +53,23 @@ class Bars:
             finally:
                 self._start()
 
+    def conclude(self, counter: ProgressCounter, *, has_failed: bool) -> None:
+        symbol, letter, style = terminal.FAILED_MARK if has_failed else terminal.DONE_MARK
+        with self._mutex:
+            console = self._live.console if self._live else terminal.console(sys.stderr)
+            mark = Text(letter if console.options.ascii_only else symbol, style)
+            console.print(_row(mark, counter, console))
+
     def _start(self) -> None:
         if self._live or not self._counters:
             return
         console = terminal.console(sys.stderr)
-        # The terminal wraps messages, so that a command in one can be copied.
+        # Rich would break a command in a message, which then could not be copied.
         console.soft_wrap = True
         spinner = Spinner("line" if console.options.ascii_only else "dots", style="cyan")
         self._live = Live(
             console=console,
-            get_renderable=lambda: self._table(spinner),
+            get_renderable=lambda: self._rows(spinner, console),
             refresh_per_second=6,
             transient=True,
             # Output that is redirected to a file must stay unchanged.
@@ -77,20 +84,25 @@ class Bars:
             self._live = None
             live.stop()
 
-    def _table(self, spinner: Spinner) -> RenderableType:
-        columns = (Column(no_wrap=name != "what") for name in ("mark", "what", "bar", "n", "time"))
-        table = Table.grid(*columns, padding=(0, 1))
-        for it in self._counters:
-            bar = ProgressBar(total=it.total, completed=it.done, width=_BAR_WIDTH)
-            table.add_row(
-                spinner,
-                Text(terminal.plain(it.what), no_wrap=True, overflow="ellipsis"),
-                bar if it.total else "",
-                it.amount(),
-                Text(it.elapsed(), "dim"),
-            )
+    def _rows(self, spinner: Spinner, console: Console) -> RenderableType:
         # The cursor rests on an empty line, where the terminal's own ^C cannot cause a wrap.
-        return Group(table, Text())
+        return Group(*(_row(spinner, it, console) for it in self._counters), Text())
+
+
+def _row(mark: RenderableType, counter: ProgressCounter, console: Console) -> Table:
+    row = Table.grid(
+        Column(width=2, justify="right"), Column(ratio=1), padding=(0, 1, 0, 0), expand=True
+    )
+    row.width = terminal.row_width(console.width)
+    overflow = "crop" if console.options.ascii_only else "ellipsis"
+    bar = ProgressBar(total=counter.total, completed=counter.done, width=_BAR_WIDTH)
+    row.add_row(
+        mark,
+        Text(terminal.plain(counter.what), no_wrap=True, overflow=overflow),
+        bar if counter.total else "",
+        Text.assemble(counter.amount(), " ", (counter.elapsed(), "dim"), no_wrap=True),
+    )
+    return row
 
 
 BARS: Final = Bars()

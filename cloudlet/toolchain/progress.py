@@ -92,6 +92,16 @@ def bar(progress: ProgressCounter) -> AbstractContextManager[object]:
     return BARS.showing(progress)
 
 
+def conclude(progress: ProgressCounter, *, has_failed: bool) -> None:
+    """Prints a row that stays on the screen, for work that has ended."""
+    if not has_bars():
+        print_stderr(f"  {progress.line()}{', not finished' if has_failed else ''}")
+        return
+    from .bars import BARS  # noqa: PLC0415  Rich loads slowly
+
+    BARS.conclude(progress, has_failed=has_failed)
+
+
 def paused() -> AbstractContextManager[object]:
     """Hides the bars during the block, while a different program prompts the user."""
     if not has_bars():

@@ -13,6 +13,10 @@ from typing import TYPE_CHECKING, Final, TextIO
 if TYPE_CHECKING:
     from rich.console import Console
 
+# The marks of progress rows: a symbol, the symbol in ASCII, and its style.
+DONE_MARK: Final = ("✔", "+", "green")
+FAILED_MARK: Final = ("✘", "x", "bold red")
+
 _ESCAPES: Final = re.compile(r"\x1b\[[0-?]*[ -/]*[@-~]|\x1b\][^\x07\x1b\n]*(?:\x07|\x1b\\)")
 # Includes Unicode's bidirectional control characters.
 _CONTROLS: Final = re.compile(r"[\x00-\x09\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]")
@@ -66,6 +70,11 @@ def say(message: object, file: TextIO | None = None) -> None:
     # One write, because other threads print, too.
     stream.write(f"{wrapped(text, columns) if columns else text}\n")
     stream.flush()
+
+
+def row_width(columns: int) -> int:
+    """Returns a progress row's width. A terminal may wrap a line that reaches its last column."""
+    return min(columns, 100) - 1
 
 
 def clock(seconds: float) -> str:

@@ -2,6 +2,7 @@ import os
 from pathlib import Path
 
 import click
+from click.core import ParameterSource
 
 from cloudlet.cli import completers, options, prepare
 from cloudlet.cli.root import Section, command
@@ -12,6 +13,7 @@ from cloudlet.simulator.topology import PHONES, SimulatedLab
 from cloudlet.simulator.usb import Hub
 from cloudlet.simulator.virtual import architectures, place
 from cloudlet.simulator.virtual.phone import VirtualPhone
+from components.project.folder import lab_folder
 from components.project.hints import DEFAULT_STACK
 
 _count = click.argument("count", default=PHONES)
@@ -51,8 +53,14 @@ def _lab() -> SimulatedLab:
 def up(
     count: int, kind: tuple[str, ...], blank: bool, closed: bool, images_for: Path | None
 ) -> None:
-    """Start COUNT phones and a registry with their images."""
-    commands.up(_lab(), images_for, count, kind, blank, closed=closed)
+    """Start COUNT phones, or four and those of the lab's file, and a registry."""
+    phones = count
+    if click.get_current_context().get_parameter_source("count") is ParameterSource.DEFAULT:
+        file = lab_folder() / f"Pulumi.{_lab().name}.yaml"
+        # A script may start the usual four, and add them to the file one by one.
+        usual = _lab().phones(count)
+        phones = usual + [it for it in commands.phones_for(_lab(), file) if it not in usual]
+    commands.up(_lab(), images_for, phones, kind, blank, closed=closed, verbose=True)
 
 
 @run.command()
@@ -60,7 +68,7 @@ def up(
 @click.option("--only-own", is_flag=True, help="Only if the lab runs for this folder.")
 def down(keep_images: bool, only_own: bool) -> None:
     """Remove the simulated phones, with their images."""
-    commands.down(_lab(), keep_images=keep_images, only_own=only_own)
+    commands.down(_lab(), keep_images=keep_images, only_own=only_own, verbose=True)
 
 
 @run.command()

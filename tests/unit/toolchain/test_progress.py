@@ -36,7 +36,7 @@ def test_a_terminal_gets_a_bar_with_messages_above_it(monkeypatch, at_terminal):
         progress.print_stderr("[red]a message")
     shown = terminal.plain(screen.getvalue())
     assert "[red]a message\n" in shown
-    assert "[b]Go ━━━━━━━━━━" in shown
+    assert "[b]Go ━━━━━━━━━━" in " ".join(shown.split())
     assert "5 of 10 MB" in shown
 
 

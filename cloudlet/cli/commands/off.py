@@ -1,0 +1,10 @@
+from cloudlet.cli import options, power
+from cloudlet.cli.root import Section, command
+
+
+@command(Section.PHONES)
+@options.phone
+@options.stack
+def run(phone: str, stack: str) -> None:
+    """Switch a simulated phone off."""
+    power.switch(stack, phone, "off")

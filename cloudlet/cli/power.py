@@ -1,0 +1,33 @@
+"""What the commands `off` and `on` share."""
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.simulator import configuration
+from cloudlet.simulator.topology import SimulatedLab
+from components.project.hints import DEFAULT_STACK, hint
+
+from . import prepare
+from .root import echo
+
+
+def switch(stack: str, name: str, state: str) -> None:
+    """Switches a phone of the simulated lab's file to ``state``, which is "on" or "off"."""
+    from cloudlet.simulator.commands import locked
+
+    if stack != DEFAULT_STACK:
+        raise OperationError(
+            f"cloudlet cannot switch the phones of the lab {stack}; use the power button. For the "
+            f"simulated lab, run `{hint(state, phone=name, stack=DEFAULT_STACK)}`"
+        )
+    lab, file = SimulatedLab(name=stack), prepare.stack(stack, install=False, secrets=False).file
+    phones = configuration.phones_in(file, lab)
+    if name not in phones:
+        known = ", ".join(phones) or "none"
+        raise OperationError(f"{file.name} has no simulated phone {name!r}; it has {known}")
+    with locked(lab, verbose=False) as simulator, simulator.step(name, f"switching {state}", state):
+        (simulator.start if state == "on" else simulator.stop)(phones[name].name)
+    status = f"`{hint('status')}`"
+    if state == "on":
+        echo(f"{name} is on. {status} shows when its services are back.")
+    else:
+        on = hint("on", phone=name)
+        echo(f"{name} is off. {status} shows what that affects, and `{on}` switches it on.")
