@@ -3,7 +3,7 @@
 from cloudlet.operations.errors import OperationError
 from cloudlet.simulator import configuration
 from cloudlet.simulator.topology import SimulatedLab
-from components.project.hints import DEFAULT_STACK, hint
+from components.project.hints import DEFAULT_STACK, hint, option_hint
 
 from . import prepare
 from .root import echo
@@ -16,7 +16,7 @@ def switch(stack: str, name: str, state: str) -> None:
     if stack != DEFAULT_STACK:
         raise OperationError(
             f"cloudlet cannot switch the phones of the lab {stack}; use the power button. For the "
-            f"simulated lab, run `{hint(state, phone=name, stack=DEFAULT_STACK)}`"
+            f"simulated lab, write {option_hint('stack', DEFAULT_STACK)}"
         )
     lab, file = SimulatedLab(name=stack), prepare.stack(stack, install=False, secrets=False).file
     phones = configuration.phones_in(file, lab)

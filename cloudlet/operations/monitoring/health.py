@@ -68,6 +68,11 @@ class HealthReport:
 
 def collect(lab: RecordedLab) -> HealthReport:
     """Queries phones, managers and URLs in parallel. Only reachable managers get a long timeout."""
+    seen = _collect(lab)
+    return _collect(lab) if status.await_new_leader(seen.cluster, lab.managers) else seen
+
+
+def _collect(lab: RecordedLab) -> HealthReport:
     swarm = in_background(partial(_swarm, lab))
     pages = in_background(partial(page_problems.probe_pages, lab))
     kept = in_background(lambda: copies.collect_reports(lab) if lab.configured.backup else {})
@@ -112,7 +117,8 @@ def _services(seen: HealthReport) -> Iterator[Problem]:
         )
         # `update` has stopped their services, and only `update` starts them again.
         updating = {problem.subject for problem in unfinished(seen.lab.configured)}
-        for problem in service_problems.of_services(seen.running, seen.recorded, failures):
+        off = seen.cluster.out_of_service
+        for problem in service_problems.of_services(seen.running, seen.recorded, failures, off):
             stack = seen.recorded.stacks.get(problem.subject)
             is_by_update = problem.kind in ("service-scaled-down", "service-image-changed")
             if not is_by_update or stack not in updating:

@@ -13,7 +13,7 @@ from cloudlet.operations.problems import Problem
 from cloudlet.operations.services import ps
 from cloudlet.operations.volumes import copies, standbys
 from cloudlet.toolchain.tables import table
-from components.project.hints import hint, simulator_hint
+from components.project.hints import hint
 from components.project.selection import is_simulated
 from components.remote.ssh import PhoneError
 
@@ -34,10 +34,10 @@ def headline(seen: HealthReport, problems: Sequence[Problem]) -> str:
 
 
 def _of_simulated_phones(seen: HealthReport) -> str:
-    note = f"These phones are simulated: `{simulator_hint('status')}` shows their containers."
-    if any(isinstance(phone, PhoneError) for phone in seen.cluster.phones.values()):
-        return f"{note} `{hint('up')}` starts a phone that is stopped."
-    return note
+    phones = seen.cluster.phones
+    if off := [name for name, it in phones.items() if isinstance(it, PhoneError)]:
+        return f"These phones are simulated: `{hint('on', phone=off[0])}` switches one on."
+    return f"These phones are simulated: `{hint('off', phone=[*phones][-1])}` switches one off."
 
 
 def text(seen: HealthReport, problems: Sequence[Problem], *, wide: bool = False) -> str:

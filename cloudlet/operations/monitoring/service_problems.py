@@ -32,9 +32,13 @@ class TaskFailure:
 
 
 def of_services(
-    running: SwarmSnapshot, recorded: RecordedState, failures: Sequence[TaskFailure] = ()
+    running: SwarmSnapshot,
+    recorded: RecordedState,
+    failures: Sequence[TaskFailure] = (),
+    off: Collection[str] = (),
 ) -> Iterator[Problem]:
-    """Yields at most one problem for each service, such as missing tasks or a crash loop."""
+    """Yields at most one problem for each service, such as missing tasks or a crash loop.
+    ``off`` has the phones that seem to be off, which the managers may not have noticed yet."""
     for name in missing(running, recorded):
         text = f"{name} is missing in the swarm; `{hint('refresh up')}` recreates it"
         yield Problem(kind="service-missing", subject=name, message=text)
@@ -42,7 +46,7 @@ def of_services(
         # Failures before the last change were those of a different version.
         own = [it for it in failures if it.service_id == service.id and it.at >= service.changed]
         own.sort(key=lambda failure: failure.at)
-        if found := _fault(service, running, recorded, own):
+        if found := _stranded(service, running, off) or _fault(service, running, recorded, own):
             yield Problem(kind=found[0], subject=service.name, message=f"{service.name} {found[1]}")
         elif text := _changed_image(service, running, recorded):
             yield Problem(kind="service-image-changed", subject=service.name, message=text)
@@ -95,6 +99,25 @@ def _changed_image(service: SwarmService, running: SwarmSnapshot, recorded: Reco
         f"{service.name} runs {runs}, but the last `up` gave it {deployed}; "
         f"`{hint('update', app=service.stack, keep=True)}` keeps it. `{hint('refresh up')}` "
         "changes it back, unless that version is older than the stack's data"
+    )
+
+
+def _stranded(
+    service: SwarmService, running: SwarmSnapshot, off: Collection[str]
+) -> tuple[str, str] | None:
+    """Describes the tasks that the managers still count on, although their phone is off."""
+    down = {node.id for node in running.nodes if node.state == "down"}
+    tasks = [task for task in running.of(service.name) if task.node not in down]
+    lost = [phone for task in tasks if (phone := running.phone_of(task)) in off]
+    if not lost:
+        return None
+    share = "its only task" if len(tasks) == 1 else f"{len(lost)} of {len(tasks)} tasks"
+    data = " and its data" if service.local_volumes else ""
+    phones = sorted({*lost})
+    verb = "does" if len(phones) == 1 else "do"
+    return (
+        "service-lacks-tasks",
+        f"has {share}{data} on {' and '.join(phones)}, which {verb} not answer",
     )
 
 

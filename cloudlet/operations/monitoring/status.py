@@ -6,8 +6,9 @@ from functools import partial
 
 from cloudlet.operations.nodes import WHAT, SwarmNode, first_list, list_nodes_from, no_answer
 from components.phones.survey import Survey, survey
-from components.remote.parallel import Answers, gather
-from components.remote.ssh import Host, PhoneError
+from components.project.polling import wait_until
+from components.remote.parallel import Answers, gather, query_reachable
+from components.remote.ssh import Host, PhoneError, UnreachableError
 
 from . import disk_usage
 
@@ -16,6 +17,8 @@ TIMEOUT_SECONDS = 6.0
 # For a phone that accepted the connection; one that is off has failed by then.
 SLOW_TIMEOUT_SECONDS = 30.0
 DOCKER_TIMEOUT_SECONDS = 4.0
+# Swarm's managers begin an election 10 to 20 s after they have lost their leader.
+ELECTION_TIMEOUT_SECONDS = 25.0
 # With less, Docker cannot pull a usual image, and a database soon cannot write.
 FULL_DISK_MB = 200
 
@@ -42,6 +45,12 @@ class ClusterStatus:
     @property
     def surveys(self) -> dict[str, Survey]:
         return {name: it for name, it in self.phones.items() if isinstance(it, Survey)}
+
+    @property
+    def out_of_service(self) -> set[str]:
+        """The phones that are unreachable, or whose Docker is stopped."""
+        off = {name for name, it in self.phones.items() if isinstance(it, UnreachableError)}
+        return off | {name for name, it in self.surveys.items() if it.docker.state == "stopped"}
 
 
 def collect(
@@ -74,6 +83,20 @@ def collect(
         no_nodes="" if nodes is not None else no_answer(WHAT, reachable, lists, seconds),
         listing=frozenset(name for name, got in lists.items() if not isinstance(got, PhoneError)),
         full_disks={it.name: disk_usage.advice(it) for it in hosts if is_full(phones[it.name])},
+    )
+
+
+def await_new_leader(cluster: ClusterStatus, managers: Sequence[Host]) -> bool:
+    """Waits for an election if the leader seems to be off. Returns whether there is a new one."""
+    left = [host for host in managers if host.name not in cluster.out_of_service]
+    if cluster.nodes is not None or not len(managers) / 2 < len(left) < len(managers):
+        return False
+    return wait_until(
+        lambda: bool(
+            query_reachable(list_nodes_from, {it.name: it for it in left}, TIMEOUT_SECONDS)
+        ),
+        ELECTION_TIMEOUT_SECONDS,
+        every=1,
     )
 
 

@@ -36,7 +36,8 @@ def _state(seen: Survey | PhoneError, node: SwarmNode | None, cluster: ClusterSt
         return "no answer, not a member" if isinstance(seen, PhoneError) else "no member"
     words = [node.state]
     if isinstance(seen, PhoneError):
-        words.insert(0, "no answer")
+        # Any other state is from before the phone went off.
+        words = ["no answer", "down"] if node.state == "down" else ["no answer"]
     elif seen.docker.state != "running":
         # The managers still call the phone ready until they miss its heartbeats.
         words.insert(0, f"Docker {seen.docker.state}")

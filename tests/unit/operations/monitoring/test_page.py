@@ -238,4 +238,4 @@ def test_status_says_how_to_start_a_stopped_simulated_phone(tmp_path, is_stopped
         copied=[],
     )
     printed = health_report.text(looked, [])
-    assert ("`make up` starts a phone that is stopped." in printed) == is_stopped
+    assert ("`make on PHONE=phone-2` switches one on." in printed) == is_stopped

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import socket
 import threading
+from dataclasses import replace
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from typing import Any
 
@@ -13,6 +14,7 @@ from cloudlet.operations.monitoring import page_problems, task_reports
 from cloudlet.operations.monitoring.service_problems import TaskFailure, of_services, of_stacks
 from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.services.running import SwarmSnapshot
+from tests.unit.operations_samples import lab as lab_of
 from tests.unit.swarm_answers import NOW, service, swarm, task, time
 
 WEB, DB = service("shop_web"), service("shop_db")
@@ -275,3 +277,20 @@ def test_a_closed_page_is_named_with_the_service_to_look_at() -> None:
         "`make logs SERVICE=shop_web` shows what its service prints, and "
         "`make restart SERVICE=shop_web` restarts it"
     )
+
+
+@pytest.mark.parametrize("state", ["running", "assigned"])
+def test_the_services_of_a_phone_are_named_before_the_managers_miss_it(state) -> None:
+    database, api = service("shop_db"), service("shop_api", 2)
+    database["Spec"]["TaskTemplate"]["ContainerSpec"]["Mounts"] = [VOLUME]
+    tasks = [task(WEB), task(database, 2, state), task(api), task(api, 2, state)]
+    problems = of_services(swarm([WEB, database, api], tasks), RecordedState(), off={"phone-2"})
+    assert [it.message for it in problems] == [
+        "shop_api has 1 of 2 tasks on phone-2, which does not answer",
+        "shop_db has its only task and its data on phone-2, which does not answer",
+    ]
+
+
+def test_a_stored_page_without_a_valid_port_is_skipped(tmp_path) -> None:
+    lab = replace(lab_of(tmp_path, {"phone-1": "manager"}), pages={"Wiki": "http://127.0.0.1:${P}"})
+    assert page_problems.probe_pages(lab) == {}

@@ -6,6 +6,7 @@ import threading
 import time
 from collections.abc import Callable
 from dataclasses import replace
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -303,3 +304,24 @@ def test_a_mistake_in_a_job_is_not_taken_for_a_phones_failure() -> None:
     jobs: dict[str, Callable[[], None]] = {"phone-1": broken}
     with pytest.raises(ZeroDivisionError):
         gather(jobs, 5)
+
+
+@pytest.mark.parametrize("state", ["ready", "unknown"])
+def test_a_phone_that_was_just_switched_off_is_not_called_ready(state: str) -> None:
+    what = sight(manager("phone-1"), node("phone-2", state=state), phone_2=UnreachableError("off"))
+    assert table(what)["phone-2"]["state"] == "no answer"
+
+
+@pytest.mark.parametrize(("off", "waits"), [(0, False), (1, True), (2, False)])
+def test_status_waits_for_an_election_only_if_one_can_follow(monkeypatch, clock, off, waits):
+    names, elected = ["phone-1", "phone-2", "phone-3"], clock.now + 15
+
+    def list_nodes(_host):
+        if clock.now < elected:
+            raise PhoneError("no leader")
+        return [manager("phone-3", leader=True)]
+
+    monkeypatch.setattr(status, "list_nodes_from", list_nodes)
+    phones = {it: UnreachableError("off") if it in names[:off] else seen(it) for it in names}
+    cluster = ClusterStatus(phones=phones, nodes=None, no_nodes="no leader")
+    assert status.await_new_leader(cluster, [SimpleNamespace(name=it) for it in names]) is waits
