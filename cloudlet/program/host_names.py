@@ -7,11 +7,13 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
+from urllib.parse import urlsplit
 
 import pulumi
 
 from components import config
 from components.compose import StackSpec
+from components.compose.model import services_by_name
 from components.compose.secret_marks import marked_values
 from components.config.names import Names
 from components.names import acme, certificates, login, port_handover, proxy, public, site
@@ -211,11 +213,15 @@ def _pages(routes: Mapping[str, Route], at_localhost: bool) -> dict[str, str]:
 
 def _pages_at_ports(
     lab: config.LabConfig, stacks: LabStacks, secrets: Collection[str]
-) -> Iterator[tuple[str, str]]:
-    """Yields the title and URL of the pages without a hostname, which `up` also prints."""
-    yield from web_pages.labelled(stacks.specs.values(), lab.entry_address, secrets)
+) -> list[tuple[str, str]]:
+    """Returns the title and URL of the pages at published ports, unless they bypass a login."""
+    found = [*web_pages.labelled(stacks.specs.values(), lab.entry_address, secrets)]
     for name, application in applications.describe(lab, stacks).items():
-        yield from ((name, it) for it in application.get("ports", ()) if "://" in it)
+        found += [(name, it) for it in application.get("ports", ()) if "://" in it]
+    services = services_by_name(stacks.specs)
+    guarded = [services[route.service][1] for route in stacks.routes if route.login]
+    hidden = {port.published for it in guarded for port in it.host_ports or it.ports}
+    return [(title, address) for title, address in found if urlsplit(address).port not in hidden]
 
 
 def _certificate(names: Names, hosts: Sequence[str], now: datetime) -> ServerCertificate:

@@ -37,6 +37,13 @@ def test_a_stopped_application_is_not_listed(tmp_path):
     assert links(read(tmp_path, more=with_page("a", 81, "Admin"), stacks=stacks)) == []
 
 
+@pytest.mark.parametrize("login", [False, True])
+def test_a_kept_port_is_listed_unless_it_bypasses_a_login(tmp_path, login):
+    notes = {"service": "notes_web:80", "keepPort": True, "login": login}
+    lab = read(tmp_path, names={"wiki": "wiki_web:80", "notes": notes})
+    assert (":8080" in lab.names.site.page) is not login
+
+
 def test_a_title_with_a_secret_is_replaced(tmp_path):
     lab = read(tmp_path, more=with_page("a", 81, "${KEY}"), secrets={"KEY": "not-for-visitors"})
     assert ("http://10.0.0.1:81/", "wiki_a:81") in links(lab)
