@@ -16,11 +16,20 @@ from cloudlet.simulator.engine import LocalDaemon
 from cloudlet.simulator.images import build
 from cloudlet.simulator.images.needed import CADDY
 from cloudlet.simulator.template_images import miniflux
-from tests.lab.support.harness import ROOT
+from tests.lab.support.harness import ROOT, wait_for
 from tests.lab.support.https import FILES, LAPTOP
 from tests.lab.support.installing import wheel, with_our_packages
 
 pytestmark = pytest.mark.slow
+
+ON_THE_WORKER = """
+services:
+  web:
+    image: busybox:1
+    init: true
+    command: httpd -f
+    deploy: {placement: {constraints: [node.role == worker]}}
+"""
 
 
 @pytest.fixture(scope="module")
@@ -116,3 +125,22 @@ def test_remove_and_add_leave_the_lab_as_it_was(cloudlet, printed):
     said(cloudlet("remove", "miniflux"))
     said(cloudlet("add", "apps/miniflux"))
     said(cloudlet("pulumi", "--", "preview", "--stack", "dev", "--expect-no-changes"))
+
+
+def test_a_fifth_phone_starts_and_status_names_its_service_right_after_off(
+    installed, cloudlet, printed
+):
+    (installed.folder / "idle.yml").write_text(ON_THE_WORKER)
+    file = installed.folder / "Pulumi.dev.yaml"
+    written = yaml.safe_load(file.read_text())
+    fifth = {"address": "10.213.1.15", "ssh": {"host": "127.0.0.1", "port": 2205}}
+    written["config"]["cloudlet:phones"]["phone-5"] = fifth
+    written["config"]["cloudlet:stacks"]["idle"] = {"file": "idle.yml"}
+    file.write_text(yaml.safe_dump(written, sort_keys=False))
+    assert "started phone-5" in said(cloudlet("up"))
+    said(cloudlet("off", "phone-5"))
+    status = said(cloudlet("status"))
+    assert re.search("^- idle_web .*phone-5", status, re.MULTILINE)
+    assert "no answer, ready" not in status
+    said(cloudlet("on", "phone-5"))
+    assert wait_for(lambda: not cloudlet("status", "--check").status, 120)
