@@ -19,7 +19,7 @@ from cloudlet.simulator.topology import SimulatedLab
 from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.layout import Layout, current_layout
 from cloudlet.toolchain.project import state_files
-from cloudlet.toolchain.terminal import plain
+from cloudlet.toolchain.terminal import plain, say
 from components.project import run_log
 from components.project.folder import lab_folder
 from components.project.hints import DEFAULT_STACK, hint
@@ -54,7 +54,7 @@ def up(
         return 1
     if status:
         if status < SIGNALLED:
-            print(f"Is the cause unclear? {run_log.advice()}", file=sys.stderr)
+            say(f"Is the cause unclear? {run_log.advice()}", file=sys.stderr)
         return status
     from cloudlet.operations.lifecycle import after_up  # noqa: PLC0415  loads slowly
 
@@ -88,7 +88,7 @@ def _deploy(watch: PulumiRun, *, yes: bool) -> int | None:
     try:
         confirm(plain(question), yes=False)
     except OperationError:
-        print("These services stay as they are.", flush=True)
+        say("These services stay as they are.")
         return None
     options = replace(watch.options, agreed=question)
     return _pulumi_up(replace(watch, up_follows=False, options=options))
@@ -105,7 +105,7 @@ def _pulumi_up(watch: PulumiRun) -> int:
         status = pulumi(*words, "--refresh", watch=watch)
         if not watch.read_failed or status >= SIGNALLED:
             return status
-        print(_REFRESH_INCOMPLETE, flush=True)
+        say(_REFRESH_INCOMPLETE)
     return pulumi(*words, watch=replace(watch, up_follows=False))
 
 
@@ -117,7 +117,7 @@ def refresh(stack: str, *, before_up: bool, verbose: bool = False) -> int:
     watch = PulumiRun(stack=stack, verbose=verbose, up_follows=before_up)
     status = pulumi("refresh", "--stack", stack, *_NO_PROMPT, *_QUIET, watch=watch)
     if status and before_up and status < SIGNALLED:
-        print(_REFRESH_INCOMPLETE, flush=True)
+        say(_REFRESH_INCOMPLETE)
         return 0
     return status
 
@@ -136,13 +136,13 @@ def down(layout: Layout, stack: str, *, verbose: bool = False) -> int:
         if is_simulated(stack) and (layout.generated / "labs" / stack).exists():
             simulator.down(SimulatedLab(name=stack), only_own=True)
         else:
-            print("There is no lab to remove")
+            say("There is no lab to remove")
         return 0
     watch = PulumiRun(stack=stack, verbose=verbose)
     status = pulumi("destroy", "--stack", stack, *_NO_PROMPT, "--suppress-progress", watch=watch)
     if status >= SIGNALLED:
         # After Ctrl-C, Pulumi may wrongly report that it deleted everything.
-        print(
+        say(
             f"`down` has not finished; run `{hint('down', stack=stack)}` again to remove the rest. "
             f"Do not run `pulumi stack rm`: it deletes Pulumi.{stack}.yaml",
             file=sys.stderr,
@@ -155,7 +155,9 @@ def down(layout: Layout, stack: str, *, verbose: bool = False) -> int:
         _remove_host_keys(stack)
     done = f"Done. Pulumi.{stack}.yaml stays, and `{hint('up', stack=stack)}` makes the lab again"
     warning = "Do not run `pulumi stack rm`, which Pulumi names above: it deletes this file"
-    print(done if watch.is_live else f"{done}. {warning}")
+    # Only then has Pulumi written to the terminal itself, with no filter.
+    is_advised = sys.stdout.isatty() and not watch.is_live
+    say(f"{done}. {warning}" if is_advised else done)
     return 0
 
 
@@ -186,7 +188,7 @@ def pulumi(*arguments: str, watch: PulumiRun) -> int:
         return watch.run(arguments)
     except ToolchainError as error:
         # A caller such as `update` treats this like any other failure of the run.
-        print(error, file=sys.stderr)
+        say(error, file=sys.stderr)
         run_log.failure(f"pulumi {arguments[0]}", error)
         return 1
     except KeyboardInterrupt:
@@ -200,7 +202,7 @@ def _remove_host_keys(stack: str) -> None:
     text = file.read_text("utf-8") if file.is_file() else ""
     for phone in configuration.with_host_key(text, SimulatedLab(name=stack)):
         PulumiStack(name=stack, config_file=file).unset(f'cloudlet:phones["{phone}"].hostKey')
-        print(f"{file.name}: removed phones.{phone}.hostKey, because this phone is gone")
+        say(f"{file.name}: removed phones.{phone}.hostKey, because this phone is gone")
 
 
 def _lab_file(stack: str) -> Path:

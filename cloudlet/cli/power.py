@@ -3,7 +3,8 @@
 from cloudlet.operations.errors import OperationError
 from cloudlet.simulator import configuration
 from cloudlet.simulator.topology import SimulatedLab
-from components.project.hints import DEFAULT_STACK, hint, option_hint
+from components.project.hints import hint
+from components.project.selection import is_simulated
 
 from . import prepare
 from .root import echo
@@ -13,10 +14,9 @@ def switch(stack: str, name: str, state: str) -> None:
     """Switches a phone of the simulated lab's file to ``state``, which is "on" or "off"."""
     from cloudlet.simulator.commands import locked
 
-    if stack != DEFAULT_STACK:
+    if not is_simulated(stack):
         raise OperationError(
-            f"cloudlet cannot switch the phones of the lab {stack}; use the power button. For the "
-            f"simulated lab, write {option_hint('stack', DEFAULT_STACK)}"
+            f"the phones of the lab {stack} are not simulated; use the power button"
         )
     lab, file = SimulatedLab(name=stack), prepare.stack(stack, install=False, secrets=False).file
     phones = configuration.phones_in(file, lab)

@@ -20,6 +20,7 @@ from cloudlet.toolchain.environment import absolute_paths
 from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.layout import current_layout
 from cloudlet.toolchain.project import parse_invocation
+from cloudlet.toolchain.terminal import say
 from components.project import ownership, run_log
 from components.project.folder import PROJECT_FILE, SOURCE, is_checkout, lab_folder, project_folder
 from components.project.hints import hint
@@ -41,7 +42,7 @@ def folder(*, create: bool = False) -> None:
     if found or is_checkout(SOURCE):
         plugins.renew_launchers(current_layout())
     elif create and project.is_empty(Path.cwd()):
-        print(f"wrote {', '.join(project.write_project(Path.cwd()))}", flush=True)
+        say(f"wrote {', '.join(project.write_project(Path.cwd()))}")
     else:
         raise ToolchainError(
             f"there is no {PROJECT_FILE} in {Path.cwd()}: go to the folder of your labs, or make "
@@ -127,7 +128,7 @@ def reach(name: str, *, phone: str = "") -> RecordedLab:
         opened = open_without_secrets(chosen)
     # Only a warning, because an admin without a state may inspect a running lab.
     if not opened.recorded.outputs:
-        print(f"warning: {not_up(name)}", file=sys.stderr)
+        say(f"warning: {not_up(name)}", file=sys.stderr)
     return opened
 
 

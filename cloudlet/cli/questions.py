@@ -11,6 +11,7 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.prompts import confirm
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.pulumi_run.events import name_of
+from cloudlet.toolchain.terminal import say
 from components.compose.identifiers import PROXY_STACKS
 from components.project import run_options
 from components.project.folder import lab_folder
@@ -125,7 +126,7 @@ def before_down(stack: PulumiStack, *, yes: bool) -> None:
     if _may_ask(stack, yes=yes):
         confirm("\n".join([question, *foreign]), yes=False)
     elif foreign:
-        print(*foreign, sep="\n", flush=True)
+        say("\n".join(foreign))
 
 
 def _may_ask(stack: PulumiStack, *, yes: bool) -> bool:

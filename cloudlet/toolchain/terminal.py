@@ -47,9 +47,15 @@ def wrapped(text: str, width: int) -> str:
     """Breaks long lines between words, and keeps their indentation.
 
     Unlike with ``textwrap``, a command in backticks stays on one line, so that it can be copied.
+    So do the indented lines after a colon, which quote a log or a file.
     """
     lines: list[str] = []
+    is_quoting = False
     for line in text.split("\n"):
+        if is_quoting and line.startswith(" "):
+            lines.append(line)
+            continue
+        is_quoting = line.endswith(":")
         indent = " " * len(_INDENT.findall(line)[0])
         lines.append("")
         for word in _WORD.findall(line):

@@ -29,6 +29,11 @@ def test_an_error_wraps_at_the_terminals_width_and_keeps_its_command_whole(monke
         assert [line.rstrip() for line in iter(shown.readline, "end\n")] == AT_40
 
 
+def test_a_quoted_log_keeps_its_lines():
+    log = "its log:\n  return one + two\n         ~~~~^~~~~"
+    assert wrapped(f"{log}\nFix the cause", 10) == f"{log}\nFix the\ncause"
+
+
 def test_a_pipe_gets_one_line(capsys, monkeypatch):
     monkeypatch.setenv("COLUMNS", "40")
     say(MESSAGE)
