@@ -164,7 +164,7 @@ class Phone(pulumi.ComponentResource):
         self.args = args
         self._steps: dict[str, str] = {}
 
-        contact = Contact(
+        self.contact = contact = Contact(
             f"{name}-contact",
             host=args.host,
             password=args.password,
@@ -176,7 +176,7 @@ class Phone(pulumi.ComponentResource):
         )
         self._commands = PhoneCommands(
             args.host,
-            host_key=contact.host_key,
+            host_key=contact.known_key,
             private_key=args.private_key,
             key_in_agent=args.key_in_agent,
         )

@@ -13,7 +13,7 @@ from .compose.identifiers import ARCHITECTURE_LABEL, PHONE_LABEL
 from .config import fields
 from .config.keywords import check_setting
 from .config.model import Availability, Role
-from .dynamic import program_state
+from .dynamic import aliases, program_state
 from .images.image_facts import Registries
 from .members.docker_host import provider
 from .members.known_managers import KnownManagers
@@ -24,6 +24,7 @@ from .members.swarm_init import SwarmInit, SwarmSettings
 from .phone import Phone, PhoneArgs
 from .placement.constraints import Node
 from .placement.groups import volume_groups
+from .project import identities
 from .project.arguments import check_choice, check_keywords, check_one_form, check_plain, check_type
 from .project.saved_state import of_type
 from .remote.swarm_api import Access
@@ -222,6 +223,12 @@ class Swarm(pulumi.ComponentResource):
                 for key in names
             ],
             managers=self._managers,
+            endpoints=[
+                pulumi.Output.all(**self.phones[key].args.host.to_inputs()).apply(
+                    identities.endpoint
+                )
+                for key in names
+            ],
             opts=pulumi.ResourceOptions(parent=self),
         )
 
@@ -274,8 +281,13 @@ class Swarm(pulumi.ComponentResource):
                 ARCHITECTURE_LABEL: known[0]["architecture"],
             }
         )
+
+        async def before_rename(saved: identities.Saved) -> identities.Saved:
+            contact, swarm_id = await member.phone.contact.saved(), await self.init.id.future()
+            return identities.membership(saved, swarm_id, contact) if contact else ()
+
         made = Membership(
-            f"{self.name}-{phone_name}",
+            name := f"{self.name}-{phone_name}",
             MembershipArgs(
                 phone=member.phone.host,
                 address=member.phone.address,
@@ -289,7 +301,7 @@ class Swarm(pulumi.ComponentResource):
                 parent=self,
                 depends_on=[member.phone, *after, *self.args.after],
                 deleted_with=self.end,
-            ),
+            ).merge(aliases.from_state("Membership", name, self, before_rename)),
         )
         self.node_ids[phone_name] = made.id
         self._memberships.append(made)

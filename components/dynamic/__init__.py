@@ -11,7 +11,7 @@ import sys
 from collections.abc import Callable, Collection, Generator, Iterable, Mapping, Sequence
 from contextlib import contextmanager
 from threading import Lock
-from typing import TYPE_CHECKING, Any, ClassVar
+from typing import TYPE_CHECKING, Any, ClassVar, Literal
 
 from pulumi.dynamic import CheckResult, ConfigureRequest, DiffResult, ResourceProvider
 from pulumi.output import UNKNOWN
@@ -20,6 +20,7 @@ from components import moved, pulumi_compat
 from components.project import ownership, run_log, run_options
 from components.project.errors import CloudletError
 from components.project.hints import hint
+from components.project.identities import Saved
 from components.remote import scripts
 from components.remote.ssh import PhoneError
 from components.run import shared
@@ -50,6 +51,8 @@ class Provider(ResourceProvider):
     delete_undoes_create: ClassVar[bool] = True
     # Why `--replace` is refused: the words after "because it".
     irreplaceable: ClassVar[str] = ""
+    # A resource is not deleted while the program has another one with the same phone, or id.
+    identified_by: ClassVar[Literal["phone", "id", ""]] = ""
 
     def __init_subclass__(cls) -> None:
         cls.__module__ = moved.stored_name(cls.__module__)
@@ -82,6 +85,14 @@ class Provider(ResourceProvider):
             for line in self.reasons(_olds, _news):
                 echo_once(line)
         return DiffResult(bool(changed), replaces, delete_before_replace=self.deletes_first)
+
+    def predecessors(self, _olds: Any, _news: Any, _state: Callable[[], Saved], /) -> Saved:
+        """Returns the state's resources for the object that this one is about to take. If there is
+        one, ``check`` asks for an alias. A component's first child implements this."""
+        return ()
+
+    def hand_over(self, _successor: Any, /) -> None:
+        """Takes the place of ``delete`` if a resource with these outputs keeps the object."""
 
     def diff_without(self, inputs: Collection[str]) -> DiffResult:
         """Takes the place of ``diff`` if ``--target`` deletes the source of these ``inputs``."""

@@ -1,7 +1,9 @@
-"""Makes Pulumi's options ``--replace`` and ``--target`` safe for every dynamic provider.
+"""Makes Pulumi's ``--replace`` and ``--target``, and new URNs, safe for every dynamic provider.
 
-Pulumi tells a provider about neither option, so this module follows the calls of the run:
+Pulumi tells a provider about none of them, so this module follows the calls of the run:
 
+- A new name or parent without an alias creates a second resource for the same object, and then
+  deletes the first one.
 - ``--replace`` creates the successor first. Most providers then find and keep the existing object,
   which the deletion of the old resource would remove. If the run fails, a later run deletes.
 - ``destroy --target`` calls no ``check``. It calls ``diff`` of each dependent, with an unknown
@@ -16,7 +18,7 @@ from typing import Any
 from pulumi.output import Unknown
 
 from components import pulumi_compat
-from components.project import saved_state
+from components.project import identities, saved_state
 from components.project.errors import CloudletError
 from components.project.hints import hint
 from components.run import shared
@@ -24,6 +26,10 @@ from components.run import shared
 
 class _Registered(dict[str, str | None]):
     """The resources of the program by URN, each with the id that it keeps, once that is known."""
+
+
+class _Holders(dict[tuple[object, ...], tuple[str, Any]]):
+    """The URN and the properties of the program's resource for each real object."""
 
 
 def guarded(method: Callable[..., Any]) -> Callable[..., Any]:
@@ -51,7 +57,7 @@ def state_of(urn: str) -> Sequence[saved_state.SavedResource]:
     return saved_state.resources(lab_of(urn)[1], os.environ.get("PULUMI_ORGANIZATION", ""))
 
 
-def _check(run: Callable[[], Any], urn: str, provider: Any, olds: Any, _news: Any) -> Any:
+def _check(run: Callable[[], Any], urn: str, provider: Any, olds: Any, news: Any) -> Any:
     if provider.irreplaceable and not olds and any(it["urn"] == urn for it in state_of(urn)):
         lab = lab_of(urn)[1]
         raise CloudletError(
@@ -59,8 +65,19 @@ def _check(run: Callable[[], Any], urn: str, provider: Any, olds: Any, _news: An
             f"To repair the lab, run `{hint('refresh up', stack=lab)}`. To rebuild its state, run "
             f"`{hint('take-over', stack=lab)}`"
         )
+    # A replacement has a second `check`, without the old inputs.
+    if urn not in shared(_Registered):
+        for it in provider.predecessors(olds, news, functools.partial(state_of, urn)):
+            if it["urn"] != urn:
+                raise CloudletError(identities.missing_alias(*map(_component, (it["urn"], urn))))
     shared(_Registered)[urn] = None
     return run()
+
+
+def _component(child: str) -> str:
+    """Returns the URN of the component whose child is named ``COMPONENT-word``."""
+    path, _, name = child.rpartition("::")
+    return f"{path.rpartition('$')[0]}::{name.rpartition('-')[0]}"
 
 
 def _diff(run: Callable[[], Any], urn: str, provider: Any, id_: str, *sides: Any) -> Any:
@@ -72,23 +89,52 @@ def _diff(run: Callable[[], Any], urn: str, provider: Any, id_: str, *sides: Any
     # A refresh also calls `diff`, even for a resource that the program no longer has.
     if urn in registered:
         registered[urn] = None if result.replaces else id_
+        if not result.changes:
+            _hold(urn, provider, id_, sides[0])
     return result
 
 
-def _create(run: Callable[[], Any], urn: str, *_: Any) -> Any:
+def _create(run: Callable[[], Any], urn: str, provider: Any, _props: Any) -> Any:
     result = run()
     shared(_Registered)[urn] = result.id
+    _hold(urn, provider, result.id, result.outs)
     return result
 
 
-def _delete(run: Callable[[], Any], urn: str, provider: Any, id_: str, _props: Any) -> None:
+def _update(run: Callable[[], Any], urn: str, provider: Any, id_: str, *_: Any) -> Any:
+    result = run()
+    _hold(urn, provider, id_, result.outs)
+    return result
+
+
+def _delete(run: Callable[[], Any], urn: str, provider: Any, id_: str, props: Any) -> None:
+    for key in _identities(provider, id_, props):
+        holder, kept = shared(_Holders).get(key, (urn, None))
+        if holder != urn:
+            provider.hand_over(kept)
+            return
     if not provider.delete_undoes_create or shared(_Registered).get(urn) != id_:
         run()
+
+
+def _hold(urn: str, provider: Any, id_: str, props: Any) -> None:
+    shared(_Holders).update(dict.fromkeys(_identities(provider, id_, props), (urn, props)))
+
+
+def _identities(provider: Any, id_: str, props: Any) -> list[tuple[object, ...]]:
+    kind = provider.__class__
+    if provider.identified_by != "phone":
+        return [(kind, id_)] if provider.identified_by else []
+    phone = props["phone"]
+    key = props.get("host_key") or phone.get("host_key")
+    # Phones that were flashed from one copy may share a host key.
+    return [(kind, key, phone["name"]), (kind, key, identities.endpoint(phone))]
 
 
 _GUARDS: Mapping[str, Callable[..., Any]] = {
     "check": _check,
     "diff": _diff,
     "create": _create,
+    "update": _update,
     "delete": _delete,
 }

@@ -101,6 +101,7 @@ class BuiltImageProvider(Provider):
     """Builds and pushes an image. Its inputs are the fields of :class:`BuiltImageArgs`."""
 
     updates = ("digest", "platforms", "repository", "storage", "place")
+    identified_by = "id"
 
     def check(self, _olds: dict[str, Any], news: _Inputs) -> CheckResult:
         if not _olds:

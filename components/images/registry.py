@@ -65,12 +65,17 @@ class RegistryProvider(Provider):
 
     updates = ("phone", "port", "cache_mb", "upstream", "serves", "login", "version")
     replaces = ("name",)
+    identified_by = "phone"
 
     def diff(self, _id: str, _olds: _Props, _news: _Props) -> DiffResult:
         if _olds["serves"] != _news["serves"]:
             what = f"{_news['name']}: the lab's registry {_olds['serves']}"
             echo_once(f"{what}; {repair_hint()}")
-        return super().diff(_id, _olds, _news)
+        found = super().diff(_id, _olds, _news)
+        if _news["phone"] == {**_olds["phone"], "name": _news["name"]}:
+            # A renamed phone keeps its images.
+            found.replaces = []
+        return found
 
     def reasons(self, olds: _Props, news: _Props) -> Iterable[str]:
         if olds["name"] != news["name"]:

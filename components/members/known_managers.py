@@ -6,7 +6,7 @@ workers, and is updated only when too few of its phones are managers.
 """
 
 from collections import Counter
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
 from typing import Any, TypedDict
 
 import pulumi
@@ -15,8 +15,9 @@ from pulumi.output import Unknown
 
 from components.dynamic import Provider, echo_once
 from components.dynamic.props import UNSETTLED, ManagerProps
-from components.project import dial_file
+from components.project import dial_file, identities
 from components.project.folder import lab_folder
+from components.project.identities import Saved
 
 # With two managers in the list, one is still reachable while the other is off.
 MIN_MANAGERS = 2
@@ -34,6 +35,12 @@ class KnownManagersProvider(Provider):
         super().configure(req)
         # An inline program of the Automation API does not know the folder in which plugins run.
         dial_file.update(lab_folder())
+
+    def predecessors(self, olds: object, news: Any, state: Callable[[], Saved], /) -> Saved:
+        if olds:
+            return ()
+        keys = [it["host_key"] for it in news["hosts"] if not isinstance(it, Unknown)]
+        return identities.swarms_on(state(), [*keys, *news["endpoints"]])
 
     def create(self, props: _Props) -> CreateResult:
         return CreateResult("managers", {**props, "hosts": common_user_first(props)})
@@ -55,7 +62,8 @@ class KnownManagersProvider(Provider):
 
 
 class KnownManagers(Resource, module="cloudlet", name="KnownManagers"):
-    """The managers that cloudlet connects to. ``hosts`` has their SSH settings and ``address``."""
+    """The managers that cloudlet connects to. ``hosts`` has their SSH settings and ``address``.
+    ``endpoints`` identify the phones whose host keys a preview does not know."""
 
     hosts: pulumi.Output[list[dict[str, Any]]]
 
@@ -65,12 +73,13 @@ class KnownManagers(Resource, module="cloudlet", name="KnownManagers"):
         *,
         hosts: Sequence[pulumi.Input[dict[str, Any]]],
         managers: Sequence[str],
+        endpoints: Sequence[pulumi.Input[str]] = (),
         opts: pulumi.ResourceOptions | None = None,
     ) -> None:
         super().__init__(
             KnownManagersProvider(),
             name,
-            {"hosts": list(hosts), "managers": list(managers)},
+            {"hosts": list(hosts), "managers": list(managers), "endpoints": list(endpoints)},
             opts,
         )
 

@@ -67,6 +67,7 @@ class MembershipProvider(Provider):
 
     updates = ("phone", "managers", "role", "availability", "labels", "state")
     replaces = ("swarm_id", "address")
+    identified_by = "id"
 
     def create(self, props: _Props) -> CreateResult:
         remember(props["phone"])

@@ -93,7 +93,7 @@ class ConditionProvider(Provider):
         return ReadResult(id_, {**_without_secrets(props), **found})
 
     def diff(self, _id: str, _olds: _Outputs, _news: _Inputs) -> DiffResult:
-        changed = aspects.differing(_olds, _news)
+        changed, name = aspects.differing(_olds, _news), _olds["phone"]["name"]
         configured = aspects.wanted(
             ssid=_olds["wifi_settings"].get("ssid"), daemon=_olds["daemon_keys"]
         )
@@ -104,14 +104,14 @@ class ConditionProvider(Provider):
                 words = "; ".join(plan_words.aspect_changes(aspect, actual, expected))
                 same = daemon_json.reloaded(actual, expected) if aspect == "daemon_json" else ""
                 if same or words:
-                    echo_once(f"daemon.json of the phones: {same}" if same else f"{_id}: {words}")
+                    echo_once(f"daemon.json of the phones: {same}" if same else f"{name}: {words}")
                 continue
             words = aspects.describe(aspect, actual, expected)
-            echo_once(f"{_id}: {words}; {aspects.advise(aspect, actual) or repair_hint()}")
+            echo_once(f"{name}: {words}; {aspects.advise(aspect, actual) or repair_hint()}")
         for words in admission.changes(Admission.from_inputs(_olds), Admission.from_inputs(_news)):
             echo_once(words)
         if differ := _olds.get(LOGINS_DIFFER):
-            echo_once(f"{_id}: {differ}; {repair_hint()}")
+            echo_once(f"{name}: {differ}; {repair_hint()}")
         keys = changed_keys(_olds, _news, self.updates)
         return DiffResult(changes=bool(changed or keys) or _logins_change(_olds, _news))
 

@@ -6,7 +6,7 @@ restores the phone's original settings, and must not fail or hang if the phone i
 
 import base64
 import time
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
 from typing import NotRequired, TypedDict
 
@@ -21,10 +21,14 @@ from components.dynamic import (
     lab_lock,
     plan_words,
     program_state,
+    reporting_phone_errors,
 )
 from components.dynamic.props import HostProps
-from components.project import ownership, run_options
+from components.project import identities, ownership, run_options
 from components.project.hints import DEFAULT_STACK, hint
+from components.project.hook_threads import in_thread
+from components.project.identities import Saved
+from components.project.saved_state import SavedResource, of_type
 from components.remote import shell
 from components.remote.logins import connect
 from components.remote.scripts import run_script
@@ -58,6 +62,22 @@ class ContactProvider(Provider):
     """Sets up SSH access to a phone on create, and restores its original settings on delete."""
 
     updates = ("phone", "cleanup")
+    identified_by = "phone"
+
+    def predecessors(self, olds: object, news: _Inputs, state: Callable[[], Saved], /) -> Saved:
+        # A new name needs no alias, because a lab's config file cannot have one.
+        return [
+            it
+            for it in of_type(() if olds else state(), "Contact")
+            if identities.phone_name(it) == news["phone"]["name"]
+            and identities.endpoint(it["inputs"]["phone"]) == identities.endpoint(news["phone"])
+        ]
+
+    def hand_over(self, successor: _Outputs, /) -> None:
+        # After a failed rename that was reverted, the phone still has this resource's name.
+        with reporting_phone_errors():
+            host = Host.from_inputs(successor["phone"]).with_host_key(successor["host_key"])
+            first_contact(host, successor["password"])
 
     def diff(self, _id: str, _olds: _Outputs, _news: _Inputs) -> DiffResult:
         if _news["phone"]["host_key"] in ("", _olds["host_key"]):
@@ -146,6 +166,25 @@ class Contact(Resource, module="cloudlet", name="Contact"):
             "found": None,
         }
         super().__init__(ContactProvider(), name, inputs, opts)
+        self._phone = host
+        self.known_key = pulumi.Output[str].from_input(self._known_key())
+
+    async def saved(self) -> SavedResource | None:
+        """Returns this resource's entry in the state, which may be from before a rename."""
+        id_ = await self.id.future()
+        phone = await pulumi.Output.from_input(self._phone.to_inputs()).future()
+        if not id_ or not phone:
+            return None
+        phone["host_key"] = await self.host_key.future() or phone["host_key"]
+        return identities.contact(await in_thread(program_state.reader()), id_, phone)
+
+    async def _known_key(self) -> pulumi.Output[str]:
+        """Returns ``host_key``, even in the preview of a rename, which Pulumi hides it from."""
+        if pulumi.runtime.is_dry_run() and not await self.host_key.is_known():
+            saved = await self.saved()
+            if saved and identities.phone_name(saved) != self._phone.name:
+                return self.id.apply(lambda _: saved["outputs"]["host_key"])
+        return self.host_key
 
 
 def _claim(host: Host) -> dict[str, str]:

@@ -38,6 +38,7 @@ class DockerConfigProvider(Provider):
     """Applies ``daemon.json`` keys to a phone. Restarts Docker only if a reload is not enough."""
 
     updates = ("phone", "keys")
+    identified_by = "phone"
 
     def create(self, props: _Props) -> CreateResult:
         host = Host.from_inputs(props["phone"])

@@ -56,7 +56,8 @@ class GraphicalInterfaceProvider(installed.Installer):
         except PhoneError as error:
             # A phone that is off must not block its removal.
             echo_once(str(error))
-            echo(f"{_id} keeps its graphical interface switched off")
+            name = _props["phone"]["name"]
+            echo(f"{name} keeps its graphical interface switched off")
 
 
 class GraphicalInterface(Resource, module="cloudlet", name="GraphicalInterface"):

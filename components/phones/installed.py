@@ -38,6 +38,7 @@ class Installer(Provider):
 
     script: ClassVar[str]
     installs: ClassVar[str]
+    identified_by = "phone"
 
     def call(self, action: str, props: Any, seconds: float = COMMAND_TIMEOUT_SECONDS) -> str:
         return run(props, self.script, action, seconds=seconds)
@@ -82,7 +83,8 @@ def read(id_: str, props: Any, faults: Callable[[], str]) -> ReadResult:
     known = {key: value for key, value in props.items() if key != DRIFT}
     if len(wrong) > _SHOWN_FAULTS + 1:
         wrong[_SHOWN_FAULTS:] = [f"and {len(wrong) - _SHOWN_FAULTS} more faults"]
-    return ReadResult(id_, {**known, **({DRIFT: f"{id_}: {', '.join(wrong)}"} if wrong else {})})
+    drift = {DRIFT: f"{props['phone']['name']}: {', '.join(wrong)}"} if wrong else {}
+    return ReadResult(id_, known | drift)
 
 
 def run(props: InstalledProps, script: str, *arguments: str, **options: Any) -> str:

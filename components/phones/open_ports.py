@@ -71,7 +71,8 @@ class OpenPortsProvider(installed.Installer):
         except PhoneError as error:
             # A phone that is off must not block its removal.
             echo_once(str(error))
-            echo(f"{_id} keeps the ports in /etc/nftables.d/64_cloudlet-ports.nft open")
+            name = _props["phone"]["name"]
+            echo(f"{name} keeps the ports in /etc/nftables.d/64_cloudlet-ports.nft open")
 
 
 class OpenPorts(Resource, module="cloudlet", name="OpenPorts"):

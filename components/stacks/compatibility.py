@@ -4,7 +4,7 @@ The resource never shows a change in Pulumi's diff. Each preview and each `up` c
 the platforms and processors that are known by then.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, NotRequired, TypedDict
 
 import pulumi
@@ -16,8 +16,10 @@ from components.compose.phones_needed import SAME_WORD_SIZE
 from components.dynamic import Provider, echo_once
 from components.images.architecture import compatibility_warning, incompatibility, mixed_word_sizes
 from components.placement.constraints import Node, candidates
-from components.project import repeats
+from components.project import identities, repeats
 from components.project.errors import CloudletError
+from components.project.identities import Saved
+from components.project.saved_state import of_type
 
 
 class _ServiceProps(TypedDict):
@@ -37,6 +39,11 @@ class _Props(TypedDict):
 
 class CompatibilityProvider(Provider):
     """Checks images against the phones' processors in ``check``, which also runs in a preview."""
+
+    def predecessors(self, olds: Any, news: Any, state: Callable[[], Saved], /) -> Saved:
+        if olds.get("stack") == news["stack"]:
+            return ()
+        return of_type(identities.stack(state(), news["swarm_id"], news["stack"]), "Compatibility")
 
     def check(self, _olds: dict[str, Any], news: _Props) -> CheckResult:
         if lines := problems(news):
@@ -58,6 +65,7 @@ class Compatibility(Resource, module="cloudlet", name="Compatibility"):
         name: str,
         *,
         stack: str,
+        swarm_id: pulumi.Input[str],
         services: Mapping[str, Mapping[str, pulumi.Input[Any]]],
         nodes: Sequence[Mapping[str, pulumi.Input[Any]]],
         noted: pulumi.Input[str] = "",
@@ -65,6 +73,7 @@ class Compatibility(Resource, module="cloudlet", name="Compatibility"):
     ) -> None:
         inputs = {
             "stack": stack,
+            "swarm_id": swarm_id,
             "services": {key: dict(service) for key, service in services.items()},
             "nodes": [dict(node) for node in nodes],
             **({} if noted == "" else {"noted": noted}),

@@ -14,6 +14,7 @@ import pulumi
 
 from components.compose import StackSpec
 from components.dynamic import program_state
+from components.project import identities
 from components.project.hints import hint
 from components.project.hook_threads import in_thread
 from components.project.saved_state import SavedResource, of_type
@@ -44,19 +45,19 @@ class Adoption:
         return self.recorded.get((kind, name), self.adopts_others)
 
 
-def adoption(name: str, spec: StackSpec, swarm: Swarm) -> pulumi.Output[Adoption]:
-    """Returns the decision for the component ``name``. It is known in a preview, which reaches no
+def adoption(spec: StackSpec, swarm: Swarm) -> pulumi.Output[Adoption]:
+    """Returns the decision for one stack. It is known in a preview, which reaches no
     phone and so takes a stack that the state lacks for new. Fails for a changed network."""
     is_taken_over = swarm.end.has_taken_over(spec.name)
     state = asyncio.ensure_future(in_thread(program_state.reader()))
 
     async def decide() -> Adoption:
         saved = await state
-        if lines := [*changed_networks(name, spec, saved)]:
+        swarm_id = await swarm.init.id.future()
+        if lines := [*changed_networks(spec, identities.stack(saved, swarm_id, spec.name))]:
             raise pulumi.RunError("\n".join(lines))
         if await is_taken_over.future():
             return Adoption(recorded={}, adopts_others=True)
-        swarm_id = await swarm.init.id.future()
         found = from_state(spec, saved, swarm_id)
         if found is None:
             return Adoption(recorded={}, adopts_others=False, is_swarm_unknown=not swarm_id)
@@ -92,22 +93,24 @@ def from_state(
     return Adoption(recorded=recorded, adopts_others=any(map(recorded.get, own)))
 
 
-def changed_networks(name: str, spec: StackSpec, saved: Sequence[SavedResource]) -> Iterator[str]:
-    """Yields an error for each network whose settings or key differ from those in the state."""
-    existing = {
-        str(it["inputs"].get("name")): it["urn"].rpartition("::")[2]
-        for it in saved
-        if it["type"] == _NETWORK and it.get("parent", "").endswith(f":Stack::{name}")
-    }
+def changed_networks(spec: StackSpec, own: Sequence[SavedResource]) -> Iterator[str]:
+    """Yields an error for each network whose settings or key differ from those among the stack's
+    ``own`` resources. A URN ends with the key and the settings' hash, and a refresh keeps it."""
+    existing = {str(it["inputs"].get("name")): it["urn"] for it in own if it["type"] == _NETWORK}
     for key, network in spec.networks.items():
         if network.external or network.name not in existing:
             continue
-        if existing[network.name] != f"{name}-{key}{network_suffix(network)}":
-            yield (
-                f"stacks.{spec.name}: networks.{key}: has changed, but Swarm cannot change a "
-                f"network. Write a different `name:` for it than {network.name}; or remove the "
-                f"stacks that use it from cloudlet:stacks, run `{hint('up')}`, and add them again"
-            )
+        if not existing[network.name].endswith(f"-{key}{network_suffix(network)}"):
+            yield changed_network(spec.name, key, network.name)
+
+
+def changed_network(stack: str, key: str, name: str) -> str:
+    """Returns the error for a changed network, from its compose key and its name in Docker."""
+    return (
+        f"stacks.{stack}: networks.{key}: has changed, but Swarm cannot change a network. Write a "
+        f"different `name:` for it than {name}; or remove the stacks that use it, run "
+        f"`{hint('up')}`, and add them again"
+    )
 
 
 def _services(spec: StackSpec) -> list[str]:

@@ -40,6 +40,7 @@ def _compatibility(scope: StackScope, images: Images) -> Compatibility:
     return Compatibility(
         f"{scope.name}-compatibility",
         stack=spec.name,
+        swarm_id=scope.swarm.access.swarm_id,
         services={
             key: {
                 "image": scope.text(service.image),

@@ -37,7 +37,7 @@ class StackScope:
     @cached_property
     def adoption(self) -> pulumi.Output[existing.Adoption]:
         """Which of the stack's Docker objects are adopted."""
-        return existing.adoption(self.name, self.spec, self.swarm)
+        return existing.adoption(self.spec, self.swarm)
 
     @cached_property
     def is_taken_over(self) -> pulumi.Output[bool]:

@@ -28,6 +28,7 @@ class TemplatedContentProvider(Provider):
     """Creates and deletes the secret or config. The resource's id is Docker's id of the object."""
 
     replaces = ("kind", "name")
+    identified_by = "id"
     # The services use the old object until they have changed to the new one.
     deletes_first = False
 

@@ -11,10 +11,13 @@ from dataclasses import dataclass, field, replace
 import pulumi
 
 from components.compose import StackSpec
+from components.dynamic import aliases
 from components.images.image_facts import Registries
 from components.images.lock_file import LockFile
 from components.phones.copy_places import are_external, commands, declared
 from components.placement.groups import VolumeGroup, volume_groups
+from components.project import identities
+from components.project.identities import Saved
 from components.pulumi_compat import without_source_positions
 from components.services.stack_order import StackOrder
 from components.volumes.copies import Copies, CopiesArgs
@@ -82,10 +85,19 @@ class Storage:
     def _after(self, *resources: pulumi.Resource) -> pulumi.ResourceOptions:
         return pulumi.ResourceOptions(parent=self._parent, depends_on=[*resources])
 
+    def _following_swarm(self, noun: str, name: str) -> pulumi.ResourceOptions:
+        """Returns an alias for a sibling of the swarm, which does not inherit the swarm's."""
+
+        async def find(saved: Saved) -> Saved:
+            swarm_id = await pulumi.Output.from_input(self._swarm.access.swarm_id).future()
+            return identities.in_swarm(saved, noun, swarm_id)
+
+        return aliases.from_state(noun, name, self._parent, find)
+
     def _volumes(self, groups: Sequence[VolumeGroup], copies: Sequence[Copies]) -> Volumes:
         phones, backup = self._swarm.phones, self._args.backup
         return Volumes(
-            f"{self._prefix}volumes",
+            own := f"{self._prefix}volumes",
             phones=[
                 {
                     "host": phones[node["name"]].host,
@@ -97,7 +109,9 @@ class Storage:
             groups=groups,
             copies=bool(backup),
             away=any(are_external(args.places) for args in backup.values()),
-            opts=self._after(*phones.values(), *copies),
+            opts=self._after(*phones.values(), *copies).merge(
+                self._following_swarm("Volumes", own)
+            ),
         )
 
     def _labels(self, groups: Sequence[VolumeGroup], volumes: Volumes) -> VolumeLabels:
@@ -106,7 +120,7 @@ class Storage:
         # The record also has the volumes of removed stacks.
         used = {volume for group in groups for volume in group.volumes}
         return VolumeLabels(
-            f"{self._prefix}volume-labels",
+            own := f"{self._prefix}volume-labels",
             homes=volumes.settled_homes.apply(
                 lambda it: {key: it[key] for key in it if key in used}
             ),
@@ -114,7 +128,9 @@ class Storage:
             users=sorted(service for group in groups for service in group.services),
             access=swarm.access,
             protected=sorted(name for group in groups if group.failover for name in group.volumes),
-            opts=self._after(swarm.component, *standbys),
+            opts=self._after(swarm.component, *standbys).merge(
+                self._following_swarm("VolumeLabels", own)
+            ),
         )
 
     def _copies(self) -> list[Copies]:

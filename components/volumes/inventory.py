@@ -77,9 +77,8 @@ def scan_lab(
     Returns the scan and each phone's SSH host. ``seconds`` is the timeout for Docker requests."""
     hosts = {phone["name"]: Host.from_inputs(phone["host"]) for phone in phones}
     before = {phone["name"]: Host.from_inputs(phone["host"]) for phone in stored.get("phones", ())}
-    added = {host.host_key: name for name, host in hosts.items() if name not in before}
     gone = {name: host for name, host in before.items() if name not in hosts}
-    renamed = {name: added[host.host_key] for name, host in gone.items() if host.host_key in added}
+    renamed = renamed_phones(stored.get("phones", ()), phones)
     replaced = [
         name for name, host in hosts.items() if before.get(name, host).host_key != host.host_key
     ]
@@ -88,6 +87,16 @@ def scan_lab(
     scan = scan_hosts(hosts, stored_homes(stored, renamed), seconds, needs_docker=needs_docker)
     nodes = {it["name"]: _with_facts(it, scan.inventories.get(it["name"])) for it in phones}
     return awaited.with_notes(replace(scan, nodes=nodes, replaced=replaced)), hosts
+
+
+def renamed_phones(before: Sequence[PhoneProps], after: Sequence[PhoneProps]) -> dict[str, str]:
+    """Returns the new name of each renamed phone, by its old name."""
+    old, new = (
+        {it["name"]: it["host"]["host_key"] for it in side if isinstance(it["host"], dict)}  # pyright: ignore[reportUnnecessaryIsInstance]  a preview may not know it
+        for side in (before, after)
+    )
+    added = {key: name for name, key in new.items() if name not in old}
+    return {name: added[key] for name, key in old.items() if name not in new and key in added}
 
 
 def stored_homes(stored: StoredProps, renamed: Mapping[str, str]) -> StoredHomes:

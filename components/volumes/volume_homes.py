@@ -59,7 +59,8 @@ class VolumesProvider(Provider):
         for message in dict.fromkeys(olds.get("doubts", {}).values()):
             yield f"warning: {message}"
         nodes = {phone["name"]: inventory.node_of(phone) for phone in news["phones"]}
-        homes: Mapping[str, Sequence[str]] = olds.get("homes", {})
+        renamed = inventory.renamed_phones(olds.get("phones", ()), news["phones"])
+        homes = inventory.stored_homes(olds, renamed).homes
         # Pulumi's state does not show whether a stack with failover has moved to another phone.
         for group in (VolumeGroup(**each) for each in news["groups"] if "failover" not in each):
             for phone in sorted({one for name in group.volumes for one in homes.get(name, ())}):

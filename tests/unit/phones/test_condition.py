@@ -165,7 +165,7 @@ def test_a_refresh_shows_what_changed_in_words(
     monkeypatch.setattr(condition, "cached_survey", lambda _host: survey)
     read = ConditionProvider().read("phone-7", PROPS)
     assert read.outs is not None
-    name = f"phone-{case}"  # another run for each: a line is told once in a run
+    name = "phone-7"
     assert ConditionProvider().diff(name, read.outs, PROPS).changes
     assert ConditionProvider().diff(name, read.outs, PROPS).changes
     advice = (
@@ -186,10 +186,10 @@ def test_a_change_of_the_configuration_is_not_reported_as_drift(
         "daemon_keys": other,
         "wifi_settings": {**PROPS["wifi_settings"], "ssid": "attic"},
     }
-    assert ConditionProvider().diff("phone-configured", PROPS, news).changes
+    assert ConditionProvider().diff("phone-7", PROPS, news).changes
     assert capsys.readouterr().out == (
-        "phone-configured: wifi cloudlet, priority 100 → attic, priority 100\n"
-        "phone-configured: daemon.json: registry-mirrors http://m:5000 → none\n"
+        "phone-7: wifi cloudlet, priority 100 → attic, priority 100\n"
+        "phone-7: daemon.json: registry-mirrors http://m:5000 → none\n"
     )
 
 
@@ -239,8 +239,8 @@ def test_up_does_not_advise_running_up(
     seen = {**PROPS, "docker": "stopped"}
     for command, told in (("preview", "`make up` repairs it"), ("up", "repairing it now")):
         monkeypatch.setenv(run_options.VARIABLE, json.dumps({"command": command}))
-        ConditionProvider().diff(f"phone-{command}", seen, PROPS)
-        assert capsys.readouterr().out == (f"phone-{command}: Docker is stopped; {told}\n")
+        ConditionProvider().diff("its-first-name", seen, PROPS)
+        assert capsys.readouterr().out == f"phone-7: Docker is stopped; {told}\n"
 
 
 MOVED = {**OURS, "registry-mirrors": ["http://moved:5082"]}

@@ -46,8 +46,8 @@ def test_a_different_swarm_decides_nothing():
     [("{}", 0), ("{attachable: true}", 1), ("{attachable: true, name: new}", 0)],
 )
 def test_a_network_can_change_only_under_a_new_name(network, errors):
-    assert len([*changed_networks("shop", shop(network), [NETWORK])]) == errors
-    assert not [*changed_networks("second-shop", shop(network), [NETWORK])]
+    for urn in ("a::shop-default", "a::renamed-default"):
+        assert len([*changed_networks(shop(network), [NETWORK | {"urn": urn}])]) == errors
 
 
 def test_what_a_killed_up_leaves_is_not_adopted():

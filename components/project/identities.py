@@ -1,0 +1,86 @@
+"""Finds the resources of a real phone, swarm or stack in a state, whatever their names. No I/O.
+
+A secret address encrypts each input that has a phone. Ids, dependencies and the host key of a
+``Contact`` are always readable.
+"""
+
+from collections.abc import Collection, Mapping, Sequence
+from typing import Any
+
+from .saved_state import SavedResource, of_type
+
+Saved = Sequence[SavedResource]
+
+
+def phone_name(contact: SavedResource) -> str:
+    """Returns the name of a ``Contact``'s phone. Its id is the name that the phone had first."""
+    return contact["urn"].rpartition("::")[2].removesuffix("-contact")
+
+
+def endpoint(phone: Mapping[str, Any]) -> str:
+    """Returns the SSH host and port among a phone's properties; empty if the host is hidden."""
+    return f"{phone['host']}:{phone['port']:.0f}" if isinstance(phone.get("host"), str) else ""
+
+
+def contact(saved: Saved, id_: str | None, phone: Mapping[str, Any]) -> SavedResource | None:
+    """Returns the ``Contact`` that Pulumi has matched with a phone, given the resource's id."""
+    found = [it for it in of_type(saved, "Contact") if it["id"] == id_]
+    # A new phone may have taken the first name of a renamed one.
+    found = [it for it in found if phone["host_key"] in ("", it["outputs"]["host_key"])]
+    reached = [it for it in found if endpoint(it["inputs"]["phone"]) == endpoint(phone)]
+    return next((it[0] for it in (found, reached) if len(it) == 1), None)
+
+
+def membership(saved: Saved, swarm_id: str | None, phone: SavedResource) -> list[SavedResource]:
+    """Returns the ``Membership`` in a swarm of the phone with this ``Contact``, if it has one."""
+    members = in_swarm(saved, "Membership", swarm_id)
+    return [it for it in members if phone["urn"] in _sources(it, "phone")]
+
+
+def in_swarm(saved: Saved, noun: str, swarm_id: str | None) -> list[SavedResource]:
+    """Returns one swarm's dynamic resources of a type."""
+    found = of_type(saved, noun)
+    if noun != "Volumes":
+        return [it for it in found if swarm_id and it["inputs"].get("swarm_id") == swarm_id]
+    # It is created before the swarm has an id.
+    phones = {it["urn"] for it in of_type(saved, "Contact") if membership(saved, swarm_id, it)}
+    return [it for it in found if phones & _sources(it, "phones")]
+
+
+def swarms_on(saved: Saved, marks: Collection[str]) -> list[SavedResource]:
+    """Returns the ``KnownManagers`` that list a phone with one of these host keys or endpoints."""
+    phones = {
+        it["urn"]
+        for it in of_type(saved, "Contact")
+        if it["outputs"]["host_key"] in marks or endpoint(it["inputs"]["phone"]) in marks
+    }
+    return [it for it in of_type(saved, "KnownManagers") if phones & _sources(it, "hosts")]
+
+
+def stack(saved: Saved, swarm_id: object, name: str) -> list[SavedResource]:
+    """Returns the children of the ``Stack`` that deploys the Docker stack ``name`` to a swarm."""
+    named = {
+        it["parent"] for it in of_type(saved, "Compatibility") if it["inputs"]["stack"] == name
+    }
+    children = [it for it in saved if it.get("parent") in named]
+    own = {it["parent"] for it in children if it.get("inputs", {}).get("swarm_id", "") == swarm_id}
+    return [it for it in children if it["parent"] in own]
+
+
+def missing_alias(old: str, new: str) -> str:
+    """Returns the error for a component that lacks an alias, from its old and its new URN."""
+    (*_, old_type, old_name), (*_, new_type, name) = old.split("::", 3), new.split("::", 3)
+    arguments = [f'name="{old_name}"'] * (old_name != name)
+    arguments += ["parent=pulumi.ROOT_STACK_RESOURCE"] * (old_type != new_type)
+    had_parent = old_type != new_type and "$" in old_type
+    alias = f'"{old}"' if had_parent else f"pulumi.Alias({', '.join(arguments)})"
+    kind = new_type.rpartition(":")[2]
+    return (
+        f'{kind}("{name}") has a new name or parent, so Pulumi would remove the running '
+        f"{kind.lower()}. To keep it, write aliases=[{alias}] in its pulumi.ResourceOptions"
+    )
+
+
+def _sources(resource: SavedResource, key: str) -> set[str]:
+    by_input: Mapping[str, list[str] | None] = resource.get("propertyDependencies") or {}
+    return {*(by_input.get(key) or ())}
