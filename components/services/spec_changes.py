@@ -30,7 +30,7 @@ from .spec_settings import settings
 NEW_SECRET: Final = "[new secret]"
 # Shown for an old value that may be a secret, if the state is from a release that traced none.
 HIDDEN: Final = "[hidden]"
-# Shown for an image that `up` will build, or whose digest it will look up.
+# Shown for an image that `up` will build, or whose digest it will look up, and for an Output.
 NOT_KNOWN_YET: Final = "[known after up]"
 # The input of a rollout with the current secrets of its stack and lab. The state never stores it.
 KNOWN_SECRETS: Final = "known_secrets"
@@ -183,6 +183,8 @@ class _ServiceVersion:
     names: frozenset[str]
 
     def show(self, text: str) -> str:
+        if NOT_KNOWN_YET in text:
+            return NOT_KNOWN_YET
         if text in self.secret:
             return SECRET
         return HIDDEN if text in self.doubtful else typed_passwords.masked(text)

@@ -82,20 +82,26 @@ def encrypted(
     # Commands read these two from the state without the passphrase.
     chosen = {*paths, *typed_paths(spec), *always} - {"/Name", _path_of("image")}
 
-    def walk(value: Any, path: str) -> Any:
+    def protect(path: str, value: Any) -> Any:
         if isinstance(value, str):
             is_secret = path in chosen or typed_passwords.masked(value) != value
             return encrypt(value) if is_secret else value
         if type(value) in (int, float) and any(f"{path}/".startswith(f"{it}/") for it in paths):
             return encrypt(value)
-        if isinstance(value, dict):
-            inner = cast("dict[str, Any]", value)
-            return {key: walk(inner[key], f"{path}/{key}") for key in inner}
-        if isinstance(value, list):
-            return [walk(it, f"{path}/{at}") for at, it in enumerate(cast("list[Any]", value))]
         return value
 
-    return walk(spec, "")
+    return mapped(spec, protect)
+
+
+def mapped(value: Any, change: Callable[[str, Any], object], path: str = "") -> Any:
+    """Returns a copy of a spec in which ``change`` has replaced each scalar, given its path."""
+    if isinstance(value, dict):
+        inner = cast("dict[str, Any]", value)
+        return {key: mapped(inner[key], change, f"{path}/{key}") for key in inner}
+    if isinstance(value, list):
+        items = enumerate(cast("list[Any]", value))
+        return [mapped(it, change, f"{path}/{at}") for at, it in items]
+    return change(path, value)
 
 
 def free_texts(spec: ServiceSpec) -> set[str]:

@@ -54,13 +54,44 @@ class Placeholders:
         whole = " ".join(text for _, text in _texts(value)).lower() if self._outputs else ""
         return [it for it in self._outputs if it in whole]
 
-    def fill(self, value: T, source: object = None) -> T | pulumi.Output[T]:
-        """Returns ``value`` with the Outputs' values, as a secret; unchanged if it needs none. If
-        ``value`` itself has Outputs, ``source`` must be their part of the compose model."""
-        if not (used := self.used_in(value if source is None else source)):
+    def fill(self, value: T) -> T | pulumi.Output[T]:
+        """Returns a text or a part of the compose model with the Outputs' values, as a secret;
+        unchanged if it needs none."""
+        return self._fill(value, "")
+
+    def fill_each(self, spec: T, source: object) -> T:
+        """Fills each text of ``spec`` separately, so that a preview knows all the others. ``spec``
+        may have Outputs of its own, and ``source`` is its part of the compose model."""
+
+        def walk(value: Any, key: str) -> Any:
+            if isinstance(value, pulumi.Output):
+                return cast("pulumi.Output[Any]", value).apply(lambda it: self._fill(it, key))
+            if isinstance(value, list):
+                return [walk(it, key) for it in cast("list[Any]", value)]
+            if isinstance(value, dict):
+                return {
+                    at: walk(it, at if at in _TEMPLATED and isinstance(it, list | dict) else key)
+                    for at, it in cast("dict[str, Any]", value).items()
+                }
+            return self._fill(value, key)
+
+        return walk(spec, "") if self.used_in(source) else spec
+
+    def _fill(self, value: T, key: str) -> T | pulumi.Output[T]:
+        if not (used := self.used_in(value)):
             return value
-        known = pulumi.Output.all(value, {it: self._outputs[it] for it in used})
-        return pulumi.Output.secret(known.apply(lambda it: cast(T, _filled(it[0], it[1]))))
+        known = pulumi.Output.all(**{it: self._outputs[it] for it in used})
+        return pulumi.Output.secret(known.apply(lambda it: cast(T, _filled(value, it, key))))
+
+    def known(self, texts: Iterable[str], source: object) -> list[pulumi.Input[str]]:
+        """Applies :meth:`resolve` to those ``texts`` that need only the Outputs of ``source``."""
+        own = {*self.used_in(source)}
+        needs = ((it, self.used_in(it)) for it in texts)
+        return [self.resolve(it) if used and own.issuperset(used) else it for it, used in needs]
+
+    def with_mask(self, text: str, mask: str) -> str:
+        """Replaces each placeholder in a text by ``mask``."""
+        return _filled(text, dict.fromkeys(self._outputs, mask))
 
     async def resolve(self, value: T) -> T:
         """Waits for the result of :meth:`fill`. If a preview does not know it, returns ``value``

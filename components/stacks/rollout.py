@@ -56,7 +56,15 @@ from components.volumes import image_records, renewal, unnamed, version_messages
 from . import data_warnings, rollout_drift, rollout_plan, rollout_wait
 from .drain import Drain
 from .external import look_up
-from .rollout_props import DRIFTED_KEYS, RolloutInputs, RolloutOutputs, has_spec, image_of
+from .rollout_props import (
+    DRIFTED_KEYS,
+    LATE_TEXTS,
+    RolloutInputs,
+    RolloutOutputs,
+    has_spec,
+    image_of,
+    with_stand_ins,
+)
 
 # By compose key, the input that reveals its numbers.
 _DERIVED_INPUTS = {"stop_grace_period": "grace_seconds", "healthcheck": "start_seconds"}
@@ -92,6 +100,7 @@ class RolloutProvider(Provider):
         if same and has_specs and (address := moved_proxy(_olds["spec"], news["spec"])):
             same, digest = False, digest_at(digest, address)
         inputs: dict[str, Any] = {**news, "spec_digest": _olds["spec_digest"] if same else digest}
+        news = with_stand_ins(news)
         replaced: Mapping[str, Any] = (
             {} if _olds else rollout_plan.replaced_inputs(news["service"], dict)
         )
@@ -120,7 +129,7 @@ class RolloutProvider(Provider):
 
     def reasons(self, olds: RolloutOutputs, news: RolloutInputs) -> Iterable[str]:
         names = secret_names(recorded_inputs() or olds, news)
-        return without_names(self._reasons(olds, news), names)
+        return without_names(self._reasons(olds, with_stand_ins(news)), names)
 
     def _reasons(self, olds: RolloutOutputs, news: RolloutInputs) -> Iterable[str]:
         if _is_new_attempt(olds, news):
@@ -319,10 +328,12 @@ class RolloutArgs:
     """For the next plan; see ``moving_in/last_deployment.py``."""
     is_built: bool = False
     fill: Callable[[Any], Any] = lambda value: value
-    """Replaces the placeholders of Outputs. A preview may then not know the spec at all."""
+    """Replaces the placeholders of Outputs."""
+    late_texts: Mapping[str, str] = field(default_factory=dict[str, str], repr=False)
+    """By its path, the stand-in for each text with an Output, which a preview may not know."""
     image_name: str = ""
     legend: Legend | None = None
-    known_secrets: Collection[str] = field(default=(), repr=False)
+    known_secrets: Collection[pulumi.Input[str]] = field(default=(), repr=False)
 
     @classmethod
     def of(cls, service: Service, /, **known: Any) -> RolloutArgs:
@@ -385,9 +396,7 @@ class Rollout(Resource, module="cloudlet", name="Rollout"):
             "spec": args.fill(
                 spec_secrets.encrypted(args.spec, secret_paths, pulumi.Output.secret)
             ),
-            KNOWN_SECRETS: pulumi.Output.secret(
-                args.fill(sorted(filter(None, args.known_secrets)))
-            ),
+            KNOWN_SECRETS: pulumi.Output.secret([*args.known_secrets]),
             "file_digest": args.file_digest,
             "first_digest": args.first_digest,
             # A fast hash would let anybody with the state test guesses of a password.
@@ -402,6 +411,7 @@ class Rollout(Resource, module="cloudlet", name="Rollout"):
             **({"image_name": args.image_name} if args.image_name else {}),
             **({"legend": args.legend} if args.legend else {}),
             **({} if args.storage is None else {"storage": args.storage}),
+            **({LATE_TEXTS: pulumi.Output.secret(args.late_texts)} if args.late_texts else {}),
             **({"built": True} if args.is_built else {}),
             **args.access.to_inputs(),
         }

@@ -19,14 +19,11 @@ from components.services.spec_secrets import texts
 from .rollout_props import RolloutInputs, RolloutOutputs, has_spec, image_of
 
 Props = Mapping[str, Any]
-_NOT_KNOWN = "it uses an Output, and its new settings are known only during `up`"
 _NEW_IMAGE = "its image is a different version"
 
 
 def describe(olds: Props, news: Props) -> ServicePlan:
     """Describes a service's changes for the preview. ``olds`` is empty for a new service."""
-    if isinstance(news.get("spec"), Unknown):
-        return ServicePlan(changes=[], remarks=[_NOT_KNOWN], edited=["environment"] if olds else [])
     if olds and not (has_spec(olds) and has_spec(news)):
         return _from_hashes(olds, news)
     changes = [[*change] for change in spec_changes.changes(olds, news)]

@@ -3,12 +3,17 @@
 from collections.abc import Mapping
 from typing import Any, NotRequired
 
+from pulumi.output import UNKNOWN, Unknown
+
 from components.dynamic.props import SwarmProps
 from components.remote.swarm_objects import ServiceSpec
 from components.services.spec_changes import Legend
+from components.services.spec_secrets import mapped
 
 # The output in which a refresh records the keys of the spec that have drifted.
 DRIFTED_KEYS = "drifted_keys"
+# The input with ``RolloutArgs.late_texts``.
+LATE_TEXTS = "late_texts"
 
 
 class _CommonProps(SwarmProps):
@@ -64,3 +69,13 @@ def has_spec(props: Mapping[str, Any]) -> bool:
     """Returns whether a rollout's properties include the service's spec. cloudlet's first release
     stored none in Pulumi's state. New inputs can lack it too, as a refresh reuses the old ones."""
     return isinstance(props.get("spec"), dict)
+
+
+def with_stand_ins(inputs: Any, unknown: object = UNKNOWN) -> Any:
+    """Returns a rollout's inputs with ``LATE_TEXTS`` where a preview lacks an Output's value."""
+    late: Mapping[str, str] = inputs.get(LATE_TEXTS, {})
+
+    def stand_in(path: str, value: object) -> object:
+        return late.get(path, value) if isinstance(value, Unknown) or value == unknown else value
+
+    return {**inputs, "spec": mapped(inputs["spec"], stand_in)} if late else inputs

@@ -46,7 +46,7 @@ class StackScope:
 
     def text(self, written: str) -> pulumi.Input[str]:
         """Returns a text of the compose file as a resource's input."""
-        return self.placeholders.fill(self.conceal(written), written)
+        return self.placeholders.fill_each(self.conceal(written), written)
 
     def docker_options(
         self,

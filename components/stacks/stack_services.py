@@ -13,7 +13,7 @@ from components.compose import Service, secret_marks
 from components.images.update_record import Stage, Update
 from components.moving_in.last_deployment import storage_of
 from components.remote.swarm_objects import ServiceSpec
-from components.services import idle, spec_changes, updating
+from components.services import idle, spec_changes, spec_secrets, updating
 from components.services.adoption import idle_service
 from components.services.docker_spec import (
     ServiceReferences,
@@ -58,7 +58,7 @@ class StackServices:
         self._network_names = {key: network.name for key, network in spec.networks.items()}
         references = {f"{spec.name}_{key}": it for key, it in images.references.items()}
         self._gates = {key: [it] for key, it in gate(references).items()} if gate else {}
-        self._known_secrets = scope.secret_values | secret_marks.searchable(spec)
+        self._known_secrets = sorted((scope.secret_values | secret_marks.searchable(spec)) - {""})
         self._started: dict[str, _Dependency] = {}
         self.rollouts: dict[str, Rollout] = {}
         for service in in_dependency_order(spec.services):
@@ -88,7 +88,10 @@ class StackServices:
         scope.links.runs(full, rollout)
         if any(service.name in each.depends_on_started for each in scope.spec.services.values()):
             self._started[service.name] = when_started(
-                rollout, rollout.drain, scope.placeholders.fill(spec, service), scope.swarm.access
+                rollout,
+                rollout.drain,
+                scope.placeholders.fill_each(spec, service),
+                scope.swarm.access,
             )
 
     def _needs(self, service: Service) -> list[_Dependency]:
@@ -107,7 +110,7 @@ class StackServices:
         if not may_start_early(service):
             return None
         by_name = replace(self._objects.references, networks=self._network_names)
-        spec = self._scope.placeholders.fill(self._spec(service, by_name), service)
+        spec = self._scope.placeholders.fill_each(self._spec(service, by_name), service)
         return self._early.prepare(spec, self._images.login(service))
 
     def _idle_service(
@@ -152,10 +155,10 @@ class StackServices:
         scope, references = self._scope, self._objects.references
         # With its secret files, so that their values are hidden in the service's log.
         files = [scope.spec.secrets[item.source] for item in service.secrets]
-        fill = partial(scope.placeholders.fill, source=(service, files))
+        secrets = scope.placeholders.known(self._known_secrets, (service, files))
         # The variables, the image and the names of secrets may be known only later.
         resolved = pulumi.Output.all(
-            fill(service),
+            scope.placeholders.fill(service),
             self._images.references[service.name],
             *(references.secrets[item.source][1] for item in service.secrets),
             *(references.configs[item.source][1] for item in service.configs),
@@ -165,7 +168,8 @@ class StackServices:
             service=self._swarm_name(service),
             service_id=service_id,
             spec=spec,
-            fill=fill,
+            fill=partial(scope.placeholders.fill_each, source=service),
+            late_texts=self._late_texts(service),
             file_digest=resolved.apply(lambda it: spec_digest(replace(it[0], image=it[1]), it[2:])),
             first_digest=resolved.apply(
                 lambda it: first_spec_digest(replace(it[0], image=it[1]), it[2:])
@@ -186,8 +190,19 @@ class StackServices:
                 scope.secret_values,
                 scope.spec.secret_places,
             ),
-            known_secrets=self._known_secrets,
+            known_secrets=secrets,
         )
+
+    def _late_texts(self, service: Service) -> dict[str, str]:
+        placeholders = self._scope.placeholders
+        if not placeholders.used_in(service):
+            return {}
+        plain = service_spec(service, "", [], replace(self._objects.references, conceal=str))
+        return {
+            path: placeholders.with_mask(text, spec_changes.NOT_KNOWN_YET)
+            for path, text in spec_secrets.texts(plain)
+            if placeholders.used_in(text)
+        }
 
     def _storage(self, service: Service) -> pulumi.Input[dict[str, Any]] | None:
         scope = self._scope

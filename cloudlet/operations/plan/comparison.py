@@ -10,6 +10,7 @@ from components.project.plan_data import SERVICE_PLAN
 from components.project.redaction import SECRET
 from components.services.spec_changes import KNOWN_SECRETS, NEW_SECRET, NOT_KNOWN_YET
 from components.stacks import data_warnings, rollout_plan
+from components.stacks.rollout_props import with_stand_ins
 
 from .events import SIGNATURE, UNKNOWN, begun
 
@@ -97,7 +98,7 @@ def _unknown_images(urn: str, base: Creation, head: Creation) -> tuple[str, str]
 
 def _completed(rollout: Props, image: str) -> Props:
     """Returns a rollout's inputs with names in the place of the ids that only `up` learns."""
-    spec = json.loads(json.dumps(rollout["spec"]))
+    spec = json.loads(json.dumps(with_stand_ins(rollout, UNKNOWN)["spec"]))
     task = spec["TaskTemplate"]
     if task["ContainerSpec"]["Image"] == UNKNOWN:
         task["ContainerSpec"]["Image"] = rollout.get("image_name", image)

@@ -159,7 +159,6 @@ def test_outputs_give_the_service_that_plain_values_give(kind):
     assert "PORT=5432" in container(made)["Env"]
     assert base64.b64decode(made.of("Secret")[0].inputs["data"]).decode() == VALUES["KEY"]
     assert registry_login.read(rollout.inputs["login"]) == ("me", "pw")
-    assert {"spec", "login"} <= rollout.secret
 
 
 def test_a_preview_with_unknown_values_has_all_resources_and_knows_the_other_services():
@@ -169,7 +168,6 @@ def test_a_preview_with_unknown_values_has_all_resources_and_knows_the_other_ser
     made, _ = run(program, preview=True)
     known, _ = run(lambda: stack(WEB, variables=VALUES))
     assert sorted(it.type for it in made.made) == sorted(it.type for it in known.made)
-    assert not isinstance(made.one("s-web-rollout").inputs.get("spec"), dict)
     assert container(made, "s_other") == container(known, "s_other")
 
 
