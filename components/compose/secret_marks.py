@@ -72,10 +72,17 @@ def contains(text: str, secret: str) -> bool:
 
 def _of_entries(key: str, entries: Mapping[str, tuple[str, YamlNode]]) -> Iterator[SecretMark]:
     # All lines of an env file share one node, and so do the name and the value of a list's item.
+    by_node: dict[tuple[str, str], dict[str, str]] = {}
     for name, (text, node) in entries.items():
-        for it in _below(node):
-            if contains(text, it.value) or it.value == f"{name}={text}":
-                yield SecretMark(key=key, entry=name, value=it.value)
+        if (place := (node.report.source, node.path)) not in by_node:
+            values = {it.value for it in _below(node)}
+            by_node[place] = {form: it for it in values for form in (it, literal(it))}
+        secrets = by_node[place]
+        # An env file's value is a secret as a whole, and needs no search for all other values.
+        found = [it for it in (text, f"{name}={text}") if it in secrets]
+        if text and not found:
+            found = [it for it in secrets if it in text]
+        yield from (SecretMark(key=key, entry=name, value=secrets[it]) for it in found)
 
 
 def _below(node: YamlNode) -> Iterator[Inserted]:

@@ -225,6 +225,8 @@ def _hide_both(
     for key in {*before, *after}:
         one, other = before.get(key, _UNSET), after.get(key, _UNSET)
         removed, added = one.texts - other.texts, other.texts - one.texts
+        if removed | added <= secret:
+            continue
         moved = [it for it in known if it not in other.raw]
         has_moved = any(_has_word(text, it) for text in removed for it in moved)
         # A command may have several secrets. After a rotation, its other words stay readable.
@@ -258,7 +260,8 @@ def _recorded_secrets(props: Mapping[str, Any]) -> frozenset[str]:
     parts: dict[str, str] | object = props.get("parts")
     hashes = cast("dict[str, str]", parts) if isinstance(parts, dict) else {}
     paths = props["legend"]["secret_paths"] if "legend" in props else doubtful_paths(spec, hashes)
-    return frozenset(text for path, text in texts(spec) if path in paths)
+    by_path = dict(texts(spec))
+    return frozenset(by_path[it] for it in paths if it in by_path)
 
 
 def _version(props: Mapping[str, Any], network_names: Mapping[str, str]) -> _ServiceVersion:

@@ -30,7 +30,9 @@ _SPLIT: Final = ("command", "entrypoint", "extra_hosts")
 def secret_paths(spec: ServiceSpec, service: Service, secrets: Collection[str]) -> list[str]:
     """Returns the key paths, such as ``/Labels/a``, of the strings in a service's spec that have
     one of its marked secrets, or one of ``secrets``."""
-    marked = {path for mark in service.secret_marks for path in _marked_paths(spec, mark)}
+    marks = service.secret_marks
+    marked = {path for it in marks if it.key != "environment" for path in _marked_paths(spec, it)}
+    marked.update(variable_paths(spec, {it.entry for it in marks if it.key == "environment"}))
     return [
         path
         for path, text in texts(spec)
@@ -51,11 +53,9 @@ def variable_paths(spec: ServiceSpec, names: Collection[str]) -> list[str]:
 def _marked_paths(spec: ServiceSpec, mark: SecretMark) -> list[str]:
     if mark.key not in PLACES:
         return []
-    own = dict(_texts_of(spec, [mark.key]))
-    if mark.key == "environment":
-        return [path for path, text in own.items() if text.startswith(f"{mark.entry}=")]
     if mark.entry:
         return [f"{_path_of(mark.key)}/{mark.entry}"]
+    own = dict(_texts_of(spec, [mark.key]))
     value = mark.value.strip().casefold()
     found = [path for path, text in own.items() if value in text.casefold()]
     if mark.key in _SPLIT and (not found or re.search(r"""[\s'"\\]""", value)):
