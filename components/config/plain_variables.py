@@ -25,6 +25,12 @@ def find(stacks: Mapping[str, WrittenStack], root: Path, lab: str) -> dict[str, 
         for name, stack in stacks.items():
             plain: dict[str, Any] = written.get(name, {}).get("variables") or {}
             found[name] = frozenset(
-                key for key, value in stack.variables.items() if plain.get(key) == value
+                key for key, value in stack.variables.items() if _is_written(plain, key, value)
             )
     return found
+
+
+def _is_written(plain: Mapping[str, Any], key: str, value: str) -> bool:
+    # PyYAML reads `yes` and `12:30` as a boolean and a number, but Pulumi as text. Texts must be
+    # equal, because plain `pulumi` may have read a different file.
+    return key in plain and (plain[key] == value or not isinstance(plain[key], str | dict))

@@ -2,8 +2,8 @@
 
 from collections.abc import Sequence
 from dataclasses import replace
-from functools import partial
 
+from components.compose.identifiers import PROXY_STACKS
 from components.project.redaction import SECRET
 from components.services.spec_changes import secret_names, without_names
 
@@ -14,29 +14,30 @@ _NAMED_BY_FILES = (ItemKind.VOLUME, ItemKind.NETWORK, ItemKind.SERVICE)
 
 
 def masked(plan: Plan, steps: Sequence[PreviewStep]) -> Plan:
-    """Hides the names that the old or the new inputs of any rollout list as secret."""
-    names = secret_names(*(side for it in steps for side in (it.old, it.new)))
-    lines = partial(without_names, names=names)
-
-    def value(text: str | None) -> str | None:
-        return text and lines([text])[0]
-
-    def item(it: Item) -> Item:
-        is_secret = it.kind in _NAMED_BY_FILES and it.name in names
-        return replace(
-            it,
-            name=SECRET if is_secret else it.name,
-            summary=value(it.summary),
-            changes=tuple(
-                ValueChange(one.key, value(one.old), value(one.new)) for one in it.changes
-            ),
-            remarks=lines(it.remarks),
-        )
-
+    """Hides the names that the old or the new inputs of a stack's rollouts list as secret."""
+    by_stack: dict[str | None, set[str]] = {}
+    for step in steps:
+        by_stack.setdefault(step.parent[1], set()).update(secret_names(step.old, step.new))
+    # Phones, hostnames, the proxy and messages repeat the names of all stacks.
+    names = set[str]().union(*by_stack.values())
+    by_stack |= dict.fromkeys(PROXY_STACKS, names)
     return replace(
         plan,
-        items=tuple(map(item, plan.items)),
-        notes=lines(plan.notes),
-        warnings=lines(plan.warnings),
-        errors=lines(plan.errors),
+        items=tuple(_item(it, by_stack.get(it.stack, names)) for it in plan.items),
+        notes=without_names(plan.notes, names),
+        warnings=without_names(plan.warnings, names),
+        errors=without_names(plan.errors, names),
+    )
+
+
+def _item(item: Item, names: set[str]) -> Item:
+    def value(text: str | None) -> str | None:
+        return text and without_names([text], names)[0]
+
+    return replace(
+        item,
+        name=SECRET if item.kind in _NAMED_BY_FILES and item.name in names else item.name,
+        summary=value(item.summary),
+        changes=tuple(ValueChange(it.key, value(it.old), value(it.new)) for it in item.changes),
+        remarks=without_names(item.remarks, names),
     )

@@ -8,8 +8,6 @@ from unittest import mock
 
 import pytest
 from google.protobuf.json_format import MessageToDict
-from hypothesis import given, settings
-from hypothesis import strategies as st
 from phone_samples import SETTINGS, phone_args
 from pulumi.runtime.mocks import MockMonitor
 from recorder import run
@@ -19,7 +17,9 @@ from cloudlet.operations.plan.text import as_json, as_text
 from cloudlet.program.stack_files import read_stacks
 from cloudlet.pulumi_run.events import parse
 from components import config
+from components.compose import secret_marks
 from components.compose.model import SecretPlaces
+from components.config import plain_variables
 from components.phone import Phone
 from components.project import typed_passwords
 from components.project.plan_data import SERVICE_PLAN
@@ -31,7 +31,7 @@ from components.stacks.rollout import RolloutProvider
 from components.stacks.rollout_plan import describe
 from components.swarm import Member, Swarm, SwarmArgs
 from tests.unit.config_samples import changed, handed
-from tests.unit.operations.plan.test_service_changes import forms, plan_of, quick, step
+from tests.unit.operations.plan.test_service_changes import forms, plan_of, step
 
 ENCRYPTED = ("secrets", "stackSecrets", "variables")
 SOURCES = {
@@ -175,16 +175,24 @@ each_source = pytest.mark.parametrize(
 )
 
 
+ODD_TEXTS = (" ", "{{", "''", "\\", "/@:", "=", "é", "")
+
+
 @each_source
 @pytest.mark.integration
-@settings(quick, max_examples=2)
-@given(data=st.data())
-def test_a_secret_that_is_added_rotated_moved_and_removed_never_shows(tmp_path, kind, source, data):
-    first, second = (f"sesame{it}{data.draw(st.integers(0, 10**6))}" for it in "ab")
-    odd = data.draw(st.sampled_from([" ", "{{", "''", "\\", "/@:", "=", "é", ""]))
-    other = data.draw(st.sampled_from([it for it in SOURCES[kind] if it != source]))
+@pytest.mark.parametrize("odd", ODD_TEXTS)
+def test_a_secret_with_special_characters_never_shows(tmp_path, kind, source, odd):
+    old, new = (planted(tmp_path, kind, source, f"sesame{it}", odd) for it in "ab")
+    assert assert_hidden(old, new, new.public).items
+
+
+@each_source
+@pytest.mark.integration
+def test_a_secret_that_is_added_rotated_moved_and_removed_never_shows(tmp_path, kind, source):
+    first, second = "sesamea1", "sesameb2"
+    other = SOURCES[kind][SOURCES[kind].index(source) - 1]
     life = [("nowhere", ""), (source, first), (source, second), (other, second), ("nowhere", "")]
-    deployed = [planted(tmp_path, kind, *it, odd) for it in life]
+    deployed = [planted(tmp_path, kind, *it) for it in life]
     for old, new in pairwise(deployed):
         assert_hidden(old, new, new.public)
     rotated = [it for it in changes(*deployed[1:3]).values() if None not in it]
@@ -213,6 +221,42 @@ def test_a_typed_password_that_moves_into_a_secret_is_not_shown(tmp_path, kind, 
     new = planted(tmp_path, kind, source, "sesame")
     assert changes(old, new)["environment.OTHER"] == ("[secret]", None)
     assert not [it for it in (old.public, *forms(old.rollout, new.rollout)) if "sesame" in it]
+
+
+def test_a_secret_with_braces_is_found_where_somebody_has_typed_it(tmp_path):
+    old, new = (
+        deploy(tmp_path, "compose", it, encrypted={"PW": "sesame{{"}, source="secrets")
+        for it in ("", "environment: {A: 'at sesame{{'}")
+    )
+    assert changes(old, new)["environment.A"] == (None, "[secret]")
+
+
+@pytest.mark.parametrize("kind", SOURCES)
+def test_each_line_of_an_env_file_has_one_mark(tmp_path, kind):
+    (tmp_path / "a.env").write_text("".join(f"V{it}={'x' * it}{{{{\n" for it in range(20)))
+    with mock.patch.object(secret_marks, "SecretMark", wraps=secret_marks.SecretMark) as mark:
+        made = deploy(tmp_path, kind, "env_file: a.env")
+    assert len({str(it) for it in mark.call_args_list}) == 20
+    assert len(made.rollout["legend"]["secret_paths"]) == 20
+
+
+def test_a_word_that_yaml_reads_as_a_number_stays_plain_beside_an_encrypted_variable(tmp_path):
+    written = "{FLAG: yes, AT: 12:30, PW: {secure: x}, STALE: a}"
+    file = tmp_path / "Pulumi.dev.yaml"
+    file.write_text(f"config:\n  cloudlet:stacks:\n    shop:\n      variables: {written}")
+    stack = mock.Mock(variables={"FLAG": "yes", "AT": "12:30", "PW": "x", "STALE": "b", "NEW": ""})
+    assert plain_variables.find({"shop": stack}, tmp_path, "dev") == {"shop": {"FLAG", "AT"}}
+
+
+def test_a_secret_port_hides_nothing_in_a_different_stack(tmp_path):
+    made = deploy(tmp_path, "file", "ports: ['$N:80']", encrypted={"N": "8080"})
+    stack = step("cloudlet:index:Stack", "wiki", "create", {}, {})
+    rollout = deploy(tmp_path, "file", "environment: {URL: 'http://host:8080'}").rollout
+    kind = "pulumi-python:dynamic/cloudlet:Rollout", "wiki-web-rollout", "create"
+    inputs = rollout | {SERVICE_PLAN: describe({}, rollout)}
+    web = step(*kind, {}, inputs, stack["resourcePreEvent"]["metadata"]["urn"])
+    shown = as_json(preview.from_events("dev", [*made.creation.events, parse(stack), parse(web)]))
+    assert re.findall(".....8080", shown) == ["host:8080"]
 
 
 def test_if_either_side_is_secret_both_are_hidden(tmp_path):
