@@ -29,7 +29,7 @@ from .phones.wifi import Wifi, WifiJoined
 from .placement import host_network
 from .placement.constraints import Node
 from .project.arguments import check_choice, check_one_form, check_plain, check_range, check_type
-from .pulumi_compat import begin_program
+from .pulumi_compat import begin_program, pass_on_aliases
 from .remote import shell
 from .remote.ssh import Host
 
@@ -160,6 +160,7 @@ class Phone(pulumi.ComponentResource):
         check_one_form(args, PhoneArgs, keywords)
         args = args or PhoneArgs(**read_keywords(name, keywords))
         super().__init__("cloudlet:index:Phone", name, None, opts)
+        pass_on_aliases(self)
         self.name = name
         self.args = args
         self._steps: dict[str, str] = {}

@@ -6,6 +6,7 @@ lists the effects on a user's own program. tests/unit/dynamic runs each patch ag
 """
 
 import asyncio
+import copy
 import functools
 import inspect
 import re
@@ -232,7 +233,29 @@ def has_user_transforms(parent: pulumi.Resource) -> bool:
     """Returns whether a transform that the user has registered may reach ``parent``'s children."""
     known = (it for server in _callback_servers() for it in server._transforms)
     own = (getattr(it, "__module__", "").startswith("components.stacks.") for it in known)
-    return bool(vars(parent)["_transformations"]) or not all(own)
+    older = vars(parent)["_transformations"]
+    return any(it is not _with_parents_aliases for it in older) or not all(own)
+
+
+def pass_on_aliases(component: pulumi.Resource) -> None:
+    """Gives a component's children its aliases. The engine does so only in the run that renames the
+    component, so after a failure it would replace the children that were not renamed yet."""
+    own = vars(component)
+    if own["_aliases"]:
+        own["_transformations"] = [*own["_transformations"], _with_parents_aliases]
+
+
+def _with_parents_aliases(
+    child: pulumi.ResourceTransformationArgs,
+) -> pulumi.ResourceTransformationResult:
+    parent = vars(child.opts.parent)
+    inherited = [
+        resource.inherited_child_alias(child.name, parent["_name"], it, child.type_)
+        for it in parent["_aliases"]
+    ]
+    opts = copy.copy(child.opts)
+    opts.aliases = [*(opts.aliases or ()), *inherited]
+    return pulumi.ResourceTransformationResult(child.props, opts)
 
 
 def add_last_transform(transform: pulumi.ResourceTransform) -> None:

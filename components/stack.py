@@ -17,6 +17,7 @@ from .images.registry import Registry
 from .images.update_record import Update
 from .placement.pipeline import add_guards
 from .project.arguments import check_one_form, check_plain
+from .pulumi_compat import pass_on_aliases
 from .services.early_start import EarlyStarts
 from .services.stack_order import in_dependency_order
 from .stacks.keywords import StackKeywords, stack_fields
@@ -122,6 +123,7 @@ class Stack(pulumi.ComponentResource):
         check_one_form(args, StackArgs, keywords)
         args = args or StackArgs(**stack_fields(name, keywords))
         super().__init__("cloudlet:index:Stack", name, None, opts)
+        pass_on_aliases(self)
         record_transforms(self, opts)
         args = self._with_storage(args)
         spec = args.spec

@@ -27,6 +27,7 @@ from .placement.groups import volume_groups
 from .project import identities
 from .project.arguments import check_choice, check_keywords, check_one_form, check_plain, check_type
 from .project.saved_state import of_type
+from .pulumi_compat import pass_on_aliases
 from .remote.swarm_api import Access
 from .storage.cluster import Cluster
 from .storage.declaration import DECLARATION, Declaration
@@ -148,6 +149,7 @@ class Swarm(pulumi.ComponentResource):
         args = args or _from_keywords(keywords)
         _check_firewalls(args)
         super().__init__("cloudlet:index:Swarm", name, None, opts)
+        pass_on_aliases(self)
         self.name, self.args = name, args
         self.phones = {key: member.phone for key, member in args.members.items()}
         self.hosts = {key: phone.host for key, phone in self.phones.items()}

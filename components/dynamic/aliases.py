@@ -1,14 +1,12 @@
 """Aliases that come from the state, for resources that cannot inherit a component's aliases."""
 
 from collections.abc import Awaitable, Callable
-from typing import cast
 
 import pulumi
 
 from components.project.hook_threads import in_thread
 from components.project.identities import Saved
 from components.project.saved_state import of_type
-from components.pulumi_compat import is_mocked
 
 from . import program_state
 
@@ -18,17 +16,13 @@ def from_state(
 ) -> pulumi.ResourceOptions:
     """Returns options for the dynamic resource ``name`` of the type ``noun``. If the state lacks
     its URN, it takes the place of the one resource that ``find`` returns."""
-    if is_mocked():
-        return pulumi.ResourceOptions()
     read = program_state.reader()
     own = pulumi.create_urn(name, f"pulumi-python:dynamic/cloudlet:{noun}", parent)
 
-    async def alias() -> str | None:
+    async def alias() -> pulumi.Input[str]:
         saved = await in_thread(read)
         urns = [it["urn"] for it in of_type(saved, noun)]
         found = await find(saved) if urns and await own.future() not in urns else ()
-        return found[0]["urn"] if len(found) == 1 else None
+        return found[0]["urn"] if len(found) == 1 else own
 
-    # Pulumi skips an alias that resolves to None.
-    later = cast("pulumi.Output[str]", pulumi.Output.from_input(alias()))
-    return pulumi.ResourceOptions(aliases=[later])
+    return pulumi.ResourceOptions(aliases=[pulumi.Output[str].from_input(alias())])

@@ -90,7 +90,12 @@ def begun(events: Iterable[Event]) -> list[EngineStep]:
 def steps(events: Iterable[Event]) -> list[PreviewStep]:
     """Returns one step for each resource, sorted by name."""
     found: dict[str, PreviewStep] = {}
-    for step in begun(events):
+    announced = begun(events)
+    parents = {it.parent for it in announced}
+    for step in announced:
+        # A run that was refused for a missing alias leaves a component without children.
+        if step.deletes and step.is_group and step.urn not in parents:
+            continue
         # A replacement has up to three events, and its delete event lacks the new inputs.
         if step.op not in (*_ACTIONS, "same"):
             continue

@@ -5,10 +5,13 @@ import lzma
 from types import SimpleNamespace
 from unittest import mock
 
+import pulumi
 import pytest
+import recorder
 from pulumi.output import UNKNOWN
+from pulumi.runtime.mocks import MockMonitor
 
-from components import pulumi_compat
+from components import Phone, pulumi_compat
 from components.dynamic import targeting
 from components.images.registry import RegistryProvider
 from components.members.known_managers import KnownManagersProvider
@@ -130,3 +133,18 @@ def test_a_renamed_phone_keeps_its_registry():
     renamed = old | {"name": "kitchen", "phone": old["phone"] | {"name": "kitchen"}}
     assert not RegistryProvider().diff("", old, renamed).replaces
     assert RegistryProvider().diff("", old, props("phone-2")).replaces
+
+
+def test_children_have_their_old_urns_even_after_a_failed_run_has_renamed_their_parent():
+    def program():
+        opts = pulumi.ResourceOptions(aliases=[pulumi.Alias(name="one")])
+        phone = Phone("two", address="10.0.0.1", opts=opts)
+        assert not pulumi_compat.has_user_transforms(phone)
+
+    spy = {"autospec": True, "side_effect": MockMonitor.RegisterResource}
+    with mock.patch.object(MockMonitor, "RegisterResource", **spy) as register:
+        recorder.run(program)
+    children = [it.args[1] for it in register.call_args_list if it.args[1].custom]
+    assert children
+    for it in children:
+        assert f"Phone${it.type}::{it.name.replace('two', 'one', 1)}" in str(it.aliases)
