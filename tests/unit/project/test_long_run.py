@@ -15,18 +15,18 @@ import pytest
 from tests import long_run, parts, promises
 
 ROOT = Path(__file__).parents[3]
-# The values of PART in 4d57af1, which has those of all earlier releases.
+# The values of PART in f74ab27, which has those of all earlier releases.
 RELEASED_PARTS = """
 acme advice apps arm as_compose both_shops campaign closed cp data database_drops databases
-dead_phones dev_lab docker_29 drift drops failover guard https images killed_up lifecycle limits
-manual manual_apps manual_phones mesh monitoring name_server network new_router newest_copy
-no_symptoms off_site old_versions online outages owner phones plans power public_files recommended
-releases repairs report restore services shared_apps shared_backups shared_failover shared_images
-shared_lifecycle shared_members shared_monitoring shared_names shared_phones shared_stacks
-shared_volumes shop simulation simulator slow_phones smoke space stack_deploy standby
-standby_commands standby_costs standby_drops standby_health standby_kills standby_mesh
-standby_splits standby_store standby_updates standby_wiki status swarm swarm_faults symptoms
-taking_over tunnel tutorial unit update_faults updates usb virtual zram
+dead_phones dev_lab docker_29 drift drops failover guard https images killed_up library lifecycle
+limits lost_laptop manual manual_apps manual_data manual_phones mesh monitoring name_server network
+new_router newest_copy no_symptoms off_site old_versions online outages owner phones plans power
+public_files recommended releases repairs report restore services shared_apps shared_backups
+shared_failover shared_images shared_lifecycle shared_members shared_monitoring shared_names
+shared_phones shared_pulumi shared_stacks shared_volumes shop simulation simulator slow_phones smoke
+space stack_deploy standby standby_commands standby_costs standby_drops standby_health standby_kills
+standby_mesh standby_splits standby_store standby_updates standby_wiki status swarm swarm_faults
+symptoms taking_over tunnel tutorial unit update_faults updates usb virtual zram
 """
 # The file on-PART says what the part does.
 PYTEST = """#!/bin/sh

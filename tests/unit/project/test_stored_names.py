@@ -128,10 +128,36 @@ def test_a_stored_resource_has_the_type_that_the_program_gives_it(module: str, n
         ("dynamic", "Provider run_script tell"),
         ("lab_edge", "read LabArgs"),
         ("outputs", "pages phone facts"),
+        ("mocks", "Mocks MockedResource"),
         ("interruption", "end_quietly told_once"),
     ],
 )
 @pytest.mark.promise("released-names")
-def test_users_programs_import_what_the_first_release_had(module: str, name: str) -> None:
+def test_users_programs_import_what_a_release_had(module: str, name: str) -> None:
     imported = importlib.import_module(f"components.{module}")
     assert [each for each in name.split() if not hasattr(imported, each)] == []
+
+
+@pytest.mark.promise("released-names")
+@pytest.mark.parametrize(
+    ("module", "name", "keywords"),
+    [
+        (
+            "phones.keywords",
+            "PhoneKeywords",
+            """address password user key_file ssh_host ssh_port host_key routing registry_mirror
+            registry docker_config wifi data_path_port cleanup exchange_names
+            watchdog ceiling untried_switches drain_below drain_above admission
+            after graphical_interface""",
+        ),
+        ("swarm", "SwarmKeywords", """managers workers labels availability settings"""),
+        (
+            "stacks.keywords",
+            "StackKeywords",
+            """swarm file compose stack_name variables secrets logins registry transform_service""",
+        ),
+    ],
+)
+def test_the_components_take_each_released_keyword(module: str, name: str, keywords: str) -> None:
+    taken = getattr(importlib.import_module(f"components.{module}"), name).__annotations__
+    assert {*keywords.split()} <= taken.keys()
