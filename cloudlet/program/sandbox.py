@@ -16,6 +16,7 @@ from components.compose.report import one_line
 from components.compose.translation.disk import DiskEntry
 from components.moving_in.app_folder import AppFolder
 from components.names.hostnames import owner
+from components.project import run_options
 
 # Files in this folder may have placeholders for variables, so that they need contain no secret.
 FILES = "files"
@@ -93,7 +94,10 @@ class SandboxFolder(AppFolder):
 
     def _at(self, path: str) -> Path:
         file = super()._at(path)
-        if not Path(os.path.realpath(file)).is_relative_to(os.path.realpath(self._folder)):
+        # A commit's copy has links to the folders that git ignores.
+        copy = run_options.current().copy_root
+        real, own = (os.path.realpath(it).removeprefix(copy) for it in (file, self._folder))
+        if not Path(real).is_relative_to(own):
             # The path may come from a secret.
             shown = "a path" if any(it in path for it in self._variables.values() if it) else path
             line = (

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from ipaddress import IPv4Network
 from typing import Any, NotRequired, TypedDict
@@ -222,10 +222,16 @@ def _by_address(managers: Iterable[ManagerProps]) -> dict[str, Host]:
 
 
 def _refuse_immutable_change(olds: Mapping[str, Any], news: Mapping[str, Any]) -> None:
+    if lines := [*immutable_changes(olds, news)]:
+        raise PhoneError("\n".join(lines))
+
+
+def immutable_changes(olds: Mapping[str, Any], news: Mapping[str, Any]) -> Iterator[str]:
+    """Yields an error for each changed setting that Swarm reads only when it is initialized."""
     for name, key in IMMUTABLE_SETTINGS.items():
         if name in olds and news[name] != olds[name]:
             old = olds[name] if isinstance(olds[name], str) else f"{olds[name]:.0f}"
-            raise PhoneError(
+            yield (
                 f"swarm.{key} cannot change in a swarm that exists; write {old} again, or remove "
                 f"the lab with `{hint('down')}` and start it again"
             )

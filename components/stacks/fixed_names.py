@@ -33,14 +33,7 @@ class FixedNamesProvider(Provider):
     changes_lab = False
 
     def check(self, _olds: dict[str, Any], news: _Props) -> CheckResult:
-        before: dict[str, _ContentProps] = _olds.get("contents", {})
-        lines = [
-            f"stacks.{news['stack']}: {each['key']}: has new content, but Swarm cannot change what "
-            f"is named {name.partition('/')[2]}; write a different name:, or remove name:"
-            for name, each in news["contents"].items()
-            if name in before and before[name]["fingerprint"] != each["fingerprint"]
-        ]
-        if lines:
+        if lines := problems(_olds, news):
             raise CloudletError("\n".join(lines))
         return CheckResult(dict(news), [])
 
@@ -71,3 +64,14 @@ def fixed_contents(spec: StackSpec) -> dict[str, _ContentProps]:
         for key, content in contents.items()
         if content.pinned_name and not content.external
     }
+
+
+def problems(olds: Mapping[str, Any], news: Mapping[str, Any]) -> list[str]:
+    """Returns an error for each new content under an old name, from the resource's inputs."""
+    before: dict[str, _ContentProps] = olds.get("contents", {})
+    return [
+        f"stacks.{news['stack']}: {each['key']}: has new content, but Swarm cannot change what "
+        f"is named {name.partition('/')[2]}; write a different name:, or remove name:"
+        for name, each in news["contents"].items()
+        if name in before and before[name]["fingerprint"] != each["fingerprint"]
+    ]

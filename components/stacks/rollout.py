@@ -20,7 +20,7 @@ from components.compose.units import SECOND, whole_numbers
 from components.dynamic import Provider, echo_once, lab_lock, plan_words
 from components.dynamic.props import DRIFT, UNSETTLED
 from components.images import arrivals
-from components.project import run_log, run_options
+from components.project import run_log
 from components.project.errors import CloudletError
 from components.project.plan_data import SERVICE_PLAN
 from components.pulumi_compat import recorded_inputs
@@ -29,7 +29,7 @@ from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, inspect_service, manager_of
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
-from components.services import filled_folders, one_time, spec_secrets, stopping, volume_data
+from components.services import filled_folders, one_time, spec_secrets, stopping
 from components.services.adoption import keep_equivalent_parts, keep_unchanged_parts
 from components.services.drift import (
     changed_keys,
@@ -53,7 +53,7 @@ from components.services.waiting import (
 )
 from components.volumes import image_records, renewal, unnamed, version_messages
 
-from . import data_warnings, rollout_drift, rollout_plan, rollout_wait
+from . import rollout_drift, rollout_plan, rollout_wait
 from .drain import Drain
 from .external import look_up
 from .rollout_props import (
@@ -82,12 +82,8 @@ class RolloutProvider(Provider):
         The first release of cloudlet read fewer compose keys. A service that it created counts as
         unchanged until somebody edits the service, so that an upgrade restarts nothing.
         """
-        if _olds.get("service_id") and "job" in news:
-            # Pulumi deletes the service last, and the job needs its name before that.
-            raise CloudletError(
-                f"{news['service']}: Swarm cannot turn a running service into a job; give the job "
-                "another name"
-            )
+        if lines := rollout_plan.problems(_olds, news):
+            raise CloudletError("\n".join(lines))
         digest = news["file_digest"]
         before = _olds.get("file_digest")
         if _olds and not before:
@@ -155,14 +151,7 @@ class RolloutProvider(Provider):
         elif "parts" in olds and not plan_words.is_for_plan():
             # Only the state's inputs are certain to match their legend.
             yield f"{name}: {rollout_plan.in_words(recorded_inputs() or olds, news)}"
-        if has_spec(news) and filled_folders.fills_written_volume(news["spec"]):
-            yield f"{name}: `up` sets aside and names each file that it replaces or removes"
-        if "spec" in olds and has_spec(news) and run_options.current().command != "up":
-            yield from data_warnings.for_change(
-                olds["spec"], news["spec"], news.get("image_name", "")
-            )
-        if rollout_plan.gets_new_image(olds, news):
-            yield from volume_data.image_warnings(news["spec"], is_built="built" in news)
+        yield from rollout_plan.data_messages(olds, news)
 
     def create(self, props: RolloutInputs) -> CreateResult:
         outs = dict(props)

@@ -1,6 +1,6 @@
 """Describes what a rollout changes, from its old and its new inputs."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any, cast
 
 from pulumi.output import Unknown
@@ -8,14 +8,15 @@ from pulumi.output import Unknown
 from components.compose.units import whole_numbers
 from components.dynamic import RUN_SECONDS, plan_words, targeting
 from components.dynamic.memo import cached
-from components.project import run_log
+from components.project import run_log, run_options
 from components.project.hints import hint
 from components.project.plan_data import ServicePlan
 from components.pulumi_compat import current_call
-from components.services import spec_changes
+from components.services import filled_folders, spec_changes, volume_data
 from components.services.drift import changed_keys
 from components.services.spec_secrets import texts
 
+from . import data_warnings
 from .rollout_props import RolloutInputs, RolloutOutputs, has_spec, image_of
 
 Props = Mapping[str, Any]
@@ -40,6 +41,17 @@ def describe(olds: Props, news: Props) -> ServicePlan:
     return ServicePlan(changes=changes, remarks=remarks, edited=edited)
 
 
+def problems(olds: Props, news: Props) -> list[str]:
+    """Returns the errors for a change that Swarm cannot make."""
+    if not olds.get("service_id") or "job" not in news:
+        return []
+    # Pulumi deletes the service last, and the job needs its name before that.
+    return [
+        f"{news['service']}: Swarm cannot turn a running service into a job; give the job another "
+        "name"
+    ]
+
+
 def in_words(olds: Props, news: Props) -> str:
     """Describes a service's planned changes in one line, for Pulumi's own display."""
     found = describe(olds, {spec_changes.KNOWN_SECRETS: [*run_log.stack_secrets()], **news})
@@ -51,6 +63,16 @@ def in_words(olds: Props, news: Props) -> str:
         for words in plan_words.difference(str(key), _quoted(old), _quoted(new))
     ]
     return "; ".join([*found["remarks"], *changes]) or "a new definition; no task restarts"
+
+
+def data_messages(olds: Any, news: Any) -> Iterator[str]:
+    """Yields what a changed service may do to the data in its volumes."""
+    if has_spec(news) and filled_folders.fills_written_volume(news["spec"]):
+        yield f"{news['service']}: `up` sets aside and names each file that it replaces or removes"
+    if "spec" in olds and has_spec(news) and run_options.current().command != "up":
+        yield from data_warnings.for_change(olds["spec"], news["spec"], news.get("image_name", ""))
+    if gets_new_image(olds, news):
+        yield from volume_data.image_warnings(news["spec"], is_built="built" in news)
 
 
 def rotation_warning(olds: Props, news: Props) -> str:

@@ -3,20 +3,25 @@
 import json
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from itertools import product
 from typing import Any, Final, cast
 
 from cloudlet.pulumi_run.events import Diagnostic, EngineStep, Event, Props, name_of
 from components.project.plan_data import SERVICE_PLAN
 from components.project.redaction import SECRET
 from components.services.spec_changes import KNOWN_SECRETS, NEW_SECRET, NOT_KNOWN_YET
-from components.stacks import data_warnings, rollout_plan
-from components.stacks.rollout_props import with_stand_ins
+from components.stacks import rollout_plan
+from components.stacks.rollout_props import has_spec, with_stand_ins
 
-from .events import SIGNATURE, UNKNOWN, begun
+from . import preview, refusals, renames
+from .events import SIGNATURE, UNKNOWN, begun, messages
+from .model import Plan
 
 # These inputs only serve the preview.
 _NOT_COMPARED: Final = frozenset({"__provider", SERVICE_PLAN, KNOWN_SECRETS})
 _BUILT: Final = "[built]"
+# By type, the input whose change replaces a resource.
+_REPLACED_BY: Final = {"Membership": "address", "Rollout": "service", "Network": "name"}
 
 
 @dataclass(frozen=True)
@@ -28,72 +33,87 @@ class Creation:
     inputs: Mapping[str, Props] = field(default_factory=dict[str, Props], repr=False)
     printed: str = ""
     status: int = 0
+    aliases: Mapping[str, Sequence[Props]] = field(default_factory=dict[str, Sequence[Props]])
 
     def steps(self) -> dict[str, EngineStep]:
         return {it.urn: it for it in begun(self.events) if it.op == "create"}
 
 
-def inputs_of(saved: Props) -> dict[str, Props]:
-    """Returns the inputs in the file from `pulumi preview --save-plan --show-secrets`."""
-    return {
-        urn: _opened(it.get("goal", {}).get("inputDiff", {}).get("adds", {}))
-        for urn, it in saved["resourcePlans"].items()
-    }
+def with_saved_plan(creation: Creation, saved: Props) -> Creation:
+    """Adds the inputs and aliases in the file from `pulumi preview --save-plan --show-secrets`."""
+    goals = {urn: it.get("goal", {}) for urn, it in saved["resourcePlans"].items()}
+    return replace(
+        creation,
+        inputs={urn: _opened(it.get("inputDiff", {}).get("adds", {})) for urn, it in goals.items()},
+        aliases={urn: it.get("structuredAliases", ()) for urn, it in goals.items()},
+    )
+
+
+def plan(lab: str, base: Creation, head: Creation) -> Plan:
+    """Returns the plan of ``head`` for a lab in which ``base`` is deployed."""
+    if head.status:
+        return preview.from_events(lab, head.events, head.printed, status=head.status)
+    errors = [Diagnostic(text=it, severity="error") for it in _refusals(base, head)]
+    found = [*events(base, head), *errors]
+    whole = preview.from_events(lab, found, head.printed, status=int(bool(errors)))
+    # Notes about a new lab, such as "would build", are not about the change.
+    unchanged = messages(base.events, base.printed).notes
+    return replace(whole, notes=tuple(it for it in whole.notes if it not in unchanged))
 
 
 def events(base: Creation, head: Creation) -> Iterator[Event]:
     """Yields what Pulumi would report for ``head`` if ``base`` were deployed."""
     yield from (it for it in head.events if isinstance(it, Diagnostic))
     olds, news = base.steps(), head.steps()
-    for urn in {**olds, **news}:
-        step = news.get(urn) or olds[urn]
-        if urn in olds:
-            step = replace(step, old={**olds[urn].new, "outputs": olds[urn].inputs})
-        if urn not in news:
-            step = replace(step, op="delete", new={})
-        elif urn in olds:
-            old, new = base.inputs.get(urn, {}), head.inputs.get(urn, {})
-            is_service = "legend" in old and "legend" in new
-            if is_service:
-                images = _unknown_images(urn, base, head)
-                old, new = _completed(old, images[0]), _completed(new, images[1])
-            keys = {it for it in {*old, *new} - _NOT_COMPARED if old.get(it) != new.get(it)}
-            step = replace(step, op="update" if keys else "same", changed_inputs=frozenset(keys))
-            if is_service and keys:
-                step = _service_step(step, old, new)
-                yield from _warnings(old, new)
-        yield step
+    kept = renames.old_urns(olds, news, head.aliases)
+    for it in (olds[urn] for urn in olds.keys() - kept.values()):
+        yield replace(it, op="delete", old={**it.new, "outputs": it.inputs}, new={})
+    for urn, it in news.items():
+        yield from _change(olds[kept[urn]], it, base, head) if urn in kept else [it]
 
 
-def _service_step(step: EngineStep, old: Props, new: Props) -> EngineStep:
-    inputs = {**step.inputs, SERVICE_PLAN: rollout_plan.describe(old, new)}
-    keeps_mode = old["spec"]["Mode"].keys() == new["spec"]["Mode"].keys()
-    return replace(
-        step, op="update" if keeps_mode else "replace", new={**step.new, "inputs": inputs}
-    )
+def _refusals(base: Creation, head: Creation) -> Iterator[str]:
+    olds, news = base.steps(), head.steps()
+    kept = renames.old_urns(olds, news, head.aliases)
+    for new, old in kept.items():
+        if "/cloudlet:" in news[new].type:
+            yield from refusals.of_change(news[new].kind, base.inputs[old], head.inputs[new])
+    for old, new in product(sorted(olds.keys() - kept.values()), sorted(news.keys() - kept)):
+        if olds[old].type == news[new].type and "cloudlet:index:" in news[new].parent:
+            stays = kept.get(news[new].parent) == olds[old].parent
+            sides = olds[old], news[new], base.inputs[old], head.inputs[new]
+            yield from refusals.of_successor(*sides, keeps_parent=stays)
 
 
-def _warnings(old: Props, new: Props) -> Iterator[Event]:
-    for line in data_warnings.for_change(old["spec"], new["spec"], new.get("image_name", "")):
-        yield Diagnostic(text=line)
+def _change(was: EngineStep, step: EngineStep, base: Creation, head: Creation) -> Iterator[Event]:
+    old, new = base.inputs.get(was.urn, {}), head.inputs.get(step.urn, {})
+    is_service = all("legend" in it and has_spec(it) for it in (old, new))
+    if is_service:
+        before = _BUILT if "built" in old else SECRET
+        changed = NOT_KNOWN_YET if "built" in new else NEW_SECRET
+        is_same = _image_sources(base, was.urn) == _image_sources(head, step.urn)
+        old, new = _completed(old, before), _completed(new, before if is_same else changed)
+    keys = {it for it in {*old, *new} - _NOT_COMPARED if old.get(it) != new.get(it)}
+    replaces = _REPLACED_BY.get(step.kind) in keys
+    if is_service and keys:
+        inputs = {**step.inputs, SERVICE_PLAN: rollout_plan.describe(old, new)}
+        step = replace(step, new={**step.new, "inputs": inputs})
+        replaces |= old["spec"]["Mode"].keys() != new["spec"]["Mode"].keys()
+        yield from (Diagnostic(text=it) for it in rollout_plan.data_messages(old, new))
+    op = "replace" if replaces else "update" if keys else "same"
+    state = {**was.new, "outputs": was.inputs}
+    yield replace(step, op=op, old=state, changed_inputs=frozenset(keys))
 
 
-def _unknown_images(urn: str, base: Creation, head: Creation) -> tuple[str, str]:
-    """Returns the old and the new text for a rollout's image that is built, or has a secret name.
-    The texts differ if the resource that provides the image does."""
-    name = name_of(urn).removesuffix("-rollout")
-    old, new = (
-        [
-            (inputs.get("digest"), inputs.get("rebuilt", 0), inputs.get("image"))
-            for other, inputs in side.inputs.items()
-            if other.endswith((f":BuiltImage::{name}-build", f":Image::{name}-image"))
-            or (":BuiltImage::" in other and side.inputs[urn]["service"] in inputs.get("users", ()))
-        ]
-        for side in (base, head)
-    )
-    before = _BUILT if "built" in base.inputs[urn] else SECRET
-    changed = NOT_KNOWN_YET if "built" in head.inputs[urn] else NEW_SECRET
-    return before, before if old == new else changed
+def _image_sources(side: Creation, rollout: str) -> list[object]:
+    """Returns what decides a rollout's image, even if that is built or has a secret name."""
+    name, service = name_of(rollout).removesuffix("-rollout"), side.inputs[rollout]["service"]
+    return [
+        (inputs.get("digest"), inputs.get("rebuilt", 0), inputs.get("image"))
+        for urn, inputs in side.inputs.items()
+        if urn.endswith((f":BuiltImage::{name}-build", f":Image::{name}-image"))
+        or (":BuiltImage::" in urn and service in inputs.get("users", ()))
+    ]
 
 
 def _completed(rollout: Props, image: str) -> Props:

@@ -5,7 +5,15 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final, cast
 
-from cloudlet.pulumi_run.events import Diagnostic, EngineStep, Event, Phase, Props, without_colours
+from cloudlet.pulumi_run.events import (
+    Diagnostic,
+    EngineStep,
+    Event,
+    Phase,
+    Props,
+    name_of,
+    without_colours,
+)
 from components.compose.identifiers import NAMESPACE_LABEL
 from components.project.redaction import SECRET
 from components.remote.shell import AS_ROOT
@@ -92,6 +100,8 @@ def steps(events: Iterable[Event]) -> list[PreviewStep]:
     found: dict[str, PreviewStep] = {}
     announced = begun(events)
     parents = {it.parent for it in announced}
+    # A deleted resource still has the name of its component from before an alias.
+    renamed = {it.old["urn"]: it.urn for it in announced if "urn" in it.old and it.new}
     for step in announced:
         # A run that was refused for a missing alias leaves a component without children.
         if step.deletes and step.is_group and step.urn not in parents:
@@ -99,10 +109,14 @@ def steps(events: Iterable[Event]) -> list[PreviewStep]:
         # A replacement has up to three events, and its delete event lacks the new inputs.
         if step.op not in (*_ACTIONS, "same"):
             continue
-        parent = step.parent.split("::", 3)[2:] or ["", ""]
+        urn = renamed.get(step.parent, step.parent)
+        parent = urn.split("::", 3)[2:] or ["", ""]
+        name = step.urn.split("::", 3)[3]
+        if urn != step.parent:
+            name = name.replace(name_of(step.parent), parent[1], 1)
         found[step.urn] = PreviewStep(
             type=_short(step.type),
-            name=step.urn.split("::", 3)[3],
+            name=name,
             parent=(_short(parent[0].rpartition("$")[2]), parent[1]),
             action=_ACTIONS.get(step.op),
             is_custom=not step.is_group,

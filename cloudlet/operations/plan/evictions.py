@@ -1,4 +1,4 @@
-"""Finds the services that a new label or role drives off a phone. Does no I/O."""
+"""Finds the phones that may run a service, and those that a change drives it off. Does no I/O."""
 
 from dataclasses import replace
 from typing import Any
@@ -25,6 +25,14 @@ def lost_phones(compatibility: PreviewStep, service: str) -> list[str]:
         # The phone's own entry in the plan reports a drain.
         and not _may_run(wanted, replace(after[name], availability="active"))
     ]
+
+
+def eligible_count(compatibility: PreviewStep, service: str) -> int:
+    """Returns the most phones on which a service may run both before and after the change."""
+    return min(
+        sum(_may_run(_placement(side, service), it) for it in _nodes(side).values())
+        for side in (compatibility.old, compatibility.new)
+    )
 
 
 def _may_run(placement: Placement, node: Node) -> bool:

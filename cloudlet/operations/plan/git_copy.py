@@ -3,6 +3,8 @@
 import os
 import shutil
 import subprocess
+import tempfile
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Self
@@ -32,6 +34,17 @@ class Repository:
                 "fetch it first"
             ) from None
 
+    def place_below(self, root: Path) -> Path:
+        """Returns the path for a copy in the empty folder ``root``. Links to everything around the
+        repository keep paths such as ``../app`` valid."""
+        for folder in reversed(self.top.parents):
+            (copy := root / folder.relative_to("/")).mkdir(exist_ok=True)
+            with suppress(PermissionError):
+                for it in folder.iterdir():
+                    if not self.top.is_relative_to(it):
+                        (copy / it.name).symlink_to(it)
+        return root / self.top.relative_to("/")
+
     def copy(self, target: Path, commit: str | None) -> None:
         """Fills the new folder ``target`` from a commit, or without one from the working tree.
 
@@ -39,9 +52,10 @@ class Repository:
         """
         target.mkdir()
         if commit:
-            index = {"GIT_INDEX_FILE": str(target.with_suffix(".index"))}
-            _git(self.top, "read-tree", commit, **index)
-            _git(self.top, "checkout-index", "--all", f"--prefix={target}/", **index)
+            with tempfile.TemporaryDirectory() as folder:
+                index = {"GIT_INDEX_FILE": f"{folder}/index"}
+                _git(self.top, "read-tree", commit, **index)
+                _git(self.top, "checkout-index", "--all", f"--prefix={target}/", **index)
         listed = self._files("--cached", "--others")
         names = [it for it in listed if not commit or (self.top / it / ".git").exists()]
         for name in (*names, *self._files("--others", "--ignored", "--directory")):

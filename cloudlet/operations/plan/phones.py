@@ -105,6 +105,7 @@ def _settings(parts: Mapping[str, Props], member: Props) -> dict[str, str | None
     labels = section(member or membership, "labels")
     admission = section(condition, "admission")
     found: dict[str, object] = {
+        "name": login.get("name"),
         "role": membership.get("role"),
         "address": condition.get("address"),
         "availability": membership.get("availability"),

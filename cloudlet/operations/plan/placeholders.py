@@ -20,6 +20,8 @@ from components.project.plan_data import PLACEHOLDER
 # It protects nothing but placeholders.
 PHRASE: Final = "placeholders"
 _SALT: Final = bytes(8)
+_LONGEST_NAME: Final = 32  # of a wifi, and of a user
+_ED25519_HEADER: Final = b"\0\0\0\x0bssh-ed25519\0\0\0\x20"
 # A preview parses these two, and works without them.
 _CERTIFICATES: Final = ("authority", "certificate")
 
@@ -27,8 +29,12 @@ _CERTIFICATES: Final = ("authority", "certificate")
 def for_secrets(text: str) -> str:
     """Returns the config with a placeholder for each secret, encrypted with :data:`PHRASE`. Two
     placeholders are equal only if the encrypted values are."""
-    secrets = (node for key, node in lab_writes.scalars(text).items() if key[-1:] == ("secure",))
-    text = lab_writes.replaced(text, ((it, _encrypt(_placeholder(it.value))) for it in secrets))
+    secrets = (
+        (node, _encrypt(_placeholder(node.value, *key[-2:-1])))
+        for key, node in lab_writes.scalars(text).items()
+        if key[-1:] == ("secure",)
+    )
+    text = lab_writes.replaced(text, secrets)
     # Nodes keep the spelling of values, which PyYAML and Pulumi may read differently.
     top = _entries(user_files.compose_yaml(text))
     top[:] = [(key, node) for key, node in top if key.value == "config"]
@@ -44,8 +50,14 @@ def _entries(node: yaml.Node | None) -> list[tuple[Any, Any]]:
     return cast("list[tuple[Any, Any]]", node.value) if isinstance(node, yaml.MappingNode) else []
 
 
-def _placeholder(encrypted: str) -> str:
-    return f"{PLACEHOLDER}{hashlib.sha256(encrypted.encode()).hexdigest()[:20]}"
+def _placeholder(encrypted: str, key: object = "") -> str:
+    """Returns a value that passes the checks of the setting ``key``."""
+    digest = hashlib.sha256(encrypted.encode()).digest()
+    if key in ("address", "entryAddress"):
+        return f"192.168.{digest[0]}.{digest[1] % 253 + 1}"
+    if key == "hostKey":
+        return f"ssh-ed25519 {b64encode(_ED25519_HEADER + digest).decode()}"
+    return f"{PLACEHOLDER}{digest.hex()}"[:_LONGEST_NAME]
 
 
 def _encrypt(value: str) -> str:

@@ -25,7 +25,7 @@ def run(lab: str) -> tuple[Plan, int]:
 
 
 def events_of(
-    lab: str, options: Sequence[str], variables: Mapping[str, str]
+    lab: str, options: Sequence[str], variables: Mapping[str, str], copy_root: str = ""
 ) -> tuple[list[Event], str, int]:
     """Runs `pulumi preview` with more options and environment variables. Returns its events, its
     other output, and its exit code."""
@@ -34,7 +34,7 @@ def events_of(
         launch = Launch(words, variables={**VARIABLES, **variables})
     except ToolchainError as error:
         return [], str(error), 1
-    done = process.capture(launch, RunOptions(for_plan=True))
+    done = process.capture(launch, RunOptions(for_plan=True, copy_root=copy_root))
     found, printed = split(done.stdout)
     return [*map(parse, found)], printed + done.stderr, done.returncode
 

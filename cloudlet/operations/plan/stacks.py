@@ -52,7 +52,8 @@ def _services(own: Sequence[PreviewStep], stack: str, phones: int) -> Iterator[I
         name = rollout.name.removeprefix(f"{stack}-").removesuffix("-rollout")
         action = rollout.action or PlanAction.CHANGE
         bare = Item(kind=ItemKind.SERVICE, name=name, stack=stack, action=action)
-        item = _service(rollout, bare, phones) if rollout.action else None
+        eligible = sum(evictions.eligible_count(it, name) for it in checks) or phones
+        item = _service(rollout, bare, eligible) if rollout.action else None
         lost = [phone for it in checks for phone in evictions.lost_phones(it, name)]
         has_tasks = "job" not in rollout.new and _replicas(rollout.new) != 0
         if lost and has_tasks and action is PlanAction.CHANGE:
@@ -153,11 +154,14 @@ def _networks(steps: Sequence[PreviewStep], stack: str) -> Iterator[Item]:
 
 def _volumes(steps: Sequence[PreviewStep]) -> Iterator[Item]:
     """Yields a preview entry for each volume that services start to mount, or no longer mount."""
+    checks = [it for it in steps if it.type == "Compatibility"]
+    # A component's name may differ from that of its stack in Docker.
+    components = {side.get("stack"): it.parent[1] for it in checks for side in (it.old, it.new)}
     for step in (it for it in steps if it.type == "Volumes"):
         old, new = _stacks_by_volume(step.old), _stacks_by_volume(step.new)
         homes = section(step.outputs, "homes")
         for name in sorted(old.keys() ^ new.keys(), key=natural):
-            stack = (old | new)[name]
+            stack = components.get((old | new)[name], (old | new)[name])
             own = [it for it in steps if it.type == "Rollout" and it.parent == ("Stack", stack)]
             # A volume may also gain or lose its primary phone while a service keeps using it.
             if any(_may_mount(it.old if name in new else it.new, name) for it in own):

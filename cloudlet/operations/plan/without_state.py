@@ -13,15 +13,16 @@ from pathlib import Path
 from cloudlet.operations import passphrase
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
-from cloudlet.toolchain import lab_yaml
+from cloudlet.pulumi_run.events import Diagnostic
+from cloudlet.toolchain import lab_writes, lab_yaml
 from cloudlet.toolchain.environment import PASSPHRASES, pulumi_environment
 from cloudlet.toolchain.layout import current_layout
 from cloudlet.toolchain.project import file_backend, parse_invocation, state_file
+from components.config.fields import from_root
 from components.project import user_files
 
 from . import comparison, placeholders, preview
 from .comparison import Creation
-from .events import messages
 from .git_copy import Repository
 from .model import Plan
 
@@ -49,12 +50,9 @@ def run(stack: PulumiStack, revision: str) -> tuple[Plan, int]:
             f"{commit} has an error, so the whole lab counts as new: {failed.errors[0]}"
         )
         base = Creation()
-    events = head.events if head.status else [*comparison.events(base, head)]
-    plan = preview.from_events(stack.name, events, head.printed, status=head.status)
-    # Notes about a new lab, such as "would build", are not about the change.
-    unchanged = messages(base.events, base.printed).notes
-    plan = replace(plan, notes=tuple(it for it in plan.notes if it not in unchanged))
-    return replace(plan, base=commit, warnings=(*warnings, *remarks, *plan.warnings)), head.status
+    plan = comparison.plan(stack.name, base, head)
+    plan = replace(plan, base=commit, warnings=(*warnings, *remarks, *plan.warnings))
+    return plan, head.status or int(bool(plan.errors))
 
 
 def _has_state(stack: PulumiStack) -> bool:
@@ -71,14 +69,15 @@ def _both(
     """Returns the previews of the commit and of the working tree, and warnings about them."""
     with tempfile.TemporaryDirectory(prefix="cloudlet-preview-") as temporary:
         # Both sides have the same path, because inputs may contain it.
-        top = Path(temporary).resolve() / "files"
+        root = Path(temporary).resolve()
+        top = repository.place_below(root)
         copy = replace(stack, config_file=top / stack.file.relative_to(repository.top))
         repository.copy(top, commit)
         hides = is_locked or not passphrase.have_same(stack, copy if copy.file.exists() else stack)
-        base = _creation(copy, hides_secrets=hides) if copy.file.exists() else Creation()
+        base = _creation(copy, root, hides_secrets=hides) if copy.file.exists() else Creation()
         shutil.rmtree(top)
         repository.copy(top, None)
-        head = _creation(copy, hides_secrets=hides)
+        head = _creation(copy, root, hides_secrets=hides)
     warning = (
         "without a passphrase that opens both versions, secrets were compared in their encrypted "
         "form, and certificates were left out"
@@ -86,18 +85,18 @@ def _both(
     return base, head, [warning] if hides else []
 
 
-def _creation(stack: PulumiStack, *, hides_secrets: bool) -> Creation:
+def _creation(stack: PulumiStack, root: Path, *, hides_secrets: bool) -> Creation:
     folder = stack.file.parent
     if folder.resolve() != folder:
         raise OperationError("git ignores the project's folder; commit the lab's files first")
     if mistake := lab_yaml.mistake(stack.file):
         return Creation(printed=mistake, status=1)
     variables = {"PULUMI_BACKEND_URL": (folder / ".empty-state").as_uri()}
+    text = _with_paths_below(root, user_files.read_text(stack.file))
+    # The file may be a link to the original.
+    stack.file.unlink()
+    stack.file.write_text(placeholders.for_secrets(text) if hides_secrets else text, "utf-8")
     if hides_secrets:
-        text = placeholders.for_secrets(user_files.read_text(stack.file))
-        # The file may be a link to the original.
-        stack.file.unlink()
-        stack.file.write_text(text, "utf-8")
         variables[PASSPHRASES[0]] = placeholders.PHRASE
     elif file := os.environ.get(PASSPHRASES[1]):
         variables[PASSPHRASES[1]] = str(Path(file).absolute())
@@ -106,7 +105,24 @@ def _creation(stack: PulumiStack, *, hides_secrets: bool) -> Creation:
     with tempfile.TemporaryFile() as saved:
         os.set_inheritable(saved.fileno(), True)
         options = (f"--cwd={folder}", "--show-secrets", f"--save-plan=/dev/fd/{saved.fileno()}")
-        events, printed, status = preview.events_of(stack.name, options, variables)
+        events, printed, status = preview.events_of(stack.name, options, variables, str(root))
         saved.seek(0)
-        inputs = {} if status else comparison.inputs_of(json.load(saved))
-    return Creation(events, inputs, printed, status)
+        # Messages name the user's files, not their copies.
+        events = [
+            replace(it, text=it.text.replace(str(root), "")) if isinstance(it, Diagnostic) else it
+            for it in events
+        ]
+        made = Creation(events, printed=printed, status=status)
+        return made if status else comparison.with_saved_plan(made, json.load(saved))
+
+
+def _with_paths_below(root: Path, text: str) -> str:
+    """Returns the lab config in which absolute paths of stacks lead to the copies."""
+    paths = (
+        (node, from_root(Path(), node.value))
+        for key, node in lab_writes.scalars(text).items()
+        if key[1:2] == ("lock",) or key[1:4:2] in (("stacks", "file"), ("stacks", "compose"))
+    )
+    return lab_writes.replaced(
+        text, ((at, json.dumps(f"{root}{it}")) for at, it in paths if it.is_absolute())
+    )

@@ -67,10 +67,11 @@ class School(Lab):
         """`cloudlet preview`, with standard output and error apart."""
         return self._apart(self.command("preview", *options))
 
-    def events(self):
+    def events(self, *options, **variables):
         """The events from which `cloudlet preview` makes its plan, and Pulumi's exit code."""
         words = ["preview", "--json", "--stack", self.stack, "--config-file", str(self.config)]
-        launch = Launch([*words, "--non-interactive"], ROOT, self.environment | preview.VARIABLES)
+        environment = self.environment | preview.VARIABLES | variables
+        launch = Launch([*words, "--non-interactive", *options], ROOT, environment)
         done = process.capture(launch, RunOptions(for_plan=True))
         events = preview.split(done.stdout.replace(str(self.folder), "school"))[0]
         # Pulumi warns of plugins that this computer has on its PATH. A user's are downloaded.

@@ -11,7 +11,7 @@ import tempfile
 from functools import cache
 from pathlib import Path
 
-from cloudlet.operations.plan import markdown, preview, text
+from cloudlet.operations.plan import comparison, markdown, preview, text
 from cloudlet.pulumi_run.events import parse
 from tests.lab.support.harness import ROOT
 from tests.lab.support.school import RELEASED, UPGRADED, School
@@ -198,6 +198,18 @@ def live(school, name):
     school.undo_edits()
     EDITS[name](school)
     return school.events()
+
+
+def creation(school, name):
+    """One side of a comparison with a commit: the preview of this edit with an empty state."""
+    school.undo_edits()
+    EDITS[name](school)
+    saved, empty = school.folder / "plan.json", (school.folder / "empty").as_uri()
+    events, status = school.events(
+        "--show-secrets", f"--save-plan={saved}", PULUMI_BACKEND_URL=empty
+    )
+    made = comparison.Creation([*map(parse, events)], status=status)
+    return made if status else comparison.with_saved_plan(made, json.loads(saved.read_text()))
 
 
 def plan_of(events, status):

@@ -90,16 +90,18 @@ def step(type_, name, op, old, new, parent=""):
     return {"resourcePreEvent": {"metadata": {"op": op, "urn": urn, "type": type_, **states}}}
 
 
-def plan_of(olds, news):
+def plan_of(olds, news, **more):
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv(run_options.VARIABLE, json.dumps({"for_plan": True}))
         checked = RolloutProvider().check(olds, news).inputs
     stack = step("cloudlet:index:Stack", "shop", "same", {}, {})
     parent = stack["resourcePreEvent"]["metadata"]["urn"]
     rollout = "pulumi-python:dynamic/cloudlet:Rollout", "shop-web-rollout", "update"
-    return preview.from_events(
-        "school", [parse(stack), parse(step(*rollout, olds, checked, parent))]
-    )
+    steps = [stack, step(*rollout, olds, checked, parent)]
+    for noun, each in more.items():
+        kind = f"pulumi-python:dynamic/cloudlet:{noun}"
+        steps += (step(kind, str(at), "same", it, it, parent) for at, it in enumerate(each))
+    return preview.from_events("school", [*map(parse, steps)])
 
 
 def service_of(old, new):
@@ -281,3 +283,14 @@ def test_a_service_that_somebody_changed_by_hand_restarts():
     olds = inputs("user: me")
     plan = plan_of(olds | {"drift": "somebody changed it", "drifted_keys": ["user"]}, olds)
     assert plan.items[1].effects == (Effect.PAUSE,)
+
+
+@pytest.mark.parametrize(
+    ("role", "effect"), [("manager", Effect.PAUSE), ("worker", Effect.RESTART)]
+)
+def test_a_global_service_pauses_if_only_one_phone_may_run_it(role, effect):
+    nodes = [{"name": it, "role": "manager" if it == "a" else "worker"} for it in "abc"]
+    check = {"services": {"web": {"constraints": [f"node.role == {role}"]}}, "nodes": nodes}
+    olds, news = (inputs(f"deploy: {{mode: global}}\n    user: {it}") for it in "ab")
+    plan = plan_of(olds, news, Membership=nodes, Compatibility=[check])
+    assert plan.of_kind(ItemKind.SERVICE)[0].effects == (effect,)

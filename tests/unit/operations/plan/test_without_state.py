@@ -1,17 +1,23 @@
 """The parts of a comparison with a commit; tests/lab/lifecycle/plans runs the whole."""
 
+import json
+
 import pytest
 import yaml
 
 from cloudlet.operations import passphrase
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.plan import comparison, placeholders, preview
+from cloudlet.operations.plan import comparison, placeholders, preview, without_state
 from cloudlet.operations.plan.events import UNKNOWN
 from cloudlet.operations.plan.git_copy import Repository
-from cloudlet.operations.plan.model import ItemKind
+from cloudlet.operations.plan.model import ItemKind, ValueChange
+from cloudlet.operations.pulumi_cli import PulumiStack
+from cloudlet.program.sandbox import SandboxFolder
 from cloudlet.pulumi_run.events import parse
-from components import compose
+from components import compose, config
+from components.project import run_options
 from tests.lab.support.git_commits import commit
+from tests.unit.config_samples import changed, handed
 from tests.unit.operations.plan.test_service_changes import inputs, service_of, step
 
 
@@ -31,11 +37,11 @@ def creation(lines):
 @pytest.mark.parametrize("line", ["image: web:@", "networks: [@]", "environment: {TOKEN: @}"])
 def test_a_commit_gives_the_same_plan_as_its_state(line):
     old, new = (line.replace("@", it) for it in ("one", "two"))
-    changed, same = (
+    edited, same = (
         preview.from_events("school", [*comparison.events(creation(old), creation(it))])
         for it in (new, old)
     )
-    assert changed.of_kind(ItemKind.SERVICE) == [service_of(old, new)]
+    assert edited.of_kind(ItemKind.SERVICE) == [service_of(old, new)]
     assert (same.items, same.steps) == ((), 0)
 
 
@@ -73,3 +79,77 @@ def test_a_placeholder_passes_the_check_of_a_secrets_format():
     value = placeholders._placeholder("x")
     spec = compose.load(text, source="a.yml", stack="a", variables={"K": value}, read=str)
     assert spec.secrets["k"].data == value.encode()
+
+
+def test_what_only_one_side_has_is_added_or_removed():
+    empty, shop = comparison.Creation(), creation("")
+    for sides, action in (((empty, shop), "add"), ((shop, empty), "remove")):
+        items = comparison.plan("school", *sides).items
+        assert [(it.name, it.action) for it in items] == [("shop", action), ("web", action)]
+
+
+@pytest.fixture
+def against_head(tmp_path, monkeypatch):
+    """Compares a new version of the lab's file with its commit. A function replaces Pulumi."""
+    (top := tmp_path / "top").mkdir()
+    file = top / "Pulumi.school.yaml"
+    monkeypatch.setattr(without_state, "ROOT", top)
+    monkeypatch.setattr("cloudlet.operations.pulumi_cli.ROOT", top)
+    monkeypatch.setattr(passphrase, "is_lacking", lambda _: True)
+
+    def run(old, new, preview_of):
+        monkeypatch.setattr(without_state, "_creation", lambda it, *_, **__: preview_of(it.file))
+        file.write_text(old)
+        commit(top)
+        file.write_text(new)
+        return without_state.run(PulumiStack(name="school"), "HEAD")
+
+    return run
+
+
+@pytest.mark.integration
+def test_the_commit_is_the_old_side_and_both_see_the_folders_around_them(against_head, tmp_path):
+    def preview_of(file):
+        return creation((file.parent / "../outside").read_text() + file.read_text())
+
+    (tmp_path / "outside").write_text("image: web:")
+    plan, status = against_head("1", "2", preview_of)
+    assert (plan.items[1].changes, status) == ((ValueChange("image", "web:1", "web:2"),), 0)
+
+
+@pytest.mark.integration
+def test_a_changed_network_fails_as_it_does_with_a_state(against_head):
+    def preview_of(file):
+        made, own = creation(""), {"name": "shop_default"}
+        kind = "docker:index/network:Network", file.read_text(), "create"
+        network = parse(step(*kind, {}, own, made.events[0].urn))
+        return comparison.Creation([*made.events, network], {**made.inputs, network.urn: own})
+
+    plan, status = against_head("shop-default", "shop-default-0123abcd", preview_of)
+    assert (plan.errors[0][:42], status) == ("stacks.shop: networks.default: has changed", 1)
+
+
+def test_a_sandbox_reads_its_own_ignored_folder_but_no_other(tmp_path, monkeypatch):
+    root = tmp_path / "copy"
+    (app := root / tmp_path.relative_to("/") / "app").mkdir(parents=True)
+    (app / "data").symlink_to(tmp_path / "app/data")
+    (app / "other").symlink_to(tmp_path / "other")
+    monkeypatch.setenv(run_options.VARIABLE, json.dumps({"copy_root": str(root)}))
+    folder = SandboxFolder(app, app, stack="app", variables={})
+    folder.absolute("data")
+    with pytest.raises(compose.ComposeError, match="leads out of"):
+        folder.absolute("other")
+
+
+def test_each_rotation_gives_a_different_placeholder():
+    assert len({placeholders._placeholder(f"v1:same-nonce:{it}") for it in range(10_000)}) == 10_000
+
+
+@pytest.mark.parametrize(
+    "key",
+    ["wifi/ssid", "wifiPassword", "ssh/user", "phones/phone-2/address", "phones/phone-2/hostKey"],
+)
+def test_a_placeholder_is_valid_for_an_encrypted_setting(tmp_path, key):
+    value = placeholders._placeholder("x", key.rpartition("/")[2])
+    values = handed(changed({key: value, "stacks": {}}))
+    config.load(values, root=tmp_path, encrypted={*values})

@@ -1,0 +1,50 @@
+"""Finds the changes between two commits that `up` would refuse because of its state. No I/O."""
+
+import re
+from collections.abc import Iterator
+
+from cloudlet.pulumi_run.events import EngineStep, Props, name_of
+from components.members.swarm_init import immutable_changes
+from components.project import identities
+from components.stacks import fixed_names, rollout_plan
+from components.stacks.existing import changed_network
+
+from .events import UNKNOWN
+
+
+def of_change(kind: str, old: Props, new: Props) -> list[str]:
+    """Returns the errors for a resource that stays, from its old and its new inputs."""
+    match kind:
+        case "SwarmInit":
+            return [*immutable_changes(old["settings"], new["settings"])]
+        case "FixedNames":
+            return fixed_names.problems(old, new)
+        case "Rollout":
+            return rollout_plan.problems(old, new)
+        case _:
+            return []
+
+
+def of_successor(
+    removed: EngineStep, added: EngineStep, old: Props, new: Props, *, keeps_parent: bool
+) -> Iterator[str]:
+    """Yields an error if two resources of one type stand for the same real object."""
+    if added.type == "docker:index/network:Network" and ":Stack::" in added.parent:
+        if keeps_parent and old["name"] == new["name"]:
+            stack = name_of(added.parent)
+            key = re.sub("-[0-9a-f]{8}$", "", added.name.removeprefix(f"{stack}-"))
+            yield changed_network(stack, key, new["name"])
+    elif _marks(added.kind, old) & _marks(added.kind, new):
+        yield identities.missing_alias(removed.parent, added.parent)
+
+
+def _marks(kind: str, inputs: Props) -> set[object]:
+    match kind:
+        case "Contact":
+            return {(inputs["phone"]["name"], identities.endpoint(inputs["phone"]))}
+        case "KnownManagers":
+            return {*inputs.get("endpoints", ())} - {UNKNOWN}
+        case "Compatibility":
+            return {(inputs["stack"], it["name"]) for it in inputs["nodes"]}
+        case _:
+            return set()

@@ -1,0 +1,44 @@
+"""Follows Pulumi's aliases from one preview's resources to those of another. Does no I/O.
+
+https://github.com/pulumi/pulumi/blob/v3.259.0/pkg/resource/deploy/step_generator.go has the rules
+(``generateAliases``).
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+
+from cloudlet.pulumi_run.events import EngineStep, Props, name_of
+
+Steps = Mapping[str, EngineStep]
+
+
+def old_urns(olds: Steps, news: Steps, aliases: Mapping[str, Sequence[Props]]) -> dict[str, str]:
+    """Returns the old URN of each resource that stays, by its new one. Parents must come first."""
+    found: dict[str, str] = {}
+    for urn, step in news.items():
+        former = [urn] if urn in olds else _former(step, aliases.get(urn, ()), found)
+        if old := next((it for it in former if it in olds), None):
+            found[urn] = old
+    return found
+
+
+def _former(step: EngineStep, aliases: Sequence[Props], found: Mapping[str, str]) -> Iterator[str]:
+    def urn(parent: str, name: str, type_: str = step.type) -> str:
+        path = parent.split("::")[2] if parent else "pulumi:pulumi:Stack"
+        types = f"{path}${type_}".removeprefix("pulumi:pulumi:Stack$")
+        return "::".join([*step.urn.split("::")[:2], types, name])
+
+    def renamed(kind: str) -> list[tuple[str, str]]:
+        return [it for it in found.items() if f"cloudlet:index:{kind}::" in it[0]]
+
+    before = found.get(step.parent, step.parent)
+    for it in aliases:
+        parent = "" if it["NoParent"] else found.get(it["Parent"], it["Parent"]) or before
+        yield it["URN"] or urn(parent, it["Name"] or step.name, it["Type"] or step.type)
+    rest = step.name.removeprefix(name_of(step.parent))
+    yield urn(before, step.name if rest == step.name else name_of(before) + rest)
+    # The program takes these aliases from the state, which both previews lack.
+    for new, old in renamed("Phone") if step.kind == "Membership" else ():
+        if rest == f"-{name_of(new)}":
+            yield urn(before, f"{name_of(before)}-{name_of(old)}")
+    for new, old in renamed("Swarm") if step.kind in ("Volumes", "VolumeLabels") else ():
+        yield old.replace("cloudlet:index:Swarm", step.type) + step.name.removeprefix(name_of(new))
