@@ -17,6 +17,7 @@ from components.dynamic import program_state
 from components.project import saved_state
 from components.project.hints import hint
 from components.project.hook_threads import in_thread
+from components.project.identities import phone_name
 from components.project.program_terms import for_project
 from components.pulumi_compat import is_mocked
 from components.remote import shell
@@ -140,7 +141,7 @@ def saved_keys(*, only: str = "") -> dict[str, str]:
     With ``only``, it parses the commands of that phone alone."""
     saved = program_state.if_readable(decrypt=True) or ()
     contacts = saved_state.of_type(saved, "Contact")
-    phones = {it.get("parent"): it["id"] for it in contacts if only in ("", it["id"])}
+    phones = {it.get("parent"): phone_name(it) for it in contacts if only in ("", phone_name(it))}
     keys: dict[str, str] = {}
     for resource in saved:
         if resource["type"] == "command:remote:Command" and resource.get("parent") in phones:

@@ -5,6 +5,7 @@ from typing import Any
 
 from cloudlet.operations.plan.model import ItemKind, Plan, PlanAction
 from components.project.hints import hint
+from components.project.identities import phone_name
 
 from . import state_edits
 
@@ -59,9 +60,9 @@ def _listed(headline: str, state: State, phones: Sequence[str], stacks: Sequence
         lines.append(f"- the phone{'s' if len(phones) > 1 else ''} {', '.join(phones)}")
     # Pulumi deletes with the `cleanup` that the state has, whatever the lab's config file says now.
     cleaned = sorted(
-        contact["id"]
+        phone_name(contact)
         for contact in state_edits.resources_of_type(state, "Contact")
-        if contact["id"] in phones and "volumes" in contact["outputs"]["cleanup"]
+        if phone_name(contact) in phones and "volumes" in contact["outputs"]["cleanup"]
     )
     if cleaned:
         lines.append(f"- all volumes on {', '.join(cleaned)}, with their data (cloudlet:cleanup)")

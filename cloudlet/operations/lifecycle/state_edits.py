@@ -13,6 +13,7 @@ from cloudlet.operations.recorded import outputs_of
 from components.dynamic import revisions
 from components.dynamic.props import REPLACED, UNSETTLED
 from components.images.image import RESTORED
+from components.project.identities import phone_name
 from components.volumes.locating import MOVING
 
 _IMAGES = ("cloudlet:Image", "cloudlet:LockedImages")
@@ -145,7 +146,7 @@ def host_keys(state: Mapping[str, Any]) -> dict[str, str]:
 
 def contacted_host_keys(state: Mapping[str, Any]) -> dict[str, str]:
     """Returns the SSH host key of each phone that `up` has reached, even if that `up` failed."""
-    return {it["id"]: it["outputs"]["host_key"] for it in resources_of_type(state, "Contact")}
+    return {phone_name(it): it["outputs"]["host_key"] for it in resources_of_type(state, "Contact")}
 
 
 def swarm_id(state: Mapping[str, Any]) -> str:

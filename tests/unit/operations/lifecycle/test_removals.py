@@ -26,7 +26,11 @@ def state(*cleanup: str) -> dict[str, Any]:
     resources = [
         *(component("Phone", name) for name in ("p1", "p2")),
         *(
-            {"type": f"{OURS}Contact", "id": name, "outputs": {"cleanup": [*cleanup]}}
+            {
+                "type": f"{OURS}Contact",
+                "urn": f"::{name}-contact",
+                "outputs": {"cleanup": [*cleanup]},
+            }
             for name in ("p1", "p2")
         ),
         *(component("Stack", name) for name in ("shop", "my-shop")),

@@ -175,7 +175,7 @@ def test_a_phone_for_which_no_address_is_left_stops_no_other(desk: Desk) -> None
 
 
 def test_a_phone_keeps_the_name_from_a_first_up_that_failed(desk: Desk) -> None:
-    contact = {"type": "pulumi-python:dynamic/cloudlet:Contact", "id": "phone-1"}
+    contact = {"type": "pulumi-python:dynamic/cloudlet:Contact", "urn": "::phone-1-contact"}
     desk.resources.append(contact | {"outputs": {"host_key": key("B")}})
     desk.plug("A", "B")
     desk.run()
