@@ -31,6 +31,8 @@ def find(stacks: Mapping[str, WrittenStack], root: Path, lab: str) -> dict[str, 
 
 
 def _is_written(plain: Mapping[str, Any], key: str, value: str) -> bool:
-    # PyYAML reads `yes` and `12:30` as a boolean and a number, but Pulumi as text. Texts must be
-    # equal, because plain `pulumi` may have read a different file.
-    return key in plain and (plain[key] == value or not isinstance(plain[key], str | dict))
+    # The values must be equal, because plain `pulumi` may have read a different file.
+    if isinstance(found := plain.get(key, {}), str | dict):
+        return found == value
+    # PyYAML reads `yes` and `12:30` as a boolean and a number, but Pulumi as text.
+    return found == user_files.load_yaml(value)

@@ -54,7 +54,12 @@ def swarms_on(saved: Saved, marks: Collection[str]) -> list[SavedResource]:
         for it in of_type(saved, "Contact")
         if it["outputs"]["host_key"] in marks or endpoint(it["inputs"]["phone"]) in marks
     }
-    return [it for it in of_type(saved, "KnownManagers") if phones & _sources(it, "hosts")]
+    return [
+        it
+        for it in of_type(saved, "KnownManagers")
+        # After `restore`, the state has no ``Contact``.
+        if phones & _sources(it, "hosts") or any(f"'{one}'" in str(it["inputs"]) for one in marks)
+    ]
 
 
 def stack(saved: Saved, swarm_id: object, name: str) -> list[SavedResource]:

@@ -148,3 +148,8 @@ def test_children_have_their_old_urns_even_after_a_failed_run_has_renamed_their_
     assert children
     for it in children:
         assert f"Phone${it.type}::{it.name.replace('two', 'one', 1)}" in str(it.aliases)
+
+
+def test_a_swarm_is_recognized_in_a_restored_state_that_lacks_its_phones():
+    key, saved = BY_NAME["phone-1-contact"]["outputs"]["host_key"], [BY_NAME["swarm-managers"]]
+    assert identities.swarms_on(saved, [key]) == saved

@@ -241,7 +241,7 @@ def test_each_line_of_an_env_file_has_one_mark(tmp_path, kind):
 
 
 def test_a_word_that_yaml_reads_as_a_number_stays_plain_beside_an_encrypted_variable(tmp_path):
-    written = "{FLAG: yes, AT: 12:30, PW: {secure: x}, STALE: a}"
+    written = "{FLAG: yes, AT: 12:30, PW: {secure: x}, STALE: 1}"
     file = tmp_path / "Pulumi.dev.yaml"
     file.write_text(f"config:\n  cloudlet:stacks:\n    shop:\n      variables: {written}")
     stack = mock.Mock(variables={"FLAG": "yes", "AT": "12:30", "PW": "x", "STALE": "b", "NEW": ""})
