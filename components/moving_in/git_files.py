@@ -20,9 +20,9 @@ def is_ignored(path: Path) -> bool | None:
 
 
 def committed(folder: Path) -> set[tuple[str, str]]:
-    """Returns the relative path and the object id of each file that a commit has in the folder."""
+    """Returns the relative path and the object id of each file in the history of HEAD."""
     form = ("--format=", "--raw", "-z", "--no-abbrev", "--no-renames", "--no-show-signature")
-    _, words = _git(folder, "log", "--all", "--relative", *form, "--", ".")
+    _, words = _git(folder, "log", "HEAD", "--relative", *form, "--", ".")
     return {(path, it.split()[3]) for it, path in zip(words[::2], words[1::2], strict=False)}
 
 

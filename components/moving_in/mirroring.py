@@ -30,8 +30,6 @@ class Consent:
 def forecasts(folders: Iterable[DataFolder], receipts: Receipts) -> Iterator[str]:
     """Yields the plan's line for each deployed mirror that differs from its folder."""
     for folder in folders:
-        if folder.removed:
-            yield f"{folder.volume}: the new version removes {folder.removed} of its files"
         if folder.role is FolderRole.MIRROR and folder.last_mark and folder.list_files:
             last = receipts.read(folder, min(receipts.phones(folder.volume), default=""))
             if line := kept_files.forecast(folder, last, kept_files.versions(folder.list_files())):

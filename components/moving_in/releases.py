@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cache, partial
 
-from components.compose.data_folders import RELEASE_SUFFIX, ROLE, DataFolder, FolderRole
+from components.compose.data_folders import KEEP_FILE, RELEASE_SUFFIX, ROLE, DataFolder, FolderRole
 from components.compose.report import one_line
 from components.project import run_options
 from components.project.hints import copy_hint, hint
@@ -30,16 +30,18 @@ State = Callable[[], Sequence[SavedResource] | None]
 
 def with_history(last: LastDeployment, receipts: Receipts, decrypted: State) -> LastDeployment:
     """Adds what this computer had of each folder, and a release's deployed files."""
-    folders = dict(last.folders)
+    folders, options = dict(last.folders), run_options.current()
     for volume, known in folders.items():
-        if known.role is FolderRole.MIRROR:
+        if known.role is FolderRole.MIRROR and volume not in last.borrowed:
             receipt = receipts.of_own(volume)
             folders[volume] = replace(known, is_complete=bool(receipt.had) and not receipt.kept)
         elif known.role is FolderRole.RELEASE:
             folders[volume] = replace(
                 known,
                 had=frozenset(receipts.of_own(volume).had),
-                most_removed=math.inf if run_options.current().yes else MAX_UNASKED_FILES,
+                most_removed=math.inf
+                if options.yes and not options.updating
+                else MAX_UNASKED_FILES,
                 is_pruned=volume in run_options.pruned(),
                 archive=cache(partial(_archive, decrypted, volume, known.mark)),
             )
@@ -68,9 +70,10 @@ def check(
     try:
         with manager() as engine:
             nodes, down = nodes_by_id(engine).values(), in_swarm.phones_down(engine)
-        # A phone that is down would cost a timeout, and must block nothing.
+            homes = in_swarm.homes(engine)
+        # A phone that is down would cost a timeout.
         up = {name: it for name, it in hosts.items() if name not in down}
-        return old_engines(folders, nodes) or "\n".join(refusals(folders, up, receipts))
+        return old_engines(folders, nodes) or "\n".join(refusals(folders, up, receipts, homes))
     except PhoneError as error:
         return str(error)
 
@@ -89,25 +92,37 @@ def old_engines(folders: Sequence[DataFolder], nodes: Iterable[NodeObject]) -> s
 
 
 def refusals(
-    folders: Iterable[DataFolder], hosts: Mapping[str, Host], receipts: Receipts
+    folders: Iterable[DataFolder],
+    hosts: Mapping[str, Host],
+    receipts: Receipts,
+    homes: Mapping[str, Sequence[str]],
 ) -> Iterator[str]:
     """Yields an error for each folder that has more files on a phone than its version would.
     They are from a mirror, or from a version that Pulumi's state does not show, as after `down`."""
-    mirrors = {it.volume.removesuffix(RELEASE_SUFFIX): it for it in folders}
+    mirrors = {
+        it.volume.removesuffix(RELEASE_SUFFIX): it
+        for it in folders
+        if it.volume not in run_options.pruned()
+    }
     answers = query_reachable(lambda it: on_phones.run(it, "folder_files.sh", *mirrors), hosts)
+    for volume, folder in mirrors.items():
+        for phone in (it for it in homes.get(volume, ()) if it not in answers):
+            yield one_line(
+                f"{phone} may have more files of {folder.path}, but does not answer; switch it on, "
+                f"or `{hint('up', prune=folder.volume)}` deploys only this computer's files"
+            )
     found: dict[tuple[str, str], tuple[str, set[str]]] = {}
     for phone, printed in answers.items():
         for volume, source, name in (it.split(" ", 2) for it in printed.split("\n") if it):
             found.setdefault((volume, source), (phone, set()))[1].add(name.removeprefix("./"))
     for (volume, source), (phone, names) in found.items():
         folder = mirrors[volume]
+        # After a restore, which leaves KEEP_FILE, this computer's receipt does not count.
+        own = (volume, folder.volume) if folder.has_files and KEEP_FILE not in names else ()
         more = sorted(
-            names.difference(
-                folder.had,
-                *(receipts.of_own(it).had for it in (volume, folder.volume) if folder.has_files),
-            )
+            names.difference([KEEP_FILE], folder.had, *(receipts.of_own(it).had for it in own))
         )
-        if more and folder.volume not in run_options.pruned():
+        if more:
             fetch = hint("cp", from_=source, to=f"{volume}-files", phone=phone)
             stays = f", or write {ROLE}: mirror at its mount" * (source == f"{volume}:/")
             yield one_line(
@@ -115,6 +130,15 @@ def refusals(
                 f"all). To keep them, fetch them with `{fetch}` and add them to the folder{stays}. "
                 f"`{hint('up', prune=folder.volume)}` deploys without them"
             )
+
+
+def removal_note(folder: DataFolder) -> str:
+    """Counts the files that a version removes, and says how to get them back."""
+    fetch = copy_hint(f"{folder.volume}:/", f"{folder.volume}-files")
+    return (
+        f"{folder.volume}: the new version removes {folder.removed} of its files; for 30 days, "
+        f"`{fetch}` fetches the old ones"
+    )
 
 
 def kept_warning(folder: DataFolder) -> str:

@@ -7,6 +7,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from components.compose import DataFolder, StackSpec
+from components.compose.data_folders import RELEASE_SUFFIX, ROLE
+from components.compose.model import services_by_name
 from components.compose.report import one_line
 from components.config.paths import portable
 from components.project.sizes import format_size
@@ -29,7 +31,16 @@ def review(specs: Mapping[str, StackSpec], root: Path) -> Review:
     """Checks each local folder that `up` copies over SSH. ``root`` is the lab's folder."""
     result = Review()
     every = [(name, it) for name, spec in specs.items() for it in spec.data_folders]
+    mounted = {it.source for _, own in services_by_name(specs).values() for it in own.mounts}
     for stack, folder in every:
+        plain = folder.volume.removesuffix(RELEASE_SUFFIX)
+        if plain != folder.volume and plain in mounted:
+            result.problems.append(
+                f"stacks.{stack}: a service mounts {plain} by its name, which only a mirror fills; "
+                f"write {ROLE}: mirror at the mount of {one_line(folder.path)}"
+            )
+        if folder.removed:
+            result.warnings.append(releases.removal_note(folder))
         if folder.kept:
             result.warnings.append(one_line(f"stacks.{stack}: {releases.kept_warning(folder)}"))
         if not (folder.has_files and folder.needs_transfer):

@@ -5,8 +5,9 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
 _LINE = re.compile(r"(?P<source>.+?): (?:(?P<key>\S+): )?(?P<text>.+)")
-# A list, as in `a, b, c`, counts as one word, because its length varies.
-_WORD = re.compile(r"(?:\S+, )*\S+")
+# A list, as in `a, b, c`, counts as one word, because its length varies. So does a command, which
+# users must be able to copy.
+_WORD = re.compile(r"(?:\S+, )*(?:`(?:make|cloudlet|sudo) [^`]*`|\S+)")
 # Warnings of one kind differ only in names and values, which are at most this share of the words.
 _MOST_DIFFERENT = 0.25
 
@@ -59,7 +60,11 @@ def _differences(one: _Warning, first: _Warning) -> tuple[str, ...]:
     )
     # The word after a clause's comma is no part of a list.
     words = (own[:-1] if own[1:] and own[-1] == other[-1] else own for own, other in pairs)
-    return tuple(dict.fromkeys(", ".join(it).strip("`();").removesuffix(".") for it in words))
+    return tuple(dict.fromkeys(_bare(", ".join(it)) for it in words))
+
+
+def _bare(word: str) -> str:
+    return word.strip("();`" if word.count("`") == 1 else "();").removesuffix(".")
 
 
 def _format(first: _Warning, *others: _Warning) -> str:

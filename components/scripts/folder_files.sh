@@ -5,6 +5,7 @@
 # print_files VOLUME SOURCE FOLDER
 print_files() (
 	cd "$3" 2>/dev/null || return 0
+	[ ! -e .cloudlet-keep ] || echo "$1 $2 ./.cloudlet-keep"
 	find . \( -name '.cloudlet-*' -o -name __pycache__ \) -prune -o -type f -size +0 -print0 |
 		tr '\n\000' '?\n' | sed "s|^|$1 $2 |"
 )

@@ -117,6 +117,8 @@ def suits_release(folder: FolderFacts, stack: Collection[FolderFacts]) -> bool:
         is_cluster = any(it.is_only_read and it.tasks >= _MANY_TASKS for it in stack)
         is_part = folder.tasks >= _MANY_TASKS or kinds.has_program(folder.files)
         return is_cluster and is_part and folder.is_only_read and known == KnownFolder()
+    if folder.is_named_data and not (kinds.is_source(folder.files) or folder.is_tracked):
+        return False
     return not folder.is_media and (
         folder.fits or kinds.has_program(folder.files) or folder.is_tracked
     )

@@ -38,6 +38,11 @@ def test_a_kind_of_warning_appears_once_with_all_its_places(load):
     assert len(f"{files} {folders}".split()) < 200
 
 
+def test_each_place_keeps_its_whole_command(load):
+    (line,) = load({"web": {"volumes": ["/srv/a:/a:ro", "/srv/b:/b:ro"]}}).warnings
+    assert line.count(" cp ") == 2
+
+
 def test_other_kinds_and_other_stacks_keep_their_own_warnings():
     lines = [
         "stacks.a: services.web: has no port, so nobody reaches it",

@@ -6,13 +6,14 @@ import subprocess
 from unittest.mock import Mock
 
 import pytest
-from compose_app import LARGE, SQLITE, ComposeApp, chosen
+from compose_app import LARGE, ROLLOUT, SQLITE, ComposeApp, chosen
 
 from components.compose import ComposeError
 from components.compose.translation.packing import unpack
 from components.moving_in import last_deployment, releases
 from components.moving_in.kept_files import KeptBecause, Receipt
 from components.moving_in.receipts import Receipts
+from components.moving_in.review import review
 from components.placement.pipeline import Ingress, place
 from components.project import run_options
 from components.services.filled_folders import read_only_advice
@@ -102,6 +103,7 @@ def test_an_edit_leaves_the_old_version_and_its_filler_for_a_rollback(app):
     ("mount", "keys", "more"),
     [
         ("./src:/src", {}, {}),
+        ("./pics:/p:ro", {}, {"pics/1": b"1"}),
         ("./src:/src:rw", MANY, {}),
         ("./src:/results", MANY, {}),
         ("./conf:/conf", MANY | {"restart": "no"}, {"conf/a.ini": b"1"}),
@@ -199,7 +201,7 @@ def test_without_the_deployed_files_the_phones_are_asked(app, monkeypatch, unkno
     monkeypatch.setattr(on_phones, "run", lambda *_: listed)
     (folder,) = app.plan().data_folders
     assert not folder.last_mark
-    (line,) = releases.refusals([folder], {"a": Mock()}, app.receipts)
+    (line,) = releases.refusals([folder], {"a": Mock()}, app.receipts, {})
     assert "such as key (1 in all)" in line
 
 
@@ -239,3 +241,23 @@ def test_a_failed_write_into_a_shared_folder_gets_the_remedy(app):
     app.describe("./src:/src", **MANY)
     storage = last_deployment.storage_of(app.plan(), "web", {})
     assert ":rw" in read_only_advice(storage, "touch: /src/a: Read-only file system")
+
+
+def test_a_mirror_whose_phone_is_off_does_not_count_as_empty(app):
+    (line,) = releases.refusals(app.plan().data_folders, {}, app.receipts, {"app_dir-src": ["a"]})
+    assert "does not answer" in line
+
+
+def test_a_volume_that_another_stack_mounts_never_goes_stale(app):
+    released = app.plan()
+    app.describe(chosen("mirror", "./src", read_only=True))
+    mirrored = app.plan()
+    (line,) = review({"app": released, "other": mirrored}, app.folder.parent).problems
+    assert "x-cloudlet-role: mirror" in line
+    spec = {"TaskTemplate": {"ContainerSpec": {"Mounts": [{"Source": "app_dir-src"}]}}}
+    inputs = [{"storage": last_deployment.storage_of(mirrored, "web", {})}, {"spec": spec}]
+    app.last = last_deployment.parse({"type": ROLLOUT, "inputs": it} for it in inputs)
+    app.receipts.write(mirrored.data_folders[0], Receipt(had={"main.py": ["0"]}))
+    app.describe("./src:/src:ro")
+    app.write({"src/main.py": b"2"})
+    assert role(app.plan()) == "mirror"

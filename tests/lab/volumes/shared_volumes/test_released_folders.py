@@ -67,7 +67,7 @@ class TestReleasedFolders:
         assert "pin none" in lab.up().ok().output
         assert network.runs("first", 4)
         assert all(network.said(PHONES[:3]).values())
-        again = lab.pulumi("up", "--yes", "--skip-preview", "--expect-no-changes").ok()
+        again = lab.pulumi("preview", "--expect-no-changes").ok()
         assert "pin none" not in again.output
 
     def test_a_typo_rolls_back_to_the_old_files_also_on_a_new_phone(self, lab, network):
