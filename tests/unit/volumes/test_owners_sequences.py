@@ -7,12 +7,14 @@ import copy
 import os
 import random
 import re
+from contextlib import ExitStack
 
 import pytest
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.updates import update
 from tests.unit.imitated_lab import ImitatedLab
+from tests.unit.two_computers import Household
 
 SEEDS = int(os.environ.get("CLOUDLET_SEQUENCES", "60"))
 FAST_SEEDS = 3
@@ -266,3 +268,17 @@ def test_no_service_silently_gets_wrong_data_and_no_harmless_step_is_refused(
     except (AssertionError, OperationError) as error:
         error.add_note(f"steps: {' '.join(owner.story)}\nlast output: {owner.said}")
         raise
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("seed", range(SEEDS // 10))
+def test_each_file_and_row_is_served_or_was_removed_by_its_owner_or_status_names_it(
+    seed, tmp_path, monkeypatch
+):
+    with ExitStack() as exits:
+        owner = Household(seed, tmp_path, monkeypatch, exits)
+        try:
+            owner.live()
+        except (AssertionError, OperationError) as error:
+            error.add_note(f"steps: {' '.join(owner.story)}")
+            raise
