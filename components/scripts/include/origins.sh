@@ -57,6 +57,10 @@ compare() {
 		as_of=$(printf '%s\n' "$listing" | awk -v n="$now" '$1 != "unread" && $9 > n + 0 { n = $9 } END { print n }')
 		branch=$(grep -s . "${2%/*}/$GENERATION") || branch=0
 		origin=$as_of-$branch
+		# Docker has made the volume anew, as after `docker volume rm`, so its generation is gone, too.
+		if [ "$branch" = 0 ] && [ ! -e "${2%/*}/$ORIGIN" ] && compared "$1" origin | grep -q -e '-[1-9]'; then
+			origin=0-$now
+		fi
 		# A full disk or store must not end the backups.
 		echo "$origin" >"${2%/*}/$ORIGIN" || true
 	fi

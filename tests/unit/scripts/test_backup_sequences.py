@@ -144,6 +144,18 @@ def test_a_volume_of_an_older_release_continues_its_backups(new_phone):
     assert all_rows(phone) == [4, 3, 1]
 
 
+def test_a_volume_that_docker_has_made_anew_is_behind(new_phone):
+    phone = back_up(new_phone(), 500)
+    folder = phone.data(DATA)
+    shutil.rmtree(folder.parent)
+    folder.mkdir(parents=True)
+    phone.round(10)
+    assert (rows(phone), kinds(phone)) == (500, ["data-behind"])
+    phone.chosen(DATA)
+    phone.round(10)
+    assert not kinds(phone)
+
+
 def test_only_a_different_machine_takes_a_backup_for_that_of_a_lost_phone(new_phone):
     for phone, is_other in ((back_up(new_phone(), 1), False), (new_phone(), True)):
         found = inventory.newest_scheduled({phone.name: phone.host}, phone.name, DATA)
