@@ -10,6 +10,7 @@ from cloudlet.toolchain import lab_files
 from cloudlet.toolchain.errors import ToolchainError
 from components.project.dial_file import DIAL, copy_if_changed
 from components.project.folder import PROJECT_FILE, is_checkout
+from components.project.own_program import is_own_program
 
 # The JSON Schema for editors. The first line of a lab's config file refers to this path.
 SCHEMA: Final = "docs/Pulumi.schema.json"
@@ -105,7 +106,7 @@ def update_own_files(folder: Path) -> None:
     if not any(map(lab_files.is_lab_file, folder.glob("Pulumi.*.yaml"))):
         return
     _check_links()
-    for name in (DIAL, SCHEMA):
+    for name in (DIAL,) if is_own_program() else (DIAL, SCHEMA):
         copy_if_changed(TEMPLATE / name, folder / name)
 
 

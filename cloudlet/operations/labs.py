@@ -1,6 +1,7 @@
 """Loads a lab from its file and from Pulumi's state, with the SSH hosts of its phones."""
 
 import json
+import sys
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
@@ -98,7 +99,13 @@ def of_lost_program(stack: PulumiStack, backup: Mapping[str, Any]) -> DeployedLa
 def as_declared(lab: DeployedLab) -> DeployedLab:
     """Applies the program's edits of members and constraints that `up` has not deployed. An edit of
     the lab's file counts at once, too. Only a program with stacks in code is run for that."""
-    if not lab.configured.program_stacks or not (text := lab.stack.preview_into(DECLARATION)):
+    if not lab.configured.program_stacks:
+        return lab
+    if not (text := lab.stack.preview_into(DECLARATION)):
+        print(
+            "warning: `pulumi preview` fails, so edits since the last `up` do not count",
+            file=sys.stderr,
+        )
         return lab
     declared = Declaration.parse(text)
     settings = program_lab.with_members(lab.configured, declared.nodes)
