@@ -140,7 +140,8 @@ def _dns(seen: HealthReport) -> Iterable[Problem]:
 
 
 def _pages(seen: HealthReport) -> Iterable[Problem]:
-    return page_problems.of_pages(seen.lab.pages, seen.pages, seen.running or running.NOTHING)
+    found, off = seen.running or running.NOTHING, seen.cluster.out_of_service
+    return page_problems.of_pages(seen.lab.pages, seen.pages, found, off)
 
 
 def _copies(seen: HealthReport) -> Iterable[Problem]:

@@ -5,7 +5,7 @@ import http.client
 import socket
 import ssl
 import threading
-from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Generator, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, closing, contextmanager
 from functools import partial
 from urllib.parse import urlsplit
@@ -50,10 +50,13 @@ def probe_pages(lab: DeployedLab) -> dict[str, str]:
 
 
 def of_pages(
-    pages: Mapping[str, str], faults: Mapping[str, str], running: SwarmSnapshot
+    pages: Mapping[str, str],
+    faults: Mapping[str, str],
+    running: SwarmSnapshot,
+    off: Collection[str] = (),
 ) -> Iterator[Problem]:
     """Yields a problem for each service's web UI that fails. ``pages`` maps a UI's title to its
-    URL, and ``faults`` maps the title to its error."""
+    URL, and ``faults`` maps the title to its error. ``off`` has the phones that seem to be off."""
     services = {title: service.name for service in running.services for title in service.pages}
     for title, fault in faults.items():
         if fault == _NO_MANAGER:
@@ -66,6 +69,9 @@ def of_pages(
                 if title in services
                 else f"`{hint('ps')}` shows whether its service runs"
             )
+            phones = {*map(running.phone_of, running.of(services.get(title, "")))}
+            if phones and phones <= {*off}:
+                advice = f"its service is on {' and '.join(sorted(phones))}"
             text = f'the page "{title}" does not answer at {pages[title]}: {fault}; {advice}'
             yield Problem(kind="page-silent", subject=title, message=text)
 

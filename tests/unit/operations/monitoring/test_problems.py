@@ -294,3 +294,10 @@ def test_the_services_of_a_phone_are_named_before_the_managers_miss_it(state) ->
 def test_a_stored_page_without_a_valid_port_is_skipped(tmp_path) -> None:
     lab = replace(lab_of(tmp_path, {"phone-1": "manager"}), pages={"Wiki": "http://127.0.0.1:${P}"})
     assert page_problems.probe_pages(lab) == {}
+
+
+def test_no_restart_is_advised_for_a_page_whose_phone_is_off() -> None:
+    web = service("shop_web", Labels={"cloudlet.page.80": "Shop"})
+    found = swarm([web], [task(web, 2)])
+    (problem,) = page_problems.of_pages({"Shop": "url"}, {"Shop": "refused"}, found, {"phone-2"})
+    assert problem.message.endswith("refused; its service is on phone-2")
