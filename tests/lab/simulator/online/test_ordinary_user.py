@@ -64,8 +64,9 @@ def test_slow_busy_and_broken_answers_cause_no_stand_in(computer, first_up):
     assert re.findall(r"\w+ that could not be [^\r\n]*", first_up.output) == [
         "Images that could not be pulled: busybox:1"
     ]
-    assert "each phone pulls" not in first_up.output
-    assert "mmdebstrap" not in first_up.output
+    log = computer.type("cat .cloudlet/logs/dev.simulator.log").ok().output
+    assert "each phone pulls" not in log
+    assert "mmdebstrap" not in log
 
 
 def test_the_catalogue_comes_from_github_after_a_broken_download(computer, first_up):
