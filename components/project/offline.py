@@ -7,6 +7,7 @@ from urllib.parse import urlsplit
 
 VARIABLE: Final = "CLOUDLET_OFFLINE"
 REASON: Final = f"{VARIABLE} is set"
+_PRIVATE_DOMAINS: Final = (".home.arpa", ".internal", ".lan")
 
 
 def is_on() -> bool:
@@ -25,5 +26,7 @@ def is_local(url: str) -> bool:
 
 def check(url: str) -> None:
     """Raises OSError, as a missing network would, if the switch forbids a request."""
-    if is_on() and not is_local(url):
+    host = urlsplit(url).hostname or ""
+    is_private_name = host.endswith(_PRIVATE_DOMAINS) or not {".", ":"} & {*host}
+    if is_on() and not is_local(url) and not is_private_name:
         raise OSError(REASON)

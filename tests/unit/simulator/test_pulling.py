@@ -141,4 +141,5 @@ def test_one_switch_skips_all_public_downloads(monkeypatch, tmp_path):
         web.get("https://catalogue.example/all.tar.gz", 1)
     with pytest.raises(NoResponseError, match="CLOUDLET_OFFLINE is set"):
         Upstream("https://registry.example", "web").get("manifests/1")
-    assert web.get("http://127.0.0.1/all.tar.gz", 1) == "answered"
+    for host in ("127.0.0.1", "nas", "nas.lan"):
+        assert web.get(f"http://{host}/all.tar.gz", 1) == "answered"
