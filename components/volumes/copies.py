@@ -112,6 +112,7 @@ class CopiesArgs:
     known_hosts: pulumi.Input[Sequence[str]] = ()
     targets: int = 0
     declared: Sequence[str] = ()
+    has_jobs: bool = False  # has no effect; released programs may pass it
 
 
 class Copies(Resource, module="cloudlet", name="Copies"):
@@ -222,6 +223,11 @@ def _install(props: _Props, seconds: float) -> None:
     printed = installed.run(props, SETUP, "install", settings=_variables(props), seconds=seconds)
     for line in printed.splitlines():
         echo(f"{props['phone']['name']}: {line}")
+    if not props["copies"] and len(props["phones"]) > 1:
+        echo(
+            f"warning: backup.to has only {props['phone']['name']}, so any volume on that phone "
+            "gets no backup; add a second destination"
+        )
 
 
 def _show_new_keys(olds: Mapping[str, Any], news: _Props) -> None:

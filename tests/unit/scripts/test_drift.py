@@ -202,3 +202,10 @@ def test_a_fault_that_the_refresh_of_an_older_release_found_is_repaired(reached,
     assert fault in capsys.readouterr().out
     reached.succeeds("programs.sh", *SCRIPT.arguments, KEEP_RESERVES="sleep 1")
     assert "amiss" not in StepProvider().read("phone-2", older).outs
+
+
+def test_up_warns_if_a_phone_is_its_own_only_destination(reached, monkeypatch):
+    said = []
+    monkeypatch.setattr(copies, "echo", said.append)
+    CopiesProvider().create(COPIES | {"copies": 0.0, "targets": 1.0})
+    assert "gets no backup" in said[-1]
