@@ -97,7 +97,7 @@ def declared(stacks: Iterable[StackSpec], phone: str) -> list[str]:
             for stack in stacks
             for service in stack.services.values()
             for mount in service.mounts
-            if mount.type == "volume" and is_local_data(mount)
+            if mount.source in volumes_of(service) and is_local_data(mount)
         }
     )
 

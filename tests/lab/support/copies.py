@@ -39,7 +39,9 @@ def write_stack(lab, services):
 def make_due(lab, phone=HOLDER, volume=VOLUME):
     """Without a restart, the phone would look for due copies only every five minutes."""
     phones.switch(lab, phone, "stop", "cloudlet-copies")
-    lab.on(phone, f"rm -f {COPIES_DIR}/status/{volume}")
+    lab.on(phone, f"rm -f {COPIES_DIR}/status/{volume} {COPIES_DIR}/resting/{volume}")
+    # A volume without a container gets a copy only after a change.
+    lab.on(phone, f"chmod u+r /var/lib/docker/volumes/{volume}/_data")
     phones.switch(lab, phone, "start", "cloudlet-copies")
 
 

@@ -96,6 +96,7 @@ def test_the_volumes_of_jobs_and_stopped_services_are_declared_unless_they_are_r
         service("dumps", {}, mode="replicated-job"),
         service("data", {}, replicas=0),
         service("log", {}, mode="global"),
+        service("shop_dir-site.release", {}),
         service("photos", {"type": "nfs"}),
     ]
     stack = StackSpec(name="shop", services={it.name: it for it in services})
