@@ -24,6 +24,7 @@ from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from cloudlet.operations.swarm import sole_manager, swarm_folder
 from cloudlet.operations.updates import from_backup, running_lab
 from cloudlet.operations.volumes import mounted, restore_plan, volume_restore
+from components.moving_in.receipts import Receipts
 from components.phones.contact import first_contact
 from components.project.hints import hint
 from components.remote.engine_api import engine
@@ -236,6 +237,8 @@ def _restore_state(
     for name, key in found.new_keys.items():
         if lab.configured.phones[name].host_key not in (None, key):
             lab.stack.set(f'cloudlet:phones["{name}"].hostKey', key)
+    # The state has folders' released versions, whose files the next `up` must keep.
+    Receipts(ROOT, lab.stack.name).forget()
     lab.stack.replace_state(state)
     echo(f"restored Pulumi's state of {backup.day}")
 
