@@ -76,18 +76,28 @@ def force(stack: PulumiStack, names: str) -> None:
 
 def prune(stack: PulumiStack, volumes: str) -> None:
     """Lets `up` remove the kept files of the comma-separated ``volumes``. Raises OperationError for
-    one that this computer has not mirrored, because only that `up` names the files."""
+    one that belongs to no mounted folder."""
     if not volumes:
         return
-    from components.compose.data_folders import is_release
+    from cloudlet.operations import labs
+    from cloudlet.program import stack_files
+    from components.compose.data_folders import RELEASE_SUFFIX
     from components.moving_in.receipts import Receipts
 
     os.environ[run_options.PRUNE] = volumes
-    for volume in run_options.pruned():
-        if not (is_release(volume) or Receipts(lab_folder(), stack.name).phones(volume)):
+    receipts = Receipts(lab_folder(), stack.name)
+    # Only the receipts know the folders of an own program, and a fresh clone has none.
+    for volume in (it for it in run_options.pruned() if not receipts.phones(it)):
+        specs, _ = stack_files.stacks(labs.configured(stack), lab_folder())
+        known = {
+            it.volume.removesuffix(RELEASE_SUFFIX)
+            for spec in specs.values()
+            for it in spec.data_folders
+        }
+        if volume.removesuffix(RELEASE_SUFFIX) not in known:
             raise OperationError(
-                f"{option_hint('prune', volumes)}: this computer has mirrored no folder to a "
-                f"volume {volume!r}; `{hint('up')}` names the volumes that keep files"
+                f"{option_hint('prune', volumes)}: no mounted folder has the volume {volume!r}; "
+                f"`{hint('up')}` names the volumes that keep files"
             )
 
 

@@ -66,10 +66,13 @@ class Mirror:
         return (last.restore, last.done) != (facts.restore, fingerprint(self._files, facts.listed))
 
     def leave_to_filler(self, facts: VolumeFacts) -> bool:
-        """Returns whether the volume is new and has a filler, and then records the files."""
+        """Returns whether the filler brings all files, as into a new volume, or has brought them
+        before this computer's first `up`. It then records the files."""
+        listed = hashlib.sha256(dump_list(self._now)).hexdigest()
         is_new = facts.contents in (VolumeImportState.EMPTY, VolumeImportState.UNKNOWN)
-        if is_left := is_new and self.folder.has_filler and not self.folder.source:
-            done = fingerprint(self._files, hashlib.sha256(dump_list(self._now)).hexdigest())
+        is_filled = facts.listed == listed and not (self._receipt.had or self.folder.is_edited)
+        if is_left := (is_new or is_filled) and self.folder.has_filler and not self.folder.source:
+            done = fingerprint(self._files, listed)
             self._store(Receipt(had=self._now, restore=facts.restore, done=done))
         return is_left
 

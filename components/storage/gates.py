@@ -19,6 +19,7 @@ import pulumi
 from components import pulumi_compat
 from components.compose import StackSpec
 from components.compose.data_folders import DataFolder, FolderRole
+from components.compose.secret_places import masked
 from components.images.image_facts import Registries
 from components.images.lock_file import LockFile
 from components.moving_in import releases
@@ -105,7 +106,7 @@ class Gates:
         if not (_pinned_volumes(spec) or _has_versions(spec) or has_folders):
             return None
         if not self._is_real:
-            for line in forecasts(spec.data_folders, _receipts()):
+            for line in masked(forecasts(spec.data_folders, _receipts()), [spec]):
                 pulumi.info(line)
             # A saved plan must have the same dependencies as its `up`.
             return lambda images: dict.fromkeys(images, self._swarm.end)

@@ -5,12 +5,17 @@ import shutil
 import time
 
 import pytest
+from catalogue_samples import FileLab
 from compose_app import LARGE, chosen
 from file_trees import write
 from mirrored_app import files_in, on_phone
 
+from cloudlet.cli import questions
+from cloudlet.operations.configuration.add import add
+from cloudlet.operations.errors import OperationError
 from components.moving_in.mirroring import forecasts
 from components.moving_in.receipts import Receipts
+from components.project import run_options
 
 pytestmark = [pytest.mark.integration, pytest.mark.parametrize("phone", ["busybox"], indirect=True)]
 PHOTOS = {f"d/media/{number} \u00e4.jpg": b"photo %d" % number for number in range(12)}
@@ -102,6 +107,26 @@ def test_the_plan_counts_the_files(site):
     clone = site.clone()
     clone.last = site.last
     assert planned(clone) == "app_dir-d: ./d has 3 files; `up` removes none"
+
+
+def test_a_mirror_without_a_receipt_is_taken_over_untouched(site):
+    shutil.rmtree(site.folder.with_name(".cloudlet"))
+    assert (site.up(), site.wired.moved) == ("", 0)
+    site.delete(FIRST)
+    assert (site.up(), photos(site)) == ("", 11)
+
+
+def test_a_fresh_clone_may_prune_but_not_a_misspelt_volume(app, tmp_path, monkeypatch):
+    app.describe("./d:/d:ro")
+    app.write(PHOTOS)
+    add(lab := FileLab.at(tmp_path), [app.folder], "", tmp_path, str, yes=True)
+    monkeypatch.setattr("cloudlet.operations.labs.ROOT", tmp_path)
+    monkeypatch.setattr(questions, "lab_folder", lambda: tmp_path)
+    monkeypatch.setenv(run_options.PRUNE, "")
+    questions.prune(lab, "app_dir-d")
+    assert run_options.pruned() == PRUNED
+    with pytest.raises(OperationError, match="no mounted folder has the volume 'app_d'"):
+        questions.prune(lab, "app_dir-d,app_d")
 
 
 def test_renaming_a_folder_asks_nothing(site):
