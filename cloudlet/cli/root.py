@@ -112,11 +112,23 @@ class LazyGroup(click.Group):
                 formatter.write_dl([(f"{it.name:12}", it.get_short_help_str(80)) for it in own])
 
 
+def _version(context: click.Context, _parameter: click.Parameter, given: bool) -> None:
+    if given and not context.resilient_parsing:
+        from cloudlet import version
+
+        place = f" from the checkout in {SOURCE}" if is_checkout(SOURCE) else ""
+        print(f"cloudlet {version.describe()}{place}")
+        context.exit()
+
+
 @click.group(cls=LazyGroup, invoke_without_command=True)
-@click.version_option(
-    f"from the checkout in {SOURCE}" if is_checkout(SOURCE) else None,
-    package_name="cloudlet",
-    message="cloudlet %(version)s",
+@click.option(
+    "--version",
+    is_flag=True,
+    is_eager=True,
+    expose_value=False,
+    callback=_version,
+    help="Show the version and exit.",
 )
 @_debug_option
 @click.pass_context

@@ -6,6 +6,7 @@ import click
 from cloudlet import project, shipped_files
 from cloudlet.cli.root import Section, command
 from cloudlet.toolchain.errors import ToolchainError
+from cloudlet.toolchain.terminal import say
 from components.project.hints import hint
 
 
@@ -31,7 +32,12 @@ def _upgrade() -> None:
     _, edited = shipped_files.compare(Path.cwd())
     for name in edited:
         diff = shlex.join(("diff", name, str(shipped_files.TEMPLATE / name)))
-        print(f"kept your {name}; to see what cloudlet ships now: {diff}")
+        say(f"kept your {name}; it may need changes that `{diff}` shows")
+    if written:
+        say(
+            f"A newer image may migrate its data. Before `{hint('up')}`, run `{hint('preview')}` "
+            f"and `{hint('backup')}`."
+        )
 
 
 def _create() -> None:

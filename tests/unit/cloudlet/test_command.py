@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from cloudlet import cli, first_up, lifecycle, project
+from cloudlet import cli, first_up, lifecycle, project, version
 from cloudlet.cli import prepare
 from cloudlet.make.targets import TARGETS
 from components.project import folder
@@ -78,9 +78,12 @@ def test_the_reference_is_up_to_date() -> None:
     )
 
 
-def test_a_checkout_says_where_it_is_instead_of_a_version(capsys) -> None:
+def test_a_checkout_names_its_version_and_where_it_is(capsys) -> None:
     assert cli.main(["--version"]) == 0
-    assert capsys.readouterr().out == f"cloudlet from the checkout in {ROOT}\n"
+    assert (
+        capsys.readouterr().out
+        == f"cloudlet {version.of_checkout(ROOT)} from the checkout in {ROOT}\n"
+    )
 
 
 @pytest.mark.parametrize("words", ["env", "pulumi version", "preview", "ready", "down"])
