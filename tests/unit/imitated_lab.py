@@ -350,6 +350,7 @@ class ImitatedLab:
             stores={},
             compose_stacks=[*self.stacks],
             backup=None,
+            program_stacks=(),
             secret_values=frozenset(),
         )
         stack = SimpleNamespace(

@@ -66,16 +66,16 @@ def app(lab, tmp_path_factory):
 
 def test_the_upgrade_loses_no_file_and_restarts_no_task(lab, app):
     tasks = lab.tasks()
-    assert " keeps " not in run(lab, "up")
+    assert "fetches them" not in run(lab, "up")
     assert (photos(lab), lab.tasks()) == ([12] * 4, tasks)
 
 
 def test_neither_the_old_filler_nor_up_undoes_a_restore(lab, app):
     volumes = "app_dir-large,app_dir-small,app_dir-wiki"
     said = run(lab, "restore", lab.folder / "backup", "--volumes", volumes, "--yes")
-    assert "small lacks 1 of 14 files" in said
     assert "app_dir-small keeps 1 file" in run(lab, "up", "--yes")
     assert photos(lab) == [13, 13, 13, 12]
+    assert "small lacks 1 of 14 files" in said
 
 
 def test_a_large_removal_is_counted_needs_a_yes_and_can_be_undone(lab, app):
@@ -86,8 +86,10 @@ def test_a_large_removal_is_counted_needs_a_yes_and_can_be_undone(lab, app):
         assert photos(lab)[0] == 13
         screen.type("yes")
     assert photos(lab)[0] == 1
-    run(lab, "restore", "--volumes", re.search(r"app_dir-large\.files-[\d-]+", screen.screen)[0])
+    (name,) = {*re.findall(r"app_dir-large\.files-\d+-\d+", run(lab, "volumes"))}
+    run(lab, "restore", "--volumes", name)
     assert photos(lab)[0] == 13
+    assert "puts them back" in " ".join(screen.screen.split())
     assert "./large has 1 file; 12 deleted, 1 kept" in planned
 
 
