@@ -16,14 +16,14 @@ from typing import Final
 from cloudlet.toolchain.environment import PASSPHRASES, pulumi_environment
 from cloudlet.toolchain.layout import current_layout
 from cloudlet.toolchain.project import file_backend
-from components.project import public_passphrase
+from components.project import lab_key, public_passphrase
 from components.project.hints import DEFAULT_STACK, hint
 from components.project.saved_state import UnreadableStateError
 from components.project.selection import is_simulated
 
-from . import prompts, system_keyring
+from . import new_passphrase, prompts, system_keyring
 from .errors import OperationError
-from .pulumi_cli import PulumiStack
+from .pulumi_cli import PulumiStack, salt_of
 from .system_keyring import KeyringError, NoKeyringError
 
 # Pulumi's `encryptionsalt` has the salt, and a nonce with an encrypted text that verifies the key:
@@ -40,6 +40,7 @@ def provide(stack: PulumiStack, *, optional: bool = False) -> None:
     Raises:
         OperationError: the user typed nothing, or a wrong passphrase three times.
     """
+    new_passphrase.complete(stack)
     ignore_public(stack)
     if _is_missing(stack) and (salt := _salt(stack)):
         found = _find(stack.name, stack.file, salt, optional)
@@ -49,9 +50,7 @@ def provide(stack: PulumiStack, *, optional: bool = False) -> None:
 
 def provide_new(stack: PulumiStack) -> None:
     """Asks for a new passphrase if the lab config was written by hand, and so has none yet."""
-    has_key = _top_level(stack, "encryptionsalt") or _top_level(stack, "secretsprovider")
-    needs_one = stack.file.is_file() and not has_key and _state_folder(stack)
-    if _is_missing(stack) and needs_one and _has_terminal():
+    if is_lacking(stack) and stack.file.is_file() and not _salt(stack) and _has_terminal():
         ask_new(f"a new passphrase for the lab {stack.name}")
 
 
@@ -80,15 +79,16 @@ def ignore_public(stack: PulumiStack) -> None:
 
 def is_lacking(stack: PulumiStack) -> bool:
     """Returns whether Pulumi needs a passphrase for the lab, and this process has none."""
-    if _top_level(stack, "secretsprovider") not in ("", "passphrase"):
+    if not _is_missing(stack) or (key := lab_key.read(stack.file)).is_service:
         return False
     # Pulumi Cloud needs no passphrase.
-    return _is_missing(stack) and bool(_salt(stack) or _state_folder(stack))
+    return bool(key.provider) or not os.environ.get("PULUMI_BACKEND_URL", "").startswith("http")
 
 
 def have_same(one: PulumiStack, other: PulumiStack) -> bool:
     """Returns whether both lab configs are encrypted with one and the same passphrase."""
-    return _top_level(one, "encryptionsalt") == _top_level(other, "encryptionsalt") != ""
+    first, second = lab_key.read(one.file), lab_key.read(other.file)
+    return first.value == second.value != "" and not first.is_service
 
 
 def _is_missing(stack: PulumiStack) -> bool:
@@ -170,7 +170,7 @@ def change(stack: PulumiStack) -> str:
     if is_correct(_private(new), salt):
         raise OperationError(f"{what} is its old one; choose another")
     was_kept = _stored(stack, salt)
-    stack.change_passphrase(new)
+    new_passphrase.apply(stack, new)
     if was_kept:
         try:
             _request("set", stack, _salt(stack), new)
@@ -282,21 +282,17 @@ def _own_salt(stack: PulumiStack) -> str:
 
 
 def _salt(stack: PulumiStack) -> str:
-    written = _top_level(stack, "encryptionsalt")
+    key = lab_key.read(stack.file)
+    if key.is_service:
+        return ""
+    written = key.value
     if not written and _state_folder(stack):
         # The command's own read reports a damaged state.
-        with suppress(UnreadableStateError, LookupError):
-            provider = stack.read_state()["deployment"]["secrets_providers"]
-            written = provider["state"]["salt"]
+        with suppress(UnreadableStateError):
+            written = salt_of(stack.read_state())
     found = _SALT.search(written)
     return found[0] if found else ""
 
 
 def _state_folder(stack: PulumiStack) -> Path | None:
     return file_backend(pulumi_environment(current_layout(), stack=stack.name))
-
-
-def _top_level(stack: PulumiStack, key: str) -> str:
-    text = stack.file.read_text("utf-8", "replace") if stack.file.is_file() else ""
-    found = re.search(rf"^{key}:\s*(\S+)", text, re.MULTILINE)
-    return found[1] if found else ""

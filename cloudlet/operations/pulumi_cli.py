@@ -3,17 +3,17 @@
 import json
 import os
 import tempfile
-from collections.abc import Callable, Iterable
-from contextlib import suppress
-from dataclasses import dataclass
+from collections.abc import Generator, Iterable
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 from subprocess import CompletedProcess
 from typing import Any, Self
 
-from cloudlet.pulumi_run import exports, locks, process
+from cloudlet.pulumi_run import exports, locks, new_stack, process
 from cloudlet.pulumi_run.launch import Launch
-from cloudlet.toolchain import lab_writes
+from cloudlet.toolchain import lab_drafts, lab_writes
 from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.layout import current_layout
 from cloudlet.toolchain.project import file_backend, missing_file, parse_invocation, state_file
@@ -59,7 +59,7 @@ class PulumiStack:
         """Returns all configuration values, for redacting logs; None if decryption fails."""
         try:
             return {key: it.get("value") for key, it in self.configuration().items()}
-        except OperationError:
+        except (OperationError, saved_state.UnreadableStateError):
             return None
 
     def start_log(self) -> None:
@@ -90,17 +90,22 @@ class PulumiStack:
         """Returns one value of the lab's config file, as plain text even if it is a secret."""
         return self._call("config", "get", "--path", path, *self._from_file()).removesuffix("\n")
 
+    @contextmanager
+    def changing(self) -> Generator[Path]:
+        """Makes the block's writes to the lab config one change, under a lock. Yields the draft,
+        which this object's methods use meanwhile."""
+        try:
+            with lab_drafts.changing(self.file) as draft:
+                yield draft
+        except ToolchainError as error:
+            raise OperationError(passphrase_advice(self.name, str(error)) or str(error)) from None
+
     def make(self) -> None:
         """Creates the Pulumi stack, encrypted with the passphrase from the environment."""
-        self._write(lambda key: key[0] != "config", "stack", "init", "--no-select")
-
-    def change_passphrase(self, new: str) -> None:
-        """Encrypts the lab config and the state with a new passphrase, which travels on stdin."""
-        self._write(
-            lambda key: key[0] != "config" or key[-1] == "secure",
-            *("stack", "change-secrets-provider", "passphrase"),
-            given=f"{new}\n",
-        )
+        with self.changing():
+            cli = Launch(("stack", "init"), ROOT).cli
+            about = parse_invocation(("up", "--stack", self.name, *self._from_file()), ROOT)
+            new_stack.create(replace(cli, about=about))
 
     def size(self) -> int | None:
         """Returns the number of resources in the Pulumi stack; None if it does not exist."""
@@ -200,19 +205,15 @@ class PulumiStack:
         return locks.read(folder, self._project(), self.name) if folder else []
 
     def _from_file(self) -> list[str]:
-        return [] if self.config_file is None else ["--config-file", str(self.config_file)]
+        file = lab_drafts.current(self.file)
+        return ["--config-file", str(file)] if self.config_file or file != self.file else []
 
     def _configure(self, paths: Iterable[str], *arguments: str, given: str = "") -> None:
-        self._write(lab_writes.at(paths), "config", *arguments, *self._from_file(), given=given)
-
-    def _write(
-        self, may_change: Callable[[lab_writes.KeyPath], bool], *arguments: str, given: str = ""
-    ) -> None:
-        try:
-            with lab_writes.changing_only(self.file, may_change):
-                self._call(*arguments, given=given)
-        except ToolchainError as error:
-            raise OperationError(str(error)) from None
+        with self.changing() as draft:
+            if not draft.exists():
+                raise OperationError(missing_file(self.file, self.name))
+            with lab_writes.changing_only(draft, lab_writes.at(paths)):
+                self._call("config", *arguments, *self._from_file(), given=given)
 
     def _capture(self, *arguments: str, given: str = "") -> CompletedProcess[str]:
         words = (*arguments, "--stack", self.name, "--non-interactive")
@@ -230,6 +231,15 @@ class PulumiStack:
             or _last_error(done.stderr)
             or f"pulumi {arguments[0]} failed"
         )
+
+
+def salt_of(state: saved_state.State) -> str:
+    """Returns the salt of the passphrase that encrypts a state; empty if it has none."""
+    match state["deployment"]:
+        case {"secrets_providers": {"state": {"salt": str(salt)}}}:
+            return salt
+        case _:
+            return ""
 
 
 def passphrase_advice(lab: str, errors: str) -> str:

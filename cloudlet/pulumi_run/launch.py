@@ -14,17 +14,16 @@ from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.layout import current_layout
 from cloudlet.toolchain.project import (
     CHANGING,
-    file_backend,
     names_a_stack,
     parse_invocation,
-    state_file,
     with_stack,
 )
 from components.project import run_log
 from components.project.hints import DEFAULT_STACK, LAB, hint
+from components.project.saved_state import UnreadableStateError
 
-from . import docker_variables, locks, orphans, read_only, recovery
-from .recovery import PulumiCli
+from . import docker_variables, locks, new_stack, orphans, read_only, recovery
+from .short_commands import WITHOUT_METADATA, PulumiCli
 
 # With these arguments, Pulumi configures providers as the state records them.
 _FROM_STATE: Final = frozenset({"refresh", "destroy", "--refresh", "-r"})
@@ -33,8 +32,8 @@ _FROM_STATE: Final = frozenset({"refresh", "destroy", "--refresh", "-r"})
 class Launch:
     """A command that is ready to start in ``folder``, with more environment ``variables``.
 
-    For a `file://` backend, the constructor creates a missing Pulumi stack, and removes a killed
-    run's lock and pending operations. It raises ToolchainError if Pulumi must not start.
+    The constructor creates a missing Pulumi stack, and removes a killed run's lock and pending
+    operations. It raises ToolchainError if Pulumi must not start.
     """
 
     def __init__(
@@ -52,22 +51,22 @@ class Launch:
         if program is None:
             raise ToolchainError(f"pulumi is not installed yet; run `{hint('ready')}`")
         self.cli = PulumiCli(program, environment, self.about)
-        backend = file_backend(environment)
-        self._state = backend and folder / backend
         orphans.end(environment)
-        lab_files.check_command(self.about, self._state)
+        lab_files.check_command(self.about, self.cli.state_folder)
         with ExitStack() as turn:
-            if self._state:
-                self._prepare_state(self._state, turn)
+            self._prepare_stack(turn)
             lab_files.check_size(self.about, self.cli.call)
             self._turn: ExitStack | None = turn.pop_all()
 
-    def state_file(self) -> Path | None:
-        return self._state and state_file(self._state, self.about.project, self._stack)
+    def note_orderly_end(self) -> None:
+        """Records that Pulumi has exited by itself, and so has released its lock."""
+        if self.about.command in CHANGING:
+            recovery.run_marker(self.cli).unlink(missing_ok=True)
 
     def admit_others(self) -> None:
         """Lets other commands start, if Pulumi has locked its stack by now."""
-        if self._turn and self._state and locks.read(self._state, self.about.project, self._stack):
+        state = self.cli.state_folder
+        if self._turn and state and locks.read(state, self.about.project, self._stack):
             self.close()
 
     def close(self) -> None:
@@ -82,27 +81,52 @@ class Launch:
         if self.about.config_file:
             # This variable is how the program and the providers find the lab config and its logs.
             environment[run_log.CONFIG_FILE] = str(self.about.config_file)
-        environment |= read_only.variables(layout, self.about, self.arguments, environment)
         return environment | speed_variables(layout, environment)
 
-    def _prepare_state(self, state: Path, turn: ExitStack) -> None:
-        about = self.about
-        try:
-            state.mkdir(parents=True, exist_ok=True)
-        except OSError as error:
-            raise ToolchainError(
-                f"cannot make the state's folder {state}: {error.strerror}; correct its "
-                "permissions, or PULUMI_BACKEND_URL"
-            ) from None
-        if about.stack is None:
-            return
-        if about.command in CHANGING:
-            # Pulumi takes its own lock some tenths of a second after its start. A second run in
-            # that gap would find no lock, and Pulumi would then refuse it with an unhelpful error.
-            turn.enter_context(file_lock.exclusive(state / f"{about.project}-{about.stack}.start"))
-        half_changed = recovery.prepare(self.cli, state)
+    def _prepare_stack(self, turn: ExitStack) -> None:
+        about, state = self.about, self.cli.state_folder
+        # A remote backend has its own selected stack, which may come from `pulumi stack select`.
+        if about.stack and state and not names_a_stack(self.arguments):
+            self.arguments = [*with_stack(self.arguments, DEFAULT_STACK)]
+        if not state and about.words[:2] in (("stack", "ls"), ("stack", "export")):
+            self.cli = self.cli.with_variables(**WITHOUT_METADATA)
+        elif about.stack and names_a_stack(self.arguments):
+            recovery.repair_file(self.cli)
+            if not self.cli.has_stack():
+                self._create_stack()
+            self._recover(turn)
+        elif state:
+            _make_folder(state)
+
+    def _create_stack(self) -> None:
+        if self.about.command in ("preview", "up"):
+            new_stack.warn_of_local_state(self.cli)
+        substitute = read_only.substitute(self.cli)
+        self.cli = substitute or self.cli
+        if self.cli.state_folder:
+            _make_folder(self.cli.state_folder)
+        new_stack.create(self.cli)
+        if not substitute:
+            # For plain `pulumi` after `env`.
+            self.cli.call("stack", "select", self._stack)
+
+    def _recover(self, turn: ExitStack) -> None:
+        about, state = self.about, self.cli.state_folder
+        half_changed: list[str] = []
+        if about.words[:2] == ("stack", "import"):
+            recovery.unlock(self.cli)
+        elif about.command in CHANGING:
+            if state:
+                # Pulumi takes its lock some tenths of a second after its start. A second run in
+                # that gap would find no lock, and Pulumi would refuse it with an unhelpful error.
+                gate = state / f"{about.project}-{about.stack}.start"
+                turn.enter_context(file_lock.exclusive(gate))
+            half_changed = recovery.prepare(self.cli)
+            if not state:
+                current_layout().cache.mkdir(parents=True, exist_ok=True)
+                recovery.run_marker(self.cli).touch()
         if half_changed or _FROM_STATE.intersection(it.split("=")[0] for it in self.arguments):
-            recorded = recovery.latest(self.cli, state).get("resources") or []
+            recorded = recovery.latest(self.cli).get("resources") or []
             environment = docker_variables.filter_environment(self.cli.environment, recorded)
             self.cli = replace(self.cli, environment=environment)
         if half_changed and about.command == "up":
@@ -110,8 +134,16 @@ class Launch:
             print(f"The last run was interrupted in {names}: reading the phones again.", flush=True)
             if "--refresh" not in self.arguments and not recovery.refresh(self.cli):
                 self.arguments.append("--refresh")
-        if not names_a_stack(self.arguments):
-            self.arguments = [*with_stack(self.arguments, DEFAULT_STACK)]
+
+
+def _make_folder(state: Path) -> None:
+    try:
+        state.mkdir(parents=True, exist_ok=True)
+    except OSError as error:
+        raise ToolchainError(
+            f"cannot make the state's folder {state}: {error.strerror}; correct its "
+            "permissions, or PULUMI_BACKEND_URL"
+        ) from None
 
 
 def make_stack(stack: str) -> None:
@@ -119,5 +151,5 @@ def make_stack(stack: str) -> None:
 
     Errors are ignored: the passphrase may not be set yet, and `pulumi` will print the reason.
     """
-    with suppress(ToolchainError):
+    with suppress(ToolchainError, UnreadableStateError):
         Launch(("stack", "--stack", stack)).close()

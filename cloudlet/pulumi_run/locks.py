@@ -1,6 +1,7 @@
 """Reads the locks in Pulumi's state, and checks whether their processes still run."""
 
 import json
+import re
 import socket
 from dataclasses import dataclass
 from enum import Enum, auto
@@ -13,7 +14,7 @@ from components.project.processes import is_alive
 class Lock:
     """A lock on a Pulumi stack, with the process that holds it."""
 
-    path: Path
+    path: Path | None = None
     pid: int
     user: str
     host: str
@@ -53,6 +54,12 @@ def read(state: Path, project: str, stack: str) -> list[Lock]:
             )
         )
     return found
+
+
+def parse(errors: str) -> list[Lock]:
+    """Returns the locks that Pulumi lists when it refuses a command."""
+    found = re.findall(r"created by (.*)@(\S+) \(pid (\d+)\) at (\S+)", errors)
+    return [Lock(user=user, host=host, pid=int(pid), since=at) for user, host, pid, at in found]
 
 
 def lock_status(lock: Lock) -> LockStatus:

@@ -36,7 +36,7 @@ def run(launch: Launch, watcher: Watcher, options: RunOptions | None = None) -> 
     options = replace(
         options or RunOptions(),
         command=command,
-        state_file=str(launch.state_file() or ""),
+        state_file=str(launch.cli.state_file() or ""),
         is_redirected=watcher.takes_stdout or not sys.stdout.isatty(),
         logs_events=command in WITH_EVENTS and not value_of(launch.arguments, "--event-log"),
     )
@@ -58,6 +58,8 @@ def run(launch: Launch, watcher: Watcher, options: RunOptions | None = None) -> 
             new_events.read()
             watcher.tick()
     exports.forget()
+    if process.returncode >= 0 and not watcher.is_interrupted and not watcher.ended_by:
+        launch.note_orderly_end()
     if process.returncode:
         # Even a wrong passphrase makes Pulumi leave its language plugin running.
         orphans.end(launch.cli.environment)
@@ -68,16 +70,14 @@ def capture(
     launch: Launch, options: RunOptions | None = None, *, given: str = ""
 ) -> subprocess.CompletedProcess[str]:
     """Runs Pulumi without printing its output. ``given`` is the stdin of a short command."""
-    if launch.about.command in WITH_EVENTS:
-        kept = Collector()
-        status, outputs = run(launch, kept, options), (kept.output, kept.errors)
-        if kept.ended_by:
-            raise SystemExit(SIGNALLED + kept.ended_by)
-        if kept.is_interrupted:
-            raise KeyboardInterrupt
-    else:
-        done = launch.cli.run(*launch.arguments, given=given)
-        status, outputs = done.returncode, (done.stdout, done.stderr)
+    if launch.about.command not in WITH_EVENTS:
+        return launch.cli.run(*launch.arguments, given=given)
+    kept = Collector()
+    status, outputs = run(launch, kept, options), (kept.output, kept.errors)
+    if kept.ended_by:
+        raise SystemExit(SIGNALLED + kept.ended_by)
+    if kept.is_interrupted:
+        raise KeyboardInterrupt
     texts = (it.decode(errors="replace") for it in outputs)
     return subprocess.CompletedProcess(launch.arguments, status, *texts)
 

@@ -11,8 +11,9 @@ from typing import Any
 
 import yaml
 
-from components.project import atomic_file, line_ends, user_files
+from components.project import line_ends, user_files
 
+from . import lab_drafts
 from .errors import ToolchainError
 from .project import PROJECT
 
@@ -31,24 +32,25 @@ def at(paths: Iterable[str]) -> Callable[[KeyPath], bool]:
 
 
 @contextmanager
-def changing_only(file: Path, may_change: Callable[[KeyPath], bool]) -> Generator[None]:
-    """After the block has rewritten ``file``, gives all other values their old spelling back,
-    and the file its line ends.
-
-    If that is impossible, or the block fails, the file gets its old content.
+def changing_only(file: Path, may_change: Callable[[KeyPath], bool]) -> Generator[Path]:
+    """Yields a draft of ``file``. After the block has rewritten that, gives all other values their
+    old spelling back, and the draft its line ends. Only then does it replace the file.
 
     Raises:
         ToolchainError: the block has lost a value that it should not change.
     """
-    if not file.is_file():
-        yield
-        return
-    before = wanted = file.read_bytes()
-    try:
-        with line_ends.kept(file):
-            yield
-        old, new = (it.decode("utf-8-sig") for it in (before, file.read_bytes()))
+    with lab_drafts.changing(file) as draft:
+        before = draft.read_bytes() if draft.is_file() else b""
+        with line_ends.kept(draft):
+            yield draft
+        if not before or draft.read_bytes() == before:
+            return
+        old, new = (it.decode("utf-8-sig") for it in (before, draft.read_bytes()))
         kept = {key: it.value for key, it in scalars(old).items() if not may_change(key)}
+        for key in ("secretsprovider", "encryptionsalt", "encryptedkey"):
+            # These values are no key. Pulumi fills them in, or omits them.
+            if kept.get((key,)) in ("", "default", "passphrase"):
+                del kept[key,]
         new = _with_spellings(new, kept)
         found = {key: it.value for key, it in scalars(new).items()}
         if lost := [key for key in kept if found.get(key, "") != kept[key]]:
@@ -57,10 +59,7 @@ def changing_only(file: Path, may_change: Callable[[KeyPath], bool]) -> Generato
                 "when it writes the file; write this key and its value in quotes. The file has "
                 "not changed"
             )
-        wanted = new.encode()
-    finally:
-        if file.read_bytes() != wanted:
-            atomic_file.write(file.resolve(), wanted, mode=file.stat().st_mode & 0o777)
+        draft.write_bytes(new.encode())
 
 
 def scalars(text: str) -> dict[KeyPath, yaml.ScalarNode]:

@@ -31,6 +31,7 @@ _OPTIONS_WITH_VALUE: Final = (
     "-C",
     "--stack",
     "-s",
+    "--config-file",
     "--color",
     "--profiling",
     "--tracing",
@@ -48,10 +49,14 @@ class Invocation:
     directory: Path
     # Set if the user names a file in the place of ``Pulumi.<lab>.yaml``.
     config_file: Path | None = None
+    # The command with its subcommands and other arguments, without options.
+    words: tuple[str, ...] = ()
 
     @property
     def lab_file(self) -> Path:
-        return self.config_file or self.directory / f"Pulumi.{self.stack}.yaml"
+        # In Pulumi Cloud, a stack's name may begin with its organization.
+        name = str(self.stack).rpartition("/")[2]
+        return self.config_file or self.directory / f"Pulumi.{name}.yaml"
 
 
 def missing_file(file: Path, stack: str) -> str:
@@ -111,6 +116,7 @@ def parse_invocation(arguments: Sequence[str], here: Path) -> Invocation:
         stack=stack,
         directory=directory,
         config_file=here / file if file else None,
+        words=tuple(words),
     )
 
 

@@ -13,6 +13,7 @@ from cloudlet.operations.configuration.add import add
 from cloudlet.operations.configuration.lab_edit import LabEdit
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.program import stack_files
+from cloudlet.toolchain import lab_drafts
 
 LAB = {
     "phones": {"phone-1": {"address": "10.0.0.1", "role": "manager"}},
@@ -50,7 +51,7 @@ class FileLab(PulumiStack):
 
     @property
     def written(self):
-        config = yaml.safe_load(self.file.read_text())["config"]
+        config = yaml.safe_load(lab_drafts.current(self.file).read_text())["config"]
         return {key.removeprefix("cloudlet:"): value for key, value in config.items()}
 
     def configuration(self):
@@ -98,7 +99,7 @@ class FileLab(PulumiStack):
             inner[last : last + 1] = [value]
         else:
             inner[last] = value
-        self.file.write_text(yaml.safe_dump({"config": config}))
+        lab_drafts.current(self.file).write_text(yaml.safe_dump({"config": config}))
 
     def add(self, app, name="", *, yes=False):
         lines = []

@@ -16,11 +16,12 @@ def ensure(stack: PulumiStack) -> None:
     every visitor would then have to install a new root certificate. A Pulumi program cannot write
     that file, so this runs before `pulumi up`. Raises OperationError if the file is invalid.
     """
-    lab = configured(stack)
-    if (names := lab.names) is None or names.authority or names.certificate or lab.acme:
-        return
-    made = certificates.new_authority(stack.name, names.suffix, datetime.now(UTC))
-    stack.set_secret("cloudlet:authority", made)
+    with stack.changing():
+        lab = configured(stack)
+        if (names := lab.names) is None or names.authority or names.certificate or lab.acme:
+            return
+        made = certificates.new_authority(stack.name, names.suffix, datetime.now(UTC))
+        stack.set_secret("cloudlet:authority", made)
     advice = (
         "Do not share or commit this change: the lab's passphrase is public, so the file reveals "
         "the certificate authority's key"

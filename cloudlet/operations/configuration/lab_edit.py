@@ -24,7 +24,8 @@ class LabEdit:
 
     def __init__(self, stack: PulumiStack, root: Path) -> None:
         self.stack, self.root = stack, root
-        own = own_values(stack)
+        self._text = stack.file.read_bytes() if stack.file.is_file() else b""
+        self._read = own = own_values(stack)
         self._values: dict[str, str] = {key: each["value"] for key, each in own.items()}
         self._encrypted = {key for key, each in own.items() if each["secret"]}
         self._plain: dict[str, str] = {}
@@ -106,9 +107,9 @@ class LabEdit:
             self._removed += [_path((key, entry)) for entry in entries]
 
     def save(self) -> None:
-        """Writes the changes with several calls of Pulumi. A failure restores the old file."""
-        before = self.stack.file.read_bytes()
-        try:
+        """Writes the changes as one. Raises OperationError if another command came first."""
+        with self.stack.changing():
+            self._refuse_outdated()
             for path, value in self._secret.items():
                 self.stack.set_secret(path, value)
             for path, value in self._texts.items():
@@ -117,10 +118,19 @@ class LabEdit:
                 self.stack.unset(path)
             if self._plain:
                 self.stack.set_all(self._plain)
-        except BaseException:
-            if self.stack.file.read_bytes() != before:
-                self.stack.file.write_bytes(before)
-            raise
+        self._text = self.stack.file.read_bytes()
+
+    def _refuse_outdated(self) -> None:
+        if self.stack.file.read_bytes() == self._text:
+            return
+        now = own_values(self.stack)
+        for path in (*self._secret, *self._texts, *self._removed, *self._plain):
+            key = path.removeprefix(NAMESPACE).partition("[")[0]
+            if now.get(key) != self._read.get(key):
+                raise OperationError(
+                    f"{self.stack.file.name}: {key} has changed while this command ran; run the "
+                    "command again"
+                )
 
     def _put(self, key: Key, value: object) -> None:
         inner = whole = self.get(key[0])

@@ -124,13 +124,16 @@ def store(stack: PulumiStack, name: str) -> str:
 
     _check_value(name, value.removesuffix("\n"))
     owner, variable = _owner_and_variable(name)
-    # Without `written`, only Pulumi knows whether the secret exists.
-    may_replace = variable and (_is_among(name, known) or not written)
-    previous = keep_previous(stack, owner, variable, value) if may_replace else ""
-    if owner:
-        remark = set_own(stack, owner, variable, value)
-    else:
-        stack.set_secret(path, value)
+    with stack.changing():
+        # Another command may have added the secret during the prompt.
+        known = names(plain_file.settings(stack.file) or {})
+        # Without `written`, only Pulumi knows whether the secret exists.
+        may_replace = variable and (_is_among(name, known) or not written)
+        previous = keep_previous(stack, owner, variable, value) if may_replace else ""
+        if owner:
+            remark = set_own(stack, owner, variable, value)
+        else:
+            stack.set_secret(path, value)
     if previous:
         reading = hint("secret", get=f"previousSecrets.{previous}", stack=stack.name)
         return (

@@ -79,20 +79,7 @@ def new_lab(stack: PulumiStack, given: Mapping[str, str], echo: Callable[[str], 
     known = _secrets(answers)
     _check(text, known)
     invents_passphrase = _ask_for_passphrase()
-    stack.file.write_text(text, encoding="utf-8")
-    try:
-        if size is not None:
-            # The state may be from a deleted lab, or from a killed command.
-            stack.remove()
-        stack.make()
-        for path, value in known.items():
-            stack.set_secret(NAMESPACE + path, value)
-    except BaseException:
-        stack.file.unlink(missing_ok=True)
-        # If there is no stack, or after a second Ctrl-C, the next run finds what is left.
-        with contextlib.suppress(OperationError):
-            stack.remove()
-        raise
+    _write(stack, text, known, has_stack=size is not None)
     one = answers.phones == 1
     phones = "1 phone" if one else f"{answers.phones} phones, the first"
     echo(f"wrote {stack.file.name}: {phones} at {answers.address}")
@@ -122,6 +109,25 @@ def new_lab(stack: PulumiStack, given: Mapping[str, str], echo: Callable[[str], 
         f"{'the' if one else 'each'} phone by cable and run "
         f"`{hint('adopt', phone='phone-1', stack=lab)}`. At the end, run `{hint('up', stack=lab)}`"
     )
+
+
+def _write(stack: PulumiStack, text: str, known: Mapping[str, str], *, has_stack: bool) -> None:
+    with stack.changing() as draft:
+        if draft.exists():
+            raise OperationError(f"{stack.file.name} exists already; choose a different name")
+        draft.write_text(text, encoding="utf-8")
+        try:
+            if has_stack:
+                # The state may be from a deleted lab, or from a killed command.
+                stack.remove()
+            stack.make()
+            for path, value in known.items():
+                stack.set_secret(NAMESPACE + path, value)
+        except BaseException:
+            # If there is no stack, or after a second Ctrl-C, the next run finds what is left.
+            with contextlib.suppress(OperationError):
+                stack.remove()
+            raise
 
 
 def _ask_for_passphrase() -> bool:

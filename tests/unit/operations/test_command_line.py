@@ -167,12 +167,12 @@ def test_a_wrong_value_is_named_as_the_user_typed_it(
 def test_the_labs_file_is_named_where_it_is_not_the_usual_one(
     pulumi: Pulumi, tmp_path: Path
 ) -> None:
-    PulumiStack(name="lab").set("key", "value")
-    PulumiStack(name="lab", config_file=tmp_path / "Pulumi.lab.yaml").set("key", "value")
+    PulumiStack(name="lab").get("key")
+    PulumiStack(name="lab", config_file=tmp_path / "Pulumi.lab.yaml").get("key")
     common = ["--stack", "lab", "--non-interactive"]
-    set_ = ["config", "set", "--plaintext", "--path", "key", "value"]
+    get = ["config", "get", "--path", "key"]
     named = ["--config-file", str(tmp_path / "Pulumi.lab.yaml")]
-    assert pulumi.calls == [[*set_, *common], [*set_, *named, *common]]
+    assert pulumi.calls == [[*get, *common], [*get, *named, *common]]
 
 
 def test_a_passphrase_comes_from_the_environment_or_a_terminal_only(

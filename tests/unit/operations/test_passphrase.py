@@ -104,7 +104,7 @@ def test_a_changed_passphrase_replaces_the_old_one_in_the_keyring(computer, monk
 
     computer.command("right", "")
     monkeypatch.setattr(PulumiStack, "file", computer.stack.file)
-    monkeypatch.setattr(PulumiStack, "change_passphrase", rotate)
+    monkeypatch.setattr(passphrase.new_passphrase, "apply", rotate)
     monkeypatch.setattr(sys, "stdin", io.StringIO("newer\r\n"))
     passphrase.change(computer.stack)
     assert computer.entries == {f"school new{SALT.split(':')[1]}": "newer"}
@@ -291,3 +291,22 @@ def test_no_passphrase_is_changed_to_the_public_one(computer, monkeypatch, tmp_p
     monkeypatch.setattr(sys, "stdin", io.StringIO(RIGHT))
     with pytest.raises(OperationError, match="is public"):
         passphrase.change(computer.stack)
+
+
+@pytest.mark.parametrize("in_state", [SALT, "the-new-salt"], ids=["before", "after"])
+def test_after_a_kill_at_the_import_the_file_gets_the_states_key(school, monkeypatch, in_state):
+    waiting = passphrase.new_passphrase._waiting(school)
+    waiting.parent.mkdir(parents=True)
+    waiting.write_text(school.file.read_text().replace(SALT, "the-new-salt"))
+    state = {"deployment": {"secrets_providers": {"state": {"salt": in_state}}}}
+    monkeypatch.setattr(PulumiStack, "read_state", lambda _: state)
+    monkeypatch.setenv(PASSPHRASES[0], "mine")
+    passphrase.provide(school)
+    assert in_state in school.file.read_text()
+    assert not waiting.exists()
+
+
+def test_a_key_service_is_not_replaced_by_a_passphrase(school):
+    school.file.write_text(f"{school.file.read_text()}secretsprovider: awskms://a\n")
+    with pytest.raises(OperationError, match="no secrets that a passphrase encrypts"):
+        passphrase.change(school)

@@ -7,12 +7,16 @@ from pathlib import Path
 
 import pytest
 
-from cloudlet.pulumi_run.recovery import PulumiCli, _unfinished, latest
+from cloudlet.pulumi_run.recovery import _unfinished, latest
+from cloudlet.pulumi_run.short_commands import PulumiCli
 from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.lab_files import check_command
 from cloudlet.toolchain.project import Invocation, parse_invocation, plain_state_file
 
-CLI = PulumiCli("", {}, Invocation(command="up", project="cloudlet", stack="dev", directory=Path()))
+
+def deployment(folder):
+    about = Invocation(command="up", project="cloudlet", stack="dev", directory=Path())
+    return latest(PulumiCli("", {"PULUMI_BACKEND_URL": folder.as_uri()}, about))
 
 
 def state(folder: Path, **operations: str) -> Path:
@@ -30,8 +34,8 @@ def test_what_was_being_created_is_distinguished_from_what_was_being_deleted(
     tmp_path: Path,
 ) -> None:
     folder = state(tmp_path, web="creating", db="deleting", proxy="updating")
-    assert _unfinished(latest(CLI, folder), ("creating",)) == ["web"]
-    assert _unfinished(latest(CLI, folder), ("updating", "deleting")) == [
+    assert _unfinished(deployment(folder), ("creating",)) == ["web"]
+    assert _unfinished(deployment(folder), ("updating", "deleting")) == [
         "db",
         "proxy",
     ]
@@ -40,7 +44,7 @@ def test_what_was_being_created_is_distinguished_from_what_was_being_deleted(
 def test_a_stack_that_was_never_deployed_has_nothing_unfinished(tmp_path: Path) -> None:
     path = state(tmp_path) / ".pulumi" / "stacks" / "cloudlet" / "dev.json"
     path.write_text(json.dumps({"version": 3, "checkpoint": {"latest": None}}))
-    assert _unfinished(latest(CLI, tmp_path), ("creating",)) == []
+    assert _unfinished(deployment(tmp_path), ("creating",)) == []
 
 
 def test_a_stack_whose_file_is_gone_is_reported_before_pulumi_misses_its_keys(

@@ -11,7 +11,6 @@ import scripted_pulumi
 
 from cloudlet import lifecycle
 from cloudlet.operations.plan import preview
-from cloudlet.toolchain.project import plain_state_file
 
 pytestmark = pytest.mark.integration
 
@@ -28,10 +27,6 @@ mkdir -p $locks; echo "{\\"pid\\": $$}" >lock; mv lock $locks/1.json; read -r li
 def pulumi(tmp_path, monkeypatch):
     def install(script):
         scripted_pulumi.install(tmp_path, monkeypatch, f"#!/bin/sh\n{script}")
-        state = plain_state_file(tmp_path / "state", "cloudlet", "dev")
-        state.parent.mkdir(parents=True)
-        state.write_text('{"checkpoint": {}}')
-        monkeypatch.setenv("PULUMI_BACKEND_URL", (tmp_path / "state").as_uri())
 
     return install
 

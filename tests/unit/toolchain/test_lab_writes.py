@@ -1,8 +1,11 @@
 """What remains of a rewrite by Pulumi; tests/lab/lifecycle/plans has the real one."""
 
+import time
+from concurrent.futures import ThreadPoolExecutor
+
 import pytest
 
-from cloudlet.toolchain import lab_writes
+from cloudlet.toolchain import lab_drafts, lab_writes
 from cloudlet.toolchain.errors import ToolchainError
 
 LAB = "# Jürgen\nconfig:\n  cloudlet:a: {TAG: 1.10, UMASK: [022], 010: x, a.b: 5}\n"
@@ -10,10 +13,11 @@ LAB = "# Jürgen\nconfig:\n  cloudlet:a: {TAG: 1.10, UMASK: [022], 010: x, a.b: 
 
 def rewrite(file, **changes):
     file.write_text(text := LAB)
-    with lab_writes.changing_only(file, lab_writes.at(['cloudlet:a["a.b"]'])):
+    with lab_writes.changing_only(file, lab_writes.at(['cloudlet:a["a.b"]'])) as draft:
         for old, new in changes.items():
             text = text.replace(old, new)
-        file.write_text(text)
+        draft.write_text(text)
+        assert file.read_text() == LAB
 
 
 def test_only_the_requested_value_changes(tmp_path):
@@ -25,3 +29,35 @@ def test_a_write_that_loses_another_key_is_refused_and_undone(tmp_path):
     with pytest.raises(ToolchainError, match=r"would change a\.010 .* in quotes"):
         rewrite(tmp_path / "lab", **{"010": "8", "5": "6"})
     assert (tmp_path / "lab").read_text() == LAB
+
+
+def test_parallel_changes_all_arrive(tmp_path):
+    def append(line):
+        with lab_drafts.changing(file) as draft:
+            before = draft.read_text()
+            time.sleep(0.01)
+            draft.write_text(before + line)
+
+    (file := tmp_path / "lab").touch()
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(append, "abc"))
+    assert sorted(file.read_text()) == [*"abc"]
+
+
+def test_what_an_editor_saves_meanwhile_is_kept(tmp_path):
+    def edit_both():
+        with lab_drafts.changing(file) as draft:
+            draft.write_text("the command's")
+            file.write_text("mine")
+
+    file = tmp_path / "lab"
+    with pytest.raises(ToolchainError, match="was edited"):
+        edit_both()
+    assert file.read_text() == "mine"
+
+
+def test_no_write_replaces_a_secrets_provider(tmp_path):
+    (file := tmp_path / "lab").write_text(text := "secretsprovider: awskms://a\nencryptedkey: b\n")
+    with pytest.raises(ToolchainError), lab_writes.changing_only(file, lab_writes.at("a")) as draft:
+        draft.write_text("encryptionsalt: c")
+    assert file.read_text() == text

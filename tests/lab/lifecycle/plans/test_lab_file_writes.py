@@ -10,6 +10,7 @@ import pytest
 from cloudlet.shipped_files import TEMPLATE
 from tests.lab.support import released
 from tests.lab.support.harness import ROOT
+from tests.lab.support.small_project import UP, SmallProject
 
 pytestmark = pytest.mark.slow
 ODD = ("TAG: 1.10", "UMASK: 022", "DAY: 2026-01-02", "BIG: 1e3", "FLAG: True")
@@ -55,3 +56,26 @@ def test_secrets_and_the_passphrase_change_and_no_other_value_does(tmp_path):
     assert cloudlet("pulumi stack output kept --show-secrets", "new") == b"in the state\n"
     assert b"incorrect passphrase" in cloudlet("secret get TOKEN", "old", status=1)
     assert [it for it in (*ODD, "# Jürgen's lab") if it not in file.read_text()] == []
+
+
+@pytest.fixture
+def project(tmp_path):
+    made = SmallProject(tmp_path)
+    made.run(f"echo abc | cloudlet secret set TOKEN; {UP}").ok()
+    return made
+
+
+def test_parallel_commands_keep_each_others_secrets(tmp_path):
+    project = SmallProject(tmp_path)
+    project.run(
+        "cloudlet ready; for it in A B C; do echo $it | cloudlet secret set $it & done; wait"
+    )
+    printed = project.run("for it in A B C; do cloudlet secret get $it; done 2>/dev/null").ok()
+    assert printed.output.split() == [*"ABC"]
+
+
+def test_a_refused_change_of_the_passphrase_leaves_the_old_one(project):
+    folded = 'config:\n  own:json: >-\n    {\n      "a": 1\n    }\n'
+    project.file.write_text(project.file.read_text().replace("config:\n", folded))
+    assert "has not changed" in project.run("echo new | cloudlet passphrase --change").output
+    assert project.opens_with("old")

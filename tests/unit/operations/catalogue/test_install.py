@@ -251,6 +251,8 @@ def test_a_failure_after_the_first_secret_leaves_nothing(lab, monkeypatch, error
         assert "stackSecrets" in lab.written
         raise error
 
+    with lab.changing():
+        pass  # The lock's file stays.
     before = everything_in(lab.root)
     monkeypatch.setattr(FileLab, "set_all", fail)
     with pytest.raises(type(error)):

@@ -1,6 +1,7 @@
 """Edits of files that git has checked out with Windows' line ends."""
 
 import subprocess
+from pathlib import Path
 
 import pytest
 
@@ -17,10 +18,11 @@ def stack(tmp_path, monkeypatch):
     file = tmp_path / "Pulumi.lab.yaml"
 
     def pulumi(words, **_):
+        file = Path(words[words.index("--config-file") + 1])
         # Pulumi's YAML library reads CRLF after a comment as two line ends, and writes LF.
         text = file.read_bytes().replace(b"# mine\r", b"# mine\n").replace(b"\r", b"")
         if "old" in words:
-            file.write_bytes(text.replace(b"  old: 1\n", b""))
+            file.write_bytes(text.replace(b"  old: 1\n", b"").replace(b"02", b"2"))
         return subprocess.CompletedProcess(words, int("old" not in words), "", "")
 
     monkeypatch.setattr(pulumi_cli, "Launch", lambda words, _: words)
@@ -29,12 +31,13 @@ def stack(tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize("end", ["\r\n", "\n"])
-def test_an_edit_changes_only_its_own_line(stack, end):
-    stack.file.write_text("# mine\nconfig:\n  old: 1\n  kept: 2\n", newline=end)
-    stack.file.chmod(0o600)
+@pytest.mark.parametrize("mode", [0o600, 0o666])
+def test_an_edit_changes_only_its_own_line(stack, end, mode):
+    stack.file.write_text("# mine\nconfig:\n  old: 1\n  kept: 02\n", newline=end)
+    stack.file.chmod(mode)
     stack.unset("old")
-    assert stack.file.read_bytes().decode() == f"# mine{end}config:{end}  kept: 2{end}"
-    assert stack.file.stat().st_mode & 0o777 == 0o600
+    assert stack.file.read_bytes().decode() == f"# mine{end}config:{end}  kept: 02{end}"
+    assert stack.file.stat().st_mode & 0o777 == mode
 
 
 def test_a_failed_edit_leaves_the_file_as_it_was(stack):

@@ -17,6 +17,7 @@ from cloudlet.operations.configuration.lab_file import Answers
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from cloudlet.program import inputs
+from cloudlet.toolchain import lab_drafts
 from components import config
 from components.project.errors import CloudletError
 from components.project.selection import selected_lab
@@ -96,7 +97,7 @@ class Stack(PulumiStack):
         return self.__dict__["resources"]
 
     def make(self) -> None:
-        assert self.file.exists()
+        assert lab_drafts.current(self.file).exists()
         assert self.size() is None, "Pulumi refuses a second stack of this name"
         self.__dict__["resources"] = 0
         if "make" in self.__dict__.get("refused", ()):

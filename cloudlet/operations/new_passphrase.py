@@ -1,0 +1,71 @@
+"""Encrypts a lab's file and its state with a new passphrase: both, or neither.
+
+Both are converted as copies. The state's import then decides: the new file waits in `.cloudlet`,
+so that the next command can complete a change that was killed after this import.
+"""
+
+import json
+import os
+import sys
+from pathlib import Path
+
+from cloudlet.pulumi_run.launch import Launch
+from cloudlet.toolchain import lab_drafts, lab_writes
+from cloudlet.toolchain.environment import PASSPHRASES
+from components.project import atomic_file, lab_key
+from components.project.saved_state import State
+
+from .errors import OperationError
+from .pulumi_cli import ROOT, PulumiStack, salt_of
+
+
+def apply(stack: PulumiStack, new: str) -> None:
+    """Changes the passphrase, also in this process' environment, which must have the old one."""
+    try:
+        with stack.changing() as draft:
+            cli = Launch(("stack", "--stack", stack.name), ROOT).cli
+            old = stack.read_state()
+            with (
+                lab_writes.changing_only(draft, lambda it: it[0] != "config" or it[-1] == "secure"),
+                cli.on_copy(draft) as copy,
+            ):
+                trial = copy.with_variables(PULUMI_BACKEND_URL=copy.about.directory.as_uri())
+                lab = ("--stack", stack.name)
+                trial.call("stack", "init", "--no-select", *lab)
+                trial.call("stack", "import", *lab, given=json.dumps(old))
+                trial.call("stack", "change-secrets-provider", "passphrase", *lab, given=f"{new}\n")
+                draft.write_bytes(trial.about.lab_file.read_bytes())
+                converted: State = trial.read_state() or {}
+            if stack.read_state() != old:
+                raise OperationError(f"another command has changed the lab {stack.name}; try again")
+            atomic_file.write(_waiting(stack), draft.read_bytes(), mode=0o600)
+            os.environ[PASSPHRASES[0]] = new
+            stack.replace_state(converted)
+    finally:
+        complete(stack)
+
+
+def complete(stack: PulumiStack) -> None:
+    """Ends an interrupted change: gives the file the new passphrase if the state has got it."""
+    waiting = _waiting(stack)
+    if not waiting.exists():
+        return
+    with stack.changing() as draft:
+        # The import may have outlived its command.
+        stack.refuse_running()
+        salt = lab_key.read(waiting).value
+        if salt and lab_key.read(draft).value != salt == salt_of(stack.read_state()):
+            told = f"After an interrupted change, the lab {stack.name} has its new passphrase."
+            if draft.exists() and stack.file.stat().st_mtime > waiting.stat().st_mtime:
+                edited = draft.replace(lab_drafts.path_for(stack.file, ".edited"))
+                told += f" Repeat your edits of {stack.file.name} since then; they are in {edited}"
+            draft.write_bytes(waiting.read_bytes())
+            print(told, file=sys.stderr)
+    # The copy must outlive the file's replacement, and no other change may begin meanwhile.
+    with stack.changing():
+        if lab_key.read(waiting).value == salt:
+            waiting.unlink(missing_ok=True)
+
+
+def _waiting(stack: PulumiStack) -> Path:
+    return lab_drafts.path_for(stack.file, ".new-passphrase")

@@ -1,0 +1,54 @@
+"""Reads from a lab's config file how its secrets are encrypted. Decrypts nothing."""
+
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import dataclass
+from pathlib import Path
+
+import yaml
+
+from . import user_files
+
+
+@dataclass(frozen=True, kw_only=True)
+class LabKey:
+    """``provider`` is ``passphrase``, a key service's URL, or empty for the backend's default.
+    ``value`` is the passphrase's salt, or the service's encrypted key. ``secrets`` has the path of
+    each encrypted value."""
+
+    provider: str = ""
+    value: str = ""
+    secrets: tuple[str, ...] = ()
+
+    @property
+    def is_service(self) -> bool:
+        return self.provider not in ("", "passphrase")
+
+
+def read(file: Path) -> LabKey:
+    """Returns the file's key. A missing or invalid file, which other checks report, has none."""
+    top: dict[str, yaml.Node] = {}
+    # Nodes, because Python refuses some values that Pulumi accepts, such as an impossible date.
+    with suppress(OSError, ValueError):
+        top = _children(user_files.compose_yaml(user_files.read_bytes(file)))
+    written = {key: str(it.value) for key, it in top.items() if isinstance(it, yaml.ScalarNode)}
+    provider, value = written.get("secretsprovider", ""), written.get("encryptedkey", "")
+    if provider in ("", "default", "passphrase"):
+        value = written.get("encryptionsalt", "")
+        provider = "passphrase" if value or provider == "passphrase" else ""
+    return LabKey(provider=provider, value=value, secrets=tuple(_encrypted(top.get("config"), ())))
+
+
+def _encrypted(node: yaml.Node | None, path: tuple[str, ...]) -> Iterator[str]:
+    children = _children(node)
+    if [*children] == ["secure"] and children["secure"].tag.endswith(":str"):
+        yield ".".join(path)
+    for key, inner in children.items():
+        yield from _encrypted(inner, (*path, key))
+
+
+def _children(node: yaml.Node | None) -> dict[str, yaml.Node]:
+    if isinstance(node, yaml.SequenceNode):
+        return {str(number): it for number, it in enumerate(node.value)}
+    is_map = isinstance(node, yaml.MappingNode)
+    return {str(key.value): it for key, it in node.value} if is_map else {}
