@@ -20,6 +20,8 @@ _LABEL = "org.opencontainers.image.version"
 _VARIABLE = re.compile(r"(?:[A-Z0-9_]{1,40}_)?VERSION")
 # MariaDB's version begins with Debian's epoch.
 _NUMBERS = re.compile(r"(?:[0-9]:)?v?([0-9]{1,9}(?:\.[0-9]{1,9}){1,4})")
+# Ubuntu's images set the label, and many applications inherit it.
+_UBUNTU = re.compile(r"[0-9]{2}\.(04|10)")
 _MAX_VERSIONS = 8
 # A tag with fewer numbers may name a whole series.
 EXACT_NUMBERS = 3
@@ -85,6 +87,9 @@ def compare(
     # Variants of a version are built in any order. But nightly builds share a tag and a version.
     is_rebuilt = by_version is Order.SAME and tags[0] == tags[1]
     has_dates = own.built and others.built and own.built != others.built
+    if has_dates and not any(map(_numbers, tags)) and _may_be_inherited(own, others):
+        by_date = Order.NEWER if own.built > others.built else Order.OLDER
+        return by_date if by_version in (by_date, Order.UNKNOWN) else Order.UNKNOWN
     if not has_dates or not (by_version is Order.UNKNOWN or is_rebuilt):
         return by_version
     if own.built > others.built:
@@ -119,6 +124,12 @@ def _by_declared(tags: tuple[str, str], own: ImageFacts, others: ImageFacts) -> 
         if agrees and (any(len(it) > 1 for it in tagged) or all(tagged)):
             return Order.SAME
     return Order.UNKNOWN
+
+
+def _may_be_inherited(*facts: ImageFacts) -> bool:
+    """Whether the images' version labels may count different things."""
+    labels = [it.versions.get(_LABEL, "") for it in facts]
+    return len({it.count(".") for it in labels}) > 1 or any(map(_UBUNTU.fullmatch, labels))
 
 
 def _numbers(tag: str) -> tuple[int, ...]:

@@ -51,6 +51,10 @@ def test_digest_version_and_build_date_decide_in_this_order(one, other, order):
         ("a:${V:-release}", "b:${V:-release}-cuda", "b", True),
         ("a:v$W", "ghcr.io/me/b:${W}", "", True),
         ("a:1", "a:1", "b", True),
+        ("a:2.${W}", "b:release-${W}", "", True),
+        ("postgres:16.3-${W}", "redis:7.2.4-${W}", "", False),
+        ("a:16${S:--alpine}", "b:7${S:--alpine}", "", False),
+        ("a:latest-$W", "b:latest-$W", "", False),
         ("me/a:v2.1.0", "me/b:v2.1.0-cuda", "", True),
         ("me/a:v2.1.0", "me/b:v2.1.0", "b", False),
         ("me/a:latest", "me/b:latest", "", False),
@@ -82,3 +86,20 @@ def test_tied_images_get_the_newest_release_that_all_have(present, newest, agree
     )
     source = SimpleNamespace(find=lambda it: it * ("2.1.9" not in it), version_of=lambda _: ())
     assert released_together.agree(present, newest, source) == agreed
+
+
+@pytest.mark.parametrize(
+    ("earlier", "later", "order"),
+    [
+        ("24.04", "1.5.0", Order.UNKNOWN),
+        ("24.04", "1.5", Order.UNKNOWN),
+        ("24.04", "24.10", Order.NEWER),
+        ("2.0.0", "1.9.3", Order.OLDER),
+    ],
+)
+def test_a_base_images_label_does_not_make_a_later_build_older(earlier, later, order):
+    facts = (
+        facts_of(day, {"Labels": {"org.opencontainers.image.version": label}})
+        for day, label in (("2026-02-01", later), ("2026-01-01", earlier))
+    )
+    assert compare("a:latest@sha256:b", "a:latest@sha256:a", *facts) is order
