@@ -1,7 +1,7 @@
 """Decides which services get a named volume for their image's ``VOLUME`` paths, and when.
 
 Only a new or edited service gets one, because it starts anyway. So an upgrade restarts nothing,
-and an unchanged `up` queries no registry.
+and an unchanged `up` queries only a registry that has not answered yet.
 """
 
 from collections.abc import Callable
@@ -22,6 +22,8 @@ from .last_deployment import NOTHING, LastDeployment
 
 # For a service that gets no such volumes. It counts as edited as soon as it may get them.
 _NONE = ImageVolumes(definition="none")
+# Recorded in place of the definition's hash, so that the next `up` asks again.
+_UNKNOWN = "unknown"
 Lookup = Callable[[str], list[str] | None]
 
 
@@ -89,6 +91,8 @@ class ImageMounts:
         else:
             declared = self.query(image) if image else []
             paths = [*own, *(declared or ())]
+            if declared is None:
+                now = replace(now, definition=_UNKNOWN)
             # The tag may have moved, while the service keeps its digest.
             if last and (declared is None or last.image == now.image):
                 paths += last.paths
@@ -97,7 +101,8 @@ class ImageMounts:
                 warn(
                     f"stacks.{spec.name}: services.{service.name}: this computer cannot read the "
                     "image from its registry, so its VOLUME paths get no named volume, and start "
-                    "empty; to keep their data, or get it back, list each path under volumes"
+                    "empty; each `up` asks again. To keep their data now, or get it back, list "
+                    "each path under volumes"
                 )
         return replace(now, paths=tuple(image_volumes.uncovered(service, paths)))
 

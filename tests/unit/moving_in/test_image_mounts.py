@@ -74,6 +74,13 @@ def test_up_warns_if_neither_a_registry_nor_the_state_knows_the_paths(app):
     assert not warnings(asks_registries=True)
 
 
+def test_a_refused_lookup_is_repeated_until_the_registry_answers(app):
+    assert [targets(app.up(None)) for _ in range(2)] == [["/store"]] * 2
+    assert targets(app.up()) == ["/store", "/store/data"]
+    app.up()
+    assert app.asked == []
+
+
 def test_a_running_service_gets_it_with_its_next_edit(released):
     assert [targets(released.up()) for _ in range(2)] == [["/store"]] * 2
     released.describe("./d:/store", environment={"A": "1"})
