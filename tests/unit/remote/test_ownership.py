@@ -63,6 +63,13 @@ def test_take_over_may_use_the_phone(commands_on, monkeypatch):
     assert commands_on("cloudlet/prod c3\n") == ["change", "change"]
 
 
+@pytest.mark.parametrize("value", ["0", "no", ""])
+def test_no_other_value_of_the_variable_takes_a_phone(commands_on, monkeypatch, value):
+    monkeypatch.setenv(ownership.TAKE_OVER, value)
+    with pytest.raises(ssh.OtherLabError):
+        commands_on("cloudlet/prod c3\n")
+
+
 def test_a_broken_connection_does_not_pass_for_a_phone_without_an_owner(commands_on):
     with pytest.raises(ssh.PhoneError, match="the connection broke"):
         commands_on("", status=None)
