@@ -343,7 +343,7 @@ class ImitatedLab:
         configured = SimpleNamespace(
             phones=phones,
             managers=[phones["a"]],
-            stacks=dict.fromkeys(self.stacks, SimpleNamespace(hold=())),
+            stacks=dict.fromkeys(self.stacks, SimpleNamespace(hold=(), stopped=False)),
             engine=SimpleNamespace(registry_mirror=None),
             lock=self.folder / "lock.yml",
             logins={},

@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 
 from cloudlet.operations import recorded
 from cloudlet.operations.configuration import lock
+from cloudlet.operations.configuration.stopped import set_stopped
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.lifecycle import take_over
@@ -100,6 +101,10 @@ class RunningLab:
         # An update that is being undone cannot be undone a second time.
         last = None if last and last.began == update.began else last
         self.save(replace(own, update=update, last_update=last))
+        # Only now, so that no `up` can start a stopped stack's new version before its backup.
+        configured = self.lab.configured.stacks.get(self.stack)
+        if configured and configured.stopped and update.stage in (Stage.TRYING, Stage.RESTARTING):
+            set_stopped(self.lab.stack, self.stack, current_layout().root, self.echo, stopped=False)
 
     def close(self, update: Update) -> None:
         own = self.own_lock().at_stage(self.spec, update)
@@ -195,7 +200,16 @@ class RunningLab:
             services.resume(manager, self.stack, old)
 
     def mismatch(self, update: Update) -> str:
-        images = self._deployed_images()
+        with self.manager() as manager:
+            running = services.read(manager)
+        declared = writers.declared([self.spec])
+        # After a rename without the state, the former service stays. It matters if it may write.
+        images = {
+            name: it.image
+            for name, it in running.items()
+            if it.stack == self.stack
+            if name in declared or (update.volumes and not it.is_stopped)
+        }
         update = renames.followed(update, images)
         wanted = {name: update.versions[name].reference() for name in update.changed}
         return "\n".join(
@@ -253,11 +267,6 @@ def locked(
         raise OperationError(f"{lab.stack.file.name} has no stack {stack!r}; it has {known}")
     if not lab.swarm_id:
         raise OperationError(not_up(lab.stack.name))
-    if stack in lab.configured.stacks and lab.configured.stacks[stack].stopped:
-        raise OperationError(
-            f"{stack} is stopped, so cloudlet cannot check a different version; first run "
-            f"`{hint('start', app=stack)}`"
-        )
     mutex = current_layout().generated / f"update-{lab.swarm_id}.lock"
     with exclusive(mutex, lambda: echo("waiting until a different update has ended")):
         lab.stack.refuse_running()

@@ -53,3 +53,23 @@ def test_older_versions_are_refused_and_undo_can_be_cancelled_and_finds_its_serv
     assert app.rows_in(lab, PHONE, data) == MIGRATED
     read = "docker exec $(docker ps -q -f name=second_job) cat /data/rows"
     assert lab.on(PHONE, read).split() == app.ROWS
+
+
+def test_a_stopped_application_is_updated_with_a_backup_that_undo_restores(lab, own_stack):
+    notes = OwnApp(own_stack)
+    notes.release("1.1", 3)
+    lab.operations("stop", notes.name).ok()
+    notes.write("1.1", stopped=True)
+    notes.update("--yes", "--seconds=1").ok()
+    assert "stopped" not in lab.value("stacks")[notes.name]
+    assert app.rows("later") == MIGRATED
+
+    # What a rename leaves on a computer that lacks the state.
+    label, former = f"com.docker.stack.namespace={notes.name}", f"{notes.name}_former"
+    image = "docker service inspect -f '{{.Spec.TaskTemplate.ContainerSpec.Image}}'"
+    options = f"-d --no-resolve-image --replicas 0 --label {label} --name {former}"
+    lab.on(PHONE, f"docker service create {options} $({image} {notes.name}_web)")
+    lab.operations("stop", notes.name).ok()
+    notes.update("--undo", "--yes").ok()
+    lab.on(PHONE, f"docker service rm {former}")
+    notes.assert_serves("1.0", app.ROWS)

@@ -1,13 +1,13 @@
 """`update` judges only its own stack, and rolls back only to data that the old version will get."""
 
 from dataclasses import replace
-from unittest.mock import Mock
+from unittest.mock import MagicMock, Mock
 
 import pytest
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.lifecycle import take_over
-from cloudlet.operations.updates import data, installed, rollback, services
+from cloudlet.operations.updates import data, installed, rollback, running_lab, services
 from cloudlet.operations.updates.running_lab import RunningLab
 from cloudlet.operations.updates.services import RunningService
 from cloudlet.operations.updates.steps import DataLocations
@@ -90,3 +90,28 @@ def test_a_volume_that_is_too_large_to_copy_gets_the_advice_to_back_up(monkeypat
     monkeypatch.setattr(replacing, "room", lambda *_: room)
     with pytest.raises(OperationError, match=r"`make backup VOLUMES=x`, .* `make up`"):
         data.check_room(Mock(hosts={"a": "a"}), "x", DataLocations(homes={"x_data": "a"}))
+
+
+@pytest.mark.parametrize("is_stopped", [True, False])
+def test_a_renamed_services_leftover_fails_an_undo_only_if_it_runs(monkeypatch, is_stopped):
+    running = {
+        "x_db": RunningService(stack="x", image=OLD),
+        "x_former": RunningService(stack="x", image=NEW, is_stopped=is_stopped),
+    }
+    monkeypatch.setattr(RunningLab, "manager", MagicMock())
+    monkeypatch.setattr(services, "read", lambda _: running)
+    app = RunningLab(lab=Mock(), spec=stack("data"), specs={}, deploy=Mock(), echo=print)
+    undone = replace(UPDATE, stage=Stage.RESTARTING, volumes=["x_data"])
+    assert (app.mismatch(undone) == "") is is_stopped
+
+
+def test_a_stopped_stack_may_start_only_after_its_backup_is_recorded(monkeypatch):
+    done = []
+    monkeypatch.setattr(RunningLab, "own_lock", lambda _: running_lab.StackLock())
+    monkeypatch.setattr(RunningLab, "save", lambda _, own: done.append(own.update.stage))
+    monkeypatch.setattr(running_lab, "set_stopped", lambda *_, **it: done.append(it))
+    lab = Mock(configured=Mock(stacks={"x": Mock(stopped=True)}))
+    app = RunningLab(lab=lab, spec=stack("data"), specs={}, deploy=Mock(), echo=print)
+    for stage in (Stage.COPYING, Stage.TRYING):
+        app.record(replace(UPDATE, stage=stage))
+    assert done == [Stage.COPYING, Stage.TRYING, {"stopped": False}]
