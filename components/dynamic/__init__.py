@@ -13,11 +13,12 @@ from contextlib import contextmanager
 from threading import Lock
 from typing import TYPE_CHECKING, Any, ClassVar, Literal
 
+import pulumi
 from pulumi.dynamic import CheckResult, ConfigureRequest, DiffResult, ResourceProvider
 from pulumi.output import UNKNOWN
 
 from components import moved, pulumi_compat
-from components.project import ownership, run_log, run_options
+from components.project import ownership, run_log, run_options, saved_state
 from components.project.errors import CloudletError
 from components.project.hints import hint
 from components.project.identities import Saved
@@ -69,7 +70,15 @@ class Provider(ResourceProvider):
         def update(self, _id: str, _olds: Any, _news: Any) -> Any: ...
         def delete(self, _id: str, _props: Any) -> None: ...
 
+    def __getstate__(self) -> dict[str, Any] | None:
+        # Pulumi tells only the program the organization, so it travels in the pickled provider.
+        name = pulumi.get_organization()
+        is_named = name and name != saved_state.NO_ORGANIZATION
+        return vars(self) | ({"organization": name} if is_named else {}) or None
+
     def configure(self, req: ConfigureRequest) -> None:
+        if organization := vars(self).get("organization"):
+            shared(targeting.Organization).name = organization
         if urn := getattr(pulumi_compat.current_call()[1], "urn", ""):
             project, lab = targeting.lab_of(urn)
             ownership.work_for(project, lab, functools.partial(targeting.state_of, urn))

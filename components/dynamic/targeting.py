@@ -11,7 +11,6 @@ Pulumi tells a provider about none of them, so this module follows the calls of 
 """
 
 import functools
-import os
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
@@ -30,6 +29,12 @@ class _Registered(dict[str, str | None]):
 
 class _Holders(dict[tuple[object, ...], tuple[str, Any]]):
     """The URN and the properties of the program's resource for each real object."""
+
+
+class Organization:
+    """The Pulumi Cloud organization of this run's stack."""
+
+    name = ""
 
 
 def guarded(method: Callable[..., Any]) -> Callable[..., Any]:
@@ -54,7 +59,7 @@ def lab_of(urn: str) -> tuple[str, str]:
 
 def state_of(urn: str) -> Sequence[saved_state.SavedResource]:
     """Returns the saved state of a resource's Pulumi stack."""
-    return saved_state.resources(lab_of(urn)[1], os.environ.get("PULUMI_ORGANIZATION", ""))
+    return saved_state.resources(lab_of(urn)[1], shared(Organization).name)
 
 
 def _check(run: Callable[[], Any], urn: str, provider: Any, olds: Any, news: Any) -> Any:

@@ -2,15 +2,18 @@
 
 import gzip
 import json
+from base64 import b64decode
 from subprocess import CompletedProcess, TimeoutExpired
 from unittest.mock import Mock
 
+import dill
 import pulumi
 import pytest
+from pulumi.dynamic.dynamic import serialize_provider
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
-from components.dynamic import program_state
+from components.dynamic import Provider, program_state, targeting
 from components.project import run_options, saved_state
 
 IN_FILE = json.dumps({"checkpoint": {"latest": {"resources": [{"id": "file"}, {"delete": True}]}}})
@@ -96,3 +99,12 @@ def test_a_local_state_may_be_missing_or_compressed_but_not_damaged(monkeypatch,
     file.write_bytes(file.read_bytes()[:30])
     with pytest.raises(saved_state.UnreadableStateError):
         lab.resources()
+
+
+def test_a_provider_reads_the_state_of_the_programs_organization(monkeypatch):
+    with monkeypatch.context() as program:
+        program.setattr(pulumi, "get_organization", lambda: "acme")
+        sent = serialize_provider(Provider())
+    dill.loads(b64decode(sent)).configure(Mock())
+    monkeypatch.setattr(saved_state, "capture", lambda words, **_: having(words[-1]))
+    assert targeting.state_of("urn:pulumi:school::cloudlet::a::b") == [{"id": "acme/school"}]
