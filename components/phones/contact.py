@@ -21,6 +21,7 @@ from components.dynamic import (
     lab_lock,
     plan_words,
     program_state,
+    public_secrets,
     reporting_phone_errors,
 )
 from components.dynamic.props import HostProps
@@ -157,6 +158,7 @@ class Contact(Resource, module="cloudlet", name="Contact"):
     ) -> None:
         # The program's hooks and data checks log in to phones, too.
         ownership.work_for(pulumi.get_project(), pulumi.get_stack(), program_state.reader())
+        public_secrets.warn()
         inputs = {
             "phone": host.to_inputs(),
             "password": password,
