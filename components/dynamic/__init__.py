@@ -27,7 +27,7 @@ from components.remote import scripts
 from components.remote.ssh import PhoneError
 from components.run import shared
 
-from . import lab_lock, plan_words, targeting
+from . import lab_lock, outdated_state, plan_words, targeting
 from .props import PREVIEW, with_present_names
 
 # A cache lifetime that is longer than any run.
@@ -126,9 +126,12 @@ def _wrap_method(method: Callable[..., Any]) -> Callable[..., Any]:
     @functools.wraps(method)
     def call(*arguments: Any, **named: Any) -> Any:
         served, request = pulumi_compat.current_call()
-        name = getattr(request, "urn", "").rpartition("::")[2]
+        urn = getattr(request, "urn", "")
+        name = urn.rpartition("::")[2]
         try:
             with run_log.span(name, f"{type(arguments[0]).__name__}.{method.__name__}"):
+                if method.__name__ == "delete" and urn:
+                    outdated_state.before_delete(functools.partial(targeting.state_of, urn))
                 if method.__name__ in ("create", "update", "delete") and arguments[0].changes_lab:
                     lab_lock.stamp()
                 return method(*map(with_present_names, arguments), **named)

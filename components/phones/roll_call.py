@@ -2,7 +2,7 @@
 first resource of each `up`, it also locks the lab and rejects an outdated Pulumi state."""
 
 import time
-from collections.abc import Container, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from functools import partial
 from typing import Any, NotRequired, TypedDict
 
@@ -11,6 +11,7 @@ from pulumi.dynamic import CheckResult, CreateResult, DiffResult, Resource, Upda
 from pulumi.output import UNKNOWN
 
 from components.dynamic import Provider, echo, lab_lock, memo
+from components.dynamic.outdated_state import lock_hosts
 from components.dynamic.props import PREVIEW, HostProps
 from components.dynamic.revisions import RESTORED, REVISION, Revision, newest
 from components.project import ownership
@@ -159,11 +160,6 @@ def _clear_caches_of_refresh() -> None:
     host_cache.clear()
     swarm_api.clear_manager_cache()
     memo.clear()
-
-
-def lock_hosts(props: Mapping[str, Any], *, among: Container[str]) -> list[Host]:
-    """Returns the phones named in ``among`` that store the lock file against concurrent runs."""
-    return [Host.from_inputs(props["phones"][name]) for name in props["keepers"] if name in among]
 
 
 def _added_or_changed(olds: Mapping[str, Any], news: Mapping[str, Any]) -> dict[str, Any]:

@@ -12,9 +12,8 @@ from cloudlet.operations.prompts import confirm
 from cloudlet.operations.swarm import carry_over, moved
 from cloudlet.toolchain.environment import pulumi_environment
 from cloudlet.toolchain.layout import current_layout
-from components.dynamic import lab_lock
-from components.dynamic.revisions import REVISION, Revision
-from components.phones.roll_call import IF_A_PHONE_IS_OFF, lock_hosts
+from components.dynamic import outdated_state
+from components.phones.roll_call import IF_A_PHONE_IS_OFF
 from components.project import atomic_file, ownership
 from components.remote.parallel import query_all
 from components.remote.ssh import AuthenticationError, Host, OtherLabError, connect
@@ -27,13 +26,9 @@ PROBE_TIMEOUT_SECONDS = 20.0
 
 def refuse_old(state: Mapping[str, Any]) -> None:
     """Locks the lab against other cloudlet runs. Raises PhoneError if one of them has the lock, or
-    if the lab has a change that this Pulumi state lacks. `pulumi destroy` checks this, too, but
-    only after it has removed some resources."""
+    if the lab has a change that this Pulumi state lacks."""
     backend = pulumi_environment(current_layout())["PULUMI_BACKEND_URL"]
-    for inputs in (each["inputs"] for each in state_edits.resources_of_type(state, "RollCall")):
-        if isinstance(inputs.get(REVISION), dict):
-            stamps = lab_lock.acquire(lock_hosts(inputs, among=inputs["phones"]), backend)
-            lab_lock.refuse_old_state(Revision.from_inputs(inputs[REVISION]).unknown(stamps))
+    outdated_state.refuse(state["deployment"].get("resources") or (), backend)
 
 
 def allow_other_labs_phones(lab: DeployedLab, echo: Callable[[str], None], *, yes: bool) -> None:

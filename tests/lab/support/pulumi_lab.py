@@ -115,12 +115,16 @@ class Clone:
         (self.folder / key).parent.mkdir(parents=True)
         shutil.copy(ROOT / key, self.folder / key)
 
-    def pulumi(self, *words):
-        """Runs a command with the lab's newest files."""
+    def pull(self):
         lab = self.lab
         own = self.folder / lab.folder.relative_to(ROOT)
         shutil.copytree(lab.folder, own, dirs_exist_ok=True, ignore=shutil.ignore_patterns("state"))
         shutil.copy(lab.config, self.folder / f"Pulumi.{lab.stack}.yaml")
+
+    def pulumi(self, *words):
+        """Runs a command with the lab's newest files."""
+        lab = self.lab
+        self.pull()
         done = subprocess.run(
             ["pulumi", *words, "--stack", lab.stack, "--non-interactive"],
             cwd=self.folder,

@@ -7,7 +7,8 @@ from pulumi.dynamic import CreateResult
 from pulumi.output import UNKNOWN
 
 from components import pulumi_compat
-from components.dynamic import Provider, targeting
+from components.dynamic import Provider, lab_lock, targeting
+from components.dynamic.revisions import Revision, Stamp
 from components.members.known_managers import KnownManagersProvider
 from components.members.swarm_end import SwarmEndProvider
 from components.names.acme import AcmeProvider
@@ -22,6 +23,7 @@ OLD, NEW = {"size": 1}, {"size": 2}
 @pytest.fixture(autouse=True)
 def in_pulumi(monkeypatch):
     monkeypatch.setattr(pulumi_compat, "current_call", lambda: (None, SimpleNamespace(urn=URN)))
+    monkeypatch.setattr(targeting, "state_of", lambda _: [])
 
 
 @pytest.fixture
@@ -51,6 +53,18 @@ def test_a_later_run_deletes_the_object_only_to_replace_it(provider, news, delet
     provider.diff("kept", OLD, provider.check(OLD, news).inputs)
     provider.delete("kept", OLD)
     assert provider.deleted == deleted
+
+
+def test_a_destroy_with_an_outdated_state_deletes_nothing(provider, monkeypatch):
+    inputs = {"phones": {}, "keepers": [], "revision": Revision(lineage="mine").to_inputs()}
+    roll_call = {"type": "pulumi-python:dynamic/cloudlet:RollCall", "inputs": inputs}
+    answers = iter([[Stamp(time=1, id="b", lineage="hers", who="anna")]])
+    monkeypatch.setattr(targeting, "state_of", lambda _: [roll_call])
+    monkeypatch.setattr(lab_lock, "acquire", lambda *_: next(answers))
+    for name in ("registry", "copies"):
+        with pytest.raises(PhoneError, match="anna changed this lab"):
+            provider.delete(name, OLD)
+    assert provider.deleted == ()
 
 
 def test_a_removed_resource_is_deleted_after_a_refresh(provider):
