@@ -70,7 +70,11 @@ def _private(new: str) -> str:
 def ignore_public(stack: PulumiStack) -> None:
     """Removes the simulated lab's passphrase, which `env` exports, from the environment, unless
     this lab is encrypted with it."""
-    if stack.name != DEFAULT_STACK and public_passphrase.is_in(os.environ) and stack.file.is_file():
+    if (
+        public_passphrase.is_in(os.environ)
+        and not is_simulated(stack.name)
+        and stack.file.is_file()
+    ):
         salt = _salt(stack)
         if not salt or not is_correct(public_passphrase.PHRASE, salt):
             for name in PASSPHRASES:
@@ -271,7 +275,7 @@ def _has_terminal() -> bool:
 
 
 def _own_salt(stack: PulumiStack) -> str:
-    if stack.name == DEFAULT_STACK:
+    if is_simulated(stack.name):
         raise OperationError(
             f"the simulated lab's passphrase is public; name your lab, as in "
             f"`{hint('passphrase', stack='<lab>')}`"

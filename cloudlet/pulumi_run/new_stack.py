@@ -8,8 +8,9 @@ from cloudlet.toolchain import lab_writes
 from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.layout import current_layout
 from components.project import lab_key, public_passphrase
-from components.project.hints import DEFAULT_STACK, hint
+from components.project.hints import hint
 from components.project.saved_state import UnreadableStateError
+from components.project.selection import is_simulated
 
 from . import exports
 from .short_commands import PulumiCli
@@ -51,7 +52,7 @@ def _check_new_key(cli: PulumiCli, key: lab_key.LabKey, name: str) -> None:
             "not open them; restore that line. If Pulumi Cloud has the key, set PULUMI_BACKEND_URL"
         )
     is_public = not key.is_service and public_passphrase.is_in(cli.environment)
-    if is_public and cli.stack != DEFAULT_STACK:
+    if is_public and not is_simulated(cli.stack):
         raise ToolchainError(
             f"the lab {cli.stack} must not get the simulated lab's public passphrase; set your own "
             "in PULUMI_CONFIG_PASSPHRASE"
@@ -62,7 +63,7 @@ def warn_of_local_state(cli: PulumiCli) -> None:
     """Warns if the project's own backend has the deployed lab that this backend lacks."""
     own = cli.with_variables(PULUMI_BACKEND_URL=current_layout().state.as_uri())
     with suppress(UnreadableStateError):
-        state = cli.stack != DEFAULT_STACK and own.read_state()
+        state = not is_simulated(cli.stack) and own.read_state()
         if state and state["deployment"].get("resources"):
             print(
                 f"warning: PULUMI_BACKEND_URL has no state of the lab {cli.stack}, so `up` builds "

@@ -8,8 +8,9 @@ import pulumi
 
 from components.project import lab_key, public_passphrase
 from components.project.folder import lab_folder
-from components.project.hints import DEFAULT_STACK, hint
+from components.project.hints import hint
 from components.project.run_log import CONFIG_FILE
+from components.project.selection import is_simulated
 from components.run import shared
 
 
@@ -20,7 +21,7 @@ class _Checked(set[str]):
 def warn() -> None:
     """Warns once in a run. A preview does not, because a pull request may publish it."""
     lab = pulumi.get_stack()
-    if lab in (DEFAULT_STACK, *shared(_Checked)) or pulumi.runtime.is_dry_run():
+    if lab in shared(_Checked) or is_simulated(lab) or pulumi.runtime.is_dry_run():
         return
     shared(_Checked).add(lab)
     # Pulumi has verified the passphrase before it started the program.
