@@ -24,6 +24,7 @@ from components.project import run_log
 from components.project.folder import lab_folder
 from components.project.hints import DEFAULT_STACK, hint
 from components.project.run_options import RunOptions
+from components.project.saved_state import UnreadableStateError
 from components.project.selection import is_simulated
 
 _QUIET = ("--suppress-outputs", "--suppress-progress")
@@ -58,7 +59,7 @@ def up(
         return status
     from cloudlet.operations.lifecycle import after_up  # noqa: PLC0415  loads slowly
 
-    saved = recorded.resources_of(lab)
+    saved = lab.resources()
     old_definitions.remove(lab, saved)
     after_up.show(lab, recorded.parse(saved))
     return 0
@@ -186,7 +187,7 @@ def pulumi(*arguments: str, watch: PulumiRun) -> int:
     PulumiStack.named(watch.stack).start_log()
     try:
         return watch.run(arguments)
-    except ToolchainError as error:
+    except (ToolchainError, UnreadableStateError) as error:
         # A caller such as `update` treats this like any other failure of the run.
         say(error, file=sys.stderr)
         run_log.failure(f"pulumi {arguments[0]}", error)

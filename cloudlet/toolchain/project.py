@@ -152,7 +152,9 @@ def plain_state_file(state: Path, project: str, stack: str) -> Path:
 def state_file(state: Path, project: str, stack: str) -> Path | None:
     """Returns the path of a Pulumi stack's state file, compressed or not; None if there is none."""
     plain = plain_state_file(state, project, stack)
-    candidates = (plain, *(plain.with_name(plain.name + end) for end in _COMPRESSED))
+    # Pulumi's legacy layout has no folders for projects.
+    folders = plain.parent, plain.parents[1]
+    candidates = (it / f"{plain.name}{end}" for it in folders for end in ("", *_COMPRESSED))
     times: dict[Path, int] = {}
     for path in candidates:
         try:

@@ -68,6 +68,8 @@ def read(
     if "no stack named" in done.stderr and not file:
         return None
     reason = " ".join(done.stderr.split()).split("error: ", 1)[-1]
+    if file:
+        reason += f". If {file} is damaged for good, move it away, and `up` builds a new state"
     raise UnreadableStateError(stack, reason or f"pulumi ended with status {done.returncode}")
 
 

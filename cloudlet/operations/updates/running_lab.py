@@ -14,6 +14,7 @@ from cloudlet.operations.lifecycle import take_over
 from cloudlet.operations.recorded import not_up
 from cloudlet.operations.volumes import downtime, homes
 from cloudlet.operations.volumes.mounted import MountedVolume
+from cloudlet.pulumi_run import exports
 from cloudlet.pulumi_run.process import SIGNALLED
 from cloudlet.toolchain.file_lock import exclusive
 from cloudlet.toolchain.layout import current_layout
@@ -269,6 +270,8 @@ def locked(
         raise OperationError(not_up(lab.stack.name))
     mutex = current_layout().generated / f"update-{lab.swarm_id}.lock"
     with exclusive(mutex, lambda: echo("waiting until a different update has ended")):
+        # The command that had the lock may have changed the state.
+        exports.forget()
         lab.stack.refuse_running()
         take_over.refuse_old(lab.stack.read_state())
         yield RunningLab(lab=lab, spec=specs[stack], specs=specs, deploy=deploy, echo=echo)

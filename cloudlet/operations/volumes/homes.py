@@ -1,7 +1,7 @@
 """Scans a lab's phones for the copies of each volume, and finds the copy with the current data."""
 
-from collections.abc import Callable, Collection, Mapping, Sequence
-from contextlib import AbstractContextManager
+from collections.abc import Callable, Collection, Generator, Mapping, Sequence
+from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass
 from typing import Any
 
@@ -11,6 +11,7 @@ from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.lifecycle import state_edits
 from cloudlet.operations.pulumi_cli import ROOT
 from cloudlet.program.stack_files import stacks
+from cloudlet.pulumi_run import exports
 from cloudlet.toolchain.file_lock import exclusive
 from cloudlet.toolchain.layout import current_layout
 from components.compose import ComposeError
@@ -49,10 +50,14 @@ class Homes:
         return any_manager([*self.answering.values()] or [*self.hosts.values()], self.swarm_id)
 
 
-def locked(lab: DeployedLab, echo: Callable[[str], None]) -> AbstractContextManager[object]:
+@contextmanager
+def locked(lab: DeployedLab, echo: Callable[[str], None]) -> Generator[None]:
     """Takes a local lock, so that only one command at a time moves or replaces volumes."""
     lock = current_layout().generated / f"move-{lab.swarm_id}.lock"
-    return exclusive(lock, lambda: echo("waiting until a different move or restore has ended"))
+    with exclusive(lock, lambda: echo("waiting until a different move or restore has ended")):
+        # The command that had the lock may have changed the state.
+        exports.forget()
+        yield
 
 
 def find_homes(lab: DeployedLab, measured: Collection[str] = ()) -> Homes:
