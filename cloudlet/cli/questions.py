@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from cloudlet.display.steps import PHONE, STACK
-from cloudlet.operations import plain_file, recorded
+from cloudlet.operations import plain_file
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.prompts import confirm
 from cloudlet.operations.pulumi_cli import PulumiStack
@@ -26,7 +26,7 @@ def before_up(stack: PulumiStack, *, yes: bool) -> None:
     if not _may_ask(stack, yes=yes):
         return
     # The files are read directly if possible, because each start of Pulumi takes half a second.
-    saved = recorded.resources_of(stack)
+    saved = stack.resources()
     if not _may_remove(saved, plain_file.settings(stack.file) or _decrypted_settings(stack)):
         return
     from cloudlet.operations.lifecycle import removals
@@ -127,7 +127,7 @@ def before_down(stack: PulumiStack, *, yes: bool) -> None:
     from cloudlet.operations.lifecycle import removals, take_over
     from cloudlet.operations.services import foreign_lookup
 
-    state = stack.export()
+    state = stack.read_state()
     take_over.refuse_old(state)
     question = removals.removed_by_down(stack.name, state)
     if not question:

@@ -144,9 +144,6 @@ class PulumiStack:
             found = saved_state.read(self.name, file, export)
         return found or {"version": 3, "deployment": {}}
 
-    def export(self) -> saved_state.State:
-        return self.read_state()
-
     def replace_state(self, state: saved_state.State) -> None:
         """Raises OperationError if somebody else has changed a remote state since it was read."""
         if exports.is_kept(self._backend(), self.name):

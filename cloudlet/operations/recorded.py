@@ -61,11 +61,6 @@ def read(stack: PulumiStack) -> RecordedState:
     return parse(stack.resources())
 
 
-def resources_of(stack: PulumiStack) -> Sequence[Mapping[str, Any]]:
-    """Returns the resources in Pulumi's state."""
-    return stack.resources()
-
-
 def parse(resources: Sequence[Mapping[str, Any]]) -> RecordedState:
     """Parses the resources in Pulumi's state. A Swarm stack's services are read from its
     ``Compatibility`` resource, which also lists those that a Pulumi refresh removed from the state,

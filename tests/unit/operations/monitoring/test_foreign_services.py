@@ -130,7 +130,7 @@ def test_down_names_the_stacks_that_up_will_not_bring_back(monkeypatch, capsys, 
     monkeypatch.setattr("sys.stdin.isatty", lambda: terminal)
     monkeypatch.setattr(questions, "confirm", lambda question, yes: print(question))
     state = {"deployment": {"resources": [{"type": "cloudlet:index:Phone", "urn": "urn::p1"}]}}
-    questions.before_down(SimpleNamespace(name="school", export=lambda: state), yes=False)
+    questions.before_down(SimpleNamespace(name="school", read_state=lambda: state), yes=False)
     printed = capsys.readouterr().out
     assert "`make up` will not bring them back" in printed
     assert "- the stack mine: mine_db\n- the service alone\n" in printed
@@ -138,7 +138,7 @@ def test_down_names_the_stacks_that_up_will_not_bring_back(monkeypatch, capsys, 
 
 def test_down_with_yes_names_those_stacks_before_it_removes_anything(monkeypatch, capsys):
     state = {"deployment": {"resources": [{"type": "cloudlet:index:Phone", "urn": "urn::p1"}]}}
-    stack = SimpleNamespace(name="school", export=lambda: state)
+    stack = SimpleNamespace(name="school", read_state=lambda: state)
     monkeypatch.setattr(foreign_lookup, "_query", lambda _: (running(mine()), UP))
     monkeypatch.setattr(take_over, "refuse_old", lambda _: None)
     monkeypatch.setattr(prepare, "stack", lambda *_, **__: stack)
