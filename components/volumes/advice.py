@@ -126,7 +126,8 @@ def _next_steps(
     if verdict.outcome is not DataState.UNSURE:
         yield from map(scan.why_silent, given_up)
     if verdict.outcome is not DataState.DIVERGED:
-        if not best:
+        # A backup may be newer than the copy that a move has set aside.
+        if not best or best.name:
             restore = hint("restore", file="<file>", volumes=" ".join(it.volume for it in waiting))
             yield f"if you have a backup, `{restore}` restores it"
         taken = {copy.phone for copy in verdict.copies if copy.is_on_phone and not copy.name}
