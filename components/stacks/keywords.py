@@ -62,6 +62,11 @@ def stack_fields(name: str, given: Mapping[str, Any]) -> dict[str, Any]:
         pulumi.RunError: with one line for each mistake in the compose files.
     """
     check_keywords("Stack", given, StackKeywords)
+    if is_output(given["swarm"]):
+        raise pulumi.RunError(
+            "Stack.swarm is an Output, but one Pulumi stack owns a swarm with all its "
+            "applications; declare this Stack in the program that has the Swarm"
+        )
     check_plain("Stack", {"name": name, **given})
     check_type("Stack.swarm", swarm := given["swarm"], Swarm)
     try:

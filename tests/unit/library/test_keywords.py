@@ -286,6 +286,7 @@ def test_a_log_driver_gets_no_option_that_it_refuses():
         (lambda: Swarm("s", managers=later([])), "Swarm.managers is an Output"),
         (lambda: Swarm("s", managers=[phone()] * 2), "one is a member already"),
         (lambda: Swarm("s", managers=[phone()], labels={"two": {}}), "two is no member"),
+        (lambda: Stack("s", swarm=later({}), file="a"), "one Pulumi stack owns a swarm"),
         (lambda: Stack("s", swarm=swarm()), "either the argument file or"),
         (lambda: Stack("s", swarm=swarm(), file=[later("a")]), "Stack.file is an Output"),
         (lambda: Stack("s", swarm=swarm(), file="none.yml"), "none.yml: cannot be read"),
