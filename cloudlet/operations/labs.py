@@ -6,6 +6,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from cloudlet.pulumi_run.launch import Launch
+from cloudlet.toolchain.environment import PASSPHRASES
 from components import config
 from components.config.lab import LabConfig as Configured
 from components.placement.groups import VolumeGroup
@@ -126,15 +128,18 @@ def with_passwords(lab: DeployedLab, backup: Mapping[str, Any]) -> DeployedLab:
 
 
 def _decrypted(stack: PulumiStack, backup: Mapping[str, Any]) -> DeployedLab:
-    """Returns an own program's lab from the state ``backup``. Pulumi
-    decrypts only a state that is in its backend, so the present one makes way for a moment."""
-    present = stack.read_state()
-    empty = {**backup, "deployment": {**backup["deployment"], "resources": []}}
-    stack.replace_state({**backup})
-    try:
-        return _of_program(stack, stack.decrypted_resources())
-    finally:
-        stack.replace_state(present if present["deployment"] else empty)
+    """Returns an own program's lab from the state ``backup``. Pulumi decrypts only a state that is
+    in a backend, so it gets a temporary one."""
+    lab = ("--stack", stack.name)
+    with Launch(("stack", *lab), ROOT).cli.on_copy(stack.file) as copy:
+        trial = copy.with_variables(PULUMI_BACKEND_URL=copy.about.directory.as_uri())
+        if trial.environment.keys().isdisjoint(PASSPHRASES):
+            # A new local stack needs one, although the import brings its own secrets provider.
+            trial = trial.with_variables(PULUMI_CONFIG_PASSPHRASE="unused")
+        trial.call("stack", "init", "--no-select", *lab)
+        trial.call("stack", "import", *lab, given=json.dumps(backup))
+        state = json.loads(trial.call("stack", "export", "--show-secrets", *lab))
+    return _of_program(stack, state["deployment"]["resources"])
 
 
 def _of_program(stack: PulumiStack, saved: Sequence[SavedResource]) -> DeployedLab:

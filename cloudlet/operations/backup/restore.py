@@ -160,9 +160,10 @@ def restore(
             f"If a new phone replaces it, `{hint('adopt', phone=target.name, stack=stack.name)}` "
             "connects that phone to the wifi; then restore again"
         )
+    if found.new_keys or found.blank:
+        lab = with_passwords(lab, backup.state)
     if found.alive:
         confirm(question(backup, found), yes=yes)
-        lab = with_passwords(lab, backup.state)
         _restore_state(lab, backup, found, echo)
         _install_keys(lab, found, echo)
         echo("reading the running swarm, which may have changed since the backup")
@@ -195,7 +196,6 @@ def _rebuild(
     to_lock, notes = _about_images(lab, backup, file, plan, with_images=with_images)
     notes += newer_data.warnings(older)
     confirm("\n".join([question(backup, found), *plan.lines(), *notes]), yes=yes)
-    lab = with_passwords(lab, backup.state)
     _install_keys(lab, found, echo)
     if plan.places and lab.configured.backup and lab.configured.backup.addresses:
         echo(f"{host.name} looks for newer scheduled backups")
