@@ -130,6 +130,7 @@ CHANGES = {
     "names.a.paths.a": Change("a_web:81", "a-names", NAMES),
     "names.a.public": Change(True, "a-names cloudlet-public-proxy-rollout", PUBLIC),
     "names.a.login": Change(True, "a-names", PASSWORD),
+    "names.a.sticky": Change(True, "a-names", NAMES),
     "names.a.keepPort": Change(True, SERVICE, NAMES),
     "names.a.force": Change(True, REFUSAL, PUBLIC | ROOT | {"names.a.public": True}),
     "namePasswords.a": Change("second-password", "a-names", PASSWORD | {"names.a.login": True}),
