@@ -7,13 +7,13 @@ from pulumi.runtime import config as given
 
 from cloudlet import shipped_files
 from components import config
-from components.dynamic import plan_words
+from components.dynamic import interruption, plan_words
 from components.phones.roll_call import RollCall
 from components.project.errors import CloudletError
 from components.pulumi_compat import is_inline, is_mocked
 from components.services import stack_order, waiting
 
-from . import inputs, interruption, plan_guard
+from . import inputs, plan_guard
 
 
 def read() -> tuple[inputs.LabArgs, stack_order.StackOrder]:

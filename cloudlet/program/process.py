@@ -13,9 +13,8 @@ import pulumi
 from pulumi.runtime import config
 
 from components import pulumi_compat
+from components.dynamic import interruption
 from components.project import run_log, run_options
-
-from . import interruption
 
 _SHIPPED_PROGRAM = '"""Any text."""; from cloudlet.program import deploy; lab = deploy()'
 _OBJECTS_PER_COLLECTION = 300_000

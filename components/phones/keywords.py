@@ -1,5 +1,6 @@
 """The keyword arguments of ``Phone``, and the defaults that they share with a lab's config file."""
 
+import threading
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Literal, Required, TypedDict
@@ -10,6 +11,7 @@ from components.config import addresses, fields
 from components.config.admins import AdminName, PublicKey
 from components.config.keywords import check_setting
 from components.config.model import Battery, Cleanup, Routing, WrittenEngine
+from components.dynamic import interruption
 from components.images.registry_place import RegistryPlace
 from components.project.arguments import check_keywords, check_plain, is_output
 from components.project.program_terms import for_program
@@ -73,6 +75,8 @@ class PhoneKeywords(TypedDict, total=False):
 def read_keywords(name: str, given: Mapping[str, Any]) -> dict[str, Any]:
     """Checks a program's keyword arguments, and returns the fields of ``PhoneArgs``."""
     _check(name, given)
+    if interruption.owns_process() and threading.current_thread() is threading.main_thread():
+        interruption.end_quietly()
     # A coroutine can be awaited only once.
     rest: dict[str, Any] = {
         key: pulumi.Output.from_input(it) if is_output(it) else it for key, it in given.items()

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from cloudlet.program import interruption
+from components.dynamic import interruption
 
 pytestmark = pytest.mark.integration
 
@@ -53,7 +53,7 @@ def test_a_host_that_shares_its_process_with_the_program_keeps_its_own_answer() 
 def test_an_interrupted_program_lets_a_hook_answer(is_on_its_way) -> None:
     program = f"""
 import asyncio, os, signal, time
-from cloudlet.program import interruption
+from components.dynamic import interruption
 from components.project.hook_threads import in_thread
 
 def work():
@@ -81,7 +81,7 @@ asyncio.run(hook())
 HOST = """
 import asyncio, atexit, os, signal, time, pulumi
 from pulumi.runtime import mocks, settings
-from cloudlet.program import interruption
+from components.dynamic import interruption
 
 class Engine(mocks.Mocks):
     def call(self, args): ...

@@ -9,9 +9,9 @@ import pulumi
 import pytest
 import yaml
 
-from cloudlet.program import interruption
 from cloudlet.toolchain.stand_ins.language_host import packages
 from cloudlet.toolchain.stand_ins.language_host.program import ProgramResult, _result_of
+from components.dynamic import interruption
 
 ROOT = Path(__file__).parents[3]
 
