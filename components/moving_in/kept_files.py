@@ -6,7 +6,7 @@ from enum import StrEnum
 
 from components.compose.data_folders import DataFolder, MirroredFile
 from components.project.hints import copy_hint, hint
-from components.transfer.entries import shown
+from components.transfer.entries import first_names, shown
 
 from .mirror_plan import Comparison
 
@@ -14,7 +14,6 @@ from .mirror_plan import Comparison
 SUFFIX = ".kept"
 MAX_UNASKED_FILES = 10
 MAX_UNASKED_BYTES = 100 * 1024**2
-_MOST_NAMED = 3
 Versions = Mapping[str, Sequence[str]]
 
 
@@ -142,5 +141,4 @@ def _count(files: Collection[str]) -> str:
 def _groups(folder: DataFolder, kept: Kept) -> Iterator[str]:
     for why, which in _WHICH.items():
         if paths := sorted(path for path in kept if kept[path] is why):
-            names = [*map(shown, paths[:_MOST_NAMED]), *["…"] * (len(paths) > _MOST_NAMED)]
-            yield f"{_count(paths)} {which.format(shown(folder.path))} ({', '.join(names)})"
+            yield f"{_count(paths)} {which.format(shown(folder.path))} ({first_names(paths)})"

@@ -15,7 +15,7 @@ from components.project.hints import hint
 from components.project.sizes import format_size
 from components.remote.ssh import Session
 from components.transfer import on_phone, set_aside
-from components.transfer.entries import PIECE, FileEntry, Tree, listed, parents, shown
+from components.transfer.entries import PIECE, FileEntry, Tree, first_names, parents, shown
 from components.volumes import replacing
 
 from .mirror_plan import LIST, UNFINISHED, Comparison, MirrorPlan, dump_list, entry_of, parse_list
@@ -88,8 +88,8 @@ class MirrorTransfer:
                 "restore", volumes=volume + set_aside.INFIX + name, phone=self._session.host.name
             )
             echo(
-                f"{volume}: set these files aside for up to {set_aside.DAYS} days; `{back}` puts "
-                f"them back\n{listed(map(shown, plan.set_aside))}"
+                f"{volume}: set {first_names(plan.set_aside)} aside for up to {set_aside.DAYS} "
+                f"days; `{back}` puts them back"
             )
         unfinished = {it: {UNFINISHED, *plan.written[it]} for it in sent if it in plan.written}
         self._write_list(dump_list(self.comparison.written, unfinished))
@@ -180,9 +180,9 @@ class MirrorTransfer:
                 f"mirrored {shown(self._folder.path)} to {volume} on {self._session.host.name}: "
                 f"{sent} sent ({format_size(size)}), {removed} removed"
             )
-        if plan.kept:
-            reasons = (f"{shown(path)}, because {why}" for path, why in plan.kept.items())
-            yield f"{volume}: kept\n{listed(reasons)}"
+        for why in dict.fromkeys(plan.kept.values()):
+            paths = [path for path in plan.kept if plan.kept[path] == why]
+            yield f"{volume}: kept {first_names(paths)}, because {why}"
 
 
 def _read(content: FileContent, count: Counter) -> Iterator[bytes]:

@@ -1,12 +1,13 @@
 """Describes the files of a folder or a volume. Does no I/O."""
 
 import stat
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 PIECE = 128 * 1024
 ROOT_USER = "0:0"
 _MOST_LISTED = 10
+_MOST_NAMED = 3
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -51,6 +52,11 @@ def parents(path: str) -> list[str]:
 def shown(name: str) -> str:
     """Escapes a file name for printing, because a container may put terminal codes into it."""
     return name if name.isprintable() else repr(name)
+
+
+def first_names(paths: Sequence[str]) -> str:
+    """Names the first paths in one line. Pulumi's display tears a longer note apart."""
+    return ", ".join([*map(shown, paths[:_MOST_NAMED]), *["…"] * (len(paths) > _MOST_NAMED)])
 
 
 def listed(lines: Iterable[str]) -> str:

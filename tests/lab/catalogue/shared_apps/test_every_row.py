@@ -132,8 +132,8 @@ class TestEveryRow:
         assert app.rows(port=OLD_PORT) == [*TEN, "ada", "bob"]
         read = "cat upload config.json ../cloudlet.set-aside/*/*"
         assert lab.on(PHONE, f"cd {VOLUMES}/{volume}/_data; {read}") == "firstsecondfirst"
-        assert "app.db, because it is a database" in edited
-        assert f"{volume}: set these files aside" in edited
+        assert f"{volume}: kept app.db, because it is a database" in edited
+        assert f"{volume}: set config.json aside" in edited
 
     def test_a_file_that_up_has_set_aside_can_be_put_back(self, lab, stacks, edited):
         volume = data_of(stacks.old)

@@ -100,7 +100,8 @@ def test_a_clone_keeps_the_photos_until_it_fetches_or_removes_them(lab, app):
         write(app / name, {"index.html": b"two"})
     assert "app_dir-spread keeps 12 files" in run(lab, "up", "--yes")
     assert photos(lab) == [13, 13, 13, 12]
-    assert lab.on(PHONE, f"cat {VOLUMES}/app_dir-*/_data/index.html") == "two" * 4
+    pages = " ".join(f"{VOLUMES}/app_dir-{it}/_data/index.html" for it in FOLDERS)
+    assert lab.on(PHONE, f"cat {pages}") == "two" * 4
     run(lab, "cp", "app_dir-small.kept:/", app / "small")
     assert "app_dir-small keeps" not in run(lab, "up", "--prune", "app_dir-wiki,app_dir-spread")
     assert photos(lab) == [13, 13, 0, 0]
