@@ -12,10 +12,11 @@ from pathlib import Path
 import pytest
 
 from cloudlet.operations.backup import archive
-from tests.lab.support import old_states
+from tests.lab.support import harness, old_states
 from tests.lab.support.harness import BACKUP_PASSPHRASE, Lab
+from tests.lab.support.recorded_project import RecordedProject
 from tests.lab.support.released import RECORDED
-from tests.lab.support.school import School
+from tests.lab.support.school import RELEASED, School
 
 # What only looked something up, and is not needed with a lock or with this release.
 LOOKED_UP = ("cloudlet:Scale::", "cloudlet:Image::")
@@ -75,3 +76,17 @@ def test_a_later_releases_state_plans_no_change_of_what_runs(tmp_path, state):
     lab = School(tmp_path, state, old_states.STORED)
     renewed = DYNAMIC_STEPS if state.startswith("third") else ()
     assert_nothing_is_replaced(lab, services=2, contents=2, renewed=renewed)
+
+
+@pytest.mark.promise("old-states")
+def test_the_fifth_releases_state_plans_no_replacement(tmp_path):
+    assert_nothing_is_replaced(School(tmp_path, RELEASED), services=12, contents=2)
+
+
+@pytest.mark.promise("old-states")
+def test_the_seventh_releases_state_with_an_own_stack_restarts_no_service(tmp_path, monkeypatch):
+    lab = RecordedProject(tmp_path, old_states.SEVENTH, old_states.OWN_PROGRAM)
+    assert [it for it in lab.plan("state")["items"] if it["stack"]] == []
+    lab.environment["PYTHONPATH"] = str(harness.ROOT)
+    monkeypatch.setattr(harness, "ROOT", lab.folder)
+    assert_nothing_is_replaced(lab, services=6, contents=4)
