@@ -98,7 +98,7 @@ class Provider(ResourceProvider):
 
     def predecessors(self, _olds: Any, _news: Any, _state: Callable[[], Saved], /) -> Saved:
         """Returns the state's resources for the object that this one is about to take. If there is
-        one, ``check`` asks for an alias. A component's first child implements this."""
+        one, ``check`` asks for an alias. A component's first children implement this."""
         return ()
 
     def hand_over(self, _successor: Any, /) -> None:

@@ -74,15 +74,17 @@ def _check(run: Callable[[], Any], urn: str, provider: Any, olds: Any, news: Any
     if urn not in shared(_Registered):
         for it in provider.predecessors(olds, news, functools.partial(state_of, urn)):
             if it["urn"] != urn:
-                raise CloudletError(identities.missing_alias(*map(_component, (it["urn"], urn))))
+                old, new = (_component(one, news.get("service")) for one in (it["urn"], urn))
+                raise CloudletError(identities.missing_alias(old, new))
     shared(_Registered)[urn] = None
     return run()
 
 
-def _component(child: str) -> str:
-    """Returns the URN of the component whose child is named ``COMPONENT-word``."""
+def _component(child: str, service: str | None) -> str:
+    """Returns the URN of the component whose child is named ``COMPONENT[-SERVICE]-word``."""
     path, _, name = child.rpartition("::")
-    return f"{path.rpartition('$')[0]}::{name.rpartition('-')[0]}"
+    name = name.rpartition("-")[0].removesuffix(f"-{service}" if service else "")
+    return f"{path.rpartition('$')[0]}::{name}"
 
 
 def _diff(run: Callable[[], Any], urn: str, provider: Any, id_: str, *sides: Any) -> Any:

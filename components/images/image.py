@@ -6,6 +6,7 @@ restart every task.
 
 import json
 import re
+from collections.abc import Callable
 from typing import Any, NotRequired
 
 import pulumi
@@ -16,6 +17,7 @@ from components.dynamic import Provider, echo, echo_once
 from components.dynamic.memo import cached
 from components.dynamic.props import SwarmProps
 from components.project.hints import hint
+from components.project.identities import Saved, in_swarm
 from components.remote.engine_api import Engine, EngineError, auth_headers
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
@@ -53,6 +55,11 @@ class ImageProvider(Provider):
 
     updates = ("image", RESTORED)
 
+    def predecessors(self, olds: object, news: _Inputs, state: Callable[[], Saved], /) -> Saved:
+        # Otherwise a refused rename would leave a newer digest for the next `up`.
+        found = in_swarm(() if olds else state(), "Image", news["swarm_id"])
+        return [it for it in found if it["inputs"].get("key") == news["key"]]
+
     def create(self, props: _Inputs) -> CreateResult:
         return CreateResult(props["image"], _running_version(props) or _resolve(props))
 
@@ -89,6 +96,7 @@ class Image(Resource, module="cloudlet", name="Image"):
         image: pulumi.Input[str],
         key: str,
         access: Access,
+        service: str = "",
         auth: pulumi.Input[str] = "",
         running: pulumi.Input[str | None] = None,
         opts: pulumi.ResourceOptions | None = None,
@@ -96,6 +104,7 @@ class Image(Resource, module="cloudlet", name="Image"):
         inputs = {
             "image": image,
             "key": key,
+            "service": service,
             "auth": auth,
             "running": running,
             **access.to_inputs(),

@@ -86,6 +86,7 @@ class Images:
             f"{name}-image",
             image=self._scope.text(service.image),
             key=f"stacks.{self._stack}: services.{service.name}.image",
+            service=service.name,
             access=self._swarm.access,
             auth=self.login(service),
             running=self._scope.is_taken_over.apply(

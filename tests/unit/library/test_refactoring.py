@@ -13,6 +13,7 @@ from pulumi.runtime.mocks import MockMonitor
 
 from components import Phone, pulumi_compat
 from components.dynamic import targeting
+from components.images.image import ImageProvider
 from components.images.registry import RegistryProvider
 from components.members.known_managers import KnownManagersProvider
 from components.phones import contact
@@ -153,3 +154,9 @@ def test_children_have_their_old_urns_even_after_a_failed_run_has_renamed_their_
 def test_a_swarm_is_recognized_in_a_restored_state_that_lacks_its_phones():
     key, saved = BY_NAME["phone-1-contact"]["outputs"]["host_key"], [BY_NAME["swarm-managers"]]
     assert identities.swarms_on(saved, [key]) == saved
+
+
+def test_a_refused_rename_looks_up_no_newer_image(call):
+    call.urn = BY_NAME["site-page-image"]["urn"].replace("::site-", "::web-")
+    with pytest.raises(CloudletError, match=r'Stack\("web"\).*Alias\(name="site"\)'):
+        ImageProvider().check({}, inputs("site-page-image", service="page"))
