@@ -157,12 +157,12 @@ class StackServices:
         files = [scope.spec.secrets[item.source] for item in service.secrets]
         secrets = scope.placeholders.known(self._known_secrets, (service, files))
         # The variables, the image and the names of secrets may be known only later.
-        resolved = pulumi.Output.all(
-            scope.placeholders.fill(service),
-            self._images.references[service.name],
+        filled = scope.placeholders.fill(service)
+        contents = [
             *(references.secrets[item.source][1] for item in service.secrets),
             *(references.configs[item.source][1] for item in service.configs),
-        )
+        ]
+        resolved = pulumi.Output.all(filled, self._images.references[service.name], *contents)
         return RolloutArgs.of(
             service,
             service=self._swarm_name(service),
@@ -174,7 +174,9 @@ class StackServices:
             first_digest=resolved.apply(
                 lambda it: first_spec_digest(replace(it[0], image=it[1]), it[2:])
             ),
-            parts=resolved.apply(lambda it: spec_parts(it[0], it[2:], scope.secret_values)),
+            parts=pulumi.Output.all(filled, *contents).apply(
+                lambda it: spec_parts(it[0], it[1:], scope.secret_values)
+            ),
             until_done=any(
                 service.name in it.depends_on_done for it in scope.spec.services.values()
             ),

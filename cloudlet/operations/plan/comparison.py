@@ -9,9 +9,10 @@ from typing import Any, Final, cast
 from cloudlet.pulumi_run.events import Diagnostic, EngineStep, Event, Props, name_of
 from components.project.plan_data import SERVICE_PLAN
 from components.project.redaction import SECRET
+from components.services.drift import moved_proxy
 from components.services.spec_changes import KNOWN_SECRETS, NEW_SECRET, NOT_KNOWN_YET
 from components.stacks import rollout_plan
-from components.stacks.rollout_props import has_spec, with_stand_ins
+from components.stacks.rollout_props import has_spec, image_of, with_stand_ins
 
 from . import preview, refusals, renames
 from .events import SIGNATURE, UNKNOWN, begun, messages
@@ -93,16 +94,27 @@ def _change(was: EngineStep, step: EngineStep, base: Creation, head: Creation) -
         changed = NOT_KNOWN_YET if "built" in new else NEW_SECRET
         is_same = _image_sources(base, was.urn) == _image_sources(head, step.urn)
         old, new = _completed(old, before), _completed(new, before if is_same else changed)
+        if UNKNOWN in (old["parts"], new["parts"]):
+            old["parts"] = new["parts"] = {}
     keys = {it for it in {*old, *new} - _NOT_COMPARED if old.get(it) != new.get(it)}
+    inputs = {key: it for key, it in step.inputs.items() if key != SERVICE_PLAN}
     replaces = _REPLACED_BY.get(step.kind) in keys
-    if is_service and keys:
-        inputs = {**step.inputs, SERVICE_PLAN: rollout_plan.describe(old, new)}
-        step = replace(step, new={**step.new, "inputs": inputs})
+    if is_service and keys and (replaces or not _has_same_definition(old, new)):
+        inputs[SERVICE_PLAN] = rollout_plan.describe(old, new)
         replaces |= old["spec"]["Mode"].keys() != new["spec"]["Mode"].keys()
         yield from (Diagnostic(text=it) for it in rollout_plan.data_messages(old, new))
     op = "replace" if replaces else "update" if keys else "same"
     state = {**was.new, "outputs": was.inputs}
+    step = replace(step, new={**step.new, "inputs": inputs})
     yield replace(step, op=op, old=state, changed_inputs=frozenset(keys))
+
+
+def _has_same_definition(old: Props, new: Props) -> bool:
+    """Returns whether `up` would find the same digest, which ignores replicas and the settings that
+    cloudlet derives. A preview of a new lab knows only that digest's parts."""
+    if not new["parts"] or moved_proxy(old["spec"], new["spec"]):
+        return False
+    return (old["parts"], image_of(old["spec"])) == (new["parts"], image_of(new["spec"]))
 
 
 def _image_sources(side: Creation, rollout: str) -> list[object]:
@@ -116,7 +128,7 @@ def _image_sources(side: Creation, rollout: str) -> list[object]:
     ]
 
 
-def _completed(rollout: Props, image: str) -> Props:
+def _completed(rollout: Props, image: str) -> dict[str, Any]:
     """Returns a rollout's inputs with names in the place of the ids that only `up` learns."""
     spec = json.loads(json.dumps(with_stand_ins(rollout, UNKNOWN)["spec"]))
     task = spec["TaskTemplate"]
@@ -125,7 +137,7 @@ def _completed(rollout: Props, image: str) -> Props:
     task["Placement"].pop("Platforms", None)
     for network, name in zip(task.get("Networks", ()), rollout["legend"]["networks"], strict=True):
         network["Target"] = name
-    return {**rollout, "spec": spec, "parts": {}}
+    return {**rollout, "spec": spec}
 
 
 def _opened(value: Any) -> Any:

@@ -1,12 +1,14 @@
 """The real Pulumi previews a recorded lab. These tests need no phone and no Docker."""
 
 import json
+import re
 
 import pytest
 
+from cloudlet.operations.plan import comparison
 from tests.lab.support import school_edits
 from tests.lab.support.school import RELEASED, SECRETS, UPGRADED, School
-from tests.lab.support.school_edits import EDITS, live, plan_of, recorded, state_of
+from tests.lab.support.school_edits import EDITS, creation, live, plan_of, recorded, state_of
 
 EXAMPLE = "older_database_and_more_memory"
 
@@ -47,6 +49,26 @@ def test_pulumi_still_gives_the_plan_of_the_golden_file(schools, unedited, name)
     state = state_of(name)
     anyway = unedited[state]
     assert facts(live(schools[state], name)) - anyway == facts(recorded()[name]) - anyway
+
+
+@pytest.fixture(scope="module")
+def base_commit(schools):
+    return creation(schools[UPGRADED], "nothing")
+
+
+def outcome(plan):
+    """Everything but the notes, most of which say what `up` does on its way."""
+    about_data = [it for it in plan.notes if "will not roll back" in it]
+    # Only a state says which phone has a volume.
+    items = [re.sub(r"stays on phone-\d", "stays on its phone", str(it)) for it in plan.items]
+    return items, plan.errors, plan.warnings, about_data
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", [it for it in EDITS if state_of(it) == UPGRADED])
+def test_a_base_commit_gives_the_plan_of_the_state(schools, base_commit, name):
+    plan = comparison.plan("school", base_commit, creation(schools[UPGRADED], name))
+    assert outcome(plan) == outcome(plan_of(*recorded()[name]))
 
 
 @pytest.mark.promise("preview", "old-states")

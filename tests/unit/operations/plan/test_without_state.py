@@ -22,7 +22,7 @@ from tests.unit.operations.plan.test_service_changes import inputs, service_of, 
 
 
 def creation(lines):
-    rollout = inputs(lines) | {"parts": UNKNOWN}
+    rollout = inputs(lines)
     task = rollout["spec"]["TaskTemplate"]
     rollout["image_name"] = task["ContainerSpec"]["Image"].partition("@")[0]
     task["ContainerSpec"]["Image"] = task["Networks"][0]["Target"] = UNKNOWN
@@ -153,3 +153,9 @@ def test_a_placeholder_is_valid_for_an_encrypted_setting(tmp_path, key):
     value = placeholders._placeholder("x", key.rpartition("/")[2])
     values = handed(changed({key: value, "stacks": {}}))
     config.load(values, root=tmp_path, encrypted={*values})
+
+
+def test_scaling_shows_no_setting_that_cloudlet_derives_from_the_count():
+    old, new = (f"deploy: {{replicas: {it}}}" for it in (2, 3))
+    plan = comparison.plan("school", creation(old), creation(new))
+    assert plan.of_kind(ItemKind.SERVICE) == [service_of(old, new)]
