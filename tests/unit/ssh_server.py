@@ -133,21 +133,31 @@ def phone(
         refuse_logins=refuse_logins,
     )
 
+    ended = threading.Event()
+
     def serve() -> None:
         while True:
             try:
                 connection, _ = listener.accept()
             except OSError:
                 return
+            if ended.is_set():
+                connection.close()
+                return
             transport = paramiko.Transport(connection)
             transport.add_server_key(served.key)
             served.transports.append(transport)
             transport.start_server(event=threading.Event(), server=_Session(served))
 
-    threading.Thread(target=serve, daemon=True).start()
+    (server := threading.Thread(target=serve, daemon=True)).start()
     try:
         yield served
     finally:
+        # Closing does not end an accept. After a signal it would start again with the descriptor's
+        # number, and so take a connection from the next test's server.
+        ended.set()
+        with socket.create_connection(listener.getsockname()):
+            server.join()
         listener.close()
         served.hang_up()
 
