@@ -24,7 +24,7 @@ STARTING = "starting"  # the service starts as usual
 def held(service: Service) -> Service:
     """Returns a compose service changed to run no tasks, with its replica count in a label."""
     if service.stopped:
-        return service
+        return replace(service, labels={**service.labels, STOPPED_LABEL: "0"})
     labels = {**service.labels, STOPPED_LABEL: str(service.replicas)}
     if service.mode == "replicated" and not service.schedule:
         return replace(service, labels=labels, replicas=0)
@@ -51,6 +51,9 @@ def stop(spec: ServiceSpec, *, has_ended: bool, label: str = STOPPED_LABEL) -> N
     """Changes a service's spec to run no tasks, and saves its replica count in a service label. If
     the flag ``has_ended`` is set, it saves 0, so that :func:`resume` does not rerun the service."""
     if OWNER_STOPPED_LABEL in spec.get("Labels", ()):
+        # Without the update's label, its image would count as having run on restored data.
+        if label == STOPPED_LABEL:
+            spec["Labels"][label] = "0"
         return
     if jobs.schedule_of(spec):
         jobs.hold(spec)
@@ -67,6 +70,8 @@ def resume(spec: ServiceSpec, image: str, label: str = STOPPED_LABEL) -> None:
     """Restores a stopped service's saved replica count in ``spec``, and sets ``image`` if given."""
     if image:
         spec["TaskTemplate"]["ContainerSpec"]["Image"] = image
+    if OWNER_STOPPED_LABEL in spec["Labels"]:
+        spec["Labels"].pop(label, None)
     if jobs.schedule_of(spec):
         spec["Labels"].pop(label, None)
         jobs.release(spec)
