@@ -9,6 +9,7 @@ from collections.abc import Mapping
 
 from .own_program import is_own_program
 
+_COMMAND = "(?:make|cloudlet)"
 _SET_SECRET = r"(?:make secret SET=|cloudlet secret set )"
 # Patterns and their replacements. They apply in this order. A message may quote a service's log, so
 # each pattern must have words that only cloudlet writes.
@@ -46,6 +47,12 @@ _OF_SWARM = {
     r"\bphones\.([\w-]+)\.hostKey": r'Phone("\1", host_key=…)',
     r"\bphones\.([\w-]+)\.(labels|availability)": r'Swarm.\2["\1"]',
     r"`role: (manager|worker)`": r"an entry in Swarm(\1s=…)",
+    rf"`{_COMMAND} update [^`]*` instead of `up` can roll back both": "first make a backup",
+    rf"(?<=newer version: )`{_COMMAND} update [^`]*`": "write its tag into the Stack's file",
+    rf"`{_COMMAND} lock[^`]*` records the current one": "write a tag or digest that it has",
+    rf"run `{_COMMAND} adopt [^`]*` and (`[^`]*`)": r"remove its Phone, run \1, and add it again",
+    rf"first run `{_COMMAND} adopt [^`]*`": "first connect it to the wifi",
+    rf"USB cable and run `{_COMMAND} adopt [^`]*`": "USB cable, and write that address as ssh_host",
     r"the lab's file has no cloudlet:backup": "only deploy() schedules them",
     r"cloudlet:(names|backup)\b": r"the setting \1 of a lab that uses deploy()",
 }

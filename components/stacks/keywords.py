@@ -1,5 +1,7 @@
 """The keyword arguments of ``Stack``: reads the files, and fits them to the swarm as a lab does."""
 
+import os
+import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
@@ -22,6 +24,7 @@ from components.names import name_variables
 from components.project.arguments import check_keywords, check_plain, check_type, is_output
 from components.project.program_terms import for_stack
 from components.project.saved_state import of_type
+from components.project.typed_passwords import is_password
 from components.storage import planning
 from components.storage.swarm_storage import StorageArgs
 from components.swarm import Swarm
@@ -31,6 +34,7 @@ from .loading import Surroundings, WantedStack, load_stacks
 from .placeholders import Placeholders, as_text
 
 Paths = str | Path | Sequence[str | Path]
+_NO_TEXT = re.compile(r"\d{1,5}([.:/-]\d{1,5})*[a-z]{0,2}|true|false", re.IGNORECASE)
 
 
 class StackKeywords(TypedDict, total=False):
@@ -131,10 +135,18 @@ def _fields(component: str, swarm: Swarm, given: Mapping[str, Any]) -> dict[str,
 
 
 def _for_state(source: StackSource, secrets: frozenset[str]) -> dict[str, Any]:
+    """Returns what `backup` needs to find the stack's files. Any text may be a password, so only
+    paths, numbers and switches keep their values."""
+
+    def is_needed(key: str, value: str) -> bool:
+        is_path = os.path.lexists(source.files[0].parent / value)
+        return is_path or key.startswith("COMPOSE_") or bool(_NO_TEXT.fullmatch(value))
+
     plain = {
         key: value
         for key, value in source.variables.items()
         if source.origins[key].plain and not any(it in value for it in secrets if it)
+        if is_needed(key, value) and not is_password(key, value)
     }
     return {
         "files": [portable(it, source.root) for it in source.files],

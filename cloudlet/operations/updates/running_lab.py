@@ -262,6 +262,11 @@ def locked(
     Raises:
         OperationError, PhoneError: there is no such stack, or somebody else changes the lab.
     """
+    if stack in lab.configured.program_stacks:
+        raise OperationError(
+            f"{stack} is a Stack of your program, without a lock file; run `{hint('backup')}`, "
+            f"write the tags into its files, and run `{hint('up')}`"
+        )
     specs = lock.stacks_of(lab.configured)
     if stack not in specs:
         known = ", ".join(lab.configured.stacks) or "none"

@@ -38,7 +38,7 @@ def program(*, with_worker=True, **more):
     one = Phone("one", address="10.0.0.1", routing="host", key_file="key", data_path_port=7789)
     two = Phone("two", address="10.0.0.2", ssh_port=2222, user="me", data_path_port=7789)
     swarm = Swarm("swarm", managers=[one], workers=[two] * with_worker, **more)
-    values = {"DB_PASSWORD": pulumi.Output.secret("s3cret"), "SIZE": 3}
+    values = {"DB_PASSWORD": pulumi.Output.secret("s3cret"), "SIZE": 3, "SALT": "s3cret-too"}
     Stack("web", stack_name="shop", swarm=swarm, file="shop.yml", variables=values)
 
 
