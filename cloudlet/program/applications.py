@@ -10,6 +10,7 @@ from components.compose.identifiers import PAGE_LABEL
 from components.compose.received import received
 from components.compose.secret_marks import contains
 from components.placement import host_network
+from components.project import localhost
 
 from . import stack_variables
 from .stack_files import LabStacks, layout_of
@@ -79,7 +80,9 @@ def _address(port: Port, service: str, lab: config.LabConfig) -> str:
         return f"a port that Swarm chooses for {service}:{port.target}"
     if port.mode == "host" and lab.routing == "mesh":
         return f"port {port.published} of the phone that runs {service}"
-    return f"{_scheme(port.target)}{lab.entry_address}:{port.published}"
+    is_local = stack_variables.is_at_localhost(lab)
+    host = localhost.address_for(port.published) if is_local else lab.entry_address
+    return f"{_scheme(port.target)}{host}:{port.published}"
 
 
 def _scheme(port: int) -> str:

@@ -215,7 +215,8 @@ def _pages_at_ports(
     lab: config.LabConfig, stacks: LabStacks, secrets: Collection[str]
 ) -> list[tuple[str, str]]:
     """Returns the title and URL of the pages at published ports, unless they bypass a login."""
-    found = [*web_pages.labelled(stacks.specs.values(), lab.entry_address, secrets)]
+    specs, at_localhost = stacks.specs.values(), stack_variables.is_at_localhost(lab)
+    found = [*web_pages.labelled(specs, lab.entry_address, secrets, at_localhost=at_localhost)]
     for name, application in applications.describe(lab, stacks).items():
         found += [(name, it) for it in application.get("ports", ()) if "://" in it]
     services = services_by_name(stacks.specs)

@@ -38,7 +38,7 @@ from components.project.errors import CloudletError
 from components.storage import planning
 from components.volumes.copies import CopiesArgs
 
-from . import applications, host_names
+from . import applications, host_names, stack_variables
 from .stack_files import LabStacks, hostnames_of, read_stacks, text_of
 
 # Secrets with this prefix are credentials for an S3 bucket that stores volume backups.
@@ -84,6 +84,7 @@ class LabArgs:
     warnings: tuple[str, ...]
     names: host_names.LabNames | None = None
     applications: Mapping[str, Mapping[str, Any]] = field(default_factory=dict[str, Any])
+    at_localhost: bool = False
     incomplete: tuple[Hostnames, LabStacks] | None = None
     """The sources of ``names``, if a hostname leads to a stack after ``deploy()``."""
 
@@ -145,6 +146,7 @@ def read(
         lock=lock,
         registries=Registries(mirror=lab.engine.registry_mirror, logins=lab.logins),
         entry_address=lab.entry_address,
+        at_localhost=stack_variables.is_at_localhost(lab),
         floating_address=lab.floating_address,
         address_holders={phone.name: phone.address for phone in lab.address_holders},
         registry_auth=registry_login.headers(lab.logins),

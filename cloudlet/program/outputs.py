@@ -31,7 +31,8 @@ _NUMBERS = {
 def export(lab: LabArgs, phones: Mapping[str, Phone], swarm: Swarm) -> None:
     """Exports all Pulumi outputs except ``names``, which ``host_names.py`` exports."""
     named = lab.names.pages if lab.names else None
-    pulumi.export("pages", pages(lab.stacks.values(), lab.entry_address, named))
+    found = pages(lab.stacks.values(), lab.entry_address, named, at_localhost=lab.at_localhost)
+    pulumi.export("pages", found)
     if lab.applications:
         pulumi.export("applications", lab.applications)
     pulumi.export("phones", {name: phone(made) for name, made in phones.items()})
@@ -41,11 +42,15 @@ def export(lab: LabArgs, phones: Mapping[str, Phone], swarm: Swarm) -> None:
 
 
 def pages(
-    stacks: Iterable[StackSpec], entry_address: str, named: Mapping[str, str] | None = None
+    stacks: Iterable[StackSpec],
+    entry_address: str,
+    named: Mapping[str, str] | None = None,
+    *,
+    at_localhost: bool = False,
 ) -> dict[str, str]:
     """Maps the title of each web UI of a lab's services to its URL. Each service label
     ``cloudlet.page.PORT`` declares one UI. The argument ``named`` adds those with a hostname."""
-    found = dict(web_pages.labelled(stacks, entry_address))
+    found = dict(web_pages.labelled(stacks, entry_address, at_localhost=at_localhost))
     for title, address in (named or {}).items():
         found[f"{title} (by name)" if title in found else title] = address
     return found

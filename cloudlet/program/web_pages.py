@@ -5,10 +5,15 @@ from urllib.parse import urlsplit
 
 from components.compose import Service, StackSpec
 from components.compose.identifiers import PAGE_LABEL
+from components.project import localhost
 
 
 def labelled(
-    stacks: Iterable[StackSpec], entry_address: str, secrets: Collection[str] = ()
+    stacks: Iterable[StackSpec],
+    entry_address: str,
+    secrets: Collection[str] = (),
+    *,
+    at_localhost: bool = False,
 ) -> Iterator[tuple[str, str]]:
     """Yields the title and URL of each page. Skips a label without a valid port."""
     for stack in stacks:
@@ -16,6 +21,8 @@ def labelled(
             for label, title in service.labels.items():
                 port = label.removeprefix(PAGE_LABEL)
                 if port != label and is_valid(address := f"http://{entry_address}:{port}"):
+                    if at_localhost:
+                        address = f"http://{localhost.address_for(urlsplit(address).port)}:{port}"
                     # Pulumi cannot encrypt the key of a map, and visitors read the front page.
                     is_secret = _is_secret(service, label, secrets)
                     yield f"{stack.name}_{service.name}:{port}" if is_secret else title, address

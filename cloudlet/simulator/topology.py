@@ -10,6 +10,7 @@ from dataclasses import dataclass
 
 from cloudlet.simulator import lab_name
 from cloudlet.simulator.errors import LabError
+from components.project.localhost import ENTRY_PORTS
 
 # The default number of phones.
 PHONES = 4
@@ -21,9 +22,6 @@ MAX_PHONES = 99
 REGISTRY_PORT = 5000
 # The lab pushes to the registry at this port of its loopback address.
 REGISTRY_PUSH_PORT = 5099
-# phone-1 publishes these: the shop's API, its page, Portainer, Portainer's tunnel, the page of
-# monitoring, Grafana, RabbitMQ's page.
-ENTRY_PORTS = (5000, 8888, 9000, 8000, 9091, 9190, 15672)
 
 _FIRST_SSH_PORT = 2200
 _FIRST_PHONE_HOST = 10

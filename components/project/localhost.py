@@ -11,12 +11,20 @@ ADDRESS = "127.0.0.1"
 # The simulator forwards this port of ADDRESS to port 80 of the first phone.
 PORT = 8480
 FRONT_PAGE = f"http://localhost:{PORT}"
+# phone-1 publishes these: the shop's API, its page, Portainer, Portainer's tunnel, the page of
+# monitoring, Grafana, RabbitMQ's page.
+ENTRY_PORTS = (5000, 8888, 9000, 8000, 9091, 9190, 15672)
 _FIRST_PHONE = "10.213.1.11"
 
 
 def applies(entry_address: str, managers: Iterable[str]) -> bool:
     """Returns whether a lab with these addresses is the simulated lab `dev`."""
     return entry_address == ADDRESS and _FIRST_PHONE in managers
+
+
+def address_for(port: int | None) -> str:
+    """Returns the address at which this computer reaches a published port of the simulated lab."""
+    return ADDRESS if port in ENTRY_PORTS else _FIRST_PHONE
 
 
 def host(name: str) -> str:

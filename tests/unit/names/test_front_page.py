@@ -32,6 +32,18 @@ def test_hostnames_labels_and_plain_ports_are_all_listed(tmp_path):
     ]
 
 
+def test_the_simulated_lab_links_to_its_phone_for_a_port_that_it_does_not_forward(tmp_path):
+    phones = {"phone-1": {"address": "10.213.1.11", "role": "manager"}}
+    more = with_page("a", 81, "Admin") + with_page("b", 8888, "Shop")
+    lab = read(tmp_path, more=more, phones=phones, entryAddress="127.0.0.1")
+    assert links(lab) == [
+        ("http://10.213.1.11:81/", "Admin"),
+        ("http://10.213.1.11:8080/", "notes"),
+        ("http://127.0.0.1:8888/", "Shop"),
+        ("http://wiki.localhost:8480/", "wiki"),
+    ]
+
+
 def test_a_stopped_application_is_not_listed(tmp_path):
     stacks = {it: {"file": f"{it}.yml", "stopped": True} for it in ("wiki", "notes")}
     assert links(read(tmp_path, more=with_page("a", 81, "Admin"), stacks=stacks)) == []
