@@ -16,7 +16,7 @@ from components.remote.parallel import query_reachable
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import name_of, nodes_by_id
 from components.remote.swarm_objects import NodeObject
-from components.volumes import in_swarm, on_phones
+from components.volumes import advice, in_swarm, inventory, on_phones
 
 from .importer import Manager
 from .kept_files import MAX_UNASKED_FILES, Receipt
@@ -59,7 +59,12 @@ def _archive(decrypted: State, volume: str, version: str) -> bytes:
 
 
 def check(
-    folders: Sequence[DataFolder], hosts: Mapping[str, Host], manager: Manager, receipts: Receipts
+    folders: Sequence[DataFolder],
+    hosts: Mapping[str, Host],
+    manager: Manager,
+    receipts: Receipts,
+    *,
+    has_backups: bool = False,
 ) -> str:
     """Returns why the folders' first versions may not be deployed; empty if they may."""
     for folder in (it for it in folders if it.is_expected and not it.is_chosen):
@@ -73,7 +78,9 @@ def check(
             homes = in_swarm.homes(engine)
         # A phone that is down would cost a timeout.
         up = {name: it for name, it in hosts.items() if name not in down}
-        return old_engines(folders, nodes) or "\n".join(refusals(folders, up, receipts, homes))
+        return old_engines(folders, nodes) or "\n".join(
+            refusals(folders, up, receipts, homes, has_backups=has_backups)
+        )
     except PhoneError as error:
         return str(error)
 
@@ -96,6 +103,8 @@ def refusals(
     hosts: Mapping[str, Host],
     receipts: Receipts,
     homes: Mapping[str, Sequence[str]],
+    *,
+    has_backups: bool = False,
 ) -> Iterator[str]:
     """Yields an error for each folder that has more files on a phone than its version would.
     They are from a mirror, or from a version that Pulumi's state does not show, as after `down`."""
@@ -115,6 +124,9 @@ def refusals(
     for phone, printed in answers.items():
         for volume, source, name in (it.split(" ", 2) for it in printed.split("\n") if it):
             found.setdefault((volume, source), (phone, set()))[1].add(name.removeprefix("./"))
+    if has_backups and answers:
+        for volume in sorted(mirrors.keys() - {volume for volume, _ in found}):
+            yield from _only_in_backup(volume, mirrors[volume], hosts, min(answers))
     for (volume, source), (phone, names) in found.items():
         folder = mirrors[volume]
         # After a restore, which leaves KEEP_FILE, this computer's receipt does not count.
@@ -130,6 +142,29 @@ def refusals(
                 f"all). To keep them, fetch them with `{fetch}` and add them to the folder{stays}. "
                 f"`{hint('up', prune=folder.volume)}` deploys without them"
             )
+
+
+def _only_in_backup(
+    volume: str, folder: DataFolder, hosts: Mapping[str, Host], asked: str
+) -> Iterator[str]:
+    """Yields an error if the folder was a mirror on a lost phone. A clone lacks the ignored files
+    that made it one."""
+    without = f"`{hint('up', prune=folder.volume)}` deploys only this computer's files"
+    newest = partial(inventory.newest_scheduled, hosts, asked, volume)
+    try:
+        try:
+            copy = newest()
+        except PhoneError:
+            # A phone that is off must not block a new folder.
+            copy = newest(only_away=True)
+    except PhoneError as error:
+        yield one_line(f"{folder.path} may have more files in a backup. {error}. {without}")
+        return
+    if copy:
+        yield one_line(
+            f"{folder.path} may lack files of {advice.describe(copy)}. To restore them, write "
+            f"{ROLE}: mirror at its mount, and run `{hint('up')}`. {without}"
+        )
 
 
 def removal_note(folder: DataFolder) -> str:

@@ -91,6 +91,8 @@ class Gates:
         """The role that each folder's volume has on its phone, once its stack has passed."""
         self.edits: Mapping[str, Any] = {}
         """What this `up` has changed in each mirrored folder's volume."""
+        self.backups: Sequence[pulumi.CustomResource] = ()
+        """The resources that let the phones read scheduled backups, once ``homes`` is done."""
         self._specs: dict[str, StackSpec] = {}
         self._swarm, self._plan, self._lock, self._homes = swarm, plan, lock, homes
         self._holds: dict[str, asyncio.Future[_Hold]] = {}
@@ -177,7 +179,9 @@ class Gates:
         receipts = _receipts()
         if first := [it for it in _released(spec) if not it.last_mark]:
             hosts, manager, _ = await self._phones()
-            if refusal := await in_thread(releases.check, first, hosts, manager, receipts):
+            await _resolved({"backups": [it.id for it in self.backups]})
+            check = partial(releases.check, has_backups=bool(self.backups))
+            if refusal := await in_thread(check, first, hosts, manager, receipts):
                 return Ruling(refusal=refusal)
         for folder in _released(spec):
             releases.record(folder, receipts)

@@ -76,7 +76,7 @@ class Storage:
     async def _create(self) -> Homes | None:
         await self._swarm.stacks.complete
         with without_source_positions():
-            copies = self._copies()
+            self.gates.backups = copies = self._copies()
             if not (groups := volume_groups(self._specs.values(), protected=self._args.stores)):
                 return None
             volumes = self._volumes(groups, copies)

@@ -16,6 +16,7 @@ from components.moving_in.receipts import Receipts
 from components.moving_in.review import review
 from components.placement.pipeline import Ingress, place
 from components.project import run_options
+from components.remote.ssh import PhoneError
 from components.services.filled_folders import read_only_advice
 from components.services.fingerprints import spec_digest
 from components.volumes import on_phones
@@ -246,6 +247,22 @@ def test_a_failed_write_into_a_shared_folder_gets_the_remedy(app):
 def test_a_mirror_whose_phone_is_off_does_not_count_as_empty(app):
     (line,) = releases.refusals(app.plan().data_folders, {}, app.receipts, {"app_dir-src": ["a"]})
     assert "does not answer" in line
+
+
+@pytest.mark.parametrize(
+    ("answers", "told"),
+    [
+        (["2026-12-01T08:00:00Z b 0:0 755 id nas 9 9 0 - 0 -"], "x-cloudlet-role: mirror"),
+        ([PhoneError("nas is off")] * 2, "nas is off"),
+        ([PhoneError("a phone is off"), ""], ""),
+        ([""], ""),
+    ],
+)
+def test_a_clone_does_not_leave_a_lost_mirrors_files_in_the_backup(app, monkeypatch, answers, told):
+    monkeypatch.setattr(on_phones, "run", Mock(side_effect=["", *answers]))
+    folders = app.plan().data_folders
+    lines = releases.refusals(folders, {"a": Mock()}, app.receipts, {}, has_backups=True)
+    assert [told in it for it in lines] == [True] * bool(told)
 
 
 def test_a_volume_that_another_stack_mounts_never_goes_stale(app):

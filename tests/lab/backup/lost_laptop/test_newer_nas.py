@@ -124,11 +124,17 @@ def test_restore_and_up_bring_every_row_and_photo_and_a_new_photo_deletes_none(o
     owner.assert_has_everything()
 
 
-def test_up_alone_brings_even_the_last_rows_of_a_stopped_application(owner):
+def test_the_nas_alone_brings_even_the_last_rows_of_a_stopped_application(owner):
     owner.add_rows(50)
     owner.types("cloudlet stop db --yes")
     copies.copy(owner.lab, [(PHONE, orders.DATABASE)])
     owner.lose_laptop_and_phone()
+    # Without its ignored photos, the folder looks like a release.
+    refused = owner.laptop.cloudlet("up")
+    assert "write x-cloudlet-role: mirror" in refused.output, refused.output
+    compose = owner.laptop.folder / "apps/db/compose.yaml"
+    mount = "{type: bind, source: ./site, target: /site, read_only: true, x-cloudlet-role: mirror}"
+    compose.write_text(compose.read_text().replace("./site:/site:ro", mount))
     owner.types("cloudlet up")
     owner.assert_has_everything()
 
