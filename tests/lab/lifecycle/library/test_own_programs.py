@@ -4,15 +4,18 @@ import json
 import re
 import shlex
 import shutil
+from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
 import yaml
 
+from components.names import certificates
 from tests import library_example
 from tests.lab.support.access import PASSWORD
 from tests.lab.support.harness import ROOT, cloudlet, wait_for
 from tests.lab.support.installing import ODD_NAME, wheel, with_our_packages
+from tests.lab.support.released import lend_pulumi
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(2)]
 
@@ -171,6 +174,38 @@ def test_deploy_runs_inline_again_and_again_in_one_process(lab, project):
     assert "Traceback" not in results["mistake"]
     assert not results["second"].keys() & {"replace", "delete"}
     assert inside(lab, "phone-1", "hello_second", "echo runs") == "runs"
+
+
+def test_a_stack_beside_deploy_gets_a_hostname_and_scheduled_backups(lab, project):
+    config = {
+        "phones": lab.value("phones"),
+        "ssh": lab.value("ssh") | {"privateKeyFile": login(lab)["key_file"]},
+        "engine": lab.value("engine"),
+        "routing": "host",
+        "names": {"hello": "hello_web"},
+        "proxyNetwork": "perStack",
+        "backup": {"every": "1m"},
+    }
+    lab.configure(names=config["names"])
+    lab.lab_up()
+    library_example.write(project.folder)
+    project.use("beside.py")
+    lend_pulumi(project.folder)
+    authority = certificates.new_authority("own", "local", datetime.now(UTC))
+    project.create(config, name="cloudlet", authority=authority, backupPassword="of-the-backups")
+    project.pulumi("up --yes")
+    url = json.loads(project.pulumi("stack output --json pages"))["hello"]
+    curl = (
+        f"curl -fsSk --max-time 10 --connect-to ::{config['phones']['phone-1']['address']}: {url}"
+    )
+    assert wait_for(lambda: lab.on("phone-2", f"{curl} || true") == "hello\n", 30), url
+    project.pulumi("preview --expect-no-changes")
+    command = f"STACK=own {project.environment}/bin/cloudlet"
+    assert "shop_data" in project.run(f"{command} volumes")
+    restore = f"{command} restore --volumes shop_data --yes && echo is-restored || true"
+    assert wait_for(lambda: "is-restored" in project.run(restore), 180, pause=15), project.output[
+        -2000:
+    ]
 
 
 @pytest.mark.promise("released-names")
