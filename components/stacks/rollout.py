@@ -120,7 +120,7 @@ class RolloutProvider(Provider):
             echo_once(f"{_news['service']}: renewing {', '.join(volumes)}")
             found.changes = True
         if found.replaces:
-            rollout_plan.replaced_inputs(_olds["service"], recorded_inputs)
+            rollout_plan.replaced_inputs(_news["service"], recorded_inputs)
         return found
 
     def reasons(self, olds: RolloutOutputs, news: RolloutInputs) -> Iterable[str]:

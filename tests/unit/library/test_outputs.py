@@ -13,6 +13,7 @@ from recorder import ANSWERS, run
 
 from cloudlet.operations.plan import events
 from components import Phone, Stack, Swarm
+from components.stacks.placeholders import Placeholders
 from components.stacks.rollout import RolloutProvider
 
 SHOP = """
@@ -67,6 +68,15 @@ def test_only_the_texts_with_an_output_are_encrypted(kind):
 def test_an_image_with_an_output_is_looked_up_as_a_secret():
     made = sent(SHOP.replace(":14", ":${KEY}"), "sesame")
     assert events._plain(MessageToDict(made["s-db-image"]))["image"] == "[secret]"
+
+
+def test_a_plain_output_becomes_a_secret_even_in_a_text_that_nothing_else_marks():
+    def program():
+        own = Placeholders()
+        text = own.add("KEY", pulumi.Output.from_input("sesame"))
+        pulumi.CustomResource("a:b:C", "c", own.fill_each({"used": text, "other": "a"}, text))
+
+    assert run(program)[0].one("c").secret == {"used"}
 
 
 def test_braces_are_escaped_only_where_swarm_expands_them():

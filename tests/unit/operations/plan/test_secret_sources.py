@@ -225,8 +225,8 @@ def test_a_typed_password_that_moves_into_a_secret_is_not_shown(tmp_path, kind, 
 
 def test_a_secret_with_braces_is_found_where_somebody_has_typed_it(tmp_path):
     old, new = (
-        deploy(tmp_path, "compose", it, encrypted={"PW": "sesame{{"}, source="secrets")
-        for it in ("", "environment: {A: 'at sesame{{'}")
+        deploy(tmp_path, "compose", it, encrypted={"PW": "sesame{{x"}, source="secrets")
+        for it in ("", "environment: {A: 'at sesame{{x'}")
     )
     assert changes(old, new)["environment.A"] == (None, "[secret]")
 
