@@ -16,6 +16,8 @@ pytestmark = [pytest.mark.slow, pytest.mark.promise("used-projects")]
 
 RELEASES = [it for it in vars(released).values() if re.fullmatch("[0-9a-f]{40}", str(it))]
 RULES = "stacks/monitoring/rules.yml"
+# http://10.213.1.1/a, with the key of Pulumi.dev.yaml.
+ALERTS_TO = "v1:gVg4MPRHdYu9IEkX:/eROerIF4yYUvx+o1bjvT8HmvssAPuZbZBpPYOPrOmJhKyU="
 LOCK = "stacks/school.lock.yml"
 
 
@@ -45,7 +47,7 @@ def write_lab(folder):
     stacks = "  cloudlet:stacks:\n"
     lab = (folder / "Pulumi.dev.yaml").read_text()
     lab = lab.replace(stacks, f"{stacks}    monitoring: {{file: stacks/monitoring.yml}}\n")
-    lab = re.sub(r"    POSTGRES_PASSWORD(:\n.*\n)", r"\g<0>    ALERTS_TO\1", lab)
+    lab = lab.replace(":secrets:\n", f":secrets:\n    ALERTS_TO:\n      secure: {ALERTS_TO}\n")
     (folder / "Pulumi.school.yaml").write_text(lab)
     shutil.copy(ROOT / "tests/upgrade/first/lock.yml", folder / LOCK)
     return {name: (folder / name).read_text() for name in ("Pulumi.school.yaml", LOCK)}
