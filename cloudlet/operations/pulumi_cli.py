@@ -121,7 +121,7 @@ class PulumiStack:
     def outputs(self) -> dict[str, Any]:
         """Returns the Pulumi stack's outputs, secrets encrypted; empty before the first `up`."""
         roots = (it for it in self.resources() if it["type"] == "pulumi:pulumi:Stack")
-        return next((it["outputs"] for it in roots if "outputs" in it), {})
+        return next((it["outputs"] for it in roots if "outputs" in it), dict[str, Any]())
 
     def resources(self) -> list[saved_state.SavedResource]:
         """Returns the resources of :meth:`read_state`."""
@@ -162,7 +162,7 @@ class PulumiStack:
         """Like :meth:`resources`, but secrets are plain text here: never print one."""
         export = partial(self._capture, "stack", "export", "--show-secrets")
         found = saved_state.read(self.name, None, export)
-        return (found and found["deployment"].get("resources")) or []
+        return (found["deployment"].get("resources") or []) if found else []
 
     def preview_into(self, variable: str) -> str:
         """Previews the program, and returns what it writes into the file that the environment

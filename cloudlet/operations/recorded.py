@@ -114,7 +114,8 @@ def outputs_of(resources: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
         for it in of_type(resources, "Contact")
     }
     return next(
-        ({"swarmId": it["id"], "phones": phones} for it in of_type(resources, "SwarmInit")), {}
+        ({"swarmId": it["id"], "phones": phones} for it in of_type(resources, "SwarmInit")),
+        dict[str, Any](),
     )
 
 

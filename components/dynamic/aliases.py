@@ -1,6 +1,7 @@
 """Aliases that come from the state, for resources that cannot inherit a component's aliases."""
 
 from collections.abc import Awaitable, Callable
+from typing import cast
 
 import pulumi
 
@@ -25,4 +26,6 @@ def from_state(
         found = await find(saved) if urns and await own.future() not in urns else ()
         return found[0]["urn"] if len(found) == 1 else own
 
-    return pulumi.ResourceOptions(aliases=[pulumi.Output[str].from_input(alias())])
+    # Pulumi unwraps the inner Output, which its types do not say.
+    urn = cast("pulumi.Output[str]", pulumi.Output.from_input(alias()))
+    return pulumi.ResourceOptions(aliases=[urn])

@@ -10,7 +10,7 @@ from components.remote.ssh import Session
 
 from . import kept_files, source
 from .kept_files import Kept, KeptBecause, Receipt
-from .mirror import Counter, MirrorEdit, MirrorTransfer, fingerprint
+from .mirror import Counter, Files, MirrorEdit, MirrorTransfer, fingerprint
 from .mirror_plan import dump_list
 from .receipts import Receipts
 from .steps import VolumeFacts, VolumeImportState
@@ -44,7 +44,7 @@ class Mirror:
     ) -> None:
         self.folder, self._receipts, self._consent, self._phone = folder, receipts, consent, phone
         self._receipt = receipts.read(folder, phone)
-        self._files = folder.list_files() if folder.list_files else {}
+        self._files: Files = folder.list_files() if folder.list_files else {}
 
     @cached_property
     def _now(self) -> Mapping[str, list[str]]:

@@ -50,7 +50,7 @@ def with_history(last: LastDeployment, receipts: Receipts, decrypted: State) -> 
 
 def record(folder: DataFolder, receipts: Receipts) -> None:
     """Records which of the version's files this computer has had."""
-    if folder.has_files and receipts.read(folder).had.keys() != folder.had:
+    if folder.has_files and frozenset(receipts.read(folder).had) != folder.had:
         receipts.write(folder, Receipt(had=dict.fromkeys(sorted(folder.had), ())))
 
 

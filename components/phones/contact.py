@@ -8,7 +8,7 @@ import base64
 import time
 from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
-from typing import NotRequired, TypedDict
+from typing import NotRequired, TypedDict, cast
 
 import paramiko
 import pulumi
@@ -169,7 +169,7 @@ class Contact(Resource, module="cloudlet", name="Contact"):
         }
         super().__init__(ContactProvider(), name, inputs, opts)
         self._phone = host
-        self.known_key = pulumi.Output[str].from_input(self._known_key())
+        self.known_key = cast("pulumi.Output[str]", pulumi.Output.from_input(self._known_key()))
 
     async def saved(self) -> SavedResource | None:
         """Returns this resource's entry in the state, which may be from before a rename."""

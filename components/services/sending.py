@@ -30,7 +30,8 @@ def update_service(manager: Engine, service: str, spec: ServiceSpec, login: str)
         full_spec = _with_run_time(manager, full_spec, running["Spec"])
         job_runs.record(manager, running["Spec"])
         if results := running["Spec"].get("Labels", {}).get(RESULTS_LABEL):
-            full_spec = full_spec | {"Labels": full_spec["Labels"] | {RESULTS_LABEL: results}}
+            full_spec = full_spec.copy()
+            full_spec["Labels"] = full_spec["Labels"] | {RESULTS_LABEL: results}
         full_spec = full_spec | {
             "TaskTemplate": full_spec["TaskTemplate"] | {"ForceUpdate": forced}
         }

@@ -113,7 +113,7 @@ def _fields(component: str, swarm: Swarm, given: Mapping[str, Any]) -> dict[str,
         found = load_stacks([wanted], around)
         spec = found.specs[name]
         keys = (phone.args.host.key_file for phone in swarm.phones.values())
-        private = lab_images.private_files(source.root, (it for it in keys if isinstance(it, str)))
+        private = lab_images.private_files(source.root, (it for it in keys if not is_output(it)))
         contexts = lab_images.contexts({name: source.files[0]}, {name: spec}, source.root, private)
     except ComposeError as error:
         raise pulumi.RunError(for_stack("\n".join(placeholders.explain(error.problems)))) from None
