@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Any
 
 from components.compose import ComposeError, Origin, Service, StackSpec, load_compose
+from components.compose.data_folders import RELEASE_LABEL, RELEASE_SUFFIX
 from components.compose.templates import ESCAPED
 from components.compose.translation.folder_volumes import key_of
 from components.config.fields import compose_files
@@ -69,8 +70,12 @@ def theirs(path: Path, program: str) -> dict[str, Any]:
 
 def differences(spec: StackSpec, services: Mapping[str, Any]) -> Iterator[str]:
     """Apart from the translations that docs/reference/compose-files.md lists."""
-    # A service that fills a volume has the name of its config.
-    if odd := (spec.services.keys() ^ services.keys()) - spec.configs.keys():
+    # A service that fills a volume has the name of its config, or the label of a version.
+    fillers = {
+        *spec.configs,
+        *(key for key, it in spec.services.items() if RELEASE_LABEL in it.labels),
+    }
+    if odd := (spec.services.keys() ^ services.keys()) - fillers:
         yield f"services: {sorted(odd)}"
     for name in spec.services.keys() & services.keys():
         mine, other = spec.services[name], services[name]
@@ -114,6 +119,7 @@ def _mount_differences(mine: Service, other: Mapping[str, Any]) -> Iterator[str]
                 continue
             parents.append(f"{target}/")
             allowed = [("volume", f"app_{key_of(source, kind)}") for kind in ("", "file")]
+            allowed.append(("volume", f"app_{key_of(source)}{RELEASE_SUFFIX}"))
             allowed.append(("bind", source))
         elif each["type"] == "volume":
             allowed = [("volume", source or f"app_{key_of(mine.name + target, 'of')}")]

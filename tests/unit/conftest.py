@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 from fake_phone import SHELLS, FakePhone
+from pulumi.runtime.settings import SETTINGS
 
 from cloudlet.operations.configuration import use
 from components.project import polling, run_log
@@ -68,6 +69,13 @@ def no_selection(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
 def own_run() -> None:
     """No test sees the logins, answers or log of an earlier one."""
     begin_run()
+
+
+@pytest.fixture(autouse=True)
+def own_mocks() -> Iterator[None]:
+    """Pulumi's mocks would outlive their test, and hide the state from later ones."""
+    yield
+    SETTINGS.monitor = None
 
 
 @pytest.fixture(autouse=True)

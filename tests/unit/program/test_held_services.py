@@ -17,6 +17,5 @@ def test_both_names_of_a_service_are_accepted(tmp_path, name):
 
 def test_each_wrong_name_gets_a_warning_with_the_right_ones(tmp_path):
     assert warnings(tmp_path, ["bd", "web", "shop_db"]) == [
-        f"stacks.wiki.hold: the stack has no service {name}; write one of web, db"
-        for name in ("bd", "shop_db")
+        "stacks.wiki.hold: the stack has no service bd; write one of web, db. Likewise: shop_db"
     ]

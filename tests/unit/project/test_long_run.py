@@ -115,7 +115,7 @@ def test_a_subject_runs_its_parts_unless_a_part_has_its_name(run, name, expected
 def test_each_released_value_of_part_still_runs_its_tests(monkeypatch):
     monkeypatch.chdir(ROOT)
     released = set(RELEASED_PARTS.split())
-    assert len(released) == 91
+    assert len(released) == 95
     assert released - {*parts.parts(), *(Path(old).name for old in parts.MOVED)} == set()
     for old, new in parts.MOVED.items():
         assert Path(old).name in released

@@ -148,6 +148,7 @@ def test_if_the_nas_was_off_during_the_restore_the_advice_of_status_brings_every
     owner.await_scheduled_backups()
     status = owner.laptop.cloudlet("status", "--check")
     assert status.status == 1, status.output
+    assert '"data-behind"' in owner.laptop.cloudlet("status", "--json").output
     for advice in re.findall(r"`(cloudlet restore [^`]*)` restores that backup", status.output):
         owner.types(f"{advice} --yes")
     owner.types("cloudlet up")

@@ -2,111 +2,21 @@
 
 import json
 import re
-import shlex
-import shutil
 from datetime import UTC, datetime
-from pathlib import Path
 
 import pytest
-import yaml
 
 from components.names import certificates
 from tests import library_example
-from tests.lab.support.access import PASSWORD
-from tests.lab.support.harness import ROOT, cloudlet, wait_for
-from tests.lab.support.installing import ODD_NAME, wheel, with_our_packages
+from tests.lab.support.harness import wait_for
+from tests.lab.support.own_project import SECRET, inside, login, phones
 from tests.lab.support.released import lend_pulumi
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(2)]
 
-PROGRAMS = Path(__file__).with_name("programs")
-SECRET = "it's {{ a }} $ecret-Zq81"
-
-
-class Project:
-    """A Pulumi project with a state of its own. The checkout only lends Pulumi and its plugins."""
-
-    def __init__(self, lab, environment, folder):
-        self.lab, self.environment, self.folder = lab, environment, folder
-        self.output = ""
-        shutil.copytree(PROGRAMS, folder)
-
-    def create(self, config, name="own", **secrets):
-        runtime = {"name": "python", "options": {"virtualenv": str(self.environment)}}
-        (self.folder / "Pulumi.yaml").write_text(yaml.safe_dump({"name": name, "runtime": runtime}))
-        config = {f"{name}:{key}": value for key, value in config.items()}
-        (self.folder / "Pulumi.own.yaml").write_text(yaml.safe_dump({"config": config}))
-        self.pulumi("stack init own")
-        self.set_secrets(password=PASSWORD, **secrets)
-
-    def set_secrets(self, **secrets):
-        self.pulumi(
-            "config set-all " + shlex.join(f"--secret={key}={it}" for key, it in secrets.items())
-        )
-
-    def use(self, program):
-        shutil.copy(PROGRAMS / program, self.folder / "__main__.py")
-
-    def run(self, line):
-        script = f"""
-            eval "$({shlex.join(cloudlet("env"))})"
-            export PULUMI_BACKEND_URL={self.folder.parent.as_uri()}
-            cd {shlex.quote(str(self.folder))}
-            {line}
-        """
-        output = self.lab._run(["sh", "-ec", script]).ok().output
-        self.output += output
-        return output
-
-    def pulumi(self, words):
-        return self.run(f"pulumi {words}")
-
-
-@pytest.fixture(scope="module")
-def environment(tmp_path_factory):
-    folder = tmp_path_factory.mktemp("wheel")
-    made = with_our_packages(folder)
-    made.run("python", "-m", "pip", "install", "--no-deps", "--no-index", wheel(folder)).ok()
-    marked = made.environment.glob("lib/*/site-packages/*/py.typed")
-    assert {file.parent.name for file in marked} == {"cloudlet", "components"}
-    return made.environment
-
-
-@pytest.fixture
-def project(lab, environment, tmp_path):
-    made = Project(lab, environment, tmp_path / ODD_NAME)
-    yield made
-    made.pulumi("destroy --yes --skip-preview")
-    for phone in lab.phones:
-        assert "dockerd" not in lab.on(phone, "cat /proc/[0-9]*/comm || true")
-
-
-def login(lab):
-    ssh = lab.value("ssh")
-    return {"user": ssh["user"], "key_file": str(ROOT / ssh["privateKeyFile"])}
-
-
-def phones(lab):
-    return {
-        name: {
-            "address": phone["address"],
-            "ssh_host": phone["ssh"]["host"],
-            "ssh_port": phone["ssh"]["port"],
-            "routing": "host",
-            "registry_mirror": lab.value("engine")["registryMirror"],
-            **login(lab),
-        }
-        for name, phone in lab.value("phones").items()
-    }
-
 
 def transformed(output):
     return {*re.findall(r"a transform changes (.*?) of the docker.Service ([\w-]+),", output)}
-
-
-def inside(lab, phone, service, command):
-    task = f"$(docker ps -q -f name={service})"
-    return lab.on(phone, f"docker exec {task} {command} 2>&1 || true").strip()
 
 
 @pytest.mark.promise("plain-pulumi")

@@ -6,13 +6,8 @@ import re
 import pytest
 
 from tests import library_example
-from tests.lab.lifecycle.library.test_own_programs import (  # noqa: F401  two are fixtures
-    environment,
-    inside,
-    phones,
-    project,
-)
 from tests.lab.support.harness import wait_for
+from tests.lab.support.own_project import inside, phones
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(2)]
 UP = "up --yes --skip-preview"
@@ -26,7 +21,7 @@ def running(lab):
 
 
 @pytest.mark.promise("plain-pulumi")
-def test_a_refactoring_is_refused_or_restarts_nothing(lab, project):  # noqa: F811
+def test_a_refactoring_is_refused_or_restarts_nothing(lab, project):
     shape = {}
 
     def pulumi(words):

@@ -8,14 +8,12 @@ import pytest
 import yaml
 
 from tests import library_example
-from tests.lab.lifecycle.library import test_own_programs
-from tests.lab.lifecycle.library.test_own_programs import SECRET, Project, inside, phones
 from tests.lab.support.harness import cloudlet, wait_for
 from tests.lab.support.installing import ODD_NAME
+from tests.lab.support.own_project import SECRET, Project, inside, phones
 from tests.lab.support.released import lend_pulumi
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(2)]
-environment = test_own_programs.environment
 
 SITE = """
 import pulumi

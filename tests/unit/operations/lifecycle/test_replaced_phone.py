@@ -32,6 +32,7 @@ ON_ONE_PHONE = {
         "root": "",
         "expires": 0,
         "caddyfile": "",
+        "page": "",
     },
 }
 ON_ALL_PHONES = {

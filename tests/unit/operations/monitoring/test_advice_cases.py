@@ -12,6 +12,7 @@ ELSEWHERE = {
     "data-unnamed": "catalogue/shared_apps/test_folders.py",
     "majority-lost": "swarm/shared_members/test_lost_quorum.py",
     "name-lost": "monitoring/shared_monitoring/test_advice_for_phones.py",
+    "data-behind": "backup/lost_laptop/test_newer_nas.py",
     "no-manager": "swarm/shared_members/test_lost_quorum.py",
     "overlay": "monitoring/shared_monitoring/test_advice_for_phones.py",
     "service-image-changed": "stacks/old_versions/test_old_versions.py",
