@@ -156,7 +156,7 @@ class RolloutProvider(Provider):
     def create(self, props: RolloutInputs) -> CreateResult:
         outs = dict(props)
         _await_image(props)
-        with manager_of(props) as manager:
+        with manager_of(props) as manager, renewal.resuming_users(manager, props["spec"]):
             spec = whole_numbers(props["spec"])
             filled_folders.await_releases(manager, spec)
             if not props["service_id"]:
@@ -185,7 +185,6 @@ class RolloutProvider(Provider):
             rollout_wait.wait_or_roll_back(
                 manager, props, rolls_back=rolls_back, was_running=was_running
             )
-            renewal.resume_others(manager, spec)
         return CreateResult(props["service"], outs)
 
     def read(self, id_: str, props: RolloutOutputs) -> ReadResult:
@@ -226,7 +225,7 @@ class RolloutProvider(Provider):
         # The spec that was sent last; ``None`` if the first release created the service.
         sent: ServiceSpec | None = _olds.get("spec")
         _await_image(_news)
-        with manager_of(_news) as manager:
+        with manager_of(_news) as manager, renewal.resuming_users(manager, _news["spec"]):
             filled_folders.await_releases(manager, _news["spec"])
             running = inspect_service(manager, _news["service"])
             needs_update = needs_update or (
@@ -261,7 +260,6 @@ class RolloutProvider(Provider):
             rollout_wait.wait_or_roll_back(
                 manager, _news, rolls_back=rolls_back, was_running=was_running
             )
-            renewal.resume_others(manager, spec)
         outs = {key: value for key, value in _news.items() if key != "spec"}
         if sent is not None:
             outs["spec"] = sent

@@ -2,6 +2,8 @@
 Their files are set aside, because an image's ``VOLUME`` may hold a database."""
 
 import os
+from collections.abc import Generator
+from contextlib import contextmanager, suppress
 from functools import partial
 
 from components.compose.identifiers import NAMESPACE_LABEL
@@ -11,6 +13,7 @@ from components.project import run_options
 from components.project.hints import hint
 from components.remote import host_cache
 from components.remote.engine_api import Engine
+from components.remote.ssh import PhoneError
 from components.remote.swarm_objects import ServiceSpec
 from components.services import job_runs, stopping, updating
 from components.services.disk_marks import mounts_of
@@ -51,7 +54,7 @@ def advice(spec: ServiceSpec) -> str:
 
 def renew(manager: Engine, spec: ServiceSpec) -> bool:
     """Stops the users of the :func:`wanted` volumes, and empties these. Returns whether there are
-    any; the caller must then send ``spec``, and call :func:`resume_others`."""
+    any; the caller must then send ``spec``, all within :func:`resuming_users`."""
     if not (volumes := wanted(spec)):
         return False
     stop = partial(updating.stop, has_ended=False, label=in_swarm.STOPPED_LABEL)
@@ -67,7 +70,18 @@ def renew(manager: Engine, spec: ServiceSpec) -> bool:
     return True
 
 
-def resume_others(manager: Engine, spec: ServiceSpec) -> None:
-    """Starts the services that share the volumes. Earlier, their images would have filled them."""
-    if volumes := wanted(spec):
+@contextmanager
+def resuming_users(manager: Engine, spec: ServiceSpec) -> Generator[None]:
+    """Starts the services that :func:`renew` has stopped when the block ends or fails. Earlier,
+    their images would have filled the volumes."""
+    volumes = wanted(spec)
+    try:
+        yield
+    except Exception:
+        if volumes:
+            # A second failure must not hide the first.
+            with suppress(PhoneError):
+                in_swarm.resume(manager, volumes)
+        raise
+    if volumes:
         in_swarm.resume(manager, volumes)

@@ -1,4 +1,8 @@
-"""Which volumes `up --renew` empties."""
+"""Which volumes `up --renew` empties, and what it leaves running."""
+
+from contextlib import nullcontext
+from copy import deepcopy
+from unittest.mock import Mock
 
 import pytest
 
@@ -7,6 +11,8 @@ from cloudlet.operations import labs
 from cloudlet.operations.configuration import lock
 from cloudlet.operations.errors import OperationError
 from components.project.run_options import RENEW
+from components.remote.ssh import PhoneError
+from components.stacks import rollout
 from components.volumes import renewal
 from tests.unit.home_lab import read, spec_of
 
@@ -30,3 +36,43 @@ def test_an_unknown_name_is_refused_before_anything_is_renewed(lab):
     with pytest.raises(OperationError, match="no stack or service '1'; write STACK"):
         questions.renew(None, "app,1")
     assert renewal.wanted(spec_of(lab)) == []
+
+
+@pytest.mark.parametrize("is_new", [False, True])
+@pytest.mark.parametrize("failing", ["", "all_hosts", "update_service", "wait_or_roll_back"])
+def test_the_volumes_other_users_run_again_even_after_a_failure(lab, monkeypatch, failing, is_new):
+    spec, counts = spec_of(lab), []
+    services = {
+        f"/services/{it}": {"ID": it, "Version": {"Index": 1}, "Spec": spec | {"Name": it}}
+        for it in ("app_web", "app_worker")
+    }
+
+    def get(path, **query):
+        is_list = path == "/services" and not query
+        return [*services.values()] if is_list else deepcopy(services.get(path, []))
+
+    def post(path, sent, **_):
+        services[path.removesuffix("/update")]["Spec"] = sent
+        if sent["Name"] == "app_worker":
+            counts.append(sent["Mode"]["Replicated"]["Replicas"])
+
+    monkeypatch.setenv(RENEW, "app_web")
+    monkeypatch.setattr(rollout, "manager_of", lambda _: nullcontext(Mock(get=get, post=post)))
+    for module, step in [
+        (renewal.host_cache, "all_hosts"),
+        (rollout, "update_service"),
+        (rollout.rollout_wait, "wait_or_roll_back"),
+    ]:
+        error = PhoneError(step) if step == failing else None
+        monkeypatch.setattr(module, step, Mock(return_value={}, side_effect=error))
+    props = {
+        "service": "app_web",
+        "service_id": "a",
+        "spec": spec,
+        "spec_digest": "",
+        "replicas": 1,
+    }
+    provider = rollout.RolloutProvider()
+    with pytest.raises(PhoneError, match=failing) if failing else nullcontext():
+        provider.create(props) if is_new else provider.update("a", props, props)
+    assert counts == [0, 1]
