@@ -1,6 +1,6 @@
 """Lets the run of a scheduled job end before a change, or records and reports that it did not."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 from components.compose.identifiers import NEEDS_LABEL, TIMEOUT_LABEL, TIMETABLE_LABEL
 from components.dynamic import echo_once
@@ -17,6 +17,8 @@ from .activity import busy
 # For a job without a timeout, whose run may hang.
 WAIT_TIMEOUT_SECONDS = 600
 _POLL_SECONDS = 1.0
+# A run may begin during the wait for another. Busy jobs may never all rest at once.
+_WAIT_ROUNDS = 3
 
 
 def state(manager: Engine, spec: ServiceSpec) -> jobs.JobState | None:
@@ -29,18 +31,26 @@ def state(manager: Engine, spec: ServiceSpec) -> jobs.JobState | None:
 
 def await_runs(manager: Engine, service: str) -> None:
     """Waits for the current run of the job ``service``, and of each job that depends on it."""
-    for spec in (
-        it["Spec"] for it in manager.get("/services", filters={"label": [TIMETABLE_LABEL]})
-    ):
-        needs = spec.get("Labels", {}).get(NEEDS_LABEL, "")
-        if spec["Name"] == service or f" {service}:" in f" {needs}":
-            _await_run(manager, spec, service)
+    awaited: set[str] = set()
+    for _ in range(_WAIT_ROUNDS):
+        before = len(awaited)
+        for spec in _affected_jobs(manager, service):
+            if (task := _active_task(manager, spec)) and task not in awaited:
+                awaited.add(task)
+                _await_run(manager, spec, task, service)
+        if len(awaited) == before:
+            return
 
 
-def _await_run(manager: Engine, spec: ServiceSpec, service: str) -> None:
-    name, task = spec["Name"], _active_task(manager, spec)
-    if not task:
-        return
+def _affected_jobs(manager: Engine, service: str) -> Iterator[ServiceSpec]:
+    for job in manager.get("/services", filters={"label": [TIMETABLE_LABEL]}):
+        needs = job["Spec"].get("Labels", {}).get(NEEDS_LABEL, "")
+        if job["Spec"]["Name"] == service or f" {service}:" in f" {needs}":
+            yield job["Spec"]
+
+
+def _await_run(manager: Engine, spec: ServiceSpec, task: str, service: str) -> None:
+    name = spec["Name"]
     limit = spec["Labels"].get(TIMEOUT_LABEL, "").removesuffix("s")
     seconds = int(limit) if limit.isdecimal() else WAIT_TIMEOUT_SECONDS
     echo_once(f"{service}: waiting up to {format_duration(seconds)} for the run of {name} to end")

@@ -367,3 +367,26 @@ def test_a_deployment_lets_a_run_end_within_its_timeout(tmp_path, clock, changin
 
     job_runs.await_runs(Mock(get=get), changing)
     assert run.elapsed == waited
+
+
+@pytest.mark.parametrize(("runs", "waited"), [(2, 180), (99, 270)])
+def test_a_deployment_waits_for_a_run_that_began_meanwhile_but_not_for_ever(
+    tmp_path, clock, runs, waited
+):
+    job = deployed(tmp_path)
+    job["Spec"]["Labels"]["cloudlet.schedule.needs"] = "app_db:0"
+    busy = Deadline(90 * runs)
+
+    def get(path, **_):
+        run = run_of(job, "complete" if busy.expired else "running")
+        return manager_with(job, run | {"ID": f"run-{busy.elapsed // 90}"}).get(path)
+
+    job_runs.await_runs(Mock(get=get), "app_db")
+    assert busy.elapsed == waited
+
+
+def test_status_names_the_dependency_that_an_overdue_job_waits_for(tmp_path):
+    job = deployed(tmp_path, ran_ago=7200)
+    job["Spec"]["Labels"]["cloudlet.schedule.needs"] = "app_db:0"
+    (problem,) = job_problems.of_jobs(swarm([job], []), NOW)
+    assert "overdue by 1 h: it waits for app_db" in problem.message
