@@ -4,6 +4,7 @@ import json
 import os
 import re
 from pathlib import Path
+from unittest.mock import Mock
 
 import pulumi
 import pytest
@@ -14,10 +15,16 @@ from cloudlet.cli import main, own_program
 from cloudlet.operations import labs
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.lifecycle import state_edits
+from cloudlet.operations.monitoring import service_problems
+from cloudlet.operations.plan import without_state
+from cloudlet.operations.plan.model import Plan
 from cloudlet.operations.pulumi_cli import PulumiStack
+from cloudlet.operations.volumes import running_images
 from components.project import program_terms, selection
 from components.project.folder import SOURCE
 from components.project.own_program import is_own_program
+from components.services import volume_data
+from components.volumes import version_messages
 from tests import library_example
 
 STACK = PulumiStack(name="prod")
@@ -171,3 +178,45 @@ def test_move_and_restore_see_an_edit_that_up_has_refused(saved, monkeypatch):
     assert [*lab.hosts] == ["one"]
     assert lab.configured.phones["one"].labels == {"disk": "new"}
     assert [it.label for it in lab.declared_groups] == ["shop_data"]
+
+
+def assert_advises_no_update(message):
+    assert "cloudlet update" in message
+    assert "cloudlet update" not in program_terms.for_project(message)
+
+
+def test_status_advises_no_update_for_an_image_that_was_set_by_hand():
+    service = Mock(stack="shop")
+    running = Mock(of=lambda _: [Mock(image="db:2")])
+    recorded = Mock(versions={service.name: Mock(reference=lambda: "db:1")})
+    assert_advises_no_update(service_problems._changed_image(service, running, recorded))
+
+
+def test_restore_advises_no_update_for_newer_data(monkeypatch):
+    monkeypatch.setattr(running_images, "_deployed", Mock())
+    monkeypatch.setattr(running_images, "describe_held_service", str)
+    monkeypatch.setattr(running_images.replacing, "staged_images", lambda *_: "")
+    monkeypatch.setattr(running_images.image_records, "older_than", lambda *_: [Mock()])
+    with pytest.raises(OperationError) as caught:
+        running_images.admit_staged(found=Mock(), replacements=[Mock(stack="shop")], yes=True)
+    assert_advises_no_update(str(caught.value))
+
+
+def test_a_refused_downgrade_advises_no_update():
+    later = [Mock(origin=version_messages.ImageOrigin.UNKNOWN)]
+    found = Mock(spec=version_messages.Downgrade, peer="", is_built=False, later=later)
+    assert_advises_no_update("\n".join(version_messages._next_steps("shop", [found])))
+
+
+def test_a_plan_against_a_commit_advises_a_backup_before_a_new_image(monkeypatch):
+    mounts = [{"Type": "volume", "Source": "shop_data", "Target": "/data"}]
+    spec = {"Name": "shop_db", "TaskTemplate": {"ContainerSpec": {"Mounts": mounts}}}
+    lines = tuple(volume_data.image_warnings(spec, is_built=False))
+    compared = Plan(lab="prod", notes=lines, warnings=lines)
+    monkeypatch.setattr(without_state, "Repository", Mock())
+    monkeypatch.setattr(without_state.passphrase, "is_lacking", lambda _: True)
+    monkeypatch.setattr(without_state, "_both", Mock(return_value=(Mock(), Mock(), [])))
+    monkeypatch.setattr(without_state.comparison, "plan", lambda *_: compared)
+    plan, _ = without_state.run(STACK, "HEAD")
+    assert plan.notes == plan.warnings
+    assert plan.notes[0].endswith("first make a backup")
