@@ -1,8 +1,10 @@
 """The examples of the README and of library.md work as they are written."""
 
 import os
+import runpy
 import subprocess
 import sys
+from unittest.mock import Mock
 
 import pytest
 
@@ -41,3 +43,13 @@ def test_pyright_accepts_both_examples(tmp_path):
 def test_the_command_line_does_not_import_pulumi(tmp_path):
     code = "import sys, cloudlet.cli.root, components.config; print('pulumi' in sys.modules)"
     assert python(tmp_path, "-c", code) == "False\n"
+
+
+def test_a_new_phone_whose_name_sorts_first_does_not_become_the_manager(tmp_path, monkeypatch):
+    config = Mock(require_object=lambda _: {"oneplus": {}, "phone-1": {}})
+    library = Mock(Phone=lambda name, **_: name)
+    monkeypatch.setitem(sys.modules, "pulumi", Mock(Config=lambda: config))
+    monkeypatch.setitem(sys.modules, "cloudlet", library)
+    library_example.write(tmp_path)
+    runpy.run_path(str(tmp_path / "__main__.py"))
+    library.Swarm.assert_called_once_with("swarm", managers=["phone-1"], workers=["oneplus"])
