@@ -37,8 +37,11 @@ def compare(folder: Path) -> tuple[list[str], list[str]]:
             own, shipped = (checksum((it / name).read_bytes()) for it in (folder, TEMPLATE))
         except OSError:
             continue
-        if own != shipped:
-            (outdated if own in earlier else edited).append(name)
+        if own != shipped and own in earlier:
+            outdated.append(name)
+        # A project's top files may never have come from cloudlet.
+        elif own != shipped and "/" in name:
+            edited.append(name)
     return outdated, edited
 
 

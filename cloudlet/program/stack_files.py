@@ -152,7 +152,8 @@ def _with_imports(spec: StackSpec, imports: Iterable[str]) -> StackSpec:
         replace(it, is_expected=posixpath.normpath(it.path) in paths) for it in spec.data_folders
     ]
     unknown = (
-        f"stacks.{spec.name}.imports: no service mounts {paths[it]}; correct or remove it"
+        f"stacks.{spec.name}.imports: no service mounts {paths[it]} from your computer; "
+        "write a folder as it stands before the colon of its mount, or remove it"
         for it in sorted(paths.keys() - {posixpath.normpath(it.path) for it in folders})
     )
     return replace(spec, data_folders=tuple(folders), warnings=(*spec.warnings, *unknown))

@@ -33,7 +33,7 @@ def repair_file(cli: PulumiCli) -> None:
     if cli.state_file() in (None, path) and alone and checkpoint.restore(path, killed=bool(left)):
         # Not on stdout, because a program may parse Pulumi's JSON there.
         print(
-            f"The last run was killed while it wrote the state of {cli.stack}: using the copy.",
+            f"The state of {cli.stack} is incomplete, as after a killed run: using the copy.",
             file=sys.stderr,
         )
 

@@ -99,6 +99,7 @@ def share_builds(
         if it.build:
             builds.setdefault(familiar(it.image), {})[key] = it.build
     shared = dict(services)
+    by_repository = {image.rpartition(":")[0]: it for image, it in builds.items()}
     for key, it in services.items():
         if not it.build and (found := builds.get(familiar(it.image))):
             owner = min(found)
@@ -108,6 +109,11 @@ def share_builds(
                     "them its own image name"
                 )
             shared[key] = replace(it, build=replace(found[owner], owner=owner))
+        elif not it.build and (built := by_repository.get(familiar(it.image).rpartition(":")[0])):
+            entries[key][-1].at("image", None).warn(
+                f"is pulled from a registry, because {min(built)} builds a different tag; to run "
+                "that build, write the same tag"
+            )
     return shared
 
 

@@ -5,6 +5,7 @@ Each accessor reports an invalid value and returns a harmless default, so one ru
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass
 from typing import TypeVar
@@ -273,6 +274,8 @@ def unknown_key(entry: YamlNode, key: str, known: Collection[str]) -> str:
         hint = f"write {sure}"
     elif entry.path == key and entry.is_mapping and {"image", "build"} & entry.entries().keys():
         hint = "services belong under services:"
+    elif key in ("timeout", "timezone") and re.fullmatch(r"services\.[^.]+\.\w+", entry.path):
+        hint = f"write {one_of([*suggested_paths(entry.path), f'x-cloudlet-schedule.{key}'])}"
     elif places := suggested_paths(entry.path):
         hint = f"write {one_of(places)}"
     elif near := nearest(key, known):

@@ -33,6 +33,11 @@ _NEARLY_THE_SAME = 0.85
 _GUESSES = {"x-import": IMPORT} | dict.fromkeys(
     ("x-schedule", "x-cron", "x-cloudlet-cron"), SCHEDULE
 )
+_GUESSES |= {
+    "x-cloudlet-timeout": f"timeout under {SCHEDULE}",
+    "x-cloudlet-timezone": f"timezone under {SCHEDULE}",
+    "x-cloudlet-sticky": "sticky: true at the hostname, under cloudlet:names",
+}
 
 # A file's sections by name.
 Part: TypeAlias = Mapping[str, YamlNode]

@@ -26,7 +26,7 @@ _UNITS = {
     "m": _MINUTE,
     "h": _HOUR,
 }
-_NO_DURATION = "not a duration; write a number with a unit, such as 30s or 1m30s"
+_NO_DURATION = "not a duration; write a number with a unit, such as 30s, 1m30s or 24h"
 _PART = re.compile(r"(\d+\.?\d*|\.\d+)(ns|us|µs|μs|ms|s|m|h)", re.ASCII)
 _SIZE = re.compile(r"(\d+\.?\d*|\.\d+)\s?([kmgtp]?i?b?)", re.ASCII | re.IGNORECASE)
 _CPUS = re.compile(r"\d+\.?\d*|\.\d+|\d+/[1-9]\d*", re.ASCII)

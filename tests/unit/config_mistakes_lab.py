@@ -120,6 +120,11 @@ LAB: dict[str, tuple[dict[str, Any], str]] = {
         "backup.to[0]: must not contain a password; a bucket's keys are AWS_ACCESS_KEY_ID and "
         "AWS_SECRET_ACCESS_KEY under secrets, and an SFTP server gets the phones' SSH keys",
     ),
+    "copies at an address as scp writes it": (
+        {"backup": {"to": ["sftp://me@nas:a/b"]}, "backupPassword": "x"},
+        "backup.to[0]: 'sftp://me@nas:a/b' is neither a phone nor an address; write one like "
+        "phone-2, s3:https://s3.example.org/bucket or sftp://user@host/folder",
+    ),
     "copies too often": (
         {"backup": {"every": "10s"}, "backupPassword": "x"},
         "backup.every: '10s' is not possible; write a time from 1m to 8760h",

@@ -2,6 +2,7 @@
 
 import pytest
 
+from components import compose
 from tests.unit.home_lab import read, warned
 
 
@@ -14,3 +15,25 @@ def test_a_role_among_the_bind_options_is_a_warning(tmp_path):
 def test_a_misspelt_capability_is_a_warning(tmp_path, key):
     assert "did you mean NET_ADMIN?" in warned(read(tmp_path, f"{key}: [NET_ADMN]"))
     assert "capability" not in warned(read(tmp_path, f"{key}: [all, cap_chown, NET_RAW]"))
+
+
+@pytest.mark.parametrize("key", ["timeout", "timezone", "sticky"])
+def test_a_guessed_extension_gets_the_place_of_its_setting(tmp_path, key):
+    assert f"ignores this key; write {key}" in warned(read(tmp_path, f"x-cloudlet-{key}: 1"))
+
+
+def load(services):
+    text = f"services: {{{services}}}"
+    return compose.load(text, source="a.yml", stack="a", variables={}, read=str, builds=True)
+
+
+@pytest.mark.parametrize("key", ["timeout", "timezone"])
+def test_a_jobs_key_beside_its_schedule_gets_its_place(key):
+    with pytest.raises(compose.ComposeError, match=f"x-cloudlet-schedule.{key}"):
+        load(f"job: {{image: a, x-cloudlet-schedule: '0 3 * * *', {key}: 1h}}")
+
+
+def test_a_different_tag_of_a_built_image_is_a_warning():
+    spec = load("web: {build: ., image: app}, worker: {image: 'app:v2'}, db: {image: db}")
+    (warning,) = (it for it in spec.warnings if "web builds a different tag" in it)
+    assert "services.worker.image" in warning

@@ -180,7 +180,7 @@
         image: shop
         stop_grace_period: 30 sec
   problems:
-    - "services.web.stop_grace_period: \"30 sec\" is not a duration; write a number with a unit, such as 30s or 1m30s"
+    - "services.web.stop_grace_period: \"30 sec\" is not a duration; write a number with a unit, such as 30s, 1m30s or 24h"
 
 - about: a logging key that is unknown
   file: |
