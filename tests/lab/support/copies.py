@@ -36,12 +36,13 @@ def write_stack(lab, services):
     return {"notes": {"file": str(file)}}
 
 
-def make_due(lab, phone=HOLDER, volume=VOLUME):
+def make_due(lab, phone=HOLDER, volume=VOLUME, *, touch=True):
     """Without a restart, the phone would look for due copies only every five minutes."""
     phones.switch(lab, phone, "stop", "cloudlet-copies")
     lab.on(phone, f"rm -f {COPIES_DIR}/status/{volume} {COPIES_DIR}/resting/{volume}")
     # A volume without a container gets a copy only after a change.
-    lab.on(phone, f"chmod u+r /var/lib/docker/volumes/{volume}/_data")
+    if touch:
+        lab.on(phone, f"chmod u+r /var/lib/docker/volumes/{volume}/_data")
     phones.switch(lab, phone, "start", "cloudlet-copies")
 
 

@@ -156,6 +156,7 @@ def test_outputs_give_the_service_that_plain_values_give(kind):
     rollout = made.one("s-web-rollout")
     assert made.service("s_web") == plain.service("s_web")
     assert rollout.inputs["file_digest"] == plain.one("s-web-rollout").inputs["file_digest"]
+    assert "login" in rollout.secret
     assert "PORT=5432" in container(made)["Env"]
     assert base64.b64decode(made.of("Secret")[0].inputs["data"]).decode() == VALUES["KEY"]
     assert registry_login.read(rollout.inputs["login"]) == ("me", "pw")

@@ -82,13 +82,14 @@ def test_a_service_is_expected_even_after_a_refresh_has_forgotten_it(stack: Pulu
     assert known.replicas == {"shop_web": 2}
 
 
-@pytest.mark.parametrize("backend", ["s3://bucket", "file:///no/such/folder"])
-def test_pulumi_reads_a_state_that_is_no_plain_file(stack, monkeypatch, backend: str) -> None:
-    monkeypatch.setenv("PULUMI_BACKEND_URL", backend)
-    monkeypatch.setattr(
-        PulumiStack, "read_state", lambda _: {"deployment": {"resources": RESOURCES}}
+def test_pulumi_reads_a_state_that_is_no_plain_file(stack, monkeypatch) -> None:
+    monkeypatch.setenv("PULUMI_BACKEND_URL", "s3://bucket")
+    export = Mock(
+        return_value=Mock(returncode=0, stdout=json.dumps({"deployment": {"resources": RESOURCES}}))
     )
+    monkeypatch.setattr(PulumiStack, "_capture", export)
     assert recorded.read(stack).replicas == {"shop_web": 2}
+    export.assert_called_once_with("stack", "export")
 
 
 @pytest.mark.parametrize(

@@ -127,7 +127,8 @@ def test_restore_and_up_bring_every_row_and_photo_and_a_new_photo_deletes_none(o
 def test_the_nas_alone_brings_even_the_last_rows_of_a_stopped_application(owner):
     owner.add_rows(50)
     owner.types("cloudlet stop db --yes")
-    copies.copy(owner.lab, [(PHONE, orders.DATABASE)])
+    copies.make_due(owner.lab, PHONE, orders.DATABASE, touch=False)
+    assert copies.failure(owner.lab, PHONE, orders.DATABASE) == ""
     owner.lose_laptop_and_phone()
     # Without its ignored photos, the folder looks like a release.
     refused = owner.laptop.cloudlet("up")

@@ -35,7 +35,8 @@ def test_what_up_never_packs_is_refused(tmp_path, monkeypatch, members):
     with tarfile.open(tmp_path / "archive", "w:gz") as packed:
         for each in members:
             packed.addfile(each, io.BytesIO(bytes(each.size)))
-    with pytest.raises((ValueError, FileExistsError, unpacking.OperationError)):
+    is_large = members[0].name == "large"
+    with pytest.raises(unpacking.OperationError if is_large else (ValueError, FileExistsError)):
         unpacking.unpack(tmp_path / "archive", tmp_path / "files")
     assert sorted(it.name for it in tmp_path.iterdir()) == ["archive", "files"]
 
