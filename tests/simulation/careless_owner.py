@@ -1,5 +1,6 @@
 """The edits, deletions and restores with which an owner may hurt the data without any fault."""
 
+from datetime import UTC, datetime
 from types import SimpleNamespace
 
 from cloudlet.operations.backup.archive import BackupVolume
@@ -17,7 +18,10 @@ class CarelessOwner(Owner):
             self.backup()
         home, files, *_ = self._backup
         volume = BackupVolume(name=VOLUME, stack=STACK, phone=home, owner="", mode="", size=1)
-        backup, echo = SimpleNamespace(volumes=[volume], day="that day"), self.computer.echo
+        backup, echo = (
+            SimpleNamespace(volumes=[volume], day="that day", made=datetime.now(UTC)),
+            self.computer.echo,
+        )
         with self.lab.rules.replacing():
             volume_restore.replace_running(
                 self.running_lab(), backup, files, "", "", echo, yes=True

@@ -140,6 +140,8 @@ class Owner:
             compose_stacks=[],
             phones=phones,
             stacks=[STACK],
+            all_stacks=[STACK],
+            program_stacks={},
             stores=stores,
             backup=None,
             groups=self._groups(),
