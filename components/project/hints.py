@@ -73,7 +73,7 @@ def option_hint(name: str, value: str | bool = True, command: str = "") -> str:
     # `from` is a keyword of Python.
     name = name.removesuffix("_")
     text = _quoted(value) if isinstance(value, str) else "1"
-    if is_checkout(lab_folder()):
+    if command != "init" and is_checkout(lab_folder()):
         return f"{name.upper()}={text}"
     if name in _ARGUMENTS and command not in _ARGUMENTS[name]:
         return text
