@@ -28,6 +28,7 @@ INNER = {
     "env",
     "lint",
     "test-unit",
+    "test-examples",
     "test-integration",
     "test-lab",
     "test-simulation",

@@ -29,11 +29,12 @@ from components.project import run_options
 SECRET = {"4dabf18193072939515e22adb298388d": "1b47061264138c4ac30d75fd1eb44270"}
 OUTPUT = {"4dabf18193072939515e22adb298388d": "d0e6a833031e9bbcd3f4e8bde6ca49a4"}
 PLUGIN = """
-import time
+import os, time
 from cloudlet.toolchain.stand_ins.plugin import lifetime
 lifetime._LOOK_SECONDS = 0.05
 lifetime.end_with_engine(lambda: print("last", flush=True))
-print("up", flush=True)
+# The signal may come during this write, and a handler cannot print into a buffer that is in use.
+os.write(1, b"up\\n")
 # As gRPC's server waits: Python misses a signal that comes just before an endless wait.
 while True:
     time.sleep(0.1)

@@ -40,7 +40,12 @@ def program(change=lambda spec: spec, text=STACK):
     specs = place(specs, Ingress(routing="mesh", entry_phone="one"))
     specs["a"] = change(specs["a"])
     lab = SimpleNamespace(
-        stacks=specs, lock=LockFile(), secret_values=frozenset(), contexts={}, registry_auth={}
+        stacks=specs,
+        lock=LockFile(),
+        secret_values=frozenset(),
+        contexts={},
+        registry_auth={},
+        incomplete=None,
     )
     members = {"one": Member(phone=Phone("one", phone_args("one")), role="manager")}
     plan = arrange(specs)
