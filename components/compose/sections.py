@@ -30,10 +30,9 @@ _EXTENSIONS = (
 )
 # These keys share a long prefix, so a lower similarity would match other programs' keys.
 _NEARLY_THE_SAME = 0.85
-_GUESSES = {"x-import": IMPORT} | dict.fromkeys(
-    ("x-schedule", "x-cron", "x-cloudlet-cron"), SCHEDULE
-)
-_GUESSES |= {
+_GUESSES = {
+    "x-import": IMPORT,
+    **dict.fromkeys(("x-schedule", "x-cron", "x-cloudlet-cron"), SCHEDULE),
     "x-cloudlet-timeout": f"timeout under {SCHEDULE}",
     "x-cloudlet-timezone": f"timezone under {SCHEDULE}",
     "x-cloudlet-sticky": "sticky: true at the hostname, under cloudlet:names",
