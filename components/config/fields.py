@@ -248,7 +248,7 @@ def _copy_place(value: str) -> str:
             "must not contain a password; a bucket's keys are AWS_ACCESS_KEY_ID and "
             "AWS_SECRET_ACCESS_KEY under secrets, and an SFTP server gets the phones' SSH keys"
         )
-    is_as_for_scp = re.match(r"sftp://[^/\[]*:[^/0-9]", value)
+    is_as_for_scp = re.match(r"sftp://[^/\[]*:[0-9]*[^/0-9]", value)
     if is_as_for_scp or not re.fullmatch(f"{_PHONE_NAME}|{_COPY_ADDRESS}", value):
         raise ValueError(
             f"{quoted(value)} is neither a phone nor an address; write one like phone-2, "
