@@ -6,6 +6,7 @@ two ``….attrs`` files beside them, which are safe to delete.
 """
 
 import json
+import shlex
 from pathlib import Path
 
 from cloudlet.toolchain.errors import ToolchainError
@@ -34,12 +35,17 @@ def restore(path: Path, *, killed: bool) -> bool:
     if not _is_valid_json(copy):
         if not path.is_file():
             return False
-        raise ToolchainError(
-            f"{path} and its copy are damaged: restore the newest file of "
-            f"{path.parents[2] / 'backups'}"
-        )
+        raise ToolchainError(f"{path} and its copy are damaged; {_remedy(path)}")
     atomic_file.write(path, copy.read_bytes())
     return True
+
+
+def _remedy(path: Path) -> str:
+    # Pulumi adds a file at the end of each run, so a new stack has none.
+    saved = (path.parents[2] / "backups" / path.parent.name / path.stem).glob("*.json")
+    if newest := next(filter(_is_valid_json, sorted(saved, reverse=True)), None):
+        return f"`{shlex.join(['cp', str(newest), str(path)])}` restores an earlier state"
+    return "move it away, and `up` builds a new state"
 
 
 def _is_valid_json(path: Path) -> bool:

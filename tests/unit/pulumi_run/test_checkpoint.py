@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import shlex
+import shutil
 from pathlib import Path
 
 import pytest
+from file_trees import write
 
 from cloudlet.pulumi_run.checkpoint import restore
 from cloudlet.toolchain.errors import ToolchainError
@@ -15,7 +18,7 @@ WHOLE = '{"version": 3}'
 @pytest.fixture
 def state(tmp_path: Path) -> Path:
     """A whole copy, and no state."""
-    path = tmp_path / ".pulumi" / "stacks" / "dev.json"
+    path = tmp_path / "my lab" / ".pulumi" / "stacks" / "cloudlet" / "dev.json"
     path.parent.mkdir(parents=True)
     (path.parent / "dev.json.bak").write_text(WHOLE)
     return path
@@ -49,11 +52,27 @@ def test_a_first_run_that_was_killed_has_nothing_to_put_back(state: Path) -> Non
     assert not restore(state, killed=True)
 
 
-def test_where_the_copy_is_damaged_too_the_backups_are_named(state: Path) -> None:
+def advice_for_two_damaged_files(state: Path) -> str:
     state.write_text("")
     state.with_name("dev.json.bak").write_text("{")
-    with pytest.raises(ToolchainError, match=r"restore the newest file of .*backups"):
+    with pytest.raises(ToolchainError) as caught:
         restore(state, killed=True)
+    return str(caught.value)
+
+
+def test_the_advised_copy_is_the_newest_whole_state_of_the_same_lab(state: Path) -> None:
+    saved = {"dev/dev.1.json": b"{}", "dev/dev.2.json": WHOLE.encode(), "dev/dev.3.json": b"{"}
+    others = {"dev/dev.3.json.attrs": b"{}", "school/school.4.json": b"{}"}
+    write(state.parents[2] / "backups" / "cloudlet", saved | others)
+    _, source, target = shlex.split(advice_for_two_damaged_files(state).split("`")[1])
+    shutil.copy(source, target)
+    assert (restore(state, killed=True), state.read_text()) == (False, WHOLE)
+
+
+def test_a_new_state_has_no_earlier_one_and_is_moved_away(state: Path) -> None:
+    assert "move it away" in advice_for_two_damaged_files(state)
+    state.unlink()
+    assert not restore(state, killed=True)
 
 
 @pytest.mark.parametrize("left", ["", '{"user.content_ty'])
