@@ -5,7 +5,7 @@ import click
 from cloudlet.cli import options, prepare
 from cloudlet.cli.root import Section, command, echo
 from cloudlet.operations.errors import OperationError
-from components.project.hints import option_hint
+from components.project.hints import hint, option_hint
 
 
 @command(Section.DATA)
@@ -45,5 +45,8 @@ def _public_keys(stack: str) -> str:
 
     lab = configured(prepare.stack(stack))
     if lab.backup is None:
-        raise OperationError("the phones have no backup keys; write cloudlet:backup first")
+        raise OperationError(
+            "the phones need no keys and make no backups, because the lab's file has no "
+            f"cloudlet:backup. `{hint('backup')}` saves the lab in a file"
+        )
     return public_keys(lab.backup.password.get_secret_value(), [*lab.phones])
