@@ -11,7 +11,7 @@ from cloudlet.toolchain.environment import PASSPHRASES
 from components import config
 from components.config.lab import LabConfig as Configured
 from components.placement.groups import VolumeGroup
-from components.project.own_program import is_own_program
+from components.project.own_program import is_own_program, record_in_code
 from components.project.saved_state import SavedResource
 from components.remote.ssh import Host
 from components.storage.declaration import DECLARATION, Declaration
@@ -156,6 +156,7 @@ def _of_program(stack: PulumiStack, saved: Sequence[SavedResource]) -> DeployedL
 
 def _with_program_stacks(lab: Configured, saved: Sequence[SavedResource]) -> Configured:
     found = program_lab.stacks(saved, ROOT, every=False)
+    record_in_code(found.keys() - lab.stacks.keys())
     return replace(lab, program_stacks={key: found[key] for key in found if key not in lab.stacks})
 
 

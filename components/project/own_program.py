@@ -5,7 +5,7 @@ Pulumi's state cannot tell: the answer decides in which backend commands look fo
 
 import os
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from pathlib import Path
 
@@ -35,6 +35,20 @@ def is_own_program() -> bool:
     if folder not in answers:
         answers[folder] = _declares_phones(folder)
     return answers[folder]
+
+
+class _StacksInCode(set[str]):
+    """The names of the Stacks that a program declares beside ``deploy()``."""
+
+
+def record_in_code(stacks: Iterable[str]) -> None:
+    """Records stacks for :func:`is_in_code`, from the program or from its state."""
+    shared(_StacksInCode).update(stacks)
+
+
+def is_in_code(stack: str) -> bool:
+    """Returns whether the program declares the stack, which then has no lock file or `update`."""
+    return stack in shared(_StacksInCode) or is_own_program()
 
 
 def has_own_code(folder: Path) -> bool:

@@ -11,16 +11,15 @@ from components.remote.swarm_objects import MountSpec, ServiceSpec
 from .disk_marks import mounts_of
 
 
-def image_warnings(spec: ServiceSpec, *, is_built: bool) -> Iterator[str]:
+def image_warnings(spec: ServiceSpec, *, can_update: bool) -> Iterator[str]:
     """Yields the preview's warning for an image change, if the service writes to a local volume."""
     volumes = sorted(
         {it.get("Source", "") for it in mounts_of(spec) if _is_written_local_volume(it)}
     )
     if not volumes:
         return
-    if is_built:
-        remedy = f"run `{hint('backup')}` before such an update"
-    else:
+    remedy = f"run `{hint('backup')}` before such an update"
+    if can_update:
         stack = spec.get("Labels", {}).get(NAMESPACE_LABEL, "…")
         remedy = f"`{hint('update', app=stack)}` instead of `up` can roll back both"
     yield (

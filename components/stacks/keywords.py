@@ -22,6 +22,7 @@ from components.moving_in.image_mounts import ImageMounts
 from components.moving_in.stack_source import StackSource
 from components.names import name_variables
 from components.project.arguments import check_keywords, check_plain, check_type, is_output
+from components.project.own_program import record_in_code
 from components.project.program_terms import for_stack
 from components.project.saved_state import of_type
 from components.project.typed_passwords import is_password
@@ -118,6 +119,7 @@ def _fields(component: str, swarm: Swarm, given: Mapping[str, Any]) -> dict[str,
     except ComposeError as error:
         raise pulumi.RunError(for_stack("\n".join(placeholders.explain(error.problems)))) from None
     lab.join(found)
+    record_in_code([name])
     for line in (*found.warnings, *lab_images.warnings(contexts)):
         pulumi.warn(for_stack(placeholders.in_words(line)))
     return {

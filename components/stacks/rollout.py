@@ -314,6 +314,7 @@ class RolloutArgs:
     storage: pulumi.Input[dict[str, Any]] | None = None
     """For the next plan; see ``moving_in/last_deployment.py``."""
     is_built: bool = False
+    is_in_code: bool = False
     fill: Callable[[Any], Any] = lambda value: value
     """Replaces the placeholders of Outputs."""
     late_texts: Mapping[str, str] = field(default_factory=dict[str, str], repr=False)
@@ -400,6 +401,7 @@ class Rollout(Resource, module="cloudlet", name="Rollout"):
             **({} if args.storage is None else {"storage": args.storage}),
             **({LATE_TEXTS: pulumi.Output.secret(args.late_texts)} if args.late_texts else {}),
             **({"built": True} if args.is_built else {}),
+            **({"in_code": True} if args.is_in_code else {}),
             **args.access.to_inputs(),
         }
         inputs |= {name: pulumi.Output.secret(inputs[name]) for name in secret_inputs}

@@ -72,7 +72,8 @@ def data_messages(olds: Any, news: Any) -> Iterator[str]:
     if "spec" in olds and has_spec(news) and run_options.current().command != "up":
         yield from data_warnings.for_change(olds["spec"], news["spec"], news.get("image_name", ""))
     if gets_new_image(olds, news):
-        yield from volume_data.image_warnings(news["spec"], is_built="built" in news)
+        can_update = "built" not in news and "in_code" not in news
+        yield from volume_data.image_warnings(news["spec"], can_update=can_update)
 
 
 def rotation_warning(olds: Props, news: Props) -> str:

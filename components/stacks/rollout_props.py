@@ -42,6 +42,7 @@ class RolloutInputs(_CommonProps):
     updating: NotRequired[str]
     storage: NotRequired[dict[str, Any]]
     built: NotRequired[bool]
+    in_code: NotRequired[bool]
     image_name: NotRequired[str]
     legend: NotRequired[Legend]
     known_secrets: NotRequired[list[str]]  # only ``check`` gets them

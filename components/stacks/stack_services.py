@@ -12,6 +12,7 @@ from pulumi.output import UNKNOWN
 from components.compose import Service, secret_marks
 from components.images.update_record import Stage, Update
 from components.moving_in.last_deployment import storage_of
+from components.project.own_program import is_in_code
 from components.remote.swarm_objects import ServiceSpec
 from components.services import idle, spec_changes, spec_secrets, updating
 from components.services.adoption import idle_service
@@ -170,6 +171,7 @@ class StackServices:
             spec=spec,
             fill=partial(scope.placeholders.fill_each, source=service),
             late_texts=self._late_texts(service),
+            is_in_code=is_in_code(scope.spec.name),
             file_digest=resolved.apply(lambda it: spec_digest(replace(it[0], image=it[1]), it[2:])),
             first_digest=resolved.apply(
                 lambda it: first_spec_digest(replace(it[0], image=it[1]), it[2:])

@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Sequence
 
 from components.project.hints import hint
+from components.project.own_program import is_in_code
 
 from .image_history import OTHER_DATA, ImageOrigin
 from .version_model import Abandoned, Downgrade, Finding, Overtaken, Unordered, Unverified
@@ -112,24 +113,30 @@ def _downgrade(findings: Sequence[Downgrade]) -> str:
 def _next_steps(stack: str, findings: Sequence[Finding]) -> Iterator[str]:
     downgrades = [it for it in findings if isinstance(it, Downgrade)]
     later = [run for it in downgrades if not it.peer for run in it.later]
+    # Without a refresh, Pulumi does not see a manual change, and would not revert it.
+    is_drift = any(run.origin in (ImageOrigin.MANUAL, ImageOrigin.UNKNOWN) for run in later)
+    force = hint("refresh up", force=stack) if is_drift else hint("up", force=stack)
     if any(not it.is_built for it in downgrades):
-        yield f"- To keep the newer version: `{hint('update', app=stack, keep=True)}`"
+        keep = f"`{hint('update', app=stack, keep=True)}`"
+        keep = "write its tag into the Stack's file" if is_in_code(stack) else keep
+        yield f"- To keep the newer version: {keep}"
     # The lock file has no built images.
     for service in sorted({it.service for it in downgrades if it.is_built}):
         yield f"- To keep the newer version of {service}: write it as `image`, in place of `build`"
-    if any(run.update for run in later):
-        undo = hint("update", app=stack, undo=True)
+    undo = hint("update", app=stack, undo=True)
+    if later and is_in_code(stack):
+        yield (
+            "- To go back with the data of a backup: write `replicas: 0` for the Stack's services, "
+            f"run `{force}` and `{hint('restore', file='<file>', volumes=stack)}`, and start them"
+        )
+    elif any(run.update for run in later):
         yield f"- To go back with the data from before the update: `{undo}`"
     elif later:
         restore = hint("restore", file="<file>", volumes=stack, images=True)
         yield f"- To go back with the data of a backup: `{restore}`"
-    if any(run.origin is ImageOrigin.UNKNOWN for run in later):
+    if any(run.origin is ImageOrigin.UNKNOWN for run in later) and not is_in_code(stack):
         # An older release recorded its updates only in the lock file.
-        undo = hint("update", app=stack, undo=True)
         yield f"- To undo an update with its data: bring its lock file back, and run `{undo}`"
     if any(isinstance(it, Unverified) for it in findings):
         yield f"- To see what is wrong with the volume's phone: `{hint('status')}`"
-    # Without a refresh, Pulumi does not see a manual change, and would not revert it.
-    is_drift = any(run.origin in (ImageOrigin.MANUAL, ImageOrigin.UNKNOWN) for run in later)
-    force = hint("refresh up", force=stack) if is_drift else hint("up", force=stack)
     yield f"- To start your files' version on the present data anyway: `{force}`"

@@ -253,7 +253,7 @@ class ImitatedLab:
         replaced = {
             engine_api.engine: self._reach,
             ssh.connect: self._reach,
-            scripts.run_script: Machine.script,
+            scripts.run_script: lambda it, *words, **more: it.script(*words, **more),
             swarm_api.any_manager: self._manager,
             prompts.confirm: lambda question, **_: self.said.append(question),
         }

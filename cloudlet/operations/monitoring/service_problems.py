@@ -12,6 +12,7 @@ from components.compose import Placement
 from components.compose.identifiers import ARCHITECTURE_LABEL
 from components.placement.constraints import Node, candidates
 from components.project.hints import hint
+from components.project.own_program import is_in_code
 from components.volumes.image_history import is_same_image
 from components.volumes.version_messages import contrast
 
@@ -95,10 +96,13 @@ def _changed_image(service: SwarmService, running: SwarmSnapshot, recorded: Reco
     if not images or any(is_same_image(image, sent) for image in images):
         return ""
     runs, deployed = contrast(images[0], sent)
+    keep = f"`{hint('update', app=service.stack, keep=True)}` keeps it"
+    if is_in_code(service.stack):
+        keep = "to keep it, write its tag into the Stack's file"
     return (
-        f"{service.name} runs {runs}, but the last `up` gave it {deployed}; "
-        f"`{hint('update', app=service.stack, keep=True)}` keeps it. `{hint('refresh up')}` "
-        "changes it back, unless that version is older than the stack's data"
+        f"{service.name} runs {runs}, but the last `up` gave it {deployed}; {keep}. "
+        f"`{hint('refresh up')}` changes it back, unless that version is older than the stack's "
+        "data"
     )
 
 

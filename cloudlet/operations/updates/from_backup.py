@@ -19,6 +19,7 @@ from components.images.lock_file import StackLock
 from components.images.update_record import Stage, Update, Versions
 from components.project.errors import CloudletError
 from components.project.hints import hint
+from components.project.own_program import is_in_code
 from components.remote.ssh import connect
 from components.volumes import replacing
 
@@ -70,12 +71,15 @@ def offer(
     differing = [stack for stack, lines in found.items() if lines]
     if not differing:
         return []
-    again = hint("restore", file=str(file), volumes=" ".join(differing) * runs, images=True)
-    return [
-        "The data comes from different images. The present ones may migrate it, or refuse it:",
-        *(line for stack in differing for line in found[stack]),
-        f"`{again}` also brings back the images of the backup.",
-    ]
+    lines = ["The data comes from different images. The present ones may migrate it, or refuse it:"]
+    lines += [line for stack in differing for line in found[stack]]
+    if locked := " ".join(it for it in differing if not is_in_code(it)):
+        again = hint("restore", file=str(file), volumes=locked * runs, images=True)
+        lines.append(f"`{again}` also brings back the images of the backup.")
+    if in_code := ", ".join(filter(is_in_code, differing)):
+        first = ", and first deploy them with `replicas: 0`" * runs
+        lines.append(f"For {in_code}, write the backup's images into the Stack's files{first}.")
+    return lines
 
 
 def lock_versions(

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.prompts import confirm
 from components.project.hints import hint, option_hint
+from components.project.own_program import is_in_code
 from components.volumes import image_history, image_records, replacing
 from components.volumes.image_history import History, ImageOrigin, ImageRecord, ImageRun
 from components.volumes.locating import Copy
@@ -32,12 +33,13 @@ def admit_staged(
         findings = image_records.older_than(each.volume, staged, deployed, found.answering)
         lines = [*map(describe_held_service, findings)]
         if any(it.blocks for it in findings):
-            lines.append(
-                f"First install that version: run `{hint('update', app=each.stack)}`, or write it "
-                f"into the compose file and run `{hint('up')}`. The file of a backup can also "
-                f"bring its own images, with {option_hint('images')}"
-            )
-            raise OperationError("\n".join(lines))
+            remedy = f"write it into the compose file and run `{hint('up')}`"
+            if not is_in_code(each.stack):
+                remedy = (
+                    f"run `{hint('update', app=each.stack)}`, or {remedy}. The file of a backup "
+                    f"can also bring its own images, with {option_hint('images')}"
+                )
+            raise OperationError("\n".join([*lines, f"First install that version: {remedy}"]))
         if lines:
             confirm("\n".join(f"warning: {line}" for line in lines), yes=yes)
         present = image_history.parse(image_records.read_text(each.host, each.volume))

@@ -11,8 +11,8 @@ import pytest
 from recorder import HOST_KEY, run
 
 from cloudlet import Phone, Stack, Swarm
-from cloudlet.cli import main, own_program
-from cloudlet.operations import labs
+from cloudlet.cli import main, own_program, prepare
+from cloudlet.operations import labs, program_lab
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.lifecycle import state_edits
 from cloudlet.operations.monitoring import service_problems
@@ -23,7 +23,8 @@ from cloudlet.operations.volumes import running_images
 from components.project import program_terms, selection
 from components.project.folder import SOURCE
 from components.project.own_program import is_own_program
-from components.services import volume_data
+from components.run import begin_run
+from components.stacks import rollout_plan
 from components.volumes import version_messages
 from tests import library_example
 
@@ -180,19 +181,34 @@ def test_move_and_restore_see_an_edit_that_up_has_refused(saved, monkeypatch):
     assert [it.label for it in lab.declared_groups] == ["shop_data"]
 
 
+def test_backup_keys_advise_no_setting_that_a_program_lacks(saved, monkeypatch, capsys):
+    monkeypatch.setattr(prepare, "stack", lambda _: STACK)
+    assert main(["backup", "--keys"]) == 1
+    assert "only deploy() schedules them. `cloudlet backup" in capsys.readouterr().err
+
+
+@pytest.fixture(params=["own program", "beside a lab"])
+def in_code(request, saved):
+    """A command has read the state of a program that declares the stack shop."""
+    begin_run()
+    if request.param == "beside a lab":
+        Path("__main__.py").write_text("from cloudlet import deploy")
+        labs._with_program_stacks(program_lab.settings("prod", saved, Path()), saved)
+
+
 def assert_advises_no_update(message):
-    assert "cloudlet update" in message
-    assert "cloudlet update" not in program_terms.for_project(message)
+    assert re.search("write .* into the", message)
+    assert not re.search("cloudlet update|--images", message)
 
 
-def test_status_advises_no_update_for_an_image_that_was_set_by_hand():
+def test_status_advises_no_update_for_an_image_that_was_set_by_hand(in_code):
     service = Mock(stack="shop")
     running = Mock(of=lambda _: [Mock(image="db:2")])
     recorded = Mock(versions={service.name: Mock(reference=lambda: "db:1")})
     assert_advises_no_update(service_problems._changed_image(service, running, recorded))
 
 
-def test_restore_advises_no_update_for_newer_data(monkeypatch):
+def test_restore_advises_no_update_for_newer_data(in_code, monkeypatch):
     monkeypatch.setattr(running_images, "_deployed", Mock())
     monkeypatch.setattr(running_images, "describe_held_service", str)
     monkeypatch.setattr(running_images.replacing, "staged_images", lambda *_: "")
@@ -202,16 +218,21 @@ def test_restore_advises_no_update_for_newer_data(monkeypatch):
     assert_advises_no_update(str(caught.value))
 
 
-def test_a_refused_downgrade_advises_no_update():
+def test_a_refused_downgrade_advises_no_update(in_code):
     later = [Mock(origin=version_messages.ImageOrigin.UNKNOWN)]
     found = Mock(spec=version_messages.Downgrade, peer="", is_built=False, later=later)
     assert_advises_no_update("\n".join(version_messages._next_steps("shop", [found])))
 
 
-def test_a_plan_against_a_commit_advises_a_backup_before_a_new_image(monkeypatch):
-    mounts = [{"Type": "volume", "Source": "shop_data", "Target": "/data"}]
-    spec = {"Name": "shop_db", "TaskTemplate": {"ContainerSpec": {"Mounts": mounts}}}
-    lines = tuple(volume_data.image_warnings(spec, is_built=False))
+def test_a_new_image_gets_the_advice_to_back_up(saved):
+    rollouts = [it["inputs"] for it in saved if it["type"].endswith(":Rollout")]
+    older = {"parts": {"image": "older"}}
+    (line,) = [line for it in rollouts for line in rollout_plan.data_messages(older, it)]
+    assert re.search("run `cloudlet backup.*` before such an update", line)
+
+
+def test_a_plan_against_a_commit_has_the_programs_terms(monkeypatch):
+    lines = ("correct the lab's file",)
     compared = Plan(lab="prod", notes=lines, warnings=lines)
     monkeypatch.setattr(without_state, "Repository", Mock())
     monkeypatch.setattr(without_state.passphrase, "is_lacking", lambda _: True)
@@ -219,4 +240,4 @@ def test_a_plan_against_a_commit_advises_a_backup_before_a_new_image(monkeypatch
     monkeypatch.setattr(without_state.comparison, "plan", lambda *_: compared)
     plan, _ = without_state.run(STACK, "HEAD")
     assert plan.notes == plan.warnings
-    assert plan.notes[0].endswith("first make a backup")
+    assert plan.notes[0] == "correct your program"
