@@ -8,6 +8,13 @@ POLL_SECONDS=60
 UNUSED_POLLS=60
 KEPT_DAYS=30
 
+# A full disk must neither empty the mark nor stop the filler.
+mark_newest() {
+	if echo "$version" >"newest.$version"; then
+		mv "newest.$version" newest
+	fi
+}
+
 # Docker starts no task before its subpath exists, so no task sees half of a version.
 unpack() {
 	local part="$version.part"
@@ -22,7 +29,7 @@ unpack() {
 	for path; do
 		chown -h 0:0 "$part/$path"
 	done
-	echo "$version" >newest
+	mark_newest
 	sync -f . 2>/dev/null || sync
 	mv -T "$part" "$version"
 }
@@ -50,6 +57,7 @@ sweep() {
 			touch "$other.unused.$version"
 		fi
 	done
+	[ -d "$(cat newest)" ] || mark_newest
 	for other in *.old; do
 		[ ! -d "$other" ] || discard "$other"
 	done
@@ -63,6 +71,8 @@ main() {
 	shift 4
 	trap exit TERM
 	rm -f ./*".unused.$version"
+	# A revert finds its version unpacked.
+	[ ! -d "$version" ] || mark_newest
 	while :; do
 		rm -f "$version".unused.*
 		[ -d "$version" ] || unpack "$@"
