@@ -66,6 +66,8 @@ print_facts() {
 	fi
 	if [ -e "$own/$RESTORED" ]; then
 		restore=$(cat "$own/$RESTORED")
+	elif [ -s "$own/_data/$KEEP" ]; then
+		restore=rollback
 	fi
 	if [ "$contents" = imported ] && ! contains "$record" '"folder":'; then
 		untouched=$(yes_or_no is_untouched)
