@@ -2,7 +2,7 @@
 
 import hashlib
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Literal
@@ -18,6 +18,8 @@ KEEP_FILE = ".cloudlet-keep"
 RELEASE_SUFFIX = ".release"
 # The filler of a folder's version has this label, whose value is the version.
 RELEASE_LABEL = "cloudlet-release"
+# The checksums that each file has had, by its path.
+Versions = Mapping[str, Sequence[str]]
 
 
 def is_release(volume: str) -> bool:
@@ -46,11 +48,11 @@ class KnownFolder:
     """A mount lacked ``:ro``."""
     is_complete: bool = False
     """For a mirror: this computer had all of its files."""
-    had: frozenset[str] = frozenset()
-    most_removed: float = 0
+    had: Versions = field(default_factory=dict[str, Sequence[str]])
+    may_remove_many: bool = False
     is_pruned: bool = False
-    """For a release: the files that this computer had, how many of them a version may remove, and
-    whether it removes all absent files."""
+    """For a release: the files that this computer had, whether a version may remove many of them,
+    and whether it removes all absent files."""
     archive: Callable[[], bytes] = field(default=bytes, compare=False, repr=False)
     """For a release: returns the deployed tar.gz, or no bytes if it is unknown."""
 
@@ -113,11 +115,12 @@ class DataFolder:
     last_mark: str = ""
     """The mark in Pulumi's state."""
     has_filler: bool = False
-    had: frozenset[str] = frozenset()
-    """For a release: the paths that this computer has, or has deleted since the last version."""
+    is_new: bool = False
+    """Pulumi's state does not show which of the folder's files are deployed; the phones know."""
+    deleted: Versions = field(default_factory=dict[str, Sequence[str]], compare=False)
     kept: tuple[str, ...] = ()
-    removed: int = 0
-    """For a release, of the files that only the deployed version has: which stay, how many go."""
+    """For a release, of the files that only the deployed version has: which the user has deleted,
+    and which stay."""
     list_files: Callable[[], Mapping[str, MirroredFile]] | None = field(
         default=None, compare=False, repr=False
     )

@@ -4,7 +4,8 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import StrEnum
 
-from components.compose.data_folders import DataFolder, MirroredFile
+from components.compose.data_folders import DataFolder, MirroredFile, Versions
+from components.compose.translation import absent_files
 from components.project.hints import copy_hint, hint
 from components.transfer.entries import first_names, shown
 
@@ -12,9 +13,6 @@ from .mirror_plan import Comparison
 
 # After a volume's name, it makes `cp` fetch only the kept files.
 SUFFIX = ".kept"
-MAX_UNASKED_FILES = 10
-MAX_UNASKED_BYTES = 100 * 1024**2
-Versions = Mapping[str, Sequence[str]]
 
 
 class KeptBecause(StrEnum):
@@ -55,22 +53,11 @@ def versions(files: Mapping[str, MirroredFile]) -> dict[str, list[str]]:
     return {path: [it.checksum] for path, it in files.items() if it.kind != "folder"}
 
 
-def is_large(sizes: Collection[int]) -> bool:
-    """Returns whether the removal of files with these sizes needs consent."""
-    return len(sizes) > MAX_UNASKED_FILES or sum(sizes) > MAX_UNASKED_BYTES
-
-
 def of_missing(comparison: Comparison, had: Versions) -> dict[str, KeptBecause]:
     """Returns which of the files that the folder lacks may not be removed unasked."""
-    listed, missing = comparison.written, comparison.dropped()
-    deleted = {it for it in missing if listed.get(it, set()) & {*had.get(it, ())}}
-    contents = {it.checksum for path, it in comparison.wanted.items() if path not in listed}
-    # A renamed file is no loss.
-    lost = [it for it in deleted if contents.isdisjoint(listed[it])]
-    kept = {it: KeptBecause.ABSENT for it in missing if it not in deleted}
-    if is_large([comparison.present[it].size for it in lost]):
-        kept |= dict.fromkeys(lost, KeptBecause.MANY)
-    return kept
+    sizes = {it: comparison.present[it].size for it in comparison.dropped()}
+    foreign, many = absent_files.to_keep(sizes, comparison.written, comparison.wanted, had)
+    return dict.fromkeys(foreign, KeptBecause.ABSENT) | dict.fromkeys(many, KeptBecause.MANY)
 
 
 def of_unedited(

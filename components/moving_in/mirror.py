@@ -12,10 +12,11 @@ from components.compose.translation.folder_kinds import media
 from components.project.batching import batches
 from components.project.errors import CloudletError
 from components.project.hints import hint
+from components.project.relative_paths import parents
 from components.project.sizes import format_size
 from components.remote.ssh import Session
 from components.transfer import on_phone, set_aside
-from components.transfer.entries import PIECE, FileEntry, Tree, first_names, parents, shown
+from components.transfer.entries import PIECE, FileEntry, Tree, first_names, shown
 from components.volumes import replacing
 
 from .mirror_plan import LIST, UNFINISHED, Comparison, MirrorPlan, dump_list, entry_of, parse_list

@@ -12,8 +12,9 @@ from dataclasses import dataclass, replace
 
 from components.compose.data_folders import FileContent, MirroredFile
 from components.compose.translation.packing import is_of_database
+from components.project.relative_paths import parents
 from components.transfer import databases
-from components.transfer.entries import FileEntry, Tree, parents
+from components.transfer.entries import FileEntry, Tree
 
 LIST = ".cloudlet-files"
 _TYPES = {"file": stat.S_IFREG, "folder": stat.S_IFDIR, "link": stat.S_IFLNK}

@@ -11,11 +11,11 @@ from components.compose.data_folders import DataFolder, FileContent, FolderRole,
 from components.project.chunk_reader import ChunkReader
 from components.project.errors import CloudletError
 from components.project.hints import hint
+from components.project.relative_paths import parents
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, Session, connect
 from components.run import shared
 from components.transfer import on_phone, set_aside
-from components.transfer.entries import parents
 
 from .mirror import MirrorEdit, MirrorTransfer
 from .staging import SCRIPT

@@ -1,13 +1,19 @@
 """Keeps a folder's new version from dropping files that this computer never had."""
 
 import base64
-import math
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cache, partial
 
-from components.compose.data_folders import KEEP_FILE, RELEASE_SUFFIX, ROLE, DataFolder, FolderRole
+from components.compose.data_folders import (
+    KEEP_FILE,
+    RELEASE_SUFFIX,
+    ROLE,
+    DataFolder,
+    FolderRole,
+    Versions,
+)
 from components.compose.report import one_line
 from components.project import run_options
 from components.project.hints import copy_hint, hint
@@ -19,7 +25,7 @@ from components.remote.swarm_objects import NodeObject
 from components.volumes import advice, in_swarm, inventory, on_phones
 
 from .importer import Manager
-from .kept_files import MAX_UNASKED_FILES, Receipt
+from .kept_files import Receipt, versions
 from .last_deployment import LastDeployment, archive_parts
 from .receipts import Receipts
 
@@ -38,10 +44,8 @@ def with_history(last: LastDeployment, receipts: Receipts, decrypted: State) -> 
         elif known.role is FolderRole.RELEASE:
             folders[volume] = replace(
                 known,
-                had=frozenset(receipts.of_own(volume).had),
-                most_removed=math.inf
-                if options.yes and not options.updating
-                else MAX_UNASKED_FILES,
+                had=receipts.of_own(volume).had,
+                may_remove_many=options.may_remove_many,
                 is_pruned=volume in run_options.pruned(),
                 archive=cache(partial(_archive, decrypted, volume, known.mark)),
             )
@@ -50,8 +54,13 @@ def with_history(last: LastDeployment, receipts: Receipts, decrypted: State) -> 
 
 def record(folder: DataFolder, receipts: Receipts) -> None:
     """Records which of the version's files this computer has had."""
-    if folder.has_files and frozenset(receipts.read(folder).had) != folder.had:
-        receipts.write(folder, Receipt(had=dict.fromkeys(sorted(folder.had), ())))
+    if folder.has_files and receipts.read(folder).had != (had := _had(folder)):
+        receipts.write(folder, Receipt(had=had))
+
+
+def _had(folder: DataFolder) -> Versions:
+    # A deleted file stays deleted if this rollout fails.
+    return {**folder.deleted, **versions(folder.list_files() if folder.list_files else {})}
 
 
 def _archive(decrypted: State, volume: str, version: str) -> bytes:
@@ -66,8 +75,9 @@ def check(
     *,
     has_backups: bool = False,
 ) -> str:
-    """Returns why the folders' first versions may not be deployed; empty if they may."""
-    for folder in (it for it in folders if it.is_expected and not it.is_chosen):
+    """Returns why these new folders may not be deployed; empty if they may."""
+    released = [it for it in folders if it.role is FolderRole.RELEASE]
+    for folder in (it for it in released if it.is_expected and not it.is_chosen):
         return one_line(
             f"{folder.path} has no data to import on this computer; run `{hint('up')}` where the "
             "data is, or remove the folder from the stack's imports in the lab's file"
@@ -78,7 +88,7 @@ def check(
             homes = in_swarm.homes(engine)
         # A phone that is down would cost a timeout.
         up = {name: it for name, it in hosts.items() if name not in down}
-        return old_engines(folders, nodes) or "\n".join(
+        return old_engines(released, nodes) or "\n".join(
             refusals(folders, up, receipts, homes, has_backups=has_backups)
         )
     except PhoneError as error:
@@ -89,7 +99,7 @@ def old_engines(folders: Sequence[DataFolder], nodes: Iterable[NodeObject]) -> s
     """Returns an error if a node's Docker would mount all versions of a folder at once."""
     for node in nodes:
         version = node.get("Description", {}).get("Engine", {}).get("EngineVersion", "")
-        if () < tuple(map(int, re.findall(r"\d+", version))) < _FIRST_WITH_SUBPATH:
+        if folders and () < tuple(map(int, re.findall(r"\d+", version))) < _FIRST_WITH_SUBPATH:
             return one_line(
                 f"{name_of(node)} has Docker {version}, but the versions of "
                 f"{', '.join(it.path for it in folders)} need 26.1; run `{hint('upgrade')}`, or "
@@ -106,14 +116,14 @@ def refusals(
     *,
     has_backups: bool = False,
 ) -> Iterator[str]:
-    """Yields an error for each folder that has more files on a phone than its version would.
-    They are from a mirror, or from a version that Pulumi's state does not show, as after `down`."""
-    mirrors = {
-        it.volume.removesuffix(RELEASE_SUFFIX): it
-        for it in folders
-        if it.volume not in run_options.pruned()
-    }
-    answers = query_reachable(lambda it: on_phones.run(it, "folder_files.sh", *mirrors), hosts)
+    """Yields an error for each folder that would leave files on a phone behind: those of a version
+    that Pulumi's state does not show, as after `down`, or of a mirror that becomes a release."""
+    named = {it.volume.removesuffix(RELEASE_SUFFIX): it for it in folders}
+    asked = [it + RELEASE_SUFFIX for it in named if it + RELEASE_SUFFIX not in run_options.pruned()]
+    mirrors = {name: it for name, it in named.items() if it.volume in asked}
+    answers = query_reachable(
+        lambda it: on_phones.run(it, "folder_files.sh", *mirrors, *asked), hosts
+    )
     for volume, folder in mirrors.items():
         for phone in (it for it in homes.get(volume, ()) if it not in answers):
             yield one_line(
@@ -128,11 +138,11 @@ def refusals(
         for volume in sorted(mirrors.keys() - {volume for volume, _ in found}):
             yield from _only_in_backup(volume, mirrors[volume], hosts, min(answers))
     for (volume, source), (phone, names) in found.items():
-        folder = mirrors[volume]
+        folder, release = named[volume], volume + RELEASE_SUFFIX
         # After a restore, which leaves KEEP_FILE, this computer's receipt does not count.
-        own = (volume, folder.volume) if folder.has_files and KEEP_FILE not in names else ()
+        own = (volume, release) if folder.has_files and KEEP_FILE not in names else ()
         more = sorted(
-            names.difference([KEEP_FILE], folder.had, *(receipts.of_own(it).had for it in own))
+            names.difference([KEEP_FILE], _had(folder), *(receipts.of_own(it).had for it in own))
         )
         if more:
             fetch = hint("cp", from_=source, to=f"{volume}-files", phone=phone)
@@ -140,7 +150,7 @@ def refusals(
             yield one_line(
                 f"{folder.path} lacks files that {phone} has, such as {more[0]} ({len(more)} in "
                 f"all). To keep them, fetch them with `{fetch}` and add them to the folder{stays}. "
-                f"`{hint('up', prune=folder.volume)}` deploys without them"
+                f"`{hint('up', prune=release)}` deploys without them"
             )
 
 
@@ -167,11 +177,11 @@ def _only_in_backup(
         )
 
 
-def removal_note(folder: DataFolder) -> str:
+def removal_note(folder: DataFolder, count: int) -> str:
     """Counts the files that a version removes, and says how to get them back."""
     fetch = copy_hint(f"{folder.volume}:/", f"{folder.volume}-files")
     return (
-        f"{folder.volume}: the new version removes {folder.removed} of its files; for 30 days, "
+        f"{folder.volume}: the new version removes {count} of its files; for 30 days, "
         f"`{fetch}` fetches the old ones"
     )
 

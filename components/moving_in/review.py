@@ -39,8 +39,8 @@ def review(specs: Mapping[str, StackSpec], root: Path) -> Review:
                 f"stacks.{stack}: a service mounts {plain} by its name, which only a mirror fills; "
                 f"write {ROLE}: mirror at the mount of {one_line(folder.path)}"
             )
-        if folder.removed:
-            result.warnings.append(releases.removal_note(folder))
+        if removed := folder.deleted.keys() - folder.kept:
+            result.warnings.append(releases.removal_note(folder, len(removed)))
         if folder.kept:
             result.warnings.append(one_line(f"stacks.{stack}: {releases.kept_warning(folder)}"))
         if not (folder.has_files and folder.needs_transfer):

@@ -42,6 +42,11 @@ class RunOptions:
     state_file: str = ""
     """The Pulumi stack's state, if it is a local file."""
 
+    @property
+    def may_remove_many(self) -> bool:
+        """Whether ``yes`` covers a folder's large deletion. That of an update is about images."""
+        return self.yes and not self.updating
+
     def variables(self) -> dict[str, str]:
         return {VARIABLE: json.dumps(asdict(self))}
 

@@ -1,8 +1,9 @@
-# folder_files.sh VOLUME..., as root. Lists the files that this phone has of mounted folders: those in a folder's plain
-# VOLUME, and in its newest version. Prints `VOLUME SOURCE PATH` for each, with a SOURCE as cloudlet's `cp` takes it.
+# folder_files.sh VOLUME..., as root. Lists the files that this phone has of mounted folders: those in a mirror's
+# VOLUME, or in a release's newest version. Prints `NAME SOURCE PATH` for each: the volume's name without .release, and a
+# SOURCE as cloudlet's `cp` takes it.
 # shellcheck shell=sh
 
-# print_files VOLUME SOURCE FOLDER
+# print_files NAME SOURCE FOLDER
 print_files() (
 	cd "$3" 2>/dev/null || return 0
 	[ ! -e .cloudlet-keep ] || echo "$1 $2 ./.cloudlet-keep"
@@ -14,9 +15,10 @@ main() {
 	local volumes volume version
 	volumes=$(docker_root '')/volumes
 	for volume; do
-		print_files "$volume" "$volume:/" "$volumes/$volume/_data"
-		if version=$(cat "$volumes/$volume.release/_data/newest" 2>/dev/null) && [ -n "$version" ]; then
-			print_files "$volume" "$volume.release:/$version/" "$volumes/$volume.release/_data/$version"
+		if [ "$volume" = "${volume%.release}" ]; then
+			print_files "$volume" "$volume:/" "$volumes/$volume/_data"
+		elif version=$(cat "$volumes/$volume/_data/newest" 2>/dev/null) && [ -n "$version" ]; then
+			print_files "${volume%.release}" "$volume:/$version/" "$volumes/$volume/_data/$version"
 		fi
 	done
 }

@@ -104,7 +104,7 @@ class Gates:
         """Returns the data safety check that a Docker stack's services await; None if stateless."""
         stack = spec.name
         self._specs[stack] = spec
-        has_folders = _spread_mirrors(spec) or _released(spec)
+        has_folders = _spread_mirrors(spec) or _released(spec) or _new_folders(spec)
         if not (_pinned_volumes(spec) or _has_versions(spec) or has_folders):
             return None
         if not self._is_real:
@@ -175,12 +175,13 @@ class Gates:
         return _Hold(services=with_dependents(self._specs, self._plan, pinned), reasons=own)
 
     async def _check_releases(self, spec: StackSpec) -> Ruling | None:
-        """Refuses a folder's first version if it would leave files behind, or cannot be mounted."""
+        """Refuses a new folder if it would leave files behind, or cannot be mounted."""
         receipts = _receipts()
-        if first := [it for it in _released(spec) if not it.last_mark]:
+        if first := _new_folders(spec):
             hosts, manager, _ = await self._phones()
-            await _resolved({"backups": [it.id for it in self.backups]})
-            check = partial(releases.check, has_backups=bool(self.backups))
+            backups = self.backups if _released(spec) else ()
+            await _resolved({"backups": [it.id for it in backups]})
+            check = partial(releases.check, has_backups=bool(backups))
             if refusal := await in_thread(check, first, hosts, manager, receipts):
                 return Ruling(refusal=refusal)
         for folder in _released(spec):
@@ -194,7 +195,7 @@ class Gates:
         spread = _spread_mirrors(self._specs[stack])
         if not (folders or spread):
             return Ruling()
-        importer, consent = await self._importer, self._consent(stack)
+        importer, consent = await self._importer, self._consent()
         ruling = await in_thread(importer.bring, stack, folders, consent)
         self.roles |= importer.roles
         self.edits = importer.edits
@@ -206,11 +207,11 @@ class Gates:
             pulumi.warn(warning)
         return ruling
 
-    def _consent(self, stack: str) -> Consent:
+    def _consent(self) -> Consent:
         options = run_options.current()
-        # The yes to an update is about one application, and it must not stay down for a question.
+        # The stack of an update must not stay down for a question.
         return Consent(
-            yes=options.yes and self._updating in ("", stack),
+            yes=options.may_remove_many,
             may_ask=bool(options.question_file) and not self._updating,
             agreed=options.agreed,
             pruned=run_options.pruned(),
@@ -344,6 +345,10 @@ def _spread_mirrors(spec: StackSpec) -> list[DataFolder]:
 
 def _released(spec: StackSpec) -> list[DataFolder]:
     return [it for it in spec.data_folders if it.role is FolderRole.RELEASE]
+
+
+def _new_folders(spec: StackSpec) -> list[DataFolder]:
+    return [it for it in spec.data_folders if it.is_new]
 
 
 def _pinned_volumes(spec: StackSpec) -> set[str]:

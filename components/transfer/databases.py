@@ -7,7 +7,9 @@ a new file, and loses rows. So all old files are removed, and all new ones are u
 import posixpath
 from collections.abc import Callable, Collection, Iterable
 
-from .entries import FileEntry, Tree, parents
+from components.project.relative_paths import parents
+
+from .entries import FileEntry, Tree
 
 SQLITE_HEADER = b"SQLite format 3\0"
 JOURNALS = ("-wal", "-journal")

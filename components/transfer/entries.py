@@ -43,12 +43,6 @@ class FileEntry:
 Tree = Mapping[str, FileEntry]
 
 
-def parents(path: str) -> list[str]:
-    """Returns a path's parent folders: ``a`` and ``a/b`` for ``a/b/c``."""
-    parts = path.split("/")
-    return ["/".join(parts[:end]) for end in range(1, len(parts))]
-
-
 def shown(name: str) -> str:
     """Escapes a file name for printing, because a container may put terminal codes into it."""
     return name if name.isprintable() else repr(name)

@@ -12,11 +12,12 @@ from functools import partial
 from itertools import chain
 
 from components.project.chunk_reader import ChunkReader
+from components.project.relative_paths import parents
 from components.remote import shell, streams
 from components.remote.ssh import PhoneError, Session
 from components.remote.tar_stream import TYPES, TarMember, tar_pieces
 
-from .entries import PIECE, FileEntry, Tree, parents, shown
+from .entries import PIECE, FileEntry, Tree, shown
 
 SCRIPT = "volume_cp.sh"
 # No path on Linux has more levels than this.

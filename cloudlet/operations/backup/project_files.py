@@ -17,8 +17,8 @@ from components.moving_in.last_deployment import LastDeployment
 from components.project.errors import CloudletError
 from components.project.folder import PROJECT_FILE, is_checkout
 from components.project.own_program import python_files
+from components.project.relative_paths import parents
 from components.project.sizes import format_size
-from components.transfer.entries import parents
 
 from .archive import ProjectFile, ProjectFiles
 from .program_files import named_by_program

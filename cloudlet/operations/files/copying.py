@@ -21,10 +21,11 @@ from components.project.batching import batches
 from components.project.errors import CloudletError
 from components.project.folder import lab_folder
 from components.project.hints import hint
+from components.project.relative_paths import parents
 from components.project.sizes import format_size
 from components.remote.ssh import Session, connect
 from components.transfer import databases, on_phone
-from components.transfer.entries import FileEntry, Tree, listed, parents, shown
+from components.transfer.entries import FileEntry, Tree, listed, shown
 from components.volumes import on_phones, replacing
 from components.volumes.locating import Copy
 from components.volumes.replacing import SPARE_MB, STORE_SPARE_MB, VolumeReplacement

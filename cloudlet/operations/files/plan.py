@@ -5,7 +5,8 @@ from dataclasses import dataclass
 from itertools import dropwhile
 
 from cloudlet.operations.errors import OperationError
-from components.transfer.entries import ROOT_USER, FileEntry, Tree, listed, parents, shown
+from components.project.relative_paths import parents
+from components.transfer.entries import ROOT_USER, FileEntry, Tree, listed, shown
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -1,50 +1,57 @@
-"""Decides which deployed files a folder's new version keeps, although this computer lacks them."""
+"""Decides which deployed files a mirror or a release keeps, although this computer lacks them."""
 
 import hashlib
 from collections.abc import Collection, Mapping
-from dataclasses import dataclass, field
-from pathlib import PurePosixPath
 
-from components.compose.data_folders import KnownFolder
+from components.compose.data_folders import KnownFolder, MirroredFile, Versions, link_checksum
+from components.project.relative_paths import parents
 
 from .disk import Disk, DiskEntry
 
+MAX_UNASKED_FILES = 10
+MAX_UNASKED_BYTES = 100 * 1024**2
 Files = Mapping[str, DiskEntry]
 
 
-@dataclass(frozen=True, kw_only=True)
-class Absent:
-    """The deployed files that a folder lacks. ``kept`` includes their folders."""
-
-    kept: Files = field(default_factory=dict[str, DiskEntry])
-    removed: Collection[str] = ()
-
-
-def find(disk: Disk, path: str, files: Files, deployed: Files, known: KnownFolder) -> Absent:
-    """Keeps a file unless git's history has it, or the user has deleted it on this computer."""
-    gone = {name for name, it in deployed.items() if it.kind != "folder" and name not in files}
-    if known.is_pruned or not gone:
-        return Absent(removed=gone)
-    in_git = disk.committed(path)
-    kept = {
-        name
-        for name in gone
-        if (name, _git_id(deployed[name])) not in in_git
-        if all(files[above].kind == "folder" for above in _parents(name) & files.keys())
-    }
-    added = {
-        disk.read_mounted(it.path) for name, it in files.items() if it.size and name not in deployed
-    }
+def to_keep(
+    sizes: Mapping[str, int],
+    deployed: Mapping[str, Collection[str]],
+    files: Mapping[str, MirroredFile],
+    had: Versions,
+) -> tuple[set[str], set[str]]:
+    """Returns the absent files whose ``deployed`` checksum this computer never ``had``, and those
+    that it has deleted, if they are so many that it needs consent. ``sizes`` has all absent files,
+    and ``files`` the folder's own."""
+    deleted = {it for it in sizes if {*deployed.get(it, ())} & {*had.get(it, ())}}
+    added = {it.checksum for name, it in files.items() if name not in deployed}
     # A renamed file is no loss.
-    kept -= {it for it in kept & known.had if deployed[it].data in added}
-    if len(kept & known.had) <= known.most_removed:
-        kept -= known.had
-    names = kept.union(*map(_parents, kept)) & deployed.keys()
-    return Absent(kept={it: deployed[it] for it in names}, removed=gone - kept)
+    lost = {it for it in deleted if added.isdisjoint(deployed[it])}
+    is_large = len(lost) > MAX_UNASKED_FILES or sum(sizes[it] for it in lost) > MAX_UNASKED_BYTES
+    return sizes.keys() - deleted, lost if is_large else set()
 
 
-def _parents(name: str) -> set[str]:
-    return {*map(str, PurePosixPath(name).parents)} - {"."}
+def of_release(
+    disk: Disk, path: str, files: Mapping[str, MirroredFile], deployed: Files, known: KnownFolder
+) -> tuple[Files, Versions]:
+    """Returns the entries that a new version takes over, and the files that the user has deleted.
+    A file that git's history has counts as deleted on every computer."""
+    listed = {name: [_checksum(it)] for name, it in deployed.items() if it.kind != "folder"}
+    gone = listed.keys() - files.keys()
+    in_git = disk.committed(path) if gone else ()
+    sizes = {
+        name: deployed[name].size
+        for name in gone
+        if not known.is_pruned and (name, _git_id(deployed[name])) not in in_git
+        if all(files[above].kind == "folder" for above in parents(name) & files.keys())
+    }
+    foreign, many = to_keep(sizes, listed, files, known.had)
+    kept = foreign if known.may_remove_many else foreign | many
+    names = kept.union(*map(parents, kept)) & deployed.keys()
+    return {it: deployed[it] for it in names}, {it: listed[it] for it in gone - foreign}
+
+
+def _checksum(entry: DiskEntry) -> str:
+    return link_checksum(entry.link) if entry.link else hashlib.sha256(entry.data).hexdigest()
 
 
 def _git_id(entry: DiskEntry) -> str:

@@ -155,9 +155,12 @@ class FolderVolumes:
             # Its filler may have brought nothing but mount points.
             known = replace(known, role=None)
         facts = of_mounts(path, self._uses[path], known)
-        if entry is None or self._disk.look(path) is None:
-            return facts
-        return with_content(facts, self._disk, entry, hidden)
+        if entry and self._disk.look(path):
+            facts = with_content(facts, self._disk, entry, hidden)
+        has_version = facts.has_files or known.role is FolderRole.RELEASE
+        if facts.chosen is FolderRole.RELEASE and not has_version:
+            return replace(facts, chosen=None)
+        return facts
 
     def _file(self, entry: DiskEntry) -> None:
         uses, key = self._uses[entry.path], key_of(entry.path, "file")
@@ -218,9 +221,12 @@ class FolderVolumes:
         is_away = not files and self._roles[path] is FolderRole.MIRROR and bool(facts.known.mark)
         if is_away:
             fetch = copy_hint(f"{self._draft.stack}_{key_of(path)}:/", self._disk.absolute(path))
+            marker = f"{path}/{KEEP_FILE}"
             uses[0].place.warn(
                 f"{shown(path)} has no files on this computer, so its volume stays as it is; "
                 f"`{fetch}` fetches them"
+                + f". Then delete {shown(marker)}"
+                * bool(self._disk.look(marker))
             )
         else:
             files = points | files
@@ -288,7 +294,13 @@ class FolderVolumes:
             "To mount the phone's own folder, such as a disk, write the long form with "
             "bind: {create_host_path: false}"
         )
-        if not exists and looks_like_file(path, uses[0].target):
+        facts, roles = self._facts[path], {use.role for use in self._uses[path] if use.role}
+        if roles and not (facts.has_files or facts.known.role):
+            yield (
+                f"{shown(path)} is missing or empty on this computer, so there is nothing to "
+                f"{min(roles)}; correct the path, unless the phones already have its files"
+            )
+        elif not exists and looks_like_file(path, uses[0].target):
             yield (
                 f"{shown(path)} is not a file beside the compose file, so the service gets an "
                 "empty folder; put the file there"
@@ -384,6 +396,8 @@ class FolderVolumes:
             mark=facts.known.mark,
             last_mark=facts.known.mark,
         )
+        if is_local(path) and not subpath and folder.role is not FolderRole.IMPORT:
+            folder = replace(folder, is_new=folder.volume not in draft.known_folders)
         if facts.has_files:
             lister = partial(mirrored.describe, self._disk, folder, everything, owner(users))
             folder = replace(folder, list_files=cache(lister))

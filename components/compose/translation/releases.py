@@ -18,13 +18,14 @@ from components.compose.data_folders import (
     DataFolder,
     FolderRole,
     MirroredFile,
+    Versions,
 )
 from components.compose.files import LARGEST
 from components.compose.model import Placement, Service, with_defaults
 from components.compose.yaml_text import Value
 
 from . import absent_files, filler, mirrored
-from .absent_files import Absent, Files
+from .absent_files import Files
 from .disk import Disk, DiskEntry
 from .draft import Draft
 from .folder_facts import PathUse
@@ -60,11 +61,8 @@ class Release:
     def mount(self, stack: Collection[FolderFacts]) -> bool:
         """Mounts a version of the folder if it suits, and returns whether. Raises PackError."""
         facts, is_chosen = self.facts, self.facts.chosen is FolderRole.RELEASE
-        was_release = facts.known.role is FolderRole.RELEASE
         if is_chosen and self.is_writable:
             raise PackError("is a release, which no service may write; add :ro to all its mounts")
-        if is_chosen and not (facts.has_files or was_release):
-            raise PackError("is a release, but has no files on this computer; correct the path")
         # `review.py` refuses a large folder with the lab's own keys.
         is_large = len(self.files) > MAX_FILES or (not facts.fits and "Pulumi.yaml" in self.files)
         if not (self.is_writable or is_large or self._is_same_mirror()):
@@ -74,11 +72,6 @@ class Release:
                     return True
         if is_chosen:
             raise PackError(f"is too large for {ROLE}: release; mount its large files separately")
-        if was_release and (lost := self._absent().kept):
-            raise PackError(
-                f"would leave its deployed {max(lost)} behind; mount it as before, and `up` names "
-                "the commands that fetch or remove such files"
-            )
         return False
 
     def _is_same_mirror(self) -> bool:
@@ -120,11 +113,12 @@ class Release:
         folder = replace(self._folder, volume=f"{self.draft.stack}_{self.key}")
         return mirrored.describe(self.disk, folder, whole.copy, filler.owner(self._users))
 
-    def _absent(self) -> Absent:
+    def _absent(self) -> tuple[Files, Versions]:
         deployed = unpack(self.facts.known.archive())
         if not self.facts.has_files:
-            return Absent(kept=deployed)
-        return absent_files.find(self.disk, self.path, self.entries, deployed, self.facts.known)
+            return deployed, {}
+        files = self._list_files()
+        return absent_files.of_release(self.disk, self.path, files, deployed, self.facts.known)
 
     def _packed(self, entries: Files) -> tuple[bytes, str]:
         archive = pack(self.disk, entries, RELEASE_CONFIGS)
@@ -136,15 +130,12 @@ class Release:
         draft, folder, place = self.draft, self._folder, self.uses[0].place
         archive, mark = self._packed(self.entries)
         is_edited = folder.last_mark not in ("", mark)
-        absent = self._absent() if is_edited else Absent()
-        if absent.kept:
-            archive, mark = self._packed({**absent.kept, **self.entries})
+        kept, deleted = self._absent() if is_edited else ({}, {})
+        if kept:
+            archive, mark = self._packed({**kept, **self.entries})
         elif not folder.has_files:
             # The filler fails on a phone that lacks this version.
             archive, mark = b"", folder.last_mark
-        if is_edited and not self.facts.known.archive():
-            # As for a first version, `up` then asks the phones which files they have.
-            folder = replace(folder, last_mark="")
         self._add_filler(archive, mark)
         volume = self.key + RELEASE_SUFFIX
         draft.add("volumes", volume, node_like(place, None))
@@ -154,11 +145,10 @@ class Release:
             append(use.service, "volumes", mapping(use.place, target=use.target, **keys))
         is_guessed = folder.is_written and not folder.is_chosen
         draft.note(_GUESSED if is_guessed else _RELEASED, folder.path)
-        kept = (name for name, it in absent.kept.items() if it.kind != "folder")
-        # A deleted file stays deleted if this rollout fails.
-        had = {*self.entries, *absent.removed, *self.facts.known.had.intersection(absent.kept)}
-        folder = replace(folder, mark=mark, had=frozenset(had), kept=tuple(sorted(kept)))
-        draft.data_folders[replace(folder, removed=len(absent.removed))] = place
+        is_new = not folder.last_mark or (is_edited and not self.facts.known.archive())
+        names = tuple(sorted(name for name, it in kept.items() if it.kind != "folder"))
+        folder = replace(folder, mark=mark, is_new=is_new, deleted=deleted, kept=names)
+        draft.data_folders[folder] = place
 
     def _add_filler(self, archive: bytes, mark: str) -> None:
         draft, key, place, size = self.draft, self.key, self.uses[0].place, LARGEST["config"]

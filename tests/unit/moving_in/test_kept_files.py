@@ -151,6 +151,32 @@ def test_up_keeps_what_a_restore_brought_until_its_next_edit(site, tmp_path):
     assert (photos(site), files_in(site.volume())["index"]) == (12, b"three")
 
 
+@pytest.mark.parametrize("step", ["move", "failover"])
+def test_a_restore_also_lasts_if_the_volume_moves_before_the_next_up(site, tmp_path, step):
+    saved = shutil.copytree(site.volume(), tmp_path / "backup")
+    site.write({"d/index": b"a mistake"})
+    site.up()
+    site.restore(saved)
+    moving = site.volume().rename(tmp_path / "moving")
+    shutil.rmtree(site.volume().parent)
+    site.volume().mkdir(parents=True)
+    if step == "move":
+        site.restore(moving)
+    else:
+        moving.rename(site.volume())
+    assert ("from a restore" in site.up(), files_in(site.volume())["index"]) == (True, b"one")
+
+
+def test_a_partly_restored_folder_is_mirrored_again_as_advised(site):
+    site.delete(*PHOTOS)
+    site.write({"d/.cloudlet-keep": b"incomplete"})
+    (warning,) = site.plan().warnings
+    site.follow(warning, "cp")
+    site.delete(warning.partition("delete ")[2].split()[0])
+    site.write({"d/index": b"two"})
+    assert (site.up(), site.is_equal(), photos(site)) == ("", True, 12)
+
+
 def test_a_restore_outweighs_a_deletion_that_was_never_deployed(site):
     site.delete(FIRST)
     site.restore(site.volume())

@@ -201,7 +201,7 @@ def test_without_the_deployed_files_the_phones_are_asked(app, monkeypatch, unkno
     listed = "app_dir-src app_dir-src:/ ./main.py\napp_dir-src app_dir-src:/ ./key\n"
     monkeypatch.setattr(on_phones, "run", lambda *_: listed)
     (folder,) = app.plan().data_folders
-    assert not folder.last_mark
+    assert folder.is_new
     (line,) = releases.refusals([folder], {"a": Mock()}, app.receipts, {})
     assert "such as key (1 in all)" in line
 
@@ -222,12 +222,9 @@ def test_size_alone_makes_no_folder_data(app):
     assert "x-cloudlet-role: import" in spec.warnings[0]
 
 
-@pytest.mark.parametrize(
-    ("source", "words"), [("./none", "has no files"), ("./src/main.py", "only a folder")]
-)
-def test_an_impossible_release_is_a_mistake(app, source, words):
-    app.describe(chosen("release", source, read_only=True))
-    with pytest.raises(ComposeError, match=words):
+def test_a_released_file_is_a_mistake(app):
+    app.describe(chosen("release", "./src/main.py", read_only=True))
+    with pytest.raises(ComposeError, match="only a folder"):
         app.plan()
 
 
@@ -278,3 +275,67 @@ def test_a_volume_that_another_stack_mounts_never_goes_stale(app):
     app.describe("./src:/src:ro")
     app.write({"src/main.py": b"2"})
     assert role(app.plan()) == "mirror"
+
+
+def test_deleting_an_old_version_leaves_that_of_another_computer(app, tmp_path):
+    app.write({"src/key": b"old"})
+    app.up()
+    own, app.receipts = app.receipts, Receipts(tmp_path / "other", "lab")
+    app.write({"src/key": b"new"})
+    app.up()
+    app.receipts = own
+    app.delete("src/key")
+    assert files(app.up())["key"] == b"new"
+
+
+def test_renaming_many_files_needs_no_consent(app):
+    app.write({f"src/old/{number}.py": b"%d" % number for number in range(11)})
+    app.up()
+    (app.folder / "src/old").rename(app.folder / "src/new")
+    assert len(files(app.up())) == 12
+
+
+@pytest.mark.parametrize("role", ["import", "mirror", "release"])
+@pytest.mark.parametrize("read_only", [False, True])
+def test_a_role_on_a_missing_folder_gets_one_warning(app, role, read_only):
+    app.describe(chosen(role, "./scr", read_only=read_only))
+    (warning,) = app.plan().warnings
+    assert "./scr is missing" in warning
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("phone", ["busybox"], indirect=True)
+@pytest.mark.parametrize("lacks", ["folder", "state", "archive", "key"])
+def test_a_former_release_does_not_start_without_its_files(app, phone, monkeypatch, lacks):
+    def refusals():
+        due = [it for it in app.plan().data_folders if it.is_new]
+        return [*releases.refusals(due, {"a": Mock()}, app.receipts, {})]
+
+    monkeypatch.setattr(on_phones, "run", lambda _, *words: phone.succeeds(*words))
+    app.write({"src/key": b"k"})
+    mark = app.up().data_folders[0].mark
+    for name in ("newest", f"{mark}/key", f"{mark}/main.py"):
+        phone.write(f"var/lib/docker/volumes/{VOLUME}/_data/{name}", mark)
+    app.clone_without("src/key")
+    if lacks == "folder":
+        shutil.rmtree(app.folder / "src")
+    else:
+        app.describe("./src:/src:rw")
+    if lacks == "archive":
+        app.state = None
+    elif lacks != "key":
+        app.forget()
+    (line,) = refusals()
+    assert f"FROM={VOLUME}:/{mark}/" in line
+    assert f"PRUNE={VOLUME}`" in line
+    with monkeypatch.context() as patch:
+        patch.setenv(run_options.PRUNE, VOLUME)
+        assert refusals() == []
+    app.write({"src/key": b"k", "src/main.py": b"1"})
+    assert refusals() == []
+
+
+def test_an_unchanged_empty_folder_asks_no_phone(app):
+    app.describe("./none:/none:ro")
+    app.remember(app.plan())
+    assert not app.plan().data_folders[0].is_new

@@ -69,5 +69,17 @@ def test_a_phone_lists_the_files_of_a_mirror_and_of_the_newest_version(phone):
         ".release/_data/newest",
     ):
         phone.write(f"var/lib/docker/volumes/v{path}", NEW)
-    listed = phone.succeeds("folder_files.sh", "v", "missing")
+    listed = phone.succeeds("folder_files.sh", "v", "v.release", "missing", "missing.release")
     assert listed.splitlines() == ["v v:/ ./a b", f"v v.release:/{NEW}/ ./c"]
+
+
+def test_a_version_that_a_revert_brings_back_is_the_newest(fill, tmp_path):
+    for version in (OLD, NEW, OLD):
+        fill(version, {version: b"1"})
+    assert (tmp_path / "volume/newest").read_text() == f"{OLD}\n"
+
+
+def test_a_removed_version_of_a_failed_rollout_is_not_the_newest(fill, tmp_path):
+    fill(NEW, {"a": b"typo"})
+    fill(OLD, {"a": b"1"}, polls=61, meanwhile=f"[ ! -d {NEW} ] || echo {NEW} >newest")
+    assert (tmp_path / "volume/newest").read_text() == f"{OLD}\n"

@@ -14,6 +14,7 @@ from recorder import ANSWERS, Recorder, run
 from cloudlet.program import resources
 from components import compose, pulumi_compat
 from components.images.lock_file import LockFile
+from components.moving_in import releases
 from components.moving_in.importer import Importer
 from components.phone import Phone
 from components.placement.pipeline import Ingress, place
@@ -153,3 +154,20 @@ def test_no_import_begins_for_a_stack_that_the_version_check_stops(real, monkeyp
     monkeypatch.setattr(Importer, "bring", lambda *_: pytest.fail("it imports"))
     with pytest.raises(pulumi.RunError, match="it is older"):
         run(partial(program, with_folder))
+
+
+@pytest.mark.parametrize("updating", ["", "a"])
+def test_the_yes_to_an_update_allows_no_large_deletion(real, monkeypatch, updating):
+    given = []
+    monkeypatch.setenv(run_options.VARIABLE, json.dumps({"updating": updating, "yes": True}))
+    monkeypatch.setattr(Importer, "bring", lambda *it: given.append(it[-1].yes) or Ruling())
+    run(partial(program, with_folder))
+    assert given == [not updating]
+
+
+def test_a_missing_folder_does_not_replace_the_release_on_the_phones(real, monkeypatch):
+    folder = compose.DataFolder(volume="a_dir-keys", path="./keys", is_new=True)
+    monkeypatch.setattr(releases, "check", lambda due, *_, **__: f"{due[0].path} lacks files")
+    change = partial(replace, data_folders=(folder,))
+    with pytest.raises(pulumi.RunError, match="keys lacks files"):
+        run(partial(program, change, "services: {web: {image: 'web:1'}}"))
