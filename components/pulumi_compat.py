@@ -16,11 +16,11 @@ from collections.abc import Awaitable, Callable, Generator, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from importlib import metadata
 from types import FrameType
-from typing import Any, NoReturn
+from typing import Any
 
 import grpc
 import pulumi
-from pulumi.runtime import mocks, resource, rpc, settings, stack, sync_await
+from pulumi.runtime import mocks, resource, rpc, settings, sync_await
 from pulumi.runtime.proto import engine_pb2, engine_pb2_grpc, resource_pb2, source_pb2
 
 from components.project import run_log
@@ -53,16 +53,18 @@ def _debug_unless_from_sdk(*line: Any, **more: Any) -> None:
 
 
 async def _await_outputs() -> None:
-    """Waits for all Pulumi outputs together, until one fails. Pulumi's SDK then raises the error.
+    """Waits for all Pulumi outputs together, until one fails. Pulumi's SDK then raises the error,
+    unless it is only a failed step's.
 
     Without this patch, the SDK starts a new wait for all outputs whenever one of them resolves.
     Gain: 0.8 s of processor time in a preview of 50 services.
     """
-    while not any(it.done() and (it.cancelled() or it.exception()) for it in _outputs()):
-        pending = [output for output in _outputs() if not output.done()]
-        if not pending:
-            return
-        await asyncio.wait(pending, return_when=asyncio.FIRST_EXCEPTION)
+    while outputs := _outputs():
+        done, _ = await asyncio.wait([*outputs], return_when=asyncio.FIRST_EXCEPTION)
+        for output in done:
+            if output.cancelled() or not isinstance(output.exception(), _StepError | None):
+                return
+            outputs.discard(output)
 
 
 def _outputs() -> set[asyncio.Future[Any]]:
@@ -70,22 +72,42 @@ def _outputs() -> set[asyncio.Future[Any]]:
     return getattr(_settings.SETTINGS, "outputs", set[asyncio.Future[Any]]())
 
 
-def on_failed_dependency(end: Callable[[], NoReturn]) -> None:
-    """Calls ``end`` where the SDK would end the program with a traceback because a resource depends
-    on one that has failed. That happens only with ``--continue-on-error``.
+class _StepError(pulumi.RunError):
+    """Takes the place of a failed resource's outputs. Pulumi has printed the step's own error."""
 
-    ``end`` must fail the program: otherwise Pulumi deletes the resources that were not registered.
+    has_left_resource = False
+
+
+def _fail_dependents() -> None:
+    """Fails the program if a resource needs one that has failed under ``--continue-on-error``.
+
+    The SDK would go on with unknown outputs. Checks of data would then pass, and Pulumi would
+    delete each resource that is declared in an ``apply``.
     """
-    wait = inspect.unwrap(stack.wait_for_rpcs)
+    monitor, calls = _settings.get_monitor(), _settings.SETTINGS.rpc_manager
+    register, do_rpc = monitor.RegisterResource, calls.do_rpc
 
-    @functools.wraps(wait)
-    async def wait_or_end(*arguments: Any, **options: Any) -> None:
+    def register_or_raise(request: Any) -> Any:
+        response = register(request)
+        if response.result != resource_pb2.SUCCESS:
+            raise _StepError("an earlier step has failed, so the steps that need it did not run")
+        return response
+
+    async def unless_own_failure(call: Callable[[], Awaitable[object]]) -> object:
         try:
-            await wait(*arguments, **options)
-        except stack.ResourceRegistrationFailed:
-            end()
+            return await call()
+        except _StepError as error:
+            if error.has_left_resource:
+                raise
+            error.has_left_resource = True
+        return await _await_outputs()
 
-    stack.wait_for_rpcs = wait_or_end
+    def do_tolerant_rpc(name: str, call: Callable[[], Awaitable[object]]) -> object:
+        return do_rpc(name, functools.partial(unless_own_failure, call))
+
+    monitor.RegisterResource, calls.do_rpc = register_or_raise, do_tolerant_rpc
+    # Without a pending call, the SDK would wait for the outputs first, and raise any failure.
+    calls.rpcs.append(asyncio.ensure_future(asyncio.sleep(0)))
 
 
 def log_registrations() -> None:
@@ -169,6 +191,15 @@ def current_call() -> tuple[grpc.ServicerContext | None, Any]:
     return None, None
 
 
+def set_error_text(context: Any, text: str) -> None:
+    """Sets the text of a provider call that is about to fail. The SDK would send a traceback."""
+
+    def abort_with_text(code: grpc.StatusCode, _traceback: str) -> None:
+        context.__class__.abort(context, code, text)
+
+    context.abort = abort_with_text
+
+
 def _callers() -> Iterator[Mapping[str, Any]]:
     frame = inspect.currentframe()
     while frame := frame and frame.f_back:
@@ -222,11 +253,16 @@ class _LastProgram:
 
 
 def begin_program() -> None:
-    """Discards what an earlier program of this process has cached, such as its state and logins."""
+    """Discards what an earlier program of this process has cached, such as its state and logins,
+    and guards against failed steps. A program may call it many times."""
     root = settings.get_root_resource()
-    if shared(_LastProgram).root not in (None, root):
+    if shared(_LastProgram).root is root:
+        return
+    if shared(_LastProgram).root is not None:
         begin_run()
     shared(_LastProgram).root = root
+    if settings.get_monitor() and not is_mocked():
+        _fail_dependents()
 
 
 def has_user_transforms(parent: pulumi.Resource) -> bool:

@@ -28,8 +28,6 @@ def prepared() -> Generator[None]:
         pulumi.require_pulumi_version(">=3.230.0 <4.0.0")
     if interruption.owns_process():
         interruption.end_quietly()
-    if not pulumi_compat.is_inline():
-        pulumi_compat.on_failed_dependency(interruption.end_after_failed_step)
     pulumi_compat.speed_up_program()
     _start_log()
     try:

@@ -116,11 +116,8 @@ class Provider(ResourceProvider):
 
 def _wrap_method(method: Callable[..., Any]) -> Callable[..., Any]:
     """Wraps a provider method to log the call, rename older releases' property names, and report
-    errors without gRPC's prefix. Before a create, update or delete, the wrapper records on the
+    errors without a traceback. Before a create, update or delete, the wrapper records on the
     managers that this run changes the lab.
-
-    gRPC puts "Exception calling application:" before an exception's text, unless the call already
-    has error details.
     """
 
     @functools.wraps(method)
@@ -142,7 +139,7 @@ def _wrap_method(method: Callable[..., Any]) -> Callable[..., Any]:
             else:
                 details = f"{type(error).__name__}: {error}\n{run_log.crash(name, error)}"
             if served is not None:
-                served.set_details(run_log.hide_encoded(details))
+                pulumi_compat.set_error_text(served, run_log.hide_encoded(details))
             raise
 
     return call

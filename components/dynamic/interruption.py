@@ -14,7 +14,7 @@ from collections.abc import Generator
 from contextlib import contextmanager
 from functools import partial
 from types import FrameType
-from typing import Any, NoReturn
+from typing import Any
 
 import pulumi
 
@@ -87,12 +87,6 @@ def _exit() -> None:
         sys.stderr.flush()
     finally:
         os._exit(ALREADY_REPORTED)
-
-
-def end_after_failed_step() -> NoReturn:
-    """Fails the program with one line, because Pulumi has already printed the step's own error."""
-    pulumi.log.error("an earlier step has failed, so the steps that need it did not run")
-    raise SystemExit(ALREADY_REPORTED) from None
 
 
 @contextmanager

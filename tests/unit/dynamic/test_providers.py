@@ -19,11 +19,13 @@ from google.protobuf.struct_pb2 import Struct
 from pulumi.dynamic import CreateResult
 from pulumi.runtime.proto.engine_pb2_grpc import EngineServicer, add_EngineServicer_to_server
 from pulumi.runtime.proto.provider_pb2 import (
+    CheckRequest,
     ConfigureRequest,
     CreateRequest,
     DeleteRequest,
     DiffRequest,
     ReadRequest,
+    UpdateRequest,
 )
 from pulumi.runtime.proto.provider_pb2_grpc import ResourceProviderStub
 
@@ -41,31 +43,26 @@ def fail(_self: Any, *_arguments: Any) -> Any:
     raise PhoneError("phone-9 does not answer")
 
 
-METHODS = ("check", "diff", "create", "read", "update", "delete")
-Phone: Any = type("Phone", (Provider,), dict.fromkeys(METHODS, fail))
-# Has no methods of its own.
-Smaller: Any = type("Smaller", (Phone,), {})
+class Phone(Provider):
+    check = diff = create = read = update = delete = fail
 
 
-@pytest.mark.parametrize("method", METHODS)
-def test_a_providers_error_is_shown_without_a_grpc_prefix(method: str) -> None:
-    def serve(_request: bytes, context: grpc.ServicerContext) -> bytes:
-        """Calls a provider as the SDK does."""
-        getattr(Smaller(), method)({})
-        return b""
+class Smaller(Phone):
+    """Has no methods of its own."""
 
-    server = grpc.server(futures.ThreadPoolExecutor(max_workers=1))
-    handler = grpc.unary_unary_rpc_method_handler(serve)
-    server.add_generic_rpc_handlers((grpc.method_handlers_generic_handler("x", {"Do": handler}),))
-    port = server.add_insecure_port("127.0.0.1:0")
-    server.start()
-    try:
-        with grpc.insecure_channel(f"127.0.0.1:{port}") as channel:
-            with pytest.raises(grpc.RpcError) as caught:
-                channel.unary_unary("/x/Do")(b"")
-    finally:
-        server.stop(None)
-    assert caught.value.details() == "phone-9 does not answer"
+
+def test_a_providers_error_is_shown_without_a_traceback_or_prefix(stub) -> None:
+    props = Struct()
+    props["__provider"] = serialized(Smaller())
+    for call, request in (
+        (stub.Check, CheckRequest(news=props)),
+        (stub.Diff, DiffRequest(news=props)),
+        (stub.Create, CreateRequest(properties=props)),
+        (stub.Read, ReadRequest(properties=props)),
+        (stub.Update, UpdateRequest(news=props)),
+        (stub.Delete, DeleteRequest(properties=props)),
+    ):
+        assert call.future(request).exception().details() == "phone-9 does not answer"
 
 
 CALLS = 24

@@ -124,33 +124,36 @@ def test_an_interrupted_program_runs_its_finally_and_atexit(line) -> None:
 
 # With --continue-on-error, the engine answers that a resource has failed, and does not interrupt.
 CONTINUING = """
-import asyncio, pulumi
+import asyncio, logging, pulumi
 from pulumi.runtime import mocks, settings
-from pulumi.runtime.proto import engine_pb2, resource_pb2
-from cloudlet.program import process
+from pulumi.runtime.proto import resource_pb2
+from components import pulumi_compat
 
 class Monitor(mocks.MockMonitor):
     def RegisterResource(self, request):
+        assert request.name != "web"
         result = resource_pb2.FAIL if request.name == "db" else resource_pb2.SUCCESS
-        return resource_pb2.RegisterResourceResponse(urn=request.name, result=result)
-
-class Engine(mocks.MockEngine):
-    def Log(self, request):
-        if request.severity == engine_pb2.ERROR:
-            print(request.message)
+        # After a failed update, the id is known.
+        return resource_pb2.RegisterResourceResponse(urn=request.name, id="1", result=result)
 
 def program():
-    with process.prepared():
-        db = pulumi.CustomResource("a:b:C", "db")
+    pulumi_compat.begin_program()
+    db = pulumi.CustomResource("a:b:C", "db", dict(port=None))
     {}
 
-pulumi.require_pulumi_version = process._start_log = lambda *_: None
+pulumi_compat.is_mocked = lambda: False
+# As the language host does.
+logging.getLogger("asyncio").setLevel(logging.CRITICAL)
 loop = asyncio.new_event_loop()
 asyncio.set_event_loop(loop)
 settings.configure(mocks.MockSettings(
-    monitor=Monitor(None), engine=Engine(None), project="p", stack="s"
+    monitor=Monitor(None), engine=mocks.MockEngine(None), project="p", stack="s"
 ))
-loop.run_until_complete(pulumi.runtime.run_in_stack(program))
+try:
+    loop.run_until_complete(pulumi.runtime.run_in_stack(program))
+except pulumi.RunError as error:
+    print(error)
+    raise SystemExit(1)
 """
 
 
@@ -161,18 +164,19 @@ def continue_on_error(line: str) -> subprocess.CompletedProcess[str]:
     )
 
 
-def test_a_dependent_of_a_failed_resource_fails_the_program_without_a_traceback() -> None:
+@pytest.mark.parametrize("needs", ["db", "db.id.apply(lambda _: [])", "db.port.apply(list)"])
+def test_a_dependent_of_a_failed_resource_fails_the_program_without_a_traceback(needs) -> None:
     """After a successful program, Pulumi would delete the dependent, which was not registered."""
     done = continue_on_error(
-        "pulumi.CustomResource('a:b:C', 'web', opts=pulumi.ResourceOptions(depends_on=[db]))"
+        f"pulumi.CustomResource('a:b:C', 'web', opts=pulumi.ResourceOptions(depends_on={needs}))"
     )
     assert "Traceback" not in done.stderr
-    assert done.returncode == interruption.ALREADY_REPORTED
+    assert done.returncode == 1
     assert done.stdout == "an earlier step has failed, so the steps that need it did not run\n"
 
 
 def test_a_failed_resource_without_dependents_does_not_fail_the_program() -> None:
-    done = continue_on_error("")
+    done = continue_on_error("db.id.apply(print), db.port.apply(print)")
     assert (done.returncode, done.stdout) == (0, "")
 
 

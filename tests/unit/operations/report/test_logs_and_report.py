@@ -86,8 +86,8 @@ def test_a_providers_error_shows_no_encoded_secret_on_the_terminal(log, monkeypa
             raise PhoneError(f"its log: {' '.join(encoded)} {rest}")
 
     shown = []
-    served = SimpleNamespace(set_details=shown.append)
-    monkeypatch.setattr(pulumi_compat, "current_call", lambda: (served, None))
+    monkeypatch.setattr(pulumi_compat, "set_error_text", list.append)
+    monkeypatch.setattr(pulumi_compat, "current_call", lambda: (shown, None))
     with pytest.raises(PhoneError):
         Failing().read("id", {})
     assert shown == [f"its log: [secret] [secret] {rest}"]
