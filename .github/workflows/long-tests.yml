@@ -82,6 +82,22 @@ jobs:
         env:
           CLOUDLET_ORIGINAL_IMAGES: docker.io/juangonzalout/go-coffeeshop-{}:latest
 
+  newest-sdk:
+    if: vars.CLOUDLET_DEVELOPMENT == 'true'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - name: Test the patches of Pulumi's SDK on its newest release
+        run: |
+          make ready-tests
+          .venv/bin/pip install --upgrade pulumi
+          .venv/bin/python -m pytest tests/unit/dynamic tests/unit/library tests/unit/program
+
   mutation:
     if: vars.CLOUDLET_DEVELOPMENT == 'true'
     runs-on: ubuntu-24.04
