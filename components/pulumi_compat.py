@@ -1,8 +1,9 @@
 """Holds all monkey patches of Pulumi's Python SDK, for needs that its public API does not meet.
 
 Each performance patch saves at least half a second, and does nothing if the internals that it needs
-have changed. docs/internals/performance.md says how the gains were measured. docs/start/install.md
-lists the effects on a user's own program. tests/unit/dynamic runs each patch against the real SDK.
+have changed. docs/internals/performance.md says how the gains were measured.
+docs/reference/plain-pulumi.md lists the effects on a user's own program. tests/unit/dynamic runs
+each patch against the real SDK, and lists the private names.
 """
 
 import asyncio
@@ -15,12 +16,12 @@ import threading
 from collections.abc import Awaitable, Callable, Generator, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from importlib import metadata
-from types import FrameType
+from types import FrameType, SimpleNamespace
 from typing import Any
 
 import grpc
 import pulumi
-from pulumi.runtime import mocks, resource, rpc, settings, sync_await
+from pulumi.runtime import mocks, resource, rpc, rpc_manager, settings, stack
 from pulumi.runtime.proto import engine_pb2, engine_pb2_grpc, resource_pb2, source_pb2
 
 from components.project import run_log
@@ -28,7 +29,6 @@ from components.run import begin_run, shared
 
 # More than the engine's concurrent requests, which `--parallel` limits.
 THREADS = 128
-_debug = pulumi.log.debug
 # pyright cannot check the SDK's private names.
 _resource: Any = resource
 _settings: Any = settings
@@ -36,20 +36,18 @@ _settings: Any = settings
 
 def speed_up_program() -> None:
     """Patches Pulumi's SDK to speed up the program. Call it before creating any resource."""
-    pulumi.log.debug = _debug_unless_from_sdk
+    # These modules log five debug lines for each resource, each a blocking call of the engine.
+    # https://github.com/pulumi/pulumi/issues/7292 removed only some. Gain: 1.0 s in a preview of
+    # 30 phones.
+    quiet = SimpleNamespace(**vars(pulumi.log) | {"debug": _drop_line})
+    for module in (resource, rpc, rpc_manager, stack):
+        vars(module)["log"] = quiet
     with suppress(AttributeError):
-        _settings._get_rpc_manager().rpcs.append(asyncio.ensure_future(_await_outputs()))
+        _settings.SETTINGS.rpc_manager.rpcs.append(asyncio.ensure_future(_await_outputs()))
 
 
-def _debug_unless_from_sdk(*line: Any, **more: Any) -> None:
-    """Drops the Pulumi SDK's debug lines: five for each resource, each a blocking engine call.
-
-    https://github.com/pulumi/pulumi/issues/7292 removed only some of them. Gain: 1.0 s in a preview
-    of 30 phones.
-    """
-    caller: Any = inspect.currentframe()
-    if not caller.f_back.f_globals.get("__name__", "").startswith("pulumi."):
-        _debug(*line, **more)
+def _drop_line(*_line: object, **_options: object) -> None:
+    pass
 
 
 async def _await_outputs() -> None:
@@ -177,10 +175,14 @@ def serve_more_calls_at_once() -> None:
     for variables in _callers():
         if "executor_reference" in variables:
             pool = variables["executor_reference"]()
-            with suppress(AttributeError), pool._shutdown_lock:
-                pool._max_workers = THREADS
-                for _ in range(pool._work_queue.qsize()):
-                    pool._adjust_thread_count()
+            pool._max_workers = THREADS
+            # A pool starts a thread only for new work, but calls may be queued already.
+            started = threading.Event()
+            try:
+                for _ in range(THREADS):
+                    pool.submit(started.wait)
+            finally:
+                started.set()
 
 
 def current_call() -> tuple[grpc.ServicerContext | None, Any]:
@@ -198,6 +200,8 @@ def set_error_text(context: Any, text: str) -> None:
         context.__class__.abort(context, code, text)
 
     context.abort = abort_with_text
+    # For an older SDK, as when plain `pulumi` runs just after a `git pull`.
+    context.set_details(text)
 
 
 def _callers() -> Iterator[Mapping[str, Any]]:
@@ -276,19 +280,15 @@ def has_user_transforms(parent: pulumi.Resource) -> bool:
 def pass_on_aliases(component: pulumi.Resource) -> None:
     """Gives a component's children its aliases. The engine does so only in the run that renames the
     component, so after a failure it would replace the children that were not renamed yet."""
-    own = vars(component)
-    if own["_aliases"]:
+    if resource.all_aliases((), "child", "any:index:Type", component):
+        own = vars(component)
         own["_transformations"] = [*own["_transformations"], _with_parents_aliases]
 
 
 def _with_parents_aliases(
     child: pulumi.ResourceTransformationArgs,
 ) -> pulumi.ResourceTransformationResult:
-    parent = vars(child.opts.parent)
-    inherited = [
-        resource.inherited_child_alias(child.name, parent["_name"], it, child.type_)
-        for it in parent["_aliases"]
-    ]
+    inherited = resource.all_aliases((), child.name, child.type_, child.opts.parent)
     opts = copy.copy(child.opts)
     opts.aliases = [*(opts.aliases or ()), *inherited]
     return pulumi.ResourceTransformationResult(child.props, opts)
@@ -306,11 +306,6 @@ def _callback_servers() -> list[Any]:
     """Returns this program's servers. The SDK starts one in each asyncio context that needs one."""
     every: list[Any] = _settings._CallbackServicer._servicers
     return [it for it in every if it._monitor is settings.get_monitor()]
-
-
-def block_on(work: Awaitable[object]) -> None:
-    """Runs the event loop until ``work`` has ended, as a provider's function does."""
-    sync_await._sync_await(work)  # pyright: ignore[reportPrivateUsage]
 
 
 def is_in_blocking_call(program: asyncio.Task[object]) -> bool:

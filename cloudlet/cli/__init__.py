@@ -1,7 +1,5 @@
 """The command line. Imports happen inside `main`, so Ctrl-C during them prints no traceback."""
 
-import atexit
-import gc
 import sys
 from collections.abc import Sequence
 from pkgutil import resolve_name
@@ -18,8 +16,6 @@ def main(words: Sequence[str] | None = None, entry: str = "root:cloudlet") -> in
 
         if words is None:
             use_utf8()
-            # Skips the garbage collection at exit, which takes 0.1 s.
-            atexit.register(gc.freeze)
         from .root import run
 
         return run(resolve_name(f"{__name__}.{entry}"), sys.argv[1:] if words is None else words)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
@@ -24,19 +23,15 @@ def deploy() -> Deployed:
     # Imported late: commands use modules of this package, too, and Pulumi loads slowly.
     from . import process
 
-    process.collect_less_garbage(sys._getframe(1))  # noqa: SLF001  # pyright: ignore[reportPrivateUsage]
     with process.prepared():
         # Pulumi starts its providers during this import.
-        from . import checks
+        from . import checks, host_names, later_stacks, outputs, resources
 
         # A mistake in the lab's config file or in a compose file ends the program here.
         lab, plan = checks.read()
 
-        # Check that all phones are reachable, and lock the lab. The rest loads during the logins.
+        # Check that all phones are reachable, and lock the lab.
         roll_call = checks.roll_call(lab)
-        process.import_meanwhile(f"{__name__}.resources")
-        from . import host_names, later_stacks, outputs, resources
-
         lab = later_stacks.expect(lab, roll_call)
 
         # Install Docker on each phone.

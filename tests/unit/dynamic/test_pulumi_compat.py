@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import asyncio
 import inspect
+import re
 from collections.abc import Coroutine
 from contextlib import closing
+from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
@@ -16,9 +18,41 @@ from pulumi_command import _utilities
 
 from components import pulumi_compat
 
+ROOT = Path(__file__).parents[3]
+# Any release of the SDK may rename these. Look for a public way before you add one.
+PRIVATE_NAMES = {
+    "_CallbackServicer",
+    "_get_stack_trace",
+    "_monitor",
+    "_props",
+    "_servicers",
+    "_transformations",
+    "_transforms",
+}
+# An attribute, a module, a key of `vars`, or an imported name.
+PRIVATE = re.compile(r"""(?:(?<!self)\.|["']|\bimport (?:\(\s*)?(?:\w+,\s+)*)(_[a-zA-Z]\w*)""")
+
+
+def is_defined(name, source):
+    return re.search(rf"^(class )?{name}\b", source, re.MULTILINE)
+
+
+def test_only_one_module_uses_private_names_of_pulumi_or_reads_the_call_stack():
+    files = (it for top in ("cloudlet", "components") for it in (ROOT / top).rglob("*.py"))
+    texts = {it: it.read_text() for it in files}
+    own = texts.pop(ROOT / "components/pulumi_compat.py")
+    # The other names belong to Python's standard library.
+    assert {*PRIVATE.findall(own)} == PRIVATE_NAMES | {"_max_workers"}
+    users = (it for it in texts.values() if "import pulumi" in it or "from pulumi" in it)
+    used = {name for it in users for name in PRIVATE.findall(it) if not is_defined(name, it)}
+    assert used <= {"_exit", "_run_exitfuncs"}
+    for word, count in {"currentframe(": 2, "_getframe": 0, "inspect.stack": 0}.items():
+        assert own.count(word) == count
+        assert [file for file, it in texts.items() if word in it] == []
+
 
 def test_this_sdk_keeps_its_open_work_where_the_patch_waits_for_it():
-    assert isinstance(settings._get_rpc_manager().rpcs, list)
+    assert isinstance(settings.SETTINGS.rpc_manager.rpcs, list)
     assert isinstance(pulumi_compat._outputs(), set)
     assert "FIRST_COMPLETED" in inspect.getsource(stack.wait_for_rpcs), "is the patch still needed?"
 
@@ -27,7 +61,7 @@ def test_a_users_debug_line_reaches_the_engine_and_the_sdks_line_does_not(monkey
     sent = []
     engine = SimpleNamespace(Log=lambda line: sent.append(line.message))
     monkeypatch.setattr(pulumi.log, "get_engine", lambda: engine)
-    monkeypatch.setattr(pulumi.log, "debug", pulumi.log.debug)
+    monkeypatch.setattr(stack, "log", pulumi.log)
     monkeypatch.setattr(settings.SETTINGS, "rpc_manager", type(settings._get_rpc_manager())())
 
     async def program(patched):
@@ -58,9 +92,7 @@ def test_a_users_resource_keeps_its_source_position():
 
 
 def test_a_program_runs_without_the_private_names_that_the_patches_for_speed_use(monkeypatch):
-    monkeypatch.setattr(pulumi.log, "debug", pulumi.log.debug)
     monkeypatch.delattr(resource, "_get_stack_trace")
-    monkeypatch.delattr(settings, "_get_rpc_manager")
     monkeypatch.setattr(settings, "SETTINGS", SimpleNamespace())
     monkeypatch.setattr(settings, "get_monitor", SimpleNamespace)
     ran = []

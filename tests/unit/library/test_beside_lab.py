@@ -38,8 +38,6 @@ LAB = {
 @pytest.fixture(autouse=True)
 def folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    # deploy() patches it for the rest of the process.
-    monkeypatch.setattr(pulumi.log, "debug", pulumi.log.debug)
     Path("shop.yml").write_text(SHOP)
     yield
     pulumi.runtime.set_all_config({}, [])

@@ -29,8 +29,6 @@ later = pulumi.Output.from_input
 @pytest.fixture(autouse=True)
 def folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    # deploy() patches it for the rest of the process.
-    monkeypatch.setattr(pulumi.log, "debug", pulumi.log.debug)
     yield
     pulumi.runtime.set_all_config({})
 

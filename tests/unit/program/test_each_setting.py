@@ -239,8 +239,6 @@ def unchanged():
 @pytest.mark.parametrize("path", all_settings())
 def test_a_changed_setting_changes_its_resources(path, unchanged, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    # deploy() patches it for the rest of the process.
-    monkeypatch.setattr(pulumi.log, "debug", pulumi.log.debug)
     for name, text in FILES.items():
         Path(name).write_text(text)
     change = CHANGES[path]
