@@ -7,6 +7,7 @@ two ``….attrs`` files beside them, which are safe to delete.
 
 import json
 import shlex
+from collections.abc import Collection
 from pathlib import Path
 
 from cloudlet.toolchain.errors import ToolchainError
@@ -20,19 +21,19 @@ def restore(path: Path, *, killed: bool) -> bool:
     if a run was `killed`: otherwise somebody has removed the Pulumi stack.
 
     Raises:
-        ToolchainError: the state is damaged, and so is the copy.
+        ToolchainError: a file cannot be read, or the state and its copy are damaged.
     """
     copy = path.with_name(path.name + ".bak")
     for file in (path, copy):
         note = file.with_name(file.name + ".attrs")
-        if note.is_file() and not _is_valid_json(note):
+        if note.is_file() and not _keys(note):
             note.unlink()
     if path.is_file():
-        if _is_valid_json(path):
+        if _is_state(path):
             return False
     elif not killed:
         return False
-    if not _is_valid_json(copy):
+    if not _is_state(copy):
         if not path.is_file():
             return False
         raise ToolchainError(f"{path} and its copy are damaged; {_remedy(path)}")
@@ -43,13 +44,20 @@ def restore(path: Path, *, killed: bool) -> bool:
 def _remedy(path: Path) -> str:
     # Pulumi adds a file at the end of each run, so a new stack has none.
     saved = (path.parents[2] / "backups" / path.parent.name / path.stem).glob("*.json")
-    if newest := next(filter(_is_valid_json, sorted(saved, reverse=True)), None):
+    if newest := next(filter(_is_state, sorted(saved, reverse=True)), None):
         return f"`{shlex.join(['cp', str(newest), str(path)])}` restores an earlier state"
     return "move it away, and `up` builds a new state"
 
 
-def _is_valid_json(path: Path) -> bool:
+def _is_state(path: Path) -> bool:
+    return "checkpoint" in _keys(path)
+
+
+def _keys(path: Path) -> Collection[str]:
+    """Returns the keys of a JSON file; none if it is missing or damaged."""
     try:
-        return isinstance(json.loads(path.read_text(encoding="utf-8")), dict)
-    except (OSError, ValueError):
-        return False
+        return json.loads(path.read_bytes()).keys()
+    except (FileNotFoundError, ValueError, AttributeError):
+        return ()
+    except OSError as error:
+        raise ToolchainError(f"cannot read {path}: {error.strerror}") from None

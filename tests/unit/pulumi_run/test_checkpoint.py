@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import errno
 import shlex
 import shutil
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 from file_trees import write
@@ -12,7 +14,7 @@ from file_trees import write
 from cloudlet.pulumi_run.checkpoint import restore
 from cloudlet.toolchain.errors import ToolchainError
 
-WHOLE = '{"version": 3}'
+WHOLE, NEWER = '{"version": 3, "checkpoint": {}}', '{"version": 4, "checkpoint": {}}'
 
 
 @pytest.fixture
@@ -24,7 +26,7 @@ def state(tmp_path: Path) -> Path:
     return path
 
 
-@pytest.mark.parametrize("left", ["", '{"version": 3, "checkpoi', "[]"])
+@pytest.mark.parametrize("left", ["", '{"version": 3, "checkpoi', "[]", "{}"])
 def test_a_damaged_state_is_put_back_whoever_damaged_it(state: Path, left: str) -> None:
     state.write_text(left)
     assert restore(state, killed=False)
@@ -42,9 +44,17 @@ def test_a_stack_that_was_removed_stays_removed(state: Path) -> None:
 
 
 def test_a_whole_state_is_left_alone(state: Path) -> None:
-    state.write_text('{"version": 4}')
+    state.write_text(NEWER)
     assert not restore(state, killed=True)
-    assert state.read_text() == '{"version": 4}'
+    assert state.read_text() == NEWER
+
+
+def test_a_state_that_cannot_be_read_is_not_replaced(state: Path) -> None:
+    state.write_text(NEWER)
+    failing = patch.object(Path, "open", side_effect=OSError(errno.EIO, "Input/output error"))
+    with failing, pytest.raises(ToolchainError, match=r"cannot read .*dev\.json: Input/output"):
+        restore(state, killed=True)
+    assert state.read_text() == NEWER
 
 
 def test_a_first_run_that_was_killed_has_nothing_to_put_back(state: Path) -> None:
@@ -61,8 +71,9 @@ def advice_for_two_damaged_files(state: Path) -> str:
 
 
 def test_the_advised_copy_is_the_newest_whole_state_of_the_same_lab(state: Path) -> None:
-    saved = {"dev/dev.1.json": b"{}", "dev/dev.2.json": WHOLE.encode(), "dev/dev.3.json": b"{"}
-    others = {"dev/dev.3.json.attrs": b"{}", "school/school.4.json": b"{}"}
+    other = NEWER.encode()
+    saved = {"dev/dev.1.json": other, "dev/dev.2.json": WHOLE.encode(), "dev/dev.3.json": b"{"}
+    others = {"dev/dev.3.json.attrs": other, "school/school.4.json": other}
     write(state.parents[2] / "backups" / "cloudlet", saved | others)
     _, source, target = shlex.split(advice_for_two_damaged_files(state).split("`")[1])
     shutil.copy(source, target)
@@ -80,7 +91,7 @@ def test_a_note_on_the_file_that_a_killed_run_left_half_written_is_done_without(
     state: Path, left: str
 ) -> None:
     """Pulumi writes it before the state itself, and fails on what is no JSON with just "EOF"."""
-    state.write_text('{"version": 4}')
+    state.write_text(NEWER)
     notes = [state.with_name(name) for name in ("dev.json.attrs", "dev.json.bak.attrs")]
     for note in notes:
         note.write_text(left)

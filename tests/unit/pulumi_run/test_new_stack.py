@@ -62,7 +62,7 @@ def test_reading_creates_nothing_in_a_shared_backend(created, tmp_path, command,
 def test_a_preview_uses_the_state_that_a_shared_folder_has(created, tmp_path):
     state = plain_state_file(tmp_path, "cloudlet", "school")
     state.parent.mkdir(parents=True)
-    state.write_text("{}")
+    state.write_text('{"checkpoint": {}}')
     assert (launch("preview", tmp_path.as_uri()).cli.state_file(), created) == (state, [])
 
 
