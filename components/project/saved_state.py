@@ -56,13 +56,18 @@ def read(
     Raises:
         UnreadableStateError: the state could not be read.
     """
-    if file and (found := _from_file(file)):
+    if file and (found := from_file(file)):
         return found
     try:
         done = export()
         if not done.returncode:
             exported = json.loads(done.stdout)
-            return exported | {"deployment": exported["deployment"] or {}}
+            exported["deployment"] = exported["deployment"] or {}
+            # Pulumi takes any JSON without a checkpoint, such as {}, for a new stack.
+            is_sound = not file or file.suffix == ".zst" or from_file(file)
+            if is_sound or exported["deployment"].get("resources"):
+                return exported
+            done.stderr = "its file has no checkpoint"
     except (OSError, subprocess.SubprocessError, ValueError, KeyError, TypeError) as error:
         raise UnreadableStateError(stack, error) from None
     if "no stack named" in done.stderr and not file:
@@ -73,7 +78,8 @@ def read(
     raise UnreadableStateError(stack, reason or f"pulumi ended with status {done.returncode}")
 
 
-def _from_file(file: Path) -> State | None:
+def from_file(file: Path) -> State | None:
+    """Returns the state in a local backend's file; None if only Pulumi may be able to read it."""
     with suppress(OSError, EOFError, zlib.error, ValueError, KeyError, TypeError, AttributeError):
         content = file.read_bytes()
         saved = json.loads(gzip.decompress(content) if file.suffix == ".gz" else content)

@@ -108,3 +108,11 @@ def test_a_provider_reads_the_state_of_the_programs_organization(monkeypatch):
     dill.loads(b64decode(sent)).configure(Mock())
     monkeypatch.setattr(saved_state, "capture", lambda words, **_: having(words[-1]))
     assert targeting.state_of("urn:pulumi:school::cloudlet::a::b") == [{"id": "acme/school"}]
+
+
+@pytest.mark.parametrize("text", ["{}", "null", EXPORTED])
+def test_a_state_file_without_a_checkpoint_is_not_an_empty_state(tmp_path, text):
+    (file := tmp_path / "school.json").write_text(text)
+    empty = CompletedProcess([], 0, '{"version": 3, "deployment": {"manifest": {}}}', "")
+    with pytest.raises(saved_state.UnreadableStateError, match="damaged"):
+        saved_state.read("school", file, lambda: empty)
