@@ -18,7 +18,7 @@ from cloudlet.simulator import configuration
 from cloudlet.simulator.topology import SimulatedLab
 from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.layout import Layout, current_layout
-from cloudlet.toolchain.project import state_files
+from cloudlet.toolchain.project import used_state_files
 from cloudlet.toolchain.terminal import plain, say
 from components.project import run_log
 from components.project.folder import lab_folder
@@ -166,16 +166,15 @@ def clean(layout: Layout) -> int:
     """Removes the simulated lab ``dev`` and cloudlet's generated files. Returns the exit code.
 
     Raises:
-        ToolchainError: the Pulumi state folder also contains other labs.
+        ToolchainError: the Pulumi state folder contains a real lab.
     """
-    others = [file for file in state_files(layout.state) if not file.name.startswith("dev.json")]
-    if others:
+    files = used_state_files(layout.state)
+    if others := [it.name for it in files if not is_simulated(it.name.rpartition(".json")[0])]:
         raise ToolchainError(
-            f"{layout.state} also has the state of other labs "
-            f"({', '.join(file.name for file in others)}); run "
-            f"`{hint('down', stack='<lab>')}` and `pulumi stack rm` for them first"
+            f"{layout.state} has the state of real labs ({', '.join(others)}), which they need. "
+            f"To remove such a lab, too, first run `{hint('down', stack='<lab>')}`"
         )
-    status = down(layout, DEFAULT_STACK)
+    status = down(layout, DEFAULT_STACK) if is_simulated(DEFAULT_STACK) else 0
     if not status:
         shutil.rmtree(layout.generated, ignore_errors=True)
     return status

@@ -10,7 +10,7 @@ import click
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.toolchain.layout import current_layout
-from cloudlet.toolchain.project import state_files
+from cloudlet.toolchain.project import used_state_files
 from components.project import user_files
 from components.project.folder import PROJECT_FILE
 
@@ -42,7 +42,7 @@ def backend_variables() -> dict[str, str]:
     """Returns the environment variables with which a command finds the state of plain `pulumi`;
     none if `cloudlet up` has deployed the project into its own state folder."""
     layout = current_layout()
-    if any(it.suffix != ".json" or b'"urn"' in it.read_bytes() for it in state_files(layout.state)):
+    if used_state_files(layout.state):
         return {}
     home = Path(os.environ.get("PULUMI_HOME") or Path.home() / ".pulumi")
     logins = Path(os.environ.get("PULUMI_CREDENTIALS_PATH") or home) / "credentials.json"

@@ -11,7 +11,7 @@ from urllib.parse import unquote
 from components.project import user_files
 from components.project.folder import PROJECT_FILE, project_folder
 from components.project.hints import DEFAULT_STACK, hint
-from components.project.saved_state import UnreadableStateError
+from components.project.saved_state import UnreadableStateError, from_file
 from components.project.selection import selected_lab
 
 from .errors import ToolchainError
@@ -169,9 +169,15 @@ def state_file(state: Path, project: str, stack: str) -> Path | None:
 
 def state_files(state: Path) -> list[Path]:
     """Returns the state files of all Pulumi stacks in the backend folder `state`."""
-    found = (state / ".pulumi" / "stacks").glob("*/*")
+    found = (state / ".pulumi" / "stacks").rglob("*")
     ends = (".json", *(f".json{end}" for end in _COMPRESSED))
     return sorted(path for path in found if path.name.endswith(ends))
+
+
+def used_state_files(state: Path) -> list[Path]:
+    """Returns those :func:`state_files` that may have resources."""
+    found = {it: from_file(it) for it in state_files(state)}
+    return [file for file, it in found.items() if not it or it["deployment"].get("resources")]
 
 
 def _positional_arguments(arguments: Sequence[str]) -> list[str]:

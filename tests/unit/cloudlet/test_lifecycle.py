@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from pathlib import Path
 
 import pytest
@@ -159,3 +160,27 @@ def test_only_a_person_is_asked_the_programs_question(monkeypatch, has_terminal,
     monkeypatch.setattr("sys.stdin.isatty", lambda: has_terminal)
     monkeypatch.setattr("builtins.input", lambda _: answer)
     assert (lifecycle.deploy("school", yes=yes), seen) == (int("deployed" not in runs), runs)
+
+
+def with_state(root, name, resources):
+    layout = Layout(root=root)
+    file = layout.state / ".pulumi/stacks" / name
+    file.parent.mkdir(parents=True, exist_ok=True)
+    file.write_text(json.dumps({"checkpoint": {"latest": {"resources": resources}}}))
+    return layout
+
+
+@pytest.mark.parametrize("name", ["cloudlet/school.json", "school.json"])
+def test_down_is_enough_to_let_clean_remove_a_labs_state(commands, tmp_path, name):
+    with pytest.raises(ToolchainError, match="down") as refusal:
+        lifecycle.clean(with_state(tmp_path, name, [{"urn": "phone"}]))
+    assert "stack rm" not in str(refusal.value)
+    assert lifecycle.clean(with_state(tmp_path, name, [])) == 0
+
+
+def test_clean_never_destroys_an_own_programs_real_lab_named_dev(commands, tmp_path, monkeypatch):
+    monkeypatch.setattr("components.project.selection.is_own_program", lambda: True)
+    monkeypatch.setenv("PULUMI_BACKEND_URL", (tmp_path / "shared").as_uri())
+    assert (lifecycle.clean(Layout(root=tmp_path)), commands.run) == (0, [])
+    with pytest.raises(ToolchainError, match=r"dev\.json"):
+        lifecycle.clean(with_state(tmp_path, "own/dev.json", [{"urn": "phone"}]))
