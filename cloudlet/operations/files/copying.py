@@ -114,9 +114,7 @@ class FileCopy:
         if not top.is_folder and (is_folder or self.request.into_folder):
             path = posixpath.join(path, posixpath.basename(posixpath.abspath(self.request.local)))
         elif not top.is_folder:
-            # The journals of a database are beside it.
-            beside = on_phone.listing(self.session, self.request.volume, posixpath.dirname(path), 1)
-            found = replace(found, tree={**beside.tree, **found.tree})
+            found = replace(found, tree={**self._beside(), **found.tree})
         wanted = {**dict.fromkeys(parents(path), FileEntry()), path: top}
         wanted |= {posixpath.join(path, name): entry for name, entry in below.items()}
         wanted |= {path + end: entry for end, entry in journals.items()}
@@ -193,6 +191,8 @@ class FileCopy:
                 )
             free = shutil.disk_usage(nearest).free
         plan = compare(wanted, present)
+        for path in plan.replaced:
+            _refuse_old_journal(path, present[path], wanted)
         where = shown(str(target))
         _check_room(plan, plan.disk_needed(_LOCAL_BLOCK), free, where, "make room")
         if self.copy.users and plan.sent and not self.request.only:
@@ -218,8 +218,16 @@ class FileCopy:
             below = (name for name in tree if name and name.startswith(start))
             return target, {name.removeprefix(start): tree[name] for name in below}
         if self.request.into_folder or posixpath.isdir(target):
-            return target, {posixpath.basename(path): tree[path]}
-        return target.parent, {target.name: tree[path]}
+            target /= posixpath.basename(path)
+        beside = self._beside()
+        journals = {target.name + end: beside.get(path + end) for end in databases.JOURNALS}
+        files = {name: it for name, it in journals.items() if it and it.is_file}
+        return target.parent, {target.name: tree[path], **files}
+
+    def _beside(self) -> Tree:
+        """Lists the folder of the requested file, where a database has its journals."""
+        folder = posixpath.dirname(self.request.path)
+        return on_phone.listing(self.session, self.request.volume, folder, 1).tree
 
     def _receive(
         self, source: str, folder: Path, sent: Tree, present: Tree, bar: ByteCounter
@@ -281,6 +289,15 @@ class FileCopy:
         files = count_of(sum(not entry.is_folder for entry in plan.sent.values()), "file")
         equal = f"; {count_of(plan.equal, 'file')} needed no copy" if plan.equal else ""
         self.echo(f"copied {files} with {format_size(bar.done)} to {where}{equal}")
+
+
+def _refuse_old_journal(path: str, old: FileEntry, wanted: Tree) -> None:
+    for end, journal in on_computer.journals_of(old).items():
+        if journal.size and path + end not in wanted:
+            raise OperationError(
+                f"{shown(journal.origin)} belongs to the database that this copy replaces, and "
+                "would damage the new one; copy into an empty folder"
+            )
 
 
 def _check_room(plan: CopyPlan, needed: int, free: int, where: str, remedy: str) -> None:

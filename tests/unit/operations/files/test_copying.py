@@ -431,3 +431,18 @@ def test_set_aside_files_are_deleted_only_in_the_volume(wire, archive, here):
     set_aside_files.delete([archive], hosts, print, yes=True)
     with pytest.raises(OperationError, match=r"no phone that answers has music\.files-"):
         unpacking.put_back(None, archive.name, "", print, yes=True)
+
+
+def test_a_fetched_database_has_the_rows_of_its_log(wire, here):
+    write_database(wire.volume / "notes.db", rows=10, logged=5)
+    wire.cp("music:/notes.db", here / "copy.db")
+    assert count_rows(here / "copy.db") == 15
+
+
+def test_a_fetched_database_does_not_meet_an_older_log(wire, here):
+    write_database(wire.volume / "notes.db", rows=500)
+    write_database(here / "notes.db", rows=10, logged=5)
+    with pytest.raises(OperationError, match=r"notes\.db-wal .* empty folder"):
+        wire.cp("music:/", here, yes=True)
+    wire.cp("music:/", here / "empty")
+    assert (count_rows(here / "notes.db"), count_rows(here / "empty/notes.db")) == (15, 500)
