@@ -7,7 +7,6 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from cloudlet.pulumi_run.launch import Launch
-from cloudlet.toolchain.environment import PASSPHRASES
 from components import config
 from components.config.lab import LabConfig as Configured
 from components.placement.groups import VolumeGroup
@@ -128,16 +127,9 @@ def with_passwords(lab: DeployedLab, backup: Mapping[str, Any]) -> DeployedLab:
 
 
 def _decrypted(stack: PulumiStack, backup: Mapping[str, Any]) -> DeployedLab:
-    """Returns an own program's lab from the state ``backup``. Pulumi decrypts only a state that is
-    in a backend, so it gets a temporary one."""
+    """Returns an own program's lab from the state ``backup``."""
     lab = ("--stack", stack.name)
-    with Launch(("stack", *lab), ROOT).cli.on_copy(stack.file) as copy:
-        trial = copy.with_variables(PULUMI_BACKEND_URL=copy.about.directory.as_uri())
-        if trial.environment.keys().isdisjoint(PASSPHRASES):
-            # A new local stack needs one, although the import brings its own secrets provider.
-            trial = trial.with_variables(PULUMI_CONFIG_PASSPHRASE="unused")
-        trial.call("stack", "init", "--no-select", *lab)
-        trial.call("stack", "import", *lab, given=json.dumps(backup))
+    with Launch(("stack", *lab), ROOT).cli.on_state(stack.file, backup) as trial:
         state = json.loads(trial.call("stack", "export", "--show-secrets", *lab))
     return _of_program(stack, state["deployment"]["resources"])
 

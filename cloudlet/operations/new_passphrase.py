@@ -4,7 +4,6 @@ Both are converted as copies. The state's import then decides: the new file wait
 so that the next command can complete a change that was killed after this import.
 """
 
-import json
 import os
 import sys
 from pathlib import Path
@@ -23,16 +22,11 @@ def apply(stack: PulumiStack, new: str) -> None:
     """Changes the passphrase, also in this process' environment, which must have the old one."""
     try:
         with stack.changing() as draft:
-            cli = Launch(("stack", "--stack", stack.name), ROOT).cli
-            old = stack.read_state()
+            lab, old = ("--stack", stack.name), stack.read_state()
             with (
                 lab_writes.changing_only(draft, lambda it: it[0] != "config" or it[-1] == "secure"),
-                cli.on_copy(draft) as copy,
+                Launch(("stack", *lab), ROOT).cli.on_state(draft, old) as trial,
             ):
-                trial = copy.with_variables(PULUMI_BACKEND_URL=copy.about.directory.as_uri())
-                lab = ("--stack", stack.name)
-                trial.call("stack", "init", "--no-select", *lab)
-                trial.call("stack", "import", *lab, given=json.dumps(old))
                 trial.call("stack", "change-secrets-provider", "passphrase", *lab, given=f"{new}\n")
                 draft.write_bytes(trial.about.lab_file.read_bytes())
                 converted: State = trial.read_state() or {}

@@ -1,16 +1,17 @@
 """Runs the short `pulumi` commands with which cloudlet prepares a Pulumi stack."""
 
+import json
 import shutil
 import subprocess
 import tempfile
-from collections.abc import Generator
+from collections.abc import Generator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
-from typing import Self
+from typing import Any, Self
 
-from cloudlet.toolchain.environment import absolute_paths
+from cloudlet.toolchain.environment import PASSPHRASES, absolute_paths
 from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.project import DEFAULT_STACK, Invocation, file_backend, state_file
 from components.project import run_log, saved_state
@@ -104,3 +105,16 @@ class PulumiCli:
             shutil.copyfile(project / PROJECT_FILE, about.directory / PROJECT_FILE)
             shutil.copyfile(file, about.lab_file)
             yield replace(self, environment=environment, about=about)
+
+    @contextmanager
+    def on_state(self, file: Path, state: Mapping[str, Any]) -> Generator[Self]:
+        """Works like :meth:`on_copy`, with a temporary backend that has ``state``. Pulumi decrypts
+        only a state that is in a backend."""
+        with self.on_copy(file) as copy:
+            trial = copy.with_variables(PULUMI_BACKEND_URL=copy.about.directory.as_uri())
+            if trial.environment.keys().isdisjoint(PASSPHRASES):
+                # A new local stack needs one, although the import brings its own secrets provider.
+                trial = trial.with_variables(PULUMI_CONFIG_PASSPHRASE="unused")
+            trial.call("stack", "init", "--no-select", "--stack", self.stack)
+            trial.call("stack", "import", "--stack", self.stack, given=json.dumps(state))
+            yield trial
