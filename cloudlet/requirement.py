@@ -54,7 +54,7 @@ def write(folder: Path, source: Path = SOURCE) -> list[str]:
     kept = [it for at, it in enumerate(lines) if at not in own]
     kept.insert(min(own, default=len(kept)), line)
     new = ("\r\n" if "\r\n" in text else "\n").join([*kept, ""])
-    atomic_file.write((folder / FILE).resolve(), new.encode(errors="surrogateescape"))
+    atomic_file.edit(folder / FILE, new.encode(errors="surrogateescape"))
     for found in own.values():
         if found["wheel"] and found["wheel"].removeprefix("./") not in wheels:
             (folder / found["wheel"]).unlink(missing_ok=True)

@@ -8,7 +8,6 @@ from collections.abc import Generator
 from contextlib import ExitStack, contextmanager
 from contextvars import ContextVar
 from pathlib import Path
-from stat import S_IMODE
 
 from components.project import atomic_file
 
@@ -57,10 +56,8 @@ def changing(file: Path) -> Generator[Path]:
                 f"{file.name} was edited while this command ran, and keeps that edit; run the "
                 "command again"
             )
-        with _reporting(file), atomic_file.replacing(file.resolve()) as new:
-            if before is not None:
-                new.chmod(S_IMODE(file.stat().st_mode))
-            new.write_bytes(after)
+        with _reporting(file):
+            atomic_file.edit(file, after)
 
 
 def _content(file: Path) -> bytes | None:

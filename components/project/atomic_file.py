@@ -5,11 +5,20 @@ import os
 from collections.abc import Generator
 from contextlib import contextmanager
 from pathlib import Path
+from stat import S_IMODE
 
 
 def write(file: Path, content: str | bytes, *, mode: int = 0o666) -> None:
     """Replaces the content of ``file``, as :func:`replacing` does. Text is encoded as UTF-8."""
     with replacing(file, mode=mode) as temporary:
+        temporary.write_bytes(content.encode() if isinstance(content, str) else content)
+
+
+def edit(file: Path, content: str | bytes) -> None:
+    """Works like :func:`write` for a user's file: it follows a link, and keeps the file's mode."""
+    with replacing(file.resolve()) as temporary:
+        if file.exists():
+            temporary.chmod(S_IMODE(file.stat().st_mode))
         temporary.write_bytes(content.encode() if isinstance(content, str) else content)
 
 

@@ -3,7 +3,6 @@
 from collections.abc import Generator
 from contextlib import contextmanager
 from pathlib import Path
-from stat import S_IMODE
 
 from . import atomic_file, user_files
 
@@ -18,7 +17,7 @@ def kept(file: Path) -> Generator[None]:
         before = user_files.read_bytes(file)
         plain = before.replace(b"\r\n", b"\n")
         if has_crlf := 2 * before.count(b"\r\n") > before.count(b"\n"):
-            _replace(file, plain)
+            atomic_file.edit(file, plain)
     except OSError:
         # The block creates the file, or reports the error.
         before, plain, has_crlf = b"", b"", False
@@ -27,10 +26,4 @@ def kept(file: Path) -> Generator[None]:
     finally:
         if has_crlf:
             after = file.read_bytes()
-            _replace(file, before if after == plain else after.replace(b"\n", b"\r\n"))
-
-
-def _replace(file: Path, content: bytes) -> None:
-    with atomic_file.replacing(file.resolve()) as new:
-        new.chmod(S_IMODE(file.stat().st_mode))
-        new.write_bytes(content)
+            atomic_file.edit(file, before if after == plain else after.replace(b"\n", b"\r\n"))
