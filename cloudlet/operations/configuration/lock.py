@@ -56,6 +56,10 @@ def lock(stack: PulumiStack, lab: LabConfig, echo: Callable[[str], None]) -> Non
     for image, partners in dict(_waiting(specs, kept.shared, found, lab)).items():
         found[image] = kept.shared[image]
         echo(released_together.why_waiting(image, partners))
+    if _read_for_overwrite(stack, lab) != (before, damage):
+        raise OperationError(
+            f"{name_of(stack, lab)} has changed while this command ran; run the command again"
+        )
     save(stack, lab, replace(kept, shared=found))
     if damage:
         echo(
@@ -177,7 +181,7 @@ def save(stack: PulumiStack, lab: LabConfig, content: LockFile) -> None:
     try:
         file.parent.mkdir(exist_ok=True)
         with line_ends.kept(file):
-            atomic_file.write(file, lock_file.write(content))
+            atomic_file.edit(file, lock_file.write(content))
     except OSError as error:
         raise OperationError(
             f"{name_of(stack, lab)}: cannot be written: {error.strerror}"

@@ -298,3 +298,12 @@ def test_a_tag_that_means_another_build_is_shown_with_both() -> None:
         "web:1: sha256:aaaaaaaaaaaa → sha256:bbbbbbbbbbbb for linux/arm64",
         "old:1: removed, because no stack uses it",
     ]
+
+
+def test_lock_keeps_what_an_update_has_written_meanwhile(tmp_path, served, monkeypatch):
+    file = tmp_path / "lock.yml"
+    newer = lock_file.LockFile().with_own("app", lock_file.StackLock(undone=7))
+    monkeypatch.setattr(lock, "_resolved", lambda *_: lock.save(STACK, lab(file), newer) or {})
+    with pytest.raises(OperationError, match="changed while"):
+        locked(file, [], served, monkeypatch)
+    assert lock.load(STACK, lab(file)) == newer
