@@ -8,8 +8,9 @@ from cloudlet import requirement, shipped_files
 from cloudlet.shipped_files import TEMPLATE
 from cloudlet.toolchain import lab_files
 from cloudlet.toolchain.errors import ToolchainError
+from components.project import atomic_file
 from components.project.dial_file import DIAL, copy_if_changed
-from components.project.folder import PROJECT_FILE, is_checkout
+from components.project.folder import PROJECT_FILE, is_clone
 from components.project.own_program import is_own_program
 
 # The JSON Schema for editors. The first line of a lab's config file refers to this path.
@@ -66,8 +67,6 @@ def write_for_ci(folder: Path) -> list[str]:
     """Pins the installed cloudlet in an existing project, and adds the workflow if it is missing.
     Returns the paths that it wrote. Raises ToolchainError in any other folder."""
     _check_project(folder)
-    if (folder / "components" / "__init__.py").exists():
-        raise ToolchainError("a clone of cloudlet already has its workflow and its requirements")
     written = requirement.write(folder)
     if not (folder / WORKFLOW).exists():
         copy_if_changed(TEMPLATE / WORKFLOW, folder / WORKFLOW)
@@ -75,35 +74,34 @@ def write_for_ci(folder: Path) -> list[str]:
     return written
 
 
-def upgrade(folder: Path) -> list[str]:
+def upgrade(folder: Path) -> tuple[list[str], list[str]]:
     """Renews the unedited files of an existing project, and its pin of cloudlet if it has one.
-    Returns the paths that it wrote. Raises ToolchainError in any other folder."""
+    Returns the paths that it wrote, and the edited ones. Raises ToolchainError in other folders."""
     _check_project(folder)
-    if (folder / "lab_template").is_dir():
-        raise ToolchainError(
-            "git renews the files of a clone of cloudlet; see docs/guides/upgrade-cloudlet.md"
-        )
-    # New files come first, because a renewed stack may need them.
-    stacks = sorted(name for name in _files() if name.startswith("stacks/"))
-    written = _copy_missing(folder, stacks) if any((folder / it).exists() for it in stacks) else []
-    outdated, _ = shipped_files.compare(folder)
+    outdated, edited = shipped_files.compare(folder)
+    # A renewed stack may need new files in its folder. Any other missing file was deleted.
+    stacks = (Path(it.split("/")[1]).stem for it in outdated if it.startswith("stacks/"))
+    renewed = tuple(f"stacks/{it}/" for it in stacks)
+    written = _copy_missing(folder, sorted(it for it in _files() if it.startswith(renewed)))
     for name in outdated:
-        shipped_files.renew(folder, name)
+        atomic_file.edit(folder / name, (TEMPLATE / name).read_bytes())
     pin = requirement.write(folder) if requirement.is_pinned(folder) else []
-    return [*written, *outdated, *pin]
+    return [*written, *outdated, *pin], edited
 
 
 def _check_project(folder: Path) -> None:
     if not (folder / PROJECT_FILE).exists():
         raise ToolchainError(f"{folder} has no {PROJECT_FILE}; go to the folder of your labs")
+    if is_clone(folder):
+        raise ToolchainError(
+            "a clone of cloudlet already has its workflow and its requirements, and git renews its "
+            "files; see docs/guides/upgrade-cloudlet.md"
+        )
 
 
 def update_own_files(folder: Path) -> None:
     """Updates a Pulumi project's copies of cloudlet's SSH helper dial.py and of its JSON Schema."""
-    if is_checkout(folder) or (folder / "components" / "__init__.py").exists():
-        # A checkout has the originals.
-        return
-    if not any(map(lab_files.is_lab_file, folder.glob("Pulumi.*.yaml"))):
+    if is_clone(folder) or not any(map(lab_files.is_lab_file, folder.glob("Pulumi.*.yaml"))):
         return
     _check_links()
     for name in (DIAL,) if is_own_program() else (DIAL, SCHEMA):

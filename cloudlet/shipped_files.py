@@ -1,13 +1,11 @@
-"""Tells a project's unedited copies of cloudlet's files from edited ones, and renews the former."""
+"""Tells a project's unedited copies of cloudlet's files from edited ones."""
 
 import hashlib
-import shutil
 from collections import defaultdict
 from pathlib import Path
 from typing import Final
 
-from components.project import atomic_file
-from components.project.folder import SOURCE
+from components.project.folder import SOURCE, is_clone
 from components.project.hints import hint
 
 _HERE: Final = Path(__file__).resolve().parent
@@ -30,7 +28,7 @@ def compare(folder: Path) -> tuple[list[str], list[str]]:
     changes. Git does this work in a clone, so there both lists are empty."""
     outdated: list[str] = []
     edited: list[str] = []
-    if (folder / "lab_template").is_dir():
+    if is_clone(folder):
         return outdated, edited
     for name, earlier in _earlier_versions().items():
         try:
@@ -54,14 +52,6 @@ def warnings(folder: Path) -> list[str]:
         f"cloudlet has newer versions of {', '.join(outdated)}; `{hint('init', upgrade=True)}` "
         "renews them. To keep a file as it is, add a comment to it"
     ]
-
-
-def renew(folder: Path, name: str) -> None:
-    """Replaces a project's file by the current version, and keeps its mode."""
-    file = (folder / name).resolve()
-    with atomic_file.replacing(file) as new:
-        shutil.copyfile(TEMPLATE / name, new)
-        shutil.copymode(file, new)
 
 
 def _earlier_versions() -> dict[str, set[str]]:

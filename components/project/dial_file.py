@@ -3,7 +3,7 @@
 from pathlib import Path
 from typing import Final
 
-from .folder import SOURCE
+from .folder import SOURCE, is_clone
 
 # Pulumi's docker provider runs this script from the lab's folder; Pulumi stores the path.
 DIAL: Final = "components/dial.py"
@@ -13,7 +13,7 @@ PYTHON: Final = "CLOUDLET_PYTHON"
 
 def update(folder: Path) -> None:
     """Copies ssh's ProxyCommand ``dial.py`` into `folder`, unless that is cloudlet's checkout."""
-    if (folder / "Pulumi.yaml").is_file() and not (folder / "components/__init__.py").exists():
+    if (folder / "Pulumi.yaml").is_file() and not is_clone(folder):
         copy_if_changed(SOURCE / DIAL, folder / DIAL)
 
 

@@ -19,6 +19,11 @@ def is_checkout(folder: Path) -> bool:
     return folder == SOURCE and (SOURCE / "Makefile").is_file()
 
 
+def is_clone(folder: Path) -> bool:
+    """Returns whether `folder` has cloudlet's source, even if a different cloudlet runs."""
+    return (folder / "components" / "__init__.py").exists()
+
+
 def lab_folder() -> Path:
     """Returns the current Pulumi project's folder, or else cloudlet's checkout or the cwd."""
     found = project_folder()

@@ -27,9 +27,8 @@ def run(ci: bool, upgrade: bool) -> None:
 
 
 def _upgrade() -> None:
-    written = project.upgrade(Path.cwd())
+    written, edited = project.upgrade(Path.cwd())
     print("\n".join(f"wrote {name}" for name in written) or "No unedited file has a newer version.")
-    _, edited = shipped_files.compare(Path.cwd())
     for name in edited:
         diff = shlex.join(("diff", name, str(shipped_files.TEMPLATE / name)))
         say(f"kept your {name}; it may need changes that `{diff}` shows")

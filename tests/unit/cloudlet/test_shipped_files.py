@@ -38,15 +38,30 @@ def test_an_edited_file_stays_and_only_the_upgrade_names_it(folder, capsys):
     assert f"kept your {NAME}" in capsys.readouterr().out
 
 
-def test_a_missing_stack_is_added_but_no_lab_workflow_or_pin(folder):
-    for name in ("stacks/shop/stack.yml", "Pulumi.dev.yaml", project.WORKFLOW, "requirements.txt"):
+def test_no_deleted_stack_lab_workflow_or_pin_comes_back(folder):
+    names = ("stacks/shop/stack.yml", "Pulumi.dev.yaml", project.WORKFLOW, "requirements.txt")
+    for name in names:
         (folder / name).unlink()
-    assert project.upgrade(folder) == ["stacks/shop"]
+    assert cli.main(["init", "--upgrade"]) == 0
+    assert not any((folder / it).exists() for it in names)
+
+
+def test_a_renewed_stack_gets_the_files_that_it_needs(folder):
+    (folder / NAME).write_bytes(OLD)
+    for name in ("stacks/monitoring/page.cgi", "stacks/grafana/phones.json"):
+        (folder / name).unlink()
+    assert project.upgrade(folder) == (["stacks/monitoring", NAME, "requirements.txt"], [])
+
+
+def test_private_requirements_stay_private(folder):
+    (folder / "requirements.txt").chmod(0o600)
+    project.upgrade(folder)
+    assert (folder / "requirements.txt").stat().st_mode & 0o777 == 0o600
 
 
 def test_a_project_with_only_its_own_stacks_gets_none(tmp_path):
     (tmp_path / "Pulumi.yaml").write_text("name: own\n")
-    assert project.upgrade(tmp_path) == []
+    assert project.upgrade(tmp_path) == ([], [])
 
 
 @pytest.mark.integration
