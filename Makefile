@@ -143,12 +143,12 @@ endef
 
 # $(call install,FOLDER,WHAT): installs the packages of FOLDER/requirements.txt, if that file has changed.
 define install
-	@cmp -s $(1)/requirements.txt .venv/installed-$(subst _,-,$(1)) || { \
+	@cmp -s $(1)/requirements.txt .venv/installed-$(subst _,-,$(notdir $(1))) || { \
 		echo "Installing $(2) into .venv" && \
 		$(PYTHON) -m pip install --quiet --no-input --disable-pip-version-check \
 			--cache-dir .cloudlet/cache/pip --prefer-binary --no-deps --require-hashes \
 			--requirement $(1)/requirements.txt && \
-		cp $(1)/requirements.txt .venv/installed-$(subst _,-,$(1)); }
+		cp $(1)/requirements.txt .venv/installed-$(subst _,-,$(notdir $(1))); }
 endef
 
 include tests/rules.mk

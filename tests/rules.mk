@@ -1,4 +1,4 @@
-# The targets for work on cloudlet itself: tests, linters and benchmarks. The Makefile includes this file.
+# The targets for work on cloudlet itself: tests, linters, benchmarks and the manual. The Makefile includes this file.
 
 # Many containers set this variable. Each process would then compile all tests again.
 PYTEST = env -u PYTHONDONTWRITEBYTECODE $(PYTHON) -m pytest
@@ -41,6 +41,18 @@ lint: ruff #@ formatting, lint, types and the shell scripts
 	@PATH="$$PWD/.venv/bin:$$PATH" shellcheck components/scripts/*.sh components/scripts/*/*.sh bench/*.sh load_test/*.sh load_test/*/*.sh cloudlet/toolchain/*.sh \
 		.ci/* tests/lab/simulator/online/computer/*.sh stacks/*/*.sh stacks/*/*/*.sh cloudlet/simulator/images/*/*.sh \
 		$$(grep -rlE '^#!/(bin/sh|sbin/openrc-run)' cloudlet/simulator/phone/rootfs cloudlet/simulator/virtual/*disk)
+
+# Always from scratch: Sphinx does not check the links of an unchanged page again.
+docs: check-arguments #@ build the manual as a site with search; a broken link fails
+	@PYTHON="$(PYTHON_FOR_VENV)" sh cloudlet/toolchain/bootstrap.sh packages
+	$(call install,docs/site,the tools for the manual)
+	@rm -rf .cloudlet/docs
+	@$(PYTHON) -m sphinx --quiet --fail-on-warning --conf-dir docs/site \
+		--doctree-dir .cloudlet/docs/doctrees . .cloudlet/docs/html
+	@$(PYTHON) -m pagefind --quiet --site .cloudlet/docs/html \
+		--root-selector article --exclude-selectors .headerlink
+	@echo "To read the manual at http://127.0.0.1:8100, run:"
+	@echo "  $(PYTHON) -m http.server -b 127.0.0.1 -d .cloudlet/docs/html 8100"
 
 # One lab for each core, and at most four. With more, RabbitMQ does not start within its time.
 SIDE_BY_SIDE = --numprocesses logical --maxprocesses 4 --dist loadfile --no-loadscope-reorder

@@ -37,3 +37,4 @@ with open("pyproject.toml", "rb") as file:
 	lock load_test - --constraint ../requirements.txt --constraint ../tests/requirements.txt "$@"
 lock tests/mutation requirements.in "$@"
 lock bench requirements.in "$@"
+lock docs/site requirements.in "$@"

@@ -27,6 +27,7 @@ INNER = {
     "lab",
     "env",
     "lint",
+    "docs",
     "test-unit",
     "test-examples",
     "test-integration",
@@ -68,7 +69,7 @@ def test_every_link_leads_somewhere(page: Path) -> None:
             continue
         file, _, anchor = link.partition("#")
         target = page.parent / file if file else page
-        assert target.exists(), link
+        assert target.is_file(), f"{link}: the site can link only to a file"
         assert not anchor or anchor in anchors(target), link
 
 

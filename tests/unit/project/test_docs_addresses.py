@@ -6,6 +6,9 @@ from pathlib import Path
 
 import pytest
 
+import cloudlet
+import cloudlet.mocks
+
 ROOT = Path(__file__).parents[3]
 DOCS = ROOT / "docs"
 # What released programs print, or have copied into users' folders, with the titles that they name.
@@ -39,6 +42,12 @@ def test_the_front_page_lists_every_page():
     pages = [page.relative_to(DOCS).as_posix() for page in DOCS.glob("*/*.md")]
     assert pages
     assert [page for page in pages if f"]({page})" not in front] == []
+
+
+def test_the_sites_reference_has_every_public_class():
+    listed = re.findall(r"autoclass:: ([\w.]+)", (DOCS / "site/api.rst").read_text())
+    public = {f"{it.__name__}.{name}" for it in (cloudlet, cloudlet.mocks) for name in it.__all__}
+    assert public <= set(listed)
 
 
 @pytest.mark.integration

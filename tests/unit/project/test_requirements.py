@@ -118,12 +118,21 @@ def test_users_install_no_tools_of_developers() -> None:
     assert installed <= used
 
 
-@pytest.mark.parametrize("file", [*LOCKS, "bench/requirements.txt"])
+@pytest.mark.parametrize("file", [*LOCKS, "bench/requirements.txt", "docs/site/requirements.txt"])
 def test_no_pin_lacks_its_hashes(file: str) -> None:
     text = re.sub(r"\\\n", "", (ROOT / file).read_text())
     pins = [line for line in text.splitlines() if line and not line.startswith("#")]
     assert pins
     assert [pin for pin in pins if "==" not in pin or "--hash=sha256:" not in pin] == []
+
+
+def test_the_manuals_tools_come_only_with_make_docs_and_replace_no_package() -> None:
+    others = [pin for file in LOCKS for pin in lines(file)]
+    manual = list(lines("docs/site/requirements.txt"))
+    assert not {it.name for it in lines("docs/site/requirements.in")} & {it.name for it in others}
+    for machine in MACHINES:
+        pins = {(it.name, str(it.specifier)) for it in others + manual if applies(it, machine)}
+        assert pins == set(dict(pins).items())
 
 
 def test_pip_never_chooses_a_package_that_no_lock_file_has() -> None:

@@ -74,8 +74,11 @@ def test_every_action_is_pinned_by_its_commit(workflow: Path) -> None:
 def test_a_job_has_no_more_rights_than_it_names(workflow: Path) -> None:
     text = load(workflow)
     assert text["permissions"] == {}
-    for job in text["jobs"].values():
-        assert set(job["permissions"].items()) <= {("contents", "read"), ("pull-requests", "write")}
+    for name, job in text["jobs"].items():
+        allowed = {("contents", "read"), ("pull-requests", "write")}
+        if (workflow.stem, name) == ("manual", "publish"):
+            allowed = {("pages", "write"), ("id-token", "write")}
+        assert set(job["permissions"].items()) <= allowed
         assert job["timeout-minutes"] <= (180 if workflow.stem == "long-tests" else 60)
 
 
