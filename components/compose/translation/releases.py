@@ -36,6 +36,7 @@ from .packing import MAX_FILES, RELEASE_CONFIGS, PackError, UnfitError, pack, un
 
 _RELEASED = "read-only folders that roll back with their services, and pin none to a phone"
 _GUESSED = f"{_RELEASED}; if a service writes into one, add :rw to its mount"
+_NONE_ABSENT: tuple[Files, Versions] = {}, {}
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -130,7 +131,7 @@ class Release:
         draft, folder, place = self.draft, self._folder, self.uses[0].place
         archive, mark = self._packed(self.entries)
         is_edited = folder.last_mark not in ("", mark)
-        kept, deleted = self._absent() if is_edited else ({}, {})
+        kept, deleted = self._absent() if is_edited else _NONE_ABSENT
         if kept:
             archive, mark = self._packed({**kept, **self.entries})
         elif not folder.has_files:
