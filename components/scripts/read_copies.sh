@@ -9,7 +9,7 @@
 #   newest_away NAME [PHONE]   as newest, but asks only the places outside of the lab
 #   list NAME [PHONE]          prints all copies, the newest first, as mark_behind does. Before
 #                              them, it prints `unread PLACE: REASON` for each place that it cannot read
-#   check NAME                 unpacks the newest copy of each place beside the volume, counts its files and
+#   check NAME                 unpacks the newest copy of each place into a temporary folder, counts its files and
 #                              deletes them
 #   bring NAME STACK [PHONE [TIME]]
 #                              stages the newest copy, or the one whose time begins so, for `volume_replace.sh commit`
@@ -19,6 +19,8 @@
 . include/origins.sh
 
 KEPT=/var/lib/cloudlet-copies/volumes
+# The status of dump if its command has accepted only a part of the copy.
+CUT_OFF=99
 # choose skips the places that match this pattern.
 skipped='^$'
 
@@ -37,19 +39,26 @@ each_origin() {
 # is_restored ORIGIN: whether the data was older than its branch, and did not begin empty
 is_restored() { [ "${1%-*}" -gt 0 ] && [ "${1%-*}" -lt "${1#*-}" ]; }
 
+# is_compared NAME ORIGIN: whether the last comparison was of this data
+is_compared() { [ "$(compared "$1" origin)" = "$2" ]; }
+
+# may_be_behind NAME ORIGIN: whether restored data has not been compared with every place yet
+may_be_behind() {
+	is_restored "$2" || return 1
+	! is_compared "$1" "$2" || [ -n "$(compared "$1" unread)" ]
+}
+
 print_comparison() {
-	local newer unread
-	[ "$(compared "$1" origin)" = "$3" ] || return 0
+	local newer
+	is_compared "$1" "$3" || return 0
 	newer=$(compared "$1" newer)
-	unread=$(compared "$1" unread)
-	if [ -n "$newer" ] || { [ -n "$unread" ] && is_restored "$3"; }; then
-		printf 'compared\t%s\t%s\t%s\n' "${1%@*}" "$newer" "$unread"
+	if [ -n "$newer" ] || may_be_behind "$1" "$3"; then
+		printf 'compared\t%s\t%s\t%s\n' "${1%@*}" "$newer" "$(compared "$1" unread)"
 	fi
 }
 
 compare_if_unknown() {
-	is_restored "$3" || return 0
-	if [ "$(compared "$1" origin)" != "$3" ] || [ -n "$(compared "$1" unread)" ]; then
+	if may_be_behind "$1" "$3"; then
 		compare "$1" "$2"
 	fi
 }
@@ -109,43 +118,54 @@ newest_away() {
 	newest "$@"
 }
 
-# unpack VOLUME STACK USER:GROUP MODE SNAPSHOT REPOSITORY BYTES: one copy, beside the files that the volume has
-unpack() {
+# dump SNAPSHOT REPOSITORY BYTES COMMAND...: gives the command one copy as a tar
+dump() {
+	local snapshot="$1"
+	local repository="$2"
 	local end
-	kilobytes=$(($7 / 1024))
+	kilobytes=$(($3 / 1024))
+	shift 3
 	# tar accepts an archive that ends between two files, so restic must have succeeded, too. A pipe hides the status
 	# of its first command, so the word `complete` goes around the pipe, on descriptor 3.
 	end=$({
-		{ ask "$6" dump --no-lock "$5" /files.tar 3>&- && echo complete >&3; } |
-			sh "$PLACE/volume.sh" unpack "$1" "$2" "$3" "$4" >/dev/null
+		{ ask "$repository" dump --no-lock "$snapshot" /files.tar 3>&- && echo complete >&3; } | "$@" >/dev/null
 	} 3>&1) || return
-	[ "$end" = complete ]
+	[ "$end" = complete ] || return "$CUT_OFF"
 }
 
+# tar may end before the zeros that follow the last file, and restic would fail.
+unpack_for_check() { tar -C "$trial/files" -xf - && cat; }
+
 check() {
-	local owner mode snapshot repository bytes
-	# Global, for the trap.
-	volume=${1%@*}
-	docker volume inspect "$volume" >/dev/null 2>&1 || die "the volume is not here any more"
+	local snapshot repository bytes files
 	choose "$1"
 	[ -n "$chosen" ] || die "there is no copy of $1"
-	trap 'sh "$PLACE/volume.sh" clean "$volume"' EXIT
-	printf '%s\n' "$chosen" | while read -r _ _ owner mode snapshot repository bytes _; do
-		unpack "$volume" '' "$owner" "$mode" "$snapshot" "$repository" "$bytes" ||
+	# Global, for the trap. Beside the volume, the files could replace its own. Docker empties tmp when it starts.
+	trial=$(docker_root '')/tmp/cloudlet-backup-test.$1
+	trap 'rm -rf "$trial"' EXIT
+	printf '%s\n' "$chosen" | while read -r _ _ _ _ snapshot repository bytes _; do
+		rm -rf "$trial"
+		(umask 077 && mkdir -p "$trial/files")
+		dump "$snapshot" "$repository" "$bytes" unpack_for_check ||
 			die "the copy in $repository is damaged, or the connection broke"
 	done
-	printf '%s %s\n' "$(sh "$PLACE/volume.sh" count "$volume")" "$(printf '%s\n' "$chosen" | head -n 1 | cut -d ' ' -f 1,2)"
+	rm -f "$trial/files/.$IMAGES"
+	files=$(find "$trial" -type f -print0 | tr -dc '\000' | wc -c)
+	echo "$files $(du -sk "$trial/files" | cut -f 1) $(printf '%s\n' "$chosen" | head -n 1 | cut -d ' ' -f 1,2)"
 }
 
 bring() {
-	local owner mode snapshot repository bytes
+	local owner mode snapshot repository bytes folder
 	choose "$1" "${3-}" "${4-}"
 	[ -n "$chosen" ] || die "there is no copy of $1${4:+ from $4}"
 	while read -r _ _ owner mode snapshot repository bytes _; do
-		if unpack "${1%@*}" "$2" "$owner" "$mode" "$snapshot" "$repository" "$bytes"; then
+		if dump "$snapshot" "$repository" "$bytes" sh "$PLACE/volume.sh" unpack "${1%@*}" "$2" "$owner" "$mode"; then
 			# Otherwise `make status` would advise the same restore again.
 			rm -f "$PLACE/shrank/$1"
 			return
+		elif [ $? -eq "$CUT_OFF" ] && folder=$(folder_of "${1%@*}"); then
+			# In a sealed volume, the next unpack would take these files for complete ones.
+			rm -rf "${folder%/*}/${NEW:?}"
 		fi
 	done <<-END
 		$chosen

@@ -9,8 +9,6 @@
 #   volume.sh unpack VOLUME STACK USER:GROUP MODE
 #       unpacks a tar from standard input beside the volume's present files, for `volume_replace.sh commit`.
 #       The image record is in the tar, or in the setting ENCODED_IMAGES.
-#   volume.sh count VOLUME           prints the number of the unpacked files and their size in KB
-#   volume.sh clean VOLUME           deletes what unpack left beside the files
 # shellcheck shell=sh
 . include/volumes.sh
 . include/discard.sh
@@ -217,22 +215,6 @@ unpack() {
 	# After a power cut, the folder could otherwise have its new name and empty files.
 	sync -f "$part" 2>/dev/null || sync
 	mv "$part" "$beside/$NEW"
-}
-
-count() {
-	local folder new
-	folder=$(folder_of "$1")
-	new=${folder%/*}/$NEW
-	printf '%s %s\n' "$(find "$new" -type f -print0 | tr -dc '\000' | wc -c)" "$(du -sk "$new" | cut -f 1)"
-}
-
-clean() {
-	local folder beside
-	folder=$(folder_of "$1") || return 0
-	beside=${folder%/*}
-	finish_swap "$folder"
-	discard "$beside/$PART".* "$beside/$NEW"
-	rm -f "$beside/$NEW_IMAGES"
 }
 
 main() { "$@"; }

@@ -36,7 +36,7 @@ ps*volume=*) grep -x "${last#*=}" "$STATE/running" || true ;;
 inspect*Paused*) echo true ;;
 inspect*) sed 's/$/ app_web.1.x/' "$STATE/running" ;;
 "volume inspect"*Driver*) echo "local " ;;
-"volume inspect"*) [ -d "$folder" ] && echo "$folder" ;;
+"volume inspect"*) [ -d "${folder%/*}" ] && echo "$folder" ;;
 esac
 """
 _RESTIC = """

@@ -151,7 +151,7 @@ def restore(
     for move in moves:
         own = {each: chosen[each] for each in _on_target(move, names)}
         volume_restore.restore_and_move(
-            move, _replacements(lab, own), partial(_stage, lab, own), yes=yes
+            move, _replacements(lab, own), partial(_stage_lost, lab, own), yes=yes
         )
     own = {each: chosen[each] for each in held}
     in_place.replace_contents(
@@ -209,6 +209,13 @@ def _stage(lab: DeployedLab, chosen: Mapping[PhoneVolume, Snapshot]) -> None:
             *("bring", _repository_name(held), held.volume.stack, copy.maker, copy.time),
             seconds=copies.RESTORE_TIMEOUT_SECONDS,
         )
+
+
+def _stage_lost(lab: DeployedLab, chosen: Mapping[PhoneVolume, Snapshot]) -> None:
+    """Records the origins at once, so that a newer backup counts even if the restore fails."""
+    _stage(lab, chosen)
+    for held, copy in chosen.items():
+        origins.begin(lab.hosts[held.phone], held.volume.name, parse_time(copy.time).timestamp())
 
 
 def _find(lab: DeployedLab, wanted: str) -> tuple[VolumeInventory, set[str]]:

@@ -248,20 +248,27 @@ is_ahead() {
 	[ "$count" -eq 0 ] || [ "$count" -lt "$COPIES" ]
 }
 
+# may_wait NAME FOLDER: whether no copy is due. Data that the user has just chosen must soon be the newest backup.
+may_wait() {
+	local last
+	last=$(compared "$1" origin)
+	[ -z "$last" ] || [ "$last" = "$(origin_of "$2")" ] || return 1
+	! is_due "$1" || ! has_passed "$EVERY" "$(cat "$PLACE/resting/$1" 2>/dev/null)"
+}
+
+# is_comparison_due NAME: whether it is time to ask the places that could not be read again
+is_comparison_due() { [ -n "$(compared "$1" unread)" ] && has_passed "$RETRY_SECONDS" "$(compared "$1" tried)"; }
+
 # visit VOLUME NAME running|idle [due]. For an idle volume that needs no copy, `resting` has the time of that finding.
 visit() {
 	local resting="$PLACE/resting/$2"
-	local folder last
+	local folder
 	folder=$(folder_of "$1") || return 0
-	last=$(compared "$2" origin)
-	# The data that the user has just chosen must soon be the newest backup.
-	if [ "${4-}" = due ] && { [ -z "$last" ] || [ "$last" = "$(origin_of "$folder")" ]; }; then
-		if ! is_due "$2" || ! has_passed "$EVERY" "$(cat "$resting" 2>/dev/null)"; then
-			if [ -n "$(compared "$2" unread)" ] && has_passed "$RETRY_SECONDS" "$(compared "$2" tried)"; then
-				compare "$2" "$folder"
-			fi
-			return 0
+	if [ "${4-}" = due ] && may_wait "$2" "$folder"; then
+		if is_comparison_due "$2"; then
+			compare "$2" "$folder"
 		fi
+		return 0
 	fi
 	compare "$2" "$folder"
 	if [ "$3" = running ] || is_ahead "$2" "$folder"; then

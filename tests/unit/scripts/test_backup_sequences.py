@@ -3,11 +3,15 @@
 import itertools
 import re
 import shutil
+from contextlib import nullcontext
+from unittest.mock import Mock
 
 import pytest
 from backup_phone import EVERY, NAS, PLACE, BackupPhone
 
-from cloudlet.operations.volumes import copies
+from cloudlet.operations.volumes import copies, copy_restore, volume_restore
+from cloudlet.operations.volumes.mounted import MountedVolume, PhoneVolume
+from components.phones.copy_places import READ_SCRIPT
 from components.remote.ssh import PhoneError
 from components.volumes import inventory, on_phones, origins, recovery
 
@@ -119,6 +123,14 @@ class TestDataThatIsBehind:
         write(phones["phone-2"], 100)
         origins.carry(*(it.host for it in phones.values()), DATA)
         assert kinds(back_up(phones["phone-2"], 101)) == ["data-behind"]
+
+    def test_stays_behind_across_down_and_after_a_failover(self, new_phone):
+        primary = back_up(from_old_file(new_phone), 101)
+        shutil.rmtree(primary.fake.root / PLACE / "compared")
+        assert kinds(back_up(primary, 102)) == ["data-behind"]
+        standby = new_phone(name="phone-2")
+        shutil.copytree(primary.data(DATA).parent, standby.data(DATA).parent, dirs_exist_ok=True)
+        assert (kinds(back_up(standby, 103)), rows(standby)) == (["data-behind"], 500)
 
     def test_on_a_phone_that_was_given_up_does_not_outrank_its_successor(self, new_phone):
         former, successor = back_up(new_phone(), 100), new_phone(name="phone-2")
@@ -232,3 +244,66 @@ class TestTheListOfDestinations:
         phone.off("nas")
         with pytest.raises(PhoneError, match="nas: it does not answer"):
             inventory.newest_scheduled(*asked, only_away=True)
+
+
+class TestReadingABackup:
+    @pytest.fixture
+    def phone(self, new_phone):
+        made = back_up(new_phone(to=("phone-2", NAS)), 100)
+        self.folder = made.data(DATA)
+        return made
+
+    def seal(self):
+        shutil.rmtree(self.folder)
+        self.folder.symlink_to("sealed")
+
+    def test_for_a_test_gives_a_former_primary_no_data(self, phone):
+        self.seal()
+        assert phone.fake.succeeds(READ_SCRIPT, "check", DATA).split()[0] == "1"
+        assert self.folder.is_symlink()
+        assert not [*phone.fake.root.rglob("rows")]
+
+    def test_for_a_test_leaves_the_files_that_a_restore_has_staged(self, phone):
+        write(phone, 50)
+        staged = shutil.copytree(self.folder, self.folder.with_name("cloudlet.new"))
+        phone.fake.succeeds(READ_SCRIPT, "check", DATA)
+        assert (staged / "rows").read_text() == "50"
+
+    @pytest.mark.parametrize("task", ["check", "bring"])
+    def test_that_breaks_off_between_two_files_fills_no_sealed_volume(self, phone, task):
+        self.seal()
+        phone.fake.program("nice", 'shift 2; "$@" || exit; case $* in *" dump "*) exit 1 ;; esac')
+        assert phone.fake.run(READ_SCRIPT, task, DATA, "app").returncode
+        assert self.folder.is_symlink()
+        assert not [*phone.fake.root.rglob("rows")]
+
+
+def test_a_lost_volume_is_behind_the_nas_even_if_its_restore_is_interrupted(new_phone, monkeypatch):
+    dead = back_up(new_phone(to=("phone-2", NAS)), 100)
+    dead.off("phone-2")
+    back_up(dead, 500)
+    phone = new_phone(to=("phone-2", NAS))
+    phone.off("nas")
+    folder, volume = phone.data(DATA), MountedVolume(name=DATA, stack="app", services=())
+
+    def run(_chosen, _restored, stage):
+        stage()
+        folder.with_name("cloudlet.new").rename(folder)
+        raise KeyboardInterrupt
+
+    held = PhoneVolume(volume=volume, phone=phone.name)
+    move = Mock(run=run, held=lambda *_: held, group=Mock(volumes={DATA: {}}))
+    for module, name, answer in [
+        (copy_restore, "_find", (Mock(held=()), {DATA})),
+        (copy_restore.from_backup, "before_update", ()),
+        (volume_restore, "plan_moves", ([move], {})),
+        (volume_restore, "choice_of", {}),
+        (volume_restore.homes, "locked", nullcontext()),
+        (volume_restore.running_images, "admit_staged", {}),
+    ]:
+        monkeypatch.setattr(module, name, Mock(return_value=answer))
+    monkeypatch.setattr(copies, "run", lambda it, *words, **_: phone.run(it, READ_SCRIPT, *words))
+    with pytest.raises(KeyboardInterrupt):
+        copy_restore.restore(Mock(hosts={phone.name: phone.host}), DATA, "", print, yes=True)
+    back_up(phone, 101).off()
+    assert (kinds(back_up(phone, 102)), rows(phone)) == (["data-behind"], 500)

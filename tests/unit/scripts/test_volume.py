@@ -114,7 +114,8 @@ def test_unpacked_files_stay_beside_those_of_the_volume(filled: FakePhone) -> No
     assert filled.read(f"{PLACE}/_data/orders") == "seven"
     assert filled.read(f"{PLACE}/cloudlet.new/orders") == "five"
     assert (filled.root / PLACE / "cloudlet.new").stat().st_mode & 0o777 == 0o750
-    filled.succeeds(SCRIPT, "clean", VOLUME)
+    filled.write("run/nothing", "")
+    filled.succeeds("volume_replace.sh", "abandon", VOLUME)
     assert [each.name for each in (filled.root / PLACE).iterdir()] == ["_data"]
 
 
@@ -137,7 +138,7 @@ def test_a_full_phone_keeps_the_files_that_it_has(filled: FakePhone) -> None:
 def test_a_swap_that_was_killed_halfway_loses_no_files(filled: FakePhone) -> None:
     place = filled.root / PLACE
     (place / "_data").rename(place / "cloudlet.new")
-    filled.succeeds(SCRIPT, "clean", VOLUME)
+    filled.takes(packed(a="1"), SCRIPT, "unpack", VOLUME, "shop", "0:0", "755")
     assert filled.read(f"{PLACE}/_data/orders") == "seven"
 
 
