@@ -99,11 +99,14 @@ install() {
 	if [ -s "$PLACE/password" ] && [ -n "$(file_fault "$PLACE/password" "$PASSWORD")" ]; then
 		mv "$PLACE/password" "$PLACE/password.old"
 	fi
+	# This forgets the keys that ssh has learnt from servers outside of the lab.
+	if [ -n "$(file_fault "$PLACE/places" "$PLACES")$(known_hosts_fault)" ]; then
+		put "$PLACE/known_hosts" "$KNOWN_HOSTS"
+	fi
 	each_file put_for_restart
 	# Each copy reads these anew, and a restart would end a copy that is under way.
 	put "$PLACE/declared" "$DECLARED"
 	put "$PLACE/key" "$KEY"
-	put "$PLACE/known_hosts" "$KNOWN_HOSTS"
 	rm -rf "$PLACE/commands"
 	mkdir "$PLACE/commands"
 	each_command put

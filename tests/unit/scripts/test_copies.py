@@ -8,7 +8,7 @@ from datetime import datetime, timedelta
 from pathlib import Path
 
 import pytest
-from fake_phone import SHELLS, FakePhone
+from fake_phone import SHELLS, FakePhone, calling
 
 from components.remote import shell
 from components.volumes import advice
@@ -293,3 +293,18 @@ def test_a_phone_whose_last_volume_has_left_lists_none_for_monitoring(phone: Fak
     phone.program("docker", "")
     phone.succeeds(PROGRAM, "now")
     assert not (phone.root / HELD / "in_use").exists()
+
+
+def test_a_servers_host_key_stays_while_the_destinations_and_phones_do(phone: FakePhone) -> None:
+    def install(**settings: str) -> str:
+        names = "SETTINGS PLACES DECLARED COMMANDS ENVIRONMENT PASSWORD KEY KNOWN_HOSTS"
+        given = dict.fromkeys([*names.split(), "COPIES_SCRIPT", "VOLUME_SCRIPT"], "a") | settings
+        skipped = ("install_restic", "let_copies_in", "put_service", "start_service")
+        commands = "".join(f"{it}() {{ :; }}\n" for it in skipped) + "install"
+        done = phone.sh(phone.text(calling(shell.script("copies_setup.sh", given), commands)))
+        assert not done.returncode, done.stderr
+        return phone.read(f"{HELD}/known_hosts")
+
+    phone.write(f"{HELD}/known_hosts", f"{install()}nas key\n")
+    assert install(DECLARED="new new") == "a\nnas key\n"
+    assert install(KNOWN_HOSTS="b") == "b\n"
