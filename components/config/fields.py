@@ -254,7 +254,8 @@ def _copy_place(value: str) -> str:
             f"{quoted(value)} is neither a phone nor an address; write one like phone-2, "
             "s3:https://s3.example.org/bucket or sftp://user@host/folder"
         )
-    return value.rstrip("/")
+    # restic refuses a ~, and begins a relative path in the home folder.
+    return re.sub(r"^(sftp://[^/]*/)~(/+|$)", r"\1", value).rstrip("/")
 
 
 def _short_size(value: str) -> str:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 from types import MappingProxyType
@@ -284,25 +284,25 @@ def _warnings(written: Configuration, managers: Sequence[PhoneConfig]) -> tuple[
     return tuple(warnings)
 
 
-def _backup_warnings(written: Configuration) -> list[str]:
-    if missing := _bucket_login(written):
-        return [f"backup.to: the bucket needs a login; write {' and '.join(missing)} under secrets"]
-    # Only a warning: a lab's last phone needs these settings to restore a lost phone's data.
-    if written.backup and len(written.phones) == 1 and {*written.backup.to} <= {*written.phones}:
-        return [
+def _backup_warnings(written: Configuration) -> Iterator[str]:
+    """Yields no errors: other destinations may work, and a lab's last phone needs these settings to
+    restore a lost phone's data."""
+    places = written.backup.to if written.backup else []
+    missing = [
+        it for it in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY") if it not in written.secrets
+    ]
+    if missing and any(place.startswith("s3:") for place in places):
+        yield f"backup.to: the bucket needs a login; write {' and '.join(missing)} under secrets"
+    for place in places:
+        if re.fullmatch("s3:https?://[^/]*", place):
+            yield f"backup.to: {place} names no bucket; write {place}/BUCKET"
+        if server := re.match("(sftp://[^/]*)/~", place):
+            yield f"backup.to: SFTP expands no ~ in {place}; write {server[1]}//ABSOLUTE/PATH"
+    if written.backup and len(written.phones) == 1 and {*places} <= {*written.phones}:
+        yield (
             "backup.to: the lab has no second phone, so it makes no new backups; add a phone, or "
             "write an address such as sftp://user@host/folder"
-        ]
-    return []
-
-
-def _bucket_login(written: Configuration) -> list[str]:
-    """Returns the names of the S3 credentials that backups need but ``secrets`` lacks."""
-    places = written.backup.to if written.backup else []
-    needed = ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY")
-    if not any(place.startswith("s3:") for place in places):
-        return []
-    return [name for name in needed if name not in written.secrets]
+        )
 
 
 def _natural(name: str) -> tuple[tuple[int, str], ...]:

@@ -319,3 +319,20 @@ def test_the_last_phone_may_keep_the_settings_for_copies(root: Path, backup: Any
     phones = {"phone-1": {"address": "192.168.8.11", "role": "manager"}}
     (warning,) = sound(root, phones=phones, backup=backup, backupPassword="x").warnings
     assert warning.startswith("backup.to: the lab has no second phone, so it makes no new backups")
+
+
+@pytest.mark.parametrize(
+    ("written", "meant"),
+    [("~/copies", "/copies"), ("~", ""), ("~//copies", "/copies"), ("a/~/b", "/a/~/b")],
+)
+def test_a_tilde_in_a_backup_address_is_the_home_folder(root, written, meant):
+    lab = sound(root, backup={"to": [f"sftp://me@nas/{written}"]}, backupPassword="x")
+    assert lab.backup.addresses == (f"sftp://me@nas{meant}",)
+
+
+@pytest.mark.parametrize(
+    ("address", "words"),
+    [("s3:https://example.org/", "names no bucket"), ("sftp://me@nas/~you/a", "expands no ~")],
+)
+def test_a_backup_address_that_restic_would_refuse_gets_a_warning(root, address, words):
+    assert words in " ".join(sound(root, backup={"to": [address]}, backupPassword="x").warnings)
