@@ -112,6 +112,15 @@ class Backup:
         return f"{self.made:%Y-%m-%d %H:%M} UTC"
 
 
+@dataclass(frozen=True, kw_only=True)
+class OpenedBackup:
+    """A backup's file, its contents and its passphrase."""
+
+    file: Path
+    backup: Backup
+    secret: str = field(repr=False)
+
+
 def file_name(stack: str, made: datetime) -> str:
     """Returns a backup's default file name, which is valid on every file system."""
     return f"{stack}-{made:%Y-%m-%dT%H-%M-%SZ}.tar.gz.age"

@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
 from cloudlet.operations import prompts
-from cloudlet.operations.backup import restore
+from cloudlet.operations.backup import inspection, lost_lab, restore
 from cloudlet.operations.backup.archive import Backup
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
@@ -42,12 +44,15 @@ class World:
         self.file = folder / "backup"
         monkeypatch.setattr(restore.archive, "read", lambda *_: self.backup)
         monkeypatch.setattr(restore, "open_lab", lambda _: self.lab)
-        monkeypatch.setattr(restore, "_presented_host_key", self._shown)
-        monkeypatch.setattr(restore, "_swarm_of", lambda host: self.swarms.get(host.name, ""))
-        monkeypatch.setattr(restore, "first_contact", self._first_contact)
-        monkeypatch.setattr(restore, "_restore_swarm", lambda _, host, *__: self.put.append(host))
+        monkeypatch.setattr(inspection, "_presented_host_key", self._shown)
+        monkeypatch.setattr(inspection, "_swarm_of", lambda host: self.swarms.get(host.name, ""))
+        self.docker = Mock(get=Mock(return_value={"Swarm": {"LocalNodeState": "inactive"}}))
+        monkeypatch.setattr(lost_lab, "engine", lambda _: nullcontext(self.docker))
+        monkeypatch.setattr(lost_lab, "_prepare", Mock())
+        monkeypatch.setattr(lost_lab, "first_contact", self._first_contact)
+        monkeypatch.setattr(lost_lab, "_restore_swarm", lambda _, host, *__: self.put.append(host))
         monkeypatch.setattr(
-            restore, "_remove_replaced", lambda _, names, __: self.removed.extend(sorted(names))
+            lost_lab, "_remove_replaced", lambda _, names, __: self.removed.extend(sorted(names))
         )
         monkeypatch.setattr(PulumiStack, "read_state", self._export)
         monkeypatch.setattr(PulumiStack, "refresh", self._refresh)
@@ -194,7 +199,7 @@ def _lives_on_other_phones(world: World) -> None:
 
 
 def test_a_manager_that_is_cut_off_from_a_living_swarm_is_no_reason_to_recover(world):
-    world.swarms = {"phone-1": world.backup.swarm_id, "phone-2": restore.LEADERLESS}
+    world.swarms = {"phone-1": world.backup.swarm_id, "phone-2": inspection.LEADERLESS}
     world.resources = [{"type": "one"}]
     with pytest.raises(OperationError, match="the lab still runs"):
         world.restore()
@@ -208,7 +213,7 @@ def test_a_lab_that_runs_with_a_newer_swarm_is_not_restored_over(world):
 
 
 def _leaderless(world: World) -> None:
-    world.swarms = {"phone-1": restore.LEADERLESS}
+    world.swarms = {"phone-1": inspection.LEADERLESS}
 
 
 def _target_is_off(world: World) -> None:
@@ -248,7 +253,7 @@ def test_a_phone_of_another_lab_is_refused_before_the_state_is_replaced(world, m
         raise OtherLabError("phone-1 belongs to the lab new", "new")
 
     world.shown["phone-1"] = NEW
-    monkeypatch.setattr(restore, "_swarm_of", refuse)
+    monkeypatch.setattr(inspection, "_swarm_of", refuse)
     with pytest.raises(OtherLabError):
         world.restore()
     assert (world.state, world.put, world.pinned) == ({}, [], {})
@@ -257,7 +262,7 @@ def test_a_phone_of_another_lab_is_refused_before_the_state_is_replaced(world, m
 def test_a_renamed_lab_gets_volumes_of_its_old_backup_and_keeps_its_state(world, monkeypatch):
     world.backup, wanted = a_backup(stack="old", phone="phone-7"), []
     world.lab.stack.file.write_text("config: {}\n")
-    monkeypatch.setattr(restore, "_into_running", lambda *given, **_: wanted.append(given[4]))
+    monkeypatch.setattr(restore, "_into_running", lambda *given, **_: wanted.append(given[2]))
     for step in (restore.restore_folder, restore.restore):
         step(world.lab.stack, restore.open_backup(world.file), print, yes=True, wanted="app")
     assert (wanted, world.state, world.put) == (["app"], {}, [])
@@ -271,6 +276,16 @@ def test_without_a_yes_nothing_is_done(world: World, monkeypatch: pytest.MonkeyP
 
 
 def test_what_is_replaced_is_counted() -> None:
-    found = restore.LabBeforeRestore(shown={}, new_keys={}, unreachable={}, alive=False, known=72)
+    found = inspection.LabBeforeRestore(
+        shown={}, new_keys={}, unreachable={}, alive=False, known=72
+    )
     backup: Backup = a_backup()
-    assert "replacing the present one (72 resources)" in restore.question(backup, found)
+    assert "replacing the present one (72 resources)" in lost_lab.question(backup, found)
+
+
+def test_a_swarm_whose_docker_did_not_answer_at_first_keeps_its_state(world: World) -> None:
+    world.resources = [{"urn": "present", "type": "any"}]
+    world.docker.get.return_value = {"Swarm": {"LocalNodeState": "active"}}
+    with pytest.raises(OperationError, match="phone-1 is still in a swarm"):
+        world.restore()
+    assert (world.state, world.put) == ({}, [])

@@ -1,0 +1,117 @@
+"""Finds out what is left of a lab's phones and swarm, before a backup file is restored."""
+
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import (
+    DeployedLab,
+)
+from cloudlet.operations.lifecycle import state_edits
+from cloudlet.operations.nodes import list_nodes_from
+from components.project.hints import hint
+from components.remote.engine_api import engine
+from components.remote.parallel import query_all
+from components.remote.ssh import (
+    AuthenticationError,
+    Host,
+    HostKeyError,
+    OtherLabError,
+    PhoneError,
+    connect,
+)
+from components.remote.swarm_api import cluster_id, swarm_state
+
+from .archive import Backup
+
+# Longer than the connect timeout, so that the error says that the phone is off.
+PROBE_TIMEOUT_SECONDS = 20.0
+# Docker itself waits 20 s for a leader.
+SWARM_TIMEOUT_SECONDS = 45.0
+LEADERLESS = "no leader"
+
+
+@dataclass(frozen=True, kw_only=True)
+class LabBeforeRestore:
+    """What an inspection of the phones and the swarm has found before a backup is restored.
+
+    ``shown`` has the SSH host keys of the reachable phones, and ``new_keys`` those that differ from
+    the backup. ``unreachable`` has the error of each other phone. ``blank`` phones reject the lab's
+    SSH key. ``alive`` is set if the backup's swarm, or the one in Pulumi's state, still has a
+    leader. ``known`` counts the resources in Pulumi's state.
+    """
+
+    shown: Mapping[str, str]
+    new_keys: Mapping[str, str]
+    unreachable: Mapping[str, str]
+    alive: bool
+    known: int
+    blank: Collection[str] = ()
+
+
+def inspect_lab(lab: DeployedLab, backup: Backup) -> LabBeforeRestore:
+    """Inspects the phones and the swarm before a restore. Changes nothing.
+
+    Raises:
+        OperationError: a phone manages a swarm without quorum, which `recover` could still save.
+        OtherLabError: a phone belongs to a different lab.
+    """
+    late = "accepts a connection but does not answer; reboot it"
+    answers = query_all(_presented_host_key, lab.hosts, PROBE_TIMEOUT_SECONDS, late)
+    shown = {name: key for name, key in answers.items() if not isinstance(key, PhoneError)}
+    errors = {name: str(error) for name, error in answers.items() if name not in shown}
+    new_keys = {
+        name: key for name, key in shown.items() if lab.hosts[name].host_key not in ("", key)
+    }
+    # Replaced phones count, too: since the backup they may have joined a lab that still runs.
+    hosts = {name: lab.hosts[name].with_host_key(key) for name, key in shown.items()}
+    swarms = query_all(_swarm_of, hosts, SWARM_TIMEOUT_SECONDS)
+    for answer in (*answers.values(), *swarms.values()):
+        if isinstance(answer, OtherLabError):
+            raise answer
+    state = lab.stack.read_state()
+    # After `down` and `up`, the lab runs with a different swarm.
+    alive = bool({backup.swarm_id, state_edits.swarm_id(state)} - {""} & {*swarms.values()})
+    for name, swarm in swarms.items():
+        # If the swarm runs elsewhere, a manager without a leader is only partitioned from it.
+        if swarm == LEADERLESS and not alive:
+            raise OperationError(
+                f"{name} still manages a swarm that has lost its quorum. This swarm is newer "
+                "than the backup. To keep this swarm, run "
+                f"`{hint('recover', phone=name, stack=backup.stack)}`; to use the backup instead, "
+                f"run `docker swarm leave --force` on {name}"
+            )
+    known = len(state["deployment"].get("resources") or ())
+    blank = [name for name, it in swarms.items() if isinstance(it, AuthenticationError)]
+    return LabBeforeRestore(
+        shown=shown, new_keys=new_keys, unreachable=errors, alive=alive, known=known, blank=blank
+    )
+
+
+def with_host_keys(hosts: Mapping[str, Host], keys: Mapping[str, str]) -> dict[str, Host]:
+    """Returns the hosts, with these SSH host keys instead of their own."""
+    return {name: host.with_host_key(keys.get(name, host.host_key)) for name, host in hosts.items()}
+
+
+def _presented_host_key(host: Host) -> str:
+    """Returns the phone's SSH host key; empty if ``host`` has none pinned and the login fails."""
+    try:
+        with connect(host) as session:
+            return session.host_key
+    except HostKeyError as error:
+        return error.shown
+    except AuthenticationError:
+        return host.host_key
+
+
+def _swarm_of(host: Host) -> str:
+    """Returns the id of the swarm that the phone manages; empty if it is not a manager."""
+    with engine(host) as client:
+        state = swarm_state(client)
+    if not state["ControlAvailable"]:
+        return ""
+    try:
+        list_nodes_from(host)
+    except PhoneError:
+        return LEADERLESS
+    return cluster_id(state) or LEADERLESS

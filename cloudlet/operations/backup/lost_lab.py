@@ -1,0 +1,247 @@
+"""Rebuilds a lost lab from a backup file: Pulumi's state, the volumes and one manager.
+
+`up` does the rest: it prepares replaced phones and joins all phones again.
+"""
+
+from collections.abc import Callable, Collection
+from functools import partial
+from itertools import chain
+from pathlib import Path
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import (
+    DeployedLab,
+    with_passwords,
+)
+from cloudlet.operations.lifecycle import state_edits
+from cloudlet.operations.nodes import parse
+from cloudlet.operations.prompts import confirm
+from cloudlet.operations.pulumi_cli import ROOT
+from cloudlet.operations.swarm import sole_manager, swarm_folder
+from cloudlet.operations.updates import from_backup
+from cloudlet.operations.volumes import restore_plan, volume_restore
+from components.moving_in.receipts import Receipts
+from components.phones.contact import first_contact
+from components.project.hints import hint
+from components.remote.engine_api import engine
+from components.remote.parallel import query_all
+from components.remote.scripts import run_script
+from components.remote.ssh import (
+    Host,
+    PhoneError,
+    connect,
+)
+from components.remote.swarm_api import delete_node, nodes_by_id, swarm_state
+
+from . import newer_data
+from .archive import Backup, OpenedBackup
+from .inspection import LabBeforeRestore, with_host_keys
+
+CONTACT_TIMEOUT_SECONDS = 120.0
+# Docker may have to be installed first.
+ENGINE_TIMEOUT_SECONDS = 600.0
+
+
+def restore(
+    lab: DeployedLab,
+    opened: OpenedBackup,
+    found: LabBeforeRestore,
+    wanted: str,
+    echo: Callable[[str], None],
+    *,
+    with_images: bool,
+    yes: bool,
+) -> None:
+    """Restores what the lab has lost, after confirmation. Raises OperationError or PhoneError."""
+    stack, backup = lab.stack, opened.backup
+    target = lab.host(backup.phone)
+    if target.name in found.unreachable and not found.alive:
+        raise OperationError(
+            f"the swarm must be restored on {target.name}, but {found.unreachable[target.name]}\n"
+            f"If a new phone replaces it, `{hint('adopt', phone=target.name, stack=stack.name)}` "
+            "connects that phone to the wifi; then restore again"
+        )
+    if found.new_keys or found.blank:
+        lab = with_passwords(lab, backup.state)
+    if found.alive:
+        confirm(question(backup, found), yes=yes)
+        _restore_state(lab, backup, found, echo)
+        _install_keys(lab, found, echo)
+        echo("reading the running swarm, which may have changed since the backup")
+        stack.refresh()
+    else:
+        _rebuild(lab, opened, found, wanted, echo, with_images=with_images, yes=yes)
+    echo(
+        f"Now run `{hint('up', stack=stack.name)}`: it prepares the phones and joins them to the "
+        "swarm"
+    )
+
+
+def _rebuild(
+    lab: DeployedLab,
+    opened: OpenedBackup,
+    found: LabBeforeRestore,
+    wanted: str,
+    echo: Callable[[str], None],
+    *,
+    with_images: bool,
+    yes: bool,
+) -> None:
+    """Restores the state, the volumes and the swarm of a lab that no longer runs."""
+    file, backup = opened.file, opened.backup
+    hosts = with_host_keys(lab.hosts, found.new_keys)
+    host = hosts[backup.phone]
+    scan = restore_plan.scan_phones(lab, backup, found.shown, found.blank)
+    plan = restore_plan.plan(lab, backup, wanted, scan)
+    older = newer_data.check(backup, file, plan, scan, hosts)
+    to_lock, notes = _about_images(lab, backup, file, plan, with_images=with_images)
+    notes += newer_data.warnings(older)
+    confirm("\n".join([question(backup, found), *plan.lines(), *notes]), yes=yes)
+    _install_keys(lab, found, echo)
+    _prepare(lab, host, echo)
+    _refuse_member(host, backup)
+    if plan.places and lab.configured.backup and lab.configured.backup.addresses:
+        echo(f"{host.name} looks for newer scheduled backups")
+        names, told = [volume.name for volume, _ in plan.places], plan.left
+        scan = restore_plan.with_external_backups(lab, scan, host, names, echo)
+        plan = restore_plan.plan(lab, backup, wanted, scan)
+        to_lock, _ = _about_images(lab, backup, file, plan, with_images=with_images)
+        for line in (it for it in plan.left if it not in told):
+            echo(line)
+    from_backup.lock_versions(lab, backup, to_lock, echo)
+    sealed = {volume for volume, *_ in plan.sealed}
+    _restore_state(lab, backup, found, echo, sealed)
+    # Restore volumes first, because the restored swarm starts its services immediately.
+    for phone in sorted({it for *_, it in (*plan.places, *plan.sealed)} - {host.name}):
+        _prepare(lab, hosts[phone], echo)
+    volume_restore.restore_to_phones(hosts, file, opened.secret, plan, backup.made, echo)
+    _restore_swarm(lab, host, backup, echo)
+    newer_data.hold(host, older, echo)
+    newer_data.unlabel(host, sealed)
+    _remove_replaced(host, found.new_keys.keys() - {host.name}, echo)
+
+
+def _restore_state(
+    lab: DeployedLab,
+    backup: Backup,
+    found: LabBeforeRestore,
+    echo: Callable[[str], None],
+    sealed: Collection[str] = (),
+) -> None:
+    state = state_edits.as_restored(state_edits.with_images_to_check(backup.state))
+    # The phones may have changed since the backup, so `up` must treat each as a new phone.
+    for name, key in found.shown.items():
+        state = state_edits.replace_phone(state, name, key)
+    if not found.alive:
+        state = state_edits.with_services_to_await(state_edits.as_workers(state, found.unreachable))
+    if sealed:
+        state = state_edits.begin_move(state, sealed)
+    for name, key in found.new_keys.items():
+        if lab.configured.phones[name].host_key not in (None, key):
+            lab.stack.set(f'cloudlet:phones["{name}"].hostKey', key)
+    # The state has folders' released versions, whose files the next `up` must keep.
+    Receipts(ROOT, lab.stack.name).forget()
+    lab.stack.replace_state(state)
+    echo(f"restored Pulumi's state of {backup.day}")
+
+
+def _about_images(
+    lab: DeployedLab,
+    backup: Backup,
+    file: Path,
+    plan: restore_plan.RestorePlan,
+    *,
+    with_images: bool,
+) -> tuple[list[str], list[str]]:
+    """Returns the stacks to pin to the backup's image versions, and notes for the confirmation
+    prompt. A partly restored stack is not pinned, because its other volumes may hold data that the
+    backup's images are too old to read."""
+    restored = {volume.name for volume, _ in plan.places}
+    partly = {volume.stack for volume in backup.volumes if volume.name not in restored}
+    whole = {volume.stack for volume, _ in plan.places} - partly
+    present = from_backup.named_in_files(lab) if whole else {}
+    lines = {it: [*from_backup.differences(backup, it, present)] for it in sorted(whole)}
+    differing = [stack for stack in lines if lines[stack]]
+    if with_images and differing:
+        return differing, ["These services keep the backup's images:", *chain(*lines.values())]
+    return [], from_backup.offer(backup, file, differing, present, runs=False)
+
+
+def question(backup: Backup, found: LabBeforeRestore) -> str:
+    """Returns the confirmation prompt that lists what the restore will do."""
+    lines = [f"This restores the lab {backup.stack} as it was on {backup.day}:"]
+    if found.alive:
+        lines.append("- its swarm still runs and stays as it is")
+    else:
+        lines.append(f"- the swarm, on {backup.phone}")
+    if found.known:
+        lines.append(f"- Pulumi's state, replacing the present one ({found.known} resources)")
+    else:
+        lines.append("- Pulumi's state, which is empty now")
+    for name, key in found.new_keys.items():
+        lines.append(
+            f"- {name} shows a different host key than at the backup ({key}). If you replaced "
+            f"{name},"
+        )
+        lines.append(
+            f"  `{hint('up', stack=backup.stack)}` prepares it as a new phone. If you did not, "
+            "another machine may pretend to be the phone"
+        )
+    if found.unreachable:
+        lines.append("These phones do not answer, so nothing is restored on them:")
+        lines += [f"- {reason}" for reason in found.unreachable.values()]
+    return "\n".join(lines)
+
+
+def _install_keys(lab: DeployedLab, found: LabBeforeRestore, echo: Callable[[str], None]) -> None:
+    """Installs the lab's SSH key on every replaced phone that is reachable.
+
+    Without the key, Pulumi's refresh would fail to log in to a replaced manager. After a few failed
+    logins, sshd refuses every login for a while, so `up` could not reach the phone.
+    """
+    hosts = {name: lab.hosts[name].with_host_key(key) for name, key in found.new_keys.items()}
+    contact = partial(_contact, lab)
+    answers = query_all(contact, hosts, CONTACT_TIMEOUT_SECONDS, "was not ready in time")
+    for name, answer in answers.items():
+        echo(str(answer) if isinstance(answer, PhoneError) else f"{name} accepts the login")
+
+
+def _contact(lab: DeployedLab, host: Host) -> None:
+    password = lab.configured.phones[host.name].password or lab.configured.password
+    first_contact(host, password.get_secret_value() if password else "")
+
+
+def _prepare(lab: DeployedLab, host: Host, echo: Callable[[str], None]) -> None:
+    echo(f"preparing {host.name} for Docker")
+    _contact(lab, host)
+    with connect(host) as session:
+        run_script(session, "engine.sh", host.user, seconds=ENGINE_TIMEOUT_SECONDS)
+
+
+def _refuse_member(host: Host, backup: Backup) -> None:
+    """Raises OperationError if the lab only seemed lost, as when its Docker did not answer."""
+    with engine(host) as client:
+        if swarm_state(client)["LocalNodeState"] != "inactive":
+            raise OperationError(
+                f"{host.name} is still in a swarm, so no state or volume was restored; "
+                f"`{hint('status', stack=backup.stack)}` shows whether the lab runs. To use the "
+                f"backup instead of that swarm, run `docker swarm leave --force` on {host.name}"
+            )
+
+
+def _restore_swarm(
+    lab: DeployedLab, host: Host, backup: Backup, echo: Callable[[str], None]
+) -> None:
+    echo(f"restoring the swarm of {backup.day} on {host.name}")
+    swarm_folder.upload(host, backup.swarm)
+    swarm_id = sole_manager.force_new_cluster(lab, host)
+    echo(f"{host.name} leads the swarm {swarm_id} alone")
+
+
+def _remove_replaced(host: Host, phones: Collection[str], echo: Callable[[str], None]) -> None:
+    """Deletes replaced phones' old swarm nodes, so that Swarm reschedules their tasks at once."""
+    with engine(host) as client:
+        for node in parse(nodes_by_id(client).values()):
+            if node.phone in phones:
+                delete_node(client, node.id)
+                echo(f"removed the old entry of {node.phone} from the managers' list")
