@@ -9,11 +9,11 @@
 #                                           the reserve are free. Prints `stays NAME` or `deleted NAME` for each
 # FILES is the path of the volume's own folder.
 # shellcheck shell=sh
+. include/volumes.sh
 
 # A name is bytes, and need not be UTF-8.
 export LC_ALL=C
 SET_ASIDE=.cloudlet-set-aside
-BESIDE=cloudlet.set-aside
 # The reserve is a tenth of the disk, up to this size.
 MAX_RESERVE_KB=1048576
 
@@ -28,7 +28,7 @@ enter() {
 list() {
 	local own file kilobytes
 	for own in "$volumes"/*; do
-		for file in "$own/$BESIDE"/[0-9]*; do
+		for file in "$own/$REPLACED"/[0-9]*; do
 			[ -d "$file" ] || continue
 			kilobytes=$(du -sk "$file" | cut -f 1)
 			stat -c "${own##*/} ${file##*/} $((kilobytes * 1024)) %Y" "$file" | unwrap_times 4
@@ -46,19 +46,19 @@ list() {
 }
 
 delete() {
-	if [ -d "$volumes/$1/$BESIDE/$2" ]; then
-		rm -rf "${volumes:?}/$1/$BESIDE/$2"
+	if [ -d "$volumes/$1/$REPLACED/$2" ]; then
+		rm -rf "${volumes:?}/$1/$REPLACED/$2"
 		return
 	fi
 	enter "$1" || die "$1 has no set-aside files on this phone"
 	rm -f "./$2"
 }
 
-pack() { tar -C "${1%/*}/$BESIDE/$2" -cf - .; }
+pack() { tar -C "${1%/*}/$REPLACED/$2" -cf - .; }
 
 # A mirror never writes into an existing file, so a hard link keeps the old content, and needs no room.
 keep() {
-	local folder="${1%/*}/$BESIDE/$2"
+	local folder="${1%/*}/$REPLACED/$2"
 	cd -P "$1" || die "this phone does not serve the volume any more"
 	mkdir -p "$folder"
 	chmod 700 "${folder%/*}"
@@ -86,7 +86,7 @@ has_room() {
 
 expire() {
 	local folder name
-	for folder in "${1%/*}/$BESIDE"/[0-9]*; do
+	for folder in "${1%/*}/$REPLACED"/[0-9]*; do
 		[ -d "$folder" ] || continue
 		name=${folder##*/}
 		if [ "${name%-*}" -ge "${2%-*}" ] && has_room "$folder" "$3"; then

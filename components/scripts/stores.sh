@@ -54,7 +54,7 @@ set_aside() {
 	# The volume appears only when its files are complete.
 	name=$(name_for_old_data "$DOCKER" "$1")
 	docker volume create --label "com.docker.stack.namespace=$STACK" "$name" >/dev/null || return
-	copy_images "$2" "$DOCKER/$name/$IMAGES" || return
+	carry_records "$2" "$DOCKER/$name" || return
 	rmdir "$DOCKER/$name/_data" || return
 	mv "$copy" "$DOCKER/$name/_data" || return
 	sync -f "$DOCKER" || return

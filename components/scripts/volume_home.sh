@@ -1,7 +1,7 @@
 # As root. Records which phone is the home of a volume, and helps to change the home.
 #   volume_home.sh claim VOLUME GENERATION
-#   volume_home.sh origin VOLUME     prints its origin, if it has one
-#   volume_home.sh set_origin VOLUME ORIGIN
+#   volume_home.sh origin VOLUME     prints its origin and the word of its last restore, each as a line that may be empty
+#   volume_home.sh set_origin VOLUME ORIGIN [RESTORE]
 #   volume_home.sh checksum VOLUME [unpacked]
 #                                    prints one checksum of the volume's files, or of those of `volume.sh unpack`
 #   volume_home.sh retire VOLUME STACK
@@ -38,16 +38,23 @@ claim() {
 }
 
 origin() {
-	local folder
+	local folder file
 	folder=$(folder_of "$1") || die "the volume $1 is not here"
-	if [ -e "${folder%/*}/$ORIGIN" ]; then
-		cat "${folder%/*}/$ORIGIN"
-	fi
+	for file in "${folder%/*}/$ORIGIN" "${folder%/*}/$RESTORED"; do
+		if [ -s "$file" ]; then
+			cat "$file"
+		else
+			echo
+		fi
+	done
 }
 
 set_origin() {
 	local folder
 	folder=$(folder_of "$1") || die "the volume $1 is not here"
+	if [ -n "${3-}" ]; then
+		echo "$3" >"${folder%/*}/$RESTORED"
+	fi
 	if put_file "${folder%/*}/$ORIGIN" 644 "$2"; then
 		sync "${folder%/*}/$ORIGIN" "${folder%/*}" 2>/dev/null || sync
 	fi
@@ -107,7 +114,7 @@ retire() {
 	if [ -d "$folder" ] && ! is_empty "$folder"; then
 		name=$(name_for_old_data "${folder%/*/*}" "$1")
 		kept=$(create "$name" "$2")
-		copy_images "$folder" "${kept%/*}/$IMAGES"
+		carry_records "$folder" "${kept%/*}"
 		rmdir "$kept"
 		mv "$folder" "$kept"
 		echo "$name"
@@ -128,7 +135,7 @@ revive() {
 	fi
 	folder=$(create "$2" "$3")
 	trap '' HUP PIPE
-	copy_images "$kept" "${folder%/*}/$IMAGES"
+	carry_records "$kept" "${folder%/*}"
 	mark_restored "$kept" "${folder%/*}" rollback
 	if is_sealed "$folder"; then
 		rm -f "${folder%/*}/$GENERATION" "${folder%/*}/$WAITS" "$folder"

@@ -156,7 +156,10 @@ prepare_commit() {
 		kept="$kept $name"
 	fi
 	refuse_used "$1"
-	mark_restored "$volumes/$1/$NEW" "$volumes/$1" "$kind"
+	# A move has given its new volume the mark of the last restore, which must still count.
+	if [ ! -e "$volumes/$1/$WAITS" ] || [ ! -e "$volumes/$1/$RESTORED" ]; then
+		mark_restored "$volumes/$1/$NEW" "$volumes/$1" "$kind"
+	fi
 	switches="$switches $1 $3 $name"
 }
 

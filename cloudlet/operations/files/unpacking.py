@@ -67,10 +67,14 @@ def put_back(
                 unpack(packed, files)
             else:
                 with connect(hosts[archive.phone]) as session:
-                    unpack(set_aside.pack(session, archive.volume, archive.file), files)
+                    unpack(
+                        set_aside.pack(session, archive.moved or archive.volume, archive.file),
+                        files,
+                    )
         except (OSError, EOFError, ValueError, tarfile.TarError, zlib.error) as error:
             raise OperationError(f"{name} is damaged, so nothing was put back: {error}") from None
-        copy_files(lab, request("", files, is_upload=True), archive.phone, echo, yes=yes)
+        serving = "" if archive.moved else archive.phone
+        copy_files(lab, request("", files, is_upload=True), serving, echo, yes=yes)
     echo(
         f"{name} stays. If a service reads these files only at its start, run "
         f"`{hint('restart', service='<service>')}`"

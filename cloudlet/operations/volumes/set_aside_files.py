@@ -21,13 +21,14 @@ _FILE = re.compile(rf"{_TIME}(-[0-9a-f]+\.tar\.gz)?")
 @dataclass(frozen=True, kw_only=True)
 class Archive:
     """The files that one `up` replaced. ``file`` names a folder beside the volume, or a filler's
-    tar.gz in it."""
+    tar.gz in it. After a move, that folder is beside the old data, the volume ``moved``."""
 
     volume: str
     phone: str
     file: str
     size: int
     written: int
+    moved: str = ""
     kind = "set-aside files"
 
     @property
@@ -49,11 +50,20 @@ def is_name(text: str) -> bool:
 
 
 def find(hosts: Mapping[str, Host]) -> list[Archive]:
-    """Returns the archives of files that `up` replaced, except in ``NAME.moved-<time>`` volumes."""
+    """Returns the archives of files that `up` replaced. A filler's archive in old data is omitted,
+    because it has moved with the volume."""
     return [
-        Archive(volume=volume, phone=phone, file=file, size=int(size), written=int(time))
-        for phone, volume, file, size, time in on_phones.list_all(hosts, SCRIPT, "list")
-        if MOVED not in volume and _FILE.fullmatch(file)
+        Archive(
+            volume=volume,
+            phone=phone,
+            file=file,
+            size=int(size),
+            written=int(time),
+            moved=name if is_moved else "",
+        )
+        for phone, name, file, size, time in on_phones.list_all(hosts, SCRIPT, "list")
+        for volume, is_moved, _ in [name.partition(MOVED)]
+        if re.fullmatch(_TIME if is_moved else _FILE, file)
     ]
 
 
@@ -73,5 +83,7 @@ def delete(
     lines = [f"- the {it.kind} {it.name} on {it.phone}, {format_size(it.size)}" for it in targets]
     confirm("\n".join(["This permanently deletes:", *lines, "All other files stay."]), yes=yes)
     for archive in targets:
-        on_phones.run(hosts[archive.phone], SCRIPT, "delete", archive.volume, archive.file)
+        on_phones.run(
+            hosts[archive.phone], SCRIPT, "delete", archive.moved or archive.volume, archive.file
+        )
         echo(f"deleted {archive.name} on {archive.phone}")

@@ -27,7 +27,9 @@ PART = "cloudlet.part.copy"
 WAITS = "cloudlet.waits"
 # The record of the images that ran on the data. It moves with the data.
 IMAGES = "cloudlet.images"
-ORIGIN = "cloudlet.origin"
+_RECORDS = (IMAGES, "cloudlet.origin", "cloudlet.restored")
+# The files that a mirror has replaced or removed.
+REPLACED = "cloudlet.set-aside"
 # The image record for the files in NEW. It is empty if they have none.
 NEW_IMAGES = "cloudlet.new.images"
 # A marker with the store's path. It exists only in the store, and so only in open volumes.
@@ -108,7 +110,7 @@ class DockerVolumes:
         elif (own / PLAIN).is_dir():
             self._stop_users([volume])
             self._set_aside(own / PLAIN, volume)
-        self._remove(own / PLAIN, own / GENERATION, own / IMAGES, own / ORIGIN)
+        self._remove(*(own / it for it in (PLAIN, GENERATION, REPLACED, *_RECORDS)))
         # A snapshot may come from the middle of a restore.
         _finish_swap(stored)
 
@@ -132,7 +134,7 @@ class DockerVolumes:
         (new / PROTECTED).write_text(f"{self._store.path}\n")
         if generation := read_line(own / GENERATION):
             (new / GENERATION).write_text(f"{generation}\n")
-        _carry_records(own, new)
+        self._carry_records(own, new)
         self._rename_durably(new, self._live / volume)
 
     @in_thread
@@ -141,7 +143,7 @@ class DockerVolumes:
         if stored.is_dir():
             self._seal(volume)
             self._copy(stored / DATA, own / NEW)
-            _carry_records(stored, own)
+            self._carry_records(stored, own)
             replace_text(own / GENERATION, str(self._store.generations(LIVE)[volume] + 1))
             self._remove(self._live / ".old")
             self._rename_durably(stored, self._live / ".old")
@@ -164,7 +166,7 @@ class DockerVolumes:
         while (aside := self._root / _name_for_old_data(volume)).exists():
             time.sleep(1)
         self._create(aside.name)
-        _carry_records(files.parent, aside)
+        self._carry_records(files.parent, aside)
         self._rename_durably(copy / DATA, aside / DATA)
         copy.rmdir()
 
@@ -197,6 +199,7 @@ class DockerVolumes:
     @in_thread
     def check_room_in_store(self) -> None:
         folders = [self._root / it / DATA for it in self._settings.volumes if self.exists(it)]
+        folders += [it.with_name(REPLACED) for it in folders if it.with_name(REPLACED).is_dir()]
         # Twice, because a snapshot keeps old data.
         needed = 2 * sum(map(self._size, folders)) // MB
         if needed > self._settings.megabytes:
@@ -244,6 +247,15 @@ class DockerVolumes:
         self._run("cp", "-a", source, part)
         self._rename_durably(part, target)
 
+    def _carry_records(self, source: Path, target: Path) -> None:
+        for name in _RECORDS:
+            if record := read_line(source / name):
+                replace_text(target / name, record)
+        if (source / REPLACED).is_dir():
+            # These files stay only while there is room.
+            with suppress(FailoverError):
+                self._copy(source / REPLACED, target / REPLACED)
+
     def _rename_durably(self, source: Path, target: Path) -> None:
         """Renames a folder between two syncs, so that a power cut cannot leave its files empty."""
         self._run("sync", "-f", source)
@@ -260,12 +272,6 @@ def _users(volumes: Sequence[str]) -> dict[str, str]:
     running = docker.request("GET", "/containers/json", filters={"volume": volumes})
     labels: dict[str, dict[str, str]] = {it["Id"]: it["Labels"] or {} for it in running}
     return {container: own.get("com.docker.swarm.task.id", "") for container, own in labels.items()}
-
-
-def _carry_records(source: Path, target: Path) -> None:
-    for name in (IMAGES, ORIGIN):
-        if record := read_line(source / name):
-            replace_text(target / name, record)
 
 
 def _finish_swap(volume: Path) -> None:

@@ -15,12 +15,13 @@ WAITS=cloudlet.waits
 # shellcheck disable=SC2034 # for volume_home.sh and inventory.sh
 GENERATION=cloudlet.generation
 # This file says which scheduled backups the files contain; see components/volumes/origins.py.
-# shellcheck disable=SC2034 # for volume_home.sh and origins.sh
 ORIGIN=cloudlet.origin
 # This file says which images have run on the files, and so goes wherever they go. Staged files have theirs in
 # NEW_IMAGES, which is empty if nothing is known.
 IMAGES=cloudlet.images
 NEW_IMAGES=cloudlet.new.images
+# This folder has the files that a mirror has replaced or removed; see set_aside_files.sh.
+REPLACED=cloudlet.set-aside
 # This file marks a volume that is in the store of a protected stack, and has the store's path.
 # shellcheck disable=SC2034 # for volume.sh and inventory.sh
 PROTECTED=cloudlet.protected
@@ -46,6 +47,19 @@ copy_images() {
 		cp "${1%/*}/$IMAGES" "$2"
 	else
 		rm -f "$2"
+	fi
+}
+
+# carry_records FOLDER BESIDE: gives the volume in BESIDE what belongs to the files in FOLDER, before their volume goes
+carry_records() {
+	local own="${1%/*}"
+	copy_images "$1" "$2/$IMAGES" || return
+	if [ -e "$own/$ORIGIN" ]; then
+		cp "$own/$ORIGIN" "$2" || return
+	fi
+	# No link leads out of a store. These files stay only while the disk has room.
+	if [ -d "$own/$REPLACED" ] && ! cp -alf "$own/$REPLACED" "$2" 2>/dev/null; then
+		cp -a "$own/$REPLACED" "$2" || rm -rf "${2:?}/$REPLACED"
 	fi
 }
 

@@ -187,7 +187,7 @@ def test_tasks_stop_even_if_they_cannot_be_noted_for_status(
 
 
 @pytest.mark.integration
-def test_the_record_of_images_goes_with_the_files(store, program, tmp_path, monkeypatch):
+def test_records_and_set_aside_files_go_with_the_data(store, program, tmp_path, monkeypatch):
     def request(_method, path, body=None, **_):
         if path == "/volumes/create":
             (tmp_path / body["Name"]).mkdir(exist_ok=True)
@@ -202,6 +202,8 @@ def test_the_record_of_images_goes_with_the_files(store, program, tmp_path, monk
     plain, stored = tmp_path / "s_data", tmp_path / "store/live/s_data"
     stored.parent.mkdir(parents=True)
     write(plain, **{"_data/rows": "", volumes.IMAGES: "first"})
+    beside = {"cloudlet.origin": "5-9", "cloudlet.restored": "x", "cloudlet.set-aside/1-2/a": "old"}
+    write(plain, **beside)
     own = volumes.DockerVolumes(settings(), tmp_path, store(8))
     run(own.seal("s_data"))
     assert records() == {stored: "first"}
@@ -213,6 +215,8 @@ def test_the_record_of_images_goes_with_the_files(store, program, tmp_path, monk
     run(own.unseal("s_data"))
     (aside,) = tmp_path.glob("s_data.moved-*")
     assert records()[aside] == records()[plain] == "second"
+    for folder in (aside, plain):
+        assert {it: (folder / it).read_text().strip() for it in beside} == beside
 
 
 @pytest.mark.integration

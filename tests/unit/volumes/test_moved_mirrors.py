@@ -1,0 +1,58 @@
+"""A move keeps what a mirror has set aside, and what a restore has brought."""
+
+import shutil
+
+import pytest
+from compose_app import chosen
+from mirrored_app import files_in, on_phone
+
+from cloudlet.operations.volumes import set_aside_files
+from components.volumes import on_phones, origins, replacing
+
+pytestmark = [pytest.mark.integration, pytest.mark.parametrize("phone", ["busybox"], indirect=True)]
+VOLUME = "app_dir-d"
+
+
+@pytest.fixture
+def site(phone, tmp_path, monkeypatch):
+    with on_phone(phone, tmp_path, monkeypatch) as app:
+        app.describe(chosen("mirror", "./d"))
+        app.write({"d/index": b"one"})
+        app.up()
+        shutil.copytree(app.volume(), tmp_path / "backup")
+        app.write({"d/index": b"a mistake"})
+        app.up()
+        yield app
+
+
+def move(site):
+    """The steps of a move, with one phone in both roles."""
+    host, run = site.wired.host, on_phones.run
+    origin = run(host, on_phones.HOME, "origin", VOLUME)
+    old = on_phones.retire(host, VOLUME, "app")
+
+    def stage():
+        replacing.stage_copy(host, old, VOLUME)
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setattr(on_phones, "run", lambda it, *words: run(it, *words) if it else origin)
+            origins.carry(None, host, VOLUME)
+
+    target = replacing.VolumeReplacement(volume=VOLUME, stack="app", host=host)
+    replacing.replace([target], stage, print)
+
+
+def test_set_aside_files_can_be_put_back_and_deleted_after_a_move(site):
+    hosts = {site.wired.host.name: site.wired.host}
+    (before,) = set_aside_files.find(hosts)
+    move(site)
+    site.follow(before.note(), "restore")
+    assert files_in(site.volume()) == {"index": b"one"}
+    set_aside_files.delete(set_aside_files.named(hosts, before.name, ""), hosts, print, yes=True)
+    assert not set_aside_files.find(hosts)
+
+
+def test_up_keeps_what_a_restore_brought_before_a_move(site, tmp_path):
+    site.restore(tmp_path / "backup")
+    move(site)
+    site.up()
+    assert files_in(site.volume()) == {"index": b"one"}
