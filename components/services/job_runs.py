@@ -1,6 +1,7 @@
 """Lets the run of a scheduled job end before a change, or records and reports that it did not."""
 
 from collections.abc import Callable, Iterator
+from datetime import datetime
 
 from components.compose.identifiers import NEEDS_LABEL, TIMEOUT_LABEL, TIMETABLE_LABEL
 from components.dynamic import echo_once
@@ -19,6 +20,13 @@ WAIT_TIMEOUT_SECONDS = 600
 _POLL_SECONDS = 1.0
 # A run may begin during the wait for another. Busy jobs may never all rest at once.
 _WAIT_ROUNDS = 3
+# The leader starts a job with dependencies in its second round, ten seconds after the first.
+_START_TIMEOUT_SECONDS = 30
+
+
+def time_of(manager: Engine) -> int:
+    """Returns the Unix time by the manager's clock."""
+    return int(datetime.fromisoformat(manager.get("/info")["SystemTime"]).timestamp())
 
 
 def state(manager: Engine, spec: ServiceSpec) -> jobs.JobState | None:
@@ -30,12 +38,12 @@ def state(manager: Engine, spec: ServiceSpec) -> jobs.JobState | None:
 
 
 def await_runs(manager: Engine, service: str) -> None:
-    """Waits for the current run of the job ``service``, and of each job that depends on it."""
+    """Waits for the current or due run of the job ``service``, and of each dependent job."""
     awaited: set[str] = set()
     for _ in range(_WAIT_ROUNDS):
         before = len(awaited)
         for spec in _affected_jobs(manager, service):
-            if (task := _active_task(manager, spec)) and task not in awaited:
+            if (task := _imminent_task(manager, spec)) and task not in awaited:
                 awaited.add(task)
                 _await_run(manager, spec, task, service)
         if len(awaited) == before:
@@ -56,7 +64,7 @@ def _await_run(manager: Engine, spec: ServiceSpec, task: str, service: str) -> N
     echo_once(f"{service}: waiting up to {format_duration(seconds)} for the run of {name} to end")
     with busy():
         for _ in poll(seconds, every=_POLL_SECONDS):
-            if _active_task(manager, inspect_service(manager, name)["Spec"]) != task:
+            if _active_task(_present_state(manager, name)) != task:
                 return
     echo_once(
         f"warning: {name} still runs after {format_duration(seconds)}, and {service} changes now; "
@@ -64,8 +72,23 @@ def _await_run(manager: Engine, spec: ServiceSpec, task: str, service: str) -> N
     )
 
 
-def _active_task(manager: Engine, spec: ServiceSpec) -> str:
-    job = state(manager, spec)
+def _present_state(manager: Engine, name: str) -> jobs.JobState | None:
+    return state(manager, inspect_service(manager, name)["Spec"])
+
+
+def _imminent_task(manager: Engine, spec: ServiceSpec) -> str:
+    """Returns the task of the current run. If one is due, the leader may have decided on it
+    already, so this waits for its start."""
+    for _ in poll(_START_TIMEOUT_SECONDS, every=_POLL_SECONDS):
+        job = _present_state(manager, spec["Name"])
+        if task := _active_task(job):
+            return task
+        if not job or jobs.obstacle(spec["Name"], job) or job.due > time_of(manager):
+            break
+    return ""
+
+
+def _active_task(job: jobs.JobState | None) -> str:
     run = job and job.last
     # A waiting run has an error if no phone can take it.
     return run.task if run and run.result in ("waiting", "running") and not run.error else ""

@@ -1,7 +1,6 @@
 """Sends a service's complete spec through Docker's API, as ``docker stack deploy`` does."""
 
 import json
-from datetime import datetime
 
 from components.compose.identifiers import NOWHERE, RESULTS_LABEL
 from components.project.retries import attempts
@@ -51,13 +50,8 @@ def _with_run_time(manager: Engine, spec: ServiceSpec, running: ServiceSpec) -> 
         return spec
     spec = jobs.without_runs(spec)
     kept = jobs.last_run_time(running) if jobs.schedule_of(running) == schedule else 0
-    jobs.set_run_time(spec, kept or time_of(manager))
+    jobs.set_run_time(spec, kept or job_runs.time_of(manager))
     return spec
-
-
-def time_of(manager: Engine) -> int:
-    """Returns the Unix time by the manager's clock."""
-    return int(datetime.fromisoformat(manager.get("/info")["SystemTime"]).timestamp())
 
 
 def _would_keep_old_ports(old: ServiceSpec, new: ServiceSpec) -> bool:

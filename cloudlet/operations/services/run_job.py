@@ -14,7 +14,6 @@ from components.remote.swarm_objects import ServiceSpec
 from components.services import job_runs, jobs
 from components.services.jobs import JobRun, obstacle
 from components.services.log_stream import read_log
-from components.services.sending import time_of
 from components.services.verdict import SCHEDULING_TIMEOUT_SECONDS
 
 from . import running, service_lookup
@@ -55,7 +54,7 @@ def run_once(
         if before:
             jobs.record(spec, before)
         # The time identifies the run.
-        now = time_of(manager)
+        now = job_runs.time_of(manager)
         jobs.set_run_time(spec, now + (now == jobs.last_run_time(spec)))
         force_update(spec)
 
