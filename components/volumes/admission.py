@@ -86,8 +86,8 @@ class DowngradeCheck:
     def prepare_start(self, spec: StackSpec, planned: Sequence[PlannedService]) -> list[str]:
         """Stops the services that were removed from the compose files but still use the stack's
         volumes, and returns their names. Also restarts the services that were stopped to prevent an
-        image downgrade. Call it before the stack's rollout, and only if :meth:`admit` accepted the
-        stack. Raises PhoneError."""
+        image downgrade, or by a killed renewal. Call it before the stack's rollout, and only if
+        :meth:`admit` accepted the stack. Raises PhoneError."""
         with self._mutex:
             specs = self._read().view.specs
         # Pulumi deletes services last, so a renamed service would start beside the old one.

@@ -22,6 +22,9 @@ from .version_model import Downgrade, PlannedService
 
 # Stores a held service's replica count. Only the downgrade check of `up` removes the label.
 HELD_LABEL = "cloudlet.stopped-for-newer-data"
+# Likewise for `up --renew`, which removes it unless it is killed.
+RENEWAL_LABEL = "cloudlet.stopped-for-renewal"
+_LABELS = {HELD_LABEL, RENEWAL_LABEL}
 
 
 def before_labels(
@@ -63,18 +66,23 @@ def hold(manager: Engine, findings: Iterable[Downgrade], echo: Callable[[str], N
 
 
 def admitted(planned: Iterable[PlannedService], specs: Collection[ServiceSpec]) -> list[str]:
-    """Returns the services stopped by :func:`hold` whose spec already has the planned image.
-    Does no I/O."""
+    """Returns the services stopped by :func:`hold` or a renewal whose spec already has the planned
+    image. Does no I/O."""
     images = {
         spec["Name"]: spec["TaskTemplate"]["ContainerSpec"]["Image"]
         for spec in specs
-        if HELD_LABEL in (spec.get("Labels") or {})
+        if _LABELS.intersection(spec.get("Labels") or ())
     }
     held = (it for it in planned if it.service in images)
     return [it.service for it in held if is_same_image(images[it.service], it.image)]
 
 
 def release(manager: Engine, service: str) -> None:
-    """Restores the replica count of a service that :func:`hold` scaled to zero."""
-    change = partial(updating.resume, image="", label=HELD_LABEL)
+    """Restores the replica count of an :func:`admitted` service."""
+
+    def change(spec: ServiceSpec) -> None:
+        for label in _LABELS.intersection(spec["Labels"]):
+            updating.resume(spec, "", label)
+            spec["Labels"].pop(label, None)
+
     update_spec(manager, f"/services/{service}", change)

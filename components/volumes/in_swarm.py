@@ -13,7 +13,7 @@ from components.remote.engine_api import Engine, suppress_status
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import name_of, nodes_by_id, update_node, update_spec
 from components.remote.swarm_objects import NodeSpec, ServiceSpec
-from components.services import jobs
+from components.services import updating
 from components.services.disk_marks import mounts_of
 from components.services.docker_spec import constraints_of, set_constraints
 
@@ -73,40 +73,43 @@ def _relabel(keys: Collection[str], spec: NodeSpec, *, adding: bool) -> None:
 
 
 def services_of(manager: Engine, volumes: Collection[str]) -> dict[str, ServiceSpec]:
-    """Returns by name the specs of the replicated services that mount one of the volumes."""
+    """Returns by name the replicated and global services that mount one of the volumes."""
     specs = [service["Spec"] for service in manager.get("/services")]
     return {
         spec["Name"]: spec
         for spec in specs
-        if "Replicated" in spec["Mode"] and _mounted(spec, volumes)
+        if {"Replicated", "Global"} & spec["Mode"].keys() and mounted(spec, volumes)
     }
 
 
-def stopped(manager: Engine, volumes: Collection[str]) -> list[str]:
+def stopped(manager: Engine, volumes: Collection[str], label: str = STOPPED_LABEL) -> list[str]:
     """Returns the services that cloudlet has stopped to work on the data in ``volumes``."""
     found = services_of(manager, volumes)
-    return sorted(name for name, spec in found.items() if STOPPED_LABEL in spec["Labels"])
+    return sorted(name for name, spec in found.items() if label in spec["Labels"])
 
 
-def resume(manager: Engine, volumes: Collection[str]) -> list[str]:
-    """Restarts the services that cloudlet stopped to work on ``volumes``; returns their names."""
+def resume(
+    manager: Engine, volumes: Collection[str], label: str = STOPPED_LABEL, *, pins: bool = False
+) -> list[str]:
+    """Restarts the :func:`stopped` services, and returns their names. With ``pins``, it ties them
+    to the volumes' primary phones: one of an older release, or made by hand, is not tied yet."""
 
     def change(spec: ServiceSpec) -> None:
-        spec["Mode"]["Replicated"] = {"Replicas": int(spec["Labels"].pop(STOPPED_LABEL))}
-        if jobs.schedule_of(spec):
-            jobs.release(spec)
-        # A service of an older release, or one made by hand, does not have the constraint yet.
-        own = constraints_of(spec)
-        own += [each for each in map(home_constraint, _mounted(spec, volumes)) if each not in own]
-        set_constraints(spec, own)
+        updating.resume(spec, "", label)
+        spec["Labels"].pop(label, None)
+        if pins and "Replicated" in spec["Mode"]:
+            own = constraints_of(spec)
+            own += [it for it in map(home_constraint, mounted(spec, volumes)) if it not in own]
+            set_constraints(spec, own)
 
-    services = stopped(manager, volumes)
+    services = stopped(manager, volumes, label)
     for service in services:
         update_spec(manager, f"/services/{service}", change)
     return services
 
 
-def _mounted(spec: ServiceSpec, volumes: Collection[str]) -> list[str]:
+def mounted(spec: ServiceSpec, volumes: Collection[str]) -> list[str]:
+    """Returns those of the volumes that a service mounts."""
     return sorted({mount.get("Source", "") for mount in mounts_of(spec)} & {*volumes})
 
 

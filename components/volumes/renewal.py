@@ -19,6 +19,7 @@ from components.services import job_runs, stopping, updating
 from components.services.disk_marks import mounts_of
 
 from . import in_swarm, replacing
+from .holding import RENEWAL_LABEL
 
 
 def _stack_of(spec: ServiceSpec) -> str:
@@ -57,7 +58,7 @@ def renew(manager: Engine, spec: ServiceSpec) -> bool:
     any; the caller must then send ``spec``, all within :func:`resuming_users`."""
     if not (volumes := wanted(spec)):
         return False
-    stop = partial(updating.stop, has_ended=False, label=in_swarm.STOPPED_LABEL)
+    stop = partial(updating.stop, has_ended=False, label=RENEWAL_LABEL)
     for name, user in in_swarm.services_of(manager, volumes).items():
         job_runs.stop(manager, name, stop)
         stopping.await_no_tasks(manager, user)
@@ -81,7 +82,7 @@ def resuming_users(manager: Engine, spec: ServiceSpec) -> Generator[None]:
         if volumes:
             # A second failure must not hide the first.
             with suppress(PhoneError):
-                in_swarm.resume(manager, volumes)
+                in_swarm.resume(manager, volumes, RENEWAL_LABEL)
         raise
     if volumes:
-        in_swarm.resume(manager, volumes)
+        in_swarm.resume(manager, volumes, RENEWAL_LABEL)

@@ -91,7 +91,8 @@ def _apply(props: _Props) -> None:
         before = in_swarm.homes(manager)
         in_swarm.label(manager, _labelled(props))
         moved = [name for name, home in _labelled(props).items() if before.get(name) != home]
-        started = {*in_swarm.resume(manager, props["homes"]), *in_swarm.services_of(manager, moved)}
+        resumed = in_swarm.resume(manager, props["homes"], pins=True)
+        started = {*resumed, *in_swarm.services_of(manager, moved)}
         # Other services may be broken, and about to be removed.
         if awaited := started.intersection(props["users"]):
             await_tasks(manager, awaited)

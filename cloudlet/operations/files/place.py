@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
-from cloudlet.operations.volumes import doubts, downtime, homes
+from cloudlet.operations.volumes import doubts, homes
 from cloudlet.operations.volumes.delete import named_copies
 from components.compose.data_folders import is_release
 from components.placement.groups import VolumeGroup
@@ -112,7 +112,7 @@ def _serving(volume: str, scan: VolumeScan, group: VolumeGroup | None) -> list[C
 def _services(found: homes.Homes, volume: str) -> list[ServiceSpec]:
     if found.swarm_id:
         with suppress(NoManagerError), found.manager() as manager:
-            return [*downtime.services_of(manager, [volume]).values()]
+            return [*in_swarm.services_of(manager, [volume]).values()]
     return []
 
 

@@ -30,7 +30,7 @@ from components.remote import host_cache
 from components.remote.engine_api import Engine
 from components.remote.swarm_api import any_manager
 from components.services.verdict import CONVERGE_TIMEOUT_SECONDS, JOB_TIMEOUT_SECONDS
-from components.volumes import writers
+from components.volumes import in_swarm, writers
 from components.volumes.admission import DowngradeCheck, Policy
 from components.volumes.image_history import is_same_image
 from components.volumes.version_messages import contrast
@@ -133,13 +133,13 @@ class RunningLab:
     def release(self, update: Update) -> None:
         if update.volumes:
             with self.manager() as manager:
-                for name in downtime.resume_in(manager, update.volumes):
+                for name in in_swarm.resume(manager, update.volumes):
                     self.echo(f"restarting {name}")
 
     def other_users(self, volumes: Collection[str]) -> list[str]:
         """Returns the services outside the stack that mount one of the volumes."""
         with self.manager() as manager:
-            specs = downtime.services_of(manager, volumes).items()
+            specs = in_swarm.services_of(manager, volumes).items()
         return sorted(name for name, it in specs if it["Labels"].get(NAMESPACE_LABEL) != self.stack)
 
     def keep(self, volume: str, name: str, phone: str, *, is_replaced: bool) -> None:

@@ -10,22 +10,16 @@ from cloudlet.operations.labs import DeployedLab
 from components.compose import StackSpec
 from components.compose.data_folders import RELEASE_LABEL
 from components.compose.identifiers import NAMESPACE_LABEL
-from components.compose.units import SECOND
 from components.images import image_cleanup, pull_errors, registry, registry_login
 from components.images.image_lock import Lock, Locked, find
 from components.images.update_record import Versions
-from components.project.polling import wait_until
 from components.remote.engine_api import Engine, EngineError, engine
-from components.remote.swarm_api import name_of, nodes_by_id, update_spec
-from components.remote.swarm_objects import TaskObject
+from components.remote.swarm_api import inspect_service, name_of, nodes_by_id, update_spec
 from components.services import job_runs, one_time, stopping, updating
-from components.services.convergence import ALIVE, assess
+from components.services.convergence import assess
 from components.services.task_records import tasks_by_service
 from components.services.verdict import PULL_TIMEOUT_SECONDS
 from components.volumes import in_swarm
-
-# Added to a service's stop_grace_period.
-STOP_TIMEOUT_SECONDS = 60.0
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -98,17 +92,8 @@ def stop(manager: Engine, stack: str, changing: Collection[str]) -> None:
     for name in names:
         change = partial(updating.stop, has_ended=own[name].has_ended)
         job_runs.stop(manager, name, change)
-
-    def alive() -> list[TaskObject]:
-        nodes = nodes_by_id(manager)
-        up = {key for key, node in nodes.items() if node["Status"]["State"] != "down"}
-        tasks = manager.get("/tasks", filters={"service": names}) if names else ()
-        return [it for it in tasks if it["Status"]["State"] in ALIVE and it.get("NodeID") in up]
-
-    periods = (it["Spec"]["ContainerSpec"].get("StopGracePeriod", 0) / SECOND for it in alive())
-    seconds = max([stopping.GRACE_SECONDS, *periods]) + STOP_TIMEOUT_SECONDS
-    if not wait_until(lambda: not alive(), seconds):
-        raise OperationError(f"some tasks of {stack} did not stop within {seconds:.0f} s")
+    for name in names:
+        stopping.await_no_tasks(manager, inspect_service(manager, name)["Spec"])
 
 
 def resume(manager: Engine, stack: str, versions: Versions) -> None:

@@ -6,14 +6,11 @@ from functools import partial
 from cloudlet.operations.errors import OperationError
 from components.compose.units import SECOND
 from components.project.polling import wait_until
-from components.remote.engine_api import Engine
 from components.remote.ssh import Host
-from components.remote.swarm_api import update_spec
-from components.remote.swarm_objects import ServiceSpec
 from components.services import job_runs, jobs, stopping, updating
 from components.services.task_records import is_wanted
-from components.volumes import on_phones, unnamed
-from components.volumes.in_swarm import STOPPED_LABEL
+from components.volumes import in_swarm, on_phones, unnamed
+from components.volumes.in_swarm import STOPPED_LABEL, services_of
 
 from .homes import Homes
 
@@ -21,22 +18,6 @@ from .homes import Homes
 STOP_TIMEOUT_SECONDS = 60.0
 # By volume, the phones on which no container may still use that volume.
 Holders = Mapping[str, Collection[str]]
-
-
-def services_of(manager: Engine, volumes: Collection[str]) -> dict[str, ServiceSpec]:
-    """Returns the specs of the services that mount one of the volumes, by name. Omits jobs."""
-    found: dict[str, ServiceSpec] = {}
-    for spec in (service["Spec"] for service in manager.get("/services")):
-        if {"Replicated", "Global"} & spec["Mode"].keys() and mounts(spec) & {*volumes}:
-            found[spec["Name"]] = spec
-    return found
-
-
-def mounts(spec: ServiceSpec) -> set[str]:
-    """Returns the sources of a service's mounts."""
-    container = spec["TaskTemplate"].get("ContainerSpec") or {}
-    listed = container.get("Mounts") or []
-    return {mount.get("Source", "") for mount in listed}
 
 
 def refuse_unmanaged(hosts: Mapping[str, Host], holders: Holders) -> None:
@@ -87,29 +68,15 @@ def stopped(found: Homes, volumes: Collection[str]) -> list[str]:
     if not found.swarm_id:
         return []
     with found.manager() as manager:
-        return _stopped_in(manager, volumes)
+        return in_swarm.stopped(manager, volumes)
 
 
 def resume(found: Homes, volumes: Collection[str]) -> list[str]:
-    """Calls :func:`resume_in` if the lab has a swarm."""
+    """Starts the :func:`stopped` services, and returns their names."""
     if not found.swarm_id:
         return []
     with found.manager() as manager:
-        return resume_in(manager, volumes)
-
-
-def resume_in(manager: Engine, volumes: Collection[str]) -> list[str]:
-    """Starts the stopped services of these volumes, and returns their names."""
-    names = _stopped_in(manager, volumes)
-    for name in names:
-        change = partial(updating.resume, image="", label=STOPPED_LABEL)
-        update_spec(manager, f"/services/{name}", change)
-    return names
-
-
-def _stopped_in(manager: Engine, volumes: Collection[str]) -> list[str]:
-    specs = services_of(manager, volumes)
-    return sorted(name for name, spec in specs.items() if STOPPED_LABEL in spec["Labels"])
+        return in_swarm.resume(manager, volumes)
 
 
 def users(found: Homes, holders: Holders) -> list[str]:

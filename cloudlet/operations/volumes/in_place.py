@@ -108,7 +108,8 @@ def _new_generations(
     mounted: set[str] = set()
     if found.swarm_id:
         with found.manager() as manager:
-            mounted.update(*map(downtime.mounts, downtime.services_of(manager, holders).values()))
+            for spec in in_swarm.services_of(manager, holders).values():
+                mounted.update(in_swarm.mounted(spec, holders))
     generations: dict[str, int] = {}
     for each in replacements:
         volume, phones = each.volume, holders[each.volume]

@@ -125,7 +125,7 @@ class _Handover(Move):
         verdicts = choosing.verdicts_of(self.group, self.found.scan)
         for volume, copy in self.chosen.items():
             # The user has picked a copy that was not the current one.
-            if copy.phone not in verdicts[volume].homes:
+            if copy.name or copy.phone not in verdicts[volume].homes:
                 origins.accept(self.found.hosts[self.target], volume)
         self.echo(f"starting {self.group.users} on {self.target}")
         started = self._resume()
@@ -196,10 +196,7 @@ class _Handover(Move):
             return []
         with self.found.manager() as manager:
             in_swarm.label(manager, {volume: [self.target] for volume in self.group.volumes})
-            pinned = in_swarm.resume(manager, self.group.volumes)
-        # A global service that mounts one of the volumes is not pinned to a primary phone.
-        downtime.resume(self.found, self.group.volumes)
-        return pinned
+            return in_swarm.resume(manager, self.group.volumes, pins=True)
 
     def _retire(self, sources: Mapping[str, str]) -> None:
         scan = self.found.scan

@@ -186,6 +186,14 @@ def test_a_job_is_held_until_the_last_command_has_left_its_volume(tmp_path):
     assert spec == before | {"Mode": {"Replicated": {"Replicas": 0}}}
 
 
+def test_up_also_starts_a_global_service_that_a_killed_move_has_stopped(tmp_path):
+    agent = deployed(tmp_path, "deploy: {mode: global}")
+    before = deepcopy(agent["Spec"])
+    updating.stop(agent["Spec"], has_ended=False, label=in_swarm.STOPPED_LABEL)
+    in_swarm.resume(manager_with(agent), ["app_data"], pins=True)
+    assert not changed_keys(before, agent["Spec"])
+
+
 def test_recover_starts_no_run_when_it_repeats_a_missed_update(tmp_path):
     spec = deployed(tmp_path)["Spec"]
     carry_over._set_image("web:2", spec)
@@ -383,6 +391,21 @@ def test_a_deployment_waits_for_a_run_that_began_meanwhile_but_not_for_ever(
 
     job_runs.await_runs(Mock(get=get), "app_db")
     assert busy.elapsed == waited
+
+
+@pytest.mark.parametrize(("starts", "waited"), [(12, 102), (9999, 30)])
+def test_a_deployment_waits_for_a_run_that_is_about_to_start(tmp_path, clock, starts, waited):
+    due, started = deployed(tmp_path, ran_ago=3600), deployed(tmp_path)
+    start, end = Deadline(starts), Deadline(starts + 90)
+
+    def get(path, **_):
+        job = started if start.expired else due
+        job["Spec"]["Labels"]["cloudlet.schedule.needs"] = "app_db:0"
+        state = "running" if start.expired and not end.expired else "complete"
+        return manager_with(job, run_of(job, state)).get(path)
+
+    job_runs.await_runs(Mock(get=get), "app_db")
+    assert end.elapsed == waited
 
 
 def test_status_names_the_dependency_that_an_overdue_job_waits_for(tmp_path):

@@ -12,8 +12,11 @@ from cloudlet.operations.configuration import lock
 from cloudlet.operations.errors import OperationError
 from components.project.run_options import RENEW
 from components.remote.ssh import PhoneError
+from components.services.sending import wants_tasks
 from components.stacks import rollout
 from components.volumes import renewal
+from components.volumes.admission import DowngradeCheck
+from components.volumes.version_model import PlannedService
 from tests.unit.home_lab import read, spec_of
 
 
@@ -76,3 +79,22 @@ def test_the_volumes_other_users_run_again_even_after_a_failure(lab, monkeypatch
     with pytest.raises(PhoneError, match=failing) if failing else nullcontext():
         provider.create(props) if is_new else provider.update("a", props, props)
     assert counts == [0, 1]
+
+
+@pytest.mark.parametrize("mode", [{"Replicated": {"Replicas": 2}}, {"Global": {}}])
+def test_the_next_up_starts_what_a_killed_renewal_has_stopped(lab, monkeypatch, mode):
+    spec = spec_of(lab) | {"Mode": mode}
+    service = {"ID": "a", "Version": {"Index": 1}, "Spec": deepcopy(spec)}
+    answers = {"/services": [service], "/services/app_web": service}
+    manager = Mock(get=lambda path, **_: answers.get(path, []))
+    monkeypatch.setenv(RENEW, "app")
+    monkeypatch.setattr(renewal.host_cache, "all_hosts", Mock(side_effect=SystemExit))
+    with pytest.raises(SystemExit):
+        renewal.renew(manager, spec)
+    assert not wants_tasks(service["Spec"])
+    monkeypatch.setenv(RENEW, "")
+    image = spec["TaskTemplate"]["ContainerSpec"]["Image"]
+    planned = [PlannedService(service="app_web", image=image, mounts={})]
+    check = DowngradeCheck({}, lambda: nullcontext(manager), ["app_web"], {})
+    check.prepare_start(lab.stacks["app"], planned)
+    assert service["Spec"] == spec
