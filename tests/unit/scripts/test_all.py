@@ -68,6 +68,15 @@ esac
     assert containers.read_text().split() == left.split()
 
 
+@pytest.mark.parametrize(("cleanup", "gone"), [("images", []), ("volumes", ["app_data"])])
+def test_destroy_deletes_only_the_volumes_of_stacks_and_only_on_request(phone, cleanup, gone):
+    (phone.state / "docker.on").touch()
+    listed = '"volume ls"*stack.namespace) echo app_data ;; "volume ls"*) echo mine ;;'
+    phone.program("docker", f"case $* in {listed} esac")
+    phone.succeeds("restore.sh", "phone-2", "cloudlet", "yes", "yes", "yes", cleanup)
+    assert [it.split()[-1] for it in phone.asked() if "volume rm" in it] == gone
+
+
 def test_destroy_takes_a_registry_along_that_moved_while_the_phone_was_off(
     phone: FakePhone,
 ) -> None:
